@@ -27,7 +27,7 @@ export interface ChildNode {
 
 /**
  * Starts `memdb` with `arguments`. The child has its own process group, so Ctrl-C reaches only this process, which then
- * sends each node one signal. An IPC channel tells the child when this process is gone.
+ * sends each node one signal. The child detects this process's exit through an IPC channel.
  */
 export function startChildNode(options: ChildNodeOptions): ChildNode {
   const log = openSync(options.logFile, 'a', 0o600);
@@ -77,7 +77,7 @@ export function startChildServer(
   onLine: (line: string) => void,
 ): ChildServer {
   const child = spawn(process.execPath, [...process.execArgv, program, 'server', '--supervised'], {
-    // The supervisor alone tells systemd that the service is ready.
+    // Only the supervisor notifies systemd that the service is ready.
     env: { ...environment, NOTIFY_SOCKET: undefined },
     stdio: ['ignore', 'inherit', 'pipe', 'ipc'],
     serialization: 'advanced',

@@ -3,7 +3,7 @@ import { toDiskError } from './disk/disk-error.js';
 import type { DiskReply, DiskReplyError, DiskRequest } from './disk-worker.js';
 import { startWorkerThread, type WorkerThread } from './worker-thread.js';
 
-/** Gets an empty reply together with an error. */
+/** On an error, `reply` is empty. */
 type Done = (error: DiskError | undefined, reply: DiskReply) => void;
 
 interface Waiting {
@@ -27,7 +27,7 @@ export class DiskThread {
     this.#waiting.push({ request, done });
   }
 
-  /** Ends the worker; what it had not finished is dropped and its callbacks are not called. */
+  /** Stops the worker. Unfinished requests are dropped, and their callbacks are not called. */
   async close(): Promise<void> {
     this.#waiting = [];
     const worker = this.#worker;

@@ -26,7 +26,7 @@ export interface DiskReply {
   readonly content?: Uint8Array;
   /** For a compressed file, where the next read continues. */
   readonly next?: CompressedPlace;
-  /** Absent when the file and its name are durable, or were read. */
+  /** Absent on success. A created file and its name are then durable. */
   readonly error?: DiskReplyError;
 }
 

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** The version in the nearest package.json above this file: how deep it lies depends on what it was bundled into. */
+/** The version in the nearest package.json above this file: the file's depth depends on how it was bundled. */
 export function ownVersion(): string {
   let folder = dirname(fileURLToPath(import.meta.url));
   while (!existsSync(join(folder, 'package.json'))) {

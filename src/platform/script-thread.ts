@@ -8,8 +8,8 @@ import { answerRequests, startWorkerThread } from './worker-thread.js';
 /** Limit of the thread's JavaScript heap; Lua has its own memory. A larger reply ends the thread. */
 const HEAP_MEGABYTES = 128;
 /**
- * After an answer the main thread waits a moment for the next question, and goes on so for a while. With one answer in
- * each turn of the event loop, a script with a thousand commands would run out of time on a busy node.
+ * After an answer, the main thread waits briefly for the script's next query, and keeps that up for a while. With one
+ * answer per event-loop turn, a script with a thousand commands would run out of time on a busy node.
  */
 const [NEXT_QUESTION_MS, ANSWERING_MS] = [0.1, 2];
 /** Indexes of `ThreadData.counts`. */
@@ -17,9 +17,9 @@ const [ASKED, ANSWERED] = [0, 1];
 
 interface ThreadData {
   readonly lua: Uint8Array;
-  /** For questions and their answers. */
+  /** Carries the thread's queries and their answers. */
   readonly port: MessagePort;
-  /** Their numbers so far, in shared memory. Each thread waits for the count of the other. */
+  /** Number of queries and of answers so far, in shared memory. Each thread waits on the other's count. */
   readonly counts: Int32Array;
 }
 
@@ -59,14 +59,14 @@ function startThread<Request, Reply, Question, Answer>(
       events.onFailed(error as Error);
     }
   };
-  // Not in the event itself: the port would deliver one question after the other, and let nothing in between.
+  // Deferred: otherwise the port would deliver one query after another and starve the event loop.
   port.on('message', (question: Question) => setImmediate(answer, question)).unref();
   return { post: thread.post, end };
 }
 
 /**
- * Runs in the thread. `begin` gets Lua's WebAssembly and a function that asks the main thread, and returns the function
- * that answers each request.
+ * Runs in the thread. `begin` gets Lua's WebAssembly and a function that queries the main thread, and returns the
+ * function that answers each request.
  */
 export function answerNode<Request, Reply, Question, Answer>(
   begin: (lua: Uint8Array, ask: (question: Question) => Answer) => (request: Request) => Reply,

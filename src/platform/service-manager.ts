@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 
 /**
- * Tells systemd that this service is ready, if it asked (`Type=notify`). Node.js cannot send datagrams on Unix sockets,
+ * Notifies systemd that this service is ready, under `Type=notify`. Node.js cannot send datagrams on Unix sockets,
  * so `systemd-notify` sends the message.
  */
 export function tellReady(): void {

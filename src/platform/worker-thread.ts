@@ -54,7 +54,7 @@ export function startWorkerThread<Request, Reply>(
   };
 }
 
-/** Runs in the thread. The buffers that `movedOf` names are handed over with a reply instead of being copied. */
+/** Runs in the thread. The buffers that `movedOf` names are transferred with a reply instead of being copied. */
 export function answerRequests<Request, Reply>(
   answer: (request: Request) => Reply,
   movedOf: (reply: Reply) => ArrayBuffer[] = () => [],

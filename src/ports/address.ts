@@ -1,6 +1,6 @@
 import type { Address } from './transport.js';
 
-/** `host:port`, an IPv6 host in brackets: how addresses are written, compared and shown. */
+/** Formats `host:port`, with an IPv6 host in brackets. Addresses are stored, compared and shown in this form. */
 export function formatAddress(address: Address): string {
   return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
 }

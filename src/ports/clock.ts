@@ -2,8 +2,8 @@
 export interface Clock {
   /** Milliseconds, fractional, from an arbitrary origin; never goes back. */
   monotonicMs(): number;
-  /** Milliseconds since 1970 as the machine believes; may jump either way. For logs and expiry only. */
+  /** Unix milliseconds by the machine's clock; may jump either way. For logs and expiry only. */
   wallMs(): number;
-  /** Unix milliseconds from which a new time to live counts. For a clock that combines those of several nodes. */
+  /** The time, in Unix milliseconds, to which a new TTL is added. For a clock that combines those of several nodes. */
   beginMs?(): number;
 }

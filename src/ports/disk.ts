@@ -60,7 +60,7 @@ export interface Disk {
   rename(from: string, to: string, done: (error?: DiskError) => void): void;
   /** Opens an existing file for reading and writing. Throws `DiskError` kind `missing`. */
   open(path: string): DiskFile;
-  /** Creates `path` with `bytes` real zero bytes, file and name durable when `done` is called without an error. */
+  /** Creates `path` by writing `bytes` zeros. File and name are durable when `done` is called without an error. */
   preallocate(path: string, bytes: number, done: (error?: DiskError) => void): void;
   /** Removes a file; a missing one is no error. Blocks, so use it for small files or at start-up. */
   remove(path: string): void;
@@ -68,7 +68,7 @@ export interface Disk {
   removeLater(path: string, done: (error?: DiskError) => void): void;
   /** Free space on the file system. A quota may allow less. */
   freeBytes(): number;
-  /** Makes the names in a directory durable. */
+  /** Syncs a directory, which makes its entries durable. */
   syncDirectory(directory: string): void;
 }
 

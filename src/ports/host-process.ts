@@ -2,7 +2,7 @@
 export interface MetricsReading {
   readonly counters: Readonly<Record<string, number>>;
   readonly gauges: Readonly<Record<string, number>>;
-  /** Counts per bucket; the last one is for what lies above all bounds. */
+  /** Counts per bucket; the last one counts values above all bounds. */
   readonly histograms: Readonly<Record<string, readonly number[]>>;
   /** Upper bounds of the buckets in seconds. */
   readonly bounds: readonly number[];
@@ -31,8 +31,8 @@ export interface HostProcess {
   /** Longest time an event waited for the event loop in the last second or so. */
   eventLoopDelaySeconds(): number;
   metrics(): MetricsReading;
-  /** Ends the process at once, as SIGKILL does: nothing is flushed, and no peer is told. Does not return. */
+  /** Ends the process at once, as SIGKILL does: nothing is flushed, and no peer is notified. Does not return. */
   kill(): void;
-  /** Asks the process to finish what it accepted and to exit with 0. Returns at once. */
+  /** Begins a graceful shutdown: the process finishes accepted work and exits with 0. Returns at once. */
   drain(): void;
 }

@@ -1,6 +1,6 @@
 import type { Thread, ThreadEvents } from './thread.js';
 
-/** The interpreter of Lua, and a thread to run it in. Neither costs anything until it is asked for. */
+/** The Lua interpreter, and a thread to run it in. Both are loaded on demand. */
 export interface LuaPort<Request, Reply, Question, Answer> {
   /** Lua 5.1 as a WebAssembly module that exports a `Meter`. */
   read(): Uint8Array;
@@ -8,7 +8,7 @@ export interface LuaPort<Request, Reply, Question, Answer> {
 }
 
 export interface LuaThreadEvents<Reply, Question, Answer> extends ThreadEvents<Reply> {
-  /** The thread waits for the answer in the middle of a request. If this throws, the thread fails. */
+  /** Answers a query that the thread makes during a request, and blocks on. If this throws, the thread fails. */
   readonly onQuestion: (question: Question) => Answer;
 }
 
@@ -16,7 +16,7 @@ export interface LuaThreadEvents<Reply, Question, Answer> extends ThreadEvents<R
 export interface Meter {
   /** Sets the number of steps that are left. At first it is 0. */
   allow(steps: number): void;
-  /** Counts work that was done outside the module. A fraction is dropped. */
+  /** Charges steps for work that was done outside the module. Fractions are dropped. */
   spend(steps: number): void;
   /** Negative after the trap. */
   stepsLeft(): number;

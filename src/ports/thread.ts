@@ -12,6 +12,6 @@ export interface ThreadEvents<Reply> {
   /** The thread is ready for its first request. */
   readonly onReady: () => void;
   readonly onReply: (reply: Reply) => void;
-  /** The thread has ended by itself or has lost a message, and answers nothing more. */
+  /** The thread has exited unexpectedly or has lost a message, and answers nothing more. */
   readonly onFailed: (error: Error) => void;
 }

@@ -25,13 +25,13 @@ export interface ConnectionHandler {
   onOpen?(): void;
   /**
    * `bytes[start, end)` arrived and is valid during this call only. The handler may overwrite `bytes[0, start)`:
-   * the transport leaves room there so that a partial frame can be moved in front of what follows it.
+   * the transport leaves headroom there so that a partial frame can be moved in front of what follows it.
    */
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void;
-  /** All bytes that had been retained (see `Connection.write`) have left. */
+  /** All retained bytes (see `Connection.write`) were sent. */
   onDrain?(): void;
   /**
-   * The peer has closed its sending side, and may still read. A handler with this method may go on writing, and must
+   * The peer has closed its sending side, and may still read. A handler with this method may keep writing, and must
    * end the connection itself. Without it, or if the transport cannot detect a half-close, the connection closes.
    */
   onEnd?(): void;
@@ -51,7 +51,7 @@ export interface Connection {
   retainedBytes(): number;
   /** Total bytes that the kernel has taken. It also grows while a large write is only partly sent. */
   takenBytes(): number;
-  /** Stops and restarts `onData`: the peer is slowed by its own send window. */
+  /** Stops and restarts `onData`, which applies backpressure to the peer. */
   pause(): void;
   resume(): void;
   /** Sends what is retained, then closes. */

@@ -10,7 +10,7 @@ export class Turn {
   readonly #clock: Clock;
   readonly #stages: (() => void)[] = [];
   #awake = false;
-  /** The stages are running. A clock that they read must not wake the turn, or waiting work would spin. */
+  /** The stages are running. Reading the clock there must not schedule another turn, or waiting work would spin. */
   #isEnding = false;
   #nowMs = 0;
   #wallMs = 0;
@@ -33,7 +33,7 @@ export class Turn {
     return this.#nowMs;
   }
 
-  /** Unix milliseconds for judging deadlines. Read at most once a turn, so that the whole turn judges them alike. */
+  /** Unix milliseconds for expiry checks. Read at most once a turn, so that all checks in the turn agree. */
   get wallMs(): number {
     if (this.#wallMs === 0) {
       this.#wallMs = this.#clock.wallMs();
@@ -42,7 +42,7 @@ export class Turn {
     return this.#wallMs;
   }
 
-  /** Unix milliseconds from which a new time to live counts: `wallMs`, unless the nodes' clocks differ. */
+  /** The time, in Unix milliseconds, to which a new TTL is added: `wallMs`, unless the nodes' clocks differ. */
   get beginMs(): number {
     return this.#clock.beginMs?.() ?? this.wallMs;
   }

@@ -36,7 +36,7 @@ import type { Admission } from './log/options.js';
 import type { Segment } from './log/segment.js';
 import { damagedMemory, verifyRecord } from './log/verify-record.js';
 
-/** How replicas name a newest version to each other. For a counter entry, `hash` covers its whole key. */
+/** A key's newest version, as replicas list it to each other. For a counter entry, `hash` covers its whole key. */
 export interface ListedVersion {
   readonly hash: number;
   readonly counter: number;
@@ -49,7 +49,7 @@ export type OnRecord = (segment: Segment, offset: number, bytes: number) => bool
 
 type OnKey = (hash: number, segment: Segment, offset: number) => void;
 
-/** The part of the store that floors are written through. */
+/** The part of the store that watermarks are written through. */
 export interface MetaKeeper {
   admission(bytes: number, kind: number): Admission;
   putMeta(name: string, value: Uint8Array): number;
@@ -60,7 +60,7 @@ export interface MetaKeeper {
  * current index, durable or not, so the caller must wait for the log before it sends them.
  *
  * `list` walks one partition at 2 ns a slot: 10 µs with a million keys, 200 µs with 20 million. `tableOf` walks it, at
- * 30 ns a key, only while two floors differ and the partition has tombstones.
+ * 30 ns a key, only while two watermarks differ and the partition has tombstones.
  */
 export class PartitionVersions {
   readonly #directory: KeyDirectory;
@@ -71,7 +71,7 @@ export class PartitionVersions {
   /** For the same reason an expired value stays this long. */
   expiredKeptMs = 0;
 
-  /** `onBare` is called for each bare promise in a bucket that is listed. */
+  /** `onBare` is called for each bare promise (a key with nothing accepted) in a bucket that is listed. */
   constructor(directory: KeyDirectory, metas: MetaKeeper, onBare: OnKey) {
     this.#onBare = onBare;
     this.#directory = directory;
@@ -109,7 +109,7 @@ export class PartitionVersions {
     return this.#directory.versions.mortalsAdded;
   }
 
-  /** Number of deleted and expiring keys in the partition: those that may be purged one day. */
+  /** Number of deleted and expiring keys in the partition: those that may eventually be purged. */
   mortalOf(partition: number): number {
     return this.#directory.versions.mortal[partition];
   }
@@ -143,7 +143,7 @@ export class PartitionVersions {
     return { first, second };
   }
 
-  /** A copy of the partition's table, without the versions that this replica's floor or the peer's (`other`) purges. */
+  /** A copy of the partition's digest table, without versions purged by the local watermark or the peer's (`other`). */
   tableOf(partition: number, other: Watermark): Int32Array {
     const { versions, index, segments, watermarks } = this.#directory;
     const base = partition * ANTI_ENTROPY_TABLE_WORDS;
@@ -162,8 +162,8 @@ export class PartitionVersions {
   }
 
   /**
-   * Every newest version of a bucket; at most `limit`. Tombstones at or below a floor are included, but no serial state
-   * that this replica's floor or the peer's (`other`) purges.
+   * Every newest version of a bucket; at most `limit`. Tombstones at or below a watermark are included, but no serial
+   * state that the local watermark or the peer's (`other`) purges.
    */
   list(partition: number, bucket: number, limit: number, other: Watermark = NO_WATERMARK): ListedVersion[] {
     const { index, segments, versions, watermarks } = this.#directory;
@@ -213,7 +213,7 @@ export class PartitionVersions {
     return listed;
   }
 
-  /** Every entry of a counter in the partition: a walk over its index, 5 ns a slot. */
+  /** Visits every counter entry in the partition by walking its index, at 5 ns a slot. */
   #eachEntry(partition: number, visit: (version: ListedVersion, segment: Segment, offset: number) => void): void {
     const { index, segments, versions } = this.#directory;
     if (versions.entries[partition] === 0) return;
@@ -229,15 +229,15 @@ export class PartitionVersions {
     return listedVersion(segment, offset, hash, this.#directory.hashSeed, isTransfer);
   }
 
-  /** The first step of a purge. */
+  /** The first step of a purge: computes a partition's digests, and how far its watermark may rise. */
   survey(request: SurveyRequest, bounds: SurveyBounds): Survey {
     return new PartitionSurvey(this.#directory, request, bounds);
   }
 
   /**
-   * Raises a partition's floor to one on which all replicas have agreed, and erases what it covers among the records up
-   * to `lsn`. Returns their number; undefined if there is no room for the floor's record. That record also logs the
-   * erasure: recovery erases the same versions again.
+   * Raises a partition's watermark to one on which all replicas have agreed, and erases the records up to `lsn` that it
+   * covers. Returns their number; undefined if the log has no space for the watermark's record. That record also logs
+   * the erasure: recovery erases the same versions again.
    */
   purge(partition: number, agreed: Watermark, lsn: number): number | undefined {
     const own = this.#directory.watermarks.of(partition);
@@ -246,19 +246,19 @@ export class PartitionVersions {
   }
 
   /**
-   * Adopts what another replica's floor says about serial keys, which is true wherever it is known. Erases nothing. False
-   * when there is no room for its record.
+   * Adopts the serial-key part of another replica's watermark, which is valid on every replica. Erases nothing. False
+   * when the log has no space for its record.
    */
   adoptSerialWatermark(partition: number, { serial, cutoffMs }: Watermark): boolean {
     return serial === undefined || this.#adopt(partition, { ...NO_WATERMARK, serial, cutoffMs });
   }
 
   /**
-   * As `adoptSerialWatermark`, for a whole floor, unless this replica has one already.
+   * As `adoptSerialWatermark`, for a whole watermark, unless this replica has one already.
    *
-   * Call it only after taking everything that the replica held when it already had that floor. Only then does this node
-   * know the outcome of every write at or below it (docs/design/membership.md#moving-partitions). Adopting the floor with
-   * less loses acknowledged writes.
+   * Call it only after receiving all data that the other replica held when it already had that watermark. Only
+   * then does this node know the outcome of every write at or below it (docs/design/membership.md#moving-partitions).
+   * Adopting it any earlier loses acknowledged writes.
    */
   adoptWatermark(partition: number, watermark: Watermark): boolean {
     return this.watermarkOf(partition).counter !== 0 || this.#adopt(partition, watermark);
@@ -321,7 +321,7 @@ function nameOf({ hash, counter, node }: ListedVersion): string {
   return `${hash} ${counter} ${node}`;
 }
 
-/** Whether the record is an accepted state that the floor covers. Lists leave it out, since it counts as absent. */
+/** Whether the record is an accepted state that the watermark covers. Lists omit it, since it counts as absent. */
 export function isPurgedState(watermark: Watermark, segment: Segment, offset: number): boolean {
   const { view } = segment;
   const isAccepted = segment.kindAt(offset) === RecordKind.serial && recordCounter(view, offset) !== 0;
@@ -329,8 +329,8 @@ export function isPurgedState(watermark: Watermark, segment: Segment, offset: nu
 }
 
 /**
- * Describes the record at `offset`, whose key has `hash`, for a list. A transfer lists an opening as its base, which is
- * how it ranks, and sends the opening itself along with the promises.
+ * Describes the record at `offset`, whose key has `hash`, for a version list. A transfer lists an opening (a first
+ * proposal without Prepare) as the plain version under it, by which it ranks, and sends the opening with the promises.
  */
 export function listedVersion(
   { bytes, view }: Segment,
@@ -353,7 +353,7 @@ export function listedVersion(
   const isOfCounter = kind === RecordKind.counterEntry;
   const keyStart = offset + RECORD_HEADER_BYTES;
   return {
-    // All entries of a counter share one hash, so the hash of the whole key, with the id, tells them apart.
+    // All entries of a counter share one hash, so the hash of the whole key, with the id, distinguishes them.
     hash: isOfCounter ? keyHash(bytes, view, keyStart, recordKeyLength(view, offset), hashSeed) : hash,
     counter: recordCounter(view, offset),
     node: recordNode(view, offset),

@@ -32,12 +32,12 @@ export interface RecordRun {
   readonly generation: number;
   readonly offset: number;
   /**
-   * How serial states count. On a `stream` they are the sender's own proposals, so each is an Accept. A `copy` is a
-   * relayed Accept. In a `transfer` this node is joining the replicas: it keeps states below its promise too, as no vote,
-   * and takes over their promises.
+   * How to treat serial states. `stream`: they are the sender's own proposals, so each is an Accept. `copy`: each is a
+   * relayed Accept. `transfer`: this node is joining the replicas, so it also stores states below its promise, without
+   * counting them as votes, and adopts their promises.
    */
   readonly source: 'stream' | 'copy' | 'transfer';
-  /** Unix milliseconds, by which a stream's openings are judged. */
+  /** Unix milliseconds, to judge expiry when an opening (a first proposal without Prepare) is checked. */
   readonly wallMs: number;
 }
 
@@ -52,10 +52,10 @@ const WARM_RECORDS_MAX = 64;
 export type OnRefused = (senderLsnLow: number, counter: number, node: number, serial: boolean) => void;
 
 /**
- * Appends a peer's runs to the log. Records are verified in the receive buffer, and salted for their new place, so
- * nothing is hashed twice. The sender's batch headers and meta records are skipped.
+ * Appends a peer's runs to the log. Records are verified in the receive buffer, and their checksums are only re-salted,
+ * so nothing is hashed twice. The sender's batch headers and meta records are skipped.
  *
- * Invariant: a record that is refused, or held already, does not reach the log. Recovery admits every record there.
+ * Invariant: a record that is refused, or held already, does not reach the log. Recovery indexes every record there.
  *
  * Hot: `bench/micro/storage.ts` watches it.
  */
@@ -66,7 +66,7 @@ export class RunIntake {
   readonly #hashes: Float64Array = new Float64Array(WARM_RECORDS_MAX);
   /** Bytes of the largest record in the run that was verified last. */
   largest = 0;
-  /** Whether that run brings entries of counters, and serial states. */
+  /** Whether that run contains counter entries, and whether it contains serial states. */
   bringsEntries = false;
   bringsSerial = false;
 
@@ -119,7 +119,7 @@ export class RunIntake {
     return bytes;
   }
 
-  /** Stores a run that `verify` accepted and for which there is room. */
+  /** Stores a run that `verify` accepted and for which the log has space. */
   store(run: RecordRun, onRefused: OnRefused): void {
     const { view, end } = run;
     this.#directory.beginRun();
@@ -140,7 +140,7 @@ export class RunIntake {
     }
   }
 
-  /** Whether a serial state is to be copied as it is. If not, it was dealt with. */
+  /** True if the caller must append the serial state unchanged. Otherwise it was stored or refused here. */
   #takesState(run: RecordRun, at: number, hash: number, onRefused: OnRefused): boolean {
     const serial = this.#serial;
     if (run.source !== 'stream') serial.takeCopy(run, at, hash, run.source === 'transfer');
@@ -151,7 +151,7 @@ export class RunIntake {
     return false;
   }
 
-  /** Whether a plain version or counter entry is newer than what is held. If not, it was dealt with. */
+  /** True if the plain version or counter entry is newer, so the caller must append it. Reports refusals itself. */
   #takesVersion(run: RecordRun, at: number, hash: number, onRefused: OnRefused): boolean {
     const directory = this.#directory;
     const { view } = run;
@@ -169,7 +169,7 @@ export class RunIntake {
     return false;
   }
 
-  /** Hashes the keys of the next records from `start` on, has the index warmed for them, and returns how many. */
+  /** Hashes the keys of the next records from `start` on, prefetches their index slots, and returns how many. */
   #warm(run: RecordRun, start: number): number {
     const directory = this.#directory;
     const { view, end } = run;
@@ -184,7 +184,7 @@ export class RunIntake {
     return count;
   }
 
-  /** Copies the record whose key was searched last, gives it its LSN and salt, and admits it to the index. */
+  /** Copies the record whose key was searched last, gives it its LSN and salt, and enters it into the index. */
   #copy(run: RecordRun, at: number, hash: number): void {
     const { bytes, view } = run;
     const log = this.#log;

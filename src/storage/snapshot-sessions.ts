@@ -50,7 +50,7 @@ export class SnapshotSessions {
   open(done: (session: SnapshotSession | undefined) => void): void {
     this.#opening++;
     this.#store.syncNow(() => {
-      // Compaction is held only after the sync, because on a full disk the sync waits for compaction to make room.
+      // Compaction is paused only after the sync, because on a full disk the sync waits for compaction to free space.
       this.#store.awaitSnapshot();
       this.#take(TRIES_MAX, done);
     });

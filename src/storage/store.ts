@@ -53,10 +53,11 @@ const NO_BYTES = new Uint8Array(0);
  * The keys and values of a node: the log, in memory and on disk, and the index over it.
  *
  * The caller assigns stamps. The store keeps the version with the highest stamp, in whatever order versions arrive.
- * Call `room` before `append` and `commit` at the end of a turn. Reveal a record only once `durableLsn` has reached it.
+ * Call `admission` before `append`, and `commit` at the end of an event-loop turn. Reveal a record only once
+ * `durableLsn` has reached it.
  *
  * ```ts
- * if (store.room(recordBytes(3, 5), RecordKind.value) === 'ok') {
+ * if (store.admission(recordBytes(3, 5), RecordKind.value) === 'ok') {
  *   const lsn = store.append(RecordKind.value, counter, node, hash, key, 0, 3, value, 0, 5, 0);
  *   store.commit();             // onDurable(n) with n >= lsn follows
  * }
@@ -75,12 +76,12 @@ export class Store {
   readonly #scrub: Scrub;
   /** This node's acceptor state for serial keys. */
   readonly serial: SerialStates;
-  /** Digests, version lists and purging, for the comparison with other replicas. */
+  /** Digests, version lists and purging, for anti-entropy. */
   readonly partitionVersions: PartitionVersions;
   /** The result of the last `lookup`. */
   readonly found: FoundRecord = new FoundRecord();
   readonly expired: ExpiredKeys;
-  /** Serial keys whose newer copies were refused because of this node's promises. */
+  /** Serial keys whose newer relayed states were refused because of this node's promises. */
   get lagging(): LaggingKeys {
     return this.#serialIntake.lagging;
   }
@@ -100,7 +101,7 @@ export class Store {
   #announcedLsn: number;
   /** Where the log ended at the last `commit`. */
   #committedLsn: number;
-  /** A write was refused for lack of room since `onRoom` was last called. */
+  /** A write was refused for lack of space since `onRoom` was last called. */
   #refused = false;
   #closed = false;
 
@@ -153,7 +154,7 @@ export class Store {
 
   /**
    * Recovers the log and opens it for appending. Throws `StorageError`: `corrupt`, with file and offset, when durable
-   * data is damaged; `unsupported-format`; `full` when the disk has no room to rewrite the tail. Throws `DiskError`
+   * data is damaged; `unsupported-format`; `full` when the disk has no space to rewrite the tail. Throws `DiskError`
    * when the disk fails.
    */
   static open(options: StoreOptions): Store {
@@ -207,7 +208,7 @@ export class Store {
 
   /**
    * Looks up the key `view[keyStart, +keyLength)`. On a hit, `found` describes its newest record, value or tombstone.
-   * On a miss, `found` has the floor of the partition as its stamp (no version at or below it can come back), and
+   * On a miss, `found` has the partition's purge watermark as its stamp (no version at or below it can come back), and
    * `found.serial` is false. `Namespace.counter` looks up the register of a counter. Hot.
    */
   lookup(
@@ -222,7 +223,7 @@ export class Store {
     const { found } = this;
     if (location === 0) return found.miss(this.#directory.watermarks, index.foundPartition);
     found.read(segments.segmentAt(location), segments.offsetAt(location), keyLength);
-    // A stamp above all admitted ones is rare: a plain version under a bare promise, or a flipped bit. A flipped bit
+    // A stamp above all indexed ones is rare: a plain version under a bare promise, or a flipped bit. A flipped bit
     // would push the clocks of all nodes ahead for good.
     if (found.counter > this.#directory.highestLamportCounter) found.verify();
     found.durable = found.lsn <= this.durableLsn;
@@ -241,14 +242,14 @@ export class Store {
     const max = this.bounds.memoryBytesMax;
     let admission: Admission = this.#closed ? 'busy' : this.#log.admission(size);
     if (admission === 'ok' && kind !== RecordKind.tombstone) {
-      // The last segment that the table allows is reserved for deletions, since only they can make room then.
+      // The last segment that the table allows is reserved for deletions, since only they can free space then.
       if ((max > 0 && this.accountedBytes + size > max) || !this.#directory.segments.mayGrow) admission = 'memory-full';
     }
     if (admission !== 'ok') this.#refused = true;
     return admission;
   }
 
-  /** As `room`, for a client's write. The last prepared space is reserved for records from other nodes. Hot. */
+  /** As `admission`, for a client's write. The last prepared space is reserved for records from other nodes. Hot. */
   admissionForClient(bytes: number, kind: number): Admission {
     return this.#log.isScarce ? 'busy' : this.admission(bytes, kind);
   }
@@ -258,7 +259,7 @@ export class Store {
     return this.#directory.keys;
   }
 
-  /** Whether the bound on keys admits no new one. With eviction the bound has slack, because eviction lags. Hot. */
+  /** Whether the limit on the number of keys is reached. With eviction it has slack, because eviction lags. Hot. */
   get isFull(): boolean {
     const { entriesMax } = this.bounds;
     if (entriesMax === 0) return false;
@@ -270,7 +271,7 @@ export class Store {
     return this.#log.touchedBytes + this.#compactor.copyBytes + this.#directory.index.bytes;
   }
 
-  /** By how many bytes the log can still grow, whatever the bounds are. At 0, only deletions are taken. */
+  /** By how many bytes the log can still grow, whatever the bounds are. At 0, only deletions are accepted. */
   get unusedBytes(): number {
     return this.#directory.segments.unusedBytes;
   }
@@ -288,8 +289,8 @@ export class Store {
 
   /**
    * Appends a record with the stamp (`counter`, `node`), copying key and value, and returns its LSN. `expiresAtMs` is
-   * the value's deadline in Unix milliseconds, or 0 for none. The index is updated if the stamp is the key's newest.
-   * Call `room` first: this throws `StorageError` `full` when the log has no room. Hot.
+   * the value's expiry in Unix milliseconds, or 0 for none. The index is updated if the stamp is the key's newest.
+   * Call `admission` first: this throws `StorageError` `full` when the log has no space. Hot.
    */
   append(
     kind: number,
@@ -396,7 +397,7 @@ export class Store {
 
   /**
    * Appends this acceptor's next state of the key of the last `lookup`, and returns its LSN. The caller has checked the
-   * acceptor's rules, and `room`. Hot.
+   * acceptor's rules, and `admission`. Hot.
    */
   appendSerial(namespace: number, hash: number, key: Span, head: SerialHead, operations: Span, value: Span): number {
     const log = this.#log;
@@ -427,7 +428,7 @@ export class Store {
    * Stores a run of records from a peer. Each record is verified and gets a local LSN. `onRefused` is called for each
    * that is superseded here; a duplicate counts as stored. The memory bound does not apply.
    *
-   * Stores nothing if there is no room (returns false) or a record does not verify (throws `StorageError` `bad-run`).
+   * Stores nothing if there is no space (returns false) or a record does not verify (throws `StorageError` `bad-run`).
    */
   ingestRun(run: RecordRun, onRefused: OnRefused): boolean {
     const size = this.#intake.verify(run);
@@ -445,7 +446,7 @@ export class Store {
     return this.#intake.bringsSerial;
   }
 
-  /** Stores the state of a serial key or counter register that a former replica hands over. Call `room` first. */
+  /** Stores the state of a serial key or counter register from a former replica. Call `admission` first. */
   takeTransferred(namespace: number, hash: number, key: Uint8Array, copy: SerialState): void {
     this.#serialIntake.takeTransferred(namespace, hash, key, copy);
   }
@@ -469,7 +470,7 @@ export class Store {
   }
 
   /**
-   * Forgets a partition's versions and its floor. One meta record says so, and recovery discards what came before it.
+   * Forgets a partition's versions and its watermark. One meta record logs this, and recovery discards earlier records.
    * `done` is called in a later turn, once the versions are out of the index; until then they can still supersede
    * arriving ones. The records stay in the log until compaction.
    */
@@ -512,7 +513,7 @@ export class Store {
     }
   }
 
-  /** The highest counter of any stamp or ballot that was in the log. */
+  /** The highest Lamport counter of any stamp or ballot that was in the log. */
   highestLamportCounter(): number {
     return this.#directory.highestLamportCounter;
   }
@@ -527,7 +528,7 @@ export class Store {
     return takeSnapshot(this.#directory.segments, this.#files !== undefined);
   }
 
-  /** Holds back new compactions, so that `snapshot` soon succeeds. Match each call with `endSnapshotWait`. */
+  /** Pauses new compactions, so that `snapshot` soon succeeds. Match each call with `endSnapshotWait`. */
   awaitSnapshot(): void {
     this.#compactor.hold();
   }

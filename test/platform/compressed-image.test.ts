@@ -29,7 +29,7 @@ test('at least one codec is installed where tests run', (t) => {
 });
 
 for (const codec of codecs) {
-  test(`${codec.name}: what was compressed comes back, whatever its length`, (t) => {
+  test(`${codec.name}: content of any length survives compression and expansion`, (t) => {
     for (const length of [0, 1, 100, BLOCK_BYTES - 1, BLOCK_BYTES, BLOCK_BYTES + 1, 3 * BLOCK_BYTES + 77]) {
       for (const content of [text.slice(0, length), noise(length), new Uint8Array(length)]) {
         const image = compressImage(content, codec);
@@ -45,7 +45,7 @@ for (const codec of codecs) {
     t.true(compressImage(noise(BLOCK_BYTES), codec).length <= BLOCK_BYTES + 40);
   });
 
-  test(`${codec.name}: a damaged or cut file is refused, never expanded to something else`, (t) => {
+  test(`${codec.name}: a damaged or truncated file is refused, never expanded to something else`, (t) => {
     const content = text.slice(0, BLOCK_BYTES + 500);
     const image = compressImage(content, codec);
     for (let at = 0; at < image.length; at += at < 60 ? 1 : 97) {

@@ -33,7 +33,7 @@ test('the memory limit of a container is the lowest of its control group and tho
   }
 });
 
-test('a server warns if its data may outgrow its container, and the advice ends the warning', (t) => {
+test('a server warns if its data may outgrow its container, and following the advice ends the warning', (t) => {
   const cases = [{}, { 'storage.max_memory': '1GiB' }, { 'node.processes': '3' }, { 'storage.max_entries': '5' }];
   for (const limit of ['100MiB', '256MiB', '1GiB']) {
     for (const settings of cases) {

@@ -52,14 +52,14 @@ test('a running process keeps others out, and its death by kill -9 lets them in'
   t.deepEqual(lockFiles(directory), ['LOCK']);
 });
 
-test('who removes the lock file lets nobody else in', (t) => {
+test('a directory stays locked when its lock file is removed', (t) => {
   const directory = directoryOf(t);
   new FileDisk(directory).lock();
   rmSync(join(directory, 'LOCK'));
   t.throws(() => new FileDisk(directory).lock(), { instanceOf: DiskError, message: /in use by another process/ });
 });
 
-test('a copy of a directory that is in use is not', (t) => {
+test('a copy of a locked directory is not locked', (t) => {
   const directory = directoryOf(t);
   new FileDisk(directory).lock();
   const copy = directoryOf(t);
@@ -67,7 +67,7 @@ test('a copy of a directory that is in use is not', (t) => {
   t.notThrows(() => new FileDisk(copy).lock());
 });
 
-test('where a program that locks is missing the next one does, and without any the lock says what it cannot do', (t) => {
+test('the lock falls back from flock to perl, and returns a warning if neither is installed', (t) => {
   const programs = directoryOf(t);
   const perl = spawnSync('sh', ['-c', 'command -v perl'], { encoding: 'utf8' }).stdout.trim();
   if (perl !== '') symlinkSync(perl, join(programs, 'perl'));
@@ -88,7 +88,7 @@ test('where a program that locks is missing the next one does, and without any t
   t.is(second, 'locked');
 });
 
-test('whoever reads the files of a directory shows, wherever it runs', async (t) => {
+test('a process that reads a directory\'s files is detected by their access times', async (t) => {
   const directory = directoryOf(t);
   t.false(isDirectoryUsed(directory), 'there is nothing to lose in an empty one');
   writeFileSync(join(directory, 'segment'), 'x');
@@ -106,13 +106,13 @@ test('whoever reads the files of a directory shows, wherever it runs', async (t)
   t.teardown(() => reader.kill('SIGKILL'));
   await once(reader.stdout, 'data');
   t.true(isDirectoryUsed(directory));
-  // As the lock of an earlier version looks whose process cannot be seen.
+  // The lock file of an earlier version whose process is invisible from here.
   writeFileSync(join(directory, 'LOCK'), '{"pid":1,"startTicks":"1","bootId":"","token":"0123456789abcdef"}');
   const error = t.throws(() => new FileDisk(directory).lock(), { instanceOf: DiskError });
   t.regex(error?.message ?? '', /in use by process 1 of another container or machine/);
 });
 
-test('a process number that was given away again does not hold the lock', (t) => {
+test('a process with a reused pid does not hold the lock', (t) => {
   const directory = directoryOf(t);
   const own = ownIdentity();
   const stale = { ...own, startTicks: '1', token: '0123456789abcdef' };
@@ -124,7 +124,7 @@ test('a process number that was given away again does not hold the lock', (t) =>
   t.deepEqual(lockFiles(directory), []);
 });
 
-test('a lock from before the machine was started again is stale', (t) => {
+test('a lock from before the last reboot is stale', (t) => {
   const directory = directoryOf(t);
   writeFileSync(
     join(directory, 'LOCK'),
@@ -151,7 +151,7 @@ for (const content of [
   });
 }
 
-test('a taker that died half-way does not stop the next one', (t) => {
+test('a process that died while taking the lock does not block the next one', (t) => {
   const directory = directoryOf(t);
   const gone = { ...ownIdentity(), startTicks: '1' };
   writeFileSync(join(directory, 'LOCK'), JSON.stringify({ ...gone, token: 'aaaaaaaaaaaaaaaa' }));
@@ -180,7 +180,7 @@ test('of many processes that take over a stale lock at once, one gets it', async
   t.deepEqual((await outcomes).sort(), ['held', 'locked', 'locked', 'locked', 'locked', 'locked']);
 });
 
-test('the start of a process is read whatever its name is', (t) => {
+test('the start time of a process is parsed whatever its name is', (t) => {
   const fields = Array.from({ length: 40 }, (_, index) => String(index + 3));
   const stat = (state: string): string => `77 (a) b) (c) ${[state, ...fields.slice(1)].join(' ')}`;
   t.is(parseStartTicks(stat('S')), '22');

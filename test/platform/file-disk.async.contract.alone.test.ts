@@ -5,7 +5,7 @@ import { UNLIKE_WORLDS } from './support/contract-world.js';
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (content: Uint8Array): string => new TextDecoder().decode(content);
 
-/** What a call said when it called back: its error, and what else it gave. */
+/** The arguments of a callback: the error, then the results. */
 type Outcome<T extends unknown[]> = readonly [error: DiskError | undefined, ...rest: T];
 
 /** Half text, half noise: blocks that shrink and blocks that do not. */
@@ -86,7 +86,7 @@ for (const [name, make] of UNLIKE_WORLDS) {
     file.close();
   });
 
-  promise('compress puts the first bytes of a file into another, which reads as they were', async (calls, t) => {
+  promise('compress stores a prefix of a file in another, which expands to the same bytes', async (calls, t) => {
     const { disk } = calls;
     disk.makeDirectory('log');
     const content = mixed(700_000);
@@ -111,7 +111,7 @@ for (const [name, make] of UNLIKE_WORLDS) {
     t.is(Buffer.compare(disk.read('log/raw'), content), 0);
   });
 
-  promise('compress of what is not there is an error, and leaves nothing', async (calls, t) => {
+  promise('compress of a missing file is an error, and leaves nothing', async (calls, t) => {
     const { disk } = calls;
     disk.replace('raw', bytes('short'));
     for (const [from, length, kind] of [
@@ -124,7 +124,7 @@ for (const [name, make] of UNLIKE_WORLDS) {
     }
   });
 
-  promise('a compressed file that is damaged is refused with its path and the place', async (calls, t) => {
+  promise('a compressed file that is damaged is refused with its path and the offset', async (calls, t) => {
     const { disk } = calls;
     const content = mixed(200_000);
     disk.replace('raw', content);
@@ -154,7 +154,7 @@ for (const [name, make] of UNLIKE_WORLDS) {
   });
 }
 
-/** Makes calls that call back, and waits for them. */
+/** Makes callback-style calls and awaits them. */
 class Calls {
   readonly disk: Disk;
   readonly #until: (predicate: () => boolean) => Promise<void>;
@@ -174,7 +174,7 @@ class Calls {
     return outcome;
   }
 
-  /** All of a compressed file, a part after the other. Throws the error of a part. */
+  /** Reads a whole compressed file, part by part. Throws if a part fails. */
   async readCompressed(path: string, length: number): Promise<Uint8Array[]> {
     const parts: Uint8Array[] = [];
     for (let place = COMPRESSED_START; ; ) {

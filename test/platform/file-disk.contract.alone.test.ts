@@ -52,7 +52,7 @@ for (const [name, make] of UNLIKE_WORLDS) {
     t.deepEqual(disk.list(''), ['empty', 'identity']);
   });
 
-  promise('what is missing is an error of that kind, or nothing where nothing is asked', async ({ disk }, t) => {
+  promise('a missing path throws kind missing, except in list, exists and remove', async ({ disk }, t) => {
     disk.lock();
     throwsKind(t, 'missing', () => disk.read('nowhere'));
     throwsKind(t, 'missing', () => disk.open('nowhere'));
@@ -95,7 +95,7 @@ for (const [name, make] of UNLIKE_WORLDS) {
     file.close();
   });
 
-  promise('the space that is left can be asked for', async ({ disk }, t) => {
+  promise('the disk reports its free space', async ({ disk }, t) => {
     disk.lock();
     t.true(disk.freeBytes() > 0);
   });
@@ -162,7 +162,7 @@ for (const [name, make] of UNLIKE_WORLDS) {
     t.is(synced, 5);
   });
 
-  promise('an open file outlives its name', async (world, t) => {
+  promise('an open file stays usable after it is removed', async (world, t) => {
     const { disk } = world;
     disk.lock();
     await preallocate(world, disk, 'f', 100);

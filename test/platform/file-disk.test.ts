@@ -17,14 +17,14 @@ function diskOf(t: ExecutionContext): FileDisk {
   return disk;
 }
 
-/** Where nothing can be made, and the kernel says that it is the directory above that is missing. */
+/** Nothing can be created in /proc, and the kernel reports that as a missing parent directory. */
 const noPlace = existsSync('/proc/self') ? test : test.skip;
 
-noPlace('a directory that cannot be made is an error, also where its parent is there and says that it is not', (t) => {
+noPlace('creating a directory fails, and does not loop, where an existing parent answers ENOENT', (t) => {
   t.throws(() => new FileDisk('/proc/memdb/data').lock(), { instanceOf: DiskError, message: /create the directory/ });
 });
 
-test('directories above the one that is wanted are made too', async (t) => {
+test('missing parent directories are created too', async (t) => {
   const disk = diskOf(t);
   const deep = new FileDisk(join(disk.directory, 'a', 'b', 'c'));
   deep.lock();
@@ -48,7 +48,7 @@ fullDevice('a write to a full disk is an error of kind full', (t) => {
   file.close();
 });
 
-fullDevice('a preallocation that finds no room reports it and leaves nothing behind', async (t) => {
+fullDevice('a preallocation on a full disk reports it and leaves nothing behind', async (t) => {
   const disk = diskOf(t);
   symlinkSync('/dev/full', join(disk.directory, 'segment.tmp'));
   const error = await preallocate(disk, 'segment', 5_000_000);
@@ -58,7 +58,7 @@ fullDevice('a preallocation that finds no room reports it and leaves nothing beh
   t.is(await preallocate(disk, 'segment', 5_000_000), undefined, 'and works once there is room');
 });
 
-fullDevice('a replace that finds no room leaves the old file', (t) => {
+fullDevice('a replace on a full disk leaves the old file', (t) => {
   const disk = diskOf(t);
   disk.replace('identity', new Uint8Array([1, 2, 3]));
   symlinkSync('/dev/full', join(disk.directory, 'identity.tmp'));
@@ -74,7 +74,7 @@ test('only the owner can read the data', (t) => {
   t.is(statSync(join(disk.directory, 'identity')).mode & 0o777, 0o600);
 });
 
-test('unfinished files do not show and are gone after the next start', (t) => {
+test('unfinished files are not listed, and are removed at the next start-up', (t) => {
   const disk = diskOf(t);
   mkdirSync(join(disk.directory, 'log'));
   writeFileSync(join(disk.directory, 'log', '7.tmp'), 'half');

@@ -72,7 +72,7 @@ test('gauges are read at each scrape', async (t) => {
   t.is(seriesValue(await telemetry.metricsText(), 'memdb_connections'), 7);
 });
 
-test('a gauge that has nothing to tell has no series', async (t) => {
+test('a gauge without a value has no series', async (t) => {
   const { telemetry } = capture();
   let lag: number | undefined = 3;
   telemetry.gauge('lag', 'Of a peer.', () => lag, { peer: 2 });
@@ -105,7 +105,7 @@ test('a name means one kind of metric with one set of labels', (t) => {
   t.throws(() => telemetry.counter('things_total', 'Things.', { colour: 'a' }));
 });
 
-test('a scrape tells memory, CPU time and the delay of the event loop', async (t) => {
+test('a scrape reports memory, CPU time and the delay of the event loop', async (t) => {
   const { telemetry } = capture();
   const text = await telemetry.metricsText();
   t.true((seriesValue(text, 'memdb_process_resident_bytes') ?? 0) > 1e6);

@@ -20,7 +20,7 @@ function open(t: ExecutionContext, path: string, flags: number): number {
 
 const lines = (count: number): string[] => Array.from({ length: count }, (_, index) => `line ${index}\n`);
 
-test('lines come in order, and the last ones with flush', async (t) => {
+test('log lines are written in order, and flush writes the last ones', async (t) => {
   const path = join(directory(t), 'log');
   const output = new LogOutput(open(t, path, constants.O_CREAT | constants.O_WRONLY | constants.O_APPEND));
   const written = lines(1000);
@@ -31,7 +31,7 @@ test('lines come in order, and the last ones with flush', async (t) => {
   t.is(readFileSync(path, 'utf8'), written.join(''));
 });
 
-test('a full disk keeps nobody from ending, first when it is flushed or before', async (t) => {
+test('flushing log lines to a full disk returns, whether or not an earlier write failed', async (t) => {
   const output = new LogOutput(open(t, '/dev/full', constants.O_WRONLY));
   for (const line of lines(1000)) output.write(line);
   output.flush();
@@ -42,7 +42,7 @@ test('a full disk keeps nobody from ending, first when it is flushed or before',
   t.pass();
 });
 
-test('a reader that stands still keeps nobody from ending, and gets the lines once it reads', (t) => {
+test('a stalled log reader does not keep the process from exiting, and gets the lines once it reads', (t) => {
   const pipe = join(directory(t), 'pipe');
   execFileSync('mkfifo', [pipe]);
   const descriptor = open(t, pipe, constants.O_RDWR | constants.O_NONBLOCK);

@@ -4,7 +4,7 @@ import { sourceStack } from '../../src/platform/process/source-stack.js';
 
 const units = new URL('../../src/config/units.js', import.meta.url).href;
 
-test('places in compiled files become places in the sources, the rest of a stack stays', (t) => {
+test('stack positions in compiled files are mapped to the sources, and the rest is unchanged', (t) => {
   const stack = sourceStack(
     ['Error: no', `    at parse (${units}:20:3)`, `    at async ${units}:1:1`, '    at node:internal/main:1:2'].join(
       '\n',
@@ -17,7 +17,7 @@ test('places in compiled files become places in the sources, the rest of a stack
   t.is(stack[3], '    at node:internal/main:1:2');
 });
 
-test('a place in a file without a map stays as it is', (t) => {
+test('a stack position in a file without a source map is unchanged', (t) => {
   const stack = 'Error: no\n    at x (file:///nowhere/there.js:3:4)';
   t.is(sourceStack(stack), stack);
 });

@@ -6,7 +6,7 @@ import { clientHandshake, converse, serverHandshake } from '../harness/support/p
 
 const keyAgreement = new SystemKeyAgreement();
 
-test('a pair reaches the secret that tweetnacl reaches from the other side', (t) => {
+test('a key pair derives the same shared secret as tweetnacl on the other side', (t) => {
   for (let round = 0; round < 50; round++) {
     const other = nacl.box.keyPair.fromSecretKey(new Uint8Array(randomBytes(32)));
     const pair = keyAgreement.newPair();
@@ -18,14 +18,14 @@ test('a public key of low order gives a secret of zeros', (t) => {
   t.deepEqual(keyAgreement.newPair().agree(new Uint8Array(32)), new Uint8Array(32));
 });
 
-test('a side that agrees by the runtime and one that does by tweetnacl understand each other', (t) => {
+test('the runtime\'s key agreement interoperates with that of tweetnacl', (t) => {
   const own = { keyAgreement };
   t.is(converse(clientHandshake(), serverHandshake(own)).client.kind, 'done');
   t.is(converse(clientHandshake(own), serverHandshake()).server.kind, 'done');
   t.is(converse(clientHandshake(own), serverHandshake(own)).client.kind, 'done');
 });
 
-test('an agreement costs less than half of one in JavaScript does', (t) => {
+test('the runtime\'s key agreement takes less than half the time of the JavaScript one', (t) => {
   const cost = (work: () => unknown): number => {
     for (let round = 0; round < 20; round++) work();
     const before = process.cpuUsage();

@@ -10,7 +10,7 @@ for (const [name, make] of UNLIKE_WORLDS) {
     });
   };
 
-  // Of those that are late together, since the machine stood still, Node.js may take any first.
+  // After a stall of the machine, Node.js may fire the overdue timers in any order.
   promise('timers fire once, and never early', async ({ timers, clock, until }, t) => {
     const fired: number[] = [];
     const startMs = clock.monotonicMs();
@@ -62,7 +62,7 @@ for (const [name, make] of UNLIKE_WORLDS) {
   });
 
   promise(
-    'the end of a turn comes behind the event that asks for it and before later ones, also when asked for there',
+    'endOfTurn calls back after the current event and before later ones, also when nested',
     async ({ timers, until }, t) => {
       const order: string[] = [];
       timers.start(5, () => {

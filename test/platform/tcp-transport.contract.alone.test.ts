@@ -58,7 +58,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
       buffer.fill(round);
       expected += buffer.length;
       if (client.send(buffer)) continue;
-      // Not taken: this buffer has to be left alone until it has left.
+      // Retained: this buffer must not change until it is sent.
       const drains = client.drains;
       await world.until(() => client.drains > drains);
     }
@@ -70,7 +70,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
   });
 
   promise(
-    'a receiver that does not read makes write keep the bytes; onDrain tells when they have left',
+    'a receiver that does not read makes write retain the bytes, and onDrain reports when they are sent',
     async (world, t) => {
       const { client, server, listener } = await connectPair(world);
       server.connection?.pause();
@@ -89,7 +89,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
     },
   );
 
-  promise('what is taken of one large write is told while the rest of it waits', async (world, t) => {
+  promise('takenBytes reports the progress of a partly sent large write', async (world, t) => {
     const { client, server, listener } = await connectPair(world);
     server.onBytes = () => server.connection?.pause();
     t.false(client.send(pattern(32 * MIB)));
@@ -159,7 +159,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
     listener.close();
   });
 
-  promise('what is still written to a peer that ended does nothing, and the close is no error', async (world, t) => {
+  promise('writes to a peer that has ended are ignored, and the close is no error', async (world, t) => {
     const { client, server, listener } = await connectPair(world);
     client.connection?.end();
     const onClose = server.onClose.bind(server);
@@ -178,7 +178,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
   });
 
   promise(
-    'a peer that ended is sent what had been written, and not waited for when it does not read',
+    'a connection with unsent bytes closes when its peer has ended and does not read',
     async (world, t) => {
       const { client, server, listener } = await connectPair(world);
       server.send(pattern(32 * MIB));
@@ -192,7 +192,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
     },
   );
 
-  promise('last words reach a peer that is still sending', async (world, t) => {
+  promise('bytes written before end reach a peer that is still sending', async (world, t) => {
     const { client, server, listener } = await connectPair(world);
     server.onBytes = () => {
       server.onBytes = undefined;
@@ -247,7 +247,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
     listener.close();
   });
 
-  promise('a dial that nobody answers closes with an error and never opens', async (world, t) => {
+  promise('an unanswered dial closes with an error and never opens', async (world, t) => {
     const { listener, address } = await listen(world, () => new RecordingEnd());
     let closed = false;
     listener.close(() => {
@@ -263,7 +263,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
     t.deepEqual(client.events, ['close']);
   });
 
-  promise('what is written before the connection is up arrives after it is', async (world, t) => {
+  promise('bytes written before the connection opens arrive once it does', async (world, t) => {
     const server = new RecordingEnd();
     const { listener, address } = await listen(world, () => server);
     const client = new RecordingEnd();

@@ -13,7 +13,7 @@ interface Arrival {
   readonly buffer: ArrayBufferLike;
 }
 
-/** Sends one byte each way over two connections and tells where it landed. */
+/** Sends one byte each way over two connections and returns where in the buffer each arrived. */
 async function arrivals(
   receive: 'shared' | 'chunks',
 ): Promise<{ readonly server: Arrival[]; readonly client: Arrival[] }> {
@@ -98,7 +98,7 @@ test('an adopted connection is closed with its peer, and the listener with nothi
   t.pass();
 });
 
-test('a reset by the peer is an error, told once', async (t) => {
+test('a reset by the peer is an error, reported once', async (t) => {
   const transport = new TcpTransport();
   const errors = await new Promise<(Error | undefined)[]>((resolve) => {
     const seen: (Error | undefined)[] = [];
@@ -121,7 +121,7 @@ test('a reset by the peer is an error, told once', async (t) => {
   t.regex(String(errors[0]), /ECONNRESET/);
 });
 
-test('an address that makes no sense closes the connection with an error', async (t) => {
+test('an invalid address closes the connection with an error', async (t) => {
   const transport = new TcpTransport();
   const error = await new Promise<Error | undefined>((resolve) => {
     transport.connect({ host: '127.0.0.1', port: 99_999 }, { onData() {}, onClose: resolve });
@@ -157,7 +157,7 @@ for (const where of ['onData', 'onOpen', 'accept', 'onClose', 'onDrain']) {
   });
 }
 
-test('a buffer that was kept may be written into once the connection says that its bytes have left', async (t) => {
+test('a retained buffer may be reused once the connection reports that its bytes were sent', async (t) => {
   const transport = new TcpTransport({ receive: 'shared' });
   // More than the kernel takes at once.
   const bytes = new Uint8Array(16_000_000).fill(1);

@@ -15,7 +15,7 @@ test('the meter refuses a module that could fill any amount of memory in one ste
   });
 });
 
-test('Lua writes nothing among what its snapshots take for constants', (t) => {
+test('Lua never writes to the memory region that its snapshots treat as constant', (t) => {
   const lua = startLua(compileLua(readLua()), () => true);
   const constants = Buffer.from(lua.bytes.subarray(0, lua.constantsEnd));
   const stack = new LuaStack(lua, lua.luaL_newstate(), lua.emscripten_stack_get_end());

@@ -3,7 +3,7 @@ import type { Clock } from '../../src/ports/clock.js';
 import type { Timers } from '../../src/ports/timers.js';
 import { Turn } from '../../src/ports/turn.js';
 
-test('a stage that reads the clock does not begin another turn, and the next turn reads it anew', (t) => {
+test('a stage that reads the clock does not schedule another turn, and the next turn reads it again', (t) => {
   const due: (() => void)[] = [];
   let nowMs = 1;
   const timers = { endOfTurn: (end: () => void) => due.push(end) } as unknown as Timers;

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { SMALL_SEGMENT_BYTES, StorageWorld } from '../harness/support/storage-world.js';
 
-test('a log that goes on after a clean end and at once needs the next segment is read back', (t) => {
+test('a log is recovered when its first append after a clean stop rolls over to a new segment', (t) => {
   const world = new StorageWorld(1);
   const large = 'x'.repeat(SMALL_SEGMENT_BYTES / 3);
   world.set('first', large, 1);
@@ -9,7 +9,7 @@ test('a log that goes on after a clean end and at once needs the next segment is
   world.settle();
   world.close();
   world.open();
-  // It does not fit behind the others: nothing is written over the header of the clean end.
+  // It does not fit after the others, so no record overwrites the closing header.
   world.set('third', large, 3);
   world.settle();
   for (const end of [() => world.crash({ powerLoss: true }), () => world.close()]) {

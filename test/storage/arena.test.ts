@@ -5,7 +5,7 @@ import { Arena, pageBytes } from '../../src/storage/log/arena.js';
 const ARENA_BYTES = 64 * 4096;
 
 interface Step {
-  /** Bytes to take; 0 gives one of those in use back. */
+  /** Bytes to take; 0 frees one of the pieces in use. */
   readonly bytes: number;
   readonly which: number;
 }
@@ -65,7 +65,7 @@ test('pieces of an arena never overlap, and it is free again once all were given
   );
 });
 
-test('a piece that is free already is not taken back', (t) => {
+test('an arena refuses a double free', (t) => {
   const arena = new Arena(ARENA_BYTES);
   const piece = arena.take(5000)?.memory ?? new Uint8Array(0);
   arena.give(piece);

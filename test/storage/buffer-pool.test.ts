@@ -3,7 +3,7 @@ import { BufferPool } from '../../src/storage/log/buffer-pool.js';
 
 const MIB = 1024 * 1024;
 
-test('memory of a segment that is gone goes to the next one', (t) => {
+test('the buffer pool reuses the memory of a released segment', (t) => {
   const pool = new BufferPool();
   const first = pool.take(MIB);
   t.false(first.recycled);
@@ -15,7 +15,7 @@ test('memory of a segment that is gone goes to the next one', (t) => {
   t.is(pool.bytes, 0);
 });
 
-test('segments that grow with the data take the place of small ones that are gone', (t) => {
+test('a larger segment reuses the memory of released small ones', (t) => {
   const pool = new BufferPool();
   const small = Array.from({ length: 8 }, () => pool.take(4 * MIB).memory);
   for (const memory of small.slice(2, 4)) pool.give(memory);
@@ -24,7 +24,7 @@ test('segments that grow with the data take the place of small ones that are gon
   t.true(recycled);
 });
 
-test('what is kept for later has a bound, and is let go where memory is short', (t) => {
+test('the pool\'s spare memory is bounded, and is released under memory pressure', (t) => {
   const pool = new BufferPool();
   const pieces = Array.from({ length: 40 }, () => pool.take(4 * MIB).memory);
   for (const memory of pieces) pool.give(memory);
@@ -41,7 +41,7 @@ test('a segment of the largest size has memory of its own', (t) => {
   t.is(pool.bytes, 64 * MIB);
 });
 
-test('memory from elsewhere is not kept', (t) => {
+test('the buffer pool ignores memory that it did not allocate', (t) => {
   const pool = new BufferPool();
   pool.give(new Uint8Array(MIB));
   t.is(pool.bytes, 0);

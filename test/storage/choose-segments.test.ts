@@ -21,19 +21,19 @@ function chosen(log: Segment[]): number[] {
 const OLD = { liveBytes: BYTES - 100 };
 const PURGED = { purged: BYTES };
 
-test('a nearly live segment is copied once the purged records that it holds back outweigh that', (t) => {
+test('a nearly live segment is compacted once that lets enough purged records be dropped', (t) => {
   t.deepEqual(chosen(logOf(OLD, { liveBytes: 0.9 * BYTES, purged: 0.1 * BYTES })), []);
   t.deepEqual(chosen(logOf(OLD, PURGED)), [0]);
   t.deepEqual(chosen(logOf(PURGED, { liveBytes: BYTES, late: true })), [1]);
 });
 
-test('what has died in a copy since it was made holds back only later records', (t) => {
+test('dead records in a compacted segment block only the dropping of purged records newer than it', (t) => {
   const log = logOf({ ...OLD, cleanLsn: 250 }, PURGED, PURGED);
   t.deepEqual([hidesNothing(log, [log[1]]), hidesNothing(log, [log[1], log[2]])], [true, false]);
   t.deepEqual(chosen(log), [1]);
   t.deepEqual(chosen(logOf({ ...OLD, cleanLsn: 350 }, OLD, PURGED, PURGED)), [1]);
 });
 
-test('purged records are not copied in vain while a copy awaits its file', (t) => {
+test('segments of purged records are not compacted until the last compacted segment is durable', (t) => {
   t.deepEqual(chosen(logOf({ liveBytes: BYTES, awaitsFile: true }, PURGED, PURGED)), []);
 });

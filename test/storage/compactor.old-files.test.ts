@@ -5,7 +5,7 @@ import { StorageWorld } from '../harness/support/storage-world.js';
 
 const FILLER = 'x'.repeat(1000);
 
-/** The disk never has room for the first copy, which is larger than those that follow. */
+/** The disk never has space for the first compacted segment, which is larger than the later ones. */
 function withoutFirstCopy(disk: Disk): Disk {
   const replaceLater = disk.replaceLater.bind(disk);
   disk.replaceLater = (path, bytes, done) => {
@@ -16,8 +16,8 @@ function withoutFirstCopy(disk: Disk): Disk {
 }
 
 /**
- * An old value lay dead in a segment that was compacted, but whose copy was not on the disk yet, so that its file still
- * counted. The purged tombstone that hides the value lay in another one, and was dropped with it.
+ * A dead value is in a segment that was compacted. The output is not on disk yet, so recovery still reads the old file.
+ * The purged tombstone that hides the value is in another segment, and must not be dropped meanwhile.
  */
 test('a purged tombstone outlives the files of older segments, not only their memory', (t) => {
   const world = new StorageWorld(1, { partitions: 1 });

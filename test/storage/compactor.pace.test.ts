@@ -6,7 +6,7 @@ const KEYS = 20_000;
 const TURN_WRITES = 1000;
 const VALUE = 'x'.repeat(100);
 
-test('compaction keeps up with long turns, in which a timer has one chance only', (t) => {
+test('compaction keeps up when event-loop turns are long and timers fire rarely', (t) => {
   const world = new StorageWorld(1, { durability: 'none' });
   let counter = 0;
   let peakBytes = 0;
@@ -21,12 +21,12 @@ test('compaction keeps up with long turns, in which a timer has one chance only'
     if (turn > 60) peakBytes = Math.max(peakBytes, world.store.stats().segmentBytes);
   }
   const { liveBytes } = world.store.stats();
-  // Twice what is live, and four segments: the active one, the copy, and its two victims.
+  // Twice the live data, and four segments: the active one, the compaction output, and its two sources.
   t.true(peakBytes <= 2 * liveBytes + 4 * SMALL_SEGMENT_BYTES, `${peakBytes} bytes for ${liveBytes} live`);
   for (let key = 0; key < KEYS; key++) t.is(world.get(`key-${key}`), VALUE);
 });
 
-test('a few megabytes that are overwritten over and over take less than twice as much once writers rest', (t) => {
+test('a small, often overwritten data set takes less than twice its size once writes stop', (t) => {
   const segmentBytes = 16 * 1024 * 1024;
   const world = new StorageWorld(2, {
     segmentBytes,
@@ -45,7 +45,7 @@ test('a few megabytes that are overwritten over and over take less than twice as
   t.true(accountedBytes < 2 * liveBytes, `${accountedBytes} bytes in memory for ${liveBytes} live`);
 });
 
-test('segments that were filled when there was less data are not copied for being small', (t) => {
+test('segments that were filled when there was less data are not merged for being small', (t) => {
   const world = new StorageWorld(3, { durability: 'none', segmentBytes: 16 * 1024 * 1024 });
   // Enough for segments of eight times the first size.
   const value = 'x'.repeat(100_000);

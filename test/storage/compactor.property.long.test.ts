@@ -34,14 +34,14 @@ function randomStep(random: SimRandom): Step {
   return { kind: 'crash', powerLoss: random.chance(0.7) };
 }
 
-/** A store under compaction, the slow one beside it, and how much compaction there was. */
+/** A store under compaction, its reference model, and how much compaction there was. */
 class Run {
   readonly world: StorageWorld;
   readonly model: StorageModel = new StorageModel();
   readonly metas: Map<string, { value: string; lsn: number }[]> = new Map();
   readonly used = new Set<number>();
   counter = 10;
-  /** A node refuses what comes with a stamp at or below its floor. */
+  /** A node refuses versions with a stamp at or below its purge watermark. */
   watermark = 0;
   compacted = 0;
   savedBytes = 0;
@@ -127,7 +127,7 @@ class Run {
 }
 
 for (const durability of ['sync', 'interval'] as const) {
-  test(`${durability}: whatever compaction does and whenever it crashes, every key keeps its newest version`, (t) => {
+  test(`${durability}: every key keeps its newest version through random compactions and crashes`, (t) => {
     let compacted = 0;
     let recycled = 0;
     let savedBytes = 0;

@@ -27,7 +27,7 @@ function bytesOnDisk(world: StorageWorld): number {
     .reduce((sum, path) => sum + (world.image.file(path)?.size ?? 0), 0);
 }
 
-test('a log that is overwritten over and over stays below twice what is live, in memory and on disk', (t) => {
+test('a log that is overwritten over and over stays below twice its live data, in memory and on disk', (t) => {
   const world = new StorageWorld(1, { segmentBytes: 256 * 1024 });
   let peakMemory = 0;
   let peakDisk = 0;
@@ -45,7 +45,7 @@ test('a log that is overwritten over and over stays below twice what is live, in
     }
   }
   const { liveBytes } = world.store.stats();
-  // Two files ready, one spare and the one being filled are a third of these few data.
+  // Two files ready, one spare and the one being filled are a third of this small data set.
   t.true(peakMemory < 2 * liveBytes, `memory ${peakMemory / liveBytes}`);
   t.true(peakDisk < 2 * liveBytes + 4 * 256 * 1024, `disk ${peakDisk / liveBytes}`);
   t.true(world.metric('compaction_copied_bytes_total') < counter * 150 * 0.9, 'write amplification below 1.9');
@@ -77,7 +77,7 @@ test('a power cut at any moment of compaction, of its manifests and of the reuse
   t.true(compacted > 200, `only ${compacted} groups were compacted`);
 });
 
-test('a cursor misses nothing that is newest, wherever it stands when compaction moves records', (t) => {
+test('a cursor misses no live record, at whatever position compaction overtakes it', (t) => {
   const world = new StorageWorld(2);
   const model = new StorageModel();
   let counter = overwrite(world, model, 300, 1);
@@ -104,7 +104,7 @@ test('a cursor misses nothing that is newest, wherever it stands when compaction
   }
 });
 
-test('on a full disk compaction waits, nothing is lost, and it goes on when there is space', (t) => {
+test('on a full disk compaction waits, nothing is lost, and it resumes when there is space', (t) => {
   const world = new StorageWorld(3);
   const model = new StorageModel();
   const counter = overwrite(world, model, 600, 1);
@@ -134,7 +134,7 @@ test('on a full disk compaction waits, nothing is lost, and it goes on when ther
   model.check(world);
 });
 
-test('a failed sync of a copy or of a manifest ends the store, and nothing is lost', (t) => {
+test('a failed sync of a compacted segment or a manifest stops the store, and nothing is lost', (t) => {
   let ended = 0;
   for (let seed = 0; seed < 30; seed++) {
     const world = new StorageWorld(seed);

@@ -16,7 +16,7 @@ import { bytesOf, viewOf } from '../harness/support/storage-world.js';
 
 const GENERATION_SECOND = 2 ** 20 + 1;
 
-test('a counter and a key of the same name, or the same bytes and hash, never meet', (t) => {
+test('a counter and a key stay separate, even with the same name or the same bytes and hash', (t) => {
   const store = new CounterStore(1, 1);
   store.add('hits', 5n);
   t.is(store.world.get('hits'), undefined);
@@ -48,7 +48,7 @@ test('a counter and a key of the same name, or the same bytes and hash, never me
   t.deepEqual([keys, all], [2, 3]);
 });
 
-test('after a crash a node goes on with the entry that stands in its log', (t) => {
+test('after a crash a node continues the counter entry in its log', (t) => {
   for (const powerLoss of [false, true]) {
     const store = new CounterStore(2, 7);
     for (let round = 0; round < 30; round++) store.add('hits', -2n);
@@ -62,7 +62,7 @@ test('after a crash a node goes on with the entry that stands in its log', (t) =
   }
 });
 
-test('an older state of an entry is no refusal: a newer one holds all of it', (t) => {
+test('an older state of a counter entry is not reported as refused, since the newer one includes it', (t) => {
   const from = new CounterStore(3, 1);
   const to = new CounterStore(4, 2);
   from.add('hits', 1n);
@@ -72,7 +72,7 @@ test('an older state of an entry is no refusal: a newer one holds all of it', (t
   t.deepEqual(to.entries('hits'), ['1/0 @2 +2 -0']);
 });
 
-test('an entry below the floor of its partition is taken in: entries are never deleted', (t) => {
+test('a counter entry below the purge watermark is stored, since entries are never deleted', (t) => {
   const from = new CounterStore(5, 1);
   const to = new CounterStore(6, 2, { partitions: 1 });
   from.add('hits', 1n);
@@ -90,7 +90,7 @@ test('an entry below the floor of its partition is taken in: entries are never d
   );
 });
 
-test('a dropped partition is counted in another generation from then on, across a crash too', (t) => {
+test('counter entries of a dropped partition use a new generation, also after a crash', (t) => {
   const store = new CounterStore(7, 1);
   const peer = new CounterStore(8, 2);
   store.add('hits', 10n);
@@ -102,7 +102,7 @@ test('a dropped partition is counted in another generation from then on, across 
   store.world.settle();
   store.restart(true);
   t.is(store.value('hits'), 0n);
-  // Counted before what the peer holds has come back.
+  // Incremented before the peer's entries have come back.
   store.clock = 50;
   store.add('hits', 1n);
   store.catchUp(peer);
@@ -112,18 +112,18 @@ test('a dropped partition is counted in another generation from then on, across 
   t.deepEqual(peer.entries('hits'), whole);
 });
 
-test('an entry of this node that comes back from a peer, and is not held here, is not continued', (t) => {
+test('a node stops adding to its own counter entry when a peer sends a state of it that the node lacks', (t) => {
   const first = new CounterStore(9, 1);
   const peer = new CounterStore(10, 2);
   first.add('hits', 10n);
   peer.catchUp(first);
-  // A log that never knew of it: what a node restored from an old copy would have.
+  // A log without the entry, as after a restore from an old backup.
   const second = new CounterStore(11, 1);
   second.catchUp(peer);
   second.clock = 70;
   second.add('hits', 1n);
   t.deepEqual(second.entries('hits'), ['1/0 @1 +10 -0', `1/${GENERATION_SECOND} @71 +1 -0`]);
-  // It says so in the log before the entry itself is there.
+  // The new generation is logged before the entry.
   const cursor = second.world.store.logCursor(0);
   const kinds: number[] = [];
   while (cursor.next()) kinds.push(cursor.kind);
@@ -134,7 +134,7 @@ test('an entry of this node that comes back from a peer, and is not held here, i
   t.deepEqual(second.entries('hits').length, 2);
 });
 
-test('an entry that is damaged in memory is not counted with', (t) => {
+test('reading a counter entry that is damaged in memory stops the node', (t) => {
   for (const byte of [8, 20, 21, 38, 50]) {
     const store = new CounterStore(12, 1);
     store.add('hits', 3n);
@@ -148,7 +148,7 @@ test('an entry that is damaged in memory is not counted with', (t) => {
   }
 });
 
-test('a damaged stamp of an entry contradicts no other state: it ends the node', (t) => {
+test('a damaged stamp of a counter entry is reported as memory damage, not as a contradiction', (t) => {
   const one = new CounterStore(17, 1);
   const peer = new CounterStore(18, 2);
   one.add('hits', 3n);
@@ -163,7 +163,7 @@ test('a damaged stamp of an entry contradicts no other state: it ends the node',
   );
 });
 
-test('states of one entry that contradict each other end the node before anything is stored', (t) => {
+test('contradictory states of one counter entry stop the node before anything is stored', (t) => {
   for (const [left, right] of [
     [5n, 4n],
     [5n, -5n],
@@ -181,7 +181,7 @@ test('states of one entry that contradict each other end the node before anythin
   }
 });
 
-test('compaction keeps the newest state of every entry, and nothing else of it', (t) => {
+test('compaction keeps only the newest state of each counter entry', (t) => {
   const store = new CounterStore(16, 1);
   const names = Array.from({ length: 20 }, (_, index) => `counter ${index}`);
   for (let round = 0; round < 400; round++) {
@@ -196,7 +196,7 @@ test('compaction keeps the newest state of every entry, and nothing else of it',
   for (const name of names) t.deepEqual(store.value(name), 400n);
 });
 
-test('an entry of another shape, or that its node did not write, is refused', (t) => {
+test('a counter entry is refused if it is malformed or its node did not write it', (t) => {
   const bytes = bytesOf('a name and more, and so on');
   for (const [keyLength, valueLength, node] of [
     [10, 16, 1],
@@ -212,7 +212,7 @@ test('an entry of another shape, or that its node did not write, is refused', (t
   }
 });
 
-test('pages name a counter once that has more entries than a window takes, and the counters behind it', (t) => {
+test('a scan lists a counter once even if its entries overflow the scan window, and lists the later ones', (t) => {
   const store = new CounterStore(17, 1, { partitions: 1 });
   const list = new CounterEntryList();
   for (let node = 1; node <= 2000; node++) list.push(node, 0, node, 0, 1, 0, 0);

@@ -12,7 +12,7 @@ function tracked(): StorageWorld {
   return world;
 }
 
-/** The keys that one pass of the hand over the whole partition offers. */
+/** The eviction candidates from one pass of the clock hand over the whole partition. */
 function pass(world: StorageWorld): string[] {
   const { candidates } = world.store;
   const found: string[] = [];
@@ -35,7 +35,7 @@ function evict(world: StorageWorld, key: string): void {
   world.delete(key, counter, node);
 }
 
-test('a key that was only written is spared one pass of the hand, one that was read two', (t) => {
+test('the eviction clock spares a written key for one pass, and a read key for two', (t) => {
   const world = tracked();
   const keys = Array.from({ length: 500 }, (_, index) => `key ${index}`).sort();
   for (const [index, key] of keys.entries()) world.set(key, 'v', index + 1);
@@ -53,7 +53,7 @@ test('a key that was only written is spared one pass of the hand, one that was r
   t.deepEqual(pass(world), keys);
 });
 
-test('what is known of use follows its key when tables grow and keys are purged', (t) => {
+test('a key keeps its usage mark when tables grow and keys are purged', (t) => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 400 }), fc.infiniteStream(fc.nat(9)), (count, dice) => {
       const world = tracked();
@@ -81,7 +81,7 @@ test('what is known of use follows its key when tables grow and keys are purged'
   );
 });
 
-test('nothing is offered that is deleted, and nothing at all when uses are not tracked', (t) => {
+test('deleted keys are no eviction candidates, and there are none unless use is tracked', (t) => {
   const world = tracked();
   world.set('a', 'v', 1);
   world.set('b', 'v', 2);
@@ -94,7 +94,7 @@ test('nothing is offered that is deleted, and nothing at all when uses are not t
   t.deepEqual([pass(plain), pass(plain)], [[], []]);
 });
 
-test('an eviction replaces exactly the value that it saw, whatever comes first, and after a restart too', (t) => {
+test('an eviction replaces exactly the value that it saw, in either arrival order and after a restart', (t) => {
   for (const order of ['value first', 'eviction first'] as const) {
     const world = new StorageWorld(3);
     world.untilRoom();
@@ -116,7 +116,7 @@ test('an eviction replaces exactly the value that it saw, whatever comes first, 
   }
 });
 
-test('versions are totally ordered, so replicas agree in whatever order they hear of them', (t) => {
+test('versions are totally ordered, so replicas agree in whatever order they receive them', (t) => {
   const version = fc.record({
     counter: fc.integer({ min: 0, max: 3 }),
     node: fc.integer({ min: 1, max: 2 }),
@@ -152,7 +152,7 @@ test('versions are totally ordered, so replicas agree in whatever order they hea
   );
 });
 
-test('a tombstone that comes in below the floor is not purged until a survey has seen it, not by a restart either', (t) => {
+test('a late tombstone below the watermark is not purged until a survey has seen it, even by a restart', (t) => {
   const world = new StorageWorld(5, { partitions: 1 });
   world.untilRoom();
   const purge = (lsn: number): number | undefined =>
@@ -176,7 +176,7 @@ test('a tombstone that comes in below the floor is not purged until a survey has
   t.false(world.find('old'));
 });
 
-test('a survey tells a replica that has an eviction below the floor from one that still has the value', (t) => {
+test('a purge survey distinguishes a replica with an eviction below the watermark from one with the value', (t) => {
   const [evicted, behind] = [6, 7].map((seed) => {
     const world = new StorageWorld(seed, { partitions: 1 });
     world.set('old', 'v', 10);

@@ -41,7 +41,7 @@ function flagged(flags: number): (view: DataView) => void {
   return (view) => view.setUint32(20, (view.getUint32(20, true) & 0x1fffff) | (flags << 21), true);
 }
 
-test('a deadline is kept beside the value, in memory, over a restart and in what a peer takes in', (t) => {
+test('a value keeps its expiry in memory, across a restart and when replicated', (t) => {
   const world = new StorageWorld(1);
   world.untilRoom();
   world.set('plain', 'value', 2 ** 40);
@@ -70,7 +70,7 @@ test('a deadline is kept beside the value, in memory, over a restart and in what
   t.false(isExpired(world.store.found.view, world.store.found.offset, Number.MAX_SAFE_INTEGER));
 });
 
-test('a value that expires may be empty, and a plain value over it has no deadline', (t) => {
+test('a value that expires may be empty, and overwriting it without an expiry clears the expiry', (t) => {
   const world = new StorageWorld(1);
   world.untilRoom();
   world.set('key', '', 1, 1, DEADLINE_MS);
@@ -81,7 +81,7 @@ test('a value that expires may be empty, and a plain value over it has no deadli
   t.is(world.store.found.expiresAtMs, 0);
 });
 
-test('unknown flags, and a deadline where none can be, are refused from a peer', (t) => {
+test('a peer\'s records with unknown flags or an invalid expiry are refused', (t) => {
   const world = new StorageWorld(1);
   const peer = new StorageWorld(2);
   world.untilRoom();
@@ -102,7 +102,7 @@ test('unknown flags, and a deadline where none can be, are refused from a peer',
   t.is(peer.store.lastLsn, 0);
 });
 
-test('a log with an unknown flag is refused at a start', (t) => {
+test('a log with an unknown flag is refused at start-up', (t) => {
   const world = new StorageWorld(1);
   world.untilRoom();
   world.set('key', 'value', 1);
@@ -118,7 +118,7 @@ test('a log with an unknown flag is refused at a start', (t) => {
   t.is(error?.code, 'unsupported-format');
 });
 
-test('a value that expires is described with its deadline', (t) => {
+test('a log dump shows the expiry of a value', (t) => {
   const world = new StorageWorld(1);
   world.set('a', 'plain', 1);
   world.set('b', 'passing', 2, 1, DEADLINE_MS);

@@ -44,7 +44,7 @@ test('the index agrees with a Map, whatever hashes the keys have and in whatever
   );
 });
 
-test('a next version leaves the store as any other way to append it does, byte for byte', (t) => {
+test('appendNext leaves the store byte for byte as append does', (t) => {
   const write = fc.record({
     key: fc.nat(12),
     value: fc.option(fc.string({ maxLength: 40 }), { nil: undefined }),
@@ -68,7 +68,7 @@ test('a next version leaves the store as any other way to append it does, byte f
   );
 });
 
-test('a next version is refused for a key that was not looked up last, and with a stamp that is not the next', (t) => {
+test('appendNext throws for a key that was not looked up last, and for a stamp that is not higher', (t) => {
   const world = new StorageWorld(1, { durability: 'none' });
   world.set('a', 'first', 10);
   world.set('b', 'first', 5);
@@ -81,7 +81,7 @@ test('a next version is refused for a key that was not looked up last, and with 
   t.throws(() => append(10), { message: /not above/ });
 });
 
-/** The log, what counts as live, and the tables for comparison. */
+/** The log, its live records, and the anti-entropy digests. */
 function contentsOf(store: Store): unknown {
   const records: Uint8Array[] = [];
   const live: number[] = [];
@@ -171,7 +171,7 @@ function slowHash(view: DataView): number {
   return Number(hash ^ (hash >> 16n));
 }
 
-test('warming keys, known and unknown, changes nothing', (t) => {
+test('prefetching keys, known and unknown, changes nothing', (t) => {
   const world = new StorageWorld(1);
   const hashes = new Float64Array(64);
   for (let round = 0; round < 30; round++) {

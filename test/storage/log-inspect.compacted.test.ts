@@ -3,7 +3,7 @@ import { COPY_ID_FIRST } from '../../src/storage/log/segment-header.js';
 import { verifySegment } from '../../src/storage/recovery/log-inspect.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
-test('log verify reads a segment that compaction made: its records keep their LSNs, so there are gaps', (t) => {
+test('log verify accepts the LSN gaps in a compacted segment', (t) => {
   const world = new StorageWorld(1);
   let counter = 0;
   for (let round = 0; round < 20; round++) {

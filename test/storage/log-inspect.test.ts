@@ -14,7 +14,7 @@ function closedSegment(): Uint8Array {
   return world.image.file('log/0000000000000001.seg')?.content() ?? new Uint8Array(0);
 }
 
-test('a sound segment is described record by record', (t) => {
+test('an intact segment is described record by record', (t) => {
   const bytes = closedSegment();
   const report = verifySegment(bytes);
   t.is(report.problem, undefined);
@@ -31,7 +31,7 @@ test('a sound segment is described record by record', (t) => {
   t.is(Buffer.from(records.find(({ lsn, kind }) => lsn === 4 && kind === 'value')?.value ?? []).toString(), 'second');
 });
 
-test('a flipped bit is reported where it lies, as damage when a later batch proves the record', (t) => {
+test('a flipped bit is reported as damage, with its offset, if a later batch proves the record durable', (t) => {
   const bytes = closedSegment();
   const first = [...dumpSegment(bytes)].find(({ kind }) => kind === 'value');
   const offset = first?.offset ?? 0;
@@ -41,7 +41,7 @@ test('a flipped bit is reported where it lies, as damage when a later batch prov
   t.is(problem?.offset, offset);
 });
 
-test('what nothing proves is a torn tail', (t) => {
+test('an invalid record that no later batch proves durable is reported as a torn tail', (t) => {
   const bytes = closedSegment();
   const closing = [...dumpSegment(bytes)].at(-1);
   bytes[(closing?.offset ?? 0) + 30] ^= 1;
@@ -50,7 +50,7 @@ test('what nothing proves is a torn tail', (t) => {
   t.is(report.records, 4);
 });
 
-test('files that are no segments are refused with a reason', (t) => {
+test('files that are not segments are refused with a reason', (t) => {
   t.is(verifySegment(new Uint8Array(10)).problem?.offset, 0);
   t.is(verifySegment(new Uint8Array(1000).fill(1)).problem?.kind, 'damage');
   t.is(verifySegment(new Uint8Array(1000)).problem, undefined);

@@ -5,17 +5,17 @@ import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-/** What leaves a node arrives after exactly this time, so that the clients' clock tells when it left. */
+/** A fixed network latency, so that a reply's arrival time shows when it was sent. */
 const LATENCY_MS = 0.25;
 const STEADY = { latencyMsMin: LATENCY_MS, latencyMsMax: LATENCY_MS, jitterMs: 0, splitChance: 0, retainChance: 0 };
-/** Requests that are always under way. */
+/** Requests that are always in flight. */
 const PIPELINED = 8;
 const ENDS_WITHIN_MS = 1000;
 
-// Real processes show that they end at all (test/system/fault/disk.long.test.ts); how soon, only a clock that waits for nobody can tell.
+// test/system/fault/disk.long.test.ts shows that real processes exit. Only a simulated clock can show how soon.
 
 for (const nodes of [1, 3]) {
-  test(`a node whose sync fails ends within a second and acknowledges nothing after, one of ${nodes}`, (t) => {
+  test(`a node whose sync fails exits within a second and acknowledges nothing more, in a cluster of ${nodes}`, (t) => {
     for (let seed = 1; seed <= 20; seed++) {
       const world = new SimWorld(seed);
       Object.assign(world.network.behaviour, STEADY);

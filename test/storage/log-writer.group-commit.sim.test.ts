@@ -26,13 +26,13 @@ async function meanMs(operation: (client: Client, index: number) => Promise<unkn
   return takenMs / OPERATIONS;
 }
 
-test('a write is made durable by its replicas when it comes, also when nothing else happens there', async (t) => {
+test('idle replicas sync a write as soon as it arrives', async (t) => {
   const mean = await meanMs((client, index) => client.set(`key ${index}`, 'value'));
   t.log(`${mean.toFixed(1)} ms`);
   t.true(mean < MEAN_MS_MAX, `${mean} ms`);
 });
 
-test('so is what an acceptor accepts', async (t) => {
+test('idle acceptors sync an accepted state as soon as it arrives', async (t) => {
   const mean = await meanMs((client) => client.counter('hits').add(1n, { consistency: 'serial' }));
   t.log(`${mean.toFixed(1)} ms`);
   t.true(mean < MEAN_MS_MAX, `${mean} ms`);

@@ -5,7 +5,7 @@ import { StorageError } from '../../src/storage/log/storage-error.js';
 import { SimFile } from '../harness/simulator/world/sim-file.js';
 import { SMALL_SEGMENT_BYTES, StorageWorld } from '../harness/support/storage-world.js';
 
-test('a failed sync acknowledges nothing and ends the store', (t) => {
+test('a failed sync acknowledges nothing and stops the store', (t) => {
   const world = new StorageWorld(1);
   world.set('a', 'x', 1);
   world.settle();
@@ -28,7 +28,7 @@ test('a failed sync acknowledges nothing and ends the store', (t) => {
   t.not(world.store.admission(64, RecordKind.value), 'ok');
 });
 
-test('after a failed sync and a restart, what the page cache shows is made durable in another file', (t) => {
+test('after a failed sync and a restart, records from the page cache are made durable in another file', (t) => {
   for (let seed = 0; seed < 20; seed++) {
     const world = new StorageWorld(seed);
     for (let key = 0; key < 60; key++) world.set(`before ${key}`, 'x'.repeat(500), key + 1);
@@ -49,7 +49,7 @@ test('after a failed sync and a restart, what the page cache shows is made durab
   }
 });
 
-test('a write error ends the store and acknowledges nothing', (t) => {
+test('a write error stops the store and acknowledges nothing', (t) => {
   const world = new StorageWorld(2);
   world.untilRoom();
   const lsn = world.set('a', 'x', 1);
@@ -65,7 +65,7 @@ test('a write error ends the store and acknowledges nothing', (t) => {
   t.is(world.get('a'), 'again');
 });
 
-test('a full disk refuses writes before anything is stored, reads go on, and writing resumes by itself', (t) => {
+test('a full disk refuses writes before anything is stored, reads continue, and writing resumes by itself', (t) => {
   const world = new StorageWorld(3, {}, (image) => {
     image.behaviour.capacityBytes = 3 * SMALL_SEGMENT_BYTES + 1000;
   });
@@ -100,7 +100,7 @@ test('a full disk refuses writes before anything is stored, reads go on, and wri
   t.is(world.get(`key ${count - 1}`), 'v'.repeat(1000));
 });
 
-test('a disk that is full from the start takes meta records into memory and data once there is space', (t) => {
+test('a store opened on a full disk keeps meta records in memory, and accepts data once there is space', (t) => {
   const world = new StorageWorld(4, {}, (image) => {
     image.behaviour.capacityBytes = 1000;
   });

@@ -32,7 +32,7 @@ function flip({ cluster }: Running, name: string, key: string, byte: number, bit
   flipInMemory(place, byte, bit);
 }
 
-/** The node has ended for its damaged memory, and is started again. */
+/** Restarts a node that has exited because of damaged memory. */
 function startAgain({ cluster, world }: Running, name: string): string {
   const ended = world.runUntil(() => !world.isRunning(name), world.nowMs + FOUND_WITHIN_MS);
   const { message = '' } = cluster.fatal.get(name) ?? {};
@@ -43,7 +43,7 @@ function startAgain({ cluster, world }: Running, name: string): string {
   return message;
 }
 
-test('a node whose memory is damaged ends, says where, and holds everything once it is started again', (t) => {
+test('a node with damaged memory exits, reports the location, and has all its data after a restart', (t) => {
   // A flip in the checksum, the length, the kind, the stamp, the key, the value.
   for (const byte of [8, 20, 32]) {
     const run = running(byte);
@@ -67,7 +67,7 @@ function answerOf(
   return answer;
 }
 
-/** Of a record: its length, its kind, the length of its key, the first bytes of key and value. */
+/** Offsets of bytes in a record where a flipped bit would change the result of a read. */
 const TELLING = [10, 12, 30];
 
 for (const [name, level] of [
@@ -87,8 +87,8 @@ for (const [name, level] of [
 }
 
 /**
- * A write is stamped above what its key has. That was believed as it lay in memory: one bit, and the clocks of all nodes
- * stood where no client's counter is taken any more, for good.
+ * A write is stamped above its key's current stamp. If that were trusted unverified, one flipped bit would push the
+ * Lamport clocks of all nodes so far ahead that no client's counter is ever accepted again.
  */
 test('a flipped bit in the stamp of a key moves no clock when the key is written', (t) => {
   for (const name of ['n1', 'n2']) {
@@ -100,7 +100,7 @@ test('a flipped bit in the stamp of a key moves no clock when the key is written
       const clock = run.cluster.node(each).lamport?.current ?? 0;
       t.true(clock < 2 ** 32, `the clock of ${each} stands at ${clock}`);
     }
-    // A node that starts goes on from the end of its lease: the first write lets the others extend theirs.
+    // A restarted node continues from the end of its clock lease. The first write lets the others extend theirs.
     run.session.set('n1', 'other', '');
     run.world.run(run.world.nowMs + 1000);
     t.is(run.session.set('n1', 'key-7', 'third', LEVEL.all).error, undefined);

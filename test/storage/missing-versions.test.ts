@@ -17,7 +17,7 @@ const tombstone = (hash: number, counter: number): AuditVersion => ({
   kind: RecordKind.tombstone,
 });
 
-test('what the peer holds alone, or in a newer version, is missing; what is older there is not', (t) => {
+test('a peer\'s version counts as missing if it is newer or its key is absent here, but not if it is older', (t) => {
   const own = [value(1, 10), value(2, 10), value(3, 10, 2)];
   const theirs = [value(1, 10), value(2, 11), value(3, 10, 1), value(4, 1)];
   t.deepEqual(missingVersions(own, theirs, NO_WATERMARK), [value(2, 11), value(4, 1)]);
@@ -29,7 +29,7 @@ test('two keys of one hash do not hide each other', (t) => {
   t.deepEqual(missingVersions([value(1, 20), value(1, 30)], [value(1, 10)], NO_WATERMARK), [value(1, 10)]);
 });
 
-test('a tombstone that was purged here is not fetched again, one above the floor is', (t) => {
+test('a tombstone that was purged here is not fetched again, but one above the watermark is', (t) => {
   const watermark = { counter: 44, node: 1, cutoffMs: 0 };
   t.deepEqual(missingVersions([], [tombstone(1, 44), tombstone(2, 45)], watermark), [tombstone(2, 45)]);
   // This replica holds an older value: the tombstone still has to hide it.

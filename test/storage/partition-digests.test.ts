@@ -33,7 +33,7 @@ function newest(list: readonly Version[]): string {
   return [...held].sort(([a], [b]) => a - b).join();
 }
 
-test('tables are equal exactly when the newest versions are, whatever came in what order', (t) => {
+test('digest tables are equal exactly when the newest versions are, in any arrival order', (t) => {
   const property = fc.property(versions, versions, fc.nat(), (left, extra, turn) => {
     const one = new StorageWorld(1, { durability: 'none', partitions: PARTITIONS });
     const other = new StorageWorld(2, { durability: 'none', partitions: PARTITIONS });
@@ -47,7 +47,7 @@ test('tables are equal exactly when the newest versions are, whatever came in wh
   fc.assert(property, { numRuns: 200 });
 });
 
-test('tables are the same after recovery', (t) => {
+test('digest tables are the same after recovery', (t) => {
   const property = fc.property(versions, (list) => {
     const world = new StorageWorld(3, { partitions: PARTITIONS });
     for (const version of list) apply(world, version);

@@ -52,7 +52,7 @@ const step = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('churn'), key: fc.nat(0), counter: fc.constant(0) }) },
 );
 
-test('a dropped partition holds what came since, whatever has a higher stamp in the log, through crashes and compaction', (t) => {
+test('a dropped partition keeps later writes even with lower stamps, through crashes and compaction', (t) => {
   fc.assert(
     fc.property(fc.nat(1000), fc.array(step, { minLength: 5, maxLength: 40 }), (seed, steps) => {
       const world = new StorageWorld(seed, { partitions: PARTITIONS });
@@ -90,7 +90,7 @@ test('a dropped partition holds what came since, whatever has a higher stamp in 
             break;
           }
           case 'churn':
-            // Fills segments with what is dead soon, so that compaction moves the rest.
+            // Fills segments with short-lived records, so that compaction moves the rest.
             for (let round = 0; round < 40; round++) world.set('churn', 'x'.repeat(8000), 100 + churned++);
             world.settle();
             world.run(2000);
@@ -127,7 +127,7 @@ test('a dropped partition holds what came since, whatever has a higher stamp in 
   );
 });
 
-test('a dropped partition has no floor, and that of an earlier time does not come back with a restart', (t) => {
+test('dropping a partition resets its purge watermark, also across a restart', (t) => {
   const world = new StorageWorld(1, { partitions: 1 });
   world.delete('gone', 40);
   world.settle();
@@ -146,7 +146,7 @@ test('a dropped partition has no floor, and that of an earlier time does not com
   t.true(world.store.highestLamportCounter() >= 40, 'no stamp is given twice');
 });
 
-test('dropping gives the memory of the index back', (t) => {
+test('dropping a partition frees its index memory', (t) => {
   const world = new StorageWorld(1, { partitions: 1 });
   const before = world.store.stats().indexBytes;
   for (let key = 0; key < 3000; key++) world.set(`key-${key}`, 'x', key + 1);

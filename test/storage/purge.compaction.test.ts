@@ -5,8 +5,8 @@ import { StorageWorld } from '../harness/support/storage-world.js';
 const FILLER = 'x'.repeat(1000);
 
 /**
- * The trace of docs/design/replication.md#purged-tombstones-stay-in-the-log: an old version of `k` lies dead in a segment
- * that stays, the version that hides it in one that is compacted away. `hide` appends the latter.
+ * The trace of docs/design/replication.md#purged-tombstones-stay-in-the-log: a dead version of `k` is in a segment
+ * that stays, and the version that hides it in one that is compacted away. `hide` appends the latter.
  */
 function compactedBehind(seed: number, hide: (world: StorageWorld, counter: number) => void): StorageWorld {
   const world = new StorageWorld(seed, { partitions: 1 });
@@ -29,7 +29,7 @@ function compactedBehind(seed: number, hide: (world: StorageWorld, counter: numb
   return world;
 }
 
-test('a purged tombstone that compaction moved goes on hiding what older segments hold', (t) => {
+test('a purged tombstone still hides versions in older segments after compaction', (t) => {
   const world = compactedBehind(1, (store, counter) => store.delete('k', counter));
   t.false(world.find('k'));
   for (const powerLoss of [true, false]) {
@@ -40,7 +40,7 @@ test('a purged tombstone that compaction moved goes on hiding what older segment
   }
 });
 
-test('a purged expired value does so too', (t) => {
+test('a purged expired value still hides versions in older segments after compaction', (t) => {
   const world = compactedBehind(2, (store, counter) => store.set('k', 'expired', counter, 1, 4000));
   t.false(world.find('k'));
   for (const powerLoss of [true, false]) {
@@ -51,7 +51,7 @@ test('a purged expired value does so too', (t) => {
   }
 });
 
-test('so does a purged serial state, deleted or expired', (t) => {
+test('a purged serial state, deleted or expired, still hides older versions after compaction', (t) => {
   for (const [value, expiresAtMs] of [
     [undefined, 0],
     ['expired', 4000],

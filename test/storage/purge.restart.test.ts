@@ -12,7 +12,7 @@ const FIRST_SEED = Number(process.env.MEMDB_PURGE_SEED ?? 100);
 const STEPS = 500;
 const PARTITIONS = 4;
 
-/** Copies and manifests come to the disk in any order: some take long. */
+/** Delays some writes, so that compacted segments and manifests reach the disk in any order. */
 function withLateFiles(disk: Disk, random: SimRandom): Disk {
   const replaceLater = disk.replaceLater.bind(disk);
   disk.replaceLater = (path, bytes, done) => {
@@ -68,7 +68,7 @@ function run(seed: number): number {
   return purged;
 }
 
-test('what was deleted and purged stays away, whatever is copied, kept for a snapshot and lost in a crash', (t) => {
+test('purged keys stay deleted through compactions, snapshots and crashes', (t) => {
   let purged = 0;
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     try {

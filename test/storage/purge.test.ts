@@ -9,7 +9,7 @@ function watermarkAt(counter: number, cutoffMs: number): Watermark {
   return { counter, node: 0, cutoffMs, serial: { counter, forgotten: 0 } };
 }
 
-test('a purged tombstone is gone, its key answers with the floor, and what lies at or below is superseded by it', (t) => {
+test('a purged key has the watermark as its stamp, which supersedes versions at or below it', (t) => {
   const world = new StorageWorld(1, ONE);
   world.set('other', 'x', 30);
   world.set('gone', 'x', 40);
@@ -27,7 +27,7 @@ test('a purged tombstone is gone, its key answers with the floor, and what lies 
   t.is(world.get('gone'), 'written anew');
 });
 
-test('the floor stays below a tombstone that is kept for watchers, whatever its stamp', (t) => {
+test('the watermark stays below a tombstone that is kept for watchers, whatever its stamp', (t) => {
   const world = new StorageWorld(2, ONE);
   world.delete('a', 10);
   world.delete('b', 20);
@@ -40,7 +40,7 @@ test('the floor stays below a tombstone that is kept for watchers, whatever its 
   t.is(world.purge(), 2);
 });
 
-test('a purge that can erase nothing leaves the floor as it is', (t) => {
+test('a purge that can erase nothing leaves the watermark unchanged', (t) => {
   const world = new StorageWorld(3, ONE);
   const keptLsn = world.set('v', 'x', 5);
   world.delete('early stamp', 1);
@@ -49,7 +49,7 @@ test('a purge that can erase nothing leaves the floor as it is', (t) => {
   t.deepEqual(world.store.partitionVersions.watermarkOf(0), NO_WATERMARK);
 });
 
-test('a floor rises no higher than the counter that was surveyed', (t) => {
+test('a watermark rises no higher than the Lamport counter that was surveyed', (t) => {
   const world = new StorageWorld(3, ONE);
   world.delete('a', 19);
   world.delete('b', 20);
@@ -58,7 +58,7 @@ test('a floor rises no higher than the counter that was surveyed', (t) => {
   t.true(world.find('b'));
 });
 
-test('purged keys stay away after a power loss at any time, although older versions stand in the log', (t) => {
+test('purged keys stay deleted after a power loss at any time, although the log has older versions', (t) => {
   for (let seed = 0; seed < 40; seed++) {
     const world = new StorageWorld(seed, ONE);
     for (let key = 0; key < 30; key++) world.set(`k${key}`, 'dead', 100 + key);
@@ -67,7 +67,7 @@ test('purged keys stay away after a power loss at any time, although older versi
     world.settle();
     t.is(world.purge(), 20);
     world.store.commit();
-    // The floor may be durable by then, or not: the keys are deleted either way.
+    // The watermark may be durable by then, or not: the keys are deleted either way.
     world.run(seed % 4);
     world.crash({ powerLoss: true });
     world.open();
@@ -78,7 +78,7 @@ test('purged keys stay away after a power loss at any time, although older versi
   }
 });
 
-test('after a restart the clock is past every floor', (t) => {
+test('after a restart the Lamport clock is past every purge watermark', (t) => {
   const world = new StorageWorld(4, ONE);
   world.delete('k', 777);
   world.purge();
@@ -110,7 +110,7 @@ test('expired values are purged with the tombstones, those that have not expired
   );
 });
 
-test('a cutoff that was ahead of the time lets go of nothing later on that is not over', (t) => {
+test('an expiry cutoff from a clock that ran ahead does not make later purges erase unexpired values', (t) => {
   const world = new StorageWorld(5, ONE);
   world.set('passing', 'x', 10, 1, 5000);
   t.is(world.purge({ cutoffMs: 90_000 }), 1);
@@ -124,7 +124,7 @@ test('a cutoff that was ahead of the time lets go of nothing later on that is no
   t.false(world.find('lives'));
 });
 
-test('two replicas compare equal although one has purged and the other has not', (t) => {
+test('two replicas have equal digests although one has purged and the other has not', (t) => {
   const one = new StorageWorld(6, ONE);
   const other = new StorageWorld(7, ONE);
   for (const world of [one, other]) {
@@ -151,7 +151,7 @@ test('two replicas compare equal although one has purged and the other has not',
   );
 });
 
-test('a tombstone that comes below the floor, to a key that is held, is left out of comparisons', (t) => {
+test('anti-entropy ignores a tombstone that arrives below the watermark for a held key', (t) => {
   const world = new StorageWorld(8, ONE);
   const peer = new StorageWorld(9, ONE);
   for (const each of [world, peer]) {

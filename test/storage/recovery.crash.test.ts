@@ -4,7 +4,7 @@ import { StorageWorld } from '../harness/support/storage-world.js';
 
 class PowerCut extends Error {}
 
-/** A disk whose power goes before the call number `cutAt` that changes anything. */
+/** A disk that loses power before its modifying call number `cutAt`. */
 function cutBefore(disk: Disk, cutAt: number, counted: { calls: number }): Disk {
   const change = (): void => {
     if (counted.calls++ === cutAt) throw new PowerCut();
@@ -59,7 +59,7 @@ function cutBefore(disk: Disk, cutAt: number, counted: { calls: number }): Disk 
   };
 }
 
-/** A log over several segments whose last batches nothing proves, after an earlier crash. */
+/** A log over several segments whose last batches are not proven durable, after an earlier crash. */
 function crashedLog(seed: number): { world: StorageWorld; keys: number } {
   const world = new StorageWorld(seed, { durability: 'interval', syncIntervalMs: 20 });
   let keys = 0;

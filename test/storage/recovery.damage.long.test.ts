@@ -3,7 +3,7 @@ import { damageSample } from '../harness/damage/damage-sample.js';
 import { SAMPLE_NAMES } from '../harness/damage/log-sample.js';
 import { SEED } from '../harness/support/seed.js';
 
-/** All damages are `npm run recovery-exhaustive`; here each 389th. */
+/** This tries every 389th kind of damage; `npm run recovery-exhaustive` tries all. */
 const PARTS = 389;
 const part = SEED % PARTS || PARTS;
 

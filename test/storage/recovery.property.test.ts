@@ -40,7 +40,7 @@ interface Logged {
   readonly counter: number;
 }
 
-/** The slow, obvious store: a list of everything, in LSN order. */
+/** The reference model: a list of all records, in LSN order. */
 class Model {
   readonly log: (Logged | undefined)[] = [];
 
@@ -187,7 +187,7 @@ for (const crashFirst of [false, true]) {
     t.true(refused > 500, `${refused} were refused`);
   });
 
-  test(`every cut of ${kind} is recovered exactly or refused`, (t) => {
+  test(`every truncation of ${kind} is recovered exactly or refused`, (t) => {
     const { world, expected } = closedLog(crashFirst);
     const whole = world.image.backup();
     for (const path of world.image.paths()) {

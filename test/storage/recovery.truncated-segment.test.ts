@@ -4,10 +4,10 @@ import { StorageWorld } from '../harness/support/storage-world.js';
 const FILLER = 'x'.repeat(1000);
 
 /**
- * A start cuts a segment at the proven point and copies what lies behind it. Tombstones that went along were still counted
- * in what was left, which seemed to hold nothing dead any more: the purged tombstone of a value in it was dropped.
+ * Recovery truncates a segment at the point proven durable and copies the rest. If moved tombstones still counted for
+ * the truncated segment, it would seem to have no dead values, and a purged tombstone that hides one would be dropped.
  */
-test('a deleted value of a segment that a start has cut stays deleted', (t) => {
+test('a deleted value stays deleted after recovery truncates its segment', (t) => {
   const world = new StorageWorld(1, { partitions: 1 });
   let counter = 1;
   world.set('k', FILLER, counter++);

@@ -12,7 +12,7 @@ interface Run {
   readonly offset: number;
 }
 
-/** Everything that a store holds above an LSN, as it would be shipped: one run per segment, at an odd place of a frame. */
+/** A store's records above an LSN, as sent to a peer: one run per segment, at an arbitrary offset in a frame. */
 function runsOf(world: StorageWorld, afterLsn: number = 0, at: number = 28): Run[] {
   const cursor = world.store.logCursor(afterLsn);
   const runs: Run[] = [];
@@ -62,7 +62,7 @@ function pair(): { sender: StorageWorld; receiver: StorageWorld } {
   return { sender, receiver };
 }
 
-test('a run is stored as it was shipped, without the batch headers and meta records of the sender', (t) => {
+test('a peer\'s run of records is stored as sent, without the batch headers and meta records of the sender', (t) => {
   const { sender, receiver } = pair();
   sender.set('a', 'first', 1);
   sender.store.putMeta('secret', new Uint8Array(8));
@@ -86,7 +86,7 @@ test('a run is stored as it was shipped, without the batch headers and meta reco
   t.is(receiver.store.lastLsn, 4);
 });
 
-test('refusals are named one by one, with the stamp that supersedes', (t) => {
+test('each refused record is reported with the stamp that supersedes it', (t) => {
   const { sender, receiver } = pair();
   receiver.set('a', 'newer', 50, 7);
   sender.set('a', 'older', 10);
@@ -121,7 +121,7 @@ test('a repeated run counts as stored, and is not copied again', (t) => {
   t.is(receiver.get('key 30'), 'only new one');
 });
 
-test('every flipped bit of a run is refused and nothing of it is stored', (t) => {
+test('a run with any flipped bit is refused, and none of its records is stored', (t) => {
   const { sender, receiver } = pair();
   sender.set('a', 'first', 1);
   sender.set('b', 'second', 2);
@@ -142,7 +142,7 @@ test('every flipped bit of a run is refused and nothing of it is stored', (t) =>
   t.is(receiver.get('a'), undefined);
 });
 
-test('runs cross segment changes on both sides', (t) => {
+test('runs are stored across segment rollovers at sender and receiver', (t) => {
   const { sender, receiver } = pair();
   for (let key = 0; key < 300; key++) sender.set(`key ${key}`, `${key}`.repeat(200), key + 1);
   for (const run of runsOf(sender)) {
@@ -177,7 +177,7 @@ test('a record that no segment can hold is refused before anything is stored', (
   t.is(receiver.store.admission(SMALL_SEGMENT_BYTES, RecordKind.value), 'memory-full');
 });
 
-test('a run for which there is no room is not stored at all', (t) => {
+test('a run is not stored at all if the log has no space for it', (t) => {
   const sender = new StorageWorld(1);
   const receiver = new StorageWorld(2, {}, (image) => {
     image.behaviour.capacityBytes = 1000;
@@ -215,7 +215,7 @@ test('a cursor sees what is appended after it was made, and starts anywhere', (t
   }
 });
 
-test('the last room that is ready is for what other nodes send', (t) => {
+test('the last preallocated space is reserved for records from other nodes', (t) => {
   const segmentBytes = 1024 * 1024;
   const sender = new StorageWorld(1, { segmentBytes });
   sender.set('long', 'v'.repeat(200_000), 5);

@@ -38,7 +38,7 @@ function found(world: StorageWorld): { corrupt: number; repaired: number } {
   };
 }
 
-test('a bit that flips in memory, anywhere in a record, is found and named, and the log is read anew', (t) => {
+test('the scrub reports a bit flipped anywhere in a record in memory, and a restart rereads the log', (t) => {
   for (let seed = 0; seed < 36; seed++) {
     const world = filled(1);
     const random = new SimRandom(seed);
@@ -56,7 +56,7 @@ test('a bit that flips in memory, anywhere in a record, is found and named, and 
 });
 
 for (const compression of [false, true]) {
-  test(`what counts in a damaged file is copied to another: ${compression ? 'compressed' : 'plain'}`, (t) => {
+  test(`the live records of a damaged file are copied to a new one: ${compression ? 'compressed' : 'plain'}`, (t) => {
     for (let seed = 0; seed < 24; seed++) {
       const world = filled(2, compression);
       const random = new SimRandom(seed);
@@ -75,7 +75,7 @@ for (const compression of [false, true]) {
   });
 }
 
-test('the file that takes appends is compared too, and left when it is damaged', (t) => {
+test('the scrub checks the active segment\'s file too, and the log rolls over if it is damaged', (t) => {
   for (const isRestarted of [false, true]) {
     const world = new StorageWorld(1);
     for (let key = 0; key < 20; key++) world.set(`key ${key}`, textOf(key), key + 1);
@@ -96,7 +96,7 @@ test('the file that takes appends is compared too, and left when it is damaged',
   }
 });
 
-/** Opens the store anew on a disk that does this before it writes the file of a copy. */
+/** Reopens the store on a disk that calls `before` ahead of writing each compacted segment. */
 function openWithCopies(world: StorageWorld, before: (bytes: Uint8Array) => DiskErrorKind | undefined): void {
   world.close();
   world.wrapDisk = (disk) =>
@@ -116,7 +116,7 @@ function openWithCopies(world: StorageWorld, before: (bytes: Uint8Array) => Disk
   world.open();
 }
 
-test('a damaged file is called repaired once a start does without it', (t) => {
+test('a damaged file counts as repaired only once recovery no longer needs it', (t) => {
   const world = filled(2);
   let isFull = true;
   openWithCopies(world, () => (isFull ? 'full' : undefined));
@@ -133,7 +133,7 @@ test('a damaged file is called repaired once a start does without it', (t) => {
   t.deepEqual(wrongKeys(world), []);
 });
 
-test('a bit that flips in a copy before it is written costs nothing', (t) => {
+test('a bit that flips in a compacted segment before it is written loses no data', (t) => {
   for (const at of [20, 100, 5000, -100]) {
     const world = filled(2);
     openWithCopies(world, (bytes) => {
@@ -166,7 +166,7 @@ test('a file that is gone, or too long, is replaced while the node serves', (t) 
   }
 });
 
-test('a round over more than one slice finds nothing where nothing is', (t) => {
+test('a scrub pass over several slices finds no damage in an intact log', (t) => {
   const world = new StorageWorld(1, { partitions: 4, segmentBytes: 1024 * 1024 });
   for (let key = 0; key < 130; key++) {
     world.set(`key ${key}`, 'x'.repeat(70_001 + key), key + 1);
@@ -179,7 +179,7 @@ test('a round over more than one slice finds nothing where nothing is', (t) => {
   t.true(world.metric('scrub_bytes_total', { where: 'memory' }) > 9_000_000);
 });
 
-/** Opens the store anew on a disk of which so many reads fail. */
+/** Reopens the store on a disk on which `count` reads fail. */
 function openWithFailedReads(world: StorageWorld, kind: DiskErrorKind, count: number): void {
   let left = count;
   world.close();
@@ -199,7 +199,7 @@ function openWithFailedReads(world: StorageWorld, kind: DiskErrorKind, count: nu
   world.open();
 }
 
-test('what the device cannot read any more is copied to another file', (t) => {
+test('a segment whose file has become unreadable is rewritten to a new file', (t) => {
   const world = filled(1);
   openWithFailedReads(world, 'io', 1);
   world.run(FOUND_WITHIN_MS);
@@ -207,7 +207,7 @@ test('what the device cannot read any more is copied to another file', (t) => {
   t.is(world.fatal, undefined);
 });
 
-test('a file that cannot be opened for want of descriptors is not called damaged, and is compared later', (t) => {
+test('a file that cannot be opened for lack of descriptors does not count as damaged, and is checked later', (t) => {
   const world = filled(1);
   openWithFailedReads(world, 'no-descriptor', 5);
   world.run(FOUND_WITHIN_MS);

@@ -4,7 +4,7 @@ import { StorageWorld } from '../harness/support/storage-world.js';
 
 const VALUE = 'v'.repeat(1000);
 
-/** A thread that makes other files first: compressing waits for it, and everything else does not. */
+/** Simulates a busy disk thread: compression is queued, and all other calls proceed. */
 function withBusyThread(disk: Disk, waiting: (() => void)[]): Disk {
   const compress = disk.compress.bind(disk);
   disk.compress = (...request) => {
@@ -13,7 +13,7 @@ function withBusyThread(disk: Disk, waiting: (() => void)[]): Disk {
   return disk;
 }
 
-test('a segment whose file has gone before its turn to be compressed came ends no node', (t) => {
+test('a node survives the removal of a segment file that is queued for compression', (t) => {
   const world = new StorageWorld(1, { compression: true });
   world.close();
   const waiting: (() => void)[] = [];

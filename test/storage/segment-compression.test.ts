@@ -18,7 +18,7 @@ function compressedLog(seed: number): { world: StorageWorld; rawBytes: number } 
   return { world, rawBytes };
 }
 
-test('files of text are less than half as large once they are compressed, and a start reads them', (t) => {
+test('files of text are less than half as large once they are compressed, and recovery reads them', (t) => {
   const { world, rawBytes } = compressedLog(1);
   const saved = world.metric('log_compression_saved_bytes_total');
   t.true(saved > rawBytes / 2, `${saved} of ${rawBytes}`);
@@ -49,7 +49,7 @@ test('a compressed file that is damaged or missing is refused by name', (t) => {
   t.true(world.get('key 0')?.startsWith(LINE));
 });
 
-test('what does not shrink is left as it is', (t) => {
+test('an incompressible segment stays uncompressed', (t) => {
   const world = new StorageWorld(3, { compression: true });
   for (let key = 0; key < 400; key++) {
     const value = Uint8Array.from({ length: 1000 }, () => world.world.random.below(256));

@@ -2,7 +2,7 @@ import test from 'ava';
 import { COPY_ID_FIRST } from '../../src/storage/log/segment-header.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
-/** The copies that the log consists of, by what a backup tells them apart by. */
+/** The log's compacted segments, keyed by id and generation, as a backup identifies them. */
 function copiesOf({ store }: StorageWorld): Map<string, Buffer> {
   const snapshot = store.snapshot();
   if (snapshot === undefined) throw new Error('there is no snapshot now');
@@ -16,10 +16,10 @@ function copiesOf({ store }: StorageWorld): Map<string, Buffer> {
 }
 
 /**
- * A backup does not read again what it has under the same id and generation. Ids of copies were counted from those that were
- * there, so once all had gone a restart gave them again, and the generation was the id.
+ * A backup skips a segment that it already has under the same id and generation. A restart reuses the ids of compacted
+ * segments once all of them are gone, so their generations must differ.
  */
-test('no two copies have the same id and generation, whatever has gone before a restart', (t) => {
+test('no two compacted segments share id and generation, even across restarts', (t) => {
   const world = new StorageWorld(1);
   let counter = 1;
   const write = (letter: string, step: number): void => {
@@ -37,7 +37,7 @@ test('no two copies have the same id and generation, whatever has gone before a 
       t.true(content.equals(seen.get(name) ?? content), `${name} is something else now`);
       seen.set(name, content);
     }
-    // All is overwritten, and nothing is copied meanwhile.
+    // Everything is overwritten while compaction is paused.
     world.store.awaitSnapshot();
     write(letter, 1);
     write(letter, 1);

@@ -33,7 +33,7 @@ test('segments are small while there is little data, and grow with it, in memory
   for (let key = 0; key < 700; key += 50) t.is(world.get(`key ${key}`), VALUE);
 });
 
-test('files have the least size that was asked for, and memory alone does without it', (t) => {
+test('log files have the configured minimum size, which a store without a disk ignores', (t) => {
   const options = { segmentBytes: LARGEST_SEGMENT_BYTES, fileBytesMin: 4 * MIB };
   const world = new StorageWorld(7, options);
   world.untilRoom();
@@ -41,7 +41,7 @@ test('files have the least size that was asked for, and memory alone does withou
   t.is(new StorageWorld(7, { ...options, durability: 'none' }).store.stats().segmentBytes, MIB / 2);
 });
 
-test('the largest value that may come finds room at once, however little data there is', (t) => {
+test('the largest allowed value is admitted at once, however little data there is', (t) => {
   const world = new StorageWorld(2, { segmentBytes: LARGEST_SEGMENT_BYTES });
   world.untilRoom();
   world.run();
@@ -77,7 +77,7 @@ test('a large value for which the disk has no space is refused before it is stor
   t.is(world.store.admission(RECORD_BYTES, RecordKind.value), 'ok');
 });
 
-test('a file that a large value made longer is refused when it was cut off, wherever that is', (t) => {
+test('a file that grew for a large value is refused if it is truncated at any point', (t) => {
   const world = new StorageWorld(5, { segmentBytes: LARGEST_SEGMENT_BYTES });
   world.set('large', new Uint8Array(LARGE_VALUE_BYTES).fill(1), 1);
   world.settle();
@@ -94,7 +94,7 @@ test('a file that a large value made longer is refused when it was cut off, wher
   t.deepEqual(world.getBytes('large'), new Uint8Array(LARGE_VALUE_BYTES).fill(1));
 });
 
-test('memory alone takes a large value at once, and goes on in small segments', (t) => {
+test('a store without a disk accepts a large value at once, then continues with small segments', (t) => {
   const world = new StorageWorld(3, { segmentBytes: LARGEST_SEGMENT_BYTES, durability: 'none' });
   world.set('small', 'x', 1);
   const before = world.store.stats().segmentBytes;
@@ -106,7 +106,7 @@ test('memory alone takes a large value at once, and goes on in small segments', 
   t.is(world.getBytes('large')?.length, LARGE_VALUE_BYTES);
 });
 
-test('a start that goes on in small files takes a large value', (t) => {
+test('a store that restarts with small files accepts a large value', (t) => {
   for (const powerLoss of [false, true]) {
     const world = new StorageWorld(4, { segmentBytes: LARGEST_SEGMENT_BYTES });
     world.set('small', 'x', 1);
@@ -130,7 +130,7 @@ test('a start that goes on in small files takes a large value', (t) => {
   }
 });
 
-test('memory that compaction leaves behind is used again: overwriting touches no fresh memory in the long run', (t) => {
+test('memory freed by compaction is reused, so steady overwriting touches no fresh memory', (t) => {
   const world = new StorageWorld(4, { durability: 'none', segmentBytes: LARGEST_SEGMENT_BYTES });
   let counter = 0;
   const overwrite = (writes: number): void => {

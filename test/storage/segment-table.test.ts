@@ -6,8 +6,8 @@ const MIB: number = 1024 * 1024;
 const VALUE = 'v'.repeat(200_000);
 const RECORD_BYTES: number = recordBytes(5, VALUE.length);
 
-/** All slots went to what was appended: there was none for a copy, and so nothing ever became free again. */
-test('a log that ran out of segments takes deletions, and writes again once it may be compacted', (t) => {
+/** If appends took all slots, none would be left for compaction's output, and nothing could ever be freed. */
+test('a log that ran out of segment slots accepts deletions, and writes again once it can be compacted', (t) => {
   let readLsn = 0;
   const options = { durability: 'none', segmentBytes: 128 * MIB, readLsn: () => readLsn } as const;
   const world = new StorageWorld(1, options);
@@ -28,7 +28,7 @@ test('a log that ran out of segments takes deletions, and writes again once it m
   t.is(world.get('key 1'), undefined);
 });
 
-test('segments that may become large are few from the start, and hold as much', (t) => {
+test('a large maximum segment size, which leaves few slots, does not make the log fill up early', (t) => {
   for (const segmentBytes of [256 * MIB, 1024 * MIB]) {
     const world = new StorageWorld(2, { durability: 'none', segmentBytes });
     for (let key = 0; key < 300; key++) {

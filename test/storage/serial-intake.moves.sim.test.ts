@@ -19,7 +19,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 const RELEASES = { 'this release': FEATURES_KNOWN, 'an older release': FEATURES_KNOWN & ~Feature.promises };
 
 for (const [release, features] of Object.entries(RELEASES)) {
-  test(`a lone Accept does not replace a write that new owners acknowledged, with a source of ${release}`, (t) => {
+  test(`a lone Accept does not replace a write that new replicas acknowledged, with a source of ${release}`, (t) => {
     const world = new SimWorld(1);
     const formats = new Map(features === FEATURES_KNOWN ? [] : [['n1', 1]]);
     const cluster = new SimCluster(world, {
@@ -84,7 +84,7 @@ test('votes that were no majority of five replicas do not count as a decision of
     for (const name of voters) acceptorOf(name)?.accept(Namespace.key, key.hash, key.bytes, proposal, () => {});
   };
   for (const name of cluster.names) cluster.node(name).lamport?.observe(1000);
-  // Anti-entropy would spread the proposals before the change does.
+  // Anti-entropy would spread the proposals before the reconfiguration does.
   for (const name of cluster.names) cluster.node(name).replication?.antiEntropy.stop();
   propose(100, ['n1', 'n2', 'n3'], ['n1', 'n2']);
   propose(200, ['n3', 'n4', 'n5'], ['n3']);

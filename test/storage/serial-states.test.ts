@@ -63,7 +63,7 @@ test('promise, acceptance and content survive a power cut, and what was not sync
   t.true(hasAccepted(readState(world, 'k'), first));
 });
 
-test('a serial key takes no plain version, of whatever stamp, and a bare promise is enough', (t) => {
+test('a serial key refuses plain versions of any stamp, even if it has only a promise', (t) => {
   const world = new StorageWorld(2, ONE);
   keepState(world, 'bare', promise(readState(world, 'bare'), first));
   keepState(world, 'k', accept(readState(world, 'k'), proposalOf(first, 'serial')));
@@ -77,7 +77,7 @@ test('a serial key takes no plain version, of whatever stamp, and a bare promise
   t.is(world.get('other'), 'plain');
 });
 
-test('a copy of another acceptor obeys the promise, and what the other promised stays its own', (t) => {
+test('a relayed state obeys the receiver\'s promise, and the sender\'s promise is not adopted', (t) => {
   const [from, to] = [new StorageWorld(4, ONE), new StorageWorld(5, ONE)];
   keepState(from, 'k', accept(readState(from, 'k'), proposalOf(first, 'old', { ...second, counter: 90 })));
   keepState(to, 'k', promise(readState(to, 'k'), second));
@@ -88,7 +88,7 @@ test('a copy of another acceptor obeys the promise, and what the other promised 
   t.deepEqual(readState(to, 'k'), proposalOf({ ...second, counter: 95 }, 'new'));
 });
 
-test('a newer copy that a promise keeps out is noted until something newer is held; an older one, or one taken, is not', (t) => {
+test('a key lags only while a promise blocks a relayed state that is newer than the held one', (t) => {
   const [from, to] = [new StorageWorld(14, ONE), new StorageWorld(15, ONE)];
   const { lagging } = to.store;
   keepState(from, 'k', accept(readState(from, 'k'), proposalOf(first, 'accepted')));
@@ -108,7 +108,7 @@ test('a newer copy that a promise keeps out is noted until something newer is he
   t.is(lagging.size, 0, 'what is older is no news');
 });
 
-test('a newer plain version that a comparison brings is noted where a bare promise keeps it out, and nowhere else', (t) => {
+test('a newer plain version from anti-entropy marks a key as lagging only if a bare promise blocks it', (t) => {
   const [from, to] = [new StorageWorld(16, ONE), new StorageWorld(17, ONE)];
   const { lagging } = to.store;
   from.set('k', 'newer', 900, 2);
@@ -125,7 +125,7 @@ test('a newer plain version that a comparison brings is noted where a bare promi
   t.is(from.store.lagging.size, 0);
 });
 
-test('what is streamed to a joining replica is kept below its promise, is no vote, and becomes one by an Accept', (t) => {
+test('a joining replica stores a transferred state below its promise, but votes only on an Accept', (t) => {
   const [from, to] = [new StorageWorld(6, ONE), new StorageWorld(7, ONE)];
   keepState(from, 'k', accept(readState(from, 'k'), proposalOf(first, 'chosen')));
   keepState(to, 'k', promise(readState(to, 'k'), second));
@@ -158,7 +158,7 @@ test('a plain version that is streamed to a joining replica stays under its bare
   t.deepEqual(readState(late, 'k').promised, first, 'the promise moves with the key');
 });
 
-test('compaction and a restart keep the latest state of each serial key, and its stamp in the audit is the ballot', (t) => {
+test('compaction and a restart keep the latest state of each serial key, and anti-entropy lists its ballot', (t) => {
   const settings = { partitions: 4 };
   const world = new StorageWorld(11, settings);
   const filler = 'x'.repeat(200);
@@ -220,7 +220,7 @@ test('a purged serial key is plain again, after a restart too, and its old ballo
   t.is(world.store.serial.keys, 0);
 });
 
-test('an acceptor that would go back, or give one ballot two values, ends the node', (t) => {
+test('an acceptor that would regress, or accept two values in one ballot, stops the node', (t) => {
   const world = new StorageWorld(13, ONE);
   keepState(world, 'k', accept(readState(world, 'k'), proposalOf(second, 'one')));
   t.throws(() => keepState(world, 'k', { ...readState(world, 'k'), promised: first }), {
@@ -231,14 +231,14 @@ test('an acceptor that would go back, or give one ballot two values, ends the no
   t.is(accept(readState(world, 'k'), proposalOf(first, 'late')), undefined);
 });
 
-test('a state without any value is the same proposal whatever floor it is told with (seed 1500104396)', (t) => {
+test('a never-written state is the same proposal whatever watermark it arrives with (seed 1500104396)', (t) => {
   const world = new StorageWorld(15, ONE);
   const never = { ...readState(world, 'k'), promised: second, accepted: second };
   keepState(world, 'k', { ...never, isVote: false });
   t.notThrows(() => keepState(world, 'k', { ...never, isVote: true, stamp: { counter: 9, node: 2 } }));
 });
 
-test('operations with their results stand in the log', (t) => {
+test('a serial key\'s operation ids and results survive a restart', (t) => {
   const world = new StorageWorld(14, ONE);
   const id = operationIdOfStamp({ counter: 9, node: 2 });
   const operations = packOperations([{ id, stamp: { counter: 9, node: 2 }, verdict: SerialVerdict.applied }]);
@@ -251,7 +251,7 @@ test('operations with their results stand in the log', (t) => {
   t.is(keyHash(bytesOf('k'), viewOf(bytesOf('k')), 0, 1, 7), world.hashOf('k'));
 });
 
-test('a deletion stays for as long as its operations may be retried, however many, and then the floor covers them', (t) => {
+test('a serial deletion is kept while its operations may be retried, and then the watermark covers them', (t) => {
   for (const count of [1, 255, 256, 512]) {
     const world = new StorageWorld(20, ONE);
     const operations = packOperations(
@@ -285,7 +285,7 @@ test('a log in which an earlier version noted lost promises is refused, unless a
   }
 });
 
-test('promises that an earlier version lost hinder no start once their partition was given away', (t) => {
+test('promises that an earlier version lost do not prevent start-up once their partition was dropped', (t) => {
   for (const partition of [2, 3]) {
     const world = new StorageWorld(1);
     const forgotten = new Uint8Array(16);
@@ -300,7 +300,7 @@ test('promises that an earlier version lost hinder no start once their partition
   }
 });
 
-/** It was taken for damage: npm run sim -- --seed 628026190 --workload serial-moves. */
+/** Its stamp must not be mistaken for damage: npm run sim -- --seed 628026190 --workload serial-moves. */
 test('a bare promise over a newer plain version is found after a restart', (t) => {
   const world = new StorageWorld(1);
   const stamp = { counter: first.counter + 100, node: 1 };

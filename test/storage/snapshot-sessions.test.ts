@@ -5,7 +5,7 @@ import { StorageWorld } from '../harness/support/storage-world.js';
 const KEYS = 2000;
 const VALUE = 'v'.repeat(2000);
 
-test('a snapshot is opened soon however much is overwritten, compacted and waiting for a slow disk', (t) => {
+test('a snapshot opens promptly despite heavy overwriting, compaction and a slow disk', (t) => {
   for (let seed = 1; seed <= 3; seed++) {
     const storage = new StorageWorld(seed);
     storage.image.behaviour.syncMsMax = 40;

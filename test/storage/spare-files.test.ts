@@ -10,12 +10,12 @@ const KEYS = 6;
 const VALUE_BYTES: readonly number[] = [100, 60 * KIB, 500 * KIB, 700 * KIB, 2 * MIB];
 const LARGEST_BYTES: number = recordBytes(8, 2 * MIB);
 
-/** Values of all sizes, and starts after clean ends, crashes and power cuts at any moment. */
+/** Values of all sizes, and restarts after clean stops, crashes and power cuts at any moment. */
 for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
-  test(`what was durable is there after every start, whatever files it made longer: seed ${seed}`, (t) => {
+  test(`durable values survive every restart, also in files that outgrew their size: seed ${seed}`, (t) => {
     const random = new SimRandom(seed);
     const world = new StorageWorld(seed, { segmentBytes: 16 * MIB });
-    /** By key: the counters of the value that was durable at last, and of those that came after it. */
+    /** By key: the counters of the last durable value, and of the last one written. */
     const written = new Map<string, { durable: number; last: number }>();
     const lengths = new Map<number, number>();
     let counter = 0;
@@ -60,7 +60,7 @@ for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
   });
 }
 
-test('runs of a peer with records of all sizes find room in small files', (t) => {
+test('a peer\'s runs with records of all sizes are stored although files are small', (t) => {
   const settings = { segmentBytes: 16 * MIB };
   const sender = new StorageWorld(1, { ...settings, durability: 'none' });
   const receiver = new StorageWorld(2, settings);

@@ -26,7 +26,7 @@ function sparse(length: number, ...at: readonly number[]): Uint8Array {
   return content;
 }
 
-test('what is in the file is in memory, wherever it has zeros and however long it is', (t) => {
+test('recovery loads a file exactly, whatever its length and wherever it has zeros', (t) => {
   const reader = new StartReader();
   const contents = [
     sparse(0),
@@ -54,7 +54,7 @@ test('what is in the file is in memory, wherever it has zeros and however long i
   }
 });
 
-test('memory behind the last bytes of a file is not written to', (t) => {
+test('loading a file leaves the memory after its last nonzero bytes untouched', (t) => {
   const content = sparse(1024 * KiB, 10, 100 * KiB);
   const written: number[] = [];
   class WatchedMemory extends Uint8Array {

@@ -2,8 +2,8 @@ import test from 'ava';
 import { StorageError } from '../../src/storage/log/storage-error.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
-/** The first file was still being made when the store was closed: nobody noticed that there was no room for it. */
-test('a store that is closed before its first file turns out to have no room is closed', (t) => {
+/** The store is closed while its first file is being preallocated, and only then is the disk found full. */
+test('closing a store completes even if the disk has no space for its first file', (t) => {
   const world = new StorageWorld(1);
   world.set('key', 'value', 1);
   world.settle();

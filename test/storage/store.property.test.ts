@@ -6,7 +6,7 @@ const SEEDS = Number(process.env.MEMDB_MIX_SEEDS ?? 8);
 const FIRST_SEED = Number(process.env.MEMDB_MIX_SEED ?? 1);
 const STEPS = 600;
 
-test('after any number of starts the store holds exactly what its log said, whatever else went on', (t) => {
+test('after any mix of operations and restarts the store holds exactly what was logged', (t) => {
   const done = new Map<string, number>();
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     const mix = new StorageMix(seed);

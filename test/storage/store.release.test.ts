@@ -60,7 +60,7 @@ test('a key that is never overwritten keeps its segment', (t) => {
   t.is(lastByteOf(store, KEYS), 1);
 });
 
-test('what a cursor or a pending write still reads is not recycled, and a cursor goes on behind what was', (t) => {
+test('a segment is not recycled while it has a reader, and a cursor continues after recycled ones', (t) => {
   let readLsn = 1;
   const store = openStore(() => readLsn);
   for (let counter = 1; counter <= 2000; counter++) put(store, counter % KEYS, counter);

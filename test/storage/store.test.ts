@@ -2,7 +2,7 @@ import test from 'ava';
 import { RecordKind } from '../../src/model/record.js';
 import { SMALL_SEGMENT_BYTES, StorageWorld } from '../harness/support/storage-world.js';
 
-test('what was written is read back, and the newest stamp wins whatever the order', (t) => {
+test('the store reads back written values, and the newest stamp wins in any order', (t) => {
   const world = new StorageWorld(1);
   world.set('a', 'first', 10);
   world.set('a', 'older', 9);
@@ -40,7 +40,7 @@ test('a record is not durable before its sync ends, and then it is', (t) => {
   t.true(world.store.found.durable);
 });
 
-test('what is appended while a sync runs goes out with the next one', (t) => {
+test('records appended during a sync are written with the next one', (t) => {
   const world = new StorageWorld(4);
   const first = world.set('a', '1', 1);
   world.store.commit();
@@ -118,7 +118,7 @@ test('a log of many segments is read back as a whole', (t) => {
   for (let key = 0; key < 1000; key++) t.is(world.get(`key ${key}`), `${value}${key}`);
 });
 
-test('a batch across a segment change becomes durable only when both files are synced', (t) => {
+test('a batch across a segment rollover becomes durable only when both files are synced', (t) => {
   const world = new StorageWorld(10);
   const value = new Uint8Array(50_000);
   world.set('first', value, 1);
@@ -137,7 +137,7 @@ test('a batch across a segment change becomes durable only when both files are s
   t.is(second.segment.durableOffset, second.segment.tail);
 });
 
-test('after a clean end the same file is continued, and no start leaves more files behind', (t) => {
+test('after a clean stop the same file is continued, and restarts add no files', (t) => {
   const world = new StorageWorld(11);
   for (let start = 0; start < 20; start++) {
     world.set(`key ${start}`, 'x', start + 1);
@@ -205,7 +205,7 @@ test('the placement is kept, and one that comes late rebuilds the index', (t) =>
   t.is(world.store.stats().keys, 2);
 });
 
-test('interval: a record may be spoken of once written, and syncNow really syncs', (t) => {
+test('interval: a record counts as durable once written, and syncNow really syncs', (t) => {
   const world = new StorageWorld(15, { durability: 'interval', syncIntervalMs: 500 });
   const lsn = world.set('a', 'x', 1);
   const before = world.store.syncedLsn;
@@ -224,7 +224,7 @@ test('interval: a record may be spoken of once written, and syncNow really syncs
   t.is(world.store.syncedLsn, lsn);
 });
 
-test('interval: what was written is synced by itself', (t) => {
+test('interval: a timer syncs written records', (t) => {
   const world = new StorageWorld(16, { durability: 'interval', syncIntervalMs: 500 });
   const lsn = world.set('a', 'x', 1);
   world.store.commit();
@@ -235,7 +235,7 @@ test('interval: what was written is synced by itself', (t) => {
   t.is(world.get('a'), 'x');
 });
 
-test('none: no disk is used and everything may be spoken of at once', (t) => {
+test('none: no disk is used and every record counts as durable at once', (t) => {
   const world = new StorageWorld(17, { durability: 'none' });
   for (let key = 0; key < 500; key++) world.set(`key ${key}`, 'v'.repeat(1000), key + 1);
   t.is(world.store.durableLsn, 500);
@@ -275,7 +275,7 @@ test('live and dead bytes add up', (t) => {
   t.is(after.keys, 2);
 });
 
-test('segments that are no power of two or too small are refused', (t) => {
+test('segment sizes that are too small or not a power of two are refused', (t) => {
   t.throws(() => new StorageWorld(20, { segmentBytes: 100_000 }), { instanceOf: RangeError });
   t.throws(() => new StorageWorld(20, { segmentBytes: SMALL_SEGMENT_BYTES / 2 }), { instanceOf: RangeError });
 });
@@ -294,7 +294,7 @@ test('a log is read back under another segment size', (t) => {
   for (let key = 0; key < 600; key++) t.is(world.get(`key ${key}`), 'v'.repeat(1000));
 });
 
-/** Two keys of one hash, by birthday: about 77,000 tries. */
+/** Finds two keys with the same hash by a birthday search: about 77,000 tries. */
 function findCollision(world: StorageWorld): [string, string] {
   const seen = new Map<number, string>();
   for (let number = 0; ; number++) {

@@ -26,7 +26,7 @@ import { testReplies } from '../harness/support/reply-sink.js';
 import { bytesOf, type StorageSettings, viewOf } from '../harness/support/storage-world.js';
 
 const PARTITIONS = 4;
-/** Keeps the next state of a serial key, or of the register of a counter. */
+/** Stores the next state of a serial key, or of the register of a counter. */
 function decide(store: CounterStore, namespace: number, name: string, change: Partial<SerialState>): void {
   const { world } = store;
   const key = bytesOf(name);
@@ -36,7 +36,7 @@ function decide(store: CounterStore, namespace: number, name: string, change: Pa
   world.store.serial.keep(namespace, hash, key, { ...held, promised, ...change });
 }
 
-/** What is accepted in the next ballot. */
+/** A state with this value, accepted in the next ballot. */
 function accepted(store: CounterStore, value: Uint8Array | undefined): Partial<SerialState> {
   const ballot = { counter: store.clock + 1, node: 1, generation: 1 };
   const content = value === undefined ? SerialContent.tombstone : SerialContent.value;
@@ -68,7 +68,7 @@ function small({ world }: CounterStore): Place[] {
   return places(world.store).filter(({ bytes }) => bytes < 1000);
 }
 
-/** Counts from now on how often records are looked at. */
+/** Counts from now on how often records are read. */
 function looksAt({ world }: CounterStore): () => number {
   let looks = 0;
   for (const segment of new Set(places(world.store).map((place) => place.segment))) {
@@ -82,7 +82,7 @@ function looksAt({ world }: CounterStore): () => number {
   return () => looks;
 }
 
-/** Each bit of the header behind the checksum, and of what follows it, of each of these records; flipped back afterwards. */
+/** Flips each bit after the checksum in each of these records, calls `visit`, and flips it back. */
 function eachFlip(store: CounterStore, visit: (what: string) => void): void {
   for (const place of small(store)) {
     for (let byte = 8; byte < Math.min(place.bytes, 56); byte++) {
@@ -96,7 +96,7 @@ function eachFlip(store: CounterStore, visit: (what: string) => void): void {
   }
 }
 
-/** Bits that make another kind, length, key length, stamp or flag of a record. */
+/** Bits that change the kind, length, key length, stamp or flag of a record. */
 const TELLING = [
   [8, 6],
   [11, 4],
@@ -110,7 +110,7 @@ const TELLING = [
   [23, 1],
 ] as const;
 
-test('no round is held about a key that a flipped bit made up', (t) => {
+test('a flipped bit never marks a wrong key as lagging, which would start a Paxos round for it', (t) => {
   const store = filled();
   const { partitionVersions, lagging } = store.world.store;
   const buckets = Array.from({ length: PARTITIONS * ANTI_ENTROPY_BUCKETS }, (_, at) => at);
@@ -126,7 +126,7 @@ test('no round is held about a key that a flipped bit made up', (t) => {
   });
 });
 
-test('no value is purged that a flipped bit made look deleted or expired', (t) => {
+test('a purge never erases a value that only looks deleted or expired because of a flipped bit', (t) => {
   const live = ['plain', 'expiring', 'serial'];
   for (const name of live) {
     for (const [byte, bit] of [...TELLING, [22, 5], [31, 0], [31, 1], [37, 0]]) {
@@ -141,7 +141,7 @@ test('no value is purged that a flipped bit made look deleted or expired', (t) =
   }
 });
 
-test('nothing is evicted that a flipped bit made up', (t) => {
+test('a flipped bit never yields an eviction candidate with a wrong key or stamp', (t) => {
   const store = filled({ eviction: 'allkeys-lru' });
   const { world } = store;
   const { candidates } = world.store;
@@ -163,7 +163,7 @@ test('nothing is evicted that a flipped bit made up', (t) => {
     }
     return found;
   };
-  // The hand spares what was only just written.
+  // The clock hand spares newly written keys for one pass.
   evicted();
   const sound = new Set(evicted());
   t.is(sound.size, 18);
@@ -173,7 +173,7 @@ test('nothing is evicted that a flipped bit made up', (t) => {
   });
 });
 
-test('what other replicas are told of is what was written', (t) => {
+test('a flipped bit never reaches the version lists of anti-entropy', (t) => {
   const store = filled();
   const { partitionVersions } = store.world.store;
   const buckets = Array.from({ length: PARTITIONS * ANTI_ENTROPY_BUCKETS }, (_, at) => at);
@@ -191,7 +191,7 @@ test('what other replicas are told of is what was written', (t) => {
   });
 });
 
-test('nothing that follows from the state of an acceptor has its flipped bit', (t) => {
+test('a flipped bit in an acceptor\'s state never reaches its next state', (t) => {
   const taken = (name: string, source: RecordRun['source'], flip: (place: Place) => void): SerialState => {
     const store = filled();
     const place = small(store).find(({ key }) => key === name);
@@ -218,7 +218,7 @@ test('nothing that follows from the state of an acceptor has its flipped bit', (
   }
 });
 
-test('what a peer sends is neither held nor superseded by a flipped bit', (t) => {
+test('a flipped bit in a held stamp never makes a peer\'s version count as duplicate or superseded', (t) => {
   // The stamp of the version that is held becomes 47; both are newer than it was.
   for (const counter of [46, 47]) {
     const store = filled();
@@ -238,7 +238,7 @@ test('what a peer sends is neither held nor superseded by a flipped bit', (t) =>
   }
 });
 
-test('what was verified for one run is verified again for the next', (t) => {
+test('a held record is verified again for each run from a peer', (t) => {
   const store = filled();
   store.world.set('later', 'value', 1000);
   const place = small(store).find(({ key }) => key === 'plain');
@@ -253,7 +253,7 @@ test('what was verified for one run is verified again for the next', (t) => {
   );
 });
 
-test('a long value is read once for all older versions that a run brings', (t) => {
+test('a long value is verified once for all its older versions in one run', (t) => {
   const store = new CounterStore(1, 1, { partitions: 1 });
   store.world.set('key', 'x'.repeat(50_000), 1000);
   store.world.settle();
@@ -292,7 +292,7 @@ test('a long value is read once for all older versions that a run brings', (t) =
   t.true(words < 2 * 12_500, `${words} words`);
 });
 
-test('what a peer repairs is not taken for held by a flipped bit', (t) => {
+test('a flipped bit in a held stamp never makes a replica skip a repair', (t) => {
   const store = filled();
   const { world } = store;
   world.set('later', 'value', 1000);
@@ -308,7 +308,7 @@ test('what a peer repairs is not taken for held by a flipped bit', (t) => {
   t.is(stored, 'ended');
 });
 
-/** What the store answers a node that takes over its partitions: lists of these buckets, from this position on. */
+/** The version lists that the store sends in a partition transfer, for these buckets and from this position on. */
 function listed(
   t: ExecutionContext,
   { world }: CounterStore,
@@ -338,7 +338,7 @@ function listed(
   };
 }
 
-test('who takes a partition over is listed what was written', (t) => {
+test('a flipped bit never reaches the version lists of a partition transfer', (t) => {
   const store = filled();
   let lists = listed(t, store);
   const sound = lists(0xffffffff, 0);
@@ -352,14 +352,14 @@ test('who takes a partition over is listed what was written', (t) => {
         `${place.key}, bit ${bit} of byte ${byte}`,
       );
       flipInMemory(place, byte, bit);
-      // Another process.
+      // As after a restart.
       lists = listed(t, store);
     }
   }
   t.deepEqual(lists(0xffffffff, 0), sound);
 });
 
-test('the rest of a list costs no look at the whole partition', (t) => {
+test('continuing a transfer list does not read the whole partition', (t) => {
   const store = new CounterStore(1, 1, { partitions: 1 });
   for (let index = 0; index < 2000; index++) store.world.set(`key ${index}`, 'value', ++store.clock);
   store.world.settle();

@@ -3,9 +3,9 @@ import { createRequire } from 'node:module';
 /** LZ4's block format: no header, no length, no checksum. */
 export interface BlockCodec {
   readonly name: string;
-  /** Puts the block into `target`, which is as long as `source`; returns its length, 0 when it does not fit. */
+  /** Compresses into `target`, which is as long as `source`. Returns the block's length, 0 when it does not fit. */
   compress(source: Uint8Array, target: Uint8Array): number;
-  /** Puts the content into `target`; false unless it fills that exactly. */
+  /** Decompresses into `target`. False unless the content fills it exactly. */
   expand(block: Uint8Array, target: Uint8Array): boolean;
 }
 

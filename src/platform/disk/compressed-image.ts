@@ -10,7 +10,7 @@ const HEADER_BYTES = 32;
 const CHECKSUM_AT = 28;
 const BLOCK_BYTES: number = 64 * 1024;
 const BLOCK_HEADER_BYTES = 8;
-/** In a block's length: its bytes are stored as they are, since they did not shrink. */
+/** Flag in a block's length: the block is stored uncompressed, since it did not shrink. */
 const STORED = 0x80000000;
 /** The largest size of a segment. */
 const CONTENT_BYTES_MAX: number = 2 ** 30;

@@ -2,9 +2,9 @@ import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { namesIn } from './file-calls.js';
 
-/** A server's first process uses the data directory itself. Each further one has a part: `process-2` and so on. */
+/** A server's first process uses the data directory itself. Each other one has a subdirectory: `process-2` etc. */
 const PART_NAME = /^process-([2-9]|[1-9]\d{1,2})$/;
-/** What a part is called while it is being removed. */
+/** The name of such a subdirectory while it is being removed. */
 const REMOVED_NAME = 'process-removed';
 
 /** The data directory of a process. Processes are numbered from 1. */
@@ -12,13 +12,13 @@ export function partOf(dataDir: string, process: number): string {
   return process === 1 ? dataDir : join(dataDir, `process-${process}`);
 }
 
-/** The processes beyond the first that have a part in a data directory, in their order. */
+/** The numbers of the processes that have a subdirectory in a data directory, in ascending order. */
 export function furtherParts(dataDir: string): number[] {
   const numbers = namesIn(dataDir).flatMap((name) => PART_NAME.exec(name)?.slice(1).map(Number) ?? []);
   return numbers.sort((a, b) => a - b);
 }
 
-/** Removes a further process's part atomically, because half of a log would be taken for damage after a crash. */
+/** Removes a process's subdirectory atomically, because half of a log would be taken for damage after a crash. */
 export function removePart(dataDir: string, process: number): void {
   const removed = join(dataDir, REMOVED_NAME);
   rmSync(removed, { recursive: true, force: true });

@@ -29,7 +29,7 @@ const SETTLED_MS = 100;
 export class DirectoryLock {
   readonly #directory: string;
   readonly #path: string;
-  /** Open for as long as the lock is held. The last one is that of `LOCK`. */
+  /** Descriptors that stay open while the lock is held. The last one belongs to `LOCK`. */
   #descriptors: number[] = [];
 
   constructor(directory: string) {
@@ -121,7 +121,7 @@ export class DirectoryLock {
   }
 }
 
-/** On a full disk the file stays empty: the lock counts without it. */
+/** On a full disk the file stays empty: the kernel lock is enough. */
 function writeHolder(file: number, kernelLock: boolean): string {
   const text = describeSelf(kernelLock);
   try {

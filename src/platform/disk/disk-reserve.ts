@@ -8,8 +8,8 @@ export const RESERVE_BYTES: number = 4 * 1024 * 1024;
 const FILE_OVERHEAD_BYTES: number = 64 * 1024;
 
 /**
- * A file of zeros that reserves space for starting on a full disk. A start must write its new start count and the tail
- * of the log before it can serve. The file shrinks by what is needed.
+ * A file of zeros that reserves space for starting on a full disk. A node must write its new restart count and the
+ * tail of the log before it can serve. The file shrinks by what is needed.
  */
 export class DiskReserve {
   readonly #path: string;

@@ -2,7 +2,7 @@ import { type CompressedPlace, DiskError } from '../../ports/disk.js';
 import { type BlockCodec, loadBlockCodec } from './block-codec.js';
 import { expandImage, expandPart } from './compressed-image.js';
 
-/** What a person can do without a codec. */
+/** Advice for the operator when no codec is installed. */
 const CODEC_ADVICE = 'neither of the packages lz4 and lz4-napi is installed: npm install lz4-napi';
 
 /** The content of a compressed file. Throws `DiskError` kind `no-codec` or `damaged`. */

@@ -3,7 +3,7 @@ import { statSync, unwatchFile, watchFile } from 'node:fs';
 /** Polling interval. Polling also notices a file replaced by rename, or a changed symbolic link. */
 const lookEveryMs = 1_000;
 
-/** Calls `changed` some time after the content of `path` may have changed. Returns how to stop. */
+/** Calls `changed` some time after the content of `path` may have changed. Returns a function that stops watching. */
 export function watchForChange(path: string, changed: () => void): () => void {
   const listener = (): void => changed();
   watchFile(path, { interval: lookEveryMs, persistent: false }, listener);

@@ -20,7 +20,7 @@ const REQUEST_TIMEOUT_MS = 5000;
 const KEEP_ALIVE_MS = 15_000;
 /** Probes come from a handful of places; more connections than this are refused. */
 const CONNECTIONS_MAX = 64;
-/** How often the timeouts above are looked at. */
+/** How often the timeouts above are checked. */
 const CHECK_INTERVAL_MS = 1000;
 
 /**

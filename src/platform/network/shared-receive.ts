@@ -1,8 +1,8 @@
 import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
 
-/** Room in front of what arrives, into which a partial frame is moved so that nothing is ever concatenated. */
+/** Free space before the received bytes. A partial frame is moved there, so that buffers are never concatenated. */
 const HEADROOM_BYTES = 64 * 1024;
-/** What one read takes from the kernel at most; larger reads did not pay. */
+/** Most bytes per read from the kernel; larger reads were no faster. */
 const READ_BYTES = 256 * 1024;
 
 /** Options that `Socket` knows and its types do not: `onread` is typed for `connect` only, `handle` not at all. */
@@ -59,7 +59,7 @@ export class SharedReceive {
   }
 }
 
-/** The plain way, for sockets without `onread` (TLS, or a Node.js that hides the handle): a new buffer per read. */
+/** The fallback for sockets without `onread` (TLS, or a Node.js that hides the handle): a new buffer per read. */
 export function receiveChunks(socket: Socket, sink: ReceiveSink): void {
   socket.on('data', (chunk: Buffer) => {
     sink.receive(chunk, new DataView(chunk.buffer, chunk.byteOffset, chunk.length), 0, chunk.length);

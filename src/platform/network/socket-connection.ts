@@ -54,7 +54,7 @@ export class SocketConnection implements Connection, ReceiveSink {
     if (this.#socket !== undefined) this.#descriptor = handleOf(this.#socket)?.fd ?? -1;
   }
 
-  /** Everything that happens from now on goes to `handler`. Call in the same turn as `attach`. */
+  /** Delivers all further events to `handler`. Call in the same turn as `attach`. */
   deliverTo(handler: ConnectionHandler): void {
     this.#handler = handler;
     if (this.#socket !== undefined && handler.onEnd !== undefined) this.#socket.allowHalfOpen = true;
@@ -86,7 +86,7 @@ export class SocketConnection implements Connection, ReceiveSink {
     return this.#socket === undefined || this.#socket.destroyed ? 0 : this.#socket.writableLength;
   }
 
-  /** Prefers the handle's counters, because the stream counts a write only once all of it has left. */
+  /** Prefers the handle's counters, because the stream counts a write only once all of it was sent. */
   takenBytes(): number {
     const socket = this.#socket;
     if (socket === undefined) return 0;
@@ -140,13 +140,13 @@ export class SocketConnection implements Connection, ReceiveSink {
       this.#directBytes += written;
       return written;
     } catch (error) {
-      // On EAGAIN the stream waits for room. Any other error ends the connection, as it would in the stream.
+      // On EAGAIN the stream waits for buffer space. Any other error ends the connection, as it would in the stream.
       if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') socket.destroy(error as Error);
       return 0;
     }
   }
 
-  /** The stream tells when it has room again, not when it is empty; the callback of an empty write does. */
+  /** Waits for the stream to empty, by the callback of an empty write. Its own `drain` only signals free space. */
   #awaitDrain(socket: Socket): void {
     this.#drainPending = true;
     socket.write(NOTHING, (error) => {

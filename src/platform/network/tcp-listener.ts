@@ -4,7 +4,7 @@ import { descriptorsMax, leavesDescriptors } from './descriptor-limit.js';
 
 /** Connections that wait to be accepted; the kernel caps it at net.core.somaxconn. */
 const BACKLOG = 1024;
-/** After this much silence the kernel asks whether the other side still exists. */
+/** Idle time after which the kernel sends TCP keep-alive probes. */
 export const KEEP_ALIVE_DELAY_MS = 30_000;
 /** Accept failures are reported at most once in this time, since refused clients keep retrying. */
 const FAILURES_TOLD_MS = 10_000;

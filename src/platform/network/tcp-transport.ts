@@ -8,7 +8,7 @@ import { KEEP_ALIVE_DELAY_MS, type ListenTcp, listenTcp } from './tcp-listener.j
 export const LINGER_MS = 2000;
 
 export interface TcpTransportOptions {
-  /** Tells that a connection could not be accepted (out of file descriptors, usually). */
+  /** Called when a connection could not be accepted (out of file descriptors, usually). */
   readonly acceptFailed?: (error: Error) => void;
   /** `chunks` forces the fallback of one buffer per read, so that tests can cover it. Default `shared`. */
   readonly receive?: 'shared' | 'chunks';

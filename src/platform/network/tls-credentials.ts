@@ -3,7 +3,7 @@ import { createSecureContext, type SecureContext } from 'node:tls';
 
 /** The content of the files, PEM. */
 export interface TlsTexts {
-  /** The certificate of this node, then those that lead from it to the authority. */
+  /** This node's certificate, followed by the intermediate certificates. */
   readonly cert: string;
   readonly key: string;
   /** The authorities to trust for outgoing connections; undefined for those that Node.js knows. */
@@ -33,7 +33,7 @@ interface Understood {
   readonly expiresMs: number;
 }
 
-/** Certificate, key and authorities in use. They can be replaced at any time: connections that are open go on. */
+/** Certificate, key and authorities in use. They can be replaced at any time: open connections are unaffected. */
 export class TlsCredentials {
   #current: Understood;
   readonly #followers: ((credentials: ServerCredentials) => void)[] = [];
@@ -43,7 +43,7 @@ export class TlsCredentials {
     this.#current = understand(texts);
   }
 
-  /** For connections from now on. Throws like the constructor, and then changes nothing. */
+  /** Replaces the credentials for new connections. Throws like the constructor, and then changes nothing. */
   replace(texts: TlsTexts): void {
     this.#current = understand(texts);
     for (const follow of this.#followers) follow(this.#current.server);
@@ -58,7 +58,7 @@ export class TlsCredentials {
     return this.#current.dialing;
   }
 
-  /** Until when the certificate is valid: wall clock, in milliseconds. */
+  /** The certificate's expiry in Unix milliseconds. */
   get expiresMs(): number {
     return this.#current.expiresMs;
   }

@@ -33,7 +33,7 @@ export class TlsTransport implements Transport {
   readonly #credentials: TlsCredentials;
   readonly #plainAnswer: Uint8Array | undefined;
   readonly #plain: TcpTransport;
-  /** Addresses that have just shown to speak no TLS. */
+  /** Addresses that just turned out not to speak TLS. The next dial to each is in the clear. */
   readonly #plainNext: Set<string> = new Set();
   readonly #acceptFailed: (error: Error) => void;
   readonly #handshakeFailed: (remote: Address, reason: string) => void;

@@ -1,4 +1,4 @@
-/** What a node, or the manager, tells the `memdb dev` or the supervisor that started it. */
+/** What a node, or the manager, reports to the `memdb dev` or the supervisor that started it. */
 export type NodeReport =
   /** It accepts connections. */
   | { readonly kind: 'started' }

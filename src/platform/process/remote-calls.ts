@@ -24,7 +24,7 @@ type Message =
   | { readonly id: number; readonly name: string; readonly argument: unknown }
   | { readonly id: number; readonly name?: undefined; readonly result: unknown };
 
-/** Remote calls in both directions between a parent and a child process, over their IPC channel (`Line`). */
+/** Remote calls in both directions between a parent and a child process, over their IPC channel. */
 export class RemoteCalls<There extends Served<There>> {
   readonly #line: IpcChannel;
   readonly #waiting: Map<number, (result: never) => void> = new Map();

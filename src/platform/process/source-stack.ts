@@ -3,7 +3,7 @@ import { SourceMap } from 'node:module';
 import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** A file of ours in a line of a stack, with line and column, both from 1. */
+/** Matches a position in a stack trace: one of our files, with line and column, both from 1. */
 const place = /(file:\/\/\/[^\s()]+\.c?js):(\d+):(\d+)/g;
 
 /**
@@ -25,7 +25,7 @@ export function sourceStack(stack: string): string {
   });
 }
 
-/** Undefined when there is none that can be read: then a place stays as it is. */
+/** Undefined if there is no readable source map; the position then stays unchanged. */
 function readMap(url: string): SourceMap | undefined {
   try {
     return new SourceMap(JSON.parse(readFileSync(`${fileURLToPath(url)}.map`, 'utf8')));

@@ -30,7 +30,7 @@ const generatePair = generateKeyPairSync as unknown as (
   options: { readonly publicKeyEncoding: { readonly format: 'jwk' } },
 ) => { readonly publicKey: { readonly x: string }; readonly privateKey: KeyObject };
 
-/** One side's part of an agreement, for one handshake. */
+/** One side's ephemeral key pair, for one handshake. */
 export interface SystemKeyPair {
   readonly publicKey: Uint8Array;
   readonly agree: (otherPublicKey: Uint8Array) => Uint8Array;

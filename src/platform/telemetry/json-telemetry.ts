@@ -68,7 +68,7 @@ export class JsonTelemetry extends MetricRegistry implements Telemetry {
     this.#logger.level = level;
   }
 
-  /** Writes out what waits, blocking for a second at most. Call before the process ends. */
+  /** Writes the queued lines, blocking for a second at most. Call before the process ends. */
   flush(): void {
     this.#output.flush();
   }

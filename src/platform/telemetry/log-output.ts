@@ -2,11 +2,11 @@ import { write, writeSync } from 'node:fs';
 import { systemErrorCode } from '../disk/disk-error.js';
 import { blockFor } from '../process/system-time.js';
 
-/** Lines that wait for a slow reader or a full disk; beyond this the newest are dropped rather than memory filled. */
+/** Limit on the lines queued for a slow reader or a full disk. Beyond it, new lines are dropped. */
 const WAITING_BYTES_MAX = 4 * 1024 * 1024;
-/** How soon a reader that had no room is tried again. */
+/** Delay before a write is retried when the reader's buffer was full. */
 const RETRY_MS = 100;
-/** How long an ending process waits for a reader that takes nothing. */
+/** How long an exiting process waits for a stalled reader. */
 const FLUSH_MS_MAX = 1000;
 const FLUSH_RETRY_MS = 10;
 /** Lines per write, and so the most that a process loses if it ends during one. */
@@ -22,7 +22,7 @@ export class LogOutput {
   #waitingBytes = 0;
   /** The unwritten rest of the lines that the last write took from `#waiting`. */
   #piece: Uint8Array = new Uint8Array(0);
-  /** A write was asked for, runs, or waits for its next try. */
+  /** A write is scheduled, running, or waiting for a retry. */
   #isBusy = false;
   #isWriting = false;
 
@@ -40,7 +40,7 @@ export class LogOutput {
     queueMicrotask(() => this.#writeNext());
   }
 
-  /** Writes out what waits, blocking, as far as the reader takes it. Call before the process ends. */
+  /** Writes the queued lines, blocking, as far as the reader takes it. Call before the process ends. */
   flush(): void {
     // A running write is finished by its thread, which an ending process waits for.
     if (this.#isWriting) this.#piece = new Uint8Array(0);
@@ -81,7 +81,7 @@ export class LogOutput {
   }
 }
 
-/** The reader has no room now. */
+/** Whether the write failed only because the reader's buffer is full. */
 function isBusy(error: unknown): boolean {
   return systemErrorCode(error) === 'EAGAIN';
 }

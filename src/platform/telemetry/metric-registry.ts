@@ -2,7 +2,7 @@ import { strict as assert } from 'node:assert';
 import type { MetricsReading } from '../../ports/host-process.js';
 import type { Counter, Histogram, LogFields } from '../../ports/telemetry.js';
 
-/** A counter as its owner sees it: a field to add to. */
+/** A counter: a plain field that its user adds to. */
 export class CounterCell implements Counter {
   value = 0;
 }
@@ -13,7 +13,7 @@ export const HISTOGRAM_BOUNDS: readonly number[] = [
   5, 10,
 ];
 
-/** Counts per bucket; the last one is for what lies above all bounds. */
+/** Counts per bucket; the last one counts values above all bounds. */
 export class HistogramCell implements Histogram {
   readonly counts: Float64Array = new Float64Array(HISTOGRAM_BOUNDS.length + 1);
   sumSeconds = 0;
@@ -76,7 +76,7 @@ export class MetricRegistry {
     cellOf(this.#family('counter', name, help, {}), {}, () => read);
   }
 
-  /** The same name and labels replace what is read. */
+  /** Registering the same name and labels again replaces `read`. */
   gauge(name: string, help: string, read: () => number | undefined, labels: LogFields = {}): void {
     const { cells } = this.#family('gauge', name, help, labels);
     cells.set(keyOf(labels), { labels: toLabels(labels), cell: read });

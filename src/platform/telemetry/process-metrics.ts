@@ -33,14 +33,14 @@ export function registerProcessMetrics(registry: MetricRegistry, delay: EventLoo
 }
 
 const NANOSECONDS = 1e9;
-/** How often the event loop is looked at. */
+/** How often the event loop's delay is sampled. */
 const SAMPLE_MS = 10;
 /** The longest window that callers ask for. */
 const KEPT_MS = 15_000;
 
 interface Look {
   readonly atMs: number;
-  /** The longest wait since the look before. */
+  /** The longest wait since the previous reading. */
   readonly seconds: number;
 }
 
@@ -53,7 +53,7 @@ export class EventLoopDelay {
     this.#sampler.enable();
   }
 
-  /** The longest wait of the last `windowMs`, up to 15 s, or since it was last asked for if that is longer. */
+  /** The longest wait of the last `windowMs`, up to 15 s, or since the previous call if that is longer. */
   longestSeconds(windowMs: number): number {
     const nowMs = performance.now();
     // The sampler reports the time between its ticks; 0 before it has ticked.

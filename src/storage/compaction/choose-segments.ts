@@ -2,7 +2,7 @@ import { COPY_OVERHEAD_BYTES } from '../log/copied-segment.js';
 import type { Segment } from '../log/segment.js';
 import { LSN_SPAN_MAX } from '../log/segment.js';
 
-/** A segment with a larger live share is never worth copying: 9 bytes would move for each byte freed. */
+/** A segment with a larger live share is never worth compacting: 9 bytes would move for each byte freed. */
 export const DEBT_LIVE_SHARE_MAX = 0.9;
 /** The same limit for an idle log: at most 3 bytes move for each byte freed. */
 export const REST_LIVE_SHARE_MAX = 0.75;
@@ -11,8 +11,8 @@ export const REST_LIVE_SHARE_MAX = 0.75;
  * Chooses the segments to compact next: the one with the smallest live share, and its neighbours as long as their kept
  * records fit into one segment. Only neighbours are merged, so that segments stay in LSN order for cursors.
  *
- * `atRest[i]` says whether `ordered[i]` may be copied. If no share is below `shareMax`, the result is two neighbours
- * below `smallBytes`, even fully live ones, or else empty.
+ * `atRest[i]` says whether `ordered[i]` may be compacted. If no share is below `shareMax`, the result is two
+ * neighbours below `smallBytes`, even fully live ones, or else empty.
  */
 export function chooseSegments(
   ordered: readonly Segment[],
@@ -43,14 +43,14 @@ export function chooseSegments(
 }
 
 /**
- * Purged records must stay while an older segment may hold what they hide, however few dead bytes that has. This is the
- * next segment to copy in order to end that, with the share that copying all such segments would move.
+ * Purged tombstones cannot be dropped while another segment may hold versions that they hide, even a nearly live one.
+ * Returns the next such blocking segment to compact, and the cost of compacting all of them: moved / (moved + freed).
  */
 function blockerOf(
   ordered: readonly Segment[],
   atRest: readonly boolean[],
 ): { readonly segment: Segment; readonly share: number } | undefined {
-  // Until that file is durable, every copy would keep all its purged records, and await a file in turn.
+  // While an output is not durable, each compaction would keep all purged records, and add another such output.
   if (ordered.some(({ awaitsFile }) => awaitsFile)) return undefined;
   const blockedFrom = blockedLsns(ordered);
   const hasLate = ordered.some(({ late }) => late);
@@ -67,7 +67,7 @@ function blockerOf(
   return { segment, share: moved / (moved + freed) };
 }
 
-/** No record below this LSN has replaced a version that lies in the segment. */
+/** The lowest LSN of a record that may have superseded a version in this segment. */
 function deadFromLsn(segment: Segment): number {
   return segment.deadBytes === 0 ? Number.POSITIVE_INFINITY : segment.cleanLsn + 1;
 }
@@ -97,7 +97,7 @@ function spanFits(first: Segment, last: Segment): boolean {
 }
 
 /**
- * True if the purged tombstones in the group hide no version outside it, so that the copy may omit them. A hidden
+ * True if the purged tombstones in the group hide no version outside it, so compaction may drop them. A hidden
  * version is either a dead record in an older segment, or arrived late and was superseded at once.
  */
 export function hidesNothing(ordered: readonly Segment[], group: readonly Segment[]): boolean {
@@ -110,14 +110,14 @@ export function hidesNothing(ordered: readonly Segment[], group: readonly Segmen
 }
 
 /**
- * Whether recovery might find an older version after a newer one here. Until a copy is durable, recovery reads its
- * sources, with every record that the copy omitted.
+ * Whether recovery might find an older version after a newer one here. Until a compacted segment is durable, recovery
+ * reads its sources, including the records that compaction dropped.
  */
 function mayShow(segment: Segment): boolean {
   return segment.late || segment.awaitsFile;
 }
 
-/** Fraction of each segment that a copy would keep; 1 for segments that cannot be copied now. */
+/** Fraction of each segment that compaction would keep; 1 for segments that cannot be compacted now. */
 function sharesOf(ordered: readonly Segment[], atRest: readonly boolean[]): number[] {
   const lates = ordered.filter(mayShow).length;
   const blockedFrom = blockedLsns(ordered);

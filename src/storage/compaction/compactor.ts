@@ -16,27 +16,27 @@ import { copyBytesMax, SegmentCopy, SLICE_UNITS } from './segment-copy.js';
 /** Longest duration of a slice. Other work runs between slices. */
 const SLICE_MS = 0.5;
 const SLICE_PAUSE_MS = 1;
-/** Copies that may wait for the disk at once. On a full disk, compaction stops at this limit. */
+/** Compacted segments that may wait for the disk at once. On a full disk, compaction stops at this limit. */
 const WRITING_MAX = 4;
 /** How often an idle compactor looks for work. */
 const POLL_MS = 250;
-/** Work units per appended record. In a segment that is 40 % live, each costs 1 record passed and 0.7 copied. */
+/** Work units per appended record. In a segment that is 40 % live, each costs 1 record skipped and 0.7 copied. */
 const UNITS_PER_APPENDED = 6;
-/** Work per turn: two slices, 0.6 ms. The appends that earn so much work cost several times that. */
+/** Work per event-loop turn: two slices, 0.6 ms. The appends that trigger this much work take several times as long. */
 const WORK_PER_TURN_MAX: number = 2 * SLICE_UNITS;
 /** Less work than this is left to the timer. */
 const TURN_UNITS_MIN = 256;
 /** Most bytes copied per byte appended. With the log 67 % live, chosen segments are 40 % live: 0.7 copied frees 1. */
 const COPIED_PER_APPENDED = 0.85;
-/** Unused debt accumulates up to this many segments. */
+/** The unused copy budget accumulates up to this many segments. */
 const DEBT_SEGMENTS_MAX = 4;
 /** While more than this share of the log is live, appends do not trigger copying. */
 const LIVE_SHARE_GOAL = 0.61;
 /** Copy rate when nothing is appended. */
 const REST_BYTES_PER_SECOND: number = 8 * 1024 * 1024;
 /**
- * A copy smaller than this fraction of a segment is allocated outside the pool. Pieces of odd sizes would leave holes
- * there that no segment fits into.
+ * An output smaller than this fraction of a segment is allocated outside the pool, where odd sizes would leave holes
+ * that no segment fits into.
  */
 const COPY_FILL_MIN = 0.75;
 const COPY_FILL_MIN_PRESSED = 0.97;
@@ -69,21 +69,21 @@ export interface CompactorOptions {
 
 /**
  * Frees disk and memory: copies the live records out of the emptiest sealed segments, a slice at a time, and releases
- * those segments (docs/design/log.md#compaction). Each appended byte adds debt, which allows part of a byte to be
- * copied. Without appends it continues slowly until no segment is worth copying.
+ * those segments (docs/design/log.md#compaction). Each appended byte adds a fraction of a byte to the copy budget.
+ * Without appends it continues slowly until no segment is worth compacting.
  */
 export class Compactor {
   readonly #options: CompactorOptions;
-  /** The copy that is being made. */
+  /** The compaction in progress. */
   #job: SegmentCopy | undefined;
   #stopped = false;
   #nextCopyId: number;
-  /** Bytes that may be copied; below 0 while a group is being paid off. */
+  /** Bytes that may be copied; negative after a compaction that exceeded the budget. */
   #debt = 0;
   #restUntilMs = 0;
   /** A segment was sealed since the last search for segments to compact. */
   #sealed = false;
-  /** Copies that are complete in memory and on their way to the disk. */
+  /** Number of outputs that are complete in memory and being written to disk. */
   #writing = 0;
   /** Number of callers of `hold` that have not called `goOn` yet. */
   #holds = 0;
@@ -120,13 +120,13 @@ export class Compactor {
     return this.#job !== undefined || this.#writing > 0;
   }
 
-  /** Memory of the unfinished copy, which the log does not count yet. */
+  /** Memory of the unfinished output, which the log does not count yet. */
   get copyBytes(): number {
     return this.#job?.copy.capacity ?? 0;
   }
 
   /**
-   * Copies in proportion to the `records` appended in this turn. A timer fires at most once a turn, and turns are long
+   * Compacts in proportion to the `records` appended in this turn. A timer fires at most once a turn; turns are long
    * under load, so with timers alone the log would outgrow its bound.
    */
   keepUp(records: number): void {
@@ -136,7 +136,7 @@ export class Compactor {
     if (units >= TURN_UNITS_MIN) this.#slice(this.#job, units);
   }
 
-  /** Lets the current copy finish but starts no other. Match each call with `goOn`. */
+  /** Lets the current compaction finish but starts no other. Match each call with `goOn`. */
   hold(): void {
     this.#holds++;
   }
@@ -146,7 +146,7 @@ export class Compactor {
     if (this.#holds === 0 && this.#isIdle) this.#schedule(SLICE_PAUSE_MS);
   }
 
-  /** Discards the unfinished copy. The caller must rebuild the index, which points into it. */
+  /** Discards the unfinished output. The caller must rebuild the index, which points into it. */
   abandon(): void {
     if (this.#job === undefined) return;
     this.#giveUp(this.#job);
@@ -177,7 +177,7 @@ export class Compactor {
     else if (this.#isIdle) this.#schedule(this.#begin() ? SLICE_PAUSE_MS : POLL_MS);
   };
 
-  /** Starts a copy. False when there is nothing worth copying now. */
+  /** Starts a compaction. False when no segment is worth compacting now. */
   #begin(): boolean {
     if (this.#holds > 0) return false;
     const { directory, log, pool, sizes, clock } = this.#options;
@@ -250,7 +250,7 @@ export class Compactor {
     this.#schedule(SLICE_PAUSE_MS);
   }
 
-  /** Takes the copy's memory from the pool, unless much of it would stay empty. */
+  /** Takes the output's memory from the pool, unless much of it would stay empty. */
   #memoryFor(group: readonly Segment[]): Uint8Array {
     const { pool, sizes } = this.#options;
     const bytesMax = copyBytesMax(group);

@@ -57,7 +57,7 @@ export class CopyLookahead {
 
   /**
    * The offset of the live record in `unit` if the index confirms the guess, else 0. On success the index is positioned
-   * at the record. Ask for units in ascending order.
+   * at the record. Pass units in ascending order.
    */
   found(segment: Segment, unit: number): number {
     const { index, segments } = this.#directory;

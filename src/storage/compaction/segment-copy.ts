@@ -22,14 +22,14 @@ const SKIPPED_BYTES_PER_UNIT = 8192;
 const PIECE_BYTES: number = 256 * 1024;
 
 /**
- * Copies the records that must be kept from consecutive segments into a new one, a slice at a time. The index is
+ * One compaction: copies the records to keep from consecutive segments into an output segment, in slices. The index is
  * updated record by record, so reads work throughout.
  *
  * Invariant: LSNs, stamps and contents do not change, and records stay in LSN order.
  */
 export class SegmentCopy {
   readonly group: readonly Segment[];
-  /** Has a slot in the segment table from the start, but joins `ordered` only when it is complete. */
+  /** The output. Has a slot in the segment table from the start, but joins `ordered` only when it is complete. */
   readonly copy: Segment;
   readonly #directory: KeyDirectory;
   /** Whether purged versions may still hide older ones. */
@@ -65,7 +65,7 @@ export class SegmentCopy {
     return this.copy.tail === COPY_OVERHEAD_BYTES;
   }
 
-  /** Does about `unitsMax` of work, or less if `isOver` says so. True when the copy is ready for `sealCopy`. */
+  /** Does about `unitsMax` of work, or less if `isOver` says so. True when the output is ready for `sealCopy`. */
   step(unitsMax: number, isOver: () => boolean): boolean {
     const { group } = this;
     const carries = this.#carries();
@@ -148,7 +148,7 @@ export class SegmentCopy {
   #move(segment: Segment, offset: number, fate: number): number {
     const { copy } = this;
     const size = segment.sizeAt(offset);
-    // The copy was sized by record lengths, so a bit had flipped in a length when its record was replaced.
+    // The output was sized from record lengths. If it overflows, a length had a flipped bit when it was subtracted.
     if (size > copy.capacity - copy.tail) throw damagedMemory(segment, offset);
     const bytes = Math.min(PIECE_BYTES, size - this.#piece);
     const from = offset + this.#piece;
@@ -158,7 +158,7 @@ export class SegmentCopy {
     return UNITS_PER_RECORD + bytes / UNIT_BYTES;
   }
 
-  /** Finishes a record whose bytes are all in the copy. */
+  /** Finishes a record whose bytes are all in the output. */
   #settle(segment: Segment, offset: number, size: number, fate: number): void {
     const { copy } = this;
     const to = copy.tail;
@@ -170,7 +170,7 @@ export class SegmentCopy {
   }
 }
 
-/** Bytes that a copy of these segments takes, at most. */
+/** Upper bound on the size of the output from compacting these segments. */
 export function copyBytesMax(group: readonly Segment[]): number {
   return group.reduce((sum, segment) => sum + segment.keptBytes, COPY_OVERHEAD_BYTES);
 }

@@ -32,7 +32,7 @@ import type { AppendVersion } from './append-version.js';
 import type { KeyDirectory } from './key-directory.js';
 
 const PREFIX = 'counters/';
-/** Generations that one start may open. A generation is `starts * OPENED_MAX + opened`. */
+/** Generations that a node may open between restarts. A generation is `starts * OPENED_MAX + opened`. */
 const OPENED_MAX: number = 2 ** 20;
 
 /** The part of the store that `CounterEntries` appends through. */
@@ -42,9 +42,9 @@ export interface EntryKeeper {
 }
 
 /**
- * Counter entries in the index and the log, and which of them this node may continue (docs/design/quorum.md#counters).
+ * Counter entries in the index and the log, and which of them this node may add to (docs/design/quorum.md#counters).
  *
- * Invariants: this node continues an entry only in a generation for which its log holds every state that it ever sent.
+ * Invariants: this node adds to an entry only in a generation for which its log holds every state that it ever sent.
  * It opens a new generation when a partition is dropped, or when a peer sends a state of its own entry that it lacks,
  * and logs the generation before anything that follows. A newer state of an entry never has a smaller sum.
  */
@@ -77,7 +77,7 @@ export class CounterEntries {
     this.#keeper = keeper;
   }
 
-  /** Call once this node is a member with number `self` and the placement is known. `starts` counts its starts. */
+  /** Call once this node is a member with number `self` and the placement is known. `starts` is its restart count. */
   begin(self: number, starts: number): void {
     this.#self = self;
     this.#starts = starts;
@@ -96,12 +96,12 @@ export class CounterEntries {
     return this.#self;
   }
 
-  /** The generation in which this node may continue entries of a partition. */
+  /** The generation in which this node may add to its entries of a partition. */
   generationOf(partition: number): number {
     return this.#generations[partition];
   }
 
-  /** Opens a new generation: this node starts new entries in the partition and does not continue its old ones. */
+  /** Opens a new generation: this node starts new entries in the partition and stops adding to its old ones. */
   open(partition: number): void {
     // A node outside a cluster has no entries.
     if (this.#self === 0) return;
@@ -172,14 +172,14 @@ export class CounterEntries {
     this.lastLsn = Math.max(this.lastLsn, segment.lsnAt(offset));
   }
 
-  /** Size of an entry's record, to pass to `Store.room`. */
+  /** Size of an entry's record, to pass to `Store.admission`. */
   bytesOf(nameLength: number): number {
     return recordBytes(nameLength + ENTRY_ID_BYTES, ENTRY_VALUE_BYTES);
   }
 
   /**
    * Appends this node's own updated entry, at `index` of the list, for the counter `bytes[nameStart, +nameLength)`.
-   * Returns its LSN. Call `Store.room` first.
+   * Returns its LSN. Call `Store.admission` first.
    */
   append(
     hash: number,
@@ -209,7 +209,7 @@ export class CounterEntries {
 
   /**
    * Stores another node's state of the entry at `index` of the list if it is newer than the held one; returns whether
-   * it was. Call `Store.room` first. Throws when the two states contradict each other.
+   * it was. Call `Store.admission` first. Throws when the two states contradict each other.
    */
   merge(
     hash: number,
@@ -257,7 +257,7 @@ export class CounterEntries {
     view.setUint32(keyLength + 12, list.subtractedHigh(index), true);
   }
 
-  /** Checks each counter entry of a verified run. Call before any of the run is stored. */
+  /** Checks each counter entry of a verified run (a peer's records). Call before any of the run is stored. */
   onArriving(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     let size = 0;
     for (let at = start; at < end; at += size) {

@@ -5,8 +5,8 @@ import { verifyRecord } from '../log/verify-record.js';
 import type { KeyDirectory } from './key-directory.js';
 
 /**
- * Tells the evictor how much the store holds and which keys were not used recently. `segment` and the fields after it
- * describe the result of `next`, and are valid until the next append.
+ * Reports to the evictor how much the store holds and which keys were not used recently. `segment` and the fields after
+ * it describe the result of `next`, and are valid until the next append.
  */
 export class EvictionCandidates {
   readonly #directory: KeyDirectory;
@@ -41,13 +41,13 @@ export class EvictionCandidates {
     return versions === 0 ? 1 : Math.max(1, this.heldBytes / versions);
   }
 
-  /** Whether the hand has passed the last slot of a partition. */
+  /** Whether the clock hand has passed the last slot of a partition. */
   isAtEnd(partition: number): boolean {
     return this.slot >= this.#directory.index.slotsOf(partition);
   }
 
   /**
-   * Moves the hand over at most `slots` slots, to the next value unused since its last pass. False if there is none.
+   * Moves the clock hand over at most `slots` slots, to the next value unused since its last pass. False if none is.
    */
   next(partition: number, slots: number): boolean {
     const { index, segments } = this.#directory;

@@ -10,18 +10,18 @@ export interface ExpiredRecord {
   readonly offset: number;
 }
 
-/** The weight that a step of the walk leaves to all earlier ones. */
+/** Decay factor of the moving sums: each step of the walk multiplies the earlier samples by it. */
 const EARLIER_WEIGHT = 0.6;
 
 /** Finds expired values, one slice of the index at a time. They already read as absent, but still take memory. */
 export class ExpiredKeys {
   readonly #directory: KeyDirectory;
   readonly #walk: IndexWalk;
-  /** The number that the last complete pass has found. */
+  /** Number of expired values that the last complete pass found. */
   count = 0;
   #counted = 0;
   #nowMs = 0;
-  /** Of the recent steps: the keys that they have passed, and the bytes of the short and the long expired records. */
+  /** Moving sums over the recent steps: keys visited, and bytes of the short and the long expired records. */
   #keys = 0;
   #shortBytes = 0;
   #longBytes = 0;
@@ -44,7 +44,7 @@ export class ExpiredKeys {
   }
 
   /**
-   * Looks at about `slots` slots, and returns the expired records that are `wanted`; `nowMs` is the wall clock. 100 ns
+   * Scans about `slots` slots, and returns the expired records that are `wanted`; `nowMs` is the wall clock. 100 ns
    * for each key that is not in the cache.
    */
   step(slots: number, nowMs: number, wanted: (segment: Segment, offset: number) => boolean): ExpiredRecord[] {

@@ -28,16 +28,16 @@ export class FoundRecord {
   kind = 0;
   /** The key is serial. The other fields then describe its content as if it were a plain version. */
   serial = false;
-  /** The state of a serial key, and where its operations begin. */
+  /** The state of a serial key, and the offset of its list of recently applied operations. */
   readonly head: SerialHead = new SerialHead();
   operationsStart = 0;
   keyStart = 0;
   keyLength = 0;
   valueStart = 0;
   valueLength = 0;
-  /** Wall clock, Unix milliseconds, from which on the value counts as absent; 0: it never expires. */
+  /** Expiry in Unix milliseconds; 0 if the value never expires. */
   expiresAtMs = 0;
-  /** The version's stamp; after a miss the floor, which an absent key answers with. */
+  /** The version's stamp; after a miss, the partition's purge watermark. */
   counter = 0;
   node = 0;
   lsn = 0;
@@ -49,7 +49,7 @@ export class FoundRecord {
     if (this.segment !== undefined) verifyRecord(this.segment, this.offset);
   }
 
-  /** Describes an absent key, whose stamp is the floor of its partition. Hot. */
+  /** Describes an absent key, whose stamp is the purge watermark of its partition. Hot. */
   miss(watermarks: Watermarks, partition: number): false {
     this.serial = false;
     this.counter = watermarks.counters[partition];
@@ -80,7 +80,7 @@ export class FoundRecord {
     if (isConsensus(this.kind)) this.#readSerial(view, offset);
   }
 
-  /** Replaces kind, value and stamp by those of the serial state's content. No value counts as a tombstone. */
+  /** Replaces kind, value and stamp by those of the serial state's content. A state without a value is a tombstone. */
   #readSerial(view: DataView, offset: number): void {
     const { head } = this;
     this.serial = true;

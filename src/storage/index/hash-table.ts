@@ -20,7 +20,7 @@ const SLOT_BYTES = 8;
 const CACHE_LINE_BYTES = 64;
 /** A key comparison reads the header and a short key, which usually span two cache lines. */
 const HEADER_AND_KEY_BYTES: number = RECORD_HEADER_BYTES + 12;
-/** Keys that `warm` looks at in one call; more than any caller has. */
+/** Most keys that `warm` prefetches in one call; more than any caller passes. */
 const WARMED_TOGETHER_MAX = 256;
 /** Undoes `MIX`: their product is 1 modulo 2^32. */
 const UNMIX = 0x0e8b2f51;
@@ -75,7 +75,7 @@ export class KeyIndex {
     return this.#partitions;
   }
 
-  /** The partition that the last `find` looked into. Hot. */
+  /** The partition that the last `find` searched. Hot. */
   get foundPartition(): number {
     return this.#foundPartition;
   }
@@ -89,12 +89,12 @@ export class KeyIndex {
     for (const uses of this.#uses) this.bytes += uses.length;
   }
 
-  /** The key that `find` has just found was read. Hot: about 1 ns, and nothing unless uses are tracked. */
+  /** Marks the key of the last `find` as read, for eviction. Hot: about 1 ns, and nothing unless uses are tracked. */
   noteRead(): void {
     if (this.#uses !== undefined) this.#uses[this.#foundPartition][this.#foundSlot >>> 1] = USE.read;
   }
 
-  /** The key that `find` has just found was written; `alive`: with a value. Hot. */
+  /** Marks the key of the last `find` as written, for eviction. `alive` is false for a deletion. Hot. */
   noteWritten(alive: boolean): void {
     if (this.#uses === undefined) return;
     this.#uses[this.#foundPartition][this.#foundSlot >>> 1] = alive ? USE.written : USE.never;
@@ -125,7 +125,7 @@ export class KeyIndex {
     if (tracked) this.trackUse();
   }
 
-  /** Gives memory back if a partition's table is empty, or less than a quarter as full as it may be. */
+  /** Shrinks a partition's table if it is empty, or below a quarter of its maximum load. */
   shrink(partition: number): void {
     const least = Math.round(SLOTS_FIRST * GROWTH ** ((partition * GOLDEN) % 1));
     const capacity = Math.max(least, Math.ceil((2 * this.#counts[partition]) / LOAD_MAX));
@@ -256,7 +256,7 @@ export class KeyIndex {
     return location;
   }
 
-  /** Adds the key that `find` has just not found. */
+  /** Inserts the key that the last `find` missed. */
   insertFound(location: number): void {
     const partition = this.#foundPartition;
     const slots = this.#tables[partition];
@@ -267,7 +267,7 @@ export class KeyIndex {
     if (count > (slots.length >>> 1) * LOAD_MAX) this.#resize(partition, Math.ceil((slots.length >>> 1) * GROWTH));
   }
 
-  /** Gives the key that `find` has just found another location. */
+  /** Updates the location of the key that the last `find` found. */
   replaceFound(location: number): void {
     this.#tables[this.#foundPartition][this.#foundSlot + 1] = location;
   }
@@ -279,7 +279,7 @@ export class KeyIndex {
     slots[this.#foundSlot + 1] = to;
   }
 
-  /** Keys of a partition. */
+  /** Number of keys in a partition. */
   countOf(partition: number): number {
     return this.#counts[partition];
   }
@@ -363,12 +363,12 @@ export class KeyIndex {
     return to;
   }
 
-  /** Slots of a partition's table, for the clock's hand. */
+  /** Number of slots in a partition's table. */
   slotsOf(partition: number): number {
     return this.#tables[partition].length >>> 1;
   }
 
-  /** Where the clock's hand stands after `unusedFrom`: the slot to go on from. */
+  /** The clock hand's position after `unusedFrom`: the slot to continue from. */
   get handSlot(): number {
     return this.#handSlot;
   }
@@ -405,7 +405,7 @@ export class KeyIndex {
     return hashOfMixed(this.#tables[partition][(this.#handSlot - 1) * 2]);
   }
 
-  /** The key that `unusedFrom` found has no value. The hand skips its slot until it is written again. */
+  /** Marks the key that `unusedFrom` found as not evictable: the hand skips its slot until it is written again. */
   passOver(partition: number): void {
     if (this.#uses !== undefined) this.#uses[partition][this.#handSlot - 1] = USE.never;
   }

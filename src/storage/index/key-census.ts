@@ -15,7 +15,7 @@ import type { VersionTable } from './partition-digests.js';
 /** The keys of one Redis database that have a value. */
 export interface DatabaseCount {
   readonly keys: number;
-  /** Those among them that have a deadline, and their mean time to live. */
+  /** Those among them that have an expiry, and their mean time to live. */
   readonly expiring: number;
   readonly averageTtlMs: number;
 }
@@ -28,7 +28,7 @@ interface Sampled {
   readonly keys: number;
 }
 
-/** Weights of the sampled values with a deadline, of those that have not expired, and of their times to live. */
+/** Weights of the sampled values with an expiry, of those that have not expired, and of their times to live. */
 interface Sample {
   all: number;
   alive: number;
@@ -38,13 +38,13 @@ interface Sample {
 /** Index slots in the sample: 3 ms when they are not in the cache. */
 const SAMPLE_SLOTS = 16_384;
 const SAMPLE_PARTITIONS_MAX = 256;
-/** The sample of a larger store is used for a while, since many clients ask for INFO whenever they connect. */
+/** Above this many keys the sample is cached briefly, since many clients send INFO whenever they connect. */
 const SAMPLED_ANEW_KEYS_MAX = 2000;
 const SAMPLE_KEPT_MS = 250;
 
 /**
  * Counts the values of each Redis database. The counts are exact, except for values that have expired: they stay in the
- * index until they are purged, and a sample tells their share.
+ * index until they are purged, and their share is estimated from a sample.
  */
 export class KeyCensus {
   readonly #directory: Sampled;
@@ -68,7 +68,7 @@ export class KeyCensus {
     (hasDeadline ? this.#withDeadline : this.#lasting)[databaseOf(view, offset)] += by;
   }
 
-  /** By database; `nowMs` is the wall clock. */
+  /** Returns the counts of each database; `nowMs` is the wall clock. */
   take(nowMs: number): DatabaseCount[] {
     return this.#samplesAt(nowMs).map(({ all, alive, ttlMs }, database) => {
       const expiring = Math.round(this.#withDeadline[database] * (all === 0 ? 1 : alive / all));
@@ -91,7 +91,7 @@ export class KeyCensus {
     return samples;
   }
 
-  /** Visits values with a deadline in many partitions, since each is purged at its own time. Each stands for `weight`. */
+  /** Samples expiring values from many partitions, which are purged at different times. Each represents `weight`. */
   #sample(visit: (database: number, expiresAtMs: number, weight: number) => void): void {
     if (this.#withDeadline.every((count) => count === 0)) return;
     const { index, segments, versions } = this.#directory;

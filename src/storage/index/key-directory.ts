@@ -44,7 +44,7 @@ export class KeyDirectory {
   readonly segments: SegmentTable;
   readonly index: KeyIndex;
   readonly metas: MetaRecords = new MetaRecords();
-  /** Digests of the index, for comparison with other replicas. */
+  /** Digests of the index, for anti-entropy. */
   readonly versions: VersionTable = new VersionTable();
   readonly watermarks: Watermarks = new Watermarks();
   readonly census: KeyCensus = new KeyCensus(this);
@@ -56,18 +56,18 @@ export class KeyDirectory {
   /** Serial keys in the index, and how many of them have no value. */
   serialKeys = 0;
   serialTombstones = 0;
-  /** Entries of counters, and their registers. */
+  /** Number of counter entries, and of counter registers (the Paxos state of a counter). */
   entries = 0;
   registers = 0;
-  /** The highest counter of any stamp or ballot that was admitted. */
+  /** The highest Lamport counter of any stamp or ballot that was indexed. */
   highestLamportCounter = 0;
   /** After a verdict other than `newest`: the stamp that the index holds, and whether it is that of a serial key. */
   heldCounter = 0;
   heldNode = 0;
   heldSerial = false;
-  /** Location of the record with that stamp; 0 when it is the floor. */
+  /** Location of the record with that stamp; 0 when it is the watermark. */
   #held = 0;
-  /** Where `verifyHeld` looked last in this run. */
+  /** The location that `verifyHeld` verified last for the current run of a peer's records. */
   #verified = 0;
 
   constructor(segments: SegmentTable, placement: Placement) {
@@ -77,7 +77,7 @@ export class KeyDirectory {
     this.#reset(placement.partitions);
   }
 
-  /** No key was admitted. */
+  /** Whether the index is empty. */
   get isEmpty(): boolean {
     return this.keys + this.tombstones + this.entries + this.registers === 0;
   }
@@ -88,7 +88,7 @@ export class KeyDirectory {
 
   /** Changes the placement and forgets everything. Unless the index was empty, the caller rebuilds it. */
   place(placement: Placement): void {
-    // An empty index with the same number of partitions can stay, which saves a start 40 ms.
+    // An empty index with the same number of partitions can stay, which saves 40 ms at start-up.
     if (!this.isEmpty || this.index.partitions !== placement.partitions) this.index.reset(placement.partitions);
     this.hashSeed = placement.hashSeed;
     this.#reset(placement.partitions);
@@ -200,7 +200,7 @@ export class KeyDirectory {
     return this.#compare(this.segments.segmentAt(held).view, this.segments.offsetAt(held), view, offset);
   }
 
-  /** Call before each run. A record verified for an earlier run may have been damaged or moved since. */
+  /** Call before each run of a peer's records. A record verified earlier may have been damaged or moved since. */
   beginRun(): void {
     this.#verified = 0;
   }
@@ -224,15 +224,15 @@ export class KeyDirectory {
     if (!isData(kind)) return Fate.drop;
     const hash = this.hashAt(segment, offset);
     if (this.index.findLocation(hash, this.segments.locationOf(segment, offset))) return Fate.move;
-    // The common case, decided without a look at the newer version.
+    // The common case, decided without reading the newer version.
     if (goneAtMs(kind, view, offset) === LASTING) return Fate.drop;
     const keyStart = offset + RECORD_HEADER_BYTES;
     if (this.index.find(hash, view, keyStart, recordKeyLength(view, offset), Namespace.key) !== 0) return Fate.drop;
     // Recovery discards a dropped partition's records anyway, with all older versions.
     if (segment.lsnAt(offset) <= this.dropped[this.index.foundPartition]) return Fate.drop;
     if (kind === RecordKind.tombstone) return Fate.carry;
-    // An expired value or serial state that was purged hides older versions too. One that no floor covers must not come
-    // back itself.
+    // A purged expired value or serial state hides older versions too. One that the watermark does not cover is
+    // dropped, or recovery would bring it back.
     return isRecordPurgedBy(this.watermarks.of(this.index.foundPartition), view, offset) ? Fate.carry : Fate.drop;
   }
 
@@ -247,7 +247,7 @@ export class KeyDirectory {
     return 0;
   }
 
-  /** Points the index, or the meta table, to the copy of a record. False if neither pointed to the original. */
+  /** Points the index, or the meta table, to a record's new location. False if neither pointed to the old one. */
   relocate(from: Segment, fromOffset: number, to: Segment, toOffset: number): boolean {
     const kindLength = recordKindLength(from.view, fromOffset);
     if (kindOf(kindLength) === RecordKind.meta) {
@@ -281,8 +281,8 @@ export class KeyDirectory {
   }
 
   /**
-   * Raises a partition's floor and erases the versions that it covers, up to the floor's LSN. Returns their number. The
-   * caller writes the floor's meta record.
+   * Raises a partition's purge watermark and erases the versions that it covers, up to the watermark's LSN. Returns
+   * their number. The caller writes the watermark's meta record.
    */
   purge(partition: number, watermark: KeptWatermark): number {
     this.watermarks.raise(partition, watermark);
@@ -314,7 +314,7 @@ export class KeyDirectory {
     return hashes.length;
   }
 
-  /** The record at `offset` was copied although the index does not point to it. */
+  /** Accounts for a copied record that is not in the index but may still hide older versions. */
   noteHiding(segment: Segment, offset: number): void {
     this.#noteHiding(segment, offset, 1);
   }
@@ -362,7 +362,7 @@ export class KeyDirectory {
     return order === 0 ? Verdict.duplicate : Verdict.superseded;
   }
 
-  /** The verdict for an absent key at or below the floor: it counts as deleted at the floor. */
+  /** The verdict for a version of an absent key at or below the watermark: the key counts as deleted at that stamp. */
   #belowWatermark(partition: number): number {
     this.heldCounter = this.watermarks.counters[partition];
     this.heldNode = this.watermarks.nodes[partition];

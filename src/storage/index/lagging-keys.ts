@@ -3,20 +3,20 @@ import { type Holding, isNewer } from '../../model/acceptor-rules.js';
 import { SERIAL_LAGGING_KEYS_MAX } from '../../model/limits.js';
 import type { SerialStates } from './serial-states.js';
 
-/** A serial key or counter register whose newer copy was refused because of this node's promise. */
+/** A serial key or counter register for which a newer relayed state was refused because of this node's promise. */
 export interface LaggingKey {
   /** A `Namespace`. */
   readonly namespace: number;
   readonly key: Uint8Array;
   readonly hash: number;
-  /** The refused copy. For a bare promise it is a state in that ballot, which never came. */
+  /** The refused state. For a bare promise (nothing accepted), a placeholder for the Accept that never arrived. */
   readonly refused: Holding;
 }
 
 /**
- * Keys for which this acceptor's promise kept out a newer copy (`relay`). While the proposer lives, that lasts
+ * Keys for which this acceptor's promise made it refuse a newer state (`relay`). While the proposer lives, that lasts
  * milliseconds. If it died, only a round above the promise can update this replica
- * (docs/design/serial-keys.md#owners-that-lag). Kept in memory only, since the next comparison finds them again.
+ * (docs/design/serial-keys.md#owners-that-lag). Kept in memory only, since anti-entropy finds them again.
  */
 export class LaggingKeys {
   readonly #states: SerialStates;
@@ -32,7 +32,7 @@ export class LaggingKeys {
     return this.#keys.size;
   }
 
-  /** Notes a refused newer copy. Ignored when the list is full; the next comparison notes it again. */
+  /** Notes that a newer state was refused. Ignored when the list is full; anti-entropy notes it again. */
   note(namespace: number, key: Uint8Array, hash: number, { accepted, stamp, content }: Holding): void {
     const lagging = { namespace, key: key.slice(), hash, refused: { accepted, stamp, content } };
     const name = nameOf(lagging);

@@ -18,7 +18,7 @@ export class MetaRecords {
     return [...this.#entries.keys()];
   }
 
-  /** Admits the record at `offset` and returns its name. */
+  /** Indexes the record at `offset` and returns its name. */
   admit(segment: Segment, offset: number, lsn: number): string {
     const name = nameAt(segment, offset);
     const held = this.#entries.get(name);
@@ -50,7 +50,7 @@ export class MetaRecords {
     return held?.segment === segment && held.offset === offset;
   }
 
-  /** Points to the copy of a live record. */
+  /** Updates the location of a live record that was copied. */
   relocate(from: Segment, fromOffset: number, to: Segment, toOffset: number): void {
     const name = nameAt(from, fromOffset);
     this.#entries.set(name, { segment: to, offset: toOffset, lsn: this.lsnOf(name) });

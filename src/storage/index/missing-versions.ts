@@ -6,7 +6,7 @@ import type { Watermark } from './watermarks.js';
 /**
  * The peer's versions in a bucket that this replica lacks: newer ones, and those of keys that it does not hold. Keys
  * are identified by hash; if two share one, on either side, each version is judged alone. An absent key at or below
- * this replica's floor is not missing, since it counts as purged.
+ * this replica's watermark is not missing, since it counts as purged.
  */
 export function missingVersions<V extends AuditVersion>(
   own: readonly AuditVersion[],
@@ -19,7 +19,7 @@ export function missingVersions<V extends AuditVersion>(
   for (const [hash, versions] of theirsByHash) {
     const held = ownByHash.get(hash) ?? [];
     for (const version of versions) {
-      // Floors do not apply to counters, and lists leave out the serial states that they cover.
+      // Watermarks do not apply to counters, and purged serial states are never listed.
       const covered =
         version.kind < RecordKind.serial &&
         compareStamps(version.counter, version.node, watermark.counter, watermark.node) <= 0;

@@ -15,7 +15,7 @@ import { verifyRecord } from '../log/verify-record.js';
 import type { KeyDirectory } from './key-directory.js';
 import type { Watermark } from './watermarks.js';
 
-/** Index slots looked at in one slice: a cache miss or two each, 0.03 to 0.08 ms (`bench/micro/storage.ts`). */
+/** Index slots scanned in one slice: a cache miss or two each, 0.03 to 0.08 ms (`bench/micro/storage.ts`). */
 const SCAN_SLICE_SLOTS = 256;
 /**
  * Keys held for one slice. Only thousands of keys with the same 32-bit hash can exceed it. Then the lowest half is
@@ -50,7 +50,7 @@ export class ScanWindow {
     this.#directory = directory;
   }
 
-  /** The partition's floor. An absent key counts as deleted with this stamp. */
+  /** The partition's purge watermark. An absent key counts as deleted with this stamp. */
   watermarkOf(partition: number): Watermark {
     return this.#directory.watermarks.of(partition);
   }

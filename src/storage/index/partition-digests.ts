@@ -19,18 +19,18 @@ const COUNTER_HIGH_MASK: number = 2 ** 21 - 1;
 export class VersionTable {
   /** By partition × bucket × word. */
   words: Int32Array = new Int32Array(0);
-  /** By partition: the number of deleted and expiring keys, which may be purged one day. */
+  /** By partition: the number of deleted and expiring keys, which may eventually be purged. */
   mortal: Int32Array = new Int32Array(0);
-  /** By partition: none of them is gone before this time, in Unix milliseconds. A survey for a purge renews it. */
+  /** By partition: a lower bound on their expiry in Unix milliseconds, 0 for a deletion. A survey refreshes it. */
   firstGoneMs: Float64Array = new Float64Array(0);
-  /** How many deleted and expiring versions were admitted since the start. */
+  /** How many deleted and expiring versions were indexed since start-up. */
   mortalsAdded = 0;
   /** By partition: serial keys. */
   serial: Int32Array = new Int32Array(0);
   /** By partition: counter entries, and counter registers. */
   entries: Int32Array = new Int32Array(0);
   registers: Int32Array = new Int32Array(0);
-  /** By partition: 1 when a version at or below the floor may have come after the floor was raised. */
+  /** By partition: 1 when a version at or below the watermark may have arrived after it was raised. */
   late: Uint8Array = new Uint8Array(0);
 
   reset(partitions: number): void {
@@ -43,12 +43,12 @@ export class VersionTable {
     this.late = new Uint8Array(partitions);
   }
 
-  /** The version with its header at `view[offset]` became the newest of its key. */
+  /** Adds the version with its header at `view[offset]`, which became the newest of its key. */
   add(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
     this.#change(partition, hash, kind, view, offset, 1);
   }
 
-  /** The version is no longer the newest of its key. */
+  /** Removes a version that is no longer the newest of its key. */
   remove(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
     this.#change(partition, hash, kind, view, offset, -1);
   }
@@ -119,7 +119,7 @@ export function bucketOfHash(hash: number): number {
 }
 
 /**
- * Combines a version into the partition's table that begins at `words[base]`, or takes it out again. Its stamp is read
+ * XORs a version into the digest table that begins at `words[base]`, which adds or removes it. Its stamp is read
  * from the record header at `view[offset]`. Two independent mixes in the manner of MurmurHash3's finalizer.
  */
 export function toggle(

@@ -1,6 +1,6 @@
 import { viewOf } from '@memdb/protocol';
 
-/** How keys are divided into partitions. It is chosen once, when the cluster is founded. */
+/** How keys are divided into partitions. It is chosen once, when the cluster is bootstrapped. */
 export interface Placement {
   /** A power of two. */
   readonly partitions: number;

@@ -16,25 +16,25 @@ import {
 } from './partition-digests.js';
 import type { Watermark } from './watermarks.js';
 
-/** Size of the meta records of a purge, to pass to `Store.room`. */
+/** Size of the meta records of a purge, to pass to `Store.admission`. */
 export const WATERMARK_RECORD_BYTES = 128;
 
-/** What the first replica of a partition asks of each replica, itself included. */
+/** The request that precedes a purge. A partition's first replica sends it to each replica, itself included. */
 export interface SurveyRequest {
   readonly partition: number;
-  /** Only records whose stamp and ballot have lower counters count. */
+  /** Only records whose stamp and ballot are below this Lamport counter are surveyed. */
   readonly counter: number;
   readonly buckets: Buckets;
-  /** The highest floor of any replica. What it covers does not count, since some replicas have erased it. */
+  /** The highest watermark of any replica. Records that it covers are skipped, since some replicas have erased them. */
   readonly watermark: Watermark;
 }
 
-/** What this replica is prepared to purge. */
+/** This replica's limits on what may be purged. */
 export interface SurveyBounds {
-  /** Unix milliseconds: now, and the latest deadline of a value that may go. */
+  /** Unix milliseconds: now, and the latest expiry of a value that may be purged. */
   readonly wallMs: number;
   readonly cutoffMs: number;
-  /** Operations up to this sequence may be forgotten. */
+  /** The ids of serial operations up to this sequence number are no longer needed to detect retries. */
   readonly forgets: number;
   /** Deletions above this LSN are kept for watchers. */
   readonly keptLsn: number;
@@ -45,9 +45,9 @@ export interface SurveyBounds {
 export interface Survey {
   /** Digests of the requested buckets. */
   readonly table: Int32Array;
-  /** The highest counter to which this replica lets the floor rise. */
+  /** The highest counter to which this replica lets the watermark rise. */
   readonly limit: number;
-  /** How many records a purge would erase, and the top sequence of the operations that they remember. */
+  /** How many records a purge would erase, and the highest sequence number among their operation ids. */
   readonly erasable: number;
   readonly forgotten: number;
 }
@@ -97,7 +97,7 @@ export class PartitionSurvey implements Survey {
     // The cutoff never falls, so after a clock error it may cover a value that has not expired.
     const isCovered = isMortal && goneMs <= Math.max(bounds.cutoffMs, watermark.cutoffMs);
     const mustStay = isCovered && (goneMs > bounds.wallMs || lsn > bounds.keptLsn);
-    // A write that a serial state has replaced here must not complete its quorum at a replica that has purged that state.
+    // A pending write that this serial state replaced must not reach its quorum at a replica that purged the state.
     if (mustStay || (isSerial && lsn > bounds.pendingLsn)) {
       if (top >= (isSerial ? (watermark.serial?.counter ?? 0) : watermark.counter))
         this.limit = Math.min(this.limit, top);
@@ -111,8 +111,8 @@ export class PartitionSurvey implements Survey {
   }
 
   /**
-   * A bare promise and a recent opening count as the plain version that they stand on. A round ranks them by it, so no
-   * replica's floor may pass it without knowing it.
+   * For a bare promise or a recent opening (a first proposal without Prepare), digests the underlying plain version.
+   * Paxos rounds rank them by that version, so a replica's watermark may pass it only if the replica has seen it.
    */
   #toggleBase(hash: number): void {
     const isBare = HEAD.acceptedCounter === 0;

@@ -41,8 +41,8 @@ export function applyDrop(directory: KeyDirectory, name: string): void {
 }
 
 /**
- * Takes the floors from their meta records and erases what they purged: recovery admits everything first, so that a
- * purged tombstone still hides the older versions in the log
+ * Loads the purge watermarks from their meta records and repeats the purges. Recovery indexes everything first, so that
+ * a purged tombstone still hides the older versions in the log
  * (docs/design/replication.md#purged-tombstones-stay-in-the-log).
  */
 export function applyWatermarks(directory: KeyDirectory): void {

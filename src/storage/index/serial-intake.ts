@@ -30,13 +30,13 @@ import { type SerialStates, stateAt } from './serial-states.js';
 /** The buffer that holds a peer's records. */
 type Records = Pick<Segment, 'bytes' | 'view'>;
 
-/** This node as the acceptor of the serial states in a peer's records (docs/design/serial-keys.md#rounds). */
+/** Applies the Paxos acceptor rules to the serial states in a peer's records (docs/design/serial-keys.md#rounds). */
 export class SerialIntake {
   readonly #directory: KeyDirectory;
   readonly #states: SerialStates;
   readonly #proposal: SerialHead = new SerialHead();
   readonly lagging: LaggingKeys;
-  /** After `takeProposal` has refused one: the counter of the ballot that was promised. */
+  /** After `takeProposal` returned false: the counter of the promised ballot. */
   promisedCounter = 0;
 
   constructor(directory: KeyDirectory, states: SerialStates) {
@@ -46,8 +46,8 @@ export class SerialIntake {
   }
 
   /**
-   * A shortcut for `takeProposal` in the two usual cases: the proposal at `at` opens an absent key, or its ballot is the
-   * very one that is promised. If true, the caller stores the record as it is. Hot.
+   * Fast path of `takeProposal` for the two usual cases: the proposal at `at` is the first for an absent key, or has
+   * exactly the promised ballot. If true, the caller stores the record unchanged. Hot.
    */
   isPlainlyAccepted(view: DataView, at: number, hash: number): boolean {
     const { index, segments, watermarks } = this.#directory;
@@ -73,7 +73,7 @@ export class SerialIntake {
     );
   }
 
-  /** The Accept of the verified record at `at`, which its proposer has streamed here. False if it is refused. */
+  /** Handles the verified record at `at`, streamed by its proposer, as a Paxos Accept. False if it is refused. */
   takeProposal(records: Records, at: number, hash: number, wallMs: number): boolean {
     const { namespace, key } = nameAt(records, at);
     const proposal = stateAt(records, at);
@@ -111,28 +111,28 @@ export class SerialIntake {
     }
   }
 
-  /** Stores the state that a source or a former replica has sent to this new replica. What is purged counts as absent. */
+  /** Stores a state that was transferred to this node as a new replica. A purged state counts as absent. */
   takeTransferred(namespace: number, hash: number, key: Uint8Array, sent: SerialState): void {
     const watermark = this.#states.watermarkOf(namespace, hash);
     const unlessPurged = (state: SerialState): SerialState =>
       isStatePurgedBy(watermark, state) ? { ...FRESH_SERIAL_STATE, promised: state.promised } : state;
     const held = this.#own(namespace, hash, key);
     const [own, copy] = [unlessPurged(held), unlessPurged(sent)];
-    // The floor keeps such a promise.
+    // The watermark already rejects the ballots that such a promise would.
     const isKept = copy.content === SerialContent.never && copy.promised.counter < (watermark.serial?.counter ?? 0);
     if (isKept && copy.accepted.counter === 0 && held.promised.counter === 0) return;
     const next = takeTransferred(own, copy, isNewerCopy(copy, own));
     if (next !== undefined) this.#states.keep(namespace, hash, key, next, held);
   }
 
-  /** A plain version of a serial key was refused. If only a promise kept it out, the key is noted as lagging. */
+  /** Call when a plain version of a serial key was refused. If only a promise blocked it, notes the key as lagging. */
   onPlainRefused(records: Records, at: number, hash: number): void {
     const { key } = nameAt(records, at);
     const own = this.#own(Namespace.key, hash, key);
     if (own.accepted.counter === 0) this.#noteRefused(Namespace.key, hash, key, own, stateAt(records, at));
   }
 
-  /** A bare promise makes this replica differ from the others. If it stays, its proposer is gone. */
+  /** Notes a key with only a promise as lagging: it differs from the other replicas, for good if the proposer died. */
   onBarePromise(hash: number, records: Records, at: number): void {
     const { namespace, key } = nameAt(records, at);
     this.lagging.note(namespace, key, hash, { ...FRESH_SERIAL_STATE, accepted: stateAt(records, at).promised });
@@ -154,7 +154,7 @@ function nameAt({ bytes, view }: Records, at: number): { readonly namespace: num
   return { namespace: namespaceOf(kindOf(recordKindLength(view, at))), key };
 }
 
-/** Whether a copy replaces what is held. For a key that is absent here, a plain version must be above the floor. */
+/** Whether a received state replaces the held one. For an absent key, a plain version must be above the watermark. */
 function isNewerCopy(copy: SerialState, held: SerialState): boolean {
   if (copy.accepted.counter === 0 && copy.content === SerialContent.never) return false;
   if (held.accepted.counter !== 0 || held.content !== SerialContent.never) return outranks(copy, held);

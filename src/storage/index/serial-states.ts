@@ -82,7 +82,7 @@ export class SerialStates {
   /**
    * The state of the key or counter register `view[keyStart, +keyLength)`. Use it at once: its operations and value are
    * views of the log, which compaction moves. A plain key gives a state without a promise, with the plain version as
-   * its content. An absent key has the floor of its partition as the stamp.
+   * its content. An absent key has the watermark of its partition as the stamp.
    */
   look(namespace: number, hash: number, view: DataView, keyStart: number, keyLength: number): SerialState {
     const { index, segments, watermarks } = this.#directory;
@@ -98,7 +98,7 @@ export class SerialStates {
     return viewAt(segment, offset);
   }
 
-  /** Size of the state's record, to pass to `Store.room` before `keep`. */
+  /** Size of the state's record, to pass to `Store.admission` before `keep`. */
   bytesOf(keyLength: number, state: SerialState): number {
     return recordBytes(keyLength, serialStateBytes(state));
   }
@@ -128,7 +128,7 @@ export class SerialStates {
     body.reserve(length);
     writeSerialState(body.bytes, body.view, 0, state);
     const { counter, node } = state.accepted;
-    // A record that recovery cannot read would stop this node at every start.
+    // A record that recovery cannot read would stop this node at every restart.
     const isSound =
       isSerialState(body.view, 0, length, counter) &&
       (namespace === Namespace.key || isRegisterShape(body.view, 0, length));
@@ -139,7 +139,7 @@ export class SerialStates {
     return this.#append(kind, counter, node, hash, key, 0, key.length, body.bytes, 0, length, 0);
   }
 
-  /** Takes in a plain version that is newer than what is held. */
+  /** Appends a plain version that is newer than the held one. */
   keepPlain(hash: number, key: Uint8Array, plain: SerialState): void {
     const { content, stamp, value, expiresAtMs } = plain;
     const kind = content === SerialContent.value ? RecordKind.value : RecordKind.tombstone;
@@ -176,7 +176,7 @@ function isSame(one: SerialState, other: SerialState): boolean {
   return Buffer.compare(strip(one), strip(other)) === 0;
 }
 
-/** A key that was never written is stored without a stamp. The stamp it arrives with is the sender's floor. */
+/** A key that was never written is stored without a stamp. The stamp it arrives with is the sender's watermark. */
 function stampedItself(state: SerialState): SerialState {
   return state.content === SerialContent.never ? { ...state, stamp: NO_BALLOT } : state;
 }

@@ -12,12 +12,12 @@ export const NO_WATERMARK: Watermark = { counter: 0, node: 0, cutoffMs: 0 };
 const PREFIX = 'floor/';
 
 /**
- * The meta record that precedes the first purge of serial keys. Behind it, a plain version replaces an earlier serial
+ * The meta record that precedes the first purge of serial keys. After it, a plain version replaces an earlier serial
  * state of its key, since that one was purged. Before it, version 0.1.0 may have logged such a version and refused it.
  */
 export const SERIAL_PURGES_META = 'serial-purges';
 
-/** A floor as the log keeps it. */
+/** A purge watermark as it is stored in the log. */
 export interface KeptWatermark extends Watermark {
   /**
    * Only records up to this LSN were purged. A tombstone with an older stamp may arrive later, as evictions do, and
@@ -28,7 +28,7 @@ export interface KeptWatermark extends Watermark {
 
 const NEVER_PURGED: KeptWatermark = { ...NO_WATERMARK, lsn: 0 };
 
-/** The floors of all partitions. They only rise. */
+/** The purge watermarks of all partitions. They only rise. */
 export class Watermarks {
   /** By partition. Read on every miss and insertion: hot. */
   counters: Float64Array = new Float64Array(0);
@@ -37,7 +37,7 @@ export class Watermarks {
   serialCounters: Float64Array = new Float64Array(0);
   forgotten: Float64Array = new Float64Array(0);
   #watermarks: KeptWatermark[] = [];
-  /** The highest counter of any floor. A stamp above it needs no check against its partition. */
+  /** The highest counter of any watermark. A stamp above it needs no check against its partition. */
   highestLamportCounter = 0;
   /** No purge has erased a record above this LSN. */
   highestLsn = 0;
@@ -55,7 +55,7 @@ export class Watermarks {
     return this.#watermarks[partition];
   }
 
-  /** The caller writes the meta record. Throws if the floor would fall. */
+  /** The caller writes the meta record. Throws if the watermark would fall. */
   raise(partition: number, watermark: KeptWatermark): void {
     if (risesAbove(this.of(partition), watermark)) throw new Error(`floor of partition ${partition} falls`);
     this.#set(partition, watermark);
@@ -63,7 +63,7 @@ export class Watermarks {
     this.highestLsn = Math.max(this.highestLsn, watermark.lsn);
   }
 
-  /** The partition was dropped, and its floor with it. */
+  /** Resets the watermark of a partition that was dropped. */
   forget(partition: number): void {
     this.#set(partition, NEVER_PURGED);
   }
@@ -76,14 +76,14 @@ export class Watermarks {
     this.forgotten[partition] = watermark.serial?.forgotten ?? 0;
   }
 
-  /** Whether the stamp is at or below the partition's floor. Hot. */
+  /** Whether the stamp is at or below the partition's watermark. Hot. */
   covers(partition: number, counter: number, node: number): boolean {
     const watermark = this.counters[partition];
     return counter < watermark || (counter === watermark && node <= this.nodes[partition]);
   }
 }
 
-/** The lowest floor that is at or above both. */
+/** The lowest watermark that is at or above both. */
 export function higherWatermark(one: Watermark, other: Watermark): Watermark {
   const { counter, node } = compareStamps(one.counter, one.node, other.counter, other.node) >= 0 ? one : other;
   const watermark = { counter, node, cutoffMs: Math.max(one.cutoffMs, other.cutoffMs) };
@@ -99,7 +99,7 @@ function higherSerial(
   return { counter: Math.max(one.counter, other.counter), forgotten: Math.max(one.forgotten, other.forgotten) };
 }
 
-/** Whether `one` is above `other` in any respect. */
+/** Whether any component of `one` is above that of `other`. */
 export function risesAbove(one: Watermark, other: Watermark): boolean {
   return (
     compareStamps(one.counter, one.node, other.counter, other.node) > 0 ||
@@ -109,17 +109,17 @@ export function risesAbove(one: Watermark, other: Watermark): boolean {
   );
 }
 
-/** Name of the meta record that holds a partition's floor. */
+/** Name of the meta record that holds a partition's watermark. */
 export function watermarkMetaName(partition: number): string {
   return `${PREFIX}${partition}`;
 }
 
-/** The partition in the name of a floor's meta record; undefined for any other name. */
+/** The partition in the name of a watermark's meta record; undefined for any other name. */
 export function partitionOfWatermarkMeta(name: string): number | undefined {
   return name.startsWith(PREFIX) ? Number(name.slice(PREFIX.length)) : undefined;
 }
 
-/** The floor as nodes send it, then its LSN. */
+/** Encodes the watermark in its wire format, followed by its LSN. */
 export function encodeWatermark(watermark: KeptWatermark): Uint8Array {
   return writeWireWatermark(new BodyWriter(), watermark).u64(watermark.lsn).finish();
 }

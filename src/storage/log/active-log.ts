@@ -28,7 +28,7 @@ export interface ActiveLogOptions {
   readonly readLsn: () => number;
   /** Keys in the index, for the header of a new segment. */
   readonly keysHint: () => number;
-  /** Where the log ends. */
+  /** LSN of the last record in the log. */
   readonly lastLsn: number;
   /** The segment to continue in; undefined to start a new one after `previous`. */
   readonly continued: Segment | undefined;
@@ -36,7 +36,7 @@ export interface ActiveLogOptions {
 }
 
 /**
- * Owns the segment that takes appends, and rolls over to the next. Right after a start the active segment may still
+ * Owns the segment that takes appends, and rolls over to the next. Right after start-up the active segment may still
  * wait for its file, and takes only meta records meanwhile.
  */
 export class ActiveLog {
@@ -47,7 +47,7 @@ export class ActiveLog {
   /** Bytes of the largest record: it must fit into an empty segment, and its length into 28 bits. */
   readonly #usableBytes: number;
   #nextId: number;
-  /** Touched bytes of all segments but the active one. */
+  /** Resident memory of all segments but the active one. */
   #sealedBytes = 0;
   active: Segment;
   lastLsn: number;
@@ -69,7 +69,7 @@ export class ActiveLog {
     this.active = continued ?? this.#open(previous.id, previous.end, 0);
   }
 
-  /** Memory of the segments that was touched, spare buffers included. */
+  /** Segment memory that was touched and so is resident, spare buffers included. */
   get touchedBytes(): number {
     return this.#sealedBytes + touchedBytes(this.active) + this.#pool.bytes;
   }
@@ -103,8 +103,8 @@ export class ActiveLog {
   }
 
   /**
-   * Whether the prepared space is down to the reserve for runs from other nodes. A refused client just retries, but a
-   * refused run delays the quorum of every write after it. Hot.
+   * Whether the preallocated space is down to the reserve for replication. A refused client just retries, but a refused
+   * run of a peer's records delays the quorum of every write after it. Hot.
    */
   get isScarce(): boolean {
     if (this.#files === undefined) return false;
@@ -112,7 +112,7 @@ export class ActiveLog {
     return !supply.full && !writer.full && this.freeBytes + supply.count * supply.nextBytes < supply.reservedBytes;
   }
 
-  /** Whether a run of `bytes` in total, whose largest record has `largest` bytes, can be appended. */
+  /** Whether a peer's records of `bytes` in total, of which the largest has `largest` bytes, can be appended. */
   admissionForRun(bytes: number, largest: number): Admission {
     if (this.#files === undefined) return this.admission(largest);
     const { supply } = this.#files;
@@ -134,7 +134,7 @@ export class ActiveLog {
     return segment.tail;
   }
 
-  /** Bytes of records that the active segment still takes. */
+  /** Free space for records in the active segment. */
   get freeBytes(): number {
     const { active } = this;
     const header = active.openHeader === 0 ? BATCH_HEADER_BYTES : 0;
@@ -153,8 +153,8 @@ export class ActiveLog {
   }
 
   /**
-   * A segment that outgrew its file ends with that batch if another file is ready. Its own header cannot say how long
-   * it became, but the next segment's does, so recovery detects a truncated file.
+   * Whether to roll over because the segment outgrew its preallocated file and another file is ready. Its own header
+   * cannot record its new length, but the next segment's does, so recovery detects a truncated file.
    */
   #mayLeaveOutgrown(): boolean {
     const { active } = this;
@@ -166,7 +166,7 @@ export class ActiveLog {
     if (this.active.tail > this.active.fileBytes && this.#isNextReady()) this.#roll(0);
   }
 
-  /** Rolls over if the active segment's file is damaged, so that compaction can copy the segment. */
+  /** Rolls over if the active segment's file is damaged, so that compaction can rewrite the segment. */
   leaveDamaged(): void {
     if (this.#files === undefined || !this.active.fileIsDamaged || !this.#isNextReady()) return;
     this.#roll(0);
@@ -215,7 +215,7 @@ export class ActiveLog {
     return this.active;
   }
 
-  /** Whether the segment has no writer and no reader by offset any more, so that it can be copied and released. */
+  /** Whether the segment has no writer and no reader by offset any more, so it can be compacted and released. */
   isAtRest(segment: Segment, readLsn: number): boolean {
     if (segment === this.active || segment.leaving || segment.pins > 0 || segment.lastLsn >= readLsn) return false;
     return this.#files === undefined || (segment.file === undefined && segment.durableOffset === segment.tail);
@@ -225,7 +225,7 @@ export class ActiveLog {
     return this.#options.readLsn();
   }
 
-  /** Replaces consecutive segments by their copy, which is complete in memory, or by nothing. */
+  /** Replaces consecutive segments by their compacted segment, which is complete in memory, or by nothing. */
   replace(group: readonly Segment[], copy: Segment | undefined): void {
     this.#segments.replace(group, copy);
     for (const segment of group) {

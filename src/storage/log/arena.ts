@@ -1,7 +1,7 @@
-/** Pieces begin and end on pages of the system. */
+/** Pieces are page-aligned. */
 const PAGE_BYTES = 4096;
 
-/** Bytes that a piece of `bytes` takes up. */
+/** Rounds `bytes` up to whole pages. */
 export function pageBytes(bytes: number): number {
   return Math.ceil(bytes / PAGE_BYTES) * PAGE_BYTES;
 }
@@ -39,7 +39,7 @@ export class Arena {
     return { memory: new Uint8Array(this.memory, start, bytes), recycled: start < this.#usedTo };
   }
 
-  /** Takes a piece back. Throws if it is already free, since two segments would then overwrite each other. */
+  /** Frees a piece. Throws if it is already free, since two segments would then overwrite each other. */
   give(piece: Uint8Array): void {
     const start = piece.byteOffset;
     const end = start + pageBytes(piece.byteLength);
@@ -66,7 +66,7 @@ export class Arena {
     this.#free.splice(from, count, joined);
   }
 
-  /** Nothing of it is in use. */
+  /** Whether no piece is in use. */
   get isFree(): boolean {
     return this.#free.length === 1 && this.#free[0].end - this.#free[0].start === this.memory.byteLength;
   }

@@ -2,7 +2,7 @@ import { writeCounter } from '@memdb/protocol';
 import { contentHash } from '../../model/content-hash.js';
 import { RecordKind, recordSalt, writeRecordHeader } from '../../model/record.js';
 
-/** A record header, u64 LSN of the record that follows, u32 proven segment, u32 proven offset. */
+/** A record header, u64 LSN of the next record, and the position synced so far: u32 segment, u32 offset. */
 export const BATCH_HEADER_BYTES = 40;
 /** The third word of every batch header. `ProofScan` searches for it. */
 export const BATCH_HEADER_WORD: number = (RecordKind.batchHeader << 28) | BATCH_HEADER_BYTES;
@@ -33,7 +33,7 @@ export function completeBatchHeader(
   view.setInt32(offset + 4, batchHeaderChecksum(view, offset, generation), true);
 }
 
-/** Whether a valid batch header is at `offset`. The view must have room for one there. */
+/** Whether a valid batch header is at `offset`. The view must be long enough to hold one there. */
 export function isBatchHeader(view: DataView, offset: number, generation: number): boolean {
   return (
     view.getInt32(offset + 8, true) === BATCH_HEADER_WORD &&

@@ -8,7 +8,7 @@ const ARENA_BYTES: number = 16 * 1024 * 1024;
  */
 const SHARING_BYTES_MIN: number = 4 * 1024 * 1024;
 /**
- * Free memory is kept for this many segments: one to append to, one to copy into, and those that a compacted group
+ * Free memory is kept for this many segments: one to append to, one to compact into, and those that a compacted group
  * frees at once.
  */
 const SPARE_SEGMENTS = 4;

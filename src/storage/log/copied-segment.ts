@@ -3,10 +3,10 @@ import { BATCH_HEADER_BYTES, completeBatchHeader, reserveBatchHeader } from './b
 import { Segment } from './segment.js';
 import { SEGMENT_HEADER_BYTES, writeSegmentHeader } from './segment-header.js';
 
-/** Bytes of a copy before its first record. */
+/** Bytes of a compacted segment before its first record. */
 export const COPY_OVERHEAD_BYTES: number = SEGMENT_HEADER_BYTES + BATCH_HEADER_BYTES;
 
-/** Begins a copy: a segment that compaction or recovery fills with one batch of records from other segments. */
+/** Begins a compacted segment, which compaction or recovery fills with one batch of records from other segments. */
 export function beginCopy(id: number, generation: number, memory: Uint8Array, firstLsn: number): Segment {
   const copy = new Segment(id, generation, memory, firstLsn);
   reserveBatchHeader(copy.view, SEGMENT_HEADER_BYTES, firstLsn);
@@ -16,7 +16,7 @@ export function beginCopy(id: number, generation: number, memory: Uint8Array, fi
   return copy;
 }
 
-/** Call after the record at `offset` of `source` was copied to `copy.tail`. Salts its checksum for the new place. */
+/** Call after copying the record at `offset` of `source` to the output's tail. Salts its checksum for that position. */
 export function addCopiedRecord(copy: Segment, source: Segment, offset: number, size: number): void {
   const lsnLow = recordLsnLow(source.view, offset);
   const content = recordChecksum(source.view, offset) - recordSalt(source.generation, offset, lsnLow);
@@ -25,7 +25,7 @@ export function addCopiedRecord(copy: Segment, source: Segment, offset: number, 
   copy.lastLsn = source.lsnOf(lsnLow);
 }
 
-/** Writes the segment header of a complete copy. */
+/** Writes the header of a finished compacted segment. */
 export function sealCopy(copy: Segment): void {
   const { id, generation, firstLsn, tail } = copy;
   const header = { id, generation, firstLsn, capacity: tail, previousId: 0, previousEnd: 0, keysHint: 0 };

@@ -29,7 +29,7 @@ import { verifyRecord } from './verify-record.js';
 export class LogCursor {
   readonly #segments: SegmentTable;
   #nextOffset: number;
-  /** Where the record lies, and its padded bytes. */
+  /** The current record's location and padded size. */
   segment: Segment;
   offset = 0;
   bytes = 0;
@@ -90,7 +90,7 @@ export class LogCursor {
     }
   }
 
-  /** Another cursor that goes on from here. */
+  /** A new cursor at the same position. */
   copy(): LogCursor {
     const copy = new LogCursor(this.#segments, this.lsn);
     copy.segment = this.segment;

@@ -5,7 +5,7 @@ import type { SegmentTable } from './segment-table.js';
 /** The part of a segment that belongs to a snapshot. */
 export interface SnapshotSegment {
   readonly segment: Segment;
-  /** What lies before this offset is durable and does not change any more. */
+  /** The bytes before this offset are durable and immutable. */
   readonly bytes: number;
 }
 
@@ -45,8 +45,8 @@ export class LogSnapshot {
  * Takes a snapshot of the durable log, or of all of it when there are no files. It ends with the durable part of the
  * first segment that is not fully durable; under load that is usually a sealed one.
  *
- * Undefined while a segment is being compacted, since its memory is about to be freed, and while a copy is not fully
- * durable, since a restart might make another copy with the same id.
+ * Undefined while a segment is being compacted, since its memory is about to be freed, and while a compacted segment
+ * is not fully durable, since a restart might create another one with the same id.
  */
 export function takeSnapshot(table: SegmentTable, hasFiles: boolean): LogSnapshot | undefined {
   const segments: SnapshotSegment[] = [];

@@ -31,11 +31,11 @@ interface SyncWaiter {
 }
 
 /**
- * Takes batches from memory to the files (group commit): everything appended since the last batch goes out in one write
+ * Writes batches to the segment files (group commit): everything appended since the last batch goes out in one write
  * per segment and one sync. While a sync runs, appends gather for the next.
  *
- * Invariants: the proven point carried by a batch header was synced before that header was written; `syncedLsn` moves
- * only when every file that the batch touched is synced; after a failure nothing moves any more.
+ * Invariants: the position that a batch header declares durable was synced before the header was written; `syncedLsn`
+ * advances only when every file that the batch touched is synced; after a failure no LSN advances.
  */
 export class LogWriter {
   readonly #options: StoreOptions;
@@ -48,7 +48,7 @@ export class LogWriter {
   #syncMark: { lsn: number; point: ProvenPoint } = { lsn: 0, point: { segment: 0, offset: 0 } };
   #syncStartedMs = 0;
   #proven: ProvenPoint;
-  /** Something asked for a sync while one was running or nothing could be written. */
+  /** A sync was requested while one was running or nothing could be written. */
   #wanted = false;
   #waiters: SyncWaiter[] = [];
   #intervalTimer: Timer | undefined;
@@ -137,7 +137,7 @@ export class LogWriter {
 
   /**
    * Writes and syncs everything, then a closing batch header that proves it durable, and calls `done`. That header lets
-   * the next start tell damage from a torn tail, and continue in the same file. `done` gets an error on failure.
+   * recovery distinguish damage from a torn tail, and continue in the same file. `done` gets an error on failure.
    */
   close(active: Segment, done: (error?: Error) => void): void {
     if (this.#stopped) {
@@ -160,13 +160,13 @@ export class LogWriter {
     if (this.#syncsRunning === 0) this.#closing();
   }
 
-  /** No record will be appended to this segment any more: its file is closed once it is durable. */
+  /** Marks the segment as closed to appends. Its file is closed once it is durable. */
   seal(segment: Segment): void {
     segment.sealed = true;
     if (!this.#syncing.includes(segment)) this.#closeIfDone(segment);
   }
 
-  /** Nothing is written or announced any more. */
+  /** Stops all writes and events. */
   stop(): void {
     this.#stopped = true;
     const { timers } = this.#options;
@@ -181,7 +181,7 @@ export class LogWriter {
     done?.(error);
   }
 
-  /** False when some of it must wait: for the segment's file, or for space. */
+  /** Writes the pending batches. False if some must wait for the segment's file or for disk space. */
   #write(): boolean {
     if (this.#retryTimer !== undefined) return false;
     let batchBytes = 0;

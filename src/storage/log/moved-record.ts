@@ -35,8 +35,9 @@ export function appendMoved(run: OutgoingBuffer, segment: Segment, offset: numbe
 }
 
 /**
- * If the verified record at `offset` is a serial state that has promised more than it has accepted, appends a record
- * with that promise alone to the run. An opening is appended whole, since lists name only its base.
+ * If the verified record at `offset` is a serial state with a promise above its accepted ballot, appends a record
+ * with only that promise to the run. An opening (a first proposal without Prepare) is appended whole, since version
+ * lists name only the plain version under it.
  */
 export function appendPromise(run: OutgoingBuffer, segment: Segment, offset: number): void {
   const { view } = segment;

@@ -13,7 +13,7 @@ export type Durability = 'sync' | 'interval' | 'none';
 /** Whether a record can be appended. `busy` ends by itself within moments, `disk-full` when space is freed. */
 export type Admission = 'ok' | 'busy' | 'disk-full' | 'memory-full';
 
-/** What happens at the bounds on memory and entries: new values are refused, or the least recently used keys go. */
+/** The policy at the memory and entry bounds: new values are refused, or least recently used keys are evicted. */
 export type EvictionMode = 'reject' | 'lru' | 'allkeys-lru';
 
 export interface StoreOptions {
@@ -37,7 +37,7 @@ export interface StoreOptions {
   readonly memoryBytesMax: number;
   /** Bound on keys with a value; 0 for none. */
   readonly entriesMax: number;
-  /** With `lru` the store remembers which keys are used, and the replica of the store evicts. */
+  /** With `lru` the store only tracks which keys are used; its caller evicts them. */
   readonly eviction: EvictionMode;
   /**
    * The lowest LSN that a reader may still access, through a cursor or a segment kept from an append; by default there
@@ -49,9 +49,9 @@ export interface StoreOptions {
    * `none`; never inside `append`.
    */
   readonly onDurable: (lsn: number) => void;
-  /** Called when there may be room again after `room` refused a record. */
+  /** Called when there may be free space again after `admission` refused a record. */
   readonly onRoom: () => void;
-  /** A sync failed or an invariant broke: nothing more may be acknowledged, the node ends itself. */
+  /** A sync failed or an invariant broke: nothing more may be acknowledged, and the node exits. */
   readonly onFatal: (error: Error) => void;
 }
 
@@ -76,11 +76,11 @@ export interface StoreStats {
   readonly lastBatchBytes: number;
 }
 
-/** Where the record appended last lies. One object, reused. */
+/** The location of the last appended record. The object is reused. */
 export interface Appended {
   segment: Segment;
   offset: number;
-  /** Bytes with padding: the next record may lie right behind. */
+  /** Size including padding. */
   bytes: number;
 }
 

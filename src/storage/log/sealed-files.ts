@@ -25,7 +25,7 @@ import { damagedMemory, verifyRecords } from './verify-record.js';
 /** First and longest delay before a write to a full disk is retried. The delay doubles. */
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 8000;
-/** Pause between two slices of verifying a copy. */
+/** Pause between two slices of verifying a compacted segment. */
 const VERIFY_PAUSE_MS = 1;
 
 /** A file that recovery reads. */
@@ -34,9 +34,9 @@ interface SealedFile {
   readonly compressed: boolean;
   /** Size of the file, which may exceed that of its records. */
   readonly bytes: number;
-  /** A copy replaces its sources once the log is synced up to here, since newer records supersede what it omits. */
+  /** A compacted segment replaces its sources once the log is synced to here: these records supersede what it omits. */
   readonly countsFromLsn: number;
-  /** The file can go once the log is synced up to here; infinity while it is needed. */
+  /** The file can be removed once the log is synced up to here; infinity while it is needed. */
   droppedAtLsn: number;
 }
 
@@ -56,14 +56,14 @@ export interface SealedFilesOptions {
  * The files of sealed segments, and the manifest that lists them.
  *
  * A file is removed or recycled only after these steps, in order: the records that superseded its contents are synced;
- * the copy of its remaining records is durable; a manifest without it is durable. A crash in between leaves files that
- * the manifest does not list, and the next start removes them.
+ * the compacted segment with its remaining records is durable; a manifest without it is durable. A crash in between
+ * leaves files that the manifest does not list, and recovery removes them.
  */
 export class SealedFiles {
   readonly #options: SealedFilesOptions;
-  /** In LSN order. A manifest lists either a copy or its sources, never both. */
+  /** In LSN order. A manifest lists either a compacted segment or its sources, never both. */
   #files: SealedFile[];
-  /** A manifest is on its way, or waits for a sync or for space. */
+  /** A manifest is being written, or waits for a sync or for space. */
   #replacing = false;
   #timers = new Set<Timer>();
   #running = 0;
@@ -102,8 +102,8 @@ export class SealedFiles {
   }
 
   /**
-   * Writes a copy to disk, and calls `done` when it is durable and replaces the files of `group`. On a full disk it
-   * retries, and the old files stay valid meanwhile.
+   * Writes a compacted segment, and calls `done` when it is durable and replaces the files of `group`. On a full
+   * disk it retries, and the old files stay valid meanwhile.
    */
   replace(group: readonly Segment[], copy: Segment, done: () => void): void {
     this.#copyingBytes += copy.tail;
@@ -180,8 +180,8 @@ export class SealedFiles {
   }
 
   /**
-   * Verifies a written copy in memory, from `offset` on. A bit that flipped before the write is in the file too. Then
-   * this throws, and the next start reads the old files, which the manifest still lists.
+   * Verifies a compacted segment in memory after it was written, from `offset` on. A bit that flipped before the write
+   * is in the file too. Then this throws, and recovery reads the old files, which the manifest still lists.
    */
   #verifyCopy(copy: Segment, offset: number, done: () => void): void {
     const next = verifyRecords(copy, offset, copy.tail, SCRUB_SLICE_BYTES_MAX);
@@ -204,7 +204,7 @@ export class SealedFiles {
     if (this.#replacing || this.#closed) return;
     if (this.#files.every(isNeeded)) return;
     this.#replacing = true;
-    // What replaced the records must be durable before they go.
+    // The superseding records must be durable before the old ones are removed.
     this.#options.writer.syncNow(() => this.#replaceManifest(RETRY_MS_MIN));
   }
 

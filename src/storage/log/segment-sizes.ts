@@ -4,7 +4,7 @@ import { slotsFor } from './segment-table.js';
 
 /**
  * Reserved for meta records in the last segment that has a file. On a full disk it lasts for 600 extensions of the
- * clock's lease, at 100 bytes each, or a few topologies.
+ * Lamport clock's lease, at 100 bytes each, or a few topologies.
  */
 export const META_RESERVE_BYTES: number = 64 * 1024;
 /** The batch header before a record, and the closing one after it. */
@@ -20,8 +20,8 @@ const SEGMENT_BYTES_MIN: number = 512 * 1024;
 
 /**
  * Chooses the size of the next segment: a power of two that grows with the data. The active segment and unfinished
- * copies are never full, and 16 MiB for each would be much beside 14 MB of data. A small segment is also still in the
- * CPU cache when it is reused.
+ * compacted segments are never full, and 16 MiB for each would be wasteful with 14 MB of data. A small segment is also
+ * still in the CPU cache when it is reused.
  *
  * Files are made in advance. A record too large for the next file gets a larger segment in memory, and the file grows
  * when it is written (`ActiveLog`).
@@ -42,7 +42,7 @@ export class SegmentSizes {
     this.#segmentsPerLive = Math.min(SEGMENTS_PER_LIVE, slots / SLOTS_PER_LIVE_SEGMENT);
   }
 
-  /** Bytes of a segment that is made now. */
+  /** Size of the next segment, given the current live data. */
   get bytes(): number {
     let bytes = this.bytesMin;
     while (bytes < this.bytesMax && bytes * 2 * this.#segmentsPerLive <= this.#liveBytes()) bytes *= 2;
@@ -66,7 +66,7 @@ export function segmentBytesMin(bytesMax: number, recordBytes: number): number {
   return Math.min(bytesMax, 2 ** Math.ceil(Math.log2(bytes)));
 }
 
-/** The largest record that an empty segment of this capacity takes. */
+/** The largest record that fits into an empty segment of this capacity. */
 export function usableBytes(capacity: number): number {
   return capacity - SEGMENT_HEADER_BYTES - BATCH_OVERHEAD_BYTES;
 }

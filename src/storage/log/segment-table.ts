@@ -3,7 +3,7 @@ import type { Segment } from './segment.js';
 
 /** A location addresses one of 2^32 words of 4 bytes, so all segments together have at most 16 GiB. */
 const LOCATION_BITS = 32;
-/** One slot in 64, plus two, is reserved for copies and restarts. Without a copy, nothing could be freed. */
+/** One slot in 64, plus two, is reserved for compaction and recovery. Without one, nothing could be freed. */
 const SLOTS_PER_COPY = 64;
 
 /** How many segments there may be at once, where none exceeds `segmentBytesMax`, a power of two. */
@@ -73,7 +73,7 @@ export class SegmentTable {
     segment.locationBase = slot << this.shift;
   }
 
-  /** Replaces consecutive segments by `copy`, or by nothing. */
+  /** Replaces consecutive segments by their compacted segment, or by nothing. */
   replace(group: readonly Segment[], copy: Segment | undefined): void {
     const first = this.ordered.indexOf(group[0]);
     const found = this.ordered.slice(first, first + group.length);

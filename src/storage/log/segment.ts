@@ -27,7 +27,7 @@ export class Segment {
   /** Bytes before this offset are in the file; before `durableOffset`, on the device. */
   writtenOffset = 0;
   durableOffset = 0;
-  /** Where the header of the batch that is not written yet lies; 0 when there is none. */
+  /** Offset of the header of the batch that is not written yet; 0 when there is none. */
   openHeader = 0;
   /** Offset of the closing header from a clean stop, which the next batch overwrites; 0 when there is none. */
   closingHeaderAt = 0;
@@ -48,13 +48,13 @@ export class Segment {
   expiringBytes = 0;
   /** Holds a value that was already superseded when it was appended. */
   late = false;
-  /** For a copy: the log's last LSN when it was begun. Whatever had been replaced by then is not in here. */
+  /** For a compacted segment: the log's last LSN when it was begun. It holds no version superseded up to that LSN. */
   cleanLsn = 0;
-  /** A copy whose file is not durable yet. Until it is, recovery reads the files of its sources. */
+  /** A compacted segment whose file is not durable yet. Until it is, recovery reads the files of its sources. */
   awaitsFile = false;
-  /** The scrub found its file damaged, and the manifest still lists it. Compaction copies this segment next. */
+  /** The scrub found its file damaged, and the manifest still lists it. Compaction rewrites this segment next. */
   fileIsDamaged = false;
-  /** Compaction is copying it. */
+  /** The segment is being compacted. */
   leaving = false;
   /** Not part of the log any more: its memory may hold something else by now. */
   retired = false;
@@ -117,12 +117,12 @@ export class Segment {
     return Math.min(this.tail, (word * 32 + 31 - Math.clz32(bits & -bits)) << LIVE_UNIT_SHIFT);
   }
 
-  /** Whether a copy may have to carry along records that the index does not point to. */
+  /** Whether compaction may have to keep records that are not in the index, because they hide older versions. */
   get mayHide(): boolean {
     return this.tombstoneBytes + this.expiringBytes > 0;
   }
 
-  /** Most bytes that a copy would keep. */
+  /** Upper bound on the bytes that compaction would keep. */
   get keptBytes(): number {
     return this.liveBytes + this.tombstoneBytes + this.expiringBytes;
   }

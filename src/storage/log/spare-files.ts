@@ -105,7 +105,7 @@ export class SegmentSupply {
     return [...this.#ready, ...this.#spare].reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
-  /** Whether the disk lets files become longer by so many bytes. */
+  /** Whether the disk has space for files to grow by `bytes`. */
   hasSpaceFor(bytes: number): boolean {
     return this.#options.disk.freeBytes() >= bytes + GROWTH_RESERVE_BYTES;
   }
@@ -137,7 +137,7 @@ export class SegmentSupply {
     return Math.max(READY_MIN, Math.ceil((this.reservedBytes * RESERVED_PARTS) / this.#options.sizes.bytes));
   }
 
-  /** Makes another file if it is time to. */
+  /** Prepares another file if too few are ready. */
   refill(): void {
     if (this.#preparing || this.#closed || this.#ready.length >= this.#readyTarget()) return;
     const urgent = this.#ready.length < this.#readyTarget() / 2;

@@ -1,9 +1,9 @@
 /**
  * - `corrupt`: bytes that were proven durable are damaged or gone; the node must not serve this directory.
- * - `damaged-memory`: what lies in memory is not what was written there; the node ends and reads its log anew.
+ * - `damaged-memory`: data in memory is corrupted; the node exits, and rereads its log after the restart.
  * - `unsupported-format`: written by a version that this one cannot read.
  * - `bad-run`: a run of records from a peer does not verify; nothing of it was stored.
- * - `full`: no room, not even in the reserve for meta records.
+ * - `full`: no space, not even in the reserve for meta records.
  * - `no-codec`: a file is compressed, and nothing is installed that reads it.
  * - `io`: the disk failed.
  */
@@ -16,7 +16,7 @@ export type StorageErrorCode =
   | 'no-codec'
   | 'io';
 
-/** A failure of the log. `file` and `offset` name the place; the message says what a person can do. */
+/** A failure of the log. `file` and `offset` locate it; the message says what the operator can do. */
 export class StorageError extends Error {
   readonly code: StorageErrorCode;
   readonly file: string;

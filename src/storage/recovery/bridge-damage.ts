@@ -42,7 +42,7 @@ export function bridgeDamage(bytes: Uint8Array, { generation, firstLsn }: Segmen
     if (!isSoundAt(view, offset, end, generation, offset)) {
       const next = nextSound(view, offset, end, generation);
       if (next === undefined) return places;
-      // A batch header has the LSN of the record behind it.
+      // A batch header has the LSN of the record after it.
       const most = Math.floor((next - offset) / FILLER_BYTES_MIN);
       const records = Math.max(0, Math.min(lsnAt(next) - lsn, most));
       fill(bytes, offset, next, generation, lsn, records);

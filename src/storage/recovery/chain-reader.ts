@@ -29,21 +29,21 @@ const ADMITTED_TOGETHER = 64;
 const PIECE_BYTES: number = 64 * 1024;
 
 /**
- * Reads segments in log order at start-up, verifies each record and admits it to the directory. Nothing is allocated
+ * Reads segments in log order at start-up, verifies each record and enters it into the index. Nothing is allocated
  * per record; `bench/micro/storage.ts` watches it.
  *
  * Each index lookup costs a cache miss or two. So verified records are collected, their lookups are prefetched
- * together, and then they are admitted in order.
+ * together, and then they are indexed in order.
  */
 export class ChainReader {
   readonly #directory: KeyDirectory;
-  /** Offsets and key hashes of the records that wait. */
+  /** Offsets and key hashes of the records that are not indexed yet. */
   readonly #offsets: Float64Array = new Float64Array(ADMITTED_TOGETHER);
   readonly #hashes: Float64Array = new Float64Array(ADMITTED_TOGETHER);
   #waiting = 0;
   /** LSN that the next record must have. */
   nextLsn = 1;
-  /** The furthest point that a batch header proved so far. */
+  /** The furthest point that a batch header has proved durable so far. */
   provenSegment = 0;
   provenOffset = 0;
 
@@ -63,7 +63,7 @@ export class ChainReader {
   #readPiece(segment: Segment, end: number): boolean {
     const { view, generation } = segment;
     const directory = this.#directory;
-    // A copy has gaps in its LSNs where records were dropped. In a chain segment a gap is damage.
+    // A compacted segment has gaps in its LSNs where records were dropped. In a chain segment a gap is damage.
     const mayHaveGaps = segment.id >= COPY_ID_FIRST;
     let offset = segment.tail;
     let lsn = this.nextLsn;

@@ -8,18 +8,18 @@ import {
 } from '../log/batch-header.js';
 import { isAfter } from './chain-reader.js';
 
-/** Where the third word of a record header lies: kind and length. */
+/** Offset of the kind and length in a record header. */
 const WORD_AT = 8;
 
 /**
  * Searches the bytes after the last valid record for batch headers. A valid one says how far the log was durable before
- * it was written, which tells damage from a torn tail.
+ * it was written, which distinguishes damage from a torn tail.
  */
 export class ProofScan {
-  /** The furthest point that any header found so far proves; segment 0 when there was none. */
+  /** The furthest point that any header found so far proves durable; segment 0 when there was none. */
   segment = 0;
   offset = 0;
-  /** Whether any byte looked at was not zero. */
+  /** Whether any scanned byte was not zero. */
   sawBytes = false;
 
   /** `start` is a multiple of 4. */

@@ -36,7 +36,7 @@ export interface LogFilesFound {
   readonly damaged: PreparedFile[];
   /** Paths of files that are not part of the log: a crash came before their removal. */
   readonly leftovers: string[];
-  /** The ids for the next file in the chain and for the next copy. */
+  /** The ids for the next file in the chain and for the next compacted segment. */
   readonly nextId: number;
   readonly nextCopyId: number;
 }

@@ -8,7 +8,7 @@ export interface NodeIdentity {
   readonly generation: number;
 }
 
-/** Reads the identity without counting a start; undefined when the directory has none. */
+/** Reads the identity without incrementing the restart count; undefined when the directory has none. */
 export function readIdentity(disk: Disk): NodeIdentity | undefined {
   return disk.exists(IDENTITY_FILE) ? parse(disk.read(IDENTITY_FILE)) : undefined;
 }

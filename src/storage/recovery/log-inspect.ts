@@ -63,12 +63,12 @@ export interface DescribedRecord {
     /** Counter 0 means a bare promise over a plain version. */
     readonly accepted: WireStamp;
     readonly hasValue: boolean;
-    /** No lower ballot is answered any more. */
+    /** The acceptor refuses all lower ballots. */
     readonly promised: Ballot;
-    /** Set for an opening: the plain version on which it was made. */
+    /** Set for an opening (a key's first proposal, without Prepare): the plain version that it is based on. */
     readonly base: SerialBase | undefined;
   };
-  /** Unix milliseconds from which on the value counts as absent; undefined when it never does. */
+  /** Expiry in Unix milliseconds; undefined if the value never expires. */
   readonly expiresAtMs?: number;
   /** For a batch header: everything before this point was durable when the batch was written. */
   readonly proven?: { readonly segment: number; readonly offset: number };
@@ -87,7 +87,7 @@ const KIND_NAMES: readonly (DescribedRecord['kind'] | undefined)[] = [
 
 /**
  * Checks one segment file, for `memdb log verify`. A torn tail is really damage if a later segment follows, but only
- * recovery sees all files and can tell.
+ * recovery sees all files and can decide that.
  */
 export function verifySegment(bytes: Uint8Array, compressed: boolean = false): SegmentReport {
   const view = viewOf(bytes);
@@ -133,7 +133,7 @@ export function describeRecordAt(bytes: Uint8Array, offset: number): DescribedRe
   return describe(bytes, view, header, offset, lsn);
 }
 
-/** The header, `unused`, or why it cannot be one. */
+/** The header, `unused`, or the reason why it is invalid. */
 function headerOf(view: DataView): SegmentHeader | string {
   if (view.byteLength < SEGMENT_HEADER_BYTES) return 'the file ends inside the header';
   const header = readSegmentHeader(view);
@@ -154,7 +154,7 @@ function* walk(bytes: Uint8Array, view: DataView, header: SegmentHeader): Genera
   }
 }
 
-/** The LSN of the record at `offset` if it is the expected `lsn`, or a later one in a copy, which may have gaps. */
+/** The LSN of the record at `offset` if it is the expected `lsn`, or a later one in a compacted segment (has gaps). */
 function lsnAt(view: DataView, header: SegmentHeader, offset: number, lsn: number): number | undefined {
   const lsnLow = recordLsnLow(view, offset);
   if (lsnLow === lsn >>> 0) return lsn;

@@ -6,7 +6,7 @@ import { StorageError } from '../log/storage-error.js';
 
 /** Meta records in which earlier versions noted acceptors that had forgotten their promises, by partition. */
 const PREFIX = 'forgotten/';
-/** An entry is the key's hash and a ballot counter above all that the acceptor may have promised. */
+/** An entry holds the key's hash and a ballot counter above all that the acceptor may have promised. */
 const ENTRY_BYTES = 16;
 
 const MESSAGE =

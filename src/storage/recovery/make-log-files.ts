@@ -36,7 +36,7 @@ export function closeLogFiles(files: LogFiles, active: Segment, done: (error?: E
     giveUp();
     return;
   }
-  // Right after a start the file may still be in preparation, and the disk may turn out to be full.
+  // Right after start-up the file may still be in preparation, and the disk may turn out to be full.
   supply.onFull = giveUp;
   writer.close(active, finish);
 }

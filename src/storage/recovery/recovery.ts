@@ -148,7 +148,7 @@ class Recovery {
     this.#reader.provenOffset = 0;
   }
 
-  /** Reads the newer segments, as long as each begins where the one before ends. */
+  /** Reads the segments that are newer than the manifest, as long as each begins where the one before ends. */
   readChain(): void {
     const { used } = this.#files;
     while (used.length > 0) {
@@ -205,8 +205,8 @@ class Recovery {
   }
 
   /**
-   * Examines all bytes after the end of the chain. Throws `corrupt` if a batch header there proves more durable than
-   * the chain holds. Returns false if the last segment cannot be continued, as when anything but zeros follows it.
+   * Examines all bytes after the end of the chain. Throws `corrupt` if a batch header there proves that the log was
+   * durable beyond that end. Returns false if the last segment cannot take appends, as when anything but zeros follows.
    */
   #examineRest(): boolean {
     const last = this.#chain.at(-1);
@@ -263,7 +263,7 @@ class Recovery {
     if (this.#strayBytes.length < size) this.#strayBytes = new Uint8Array(size);
     stray.file.read(this.#strayBytes, 0, size, 0);
     const scan = new ProofScan();
-    // The generation of a segment that is no copy is its id.
+    // The generation of a chain segment is its id.
     scan.scan(new DataView(this.#strayBytes.buffer), SEGMENT_HEADER_BYTES, size, stray.id);
     // A proof about a segment before the chain adds nothing to the manifest.
     if (scan.segment < this.#manifest.nextSegmentId) return;
@@ -345,7 +345,7 @@ class Recovery {
     };
   }
 
-  /** Writes a whole file. On a full disk it deletes prepared files to make room, since they can be made again. */
+  /** Writes a whole file. On a full disk it deletes prepared files to free space, since they can be made again. */
   #replace(path: string, bytes: Uint8Array): void {
     const { disk } = this.#options;
     for (;;) {
@@ -366,7 +366,7 @@ class Recovery {
     }
   }
 
-  /** Applies the floors. If the placement was found only after the first keys, the index is rebuilt for it first. */
+  /** Applies the purge watermarks. If the placement was found only after the first keys, rebuilds the index first. */
   #applyPlacement(): void {
     const placement = decodePlacement(this.#directory.metas.value(PLACEMENT_META));
     if (placement === undefined || this.#directory.isPlacedAs(placement)) {

@@ -16,13 +16,13 @@ export interface FileScrubOptions {
 
 /**
  * Reads the files in pieces, off the event loop, and compares their durable part with memory. On a difference,
- * compaction copies the segment. That verifies each record in memory, and so shows which side is damaged.
+ * compaction rewrites the segment. That verifies each record in memory, and so shows which side is damaged.
  */
 export class FileScrub {
   readonly #options: FileScrubOptions;
   #segment: Segment | undefined;
   #position = 0;
-  /** Where the comparison of this segment stops. It is fixed, so that a growing segment does not starve the others. */
+  /** Where the check of this segment stops. It is fixed, so that a growing segment does not starve the others. */
   #end = 0;
   /** The active segment's `durableOffset` at the last check. */
   #activeEnd = 0;
@@ -102,7 +102,7 @@ export class FileScrub {
     return next;
   }
 
-  /** Skips the active segment while appends go on: the disk is busy, and the segment will be sealed soon. */
+  /** Skips the active segment while appends continue: the disk is busy, and the segment will be sealed soon. */
   #isQuiet({ sealed, durableOffset }: Segment): boolean {
     if (sealed) return true;
     const isUnchanged = durableOffset === this.#activeEnd;

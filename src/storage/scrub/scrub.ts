@@ -37,7 +37,7 @@ export class Scrub {
       file: telemetry.counter(name, help, { where: 'file' }),
     });
     const verified = counter('scrub_bytes_total', 'Bytes of the log that were verified.');
-    // The series for memory stay at 0, since damaged memory ends the node. They exist for dashboards.
+    // The series for memory stay at 0, since the node exits on damaged memory. They exist for dashboards.
     const corrupt = counter('scrub_corrupt_total', 'Damaged places that were found.');
     const repaired = counter('scrub_repaired_total', 'Damaged files whose records were copied to another.');
     telemetry.gauge('lost_keys', 'Always 0: dashboards and alert rules of earlier versions ask for it.', () => 0);

@@ -21,12 +21,12 @@ export interface ContractWorld {
   readonly timers: Timers;
   readonly random: Random;
   readonly disk: Disk;
-  /** Opens the same data directory as somebody else would, and tries to lock it. */
+  /** Opens the same data directory as another process would, and tries to lock it. */
   readonly lockAgain: () => void;
-  /** Two ends that reach each other. */
+  /** Two transports that can connect to each other. */
   readonly server: Transport;
   readonly client: Transport;
-  /** Goes on until `predicate` holds. */
+  /** Runs until `predicate` holds. */
   readonly until: (predicate: () => boolean) => Promise<void>;
   readonly dispose: () => Promise<void>;
 }
@@ -44,7 +44,7 @@ export const CONTRACT_WORLDS: readonly (readonly [name: string, make: () => Cont
   ['simulated, seed 3', (): ContractWorld => makeSimulated(3)],
 ];
 
-/** Those that differ in more than their transport. */
+/** The implementations that differ in more than their transport. */
 export const UNLIKE_WORLDS: typeof CONTRACT_WORLDS = CONTRACT_WORLDS.filter(([name]) => !/^real,/.test(name));
 
 /** More virtual time than anything in these tests takes. */

@@ -1,7 +1,7 @@
 import type { Address, Connection, ConnectionHandler, Listener } from '../../../src/ports/transport.js';
 import type { ContractWorld } from './contract-world.js';
 
-/** One end of a connection that writes down all that it is told. */
+/** One end of a connection that records all its events. */
 export class RecordingEnd implements ConnectionHandler {
   connection: Connection | undefined;
   readonly events: string[] = [];
@@ -10,7 +10,7 @@ export class RecordingEnd implements ConnectionHandler {
   drains = 0;
   closes = 0;
   error: Error | undefined;
-  /** Called with what is told, before it is written down. */
+  /** Called with the received bytes, before they are recorded. */
   onBytes: ((bytes: Uint8Array) => void) | undefined;
 
   onOpen(): void {
@@ -24,7 +24,7 @@ export class RecordingEnd implements ConnectionHandler {
       throw new Error('view and bytes differ');
     }
     const chunk = bytes.slice(start, end);
-    // The room in front belongs to the handler during the call.
+    // The headroom belongs to the handler during the call.
     bytes.fill(0xee, 0, start);
     this.receivedBytes += chunk.length;
     this.chunks.push(chunk);
@@ -91,7 +91,7 @@ export async function connectPair(world: ContractWorld): Promise<Pair> {
   return { client, server, listener, address };
 }
 
-/** Bytes in which every position shows. */
+/** Bytes that vary with their position, so that reordering or loss shows. */
 export function pattern(length: number, seed: number = 1): Uint8Array {
   const bytes = new Uint8Array(length);
   let state = seed;
