@@ -22,8 +22,8 @@ export interface CounterAddsOptions extends WriteQueuesOptions {
  * Coordinates adds to counters: raises this node's own entry, streams it to the other replicas, and answers when enough
  * of them have it (docs/design/quorum.md#counters).
  *
- * Invariants: an own entry is neither sent nor acknowledged before it is synced, whatever `storage.durability` is. An
- * add is refused as not-applied only before anything is appended.
+ * Invariants: this node's entry is neither sent nor acknowledged before it is synced, whatever `storage.durability` is.
+ * An add is refused as not-applied only before anything is appended.
  */
 export class CounterAdds extends WriteQueues {
   readonly #options: CounterAddsOptions;
@@ -49,7 +49,7 @@ export class CounterAdds extends WriteQueues {
   }
 
   /**
-   * One add to a counter that this node owns with the others of `set`; its name is the key of the request. Answers now
+   * Coordinates an add to the counter named by the request's key; `set` has its replicas, this node too. Answers now
    * or later. Hot: it allocates only when the reused list of entries grows.
    */
   add(request: Request, set: ReplicaSet, amount: CounterAdd): void {
@@ -94,7 +94,7 @@ export class CounterAdds extends WriteQueues {
     if (!this.#appended) return;
     this.#appended = false;
     const { store } = this.#options;
-    // In mode sync the commit at the end of the turn does it, and in mode none there is nothing to do.
+    // In mode `sync` the commit at the end of the turn syncs anyway, and in mode `none` there is nothing to sync.
     if (store.lastLsn > store.syncedLsn && store.durability === 'interval') store.syncNow(done);
   }
 

@@ -58,8 +58,8 @@ class CounterRead extends QuorumRead {
 }
 
 /**
- * Reads counters: merges the entries of a quorum, and writes them back unless a quorum holds all of them
- * (docs/design/quorum.md#counters). If the counter has a register, a serial read of it follows.
+ * Reads counters: merges the entries of a quorum, with read repair unless a quorum holds all of them
+ * (docs/design/quorum.md#counters). If the counter has a register (for serial adds), a serial read of it follows.
  */
 export class CounterReads extends QuorumReads<CounterRead> {
   readonly #options: CounterReadsOptions;
@@ -77,7 +77,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     );
   }
 
-  /** The value as this replica holds it. The name of the counter is the key of the request. */
+  /** Reads the value from this replica alone. The name of the counter is the key of the request. */
   readHere({ target, correlation, deadlineMs, keyValue }: Request): void {
     const { store, replies, held } = this.#options;
     this.#entries.clear();
@@ -96,7 +96,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     }
   }
 
-  /** The value at quorum or at all. */
+  /** Reads the value at consistency `quorum` or `all`. */
   read({ target, opcode, correlation, consistency, deadlineMs, keyValue }: Request): void {
     const { replies, sets } = this.#options;
     if (this.pending >= COUNTER_READS_MAX) {
@@ -188,7 +188,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     this.#sum.of(read.merged.list);
     this.release(read);
     if (target === undefined) return;
-    // One replica's register may be undecided, so it takes a serial read, which is linearizable.
+    // One replica's register may be undecided, so this needs a serial read, which is linearizable.
     if (hasRegister) {
       this.#options.onRegister({ target, opcode, correlation, deadlineMs }, name, hash, this.#sum.value);
     } else if (!this.#sum.isInRange) replies.error(target, Opcode.counterGet, correlation, OUT_OF_RANGE);
@@ -208,7 +208,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** Stores the entries that are newer than those held here. Returns false as soon as the log has no room. */
+/** Stores the entries that are newer than those held here. Returns false as soon as the log is full. */
 export function mergeInto(
   store: Store,
   hash: number,

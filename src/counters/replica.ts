@@ -13,7 +13,7 @@ import { TOO_MANY_HELD } from './errors.js';
 import { mergeInto } from './reads.js';
 
 /**
- * This node as a replica of counters: tells coordinators its entries, and stores those that it lacks.
+ * This node as a replica of counters: reports its entries to coordinators, and stores those that it lacks.
  *
  * Invariant: an answer leaves only after its entries are synced, whatever `storage.durability` is.
  */
@@ -23,7 +23,7 @@ export class CounterReplica {
   readonly #hashSeed: number;
   readonly #onReturned: () => void;
   readonly #entries: CounterEntryList = new CounterEntryList();
-  /** Answers that wait for the log. */
+  /** Answers that wait for a log sync. */
   #held = 0;
 
   constructor(store: Store, replies: Replies, hashSeed: number, onReturned: () => void) {

@@ -17,7 +17,7 @@ export class CounterSum {
   high = 0;
   low = 0;
 
-  /** Takes the value of these entries. */
+  /** Sets the value to the sum of these entries. */
   of(entries: CounterEntryList): void {
     let high = 0;
     let low = 0;
@@ -50,7 +50,7 @@ export class CounterSum {
     return subtracts ? high >= -HIGH_END : high < HIGH_END;
   }
 
-  /** Writes the value at `at`, as an i64. It is in range. */
+  /** Writes the value at `at`, as an i64. It must be in range. */
   write(view: DataView, at: number): void {
     view.setUint32(at, this.low, true);
     view.setInt32(at + 4, this.high, true);

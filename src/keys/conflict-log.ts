@@ -25,7 +25,7 @@ export interface Conflict {
   readonly loser: ConflictVersion;
 }
 
-/** A version as it stands in some buffer. */
+/** A version whose value is stored in some buffer. */
 export interface VersionBytes {
   readonly counter: number;
   readonly node: number;
@@ -36,7 +36,7 @@ export interface VersionBytes {
 }
 
 export interface RememberedConflicts {
-  /** Unix milliseconds since which the list has every conflict that was noted. */
+  /** The list has every conflict recorded since this time, in Unix milliseconds. */
   readonly sinceMs: number;
   /** The newest first. */
   readonly conflicts: readonly Conflict[];

@@ -49,7 +49,7 @@ const STEP_PAUSE_MS = 1;
 const ELAPSED_MS_MAX = 20;
 /** A peer's report of its excess is valid this long: ten times the interval between reports. */
 const PRESSURE_KEPT_MS = 200;
-/** Once writes have waited for room through so many sweeps, a second, eviction no longer counts on expired values. */
+/** After writes have waited for memory this many sweeps (a second), eviction stops counting on expired values. */
 const AWAITED_SWEEPS_MAX = 50;
 /** Skipping a partition is charged as this many index slots. */
 const PARTITION_SLOTS = 16;
@@ -58,8 +58,8 @@ const LOWERED_PART = 0.05;
 const RAISED_PART = 0.001;
 
 /**
- * Evicts the least recently used keys when the node holds too much (docs/design/quorum.md#expiry-and-eviction). What
- * expired values are about to give up does not count as held, so they go before anything live.
+ * Evicts the least recently used keys when the node holds too much (docs/design/quorum.md#expiry-and-eviction). The
+ * memory that expired values are about to free is discounted, so they are removed before any live key.
  *
  * The replicas report their excess to each other, and each evicts its share of the greatest. If each went by its own
  * excess, the fullest node would do all the evicting, and only among the keys of which it is the first replica.
@@ -79,11 +79,11 @@ export class Evictor {
   #allowance = 0;
   /** By member number: its excess in keys, and when it reported that. */
   readonly #pressures: Map<number, { readonly keys: number; readonly saidMs: number }> = new Map();
-  /** The longest record that has waited for room since the last sweep, and in the interval before. */
+  /** The longest record that has waited for free memory since the last sweep, and in the interval before. */
   #awaitedBytes = 0;
   #awaitedBytesBefore = 0;
   #awaitedSweeps = 0;
-  /** Bytes that expired values are about to give up, as of the last sweep. */
+  /** Bytes that expired values are about to free, as of the last sweep. */
   #freeingBytes = 0;
   #saidPressure = false;
   #steppedMs = 0;
@@ -125,14 +125,14 @@ export class Evictor {
     else this.#pressures.set(member, { keys, saidMs: this.#options.turn.nowMs });
   }
 
-  /** Whether a write has waited for room since the sweep before the last. */
+  /** Whether a write has waited for free memory in this sweep interval or the previous one. */
   get isAwaited(): boolean {
     return this.#awaitedBytes + this.#awaitedBytesBefore !== 0;
   }
 
   /**
-   * Whether the write of a value must wait, because it has no room now and eviction or compaction will make some. The
-   * caller asks again in later turns. Hot.
+   * Whether the write of a value must wait, because it does not fit now and eviction or compaction will free space. The
+   * caller polls again in later turns. Hot.
    */
   isAwaitedBy(hash: number, key: Span, valueLength: number): boolean {
     const { store, limits } = this.#options;
@@ -208,7 +208,7 @@ export class Evictor {
     let slots = EVICTION_SLOTS_PER_STEP;
     while (left > 0 && slots > 0) {
       const before = candidates.slot;
-      // Any replica may be the one that drives a serial key.
+      // Any replica may be the proposer of a serial key.
       const isHeld = candidates.takesSerial
         ? sets.ofPartition(this.#partition).coordinates
         : remover.isFirst(this.#partition);

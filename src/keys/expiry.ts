@@ -12,13 +12,13 @@ export interface ExpiryOptions {
   readonly store: Store;
   readonly turn: Turn;
   readonly remover: Remover;
-  /** Whether purges wait, as they do for a member that is away. */
+  /** Whether purges are blocked, for example by an unreachable member. */
   readonly isPurgeBlocked: () => boolean;
 }
 
 /**
  * Deletes the expired values that should not wait for a purge (docs/design/quorum.md#expiry-and-eviction): long ones
- * while memory is short, and serial ones while watchers follow the log, since they wait for locks to be free.
+ * while memory is short, and serial ones while watchers follow the log, since watchers may be waiting for a lock.
  */
 export class Expiry {
   readonly #options: ExpiryOptions;
@@ -27,7 +27,7 @@ export class Expiry {
     this.#options = options;
   }
 
-  /** An estimate of the bytes that expired values are about to give up. */
+  /** An estimate of the bytes that expired values are about to free. */
   get freeingBytes(): number {
     return this.#options.store.expired.bytes(this.#options.isPurgeBlocked());
   }

@@ -15,7 +15,7 @@ export type MergedReach =
 
 /** A point in the order of scans, which is by position and then by the bytes of the key. */
 interface Bound {
-  /** 2^32 behind the last key of the partition. */
+  /** 2^32 means the end of the partition. */
   readonly position: number;
   readonly after: Uint8Array;
 }
@@ -34,8 +34,8 @@ const NO_BYTES = new Uint8Array(0);
  * Merges the pages of a majority of replicas, which all begin at the same place. Calls `present`, in order, with every
  * key whose newest version is a value, and returns how far the result reaches.
  *
- * Only keys that **all** pages cover are judged. Beyond the shortest page, its replica may have a tombstone, or the
- * only copy of a key in this majority. The rest comes with the next page, which begins where this one ends.
+ * Only keys that **all** pages cover are merged. Beyond the shortest page, its replica may have a tombstone, or the
+ * only version of a key in this majority. The rest comes with the next page, which begins where this one ends.
  *
  * `takesAny`: a value on one page is enough, even if another has a newer deletion, which may not have a quorum yet.
  */
@@ -70,7 +70,7 @@ export function mergePages(
       hasValue ||= !cursor.entry.absent;
       cursor.move();
     }
-    // The replica of a plain version has purged a serial deletion below its watermark, and was written since.
+    // The plain version wins if its replica has purged the serial deletion: the key was written again since.
     if (newest.serial && newest.absent && plain !== undefined && isNewer(plain.watermark, newest.stamp))
       newest = plain.entry;
     // A value at or below the purge watermark of a replica that lacks the key is deleted: its own replica made its page

@@ -1,7 +1,7 @@
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import { OVERWRITTEN, WRITE_TIMEOUT } from '../replies/write-errors.js';
 
-/** A refused write that a later write of this node to the same key replaces. It is answered with the later one. */
+/** A write that replicas refused, and that this node has since overwritten. It is answered with the later write. */
 interface OvertakenWrite {
   /** LSN of the later write; it changes when that one is stamped again. */
   lsn: number;
@@ -58,7 +58,7 @@ export class OvertakenWrites {
     }
   }
 
-  /** A write was acknowledged, and with it the writes that it overtook. Hot while there are none. */
+  /** Acknowledges the writes that were overtaken by the write at `lsn`. Hot while there are none. */
   answer(lsn: number): void {
     if (this.#writes.length === 0) return;
     this.#writes = this.#writes.filter((write) => {

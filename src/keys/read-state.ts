@@ -14,7 +14,7 @@ import { compareVersions } from '../model/version-order.js';
 import { QuorumRead } from '../replicas/quorum-reads.js';
 
 const NO_BYTES = new Uint8Array(0);
-/** Replicas now and after a pending change. */
+/** The current replicas plus those after a pending reconfiguration. */
 const MEMBERS_MAX: number = 2 * REPLICAS_MAX;
 
 /** One replica's answer, kept for `quorumGet` only. */
@@ -88,15 +88,15 @@ export class KeyRead extends QuorumRead {
   counter = 0;
   node = 0;
   kind: number = VersionKind.never;
-  /** The replicas that hold no version, as bits, and below the purge watermark that each of them reported. */
+  /** The replicas that hold no version, as a bit mask. The next two fields have their purge watermarks. */
   #absent = 0;
   readonly #watermarkCounters: Float64Array = new Float64Array(MEMBERS_MAX);
   readonly #watermarkNodes: Uint16Array = new Uint16Array(MEMBERS_MAX);
   /** The newest version is an expired value that a replica has purged. */
   #purged = false;
-  /** Deadline of the newest version, Unix milliseconds; 0 when it never expires. */
+  /** Expiry of the newest version, Unix milliseconds; 0 when it never expires. */
   expiresAtMs = 0;
-  /** The version that this node itself held when it asked; replicas that hold the same need not send it. */
+  /** The version that this node itself held at the start; replicas that hold the same need not send it. */
   localCounter = 0;
   localNode = 0;
   localKind: number = RecordKind.value;
@@ -137,7 +137,7 @@ export class KeyRead extends QuorumRead {
     this.value.length = 0;
   }
 
-  /** Counts a replica's version. The newest one is kept, expired or not, and judged at the end. */
+  /** Counts a replica's version. The newest one is kept, and its expiry is checked at the end. */
   vote(at: number, told: ReportedVersion): void {
     const { kind, counter, node, expiresAtMs, bytes, start, length } = told;
     const bit = 1 << at;
@@ -208,7 +208,7 @@ export class KeyRead extends QuorumRead {
     }
     const above = compareStamps(top, topNode, this.counter, this.node);
     if (above === 0 && this.expiresAtMs !== 0) {
-      // This very version was purged, since it had expired. Replicas that still hold it need not be told.
+      // This very version was purged, since it had expired. Replicas that still hold it need no repair.
       this.#purged = true;
     } else if (this.kind === VersionKind.value && above >= 0) {
       this.kind = VersionKind.tombstone;
@@ -236,12 +236,12 @@ export class KeyRead extends QuorumRead {
     const { counter, node, kind, value, expiresAtMs, set } = this;
     const answers = new Map(this.answers?.map((answer) => [answer.node, answer]));
     const isGone = kind !== VersionKind.value || this.#purged;
-    // The replicas after a pending change have answered as well, and count, but are not named.
+    // The new replicas of a pending reconfiguration count towards the quorum, but are not listed in the reply.
     const replicas = set.members.filter((_, at) => (set.currentMask & (1 << at)) !== 0);
     const responses = replicas.map((replica): QuorumGetResponse => {
       const answer = answers.get(replica);
       if (answer === undefined) return { node: replica, kind: 'error', error: noAnswer(replica) };
-      // An eviction has the stamp of what it evicts: the kind tells them apart.
+      // An eviction has the stamp of the value that it evicts, so the kinds must be compared too.
       const isNewest = compareStamps(answer.counter, answer.stampNode, counter, node) === 0;
       if (isNewest && recordKindOf(answer.kind) === recordKindOf(kind)) return { node: replica, kind: 'same' };
       // If the key is gone, a replica without it agrees, whatever its purge watermark is.

@@ -41,8 +41,8 @@ export interface KeyReadsOptions extends QuorumReadsOptions {
 const BUCKETS = 2048;
 
 /**
- * Quorum reads of plain keys: the newest version that a majority knows of is written back to a majority before it is
- * answered, so that reads never go back (docs/design/quorum.md#reads). A serial key is read here too if a majority
+ * Quorum reads of plain keys: read repair puts the newest reported version on a majority before it is
+ * returned, so that reads are monotonic (docs/design/quorum.md#reads). A serial key is read here too if a majority
  * confirms this node's state of it (docs/design/serial-keys.md#serial-reads).
  */
 export class KeyReads extends QuorumReads<KeyRead> {
@@ -117,7 +117,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     super.start(read);
   }
 
-  /** Asks the others whether they have voted for the state that was just found. */
+  /** Fast serial read: queries whether the other replicas have voted for the local state in `store.found`. */
   #startSerial(read: KeyRead): void {
     const { sets, store, turn } = this.#options;
     const { head, lsn, expiresAtMs } = store.found;
@@ -138,7 +138,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     return this.#options.store.lookup(hash, key.view, 0, key.length);
   }
 
-  /** readVersion: asks for the version of a replica, unless it is the one that is held here. */
+  /** Sends a readVersion with the local stamp, so that a replica with the same version need not send its value. */
   protected override ask(read: KeyRead, link: PeerLink): void {
     const { key, localKind, localCounter, localNode } = read;
     const bodyBytes = VERSION_HEADER_BYTES + key.length;
@@ -173,7 +173,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
       return;
     }
     if (read.writesBack || told.kind === VersionKind.same) {
-      // Neither case can change the result: that is fixed once the write-back begins, and the local version was counted
+      // Neither case can change the result: that is fixed once read repair begins, and the local version was counted
       // first. All that matters is whether the replica holds the result, or a newer version.
       const kind = told.kind === VersionKind.same ? read.localKind : recordKindOf(told.kind);
       read.answered |= 1 << at;
@@ -187,12 +187,12 @@ export class KeyReads extends QuorumReads<KeyRead> {
     read.vote(at, told);
   }
 
-  /** Counts the local version once it is durable. It is looked up anew after a wait, since it may be replaced. */
+  /** Counts the local version once it is durable. It is looked up again after a wait, since it may be replaced. */
   protected override askSelf(read: KeyRead): void {
     const { store } = this.#options;
     const has = this.#lookup(read);
     const { found } = store;
-    // `#startSerial` has looked at this very record.
+    // If `localKind` is serial, `#startSerial` has just checked this record.
     if (has && found.serial && read.localKind !== RecordKind.serial) {
       this.#becomeSerial(read);
       return;
@@ -245,7 +245,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   }
 
   /**
-   * If a replica says that the key is serial, to the question or to a write-back, this becomes a serial read
+   * If a replica says that the key is serial, in reply to the query or to a read repair, this becomes a serial read
    * (docs/design/serial-keys.md#a-promise-refuses-plain-writes).
    */
   protected override onRefused(read: KeyRead, at: number, view: DataView, body: number, end: number): void {
@@ -313,7 +313,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     const { target, opcode, correlation, counter, node } = read;
     const { replies, turn } = this.#options;
     if (target === undefined) return;
-    // Only a round lets a serial value expire.
+    // A serial value expires only through a round.
     if (read.localKind === RecordKind.serial && read.expiresAtMs !== 0 && read.expiresAtMs <= turn.wallMs) {
       this.#becomeSerial(read);
       return;

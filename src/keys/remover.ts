@@ -29,8 +29,8 @@ export interface RemoverOptions {
 }
 
 /**
- * Deletes values that no client has asked to delete, on all replicas: those that are evicted, or have expired. One replica
- * does so for all, and never deletes a newer value than the one it saw.
+ * Deletes evicted and expired values on all replicas. One replica does so for all, and never deletes a newer value than
+ * the one it saw.
  *
  * For a plain value it writes a tombstone **with the stamp of that value**, and at equal stamps the tombstone wins
  * (docs/decisions/eviction-at-the-stamp-it-saw.md). For a serial value it runs a round that compares the stamp.

@@ -41,14 +41,14 @@ import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../rep
 import { SERIAL_KEY } from '../replies/serial-errors.js';
 import type { Store } from '../storage/store.js';
 
-/** This node as a replica of plain keys: tells coordinators its version of a key, and stores newer ones. */
+/** This node as a replica of plain keys: reports its version of a key to coordinators, and stores newer ones. */
 export class Replica {
   readonly #store: Store;
   readonly #replies: Replies;
   readonly #held: HeldReplies;
   readonly #hashSeed: number;
   readonly #version: KeyValue = new KeyValue();
-  /** Called when a version from a repair or write-back was stored; `node` is that of its stamp. */
+  /** Called when a version from a repair was stored; `node` is that of its stamp. */
   onStored: (node: number) => void = () => {};
 
   constructor(store: Store, replies: Replies, held: HeldReplies, hashSeed: number) {
@@ -58,7 +58,7 @@ export class Replica {
     this.#held = held;
   }
 
-  /** readVersion: answers with this replica's version, or with `same` if the asker holds that one. Hot. */
+  /** readVersion: answers with this replica's version, or with `same` if the requester holds it. Hot. */
   readVersion(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const body = start + FRAME_HEADER_BYTES;
     const keyLength = checkedKeyLength(view, body, end, true);
@@ -90,7 +90,7 @@ export class Replica {
       else {
         kind = VersionKind.value;
         valueLength = found.valueLength;
-        // Sent even if it has expired: the coordinator judges that, and writes back the whole version.
+        // Sent even if it has expired: the coordinator checks expiry, and read repair needs the whole version.
         expiry = expiryBytes(found.expiresAtMs);
       }
     }
@@ -117,7 +117,7 @@ export class Replica {
       copyBytes(out.bytes, out.view, valueAt, found.bytes, found.view, found.valueStart, valueLength);
   }
 
-  /** Answers `same` if this acceptor has voted for the firm state that the asker holds; otherwise the key is serial. Hot. */
+  /** Answers `same` if this acceptor has voted for the requester's firm state, otherwise `serial-key`. Hot. */
   #confirmBallot(target: ReplyTarget, correlation: number, view: DataView, body: number): void {
     const { found, syncedLsn } = this.#store;
     const { head } = found;

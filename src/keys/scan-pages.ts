@@ -63,7 +63,7 @@ export class ScanPages {
   readonly #turn: Turn;
   readonly #jobs: Job[] = [];
   #timer: Timer | undefined;
-  /** Keys that may still be looked at before the timer fires. */
+  /** Keys that may still be visited before the timer fires. */
   #budget: number = SCAN_KEYS_PER_TICK;
 
   constructor(window: ScanWindow, timers: Timers, turn: Turn) {
@@ -72,7 +72,7 @@ export class ScanPages {
     this.#turn = turn;
   }
 
-  /** Whether another page would be one too many: the caller refuses as overloaded. */
+  /** Whether the limit on concurrent pages is reached. The caller then refuses the request as overloaded. */
   get full(): boolean {
     return this.#jobs.length >= SCAN_PAGES_MAX;
   }
@@ -117,7 +117,7 @@ export class ScanPages {
     });
   }
 
-  /** True when the page is done, and was handed over. */
+  /** Processes one slice. Returns true if the page is complete and was passed to `done`. */
   #slice(job: Job): boolean {
     const window = this.#window;
     // A page has one purge watermark, which explains its missing keys. So it ends early if the watermark moves.

@@ -33,20 +33,20 @@ export interface ScansOptions extends QuorumReadsOptions {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** A page that a client asked for. Each question to the replicas is for one partition, from one position on. */
+/** A client's request for one page. Each query to the replicas covers one partition, from one position on. */
 class Scan extends QuorumRead {
   readonly namespace: number;
   readonly prefix: Uint8Array;
   position: number;
   after: Uint8Array;
-  /** The keys found so far, and how many partitions were gone through for them. */
+  /** The keys found so far, and how many partitions were scanned for them. */
   readonly keys: OutgoingBuffer = new OutgoingBuffer();
   count = 0;
   partitions = 0;
   partitionsMax = 0;
   /** What the replicas have answered. */
   pages: ReplicaPage[] = [];
-  /** This node's own page, while it waits for the log. */
+  /** This node's own page, while it waits for a log sync. */
   own: ReplicaPage | undefined;
   /** See `mergePages`. */
   takesAny = false;
@@ -71,7 +71,7 @@ class Scan extends QuorumRead {
   vote(at: number, page: ReplicaPage): void {
     this.pages.push(page);
     this.answered |= 1 << at;
-    // Nothing is written back: the next page is merged from a quorum again.
+    // No read repair: the next page is merged from a quorum again.
     this.holders = this.answered;
   }
 }
@@ -79,7 +79,7 @@ class Scan extends QuorumRead {
 /**
  * Coordinates scans of keys and of counters. It asks a majority of a partition's replicas for their pages from one
  * position on, merges them, and answers with the names and the place where the next page begins. No state is kept
- * between two pages, so a client may go on at any node.
+ * between two pages, so a client may continue at any node.
  *
  * Why a key that exists throughout a scan is returned: a majority holds an acknowledged version of it, or a newer one,
  * which is a value too. The majority asked here includes one of those replicas, and the scan never moves beyond the end
@@ -123,7 +123,7 @@ export class Scans extends QuorumReads<Scan> {
     this.start(scan);
   }
 
-  /** Bounds the work for one reply, however few keys have the prefix. Partitions are as large as those held here. */
+  /** Bounds the work for one reply, however few keys have the prefix. Partition size is estimated locally. */
   #partitionsOfReply(): number {
     const { sets, store } = this.#options;
     const { keys, tombstones, entries } = store.stats();
@@ -193,7 +193,7 @@ export class Scans extends QuorumReads<Scan> {
     this.lose(scan, at);
   }
 
-  /** Merges the pages of one partition. Then goes on with the next partition, or answers. */
+  /** Merges the pages of one partition. Then continues with the next partition, or answers. */
   protected override finish(scan: Scan): void {
     const { hashSeed, sets } = this.#options;
     const seed = scan.namespace === Namespace.counter ? counterSeed(hashSeed) : hashSeed;
@@ -219,12 +219,12 @@ export class Scans extends QuorumReads<Scan> {
     else this.start(scan);
   }
 
-  /** A replica that is away is not waited for: the client tries again, and its scan goes on where it stood. */
+  /** A scan does not wait for an unreachable replica: the client retries from the same position. */
   protected override awaitable({ asked, set }: Scan): number {
     return asked | this.reachable(set);
   }
 
-  /** At the deadline, the partitions that are complete are answered as a short page. */
+  /** At the deadline, returns the completed partitions as a short page. */
   protected override expire(scan: Scan): void {
     if (scan.partitions > 0) this.#answer(scan, scan);
     else super.expire(scan);

@@ -45,16 +45,16 @@ export interface KeyWritesOptions extends WriteQueuesOptions {
 }
 
 /**
- * Coordinates plain writes: stamps and appends a write, streams it to the other replicas, and answers when enough of them
- * have it durably (docs/design/quorum.md#writes). If too few replicas take it because they have a newer version, it gets
- * a higher stamp.
+ * Coordinates plain writes: stamps and appends a write, streams it to the other replicas, and answers when enough of
+ * them have it durably (docs/design/quorum.md#writes). If too many replicas refuse it because they have a newer
+ * version, it gets a higher stamp.
  *
  * Invariant: a write is refused as not-applied only before it is appended.
  */
 export class KeyWrites extends WriteQueues {
   readonly #options: KeyWritesOptions;
   readonly #overtaken: OvertakenWrites;
-  /** By lane: the LSN of its latest write. */
+  /** By lane (replica set and consistency): the LSN of its latest write. */
   #latest: Float64Array = new Float64Array(0);
   /** Reused for a write that leaves its queue, to be stamped again or to become a round. */
   readonly #again: Request = new Request();
@@ -103,7 +103,7 @@ export class KeyWrites extends WriteQueues {
     return store.lookup(hash, view, keyStart, keyLength) && store.found.lsn >= oldestLsn;
   }
 
-  /** Whether a write of `bytes`, among `inflight` of its connection, would be refused because the node is busy. Hot. */
+  /** Whether backpressure would refuse a write of `bytes` on a connection with `inflight` open requests. Hot. */
   isThrottled(inflight: number, bytes: number): boolean {
     const length = RECORD_HEADER_BYTES + expiryBytes(1) + bytes;
     return (
@@ -133,7 +133,7 @@ export class KeyWrites extends WriteQueues {
   }
 
   /**
-   * One set or delete of a key that this node owns with the others of `set`. Answers now or later. Hot: no allocation.
+   * Coordinates a set or delete; `set` has the key's replicas, this node too. Answers now or later. Hot: no allocation.
    */
   write(request: Request, set: ReplicaSet): void {
     const { target, opcode, correlation, consistency, keyValue } = request;
@@ -226,7 +226,7 @@ export class KeyWrites extends WriteQueues {
   /** A replica refused the record at `lsn`: it holds a newer version with this stamp, or the key is `serial` there. */
   onRefused(member: number, lsn: number, { counter, node }: WireStamp, serial: boolean): void {
     this.#options.lamport.observe(counter);
-    // A later write of this node got there first, by the write-back of a read. This one counts as done and overwritten.
+    // A later write of this node got there first, by read repair. This one counts as done and overwritten.
     if (node === this.#options.self && !serial) return;
     for (let lane = 0; lane < this.queues.length; lane++) {
       const queue = this.queues[lane];
@@ -344,7 +344,7 @@ export class KeyWrites extends WriteQueues {
     return request;
   }
 
-  /** The key is serial: all writes to it that wait here become rounds, in their order. */
+  /** Resubmits all pending writes to a key as serial operations, in order, because the key has become serial. */
   #convert(key: KeyValue): void {
     const found = this.queues.flatMap((queue) => {
       const slots = queue.size === 0 ? [] : queue.unanswered().filter((slot) => queue.isTo(key, slot));
@@ -354,7 +354,7 @@ export class KeyWrites extends WriteQueues {
   }
 
   /**
-   * The write was sent, so a round may have adopted it already. Then it is found by its stamp and not applied again
+   * Resubmits a write as a serial one. If a round has adopted it already, it is deduplicated by its stamp
    * (docs/design/serial-keys.md#a-promise-refuses-plain-writes). An earlier stamp of it would not be found, and then
    * the outcome is unknown.
    */
@@ -364,7 +364,7 @@ export class KeyWrites extends WriteQueues {
     const { target, opcode, correlation } = request;
     const id = operationIdOfStamp({ counter: queue.counter(slot), node: this.#options.self });
     queue.answer(slot);
-    // Nothing reports back when the round ends, so the writes that this one has overtaken end here.
+    // There is no callback when the round ends, so the writes that this one has overtaken fail now.
     this.#overtaken.abandon(lsn);
     if (queue.mayBeAdopted(slot)) this.#options.replies.error(target, opcode, correlation, BECAME_SERIAL);
     else this.#options.onSerial(request, id);
@@ -385,7 +385,7 @@ export class KeyWrites extends WriteQueues {
   }
 
   /**
-   * Whether this node coordinated a write to the key after `lsn`. Usually the key's newest record tells; if another
+   * Whether this node coordinated a write to the key after `lsn`. Usually the key's newest record shows it; if another
    * node coordinated that one, the log is searched. This is rare: it takes pipelined writes to one key at different
    * consistencies, while another node writes the same key.
    */

@@ -13,8 +13,8 @@ import { compareVersions } from './version-order.js';
  * The rules of an acceptor for one key (docs/design/serial-keys.md#rounds; Lamport, "Paxos Made Simple", 2.2). The
  * functions are pure. Each returns the state to make durable before answering, or undefined if nothing changes.
  *
- * `floor` is the counter below which the partition's serial keys may have been purged. A key without a promise of its
- * own has promised that.
+ * `watermark` is the counter below which the partition's serial keys may have been purged. A key without a promise of
+ * its own counts as having promised the watermark.
  */
 
 /** The fields of a state that identify its version. */
@@ -51,12 +51,13 @@ export function accept(state: SerialState, proposal: SerialState, watermark = 0)
 }
 
 /**
- * Whether the acceptor may `accept` an opening on this base (docs/design/serial-keys.md#openings). It must have promised
- * nothing, and hold no newer version. `state` is as the acceptor reports it, so an expired value is a newer deletion.
+ * Whether the acceptor may `accept` an opening (a key's first proposal, without Prepare) on the plain version `base`
+ * (docs/design/serial-keys.md#openings). It must have promised nothing, and hold no newer version. `state` comes from
+ * `reportedAt`, so an expired value counts as a newer deletion.
  */
 export function takesOpening(state: SerialState, base: SerialBase): boolean {
   if (state.promised.counter !== 0) return false;
-  // Two absences are alike, whatever their purge watermarks are.
+  // The key is absent on both sides, so their purge watermarks do not matter.
   if (state.content === SerialContent.never && base.content !== SerialContent.value) return true;
   return comparePlain(state, base) <= 0;
 }
@@ -67,7 +68,7 @@ export function hasAccepted(state: SerialState, ballot: Ballot): boolean {
 }
 
 /**
- * Accept of a ballot that is accepted already, because the frame was repeated or a relayed copy came first. The
+ * Handles an Accept of an already accepted ballot: the frame was repeated, or a relayed state came first. The
  * proposer's next ballot must still be promised, since the answer implies that. Nothing between the two ballots was
  * accepted here, or `hasAccepted` would not hold. Undefined if that ballot or a higher one is promised already.
  */
@@ -76,8 +77,8 @@ export function acceptAgain(state: SerialState, proposal: SerialState): SerialSt
 }
 
 /**
- * A copy of another acceptor's state, by repair or comparison. It is that acceptor's Accept, relayed, and obeys the
- * promise check, or a copy below the promise would put an older value on a majority
+ * Applies another acceptor's state, received by repair or anti-entropy. It counts as a relayed Accept and must pass the
+ * promise check, or a state below the promise would put an older value on a majority
  * (docs/design/serial-keys.md#copies-obey-promises). What the other acceptor promised does not matter here.
  */
 export function relay(state: SerialState, copy: SerialState, watermark = 0): SerialState | undefined {
@@ -89,10 +90,10 @@ export function relay(state: SerialState, copy: SerialState, watermark = 0): Ser
 }
 
 /**
- * What a next replica makes of a source's state of a key (docs/design/serial-keys.md#promises-move-with-a-partition). It
- * keeps the newer content even below its promise, since a majority of the old replicas may have decided it, and takes
- * over the higher promise. Neither is a vote until a real Accept comes: this node's earlier answers did not report the
- * content, and a round under that promise may not have seen the vote.
+ * Merges a transferred state on a key's new replica (docs/design/serial-keys.md#promises-move-with-a-partition). The
+ * newer content is kept even below this node's promise, since a majority of the old replicas may have decided it, and
+ * so is the higher promise. The result is not a vote until a real Accept comes: this node's earlier answers did not
+ * report the content, and a round under that promise may not have seen the vote.
  */
 export function takeTransferred(state: SerialState, copy: SerialState, isCopyNewer: boolean): SerialState | undefined {
   const isHigher = compareBallots(copy.promised, state.promised) > 0;
@@ -121,11 +122,11 @@ export function outranks(one: Holding, other: Holding): boolean {
   const ballots = compareBallots(one.accepted, other.accepted);
   if (isFirmState(one) || isFirmState(other)) return isFirmState(one) && (ballots > 0 || !isFirmState(other));
   const order = comparePlain(one.base ?? one, other.base ?? other) || ballots;
-  // A deletion beats a purge watermark with the same stamp, because it has the id of its operation.
+  // A deletion beats a purge watermark with the same stamp, because the deletion identifies its operation.
   return order > 0 || (order === 0 && other.content === SerialContent.never && one.content !== SerialContent.never);
 }
 
-/** Whether a state was accepted, and is no opening. */
+/** Whether a state is firm: accepted, and not an opening (a key's first proposal, without Prepare). */
 export function isFirmState({ accepted, base }: Holding): boolean {
   return accepted.counter !== 0 && base === undefined;
 }

@@ -13,7 +13,7 @@ export interface KeyContent {
 /** The result of a change. */
 export type Changed =
   | { readonly kind: 'applied'; readonly value: Uint8Array | undefined; readonly expiresAtMs: number }
-  /** Its condition did not hold, or the sum lies outside the bounds that it names. */
+  /** The condition did not hold, or the sum of an add is outside the requested bounds. */
   | { readonly kind: 'unmet' }
   | { readonly kind: 'no-number' | 'too-long' };
 
@@ -22,14 +22,14 @@ const DIGITS_MAX = 20;
 const SMALL_DIGITS_MAX = 15;
 const [MINUS, ZERO] = Buffer.from('-0');
 
-/** Sums are written to the two halves in turn, so that the value before an add is still there after it. */
+/** Double buffer for the digits of sums, so that an add does not overwrite the previous value. */
 const SUMS = new Uint8Array(2 * DIGITS_MAX);
 const SUMS_VIEW = viewOf(SUMS);
 
 /**
  * Applies a change to a key whose state is `head` and `value`, and leaves the stamp to the caller. Changes nothing
- * unless it returns `applied`. No value becomes longer than `valueBytesMax`. A sum is valid until the next call but one.
- * Hot.
+ * unless it returns `applied`. No value becomes longer than `valueBytesMax`. The result of an add is in a shared
+ * buffer, and survives one more call. Hot.
  */
 export function applyChangeTo(head: SerialHead, value: Span, change: Change, valueBytesMax: number): Changed['kind'] {
   const hasValue = head.content === SerialContent.value;
@@ -138,7 +138,7 @@ const HEAD = new SerialHead();
 const VALUE = new Span();
 const CHANGE = new Change();
 
-/** `applyChangeTo` for a private copy of a key, as a transaction or script has it. */
+/** `applyChangeTo` for a private copy of a key, as held by a transaction or script. */
 export function applyChange(content: KeyContent, change: KeyChange, valueBytesMax: number): Changed {
   HEAD.content = content.value === undefined ? SerialContent.tombstone : SerialContent.value;
   HEAD.expiresAtMs = content.expiresAtMs;

@@ -5,19 +5,19 @@ const NAMED_MAX = 5;
 
 type AwayNode = Pick<WireNode, 'number' | 'uuid' | 'address' | 'standing'>;
 
-/** What is known of the nodes when a change of the cluster waits. */
+/** The state of the nodes while a reconfiguration waits. */
 export interface Awaited {
-  /** The nodes of the epoch in force. */
+  /** The nodes of the current epoch. */
   readonly nodes: readonly AwayNode[];
   readonly isAway: (node: number) => boolean;
-  /** Whether the change waits for that node if it is away. */
+  /** Whether the reconfiguration cannot proceed without that node. */
   readonly isAwaited: (node: number) => boolean;
-  /** Whether the change has begun. */
+  /** Whether the reconfiguration has begun. */
   readonly isPending: boolean;
 }
 
 /**
- * Tells an operator which absent nodes hold up a change of the cluster, and what to do. Undefined if none does.
+ * A message for the operator: which unreachable nodes block a reconfiguration, and what to do. Undefined if none does.
  *
  * @example hindranceText({ … }) // 'node 2 (h:1) cannot be reached: bring it back, or, if it is gone for good, …'
  */

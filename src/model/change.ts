@@ -24,8 +24,7 @@ const SIGN = 0x80000000;
 const ONES = 0xffffffff;
 
 /**
- * A `KeyChange` as an object that is reused, and whose values stay in their buffers. Every serial write of a key is one:
- * a `cas` and a `set` too. Hot.
+ * A reusable, zero-copy form of `KeyChange`. It represents every serial write to a key, including `cas` and `set`. Hot.
  */
 export class Change {
   condition: number = Condition.none;
@@ -45,7 +44,7 @@ export class Change {
   expiresAtMs = 0;
   unlessSet = false;
 
-  /** Begins a change that has no operands yet. */
+  /** Resets the change and clears its operands. */
   reset(condition: number, effect: number, expiry: number, returns: number): this {
     this.condition = condition;
     this.effect = effect;
@@ -59,7 +58,7 @@ export class Change {
     return this;
   }
 
-  /** Takes the fields of `other`, and points to the same values. */
+  /** Makes this a shallow copy of `other`: both point to the same values. */
   pointLike(other: Change): void {
     this.reset(other.condition, other.effect, other.expiry, other.returns);
     if (other.compared.length !== 0) this.compared.pointLike(other.compared);
@@ -98,7 +97,7 @@ export class Change {
     if (!this.#readUsual(bytes, view, start, end)) this.load(decodeKeyChange(bytes.subarray(start, end)));
   }
 
-  /** False for what is rare or malformed. */
+  /** Fast path of `read`. Returns false for a rare or malformed change. */
   #readUsual(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     let at = start + FIXED_BYTES;
     if (at > end) return false;

@@ -7,5 +7,5 @@
 export const FORMAT_FIRST = 1;
 /** The highest format that this version can read and write. */
 export const FORMAT_HIGHEST = 2;
-/** From this format on, proposals travel on the streams, keys are opened without Prepare, and replicas agree on purges. */
+/** Adds proposals on the replication streams, first proposals without Prepare, and purges agreed among replicas. */
 export const FORMAT_SERIAL_STREAMS = 2;

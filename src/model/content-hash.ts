@@ -2,7 +2,7 @@ const PRIME_1 = 0x9e3779b1;
 const PRIME_2 = 0x85ebca77;
 const PRIME_3 = 0xc2b2ae3d;
 const PRIME_4 = 0x27d4eb2f;
-/** From so many bytes on, the runtime's copy and a pass that only reads are faster than one pass that does both. */
+/** From this length on, a native copy followed by hashing is faster than doing both in one pass. */
 const TWO_PASSES_BYTES = 2048;
 
 /**
@@ -36,9 +36,9 @@ export function contentHash(view: DataView, start: number, end: number): number 
 }
 
 /**
- * Copies `source[from, from + length)` behind the 16 bytes at `view[start]`, pads with zeros to a multiple of 4, and
+ * Copies `source[from, from + length)` after the 16 bytes at `view[start]`, pads with zeros to a multiple of 4, and
  * returns the `contentHash` of all of it. One pass takes half the time of copying and then hashing. The ranges must not
- * overlap. Hot: once for each write, `bench/micro/storage.ts` watches it.
+ * overlap. Hot: once for each write, measured by `bench/micro/storage.ts`.
  */
 export function copyHashed(view: DataView, start: number, source: DataView, from: number, length: number): number {
   if (length >= TWO_PASSES_BYTES) return copyThenHash(view, start, source, from, length);
@@ -49,7 +49,7 @@ export function copyHashed(view: DataView, start: number, source: DataView, from
   let at = start + 16;
   let next = from;
   for (const stripesEnd = at + (length & ~15); at < stripesEnd; at += 16, next += 16) {
-    // Read before any is written, as `copyBytes` does.
+    // Read all four words before writing any, as `copyBytes` does.
     const first = source.getInt32(next, true);
     const second = source.getInt32(next + 4, true);
     const third = source.getInt32(next + 8, true);
@@ -104,7 +104,7 @@ function copyRest(view: DataView, at: number, source: DataView, from: number, co
   return word;
 }
 
-/** One lane takes in its word of a stripe. */
+/** Mixes one word of a stripe into its lane. */
 function stirred(lane: number, word: number): number {
   const sum = (lane + Math.imul(word, PRIME_2)) | 0;
   return Math.imul((sum << 13) | (sum >>> 19), PRIME_1);
@@ -114,7 +114,7 @@ function joined(a: number, b: number, c: number, d: number): number {
   return (((a << 1) | (a >>> 31)) + ((b << 7) | (b >>> 25)) + ((c << 12) | (c >>> 20)) + ((d << 18) | (d >>> 14))) | 0;
 }
 
-/** Takes in a word behind the last stripe. */
+/** Mixes in a word that follows the last full stripe. */
 function withWord(hash: number, word: number): number {
   const sum = (hash + Math.imul(word, PRIME_3)) | 0;
   return Math.imul((sum << 17) | (sum >>> 15), PRIME_4);

@@ -4,12 +4,12 @@ import { ENTRY_ID_BYTES, RecordKind } from './record.js';
 /**
  * The record of one entry of a counter (docs/log-format.md). A counter has an entry for each node and generation that
  * added to it; only that node ever raises the sums of its entry, each time with a newer stamp. So of two records of an
- * entry the one with the newer stamp has both sums at least as large: to keep the newest is to merge.
+ * entry the one with the newer stamp has both sums at least as large, and keeping the newest merges them.
  *
  *     key    the counter's name, u16 node number, u64 generation
  *     value  u64 added, u64 subtracted
  *
- * All entries of a counter hash alike, by the name only: they lie in one partition, and the index leads to all of them.
+ * Only the name is hashed, so all entries of a counter are in one partition, and one index lookup finds them all.
  */
 export function writeEntryId(view: DataView, at: number, node: number, generation: number): void {
   view.setUint16(at, node, true);

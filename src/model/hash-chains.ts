@@ -5,10 +5,10 @@ export interface Chained<T> {
 }
 
 /**
- * A hash table for operations under way, whose buckets are linked lists of the items themselves. It is no `Map`,
+ * An intrusive hash table for operations in flight: the items themselves form the bucket lists. It is not a `Map`,
  * because a `Map` that resizes leaves its old table to the garbage collector. That table keeps the items and their
  * buffers alive until a major collection, which would then come every few thousand operations. Hot: `bench -- cas` and
- * `bench -- speed` watch it.
+ * `bench -- speed` measure it.
  */
 export class HashChains<T extends Chained<T>> {
   readonly #firsts: (T | undefined)[];

@@ -15,7 +15,7 @@ export interface LamportClockOptions {
   readonly lease: (end: number, done: () => void) => void;
 }
 
-/** Stamps a lease covers: 2^24 is minutes of full load, and 2^53 / 2^24 allows half a billion restarts. */
+/** Number of stamps in one lease: 2^24 is minutes of full load, and 2^53 / 2^24 allows half a billion restarts. */
 export const LEASE_AHEAD = 16_777_216;
 /** A client's counter is accepted only below this, so that a broken client cannot use up the counters. */
 export const CLIENT_COUNTER_MAX: number = 2 ** 52;
@@ -40,12 +40,12 @@ export class LamportClock {
     return this.current < this.#leaseEnd;
   }
 
-  /** A peer's counter: always accepted. */
+  /** Advances the clock to a peer's counter, which is always trusted. */
   observe(counter: number): void {
     if (counter > this.current) this.current = counter;
   }
 
-  /** A client's counter. Returns false, and leaves the clock as it is, if it is implausibly far ahead. */
+  /** Advances the clock to a client's counter. Returns false, and does nothing, if that is implausibly far ahead. */
   observeClient(counter: number): boolean {
     if (counter <= this.current) return true;
     if (counter >= CLIENT_COUNTER_MAX || counter - this.current > CLIENT_COUNTER_JUMP_MAX) return false;
@@ -54,8 +54,8 @@ export class LamportClock {
   }
 
   /**
-   * The counter of a new stamp: above all used, seen, and `floor`. Zero when the lease does not reach that far yet; the
-   * extension is under way then and the caller refuses the operation as retryable. Hot.
+   * The counter of a new stamp, above `watermark` and all counters used or seen. Returns 0 if the lease does not reach
+   * that far yet: an extension is then in progress, and the caller refuses the operation as retryable. Hot.
    */
   next(watermark: number): number {
     const counter = Math.max(watermark, this.current) + 1;
@@ -69,7 +69,7 @@ export class LamportClock {
     return counter;
   }
 
-  /** Whether so many stamps above `floor` can be given right now; if not, the lease is being extended. */
+  /** Whether `count` stamps above `watermark` can be issued now. If not, starts extending the lease. */
   hasStamps(watermark: number, count: number): boolean {
     if (Math.max(watermark, this.current) + count <= this.#leaseEnd) return true;
     this.observe(watermark);
@@ -77,7 +77,7 @@ export class LamportClock {
     return false;
   }
 
-  /** Extends the lease, and calls `done` when a stamp can be given. Does nothing while an extension is under way. */
+  /** Extends the lease, and calls `done` when a stamp can be given. Does nothing while one is in progress. */
   extend(done?: () => void): void {
     if (this.#leasing) return;
     this.#leasing = true;

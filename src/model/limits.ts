@@ -28,14 +28,14 @@ export const PEER_RETAINED_BYTES_MAX: number = 64 * 1024 * 1024 + 2 * PEER_FRAME
 /** The longest answer of a peer: to a quorumGet that was forwarded, with seven versions of 64 MiB. */
 export const PEER_REPLY_BYTES_MAX: number = maxReplyFrameBytes(VALUE_BYTES_HARD_MAX);
 
-/** streamRun frames sent and not acknowledged before small runs are held back to be merged. */
+/** With this many unacknowledged streamRun frames, small runs (batches of records) are held back and merged. */
 export const STREAM_FRAMES_EAGER = 4;
 
 /** Refusals named in one streamAck: 20 bytes each, so 80 KiB. */
 export const STREAM_REFUSALS_MAX = 4096;
 
 /**
- * Refusals per peer that wait for the log: one for each record, of 28 bytes at least, in a full window and one more
+ * Refusals per peer that wait for a log sync: one for each record, of 28 bytes at least, in a full window and one more
  * run. With fewer, the same run would be refused over and over. 300,000 of 70 bytes are 21 MB.
  */
 export const STREAM_REFUSALS_HELD_MAX: number = Math.ceil((STREAM_WINDOW_BYTES + STREAM_RUN_BYTES_MAX) / 28);
@@ -45,12 +45,12 @@ export const SESSION_OUTPUT_PAUSE_BYTES: number = 1024 * 1024;
 
 /**
  * Output waiting for a client above which its reads are refused: one chunk of requests, read before the pause took
- * hold, may ask for thousands of large values.
+ * effect, may ask for thousands of large values.
  */
 export const SESSION_OUTPUT_MAX_BYTES: number = 32 * 1024 * 1024;
 
 /**
- * Bytes of results in one batch above which its other values are refused: 4096 values of 1000 bytes fit. The reply
+ * Once a batch has this many bytes of results, its other values are refused: 4096 values of 1000 bytes fit. The reply
  * stays below `maxReplyFrameBytes`: 4 MiB + one more value + 4096 × 524 bytes of errors.
  */
 export const BATCH_REPLY_BYTES_MAX: number = 4 * 1024 * 1024;
@@ -66,15 +66,15 @@ export const LOOKAHEAD_FRAMES_MIN = 4;
 export const WARM_KEYS_MIN = 20_000;
 
 /**
- * A connection is closed if it takes none of its waiting output for this long, or sends no more of a frame that it
- * began. It may be holding as much memory as the longest frame.
+ * A connection is closed if it reads none of its pending output for this long, or stalls in the middle of sending a
+ * frame. It may be holding as much memory as the longest frame.
  */
 export const SESSION_STALL_MS = 30_000;
 
-/** Interval of signs of life to a peer whose frame is still arriving: sooner than it pings (`link-watch.ts`). */
+/** Keep-alive interval to a peer whose frame is still arriving: shorter than its ping interval (`link-watch.ts`). */
 export const SLOW_FRAME_MS = 250;
 
-/** How often connections are looked at. */
+/** How often connections are checked for timeouts and stalls. */
 export const SESSION_SWEEP_MS = 500;
 
 /**
@@ -95,10 +95,10 @@ export const SESSIONS_UNPROVEN_MIN = 1024;
 /** Replies held until their record is durable, in bytes, for all connections: 64 in flight × 1 MiB. */
 export const HELD_REPLY_BYTES_MAX: number = 64 * 1024 * 1024;
 
-/** How often deadlines and hedges are looked at. */
+/** How often requests are checked for passed deadlines, and reads for hedging. */
 export const SWEEP_INTERVAL_MS = 20;
 
-/** Quorum reads under way at once on a node: idle ones keep buffers of 4 KiB at most. */
+/** Concurrent quorum reads on a node. Pooled read objects keep buffers of 4 KiB at most. */
 export const READS_MAX = 65_536;
 
 /**
@@ -110,14 +110,14 @@ export const READ_VALUES_BYTES_MAX: number = 128 * 1024 * 1024;
 /** A quorum read that waits longer than this asks the remaining replicas too. */
 export const READ_HEDGE_MS = 60;
 
-/** Answers to comparisons that wait for the log, for all peers: 64 × a list of 256 KiB = 16 MiB. */
+/** Anti-entropy replies that wait for a log sync, for all peers: 64 × a list of 256 KiB = 16 MiB. */
 export const ANTI_ENTROPY_ANSWERS_HELD_MAX = 64;
 
-/** Quorum reads of counters under way at once. */
+/** Concurrent quorum reads of counters. */
 export const COUNTER_READS_MAX = 16_384;
 
 /**
- * Answers about counters that wait for the log, for all peers: 4096 × (36 bytes × three entries) = 450 KB as a rule.
+ * Replies with counter entries that wait for a log sync, for all peers: typically 4096 × 3 × 36 bytes = 450 KB.
  */
 export const COUNTER_ANSWERS_HELD_MAX = 4096;
 
@@ -127,14 +127,14 @@ export const COUNTER_ANSWERS_HELD_MAX = 4096;
  */
 export const COUNTER_ENTRIES_OPENED_MAX = 1024;
 
-/** Interval between two steps of a comparison. */
+/** Interval between two anti-entropy steps. */
 export const ANTI_ENTROPY_TICK_MS = 100;
 
-/** Minimum duration of a comparison of all partitions. */
+/** Minimum duration of an anti-entropy cycle over all partitions. */
 export const ANTI_ENTROPY_CYCLE_MS = 2000;
 
 /**
- * Wait before a partition that differed is looked at again: writes on their way explain most differences, and they
+ * Delay before a partition that differed is checked again: writes in flight explain most differences, and they
  * arrive within milliseconds.
  */
 export const ANTI_ENTROPY_RECHECK_MS = 250;
@@ -142,47 +142,47 @@ export const ANTI_ENTROPY_RECHECK_MS = 250;
 /** Partitions per peer that are repaired at once. Others wait their turn. */
 export const ANTI_ENTROPY_FOCUS_MAX = 16;
 
-/** Buckets listed for one partition before its table is compared again. */
+/** Buckets listed for one partition before its table of bucket digests is compared again. */
 export const ANTI_ENTROPY_BUCKETS_LISTED_MAX = 8;
 
-/** Looks at a partition whose differences keep changing (busy keys) before its buckets are listed anyway. */
+/** Checks of a partition whose differences keep changing (busy keys) before its buckets are listed anyway. */
 export const ANTI_ENTROPY_LOOKS_UNSTABLE = 4;
 
-/** Looks at one partition in a row, each followed by a repair: 16 × 8 buckets list all 64 twice over. */
+/** Consecutive checks of one partition, each followed by a repair: 16 × 8 buckets list all 64 twice over. */
 export const ANTI_ENTROPY_LOOKS_MAX = 20;
 
-/** Tables asked of one peer in one tick: one may cost a walk over the partition, 120 µs at a million keys. */
+/** Digest tables requested from one peer per tick: each may cost a partition scan, 120 µs at a million keys. */
 export const ANTI_ENTROPY_TABLES_PER_TICK = 4;
 
 /**
- * Versions asked for in one auditFetch: answers are cut at 256 KiB, so that 2,000 records of 128 bytes fit into one.
+ * Versions requested in one auditFetch. Replies are truncated at 256 KiB, which holds 2,000 records of 128 bytes.
  */
 export const ANTI_ENTROPY_FETCH_MAX = 2048;
 
-/** An answer that does not come within this time is given up. */
+/** Timeout of an anti-entropy request. */
 export const ANTI_ENTROPY_ANSWER_MS = 5000;
 
 /** Bytes of records in one page of a transfer, plus one record. Storing a page of 140-byte records takes 1 ms. */
 export const TRANSFER_PAGE_BYTES: number = 256 * 1024;
 
-/** Pages and lists that a node makes for others at once, or that wait for its disk: 16 × 256 KiB = 4 MiB. */
+/** Transfer pages and lists that a node is building, or holding until a log sync: 16 × 256 KiB = 4 MiB. */
 export const TRANSFER_ANSWERS_MAX = 16;
 
 /**
- * A list ends once it has this many versions. Its last slice of the index adds at most 4096, and a frame takes 8192.
+ * A transfer's list ends once it has this many versions. Its last index slice adds at most 4096; a frame holds 8192.
  */
 export const TRANSFER_VERSIONS_REACHED = 4096;
 
 /** Slices of the index in one page or list: 64 × 0.3 ms = 20 ms of work, spread over as many turns. */
 export const TRANSFER_LIST_SLICES = 64;
 
-/** Partitions that a node fills at once: one waits for its source's disk while another one's page is on its way. */
+/** Partitions that a node receives at once: one waits for its source's disk while another one's page is in flight. */
 export const TRANSFER_FILLS_MAX = 4;
 
 /** Default rate at which a node receives transfers: 128 pages a second, an eighth of a core. */
 export const TRANSFER_BYTES_PER_SECOND: number = 32 * 1024 * 1024;
 
-/** How often a node looks at what it has to fill or to hand over. */
+/** How often a node checks for partitions to receive or to hand over. */
 export const TRANSFER_TICK_MS = 20;
 
 /** Wait after a failure, or for newer versions that are in flight: a round trip plus the sync of a slow disk. */
@@ -194,13 +194,13 @@ export const TRANSFER_LOOKS_MAX = 20;
 /** Partitions that a former replica hands over at once. */
 export const HANDOVERS_MAX = 4;
 
-/** Records on their way to a replica that lacks them: 64 × 1 MiB at worst. */
+/** Handed-over records in flight to a replica that lacks them: 64 × 1 MiB at worst. */
 export const HANDOVER_REPAIRS_MAX = 64;
 
-/** How often a former replica repeats which partitions it still has, for nodes that were away or in another epoch. */
+/** How often a former replica announces the partitions it still has, for nodes that were away or in another epoch. */
 export const HOLDINGS_INTERVAL_MS = 500;
 
-/** Scans that a node drives at once; one more is refused. Each holds 7 pages of 32 KiB at most: 1.4 MiB altogether. */
+/** Scans that a node coordinates at once; one more is refused. Each holds 7 pages of 32 KiB at most: 1.4 MiB in all. */
 export const SCANS_MAX = 6;
 
 /** Pages that a replica makes at once, for its own scans and those of others: 32 × 32 KiB = 1 MiB. */
@@ -213,8 +213,8 @@ export const SCAN_PAGES_MAX = 32;
 export const SCAN_PAGE_BYTES: number = 16 * 1024;
 
 /**
- * Keys that all scans of a node look at in a tick of their timer, a millisecond. With verifying, merging and encoding
- * that is a quarter of a core; a million keys take 4 s or more. `npm run bench -- scan` shows what others feel of it.
+ * Keys that all scans of a node may visit per timer tick, which is a millisecond. With verifying, merging and encoding
+ * that is a quarter of a core; a million keys take 4 s or more. `npm run bench -- scan` measures the impact.
  */
 export const SCAN_KEYS_PER_TICK = 256;
 
@@ -224,27 +224,27 @@ export const SCAN_KEYS_PER_TICK = 256;
  */
 export const SCAN_SLICE_BYTES: number = 256 * 1024;
 
-/** Slices of the index in one page: with a rare prefix it ends empty rather than late, after about 36 ms. */
+/** Index slices per page. With a rare prefix, the page is returned after about 36 ms even if it is empty. */
 export const SCAN_PAGE_SLICES = 32;
 
-/** Partitions in one reply: small ones are passed through many at a time. */
+/** Partitions covered by one scan reply, so that small partitions do not take a request each. */
 export const SCAN_PARTITIONS_MAX = 64;
 
-/** Versions in the partitions of one reply, about: as many as the slices of one page have. */
+/** Approximate number of versions that one scan reply covers: as many as the index slices of one page hold. */
 export const SCAN_REPLY_VERSIONS = 8192;
 
-/** The pace of purges, which simulations raise. The short times apply while memory is short. */
+/** Timing of purges, which simulations speed up. The `…ShortMs` values apply while memory is low. */
 export interface PurgePace {
   /** How often a node looks for partitions to purge. */
   readonly tickMs: number;
   /** A partition is purged at most this often, since each purge takes messages and a record. */
   readonly intervalMs: number;
   readonly intervalShortMs: number;
-  /** A purge covers stamps of this age. By then nearly all writes have reached all replicas, and their rounds have ended. */
+  /** A purge covers stamps of this age. By then nearly all writes are fully replicated, and their rounds have ended. */
   readonly ageMs: number;
   /**
    * A deleted or expired serial key that remembers operations stays until they are this old, so that retries and
-   * `resolve` find them. The short time is a client's default timeout.
+   * `resolve` find them. The value for low memory is a client's default timeout.
    */
   readonly remembersMs: number;
   readonly remembersShortMs: number;
@@ -257,10 +257,10 @@ export const PURGE_PACE: PurgePace = {
   remembersMs: 30_000,
   remembersShortMs: 2000,
 };
-/** Keys that a node surveys in one tick, one partition excepted: with the erasure 100 ns each, so 2 % of a core. */
+/** Keys surveyed for purging per tick, which one partition may exceed: 100 ns each with erasure, so 2 % of a core. */
 export const PURGE_KEYS_PER_TICK = 16_384;
 /**
- * Each deletion and expiring value that is written pays for the survey of this many more keys. So purging keeps up with
+ * Each tombstone or expiring value written raises the survey budget by this many keys. So purging keeps up with
  * any rate of writes, and at most a quarter of the keys wait for it.
  */
 export const PURGE_KEYS_PER_MORTAL = 4;
@@ -272,7 +272,7 @@ export const PURGE_ATTEMPTS_MAX = 10;
 /** Backups that a node serves at once. Each keeps the segments of its snapshot from being compacted. */
 export const SNAPSHOTS_MAX = 2;
 
-/** A backup that asks for nothing for this long counts as gone, and its snapshot is released. */
+/** A backup's snapshot is released after this long without a request. */
 export const SNAPSHOT_IDLE_MS = 30_000;
 
 /** Keys evicted in one step: 2 µs each, so about half a millisecond on the loop, and half a million a second. */
@@ -290,12 +290,12 @@ export const EVICTION_CEILING_MAX_PART = 0.9;
 export const EVICTION_PRESSED_PART = 0.92;
 export const EVICTION_EASY_PART = 0.87;
 /**
- * Time constant with which the excess decays. It is long compared with a tombstone's way to the other replicas, so that
- * each sees what the others evict. It is short compared with the time in which writes at full load (100 MB/s) fill the
- * room between the ceiling and max_memory.
+ * Decay time of the excess over the ceiling. It is long compared with a tombstone's replication delay, so that
+ * each replica sees what the others evict. It is short compared with the time in which writes at full load (100 MB/s)
+ * fill the gap between the ceiling and max_memory.
  */
 export const EVICTION_TIME_CONSTANT_MS = 50;
-/** The same when a limit is about to be reached. */
+/** The decay time when a limit is about to be reached. */
 export const EVICTION_URGENT_TIME_CONSTANT_MS = 5;
 /** Eviction is urgent while more than this fraction of max_memory is in use. */
 export const EVICTION_URGENT_PART = 0.95;
@@ -305,12 +305,12 @@ export function entriesSlack(entriesMax: number): number {
 }
 
 /**
- * Slots of the index looked at for expired values in one tick: 100 ns each at worst, 0.4 ms; a million keys take 6 s.
+ * Index slots scanned for expired values per tick: 100 ns each at worst, 0.4 ms; a million keys take 6 s.
  */
 export const EXPIRY_SLOTS_PER_TICK = 4096;
 /** Expired values that a node deletes in one tick, ahead of their purge: 25,000 a second. */
 export const EXPIRY_REMOVED_PER_TICK = 512;
-/** A deletion frees most of a longer record at once. A shorter one waits for its purge. */
+/** An expired record above this size is worth deleting early, to free its memory. A smaller one waits for its purge. */
 export const EXPIRED_LONG_BYTES = 256;
 
 /** The scrub verifies all memory and files within this time, unless that exceeds its highest rate. */
@@ -330,16 +330,16 @@ export const SCRUB_SLICE_BYTES_MIN: number = 64 * 1024;
 /** Bytes of a file read at once by the scrub: comparing them with memory takes 0.1 ms, opening and reading 0.2. */
 export const SCRUB_FILE_PIECE_BYTES: number = 512 * 1024;
 
-/** Members that gossip knows, those gone included: twice the largest topology. About 400 bytes each, so under 1 MiB. */
+/** Members tracked by gossip, former ones too: twice the largest topology. About 400 bytes each, so under 1 MiB. */
 export const MEMBERS_MAX = 2048;
 
 /**
- * Rumors told in one message: 64 × 130 bytes, so 8 KiB at most, and none at all while nothing changes. When a cut heals
- * or many nodes start together there are as many rumors as members.
+ * Rumors per gossip message: 64 × 130 bytes, so 8 KiB at most, and none while nothing changes. When a network partition
+ * heals, or many nodes start together, there are as many rumors as members.
  */
 export const RUMORS_TOLD_MAX = 64;
 
-/** Writes traced at once, and likewise parts in other nodes' traces, 200 bytes each: 10,000 a second for 100 ms. */
+/** Concurrent write traces, and likewise spans of other nodes' traces, 200 bytes each: 10,000 a second for 100 ms. */
 export const TRACES_MAX = 1024;
 
 /**
@@ -354,14 +354,14 @@ export const FOLLOWED_EVERY = 64;
 /** Conflicts that a node remembers: 256 × (4 KiB of key + 2 × 256 bytes of value) = 1.2 MiB at most. */
 export const CONFLICTS_KEPT = 256;
 export const CONFLICT_VALUE_BYTES_MAX = 256;
-/** Where every write is a conflict, copying them all would cost more than it tells. The metric counts all. */
+/** Rate limit of the conflict log, for workloads where every write conflicts. The metric still counts all. */
 export const CONFLICTS_PER_SECOND_MAX = 32;
 /** Conflicts explain why a value is gone. They are dropped after a day, so that old values do not stay visible. */
 export const CONFLICT_AGE_MS_MAX: number = 24 * 3_600_000;
 
-/** Operations in one round, which takes 0.2 ms to make. */
+/** Operations in one Paxos round. Building a full proposal takes 0.2 ms. */
 export const SERIAL_BATCH_MAX = 1024;
-/** Those among them that have an id. A key remembers four such rounds at most. */
+/** Operations with an id in one round. A key remembers the ids of four such rounds at most. */
 export const SERIAL_BATCH_IDS_MAX = 255;
 /**
  * Operations that a serial key usually remembers (63 × 28 bytes = 1.7 KiB), and how many more for each waiting one.
@@ -369,7 +369,7 @@ export const SERIAL_BATCH_IDS_MAX = 255;
  */
 export const SERIAL_REMEMBERED = 63;
 export const SERIAL_REMEMBERED_PER_WAITING = 4;
-/** An operation is old after this long, or twice that at most. A key then keeps only its last 8 (224 bytes). */
+/** A remembered operation is old after this long, or twice that at most. A key keeps only 8 old ones (224 B). */
 export const SERIAL_REMEMBERED_MS = 30_000;
 /**
  * For this long after a lost peer or a retry, keys remember as many operations as they can: five times the default
@@ -383,7 +383,7 @@ export const SERIAL_COPIES_MS = 10_000;
 export const SERIAL_COPIES_OPERATIONS_PER_SWEEP = 24_000;
 /** Operations that wait for one key's rounds at a node: 32 rounds if all have an id; one more is refused. */
 export const SERIAL_WAITING_MAX = 8192;
-/** Idle operations, and drivers, that a node keeps for reuse: 1 KB each as a rule, and a buffer of this size at most. */
+/** Idle operations, and drivers, that a node keeps for reuse: typically 1 KB each, and the largest buffer kept. */
 export const SERIAL_POOLED_MAX = 4096;
 export const SERIAL_POOLED_BYTES_MAX = 2048;
 /**
@@ -392,7 +392,7 @@ export const SERIAL_POOLED_BYTES_MAX = 2048;
  */
 export const SERIAL_VALUES_BYTES_MAX: number = 128 * 1024 * 1024;
 /**
- * Serial operations that wait at a node for the epoch in which it owns their keys; one more is refused. It is half of a
+ * Forwarded serial operations that wait for this node to reach the sender's epoch; one more is refused. It is half of a
  * connection's limit on requests in flight, so they do not crowd out others. `SERIAL_VALUES_BYTES_MAX` applies too.
  */
 export const SERIAL_EARLY_MAX = 4096;
@@ -403,9 +403,9 @@ export const SERIAL_EARLY_MAX = 4096;
 export const ORDER_WAITING_BYTES_MAX: number = 64 * 1024 * 1024;
 /** After a Prepare or a failed round, the operations on that key go to its preferred replica for this long. */
 export const SERIAL_CONTENDED_MS = 1000;
-/** An opening that a majority holds waits at least this long for the other replicas: a few syncs of a busy disk. */
+/** Minimum wait for the other replicas once a majority has accepted an opening: a few syncs of a busy disk. */
 export const SERIAL_OPENING_WAIT_MS = 8;
-/** An outbid proposer waits a random part of a span that doubles from MIN to MAX. A round takes about 1 ms. */
+/** Bounds of a preempted proposer's randomized exponential backoff. A round takes about 1 ms. */
 export const SERIAL_BACKOFF_MS_MIN = 2;
 export const SERIAL_BACKOFF_MS_MAX = 100;
 /**
@@ -414,9 +414,9 @@ export const SERIAL_BACKOFF_MS_MAX = 100;
  */
 export const SERIAL_PHASE_MS = 500;
 export const SERIAL_PHASE_MS_MAX = 16_000;
-/** Lagging keys that are settled in one tick: each is a round with a Prepare. */
+/** Lagging serial keys that are brought up to date per tick: each takes a round with a Prepare. */
 export const SERIAL_SETTLE_KEYS_PER_TICK = 8;
-/** Lagging serial keys that are noted at once: usually 200 bytes each, and 4 MiB in all with names of 4 KiB. */
+/** Lagging serial keys that are tracked at once: usually 200 bytes each, and 4 MiB in all with names of 4 KiB. */
 export const SERIAL_LAGGING_KEYS_MAX = 1024;
 /**
  * A lagging replica starts a round after this long, times its rank in the preference list. By then a live proposer has
@@ -431,33 +431,33 @@ export const SERIAL_LAGGING_AFTER_MS = 1000;
 export const LOG_FILE_SHARE = 8;
 
 /**
- * Bounds of the change feed that simulations lower, so that pages end early, steps leave keys unread, and deletions go
- * soon.
+ * Limits of the change feed. Simulations lower them, so that pages end early, steps leave keys unread, and deletions
+ * are purged soon.
  */
 export interface WatchLimits {
-  /** Records that a node looks at for one page of names: each is verified, which takes 2 ms for all. */
+  /** Log records scanned for one page of changed keys: each is verified, which takes 2 ms for all. */
   readonly walkRecords: number;
   /** Keys that one step reads. */
   readonly stepKeys: number;
-  /** How long a node keeps deletions while its log is followed. */
+  /** How long a node keeps tombstones while watchers follow its log. */
   readonly deletionsKeptMs: number;
 }
 export const WATCH_LIMITS: WatchLimits = { walkRecords: 32_768, stepKeys: 32_768, deletionsKeptMs: 60_000 };
 
-/** A page of names ends once this many bytes of records were looked at. */
+/** A page of changed keys ends once this many bytes of log were scanned. */
 export const LOG_WALK_BYTES: number = 8 * 1024 * 1024;
-/** It also ends at this many bytes of names: about as many short names as a step reads. */
+/** The page also ends at this many bytes of keys: about as many short keys as a watch step reads. */
 export const LOG_PAGE_BYTES: number = 1024 * 1024;
-/** Cursors that a node keeps at the ends of recent pages: 100 bytes each. */
+/** Log cursors that a node caches at the ends of recent pages: 100 bytes each. */
 export const LOG_CURSORS_KEPT = 64;
-/** A node that waits for news of a log is answered after this long at most. It has begun another step by then. */
+/** Timeout of a long poll for new log records. The requester has begun another watch step by then. */
 export const LOG_WAIT_MS = 2000;
-/** Once most logs have answered, a step waits this long for the rest: longer than a busy disk takes to sync. */
+/** After this long, a watch step proceeds with the logs of a majority: longer than a busy disk takes to sync. */
 export const LOG_PATIENCE_MS = 1000;
-/** How long deletions are kept where memory is short: still far longer than `WATCH_IDLE_MS`. */
+/** How long tombstones are kept for watchers while memory is low: still far longer than `WATCH_IDLE_MS`. */
 export const DELETIONS_KEPT_SHORT_MS = 5000;
 
-/** Requests for changes that wait at a node, in bytes: 60,000 of them, or fewer with long prefixes. */
+/** Memory for the watch requests that wait at a node: 60,000 of them, or fewer with long prefixes. */
 export const WATCHERS_BYTES_MAX: number = 64 * 1024 * 1024;
 /**
  * How often waiting watchers are checked, and how often a step moves their positions while no key of theirs changes.
@@ -467,10 +467,10 @@ export const WATCH_IDLE_MS = 1000;
 /** A step reads no further keys once it has this many bytes. One wave of reads may overrun that, up to MAX. */
 export const WATCH_STEP_BYTES: number = 4 * 1024 * 1024;
 export const WATCH_STEP_BYTES_MAX: number = 32 * 1024 * 1024;
-/** Reads that a step begins with, and the most that it has under way: 8 ms of work. */
+/** Size of a step's first wave of reads, and of its largest: 8 ms of work. */
 export const WATCH_READS_FIRST = 16;
 export const WATCH_READS_WAVE = 2048;
-/** Once the replies of a step have so many bytes, the other watchers wait for the next one. */
+/** Once the replies of a step have this many bytes, the other watchers wait for the next one. */
 export const WATCH_STEP_REPLY_BYTES: number = 32 * 1024 * 1024;
 /**
  * The pause after a step: a minimum, plus some twenty times the cost of each watcher and each reply. So many watchers

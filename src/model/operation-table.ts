@@ -1,9 +1,9 @@
 import { Consistency, Opcode } from '@memdb/protocol';
 
-/** The lowest role that may send a request: client < admin < node. `nobody` marks frames that are no requests. */
+/** The lowest role that may send a request: client < admin < node. `nobody` marks non-request frames. */
 export type RequiredRole = 'client' | 'admin' | 'node' | 'nobody';
 
-/** The part of a node that handles a request, and the reply if this node sent that request to another. */
+/** The component that handles a request, and also its reply on the node that sent it. */
 export type Part =
   | 'keys'
   | 'batches'
@@ -43,7 +43,7 @@ export interface Operation {
 
 type Row = readonly [requiredRole: RequiredRole, part: Part, effect?: 'reads' | 'writes'];
 
-/** Every operation of the protocol. A new one needs a line here, and a case in the part that does it. */
+/** Every operation of the protocol. A new one needs a line here, and a case in the component that handles it. */
 const ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
   get: ['client', 'keys', 'reads'],
   set: ['client', 'keys', 'writes'],

@@ -3,7 +3,7 @@ export const PLACE_NAME_RULE = '1 to 63 letters, digits, ".", "_" or "-", the fi
 /** Names of clusters, zones and hosts. */
 export const PLACE_NAME: RegExp = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
 
-/** Where a node stands. */
+/** A node's location. */
 interface Place {
   readonly zone: string;
   readonly host: string;

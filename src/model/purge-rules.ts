@@ -11,13 +11,13 @@ import { kindOf, RecordKind, recordCounter, recordKindLength, recordNode } from 
 import { goneAtMs, LASTING, readHead } from './serial-record.js';
 
 /**
- * What a purge watermark covers (docs/design/replication.md#purging-deletions). It covers a key that is deleted, or expired by
- * its cutoff, if the stamp is at or below it. For a serial key, the ballot and the ids of its operations count too.
+ * A purge watermark (docs/design/replication.md#purging-deletions) covers a key that is deleted, or expired by the
+ * watermark's cutoff, if the stamp is at or below it. For a serial key, the ballot and the operation ids count too.
  */
 
 const HEAD = new SerialHead();
 
-/** Whether the floor covers the version or state at `view[offset]`. Every replica may treat such a record as absent. */
+/** Whether the watermark covers the version or state at `view[offset]`. Any replica may treat it as absent then. */
 export function isRecordPurgedBy(watermark: WireFloor, view: DataView, offset: number): boolean {
   const kind = kindOf(recordKindLength(view, offset));
   if (kind === RecordKind.serial) {
@@ -29,7 +29,7 @@ export function isRecordPurgedBy(watermark: WireFloor, view: DataView, offset: n
   return goneMs !== LASTING && goneMs <= watermark.cutoffMs;
 }
 
-/** As `isRecordPurgedBy`, and the record holds no promise that the floor does not keep for it. */
+/** As `isRecordPurgedBy`, and the watermark also covers the record's promise, so the record can be erased. */
 export function isRecordErasedBy(watermark: WireFloor, view: DataView, offset: number): boolean {
   if (!isRecordPurgedBy(watermark, view, offset)) return false;
   const isSerial = kindOf(recordKindLength(view, offset)) === RecordKind.serial;
@@ -49,8 +49,9 @@ function isHeadPurgedBy({ serial, cutoffMs }: WireFloor, head: SerialHead, view:
 }
 
 /**
- * The top sequence of the operations whose retry a state would recognize, or refuse as forgotten; 0 if there are none.
- * Its operations stand at `view[at]`. The base of an opening counts, since that plain write may still become a round.
+ * The highest sequence among the operations whose retry a state would recognize, or refuse as forgotten; 0 if there are
+ * none. Its operations are stored at `view[at]`. The base of an opening counts, since that plain write may still be
+ * retried as a serial one.
  */
 export function retryBoundOf(head: SerialHead, view: DataView, at: number): number {
   const hasBase = head.baseContent !== NO_BASE && head.baseContent !== SerialContent.never;

@@ -19,9 +19,9 @@ import {
  *     14 u16 node         node number of the stamp
  *     16 u32 counterLow
  *     20 u32 counterHigh  low 21 bits; the upper 11 are flags
- *     24 key, u64 deadline if the record expires, value, zero bytes up to a multiple of 4
+ *     24 key, u64 expiry if the record expires, value, zero bytes up to a multiple of 4
  *
- * Accessors take a view and the record's offset; they are hot: `bench/micro/storage.ts` watches them.
+ * Accessors take a view and the record's offset; they are hot: `bench/micro/storage.ts` measures them.
  */
 export const RECORD_HEADER_BYTES = 24;
 /** A record's length has 28 bits. */
@@ -38,7 +38,7 @@ export const RecordKind = {
   serial: 5,
   /** One entry of a counter (`counter-entry.ts`). */
   counterEntry: 6,
-  /** As `serial`, for the register of a counter; the key is the counter's name. */
+  /** As `serial`, for a counter's register (the sum of its serial adds); the key is the counter's name. */
   register: 7,
 } as const;
 export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
@@ -86,11 +86,11 @@ export function isData(kind: number): boolean {
 
 /** Flags of records. A reader refuses a flag that it does not know, and one on a kind that cannot carry it. */
 export const RecordFlag = {
-  /** For a value: it is preceded by its deadline, u64 Unix milliseconds, from which on it counts as absent. */
+  /** The value is preceded by its expiry, u64 Unix milliseconds. From then on it counts as absent. */
   expires: 1,
 } as const;
 
-/** Bytes of the deadline in front of the value of a record that expires. */
+/** Bytes of the expiry in front of the value of a record that expires. */
 export const EXPIRY_BYTES = 8;
 
 const LENGTH_MASK = 0x0fffffff;
@@ -103,12 +103,12 @@ export function paddedRecordBytes(bytes: number): number {
   return (bytes + 3) & ~3;
 }
 
-/** Bytes that a record of such a key and value takes in a segment; a deadline counts as part of the value. */
+/** Bytes that a record of such a key and value takes in a segment; an expiry counts as part of the value. */
 export function recordBytes(keyLength: number, valueLength: number): number {
   return (RECORD_HEADER_BYTES + keyLength + valueLength + 3) & ~3;
 }
 
-/** Bytes in front of a value with this deadline; 0 stands for none. */
+/** Bytes in front of a value with this expiry; 0 means that it never expires. */
 export function expiryBytes(expiresAtMs: number): number {
   return expiresAtMs === 0 ? 0 : EXPIRY_BYTES;
 }
@@ -187,8 +187,8 @@ export function isUnderstood(view: DataView, offset: number): boolean {
 }
 
 /**
- * The deadline of the version at `offset`, Unix milliseconds; 0 when it never expires. A copy of a version carries its
- * deadline along. A flipped bit in the key's length may lead anywhere, so the offset is checked against the end of
+ * The expiry of the version at `offset`, Unix milliseconds; 0 when it never expires. The expiry is replicated with the
+ * version. A flipped bit in the key's length may lead anywhere, so the offset is checked against the end of
  * `view`. Hot.
  */
 export function recordExpiresAtMs(view: DataView, offset: number): number {
@@ -197,17 +197,17 @@ export function recordExpiresAtMs(view: DataView, offset: number): number {
   return at + EXPIRY_BYTES > view.byteLength ? 0 : readExpiry(view, at);
 }
 
-/** Whether the version at `offset` is a value whose deadline has come at the wall clock's `nowMs`. */
+/** Whether the version at `offset` is a value that has expired at wall-clock time `nowMs`. */
 export function isExpired(view: DataView, offset: number, nowMs: number): boolean {
   const expiresAtMs = recordExpiresAtMs(view, offset);
   return expiresAtMs !== 0 && expiresAtMs <= nowMs;
 }
 
-/** Whether this is a valid deadline: not 0, which stands for none, and not beyond the calendar. */
+/** Whether this is a valid expiry: not 0, which means none, and at most `EXPIRES_AT_MS_MAX`. */
 export function isValidExpiry(expiresAtMs: number): boolean {
   return expiresAtMs > 0 && expiresAtMs <= EXPIRES_AT_MS_MAX;
 }
-/** The deadline of a value that was taken at the wall clock's `nowMs` and lives `ttlMs`. */
+/** The expiry of a value that is written at wall-clock time `nowMs` with a time to live of `ttlMs`. */
 export function expiryAfter(nowMs: number, ttlMs: number): number {
   // Clamped, because the wall clock may be far off.
   return Math.min(EXPIRES_AT_MS_MAX, Math.max(1, Math.ceil(nowMs + ttlMs)));

@@ -1,2 +1,2 @@
-/** The release that this code is, as package.json names it. */
+/** The release number, as in package.json. */
 export const RELEASE = '0.3.0';

@@ -30,12 +30,12 @@ export function headAt(view: DataView, offset: number): SerialHead {
   return HEAD;
 }
 
-/** Whether a state was accepted after a Prepare or in a ballot that continues one, so it is no opening. Hot. */
+/** Whether a state is firm: accepted, and not an opening (a key's first proposal, without Prepare). Hot. */
 export function isFirm(head: SerialHead): boolean {
   return head.acceptedCounter !== 0 && head.baseContent === NO_BASE;
 }
 
-/** Whether the record at `offset` gives its key a value, expired or not, be the key plain or serial. */
+/** Whether the record at `offset` (plain or serial) holds a value, expired or not. */
 export function recordHasValue(view: DataView, offset: number): boolean {
   const kind = kindOf(recordKindLength(view, offset));
   if (!isConsensus(kind)) return kind === RecordKind.value;
@@ -51,7 +51,7 @@ export function valueExpiresAtMs(view: DataView, offset: number): number {
 /** What `goneAtMs` returns for a record that is never purged. */
 export const LASTING = -1;
 
-/** From when on the key of a record has no value: 0 for a deletion, else its deadline, or `LASTING`. Hot. */
+/** The time from which a record's key has no value: 0 for a deletion, else its expiry, or `LASTING`. Hot. */
 export function goneAtMs(kind: number, view: DataView, offset: number): number {
   if (kind === RecordKind.value) return recordExpiresAtMs(view, offset) || LASTING;
   if (kind === RecordKind.tombstone) return 0;

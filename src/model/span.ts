@@ -29,7 +29,7 @@ export class Span {
     return this.point(bytes, viewOf(bytes), 0, bytes.length);
   }
 
-  /** Makes the range empty, and lets go of its buffer. */
+  /** Makes the range empty, and drops the reference to its buffer. */
   clear(): void {
     this.point(NO_BYTES, NO_VIEW, 0, 0);
   }
@@ -38,7 +38,7 @@ export class Span {
     return this.length === other.length && sameBytes(this.view, this.start, other.view, other.start, this.length);
   }
 
-  /** Copies the range to `at` of another buffer, and returns the offset behind it. */
+  /** Copies the range to `at` of another buffer, and returns the end offset there. */
   copyTo(bytes: Uint8Array, view: DataView, at: number): number {
     copyBytes(bytes, view, at, this.bytes, this.view, this.start, this.length);
     return at + this.length;

@@ -37,8 +37,9 @@ export function isReplyError(answer: SerialAnswer | ReplyError): answer is Reply
 }
 
 /**
- * This node as the acceptor of frames (docs/design/serial-keys.md#rounds); `SerialIntake` is that of records. Promises and accepted states are on disk before it
- * answers. A node without a disk gets a new identity at each start, so it is never asked about promises that it forgot.
+ * This node's Paxos acceptor for request frames (docs/design/serial-keys.md#rounds); `SerialIntake` handles the
+ * proposals that arrive as log records. Promises and accepted states are on disk before it answers. A node without a
+ * disk gets a new identity at each restart, so it is never queried about promises that it forgot.
  */
 export class SerialAcceptor {
   readonly #store: Store;
@@ -61,7 +62,7 @@ export class SerialAcceptor {
     this.#hashSeed = hashSeed;
   }
 
-  /** A frame of a peer. Throws `ProtocolError` when it is malformed. */
+  /** Handles a peer's read, Prepare or Accept. Throws `ProtocolError` when it is malformed. */
   onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const opcode = frameOpcode(view, start);
     const correlation = frameCorrelation(view, start);
@@ -132,7 +133,7 @@ export class SerialAcceptor {
     return state.expiresAtMs === 0 ? state : reportedAt(state, this.#turn.wallMs);
   }
 
-  /** Copies what it keeps of the key and of `proposal`, since both may stand in a buffer that is used again. */
+  /** Handles an Accept. Keeps no reference to `key` or `proposal`, since their buffers may be reused. */
   accept(namespace: number, hash: number, key: Uint8Array, proposal: SerialState, answer: OnAnswer): void {
     const state = this.#stateOf(namespace, hash, key);
     if (hasAccepted(state, proposal.accepted)) {
@@ -152,7 +153,7 @@ export class SerialAcceptor {
     this.#whenSynced(() => answer({ kind: 'accepted' }));
   }
 
-  /** The promise that causes the refusal is synced too before it is reported. */
+  /** Sends a refusal once the promise that causes it is synced. */
   #refuse(state: SerialState, watermark: number | undefined, answer: OnAnswer): void {
     const promised = state.promised.counter === 0 ? { ...state.promised, counter: watermark ?? 0 } : state.promised;
     this.#whenSynced(() => answer({ kind: 'refused', promised }));
@@ -162,7 +163,7 @@ export class SerialAcceptor {
     return this.#store.serial.look(namespace, hash, viewOf(key), 0, key.length);
   }
 
-  /** Stores the next state. If there is no room, answers with an error and returns false. */
+  /** Stores the next state. If the store does not admit it, answers with an error and returns false. */
   #keep(
     namespace: number,
     hash: number,

@@ -49,7 +49,7 @@ export function answer(replies: Replies, target: ReplyTarget, operation: SerialO
   else answerNumber(replies, target, operation);
 }
 
-/** See `ChangeReply` and `CasReply`. The latter has no deadline. */
+/** See `ChangeReply` and `CasReply`. The latter has no expiry. */
 function answerChange(replies: Replies, target: ReplyTarget, { opcode, correlation, result }: SerialOperation): void {
   const isApplied = result.kind === 'applied';
   // A refusal may be replaced by an error if its connection is saturated. A client must learn of an applied change.

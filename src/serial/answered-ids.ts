@@ -1,6 +1,6 @@
 import type { SerialOperation } from './operation.js';
 
-/** A power of two. More ids than this in flight end the range, as a retry does. */
+/** A power of two. With more ids than this in flight the range restarts, as it does after a retry. */
 const CAPACITY = 16_384;
 
 /**
@@ -22,7 +22,7 @@ export class AnsweredIds {
     this.#upTo = counter;
   }
 
-  /** The operation has just got its id. */
+  /** Tracks an operation that has just got its id, and attaches the current range to it. */
   begin(operation: SerialOperation): void {
     if (this.#size === CAPACITY) this.#restart();
     const slot = this.#slotAt(this.#size++);
@@ -32,7 +32,7 @@ export class AnsweredIds {
     operation.answeredUpTo = this.#upTo > this.#above ? this.#upTo : 0;
   }
 
-  /** Unless the attempt `isAnswered`, it may still arrive or be repeated, and a new range begins above it. */
+  /** Ends an attempt. Unless it `isAnswered`, it may still arrive or be retried, so a new range begins above it. */
   end(sequence: number, isAnswered: boolean): void {
     if (sequence <= this.#upTo || this.#size === 0) return;
     if (!isAnswered) {

@@ -38,8 +38,8 @@ export function apply(draft: SerialDraft, operation: SerialOperation, stamper: S
 }
 
 /**
- * Takes the result from an earlier proposal of this node, if that is part of the history. Judged anew, the operation
- * would see those that came after it (docs/design/serial-keys.md#a-repeated-round-keeps-the-order).
+ * Reuses the result from an earlier proposal of this node, if that is part of the key's history. If evaluated again,
+ * the operation would see later operations (docs/design/serial-keys.md#a-repeated-round-keeps-the-order).
  */
 function isProposed({ remembered }: SerialDraft, { proposed, result }: SerialOperation): boolean {
   const earlier = proposed?.find(({ counter, node }) => remembered.hasVersion(counter, node));
@@ -47,7 +47,7 @@ function isProposed({ remembered }: SerialDraft, { proposed, result }: SerialOpe
   return earlier !== undefined;
 }
 
-/** Sets the result of a write that is remembered, or may be forgotten; false if it is to be applied. */
+/** Deduplicates a write: sets its result if it is remembered, or may be forgotten. False if it is to be applied. */
 function isKnown(draft: SerialDraft, operation: SerialOperation): boolean {
   const { remembered, head } = draft;
   const { result, sequence } = operation;
@@ -67,8 +67,8 @@ function isKnown(draft: SerialDraft, operation: SerialOperation): boolean {
 }
 
 /**
- * Whether the operation began as a plain write that is the base of the draft, or that a later one of its coordinator has
- * overwritten. Applied now, it would pass that later write, which may be of the same connection.
+ * Whether the operation began as a plain write that is the draft's base, or that a later write of its coordinator has
+ * overwritten. If applied now, it would overtake that later write, which may come from the same connection.
  */
 function isCoveredPlainWrite({ head, remembered }: SerialDraft, operation: SerialOperation): boolean {
   const { opcode, sequence, sessionLow, sessionHigh } = operation;
@@ -94,7 +94,7 @@ function isForgotten({ forgotten, forgottenRetries }: SerialHead, operation: Ser
   return isRepeated && (isElsewhere ? sequence <= forgottenRetries : since < forgottenRetries);
 }
 
-/** A state keeps no past values, so the value of that time is known only while no later write has replaced it. */
+/** Answers a retry of an applied write. Old values are not kept, so it can return only the one that is current. */
 function answerApplied(draft: SerialDraft, operation: SerialOperation, index: number): void {
   const { remembered, head } = draft;
   const { result, task, change } = operation;
@@ -106,7 +106,7 @@ function answerApplied(draft: SerialDraft, operation: SerialOperation, index: nu
   else if (change.returns === Returns.after || change.returns === Returns.before) result.kind = 'untold';
 }
 
-/** An earlier attempt had no effect, for a reason that is lost. If this one has none either, its reason is the answer. */
+/** Answers a retry of a failed write. The reason is not stored, so a dry run on the current state supplies one. */
 function answerFailed(draft: SerialDraft, operation: SerialOperation): void {
   const { head } = draft;
   const { result, task, change, valueBytesMax } = operation;
@@ -163,8 +163,8 @@ function written(draft: SerialDraft, operation: SerialOperation, { self, lamport
 }
 
 /**
- * Remembers that a retry failed. Otherwise a delayed earlier attempt would be judged anew, and could be applied
- * (docs/design/serial-keys.md#an-operation-has-its-effect-once). A first attempt needs no such note.
+ * Remembers that a retry failed. Otherwise a delayed earlier attempt would be evaluated again, and could be applied
+ * (docs/design/serial-keys.md#an-operation-has-its-effect-once). A first attempt needs no record.
  */
 function keepFailure({ remembered, head }: SerialDraft, operation: SerialOperation): void {
   if (operation.sequence === 0 || !operation.isElsewhere) return;

@@ -27,7 +27,7 @@ import { Proposer } from './proposer.js';
 import { ANSWERED, RoundDriver, type RoundOptions, type SerialContext } from './round-driver.js';
 import { StreamedProposals } from './streamed-proposals.js';
 
-/** A power of two: keys with operations in flight are found among so many lists. */
+/** Buckets in the hash table of keys with operations in flight; a power of two. */
 const KEY_BUCKETS = 4096;
 
 export interface SerialCoordinatorOptions extends RoundOptions, QuorumRequestsOptions {
@@ -39,7 +39,7 @@ export interface SerialCoordinatorOptions extends RoundOptions, QuorumRequestsOp
 
 /**
  * Keeps a `RoundDriver` for each serial key with waiting operations, and answers the operations
- * (docs/design/serial-keys.md#rounds). Any replica may drive rounds; `SerialRouter` sees to it that one does at a time.
+ * (docs/design/serial-keys.md#rounds). Any replica may propose; `SerialRouter` picks one per key at a time.
  */
 export class SerialCoordinator extends QuorumRequests<RoundDriver> implements SerialContext {
   readonly options: SerialCoordinatorOptions;
@@ -76,7 +76,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.onEpoch();
   }
 
-  /** Takes a pooled operation on a key that this node owns. Hot. */
+  /** Queues a pooled operation on a key that this node replicates. Hot. */
   add(operation: SerialOperation): void {
     if (operation.isRepeated) this.expectRetries();
     let driver = this.driverOf(operation);
@@ -94,7 +94,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.pending++;
     const isAlone = driver.set.members.length === 1 && this.options.store.durability === 'none';
     driver.add(operation);
-    // Without a disk or a peer to wait for, there is nothing to share.
+    // Without a disk or a peer to wait for, batching gains nothing.
     if (isAlone && this.#dueCount === 1) this.#step();
   }
 
@@ -105,8 +105,8 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   }
 
   /**
-   * The error if there is no room for the operation. Acceptors store a proposal regardless of the memory limit, so the
-   * coordinator checks before it proposes. A retry passes, since it may be applied already and only need its answer.
+   * The error if the operation exceeds a capacity limit. Acceptors store a proposal regardless of the memory limit, so
+   * the coordinator checks before it proposes. A retry passes, since it may be applied already and only need a reply.
    */
   #full(operation: SerialOperation): ReplyError | undefined {
     if (this.#heldBytes > SERIAL_VALUES_BYTES_MAX && operation.heldBytes !== 0) return TOO_LONG_WAITING;
@@ -150,7 +150,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   flush(): void {
     const { store } = this.options;
     if (this.#dueCount !== 0) this.#step();
-    // In mode sync the commit at the end of the turn does it.
+    // In mode `sync` the commit at the end of the turn syncs anyway.
     if (this.#isAppended && store.durability === 'interval') store.syncNow(this.#onSynced);
     this.#isAppended = false;
   }
@@ -166,7 +166,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.options.turn.wake();
   };
 
-  /** An acceptor's answer. */
+  /** Handles an acceptor's reply. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const driver = this.heard(link, view, start, end);
     if (driver === undefined) return;
@@ -182,7 +182,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     driver.lose(at);
   }
 
-  /** Another epoch is in force. No answer or promise carries over, so every round begins anew with another ballot. */
+  /** Called on a new epoch. No reply or promise carries over, so every round restarts with a new ballot. */
   onEpoch(): void {
     const { sets, store, ballots } = this.options;
     ballots.doubtAll(store.lastLsn);
@@ -191,7 +191,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     for (const driver of this.inFlight.all()) driver.onEpoch();
   }
 
-  /** Fails all operations, because this node is no member any more. */
+  /** Fails all operations, because this node is no longer a member. */
   giveUp(why: ReplyError): void {
     for (const driver of this.inFlight.all()) driver.abandon(why);
   }

@@ -17,7 +17,7 @@ export class SerialDraft {
   readonly remembered: RememberedOperations = new RememberedOperations();
   /** The value of a register. */
   number = 0n;
-  /** The round has made a version. */
+  /** Whether the round has written a new version. */
   isWritten = false;
   #isRegister = false;
   /** A copy of a long value, for the results that return it. */
@@ -40,8 +40,8 @@ export class SerialDraft {
   }
 
   /**
-   * Begins an opening on the plain version that `found` describes; without `has`, on the absent key. A value that has
-   * expired at `wallMs` counts as a deletion with its stamp, as acceptors report it.
+   * Begins an opening (a key's first proposal) on the plain version in `found`, or on the absent key if `has` is false.
+   * A value that has expired at `wallMs` counts as a deletion with its stamp, as acceptors report it.
    */
   loadPlain(has: boolean, found: FoundRecord, wallMs: number): void {
     const { head } = this;
@@ -74,7 +74,7 @@ export class SerialDraft {
     remembered.loadNumbers(value);
   }
 
-  /** Earlier states of the key may have been purged, with the operations up to this sequence. */
+  /** Marks the operations up to this sequence as forgotten, since earlier states of the key may have been purged. */
   inherit(forgotten: number): void {
     const { head } = this;
     head.forgotten = Math.max(head.forgotten, forgotten);
@@ -82,8 +82,9 @@ export class SerialDraft {
   }
 
   /**
-   * If the state is an opening, makes it a firm one. Its base becomes a remembered operation. Otherwise that plain write
-   * could be applied, overwritten, and applied again (docs/design/serial-keys.md#a-promise-refuses-plain-writes).
+   * If the state is an opening, makes it firm (an ordinary state). Its base becomes a remembered operation, or that
+   * plain write could be applied, overwritten, and applied again
+   * (docs/design/serial-keys.md#a-promise-refuses-plain-writes).
    */
   makeFirm(): void {
     const { head } = this;
@@ -91,7 +92,7 @@ export class SerialDraft {
     head.baseContent = NO_BASE;
   }
 
-  /** The content was changed, and gets this stamp. */
+  /** Sets the stamp after the content has changed. */
   stamp(counter: number, node: number): void {
     this.head.stampCounter = counter;
     this.head.stampNode = node;
@@ -99,7 +100,7 @@ export class SerialDraft {
     this.#isTold = false;
   }
 
-  /** Lets the result return the present value, if there is one. */
+  /** Puts the current value, if there is one, into the result. */
   tell(result: SerialResult): void {
     const { head, value } = this;
     if (head.content !== SerialContent.value) return;
@@ -114,7 +115,7 @@ export class SerialDraft {
     const { head, remembered } = this;
     head.operations = remembered.count;
     head.isVote = true;
-    // The stamp of a key that was never written is the floor of one replica, and is not stored.
+    // The stamp of a key that was never written is one replica's purge watermark, and is not stored.
     if (head.content === SerialContent.never) this.head.stampCounter = this.head.stampNode = 0;
     if (!this.#isRegister || head.content !== SerialContent.value) return;
     const { view } = this.value.pointToAll(new Uint8Array((1 + remembered.count) * REGISTER_NUMBER_BYTES));

@@ -7,8 +7,8 @@ import {
 } from '../model/limits.js';
 
 /**
- * How many operations a key remembers after a round. A retry whose first attempt may be forgotten ends as `unknown`, so
- * more is safer, but every round writes and sends the whole list, 28 bytes an operation.
+ * Decides how many operation ids a key remembers after a round. A retry whose first attempt may be forgotten ends as
+ * `unknown`, so more is safer, but every round writes and sends the whole list, 28 bytes an operation.
  *
  * - Usually 63, and 4 more for each waiting operation, because on a busy key many overtake a client that retries.
  * - For ten seconds after a lost peer or a retry, when more retries are likely: as many as fit, up to 1023.
@@ -37,7 +37,7 @@ export class Memory {
     this.#retriesUntilMs = nowMs + SERIAL_COPIES_MS;
   }
 
-  /** The limit for a key for which `waiting` operations wait, and which remembers `held` now. Hot. */
+  /** How many ids a key may remember, given `waiting` queued operations and `held` ids remembered now. Hot. */
   most(waiting: number, held: number): number {
     const usual = Math.min(SERIAL_REMEMBERED + SERIAL_REMEMBERED_PER_WAITING * waiting, this.#operationsMax);
     if (this.#extraBudget <= 0) return usual;

@@ -22,13 +22,13 @@ import type { SerialOperation } from './operation.js';
 
 /**
  * Reads and writes the body of a serial request in place (PROTOCOL.md, "Serial operations"). `SerialRequest` of the
- * protocol is the same as an object. Hot.
+ * protocol package is the decoded form. Hot.
  */
 
 const EXPIRY_OPTIONS: number = RequestOption.ttl | RequestOption.expiresAt;
 
 /**
- * Fills `operation` from the body `bytes[start, end)`, and in `request` what it says about expiry. `request.opcode` is
+ * Fills `operation` from the body `bytes[start, end)`, and the expiry fields of `request`. `request.opcode` is
  * set already. Throws `ProtocolError`.
  */
 export function readOperation(
@@ -50,7 +50,7 @@ export function readOperation(
   throw new ProtocolError('bad-request', start, 'a serial request is malformed');
 }
 
-/** Returns the offset behind the id; -1 if the body is malformed. */
+/** Returns the offset after the id; -1 if the body is malformed. */
 function readHead(
   operation: SerialOperation,
   request: Request,
@@ -74,7 +74,7 @@ function readHead(
   if ((options & EXPIRY_OPTIONS) !== 0) {
     if (at + TTL_BYTES > end || !isCounter(view, at)) return -1;
     if ((options & RequestOption.ttl) !== 0) request.ttlMs = readCounter(view, at);
-    // A deadline of 0 is refused like one that is out of range.
+    // An expiry of 0 is refused like one that is out of range.
     else request.expiresAtMs = readCounter(view, at) || -1;
     at += TTL_BYTES;
   }
@@ -183,7 +183,6 @@ function counterBodyOf({
   return encodeSerialAdd({ name: key.subarray(), amount, id, isRepeated });
 }
 
-/** Gives the operation this id. */
 export function setOperationId(operation: SerialOperation, { sequence, sessionLow, sessionHigh }: OperationId): void {
   operation.sequence = sequence;
   operation.sessionLow = sessionLow | 0;

@@ -7,7 +7,7 @@ import type { ReplyContext } from '../replies/request.js';
 import { type ProposedResult, SerialResult } from './result.js';
 
 /**
- * What is asked of a serial key.
+ * The kind of a serial operation.
  *
  * - `change` is every write of a key, and `add` adds `amount` to the register of a counter.
  * - `sum` reads a counter: the value of its register plus `amount`, the sum of its entries.
@@ -16,7 +16,7 @@ import { type ProposedResult, SerialResult } from './result.js';
  */
 export type SerialTask = 'read' | 'change' | 'add' | 'sum' | 'resolve' | 'settle';
 
-/** The high half of a session numbers a node's connections up to here (PROTOCOL.md, "Operation ids"). */
+/** The highest connection number that a node puts into an id's `sessionHigh` (PROTOCOL.md, "Operation ids"). */
 export const CONNECTIONS_MAX: number = 2 ** 31 - 1;
 
 /** Length of the longest signed 64-bit number in decimal. */
@@ -46,8 +46,8 @@ export class SerialOperation {
   deadlineMs = 0;
 
   /**
-   * The id, with the halves of its session as signed numbers; sequence 0 for none. An operation gets one when another
-   * node could be asked about it.
+   * The operation id, with the two halves of its session as signed numbers; sequence 0 means no id. An operation needs
+   * an id once it may be retried or resolved at another node.
    */
   sequence = 0;
   sessionLow = 0;
@@ -75,7 +75,7 @@ export class SerialOperation {
   #bytes: Uint8Array = new Uint8Array(0);
   #view: DataView = viewOf(this.#bytes);
 
-  /** Begins an operation without an id. The caller sets the key, and for a change its fields. */
+  /** Resets this to an operation without an id. The caller sets the key, and for a change its fields. */
   reset(task: SerialTask, namespace: number): this {
     this.task = task;
     this.namespace = namespace;
@@ -88,7 +88,7 @@ export class SerialOperation {
     return this;
   }
 
-  /** Makes it a set or a delete, by the opcode. A set needs its value yet. */
+  /** Makes it a set or a delete, by the opcode. The caller supplies the value of a set. */
   resetToWrite(opcode: number, expiresAtMs: number): this {
     const effect = opcode === Opcode.delete ? Effect.remove : Effect.put;
     this.reset('change', Namespace.key).change.reset(Condition.none, effect, Expiry.at, Returns.nothing);
@@ -127,7 +127,7 @@ export class SerialOperation {
     return effect >= Effect.put ? Math.max(1, value.length) : 0;
   }
 
-  /** Takes the fields of `other`, and copies its key and values. */
+  /** Makes this a deep copy of `other`. */
   copyFrom(other: SerialOperation): this {
     this.task = other.task;
     this.namespace = other.namespace;
@@ -158,7 +158,7 @@ export class SerialOperation {
     return this;
   }
 
-  /** Lets go of everything that is long or belongs to others. */
+  /** Drops large buffers and references to other objects, before the operation returns to the pool. */
   clear(): void {
     this.target = undefined;
     this.proposed = undefined;
@@ -196,7 +196,7 @@ export class OperationPool {
     return operation.copyFrom(described);
   }
 
-  /** The operation was answered, and nothing refers to it any more. */
+  /** Returns an answered operation to the pool. Nothing may refer to it any more. */
   release(operation: SerialOperation): void {
     operation.clear();
     if (this.#size === SERIAL_POOLED_MAX) return;

@@ -29,13 +29,13 @@ export interface ProposerOptions {
 
 /** Stamps that a round may need: one for each operation, for an expiry or absence, and for two ballots. */
 const STAMPS: number = SERIAL_BATCH_MAX + 3;
-/** Stands for a ballot that is chosen once the state is made, so that it can equal the stamp and take no room. */
+/** Placeholder for a ballot chosen after the state is built, so that it can equal the stamp and need no extra bytes. */
 const FRESH = 0;
 
 /**
- * Makes the proposals of all rounds of this node (docs/design/serial-keys.md#rounds). Each `make…` moves waiting
- * operations into the round's batch and leaves the proposal in `draft`, which the caller sends at once. It returns false,
- * and changes nothing, if it does not apply. Hot.
+ * Builds the proposals of all rounds of this node (docs/design/serial-keys.md#rounds). Each `make…` moves waiting
+ * operations into the round's batch and leaves the proposal in `draft`, which the caller sends at once. It returns
+ * false, and changes nothing, if its preconditions do not hold. Hot.
  */
 export class Proposer {
   readonly draft: SerialDraft = new SerialDraft();
@@ -49,14 +49,14 @@ export class Proposer {
     this.#memory = memory;
   }
 
-  /** Whether the clock's lease covers a round whose state has this stamp. If not, it does within moments. */
+  /** Whether the clock's lease covers a round whose state has this stamp. If not, the lease is being extended. */
   hasStamps(counter: number): boolean {
     const { lamport } = this.#options;
     lamport.observe(counter);
     return lamport.hasStamps(0, STAMPS);
   }
 
-  /** Proposes without Prepare: continues this node's own ballot, or with `mayOpen` opens a key that is not serial. */
+  /** Proposes without Prepare: continues this node's own ballot, or with `mayOpen` makes a plain key serial. */
   makeAtOnce(round: Round, mayOpen: boolean): boolean {
     const { store, turn } = this.#options;
     const { set, namespace, hash } = round;
@@ -65,7 +65,7 @@ export class Proposer {
     if (!set.coordinates || !this.hasStamps(found.counter)) return false;
     if (has) found.verify();
     if (found.serial) return this.#continue(round);
-    // The key's record must be stored here, since nothing else can carry an opening.
+    // This node must be able to store the record, since an opening is only sent on the replication streams.
     const isPossible = mayOpen && this.#isCompact && namespace === Namespace.key && set.next === 0;
     if (!isPossible || store.admission(RECORD_HEADER_BYTES, RecordKind.tombstone) !== 'ok') return false;
     this.draft.loadPlain(has, found, turn.wallMs);
@@ -86,7 +86,7 @@ export class Proposer {
     return true;
   }
 
-  /** Whether the record that was found is a proposal of this run of this node, with the promise that came with it. */
+  /** Whether the record that was found is this incarnation's own proposal, with its promise unchanged. */
   #isOwnProposal(): boolean {
     const { self, generation, store } = this.#options;
     const { head } = store.found;
@@ -95,8 +95,8 @@ export class Proposer {
   }
 
   /**
-   * Repeats the round's opening, which a majority holds, as a firm state. Its batch stays as it is. False if another
-   * proposer has come in between.
+   * Proposes the round's opening, which a majority has accepted, again as a firm (ordinary) state with the same batch.
+   * False if another proposer has intervened.
    */
   makeFirm(round: Round): boolean {
     const { store } = this.#options;
@@ -112,7 +112,7 @@ export class Proposer {
 
   /**
    * Proposes in a ballot that a quorum has promised, on the state that ranks highest among their answers. `forgotten`
-   * is from their floors. `hasStamps` must hold.
+   * comes from their purge watermarks. `hasStamps` must hold.
    */
   makePrepared(round: Round, ballot: Ballot, base: SerialState, forgotten: number): void {
     const { draft } = this;
@@ -121,7 +121,7 @@ export class Proposer {
     draft.loadState(round.namespace, base);
     if (head.acceptedCounter === 0 || head.baseContent !== NO_BASE) draft.inherit(forgotten);
     draft.makeFirm();
-    // Whoever made this version may still ask whether it became part of the history.
+    // The node that wrote this version may still need to know whether it became part of the history.
     if (head.content !== SerialContent.never) {
       if (head.acceptedCounter === 0) draft.remembered.addPlainWrite(head.stampCounter, head.stampNode);
       else if (this.#isCompact) draft.remembered.addVersion(head.stampCounter, head.stampNode);

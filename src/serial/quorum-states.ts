@@ -14,7 +14,7 @@ import { isStatePurgedBy } from '../model/purge-rules.js';
 export type StateAnswer = SerialAnswer & { readonly kind: 'state' };
 
 /**
- * The state on which a quorum's answers let a read be answered without a round (docs/design/serial-keys.md#serial-reads).
+ * The state that a read may return without a round, given a quorum's answers (docs/design/serial-keys.md#serial-reads).
  * Undefined if there is none, or its value has expired by this node's clock: a round deletes that.
  */
 export function decidedState(answers: readonly StateAnswer[], wallMs: number): SerialState | undefined {
@@ -29,11 +29,12 @@ export function decidedState(answers: readonly StateAnswer[], wallMs: number): S
 }
 
 /**
- * The plain version on which a quorum of acceptors without promises agrees. A serial read answers it at once, and the
+ * The plain version on which a quorum of acceptors without promises agrees. A serial read returns it at once, and the
  * key stays plain. Undefined if some have promised, or their versions differ; then a round decides.
  *
  * Deletions agree even if some acceptors have purged them. An acceptor without a version, whose purge watermark is the
- * highest stamp of all, knows that every replica held the deletions below (docs/design/replication.md#purging-deletions).
+ * highest stamp of all, proves that every replica held the deletions below it
+ * (docs/design/replication.md#purging-deletions).
  */
 function agreedVersion(states: readonly SerialState[]): SerialState | undefined {
   if (states.some(({ promised }) => promised.counter !== 0)) return undefined;
@@ -46,8 +47,8 @@ function agreedVersion(states: readonly SerialState[]): SerialState | undefined 
 }
 
 /**
- * The state from which a round starts after these answers to its Prepare, and the top sequence that a purge may have
- * forgotten. A state that any of the acceptors has purged does not count, since plain writes may have followed it there.
+ * The state from which a round starts after these answers to its Prepare, and the highest sequence that a purge may
+ * have forgotten. A state that any of the acceptors has purged is ignored, since plain writes may have followed it.
  */
 export function baseOf(answers: readonly StateAnswer[]): { readonly state: SerialState; readonly forgotten: number } {
   const watermarks = answers.flatMap(({ floor }) => floor ?? []);

@@ -13,9 +13,9 @@ import { SERIAL_BATCH_IDS_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { SerialOperation } from './operation.js';
 
-/** A round forgets at most this many operations for each of its own. So 1023 shrink to 63 within 320 operations. */
+/** A round forgets at most this many ids per operation in its batch. So 1023 shrink to 63 within 320 operations. */
 const FORGOTTEN_PER_ADDED = 4;
-/** A round may add an id for each operation that has one, for the version that it took over, and for that one's base. */
+/** A round may add an id for each operation that has one, for the version it adopted, and for that version's base. */
 const CAPACITY: number = SERIAL_OPERATIONS_MAX + SERIAL_BATCH_IDS_MAX + 2;
 
 const SIZE = APPLIED_OPERATION_BYTES;
@@ -44,14 +44,14 @@ export class RememberedOperations {
     return this.#span.point(this.#bytes, this.#view, 0, this.count * SIZE);
   }
 
-  /** Takes `count` operations from `bytes[start…]`. */
+  /** Loads `count` operations from `bytes[start…]`. */
   load(bytes: Uint8Array, view: DataView, start: number, count: number, hasNumbers: boolean): void {
     this.count = count;
     this.#hasNumbers = hasNumbers;
     if (count !== 0) this.#span.point(bytes, view, start, count * SIZE).copyTo(this.#bytes, this.#view, 0);
   }
 
-  /** Takes the numbers from the value of a register. */
+  /** Loads `numbers` from the value of a register. */
   loadNumbers({ view, start, length }: Span): void {
     for (let index = 0; index < this.count; index++) {
       this.numbers[index] = length === 0 ? 0n : view.getBigInt64(start + (index + 1) * REGISTER_NUMBER_BYTES, true);
@@ -94,7 +94,7 @@ export class RememberedOperations {
     return verdict === SerialVerdict.applied || verdict === SerialVerdict.repeated;
   }
 
-  /** A retry has found the operation. So it had several attempts, and more of them may arrive. */
+  /** Records that the operation was retried, so more attempts may still arrive. */
   noteRepeated(index: number): void {
     if (this.isAppliedAt(index)) this.#bytes[index * SIZE + VERDICT] = SerialVerdict.repeated;
   }
@@ -124,7 +124,7 @@ export class RememberedOperations {
     return this.#add(sequence, sessionLow, sessionHigh, verdict, counter, node);
   }
 
-  /** Remembers that a serial version is part of the key's history. Nobody asks for it by an id, so its sequence is 0. */
+  /** Remembers that a serial version is part of the key's history. It needs no id, so its sequence is 0. */
   addVersion(counter: number, node: number): void {
     if (!this.hasVersion(counter, node)) this.#add(0, node, 0, SerialVerdict.applied, counter, node);
   }
@@ -134,7 +134,7 @@ export class RememberedOperations {
     this.#add(counter, node, 0, SerialVerdict.applied, counter, node);
   }
 
-  /** Whether a plain write that this operation's coordinator stamped after it was applied. */
+  /** Whether a later plain write from this operation's coordinator was applied. */
   hasLaterPlainWrite({ sequence, sessionLow }: SerialOperation): boolean {
     const view = this.#view;
     for (let index = 0; index < this.count; index++) {
@@ -158,7 +158,7 @@ export class RememberedOperations {
     return this.count++;
   }
 
-  /** Drops the operations that this one's sender reports as answered at their only attempt. Nobody asks for them again. */
+  /** Drops the operations that this one's sender reports as answered at their only attempt. They are never retried. */
   dropAnswered({ answeredAbove, answeredUpTo, sessionLow, sessionHigh }: SerialOperation): void {
     const view = this.#view;
     let kept = 0;
@@ -177,8 +177,8 @@ export class RememberedOperations {
 
   /**
    * Forgets the oldest operations down to `most`, and those whose id and stamp are below the counter `old`. `head`
-   * records how far, so that none is applied twice. The list shrinks gradually, because a small round may be followed by
-   * the retries of many clients.
+   * records how far, so that none is applied twice. The list shrinks gradually, because a small round may be followed
+   * by the retries of many clients.
    */
   forget(head: SerialHead, most: number, old: number, roundSize: number): void {
     const view = this.#view;
@@ -196,16 +196,16 @@ export class RememberedOperations {
       head.forgottenRetries = Math.max(head.forgottenRetries, top);
     }
     if (dropped === 0) return;
-    // 1 is below every sequence. It says that operations were forgotten, though none of them was awaited.
+    // 1 is below every sequence. It marks that operations were forgotten, even if none can arrive again.
     if (!head.isCompact) head.forgotten ||= 1;
     this.count -= dropped;
     this.#move(dropped, 0, this.count);
   }
 
   /**
-   * `forgottenRetries` of a state of format 1. It keeps at least `SERIAL_OPERATIONS_MIN` operations, so a shorter list is
-   * complete above `forgotten`. Otherwise the oldest remembered version is the bound: the node that applied an operation
-   * had a clock above its sequence, so all later versions have higher counters.
+   * Derives `forgottenRetries` for a state of format 1. That format keeps at least `SERIAL_OPERATIONS_MIN` operations,
+   * so a shorter list is complete above `forgotten`. Otherwise the oldest remembered version is the bound: the node
+   * that applied an operation had a clock above its sequence, so all later versions have higher counters.
    */
   impliedBound({ forgotten, stampCounter }: SerialHead): number {
     if (forgotten === 0 || this.count < SERIAL_OPERATIONS_MIN) return forgotten;

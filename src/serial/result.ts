@@ -2,13 +2,13 @@ import { viewOf } from '@memdb/protocol';
 import { Span } from '../model/span.js';
 
 /**
- * What a round made of an operation.
+ * The outcome of an operation in a round.
  *
  * - `applied`: it wrote a version, or read one.
- * - `unmet`, `no-number`, `too-long`, `overflow`: it was judged, and had no effect.
+ * - `unmet`, `no-number`, `too-long`, `overflow`: it was evaluated, and had no effect.
  * - `untold`: it was applied earlier, and the value that it was to return is no longer known.
  * - `cancelled`: a `resolve` cancelled it, or an earlier attempt failed its comparison.
- * - `overtaken`: it was not applied, and must not be any more, since a later write of its connection was.
+ * - `overtaken`: it was not applied, and never will be, since a later write of its connection was applied first.
  * - `forgotten`: the state has forgotten whether it was applied.
  */
 export type ResultKind =
@@ -22,7 +22,7 @@ export type ResultKind =
   | 'overtaken'
   | 'forgotten';
 
-/** A shorter value is copied into each result that returns it. The results of a round share one copy of a longer one. */
+/** A value up to this size is copied into each result. The results of a round share one copy of a longer value. */
 export const RESULT_COPIED_BYTES_MAX = 256;
 
 /** The result of an operation, which waits until its proposal is decided. The object is reused. Hot. */
@@ -40,7 +40,7 @@ export class SerialResult {
   #bytes: Uint8Array | undefined = undefined;
   #view: DataView | undefined = undefined;
 
-  /** Begins a result that returns no value. */
+  /** Resets this to a result without a value. */
   set(kind: ResultKind, counter: number, node: number): this {
     this.kind = kind;
     this.counter = counter;
@@ -50,7 +50,7 @@ export class SerialResult {
     return this;
   }
 
-  /** Returns a value. If it is long, its buffer must not change any more. */
+  /** Sets the value to return. A long value is not copied, so its buffer must not change any more. */
   tell(value: Span, expiresAtMs: number): void {
     this.hasValue = true;
     this.expiresAtMs = expiresAtMs;
@@ -75,7 +75,7 @@ export class SerialResult {
   }
 }
 
-/** A result that stands if the version with this stamp, the last of a proposal, becomes part of the key's history. */
+/** A result that is valid if the version with this stamp, a proposal's last, becomes part of the key's history. */
 export interface ProposedResult {
   readonly counter: number;
   readonly node: number;

@@ -42,12 +42,12 @@ export interface SerialContext {
   readonly options: RoundOptions;
   readonly proposer: Proposer;
   majorityOf(set: ReplicaSet): Quorum;
-  /** The replicas that can be asked, as bits. */
+  /** The reachable replicas, as a bit mask. */
   reachable(set: ReplicaSet): number;
-  /** Begins another question of this driver; answers to the earlier one do not count. */
+  /** Starts a new request to the acceptors; replies to this driver's previous request are ignored. */
   begin(driver: RoundDriver): void;
   forget(driver: RoundDriver): void;
-  /** Sends the present question; false when the member cannot be asked. */
+  /** Sends the current request; false if the member is unreachable. */
   send(driver: RoundDriver, member: number, opcode: number, body: Uint8Array): boolean;
   /** Awaits the acknowledgements of a proposal that was appended just now. */
   onStreamed(driver: RoundDriver): void;
@@ -55,17 +55,17 @@ export interface SerialContext {
   expectRetries(): void;
   /** Calls `step` at the end of the turn, so that the operations of one turn share a round. */
   schedule(driver: RoundDriver): void;
-  /** Each answers an operation. An error has an unknown outcome if an Accept with the operation has left before. */
+  /** These three reply to an operation. An error has an unknown outcome if an Accept with the operation was sent. */
   answer(operation: SerialOperation, driver: RoundDriver): void;
   fail(operation: SerialOperation, error: ReplyError): void;
   expire(operation: SerialOperation): void;
-  /** The operation is answered, and the driver has let go of it. */
+  /** Called when the operation is answered, and the driver no longer refers to it. */
   release(operation: SerialOperation): void;
   /** No operation waits for the key any more. */
   done(driver: RoundDriver): void;
 }
 
-/** Where the key's present attempt stands. */
+/** The phase of the key's current attempt. */
 type Phase = 'idle' | 'due' | 'reading' | 'preparing' | 'accepting' | 'waiting';
 
 /**
@@ -78,7 +78,7 @@ type Phase = 'idle' | 'due' | 'reading' | 'preparing' | 'accepting' | 'waiting';
 export class RoundDriver extends Round {
   /** See `HashChains`. */
   following: RoundDriver | undefined = undefined;
-  /** How many of its operations are no writes. */
+  /** How many of its operations are not writes. */
   reads = 0;
   readonly #context: SerialContext;
   #phase: Phase = 'idle';
@@ -129,7 +129,7 @@ export class RoundDriver extends Round {
     return Math.min(prepared || Number.POSITIVE_INFINITY, since || Number.POSITIVE_INFINITY);
   }
 
-  /** The members that answered the last question. Valid while its operations are being answered. */
+  /** The members that answered the last request. Valid while its operations are being answered. */
   get holders(): readonly number[] {
     return this.set.members.filter((_, at) => (this.answered & (1 << at)) !== 0);
   }
@@ -143,8 +143,8 @@ export class RoundDriver extends Round {
   }
 
   /**
-   * Another epoch is in force. The replicas that it names are asked anew, in another ballot. What was sent before may
-   * still be accepted, so those operations count as repeated. A node that is no replica any more still completes its
+   * Restarts the attempt with the new epoch's replicas, in a new ballot. A proposal sent earlier may still be accepted,
+   * so its operations count as retries. A node that is no longer a replica of the key still completes its
    * operations, since it alone knows the results that it has proposed.
    */
   onEpoch(): void {
@@ -160,7 +160,7 @@ export class RoundDriver extends Round {
     this.#goOn();
   }
 
-  /** An acceptor's answer to the present question. */
+  /** Handles an acceptor's answer to the current request. */
   onAnswer(at: number, answer: SerialAnswer): void {
     if ((this.answered & (1 << at)) !== 0) return;
     if (answer.kind === 'refused') {
@@ -182,7 +182,7 @@ export class RoundDriver extends Round {
     this.lose(at);
   }
 
-  /** An acceptor refused, or was lost. */
+  /** Counts an acceptor as failed, because it refused or became unreachable. */
   lose(at: number): void {
     if (!this.#isAsking || (this.answered & (1 << at)) !== 0) return;
     this.failed |= 1 << at;
@@ -193,7 +193,7 @@ export class RoundDriver extends Round {
   sweep(nowMs: number): void {
     const context = this.#context;
     for (let operation = this.batch.first; operation !== undefined; operation = operation.next) {
-      // The round goes on with the operation, but its result goes to no client.
+      // The operation stays in the round, but its result is discarded.
       if (operation.deadlineMs <= nowMs) context.expire(operation);
     }
     let due = this.waiting.first;
@@ -203,7 +203,7 @@ export class RoundDriver extends Round {
       this.#giveUp();
       this.#goOn();
     } else if (!this.#isAsking) return;
-    // Too few acceptors could be asked, so no answer can help.
+    // Too few acceptors remain for a quorum, so waiting cannot help.
     else if (!this.isEnough(this.#expected)) this.#again();
     // Unless a reachable replica was not asked, or has refused, another attempt would only add load to slow disks.
     else if (nowMs - this.beganMs > this.#timeoutMs && (context.reachable(this.set) & ~this.#expected) !== 0) {
@@ -221,7 +221,7 @@ export class RoundDriver extends Round {
     return this.asked & ~(this.failed & ~this.answered);
   }
 
-  /** Fails the waiting operations that `isMeant`; without an error, as past their deadline. */
+  /** Fails the waiting operations that match `isMeant`, with `error` or else with a timeout. */
   #dropWaiting(isMeant: (operation: SerialOperation) => boolean, error?: ReplyError): void {
     for (const operation of this.waiting.drain()) {
       if (!isMeant(operation)) {
@@ -239,7 +239,7 @@ export class RoundDriver extends Round {
     this.#context.release(operation);
   }
 
-  /** Schedules the next attempt, or lets go of the key. */
+  /** Schedules the next attempt, or releases the key if no operation waits. */
   #goOn(): void {
     const context = this.#context;
     if (this.waiting.size !== 0) {
@@ -354,7 +354,7 @@ export class RoundDriver extends Round {
     else {
       const { namespace, hash } = this;
       const [key, proposal] = [this.key.copy(), proposer.draft.toState()];
-      // If the own acceptor cannot store the proposal, its record goes on promising the ballot that is used up now.
+      // If the local acceptor cannot store the proposal, its record still promises the ballot that is now used up.
       options.ballots.doubt(hash, options.store.lastLsn);
       this.#ask(alive, Opcode.serialAccept, encodeSerialAccept({ namespace, key, proposal }), (answer) =>
         options.acceptor.accept(namespace, hash, key, proposal, answer),
@@ -390,7 +390,7 @@ export class RoundDriver extends Round {
     this.#goOn();
   }
 
-  /** Asks the other replicas in a frame, and this node's own acceptor by `askSelf`. */
+  /** Sends a request to the other replicas, and calls the local acceptor through `askSelf`. */
   #ask(alive: number, opcode: number, body: Uint8Array, askSelf: (answer: OnAnswer) => void): void {
     const context = this.#context;
     const { members, selfIndex } = this.set;
@@ -418,7 +418,7 @@ export class RoundDriver extends Round {
     this.#traces = traces.length === 0 ? undefined : traces;
   }
 
-  /** The attempt failed. Its operations go into another one, with a higher ballot. */
+  /** Retries the operations of a failed attempt in a higher ballot, after a backoff. */
   #again(): void {
     const { ballots, turn } = this.#context.options;
     this.#giveUp();
@@ -442,7 +442,7 @@ export class RoundDriver extends Round {
     this.#putBack();
   }
 
-  /** Ends the attempt. The batch waits again, in front, except for the operations that `sweep` has answered. */
+  /** Ends the attempt. The batch returns to the front of the queue, without the operations that `sweep` has failed. */
   #putBack(): void {
     this.stop();
     for (const operation of [...this.batch.drain(), ...this.waiting.drain()]) {
@@ -452,7 +452,7 @@ export class RoundDriver extends Round {
     this.#phase = 'idle';
   }
 
-  /** Several proposers on one key give way to each other by waiting for random times. */
+  /** Randomized exponential backoff, so that competing proposers on one key stop preempting each other. */
   #backOff(): void {
     const { timers, random } = this.#context.options;
     this.#phase = 'waiting';
@@ -471,7 +471,7 @@ export class RoundDriver extends Round {
   }
 }
 
-/** The deadline of an operation that was answered with an error while its round goes on. */
+/** Sentinel deadline of an operation that was answered with an error while its round continues. */
 export const ANSWERED: number = Number.POSITIVE_INFINITY;
 
 function has(first: SerialOperation | undefined, session: object, reads: boolean, writes: boolean): boolean {

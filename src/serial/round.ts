@@ -20,7 +20,7 @@ export abstract class Round extends QuorumRequest {
   /** For a proposal on the streams: the LSN of its record, and the replicas that have refused it, as bits. */
   lsn = 0;
   refused = 0;
-  /** When the present phase began. For an opening that a majority holds: when it stops waiting for the others. */
+  /** When the current phase began, and when an opening that a majority holds stops waiting for the other replicas. */
   beganMs = 0;
   dueMs = 0;
   /** Its place in a `RoundList`. */
@@ -28,7 +28,7 @@ export abstract class Round extends QuorumRequest {
   earlier: Round | undefined = undefined;
   later: Round | undefined = undefined;
 
-  /** It lies in the first operation. */
+  /** The key; it points into the first operation's buffer. */
   get key(): Span {
     return (this.batch.first ?? this.waiting.first)?.key ?? NO_KEY;
   }

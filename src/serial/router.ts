@@ -29,16 +29,16 @@ export interface SerialRouterOptions {
   readonly links: readonly (PeerLink | undefined)[];
 }
 
-/** An operation that was sent here in an epoch which this node is not in yet. */
+/** An operation forwarded by a node that is in a newer epoch than this one. */
 interface EarlyOperation {
   readonly operation: SerialOperation;
   readonly epoch: number;
 }
 
 /**
- * Sends a serial operation to the node that drives its key, so that operations share rounds and do not outbid each other
- * (docs/design/serial-keys.md#who-drives-a-key). If that node is lost, it goes on here or at another replica, under the
- * same id.
+ * Sends a serial operation to its key's current proposer, so that operations share rounds and do not preempt each other
+ * (docs/design/serial-keys.md#who-drives-a-key). If that node is lost, the operation is retried here or at another
+ * replica, under the same id.
  *
  * Invariant: a forwarded operation is forwarded again only in an epoch that is not older than the sender's. So
  * operations do not circle between nodes that know different replicas.
@@ -50,7 +50,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
   #early: EarlyOperation[] = [];
   /** Bytes of the values in `#early`. */
   #earlyBytes = 0;
-  /** By session. An id names its connection, so that a replica can tell when a retry comes after a later write. */
+  /** Connection numbers by session. Ids include one, so that a replica can detect a retry behind a later write. */
   readonly #numbers: WeakMap<object, number> = new WeakMap();
   #lastNumber = 0;
 
@@ -65,7 +65,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     return this.#early.length;
   }
 
-  /** Another epoch is in force. */
+  /** Resubmits the operations that waited for a newer epoch. */
   onEpoch(): void {
     this.#earlyBytes = 0;
     for (const { operation, epoch } of this.#early.splice(0))
@@ -164,14 +164,14 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     return this.#options.coordinator.pool.copyOf(described.answerTo(replyTo));
   }
 
-  /** Turns a plain write into a serial one. With an `id` it was sent to other replicas before, and may be applied. Hot. */
+  /** Turns a plain write into a serial one. `id` is set if it was already replicated and may have taken effect. Hot. */
   submitWrite(request: Request, id: OperationId | undefined): void {
     const operation = this.operationOf(request);
     if (id !== undefined) {
       setOperationId(operation, id);
       operation.isRepeated = true;
       operation.isElsewhere = true;
-      // This node may not have heard yet who drives the key.
+      // This node may not know the key's current proposer yet.
       this.#options.ballots.contend(operation.hash, this.#options.turn.nowMs);
     }
     this.submit(operation, this.proposerOf(operation, false), 0);
@@ -200,7 +200,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     if (!store.lookup(hash, key.view, key.start, key.length, operation.namespace) || !store.found.serial) return self;
     const driver = store.found.head.promisedNode;
     if (driver === self) return self;
-    // MemDB's own clients ask the preferred replica, so it takes their keys back rather than forward for good.
+    // MemDB's clients send to the preferred replica, so it becomes the proposer again instead of forwarding forever.
     if (operation.isFromClient && sets.preferenceOfHash(hash)[0] === self) return self;
     return this.isDriver(driver, hash) ? driver : this.preferredReplica(hash);
   }
@@ -212,7 +212,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     return at !== -1 && (currentMask & (1 << at)) !== 0 && this.#isLive(member);
   }
 
-  /** The first live replica of a key that this node owns. */
+  /** The first live replica of a key that this node replicates. */
   preferredReplica(hash: number): number {
     const { self, sets } = this.#options;
     return sets.preferenceOfHash(hash).find((member) => this.#isLive(member)) ?? self;

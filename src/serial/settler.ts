@@ -21,12 +21,12 @@ export interface SerialSettlerOptions {
   readonly router: SerialRouter;
 }
 
-/** Such a round is given up after this long; the key is found again later. */
+/** Timeout of a maintenance round. The key is found again later. */
 const SETTLE_TIMEOUT_MS = 2000;
 
 /**
- * Runs maintenance rounds, which no client asked for. They bring a replica up to date whose promise makes it refuse the
- * state that the others have, and delete values that have expired or are evicted.
+ * Runs maintenance rounds, which no client asked for. They catch up a lagging replica, whose promise makes it refuse
+ * the state that the others have, and delete values that have expired or are evicted.
  */
 export class SerialSettler {
   readonly #options: SerialSettlerOptions;
@@ -40,7 +40,7 @@ export class SerialSettler {
 
   /**
    * Only a replica itself knows that it lags. If several do, the first in the preference list begins, and its round
-   * brings the others up to date before they are due. After a failure, the next comparison finds the key again.
+   * brings the others up to date before they are due. After a failure, anti-entropy finds the key again.
    */
   tick(nowMs: number): void {
     const { self, store, sets } = this.#options;

@@ -18,7 +18,7 @@ export interface StreamedProposalsOptions {
 /** The proposals to one set of replicas. */
 interface Lane {
   readonly set: ReplicaSet;
-  /** Those that wait for a majority, and the openings that have one and wait for the rest. */
+  /** The proposals that wait for a majority, and the openings that have one and wait for the rest. */
   readonly proposed: RoundList;
   readonly established: RoundList;
 }
@@ -27,12 +27,13 @@ interface Lane {
  * Counts the acknowledgements of the proposals that travel on the streams. A replica has accepted a proposal if it has
  * acknowledged its LSN without refusing it.
  *
- * Invariant: a firm proposal is decided by a quorum, and an opening only by all replicas. Hot.
+ * Invariant: an opening (a key's first proposal, without Prepare) is decided only by all replicas, and any other
+ * proposal by a quorum. Hot.
  */
 export class StreamedProposals {
   readonly #options: StreamedProposalsOptions;
   #lanes: Lane[] = [];
-  /** By member number: the LSN of an opening for which it came too late. Nothing waits for it until it has that one. */
+  /** By member number: the LSN of an opening that it did not acknowledge in time. It is not awaited until it does. */
   readonly #missedLsns: number[] = [];
   #timer: Timer | undefined;
 
@@ -41,7 +42,7 @@ export class StreamedProposals {
     this.onEpoch();
   }
 
-  /** Another epoch is in force. The rounds leave the old lanes by themselves. */
+  /** Creates the lanes of a new epoch. The rounds remove themselves from the old lanes. */
   onEpoch(): void {
     this.#lanes = this.#options.sets.sets.map((set) => ({
       set,
@@ -50,7 +51,7 @@ export class StreamedProposals {
     }));
   }
 
-  /** The round's record was appended just now. */
+  /** Tracks a round whose proposal was just appended to the log. */
   add(round: Round): void {
     const { set, lsn } = round;
     if (set.members.length === 1 && lsn <= this.#options.store.syncedLsn) round.onDecided(1);
@@ -58,8 +59,8 @@ export class StreamedProposals {
   }
 
   /**
-   * The lowest LSN of a proposal in flight. If compaction dropped its record before a stream has read it, the peer would
-   * acknowledge what it never got.
+   * The lowest LSN of a proposal in flight. If compaction dropped its record before a stream has read it, the peer
+   * would acknowledge what it never got.
    */
   get readLsn(): number {
     let lowest = Number.POSITIVE_INFINITY;
@@ -83,7 +84,7 @@ export class StreamedProposals {
     }
   }
 
-  /** Goes on with the proposals that enough replicas hold now. Called after a sync or a peer's acknowledgement. */
+  /** Advances the proposals that enough replicas now hold. Called after a sync or a peer's acknowledgement. */
   release(): void {
     const lanes = this.#lanes;
     for (let index = 0; index < lanes.length; index++) {
@@ -140,7 +141,7 @@ export class StreamedProposals {
     return at === selfIndex ? store.syncedLsn : (streams[members[at]]?.acknowledgedLsn ?? 0);
   }
 
-  /** Waits as long again as the majority took, since a firm proposal would take no less. */
+  /** Waits for the other replicas as long as the majority took, since proposing again would take no less. */
   #await(established: RoundList, round: Round): void {
     const { turn, timers } = this.#options;
     const { nowMs } = turn;

@@ -81,7 +81,7 @@ export class AdminRequests {
     const message = kill.isGraceful ? 'an administrator asked the node to end' : 'an administrator killed the node';
     telemetry.log('warn', 'killed', { message, graceful: kill.isGraceful });
     replies.body(session, Opcode.kill, 0, correlation, NO_BYTES);
-    // The timer lets this reply leave at the end of the turn. Requests that are unanswered by then stay so.
+    // The timer lets this reply leave at the end of the turn. Requests that are unanswered by then get no reply.
     timers.start(0, () => (kill.isGraceful ? process.drain() : process.kill()));
   }
 }

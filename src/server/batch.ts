@@ -55,7 +55,7 @@ export class Batch implements ReplyTarget {
     this.#unanswered = count;
   }
 
-  /** Each reply is bounded, and so are all waiting replies together. The client asks singly for what does not fit. */
+  /** Each reply is bounded, and so are all waiting replies together. The client retries excess items singly. */
   get saturation(): ReplyError | undefined {
     const added = this.out.end;
     const isFull = this.#bytes + added > BATCH_REPLY_BYTES_MAX || this.#room.bytes + added > BATCH_RESULTS_BYTES_MAX;

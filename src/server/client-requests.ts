@@ -61,7 +61,7 @@ export interface ClientRequestsOptions {
   readonly operations: Operations;
   readonly replies: Replies;
   readonly lamport: LamportClock;
-  /** Undefined until the cluster is founded. */
+  /** Undefined until the cluster is bootstrapped. */
   readonly replication: () => ReplicationComponents | undefined;
   readonly topology: () => WireTopology | undefined;
   readonly limits: () => RequestLimits;
@@ -95,7 +95,7 @@ export class ClientRequests {
     if (refusal !== undefined) this.#options.operations.refuse(request, refusal);
   }
 
-  /** A request frame too long to be read: `frameBytes` in all. */
+  /** Refuses a request frame of `frameBytes` that is too long to be read. */
   onTooLarge(target: ReplyTarget, view: DataView, start: number, frameBytes: number): void {
     const opcode = frameOpcode(view, start);
     const hasValue = opcode === Opcode.set || opcode === Opcode.cas || opcode === Opcode.change;
@@ -282,7 +282,7 @@ export class ClientRequests {
   }
 }
 
-/** Reads the time to live or the deadline of a plain write, or returns why it is refused. Hot. */
+/** Reads the time to live or the expiry of a plain write, or returns why it is refused. Hot. */
 function readExpiry(
   request: Request,
   options: number,

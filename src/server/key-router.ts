@@ -74,8 +74,8 @@ const KEY = new Span();
  * round, or to another node.
  *
  * The operations of one session (a connection) on one key take effect in the order in which they came
- * (docs/client.md#order-and-sessions). An operation that could overtake an earlier one waits in a `Line`, and begins at
- * the end of a turn once nothing is in its way. So does a write for which eviction has yet to make room.
+ * (docs/client.md#order-and-sessions). An operation that could overtake an earlier one waits in a `KeyQueue`, and
+ * begins at the end of a turn once nothing blocks it. So does a write for which eviction has yet to free memory.
  */
 export class KeyRouter {
   readonly #options: KeyRouterOptions;
@@ -144,7 +144,7 @@ export class KeyRouter {
     }
   }
 
-  /** Begins a pooled operation; false if an earlier one of its session has to end first, or eviction. Hot. */
+  /** Begins a pooled operation; false if it must wait for an earlier one of its session, or for eviction. Hot. */
   #beginSerially(operation: SerialOperation, { session }: ReplyTarget, isForwarded: boolean, epoch: number): boolean {
     const { self, router, evictor } = this.#options;
     const { key, hash, isWrite } = operation;
@@ -243,7 +243,7 @@ export class KeyRouter {
     body.clearAndShrink();
   }
 
-  /** Whether no operation on a key with this hash is under way or waits, apart from plain writes driven here. Hot. */
+  /** Whether no operation on a key with this hash is in flight or queued, except local plain writes. Hot. */
   #isIdle(hash: number): boolean {
     const { coordinator, forwarder, reads } = this.#options;
     return (
@@ -262,8 +262,8 @@ export class KeyRouter {
   /**
    * Whether an operation may begin at `member` while its session has unanswered operations on the key. Two reads may
    * overlap. A write may follow a write on the same route (both plain or both serial, at the same node), and so may a
-   * serial read. A plain read may not, since other replicas may answer it before they have the write. No write may follow
-   * a read, since a read that is repeated would see it.
+   * serial read. A plain read may not, since other replicas may answer it before they have the write. No write may
+   * follow a read, since a read that is repeated would see it.
    *
    * `isForwarded`: the session belongs to another node, which has already ordered the operations of each client. Hot.
    */
@@ -301,7 +301,7 @@ export class KeyRouter {
   /** End of turn: begins the waiting operations that are no longer blocked. */
   flush(): void {
     for (const line of this.#lines.all()) {
-      // Take it out of the line first: a read that begins may find its key serial, and rejoin the line at the front.
+      // Dequeue it first: a read that begins may find its key serial, and rejoin the queue at the front.
       let next = line.waiting.shift();
       while (next?.begin() === true) {
         next.target.trace?.mark('begun');
@@ -333,7 +333,7 @@ export class KeyRouter {
   }
 }
 
-/** Whether this node's replica alone answers a read. With one replica and no pending change it is the quorum. Hot. */
+/** Whether the local replica alone answers a read. A sole replica is a quorum, outside a reconfiguration. Hot. */
 function isLocalRead({ opcode, consistency }: Request, { majority, nextMajority }: ReplicaSet): boolean {
   return opcode !== Opcode.quorumGet && ((majority === 1 && nextMajority === 0) || consistency === Consistency.one);
 }

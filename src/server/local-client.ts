@@ -34,7 +34,7 @@ import { Request } from '../replies/request.js';
 import { SerialOperation } from '../serial/operation.js';
 import type { Operations } from './operations.js';
 
-/** Gets the result of one call. The simulator runs watches without promises, so this is not one. */
+/** Gets the result of one call. It is not a promise, because the simulator runs watches without promises. */
 export interface Receiver<Result> {
   readonly resolve: (result: Result) => void;
   readonly reject: (error: MemDbError) => void;
@@ -92,8 +92,8 @@ export class LocalClient implements ReplyTarget {
   }
 
   /**
-   * Reads one replica for a read-modify-write, behind all earlier operations of the session on the key. If this node can
-   * answer at once, `receiver` is called before the method returns.
+   * Reads one replica for a read-modify-write, after all earlier operations of the session on the key. If this node
+   * can answer at once, `receiver` is called before the method returns.
    */
   getBeforeWrite(key: Uint8Array, receiver: Receiver<KeyContent>): void {
     const { out } = this;

@@ -17,7 +17,7 @@ const KEY_AT = 4;
 /**
  * Hashes the keys of pipelined requests before the first is handled, and has the store prefetch them all into the
  * processor's cache. A lookup costs two to four cache misses in sequence; this way those of 64 requests overlap. It
- * only affects speed, and ignores malformed frames. Hot: `bench -- speed` watches it.
+ * only affects speed, and ignores malformed frames. Hot: `bench -- speed` measures it.
  */
 export class Lookahead {
   readonly #replication: () => Warmable | undefined;
@@ -27,7 +27,7 @@ export class Lookahead {
     this.#replication = replication;
   }
 
-  /** Looks at the frames in `bytes[start, end)`; returns the offset of the first one that it did not look at. */
+  /** Prefetches the keys of the frames in `bytes[start, end)`; returns the offset of the first frame not examined. */
   look(bytes: Uint8Array, view: DataView, start: number, end: number): number {
     const replication = this.#replication();
     if (replication?.worthWarming !== true) return end;
@@ -40,7 +40,7 @@ export class Lookahead {
       const next = at + view.getUint32(at, true) + 4;
       if (next > end || next < at + FRAME_HEADER_BYTES) break;
       const opcode = frameOpcode(view, at);
-      // The operations whose key stands at the same place; a batch warms nothing.
+      // These operations have their key at the same offset. Batches are not prefetched.
       if ((opcode >= Opcode.get && opcode <= Opcode.contains) || opcode === Opcode.cas || opcode === Opcode.change) {
         const body = at + FRAME_HEADER_BYTES;
         const keyLength = view.getUint16(body + KEY_LENGTH_AT, true);

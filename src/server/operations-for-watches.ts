@@ -47,7 +47,7 @@ export class OperationsForWatches implements WatchReads {
       },
     });
     let missing = names.length;
-    /** Without a version the read has failed, or its value did not fit. */
+    /** `version` is undefined if the read failed, or its value did not fit. */
     const end = (name: NameRead, version: WatchedVersion | undefined): void => {
       if (version === undefined) name.hasFailed = client.saturation === undefined;
       else {

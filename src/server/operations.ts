@@ -44,7 +44,7 @@ export interface OperationsOptions {
   readonly clock: Clock;
   readonly telemetry: Telemetry;
   readonly operationLog: OperationLog;
-  /** Undefined until the cluster is founded. */
+  /** Undefined until the cluster is bootstrapped. */
   readonly replication: () => ReplicationComponents | undefined;
   readonly watches: () => Watches | undefined;
   readonly limits: () => RequestLimits;
@@ -90,7 +90,7 @@ export class Operations {
       : replication.serial.coordinator.pending + replication.forwarder.serialInFlight;
   }
 
-  /** Whether a write can carry any deadline to every node that is connected. */
+  /** Whether every connected node accepts writes with an absolute expiry. */
   get carriesExpiry(): boolean {
     return this.#options.replication()?.forwarder.carriesExpiry !== false;
   }
@@ -217,14 +217,14 @@ export class Operations {
       if (target.trace !== undefined) replication.traces.followWrite(target.trace, set);
       return undefined;
     }
-    // With a single replica and no pending change, a local read is a quorum read.
+    // With a single replica and no pending reconfiguration, a local read is a quorum read.
     const isAlone = set.majority === 1 && set.nextMajority === 0 && set.members.length === 1;
     if (isAlone || consistency === Consistency.one) reads.readHere(request);
     else reads.read(request);
     return undefined;
   }
 
-  /** A page of a scan, whose place and prefix stand in `bytes[start, end)`. Throws ProtocolError. */
+  /** Serves a page of a scan, whose position and prefix are in `bytes[start, end)`. Throws ProtocolError. */
   scan(request: Request, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     this.metrics.count(request.opcode, 0);
     const replication = this.#options.replication();
@@ -239,7 +239,7 @@ export class Operations {
     else replication.scans.scanCandidates(request, place, prefix);
   }
 
-  /** Asks for the changes since a token; the answer may wait for one. */
+  /** Long-polls for the changes since a token. */
   watch(request: Request, asked: WatchRequest): void {
     const watches = this.#options.watches();
     if (watches === undefined) this.refuse(request, NOT_BOOTSTRAPPED);

@@ -55,12 +55,12 @@ export interface PeerRequestsOptions {
   readonly clientRequests: ClientRequests;
   readonly operations: Operations;
   readonly bootstrap: Bootstrap;
-  /** Undefined until the cluster is founded. */
+  /** Undefined until the cluster is bootstrapped. */
   readonly epochs: () => Epochs | undefined;
   readonly transfers: () => Transfers | undefined;
-  /** 0 until the cluster is founded and has admitted this node. No request about data is answered before. */
+  /** 0 until the cluster is bootstrapped and has admitted this node. No request about data is answered before. */
   readonly epoch: () => number;
-  /** Number of the member with that UUID; 0 if it is no member. */
+  /** Number of the member with that UUID; 0 if it is not a member. */
   readonly numberOf: (uuid: string) => number;
   readonly membership: () => Membership | undefined;
   /** Undefined until this node is admitted. */
@@ -193,7 +193,7 @@ export class PeerRequests {
     return told;
   }
 
-  /** While a long frame of a peer arrives slowly, sends an unrequested `ping` reply as a sign of life. */
+  /** While a long frame of a peer arrives slowly, sends an unrequested `ping` reply as a keep-alive. */
   onSlowFrame(session: Session): void {
     session.inflight++;
     this.#options.replies.body(session, Opcode.ping, 0, 0, NO_BYTES);

@@ -17,15 +17,15 @@ export interface ReconfigurationRequestsOptions {
   readonly replies: Replies;
   /** Undefined until this node belongs to a cluster. */
   readonly reconfigurer: () => Reconfigurer | undefined;
-  /** Number of the member with that UUID; 0 if it is no member. */
+  /** Number of the member with that UUID; 0 if it is not a member. */
   readonly numberOf: (uuid: string) => number;
-  /** Describes what a change would move. Throws `RangeError` with the reason if the change is refused. */
+  /** Describes what a reconfiguration would move. Throws `RangeError` with the reason if it is refused. */
   readonly preview: (request: WireRequest) => object;
 }
 
 /**
- * Answers requests to change the cluster. A new node may ask for its own join, and a member may pass on any change that
- * it was asked for. Everything else needs the key of an administrator.
+ * Answers reconfiguration requests. A new node may request its own join, and a member may forward any request that it
+ * received. Everything else needs the key of an administrator.
  */
 export class ReconfigurationRequests {
   readonly #options: ReconfigurationRequestsOptions;

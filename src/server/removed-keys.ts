@@ -12,12 +12,12 @@ export const KEY_REMOVED: ReplyError = refusal(
 );
 
 /**
- * How long another node keeps its connection. It dials anew when it finds the key gone from its own file, one link at a
- * time. If all its peers closed at once instead, it would lose its quorum for a moment in every rotation.
+ * Grace period for a peer whose key was removed. It redials, one link at a time, once its own keys file lacks the key.
+ * If all its peers closed at once instead, it would lose its quorum for a moment in every rotation.
  */
 const PEER_GRACE_MS = 3000;
 
-/** Ends the connections whose key was removed from the keys file, or has another secret or role there now. */
+/** Closes the connections whose authentication key was removed from the keys file, or got a new secret or role. */
 export class RemovedKeys {
   readonly #replies: Replies;
   readonly #telemetry: Telemetry;

@@ -74,8 +74,8 @@ export interface ReplicationComponentsOptions {
 }
 
 /**
- * Creates the parts of a node that handle data (plain writes and reads, counters, serial keys, scans, comparison, and a
- * stream to every other member) and wires them together. It passes events on to them: epochs, links, replies of peers,
+ * Creates the parts of a node that handle data (plain writes and reads, counters, serial keys, scans, anti-entropy, and
+ * a stream to every other member) and wires them together. It passes events on to them: epochs, links, peer replies,
  * syncs and timers. Requests of clients enter through `Operations`.
  */
 export class ReplicationComponents {
@@ -172,7 +172,7 @@ export class ReplicationComponents {
     this.#saveCursors();
   }
 
-  /** An epoch is about to be logged after `lsn`. First logs the stream positions that a restart in it will need. */
+  /** Called before an epoch is logged after `lsn`. Logs the stream positions that a restart in that epoch needs. */
   onLogging(next: WireTopology, lsn: number): void {
     const oldest = new Map<number, number>();
     this.writes.noteOldest(oldest);
@@ -181,9 +181,9 @@ export class ReplicationComponents {
   }
 
   /**
-   * An epoch is in force; links to its members exist already. Every quorum operation under way starts again under it,
-   * and keeps its stamp (docs/design/membership.md#epochs). A node that the epoch does not name stops coordinating: no
-   * replica compares with it any more, so a deletion that is newer than its writes may be purged already
+   * Switches to a new epoch; links to its members exist already. Every quorum operation in flight restarts in it, and
+   * keeps its stamp (docs/design/membership.md#epochs). A node that is not in the epoch stops coordinating: no replica
+   * runs anti-entropy with it any more, so a deletion that is newer than its writes may be purged already
    * (test/node/departure.sim.test.ts).
    */
   onEpoch(topology: WireTopology): void {
@@ -227,7 +227,7 @@ export class ReplicationComponents {
     return this.streams[member]?.cursor ?? 0;
   }
 
-  /** Whether a write, a round or an add to a counter is under way here in the partition. */
+  /** Whether a write, a round or an add to a counter is in flight here in the partition. */
   hasPendingIn(partition: number): boolean {
     const { writes, counters, serial } = this;
     const hasRound = serial.coordinator.oldestIn(partition) !== undefined;
@@ -421,7 +421,7 @@ export class ReplicationComponents {
     }
   }
 
-  /** The gauges vanish when the peer is no member any more, or alerts about it would never end. */
+  /** The gauges vanish when the peer is no longer a member, or alerts about it would never end. */
   #measure(peer: number): void {
     const { telemetry } = this.#options;
     const labels = { peer };
@@ -479,7 +479,7 @@ export class ReplicationComponents {
   };
 }
 
-/** Whether a record is a proposal as it travels on the streams, and no promise or copy. */
+/** Whether a record is a proposal for the replication streams, and not a bare promise or a relayed state. */
 function isProposal(view: DataView, { kind, offset }: LogCursor): boolean {
   const head = isConsensus(kind) ? headAt(view, offset) : undefined;
   return head?.isVote === true && head.promisesNext;

@@ -31,7 +31,7 @@ import type { HandshakeQueue } from './handshake-queue.js';
 /** A frame up to this size that exceeds the limits is skipped and refused. A longer one closes the connection. */
 const SKIPPED_FRAME_BYTES_MAX: number = maxFrameBytes(KEY_BYTES_HARD_MAX, VALUE_BYTES_HARD_MAX);
 
-/** Refusals of a handshake that are no failures of authentication. */
+/** Handshake refusals that are not authentication failures. */
 const PROVEN_REFUSALS: ReadonlySet<ErrorCodeName> = new Set(['duplicate-node', 'same-node', 'overloaded']);
 
 export type SessionState =
@@ -48,11 +48,11 @@ export interface SessionContext {
   readonly maxFrameBytes: (role: number) => number;
   /** A request of an authenticated peer. Throws `ProtocolError` when it is malformed. */
   readonly onRequest: (session: Session, bytes: Uint8Array, view: DataView, start: number, end: number) => void;
-  /** Shows buffered requests before they are handled; returns how far it looked (see `FrameReader`). */
+  /** Previews buffered requests before they are handled; returns the offset it reached (see `FrameReader`). */
   readonly onAhead: (session: Session, bytes: Uint8Array, view: DataView, start: number, end: number) => number;
-  /** A request too long to be read; its header stands at `start`. */
+  /** A request too long to be read; its header is at `start`. */
   readonly onTooLarge: (session: Session, view: DataView, start: number, frameBytes: number) => void;
-  /** A long frame of a peer is arriving slowly, and the peer needs a sign of life. */
+  /** A long frame of a peer is arriving slowly, and the peer needs a keep-alive. */
   readonly onSlowFrame: (session: Session) => void;
   readonly onOpen: (session: Session, peer: ServerHandshakeResult) => void;
   readonly onClosed: (session: Session) => void;
@@ -78,7 +78,7 @@ export class OutgoingPool {
 
 /**
  * One incoming connection: handshake, frames in, replies out, and back-pressure. A peer that does not read its replies
- * is not read from either, and is disconnected when it goes on so.
+ * is not read from either, and is disconnected if that persists.
  */
 export class Session implements ConnectionHandler, ReplyTarget {
   readonly id: number;
@@ -104,7 +104,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
   /** The peer's byte count, received or sent, at the last sweep, and for how many sweeps it has not moved. */
   #progress = 0;
   #quietSweeps = 0;
-  /** When an incomplete frame began, or its sender last got a sign of life; 0 between frames. */
+  /** When an incomplete frame began, or its sender last got a keep-alive; 0 between frames. */
   #cutMs = 0;
   readonly #connection: Connection;
   readonly #context: SessionContext;
@@ -185,7 +185,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
   }
 
   /**
-   * The peer's pings are queued behind its long frame. Without a sign of life it would take this node for dead, close
+   * The peer's pings are queued behind its long frame. Without a keep-alive it would take this node for dead, close
    * the connection, and send the same frame again, for ever.
    */
   #reassure(): void {
@@ -297,13 +297,13 @@ export class Session implements ConnectionHandler, ReplyTarget {
     this.#onHandshake(handshake, hello, new DataView(hello.buffer), 0, hello.length);
   }
 
-  /** The frame is refused and skipped, so that the other requests of the connection go on. */
+  /** The frame is refused and skipped, so that the other requests of the connection continue. */
   #onFrameTooLarge(view: DataView, start: number, frameBytes: number): void {
     if (this.#state.kind === 'open') this.#context.onTooLarge(this, view, start, frameBytes);
     else this.#malformed(view, start, `a frame of ${frameBytes} bytes before authentication`);
   }
 
-  /** The bytes at `start` are no frame. A peer that tries TLS is told that this node has none. */
+  /** Closes the connection after a malformed frame. A peer that tries TLS is notified that this node has none. */
   #malformed(view: DataView, start: number, reason: string): void {
     if (this.#state.kind !== 'handshaking' || !beginsTls(view, start)) {
       this.close('warn', 'session-malformed', reason);

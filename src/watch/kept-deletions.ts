@@ -2,13 +2,13 @@ import { DELETIONS_KEPT_SHORT_MS } from '../model/limits.js';
 import type { Store } from '../storage/store.js';
 
 /**
- * Keeps what was deleted or has expired in the last minute from being purged while watchers follow this log, and for a
- * minute after. A watcher that comes back within that time goes on without a gap (docs/design/watch.md#gaps).
+ * Delays the purge of the last minute's tombstones and expired values while watchers follow this log, and for a minute
+ * after. A watcher that comes back within that time resumes without a gap (docs/design/watch.md#gaps).
  */
 export class KeptDeletions {
   readonly #store: Store;
   readonly #keptMs: number;
-  /** Past ends of the log with their times, the oldest first. Empty while the log is not followed. */
+  /** Samples of the log's last LSN over time, the oldest first. Empty while the log is not followed. */
   #marks: { readonly atMs: number; readonly lsn: number }[] = [];
   #followedMs = 0;
 

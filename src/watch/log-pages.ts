@@ -24,10 +24,10 @@ export interface LogPagesOptions {
   readonly limits: WatchLimits;
 }
 
-/** A walk along the log in search of the names that one request asks for. */
+/** A scan of the log for the keys that match one request's prefixes. */
 class Walk {
   readonly cursor: LogCursor;
-  /** Of the name at which the cursor stands. */
+  /** Length of the key or counter name at the cursor. */
   nameLength = 0;
   readonly #request: LogNamesRequest;
   readonly #prefixes: PrefixSet;
@@ -64,7 +64,7 @@ class Walk {
   }
 }
 
-/** A request that is answered once the log has something for it. */
+/** A long poll, answered once the log has a matching record. */
 interface Waiting {
   readonly replyTo: object;
   readonly namespace: number;
@@ -76,14 +76,14 @@ interface Waiting {
 const SWEEP_MS = 250;
 const NO_BYTES = new Uint8Array(0);
 
-/** Tells nodes with watchers which keys this node's log has records of (docs/design/watch.md#logs-name-keys). */
+/** Reports to nodes with watchers which keys have records in this node's log (docs/design/watch.md#logs-name-keys). */
 export class LogPages {
   readonly #options: LogPagesOptions;
   readonly #deletions: KeptDeletions;
   /** Cursors at the ends of recent pages, by LSN. A new cursor would have to walk from the start of its segment. */
   readonly #cursors: Map<number, LogCursor> = new Map();
   #waiting: Waiting[] = [];
-  /** The highest LSN at which this node dropped a partition that it now owns again; cached per epoch. */
+  /** The highest LSN at which this node dropped a partition that it now replicates again; cached per epoch. */
   #dropped = { epoch: 0, lsn: 0 };
   #timer: Timer | undefined;
 
@@ -92,7 +92,7 @@ export class LogPages {
     this.#deletions = new KeptDeletions(options.store, options.limits.deletionsKeptMs);
   }
 
-  /** Calls `done` with the body of the reply, in this turn or a later one. `asker` identifies the connection. */
+  /** Calls `done` with the body of the reply, in this turn or a later one. `replyTo` identifies the connection. */
   answer(replyTo: object, request: LogNamesRequest, done: (body: Uint8Array) => void): void {
     const { turn, timers, limits } = this.#options;
     const { namespace } = request;
@@ -108,7 +108,7 @@ export class LogPages {
     else this.#waiting.push({ replyTo, namespace, walk, untilMs: turn.nowMs + LOG_WAIT_MS, done });
   }
 
-  /** The log has grown. */
+  /** Answers the long polls that new log records match. */
   onDurable(): void {
     if (this.#waiting.length !== 0) this.#answerWaiting(({ walk }) => walk.next() || walk.isLong);
   }
@@ -144,7 +144,7 @@ export class LogPages {
   #erasedLsn(namespace: number): number {
     const { store, sets } = this.#options;
     if (this.#dropped.epoch !== sets.epoch) {
-      // A replica never drops anything, so this stays as it is all through an epoch.
+      // A node never drops a partition that it replicates, so this is constant during an epoch.
       let lsn = 0;
       for (let partition = 0; partition < sets.partitions; partition++) {
         if (sets.ofPartition(partition).coordinates) lsn = Math.max(lsn, store.droppedLsn(partition));

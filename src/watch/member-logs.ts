@@ -29,7 +29,7 @@ export interface MemberLogsOptions {
   readonly reachable: (member: number) => boolean;
 }
 
-/** What is asked of the logs of `members`: each from its own position on. */
+/** A query of the logs of `members`, each from its own position in `after`. */
 export interface LogsRequest extends Pick<LogNamesRequest, 'namespace' | 'prefixes'> {
   readonly members: readonly number[];
   readonly after: readonly number[];
@@ -42,7 +42,7 @@ interface Asked {
   readonly done: (page: LogNames | undefined) => void;
 }
 
-/** Asks the logs of all members, that of this node too, which keys they have records of. */
+/** Queries the logs of all members, including this node, for the keys that have new records. */
 export class MemberLogs {
   readonly #options: MemberLogsOptions;
   /** By correlation id. */
@@ -55,14 +55,14 @@ export class MemberLogs {
     this.#options = options;
   }
 
-  /** A connected member of a release whose log cannot be followed; undefined where there is none. */
+  /** A connected member whose release does not support watches; undefined if there is none. */
   get olderMember(): number | undefined {
     return this.#options.links.find((link) => link?.isUp === true && (link.features & Feature.watch) === 0)?.number;
   }
 
   /**
-   * Calls `done` with a page for each member, undefined for those that cannot be asked. Once more than half of them
-   * have answered, the others are waited for until `LOG_PATIENCE_MS` are over.
+   * Calls `done` with a page for each member, undefined for those that have not answered. Waits for all members, but
+   * after `LOG_PATIENCE_MS` only for a majority.
    */
   pages({ namespace, prefixes, members, after }: LogsRequest, done: (pages: (LogNames | undefined)[]) => void): void {
     const { timers } = this.#options;
@@ -96,7 +96,7 @@ export class MemberLogs {
     }
   }
 
-  /** Calls `wake` whenever one of the logs has a matching record, or has waited `LOG_WAIT_MS` in vain. */
+  /** Calls `wake` whenever one of the logs has a matching record, or its long poll times out (`LOG_WAIT_MS`). */
   wait({ namespace, prefixes, members, after }: LogsRequest, wake: () => void): void {
     for (const [index, member] of members.entries()) {
       this.#ask(member, { namespace, prefixes, afterLsn: after[index], waits: true }, wake);
@@ -122,7 +122,7 @@ export class MemberLogs {
     for (const [, { waits, done }] of lost) if (!waits) done(undefined);
   }
 
-  /** False where the member cannot be asked now. */
+  /** Sends the request; false if the member cannot be queried now. */
   #ask(member: number, request: LogNamesRequest, done: Asked['done']): boolean {
     const { self, pages, links, reachable } = this.#options;
     const { waits } = request;

@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import { LOG_PREFIXES_MAX } from '@memdb/protocol';
 
-/** Longer prefixes are cut on their way to other nodes: a request stays below 17 KiB. */
+/** Longer prefixes are truncated in requests to other nodes, so that a request stays below 17 KiB. */
 const PREFIX_BYTES_MAX = 64;
 
 /**

@@ -11,7 +11,7 @@ interface Place {
   last: number;
 }
 
-/** A key that pages name. */
+/** A key that appears in at least one page. */
 interface Name extends NameRead {
   readonly places: Place[];
   /** The groups of watchers whose prefix matches it. */
@@ -19,22 +19,22 @@ interface Name extends NameRead {
   isQueued: boolean;
 }
 
-/** The watchers of one prefix, and the names with it. */
+/** The watchers of one prefix, and the keys that match it. */
 interface Audience {
   /** By log: the lowest position of these watchers. */
   readonly lowest: number[];
   readonly names: Name[];
 }
 
-/** What a step has for one watcher. */
+/** The result of a step for one watcher. */
 export type Outcome =
-  /** Changes may have been missed. The watcher goes on from the ends of the logs. */
+  /** Changes may have been missed. The watcher continues from the ends of the logs. */
   | { readonly kind: 'gap'; readonly positions: Positions }
   | {
       readonly kind: 'told';
       readonly positions: Positions;
       readonly versions: readonly NameRead[];
-      /** A key that the watcher still has to hear of could not be read at quorum. */
+      /** A key that the watcher has not received yet could not be read at quorum. */
       readonly isStuck: boolean;
       /** The watcher has reached the ends of all logs that answered. */
       readonly isAtEnd: boolean;
@@ -43,14 +43,14 @@ export type Outcome =
 const WAVE_GROWTH = 8;
 
 /**
- * One step of all watchers that wait: the keys that the pages of the logs name are read at quorum, each of them once,
- * and each watcher is told those above its own positions. The listing counts as one more log.
+ * One step for all waiting watchers: each key in the logs' pages is read once at quorum, and each watcher receives
+ * those above its own positions. The listing (the initial scan of existing keys) counts as one more log.
  *
  * Invariants (docs/design/watch.md#positions): a position passes a record only with a version that was read after the
- * page of that record was made. Every read begins after the request that it answers has come.
+ * page of that record was made. Every read begins after the request that it answers has arrived.
  */
 export class Step {
-  /** The versions that were read, as they stand in replies. */
+  /** The versions that were read, encoded as in replies. */
   readonly versions: OutgoingBuffer = new OutgoingBuffer();
   readonly #after: Positions;
   readonly #logs: readonly (LogNames | undefined)[];
@@ -61,7 +61,7 @@ export class Step {
   /** In the order in which they are read. */
   readonly #queue: Name[] = [];
 
-  /** The pages begin behind the positions `after`. */
+  /** `after` has the positions after which the pages begin. */
   constructor(
     watchers: readonly Watcher[],
     after: Positions,
@@ -137,7 +137,7 @@ export class Step {
     return this.#logs.some(isLost) ? undefined : positions;
   }
 
-  /** Positions at the ends of the logs, and at the start of the listing. A silent log keeps its position, if any. */
+  /** Positions at the ends of the logs, and at the start of the listing. A log without a page keeps its position. */
   #ends({ positions, request }: Watcher): Positions {
     const ends = this.#logs.map((page, log) => page?.endLsn ?? positions?.[log] ?? UNHEARD);
     return [...ends, request.isFromNow && request.token.length === 0 ? LISTED : 0];
@@ -156,7 +156,7 @@ export class Step {
     }
   }
 
-  /** The names of a page that some watcher has yet to be told of, in the order of their first records. */
+  /** The keys in a page that some watcher has not received yet, in the order of their first records. */
   #gather({ names, lsns }: ListedPage, log: number): Name[] {
     const named: Name[] = [];
     for (let index = 0; index < names.length; index++) {

@@ -31,7 +31,7 @@ export interface WatchLoopOptions {
 
 /**
  * Runs one step after the other for the watchers that wait (docs/design/watch.md#steps). A watcher is part of one step
- * at a time, so the versions that it is told of a key were read one after the other.
+ * at a time, so the versions of a key that it receives were read in sequence.
  */
 export class WatchLoop {
   readonly waiting: Set<Watcher> = new Set();
@@ -40,7 +40,7 @@ export class WatchLoop {
   /** The number of the latest step. Callbacks of earlier steps are ignored. */
   #number = 0;
   #isStepping = false;
-  /** Another step is to follow the one under way. */
+  /** Another step is to follow the one in progress. */
   #isWanted = false;
   /** The last step began at the lowest positions, and did not bring all watchers to the ends of the logs. */
   #hasLeftSome = false;
@@ -73,7 +73,7 @@ export class WatchLoop {
     if (this.waiting.size !== 0 && nowMs - this.#endedMs >= WATCH_IDLE_MS) this.#want();
   }
 
-  /** Gives up the step under way, and returns the watchers. */
+  /** Aborts the step in progress, and removes and returns all watchers. */
   clear(): Watcher[] {
     const watchers = [...this.waiting];
     this.waiting.clear();
@@ -124,7 +124,7 @@ export class WatchLoop {
     });
   }
 
-  /** Asks from `from`, or from the lowest positions of all. If no watcher has any, logs only tell where they end. */
+  /** Queries from `from`, or from the watchers' lowest positions. Without any, the logs only report their ends. */
   #requestOf(watchers: readonly Watcher[], from?: Positions): LogsRequest {
     const { members } = this.#options.answers.tokens;
     const lowest = Array.from({ length: members.length + 1 }, () => LISTED);
@@ -171,7 +171,7 @@ export class WatchLoop {
     else this.#wait(pages);
   }
 
-  /** The next step begins when one of the logs that have answered has news. */
+  /** Long-polls the logs that have answered. The next step begins when one of them has a matching record. */
   #wait(pages: readonly unknown[]): void {
     const number = this.#number;
     const { namespace, prefixes, members, after } = this.#requestOf([...this.waiting]);

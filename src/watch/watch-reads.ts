@@ -1,6 +1,6 @@
 import type { OutgoingBuffer } from '@memdb/protocol';
 
-/** A page of key names, from a log or from the listing. */
+/** A page of key names, from a log or from the listing (the initial scan of existing keys). */
 export interface ListedPage {
   readonly names: readonly string[];
   /** The position of each name: its LSN, or its place in the listing. */
@@ -12,7 +12,7 @@ export interface ListedPage {
 export interface NameRead {
   /** The `byteText` of the key. */
   readonly name: string;
-  /** Where its version stands in the buffer of the step; `end` is 0 while it has none. */
+  /** Where its version is stored in the step's buffer; `end` is 0 while it has none. */
   start: number;
   end: number;
   /** No quorum answered. */

@@ -18,7 +18,7 @@ import type { Watcher } from './watcher.js';
  * is raised just before each reply lowers it.
  */
 export class WatchReplies {
-  /** For the replicas in the epoch in force. */
+  /** For the replica assignment of the current epoch. */
   tokens: WatchTokens;
   readonly #replies: Replies;
   readonly #turn: Turn;
@@ -31,7 +31,7 @@ export class WatchReplies {
     this.#gaps = gaps;
   }
 
-  /** Answers a watcher that was moved to the ends of the logs. That is a gap, unless it was to begin there. */
+  /** Answers a watcher that was moved to the ends of the logs. That is a gap, unless it asked to start there. */
   begin(watcher: Watcher): void {
     if (watcher.request.token.length !== 0) this.#gaps.value++;
     this.#writeHead(watcher, watcher.isListing, 0);

@@ -1,8 +1,8 @@
 import { keyHash, readCounter, viewOf, type WatchRequest, type WireTopology, writeCounter } from '@memdb/protocol';
 
 /**
- * How far a watcher has been told: one LSN for each log that is followed, and last how far the listing has come.
- * Everything at or below a position has been told.
+ * A watcher's progress: one LSN for each followed log, then its position in the listing (the initial scan of existing
+ * keys). Everything at or below a position has been delivered.
  */
 export type Positions = readonly number[];
 
@@ -10,7 +10,8 @@ export type Positions = readonly number[];
 export const LISTED: number = Number.MAX_SAFE_INTEGER;
 
 /**
- * The position in a log that was away when the watch began. It lies beyond the end, so the return of that log is a gap.
+ * The position in a log that was unreachable when the watch began. It is beyond the end, so that log's return causes a
+ * gap.
  */
 export const UNHEARD: number = Number.MAX_SAFE_INTEGER;
 
@@ -32,11 +33,11 @@ function positionsIn(token: Uint8Array): number[] {
 }
 
 /**
- * Encodes and decodes tokens for one assignment of partitions to replicas. A token has a hash of its scope: the cluster,
- * the replicas, the prefix and the namespace. If that hash differs, the watch goes on with a gap.
+ * Encodes and decodes tokens for one assignment of partitions to replicas. A token has a hash of its scope: the
+ * cluster, the replicas, the prefix and the namespace. If that hash differs, the watch continues with a gap.
  */
 export class WatchTokens {
-  /** Numbers of the members whose logs are followed, in the order of the positions: all that own a partition. */
+  /** Numbers of the members whose logs are followed, in the order of the positions: all that hold a replica. */
   readonly members: readonly number[];
   readonly #seeds: readonly number[];
 

@@ -2,7 +2,7 @@ import { byteText, type WatchRequest } from '@memdb/protocol';
 import type { ReplyTarget } from '../replies/replies.js';
 import { LISTED, type Positions } from './watch-tokens.js';
 
-/** One request for changes that waits for its answer. Nothing else of a watch is kept on a node. */
+/** One pending watch request (a long poll). A node keeps no other state for a watch. */
 export class Watcher {
   readonly request: WatchRequest;
   /** The `byteText` of its prefix. */
@@ -12,7 +12,7 @@ export class Watcher {
   /** Monotonic times: from `untilMs` on it is answered even without a change, and by `deadlineMs` in any case. */
   untilMs = 0;
   deadlineMs = 0;
-  /** Undefined without a valid token: the watch begins, or goes on with a gap. */
+  /** Undefined without a valid token: the watch begins, or continues with a gap. */
   positions: Positions | undefined;
   /** Whether it was part of a step that has ended. */
   hasStepped = false;

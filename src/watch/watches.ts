@@ -29,7 +29,7 @@ export class Watches {
   readonly logs: MemberLogs;
   readonly #options: WatchesOptions;
   readonly #answers: WatchReplies;
-  /** Two per namespace, so that slow pages of a listing do not hold up the watchers that list nothing. */
+  /** Two per namespace, so that slow pages of a listing do not delay the watchers that are past theirs. */
   readonly #loops: readonly WatchLoop[];
   /** Memory of the waiting watchers: recounted at each sweep, and raised for each new one. */
   #bytes = 0;
@@ -54,7 +54,7 @@ export class Watches {
     return this.#loops.reduce((sum, { waiting }) => sum + waiting.size, 0);
   }
 
-  /** A client asks what has changed. */
+  /** Handles a client's long poll for changes. */
   watch({ target, correlation, deadlineMs }: ReplyContext, request: WatchRequest): void {
     const { turn, timers } = this.#options;
     const watcher = new Watcher(request, target, correlation);
@@ -72,7 +72,7 @@ export class Watches {
     this.#timer ??= timers.start(WATCH_SWEEP_MS, this.#sweep);
   }
 
-  /** Another epoch is in force. If it has other replicas, the positions of all watchers become invalid. */
+  /** Called on a new epoch. If it assigns replicas differently, the positions of all watchers become invalid. */
   onEpoch(topology: WireTopology): void {
     const tokens = new WatchTokens(topology);
     if (tokens.isSameAs(this.#answers.tokens)) return;
@@ -80,7 +80,7 @@ export class Watches {
     for (const watcher of this.#loops.flatMap((loop) => loop.clear())) this.#add(watcher);
   }
 
-  /** The node stops: its watchers go on at another one. */
+  /** Fails all watchers when the node stops. Their clients resume at another node. */
   refuseAll(error: ReplyError): void {
     for (const watcher of this.#loops.flatMap((loop) => loop.clear())) this.#answers.fail(watcher, error);
   }

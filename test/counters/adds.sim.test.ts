@@ -47,7 +47,7 @@ class Counting {
   }
 }
 
-test('what every node adds, every node counts', (t) => {
+test('adds made at any node are counted by reads at every node', (t) => {
   for (const durability of ['sync', 'interval', 'none'] as const) {
     const counting = new Counting(1, { durability });
     for (const [index, node] of ['n1', 'n2', 'n3', 'n2'].entries()) {
@@ -62,7 +62,7 @@ test('what every node adds, every node counts', (t) => {
   }
 });
 
-test('an add goes on with one live replica, and reaches the others when they come back', (t) => {
+test('an add succeeds with one live replica, and reaches the others when they come back', (t) => {
   const counting = new Counting(2);
   const { cluster } = counting;
   counting.add('n1', 1n, LEVEL.all);
@@ -94,13 +94,13 @@ test('an add acknowledged by one replica survives a power cut of all of them at 
   }
 });
 
-test('a node that holds no replica passes adds and reads on', (t) => {
+test('a node that is not a replica forwards counter adds and reads', (t) => {
   const counting = new Counting(4, { nodes: 5 });
   for (const node of counting.cluster.names) t.is(counting.add(node, 1n, LEVEL.quorum).error, undefined);
   for (const node of counting.cluster.names) t.is(counting.get(node).number, 5n);
 });
 
-test('an add that would leave the 64-bit range is refused, and what several nodes led beyond is no wrapped value', (t) => {
+test('an add that would leave the 64-bit range is refused, and an overflow by concurrent adds does not wrap', (t) => {
   const counting = new Counting(5);
   const { cluster, world } = counting;
   t.is(counting.add('n1', VALUE_MAX, LEVEL.all).error, undefined);
@@ -111,7 +111,7 @@ test('an add that would leave the 64-bit range is refused, and what several node
   t.is(counting.get('n1').number, -VALUE_MAX - 1n);
   t.like(counting.add('n1', -1n).error, { code: 'counter-overflow' });
   t.is(counting.add('n3', VALUE_MAX, LEVEL.all).error, undefined);
-  // Two that know nothing of each other.
+  // Two adds on opposite sides of a network partition.
   for (const name of ['n2', 'n3']) world.cut('n1', name);
   counting.rest(5000);
   t.is(counting.add('n1', VALUE_MAX).error, undefined);
@@ -124,7 +124,7 @@ test('an add that would leave the 64-bit range is refused, and what several node
   t.is(cluster.fatal.size, 0);
 });
 
-test('the client library counts, at each level, and says what is no amount', async (t) => {
+test('the client library adds at each consistency level, and rejects invalid amounts', async (t) => {
   const counting = new Counting(7);
   const { world, cluster } = counting;
   const db = createClient({
@@ -156,7 +156,7 @@ test('the client library counts, at each level, and says what is no amount', asy
   await t.throwsAsync(settled(db.counter('').get()), { code: 'key-empty' });
 });
 
-test('unknown levels, and a serial add without an id, are refused by name', (t) => {
+test('an add with an unknown consistency, or a serial add without an id, is refused with a specific error', (t) => {
   const counting = new Counting(6);
   t.like(counting.add('n1', 1n, LEVEL.serial).error, { code: 'bad-request', outcome: 'not-applied' });
   t.like(counting.add('n1', 1n, 5).error, { code: 'bad-request' });
@@ -165,7 +165,7 @@ test('unknown levels, and a serial add without an id, are refused by name', (t) 
   t.like(counting.add('n1', 1n, LEVEL.one, 'x'.repeat(5000)).error, { code: 'key-too-large' });
 });
 
-test('a node that has added 2^64 in all says that this is the reason, and not the value', (t) => {
+test('a node whose adds to a counter total 2^64 reports that limit, not an overflow of the value', (t) => {
   const counting = new Counting(8);
   for (let round = 0; round < 2; round++) {
     t.is(counting.add('n1', VALUE_MAX, LEVEL.all).error, undefined);

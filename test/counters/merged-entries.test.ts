@@ -12,7 +12,7 @@ const SUM_MAX = 2n ** 64n - 1n;
 const high = (value: bigint): number => Number(value >> 32n);
 const low = (value: bigint): number => Number(value & 0xffffffffn);
 
-/** Sums near where halves carry over, and at the ends of the range. */
+/** Sums near the carry between the 32-bit halves, and at the ends of the range. */
 const sum = fc.oneof(
   fc.bigInt({ min: 0n, max: SUM_MAX }),
   fc
@@ -29,7 +29,7 @@ function listOf(entries: readonly (readonly [bigint, bigint])[]): CounterEntryLi
   return list;
 }
 
-test('a sum of entries is what bigints say, in range or beyond it, and so is whether an add may be taken', (t) => {
+test('the sum of counter entries and its overflow check match bigint arithmetic, in range or beyond it', (t) => {
   const property = fc.property(
     fc.array(fc.tuple(sum, sum), { maxLength: 12 }),
     amounts,
@@ -52,7 +52,7 @@ test('a sum of entries is what bigints say, in range or beyond it, and so is whe
   fc.assert(property, { numRuns: 400 });
 });
 
-test('raising an entry adds to one of its sums, and refuses what 64 bits do not hold', (t) => {
+test('raising an entry adds to one of its sums, and refuses a 64-bit overflow', (t) => {
   const property = fc.property(sum, sum, amounts, fc.boolean(), (added, subtracted, amount, subtracts) => {
     const list = listOf([[added, subtracted]]);
     const raised = raise(list, 0, 9, high(amount), low(amount), subtracts);
@@ -65,7 +65,7 @@ test('raising an entry adds to one of its sums, and refuses what 64 bits do not 
   fc.assert(property, { numRuns: 400 });
 });
 
-/** What each of some nodes added and subtracted, one after the other: only sums that grow. */
+/** One node's sequence of adds and subtractions, so that both of its sums only grow. */
 const history = fc.array(fc.tuple(fc.nat(9), fc.boolean()), { minLength: 1, maxLength: 6 });
 const histories = fc.array(history, { minLength: 1, maxLength: 4 });
 
@@ -103,7 +103,7 @@ test('merging is commutative, associative and idempotent, and takes the larger o
     fc.infiniteStream(fc.nat()),
     (all, picks, order) => {
       const states = statesOf(all);
-      // What each replica holds: of each entry some state, or none.
+      // Each replica holds some state of each entry, or none.
       const replicas = picks.map((pick) =>
         states.flatMap((ofNode, index) => {
           const at = pick[index] % (ofNode.length + 1);
@@ -127,7 +127,7 @@ test('merging is commutative, associative and idempotent, and takes the larger o
         [shuffled[to], shuffled[from]] = [shuffled[from], shuffled[to]];
       }
       for (const [index, replica] of shuffled) again.add(toList(replica), 1 << index);
-      // Two merged on their own first.
+      // Associativity: merge two of them separately first.
       const left = new MergedEntries();
       for (const replica of replicas.slice(0, 2)) left.add(toList(replica), 1);
       const right = new MergedEntries();
@@ -181,7 +181,7 @@ test('three stores that count, send each other their logs, crash and drop partit
           peer.world.settle();
           break;
         case 'resend':
-          // Late, and again, from the middle of the log on.
+          // A late, duplicate delivery of the second half of the log.
           peer.catchUp(store, Math.floor(store.world.store.lastLsn / 2));
           peer.world.settle();
           break;
@@ -189,7 +189,7 @@ test('three stores that count, send each other their logs, crash and drop partit
           store.restart(amount > 0);
           break;
         case 'drop': {
-          // The peer holds it all first: then the partition moves on, and may come back.
+          // The peer catches up first. Then the partition moves away, and may come back.
           peer.catchUp(store);
           peer.world.settle();
           let dropped = false;

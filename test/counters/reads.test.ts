@@ -21,7 +21,7 @@ const PARTITIONS = 16;
 const NAME = Buffer.from('hits');
 const HASH = 1;
 
-/** Another replica, and what it was asked. */
+/** Another replica, and the requests that it received. */
 class Replica {
   isUp = true;
   readonly out: OutgoingBuffer = new OutgoingBuffer();
@@ -38,7 +38,7 @@ class Replica {
   }
 }
 
-/** Node 1 reads a counter that nodes 1, 2 and 3 own. */
+/** Node 1 reads a counter whose replicas are nodes 1, 2 and 3. */
 class Reading {
   readonly storage: StorageWorld = new StorageWorld(1);
   readonly replicas: readonly Replica[] = [2, 3].map((number) => new Replica(number));
@@ -84,7 +84,7 @@ class Reading {
     this.reads.read(request);
   }
 
-  /** The replica answers the latest that it was asked. */
+  /** The replica answers its latest request. */
   answer(replica: Replica, entries: CounterEntryList): void {
     const { opcode, id } = replica.asked[replica.asked.length - 1];
     const out = new OutgoingBuffer();
@@ -92,7 +92,7 @@ class Reading {
     this.reads.onReply(replica as unknown as PeerLink, out.bytes, out.view, 0, out.end);
   }
 
-  /** All that stands in this node's log becomes durable. */
+  /** Syncs this node's log. */
   sync(): void {
     this.storage.store.commit();
     this.storage.run();
@@ -111,7 +111,7 @@ function entry(counter: number, added: number): CounterEntryList {
   return list;
 }
 
-test('a node whose log has become durable holds what a counter amounts to only if it has all of it', (t) => {
+test('a counter read counts the local replica as up to date only once it has every merged entry durably', (t) => {
   const reading = new Reading();
   const [second, third] = reading.replicas;
   reading.hold(entry(1, 1));
@@ -123,7 +123,7 @@ test('a node whose log has become durable holds what a counter amounts to only i
   t.is(second.asked.at(-1)?.opcode, Opcode.counterMerge);
   reading.sync();
   t.is(reading.answers, 0);
-  // Node 2 does not answer, so this node keeps the newest entry itself.
+  // Node 2 does not answer, so this node stores the newest entry itself.
   reading.reads.sweep(reading.turn.nowMs);
   t.is(reading.answers, 0);
   reading.sync();

@@ -28,7 +28,7 @@ test('both versions of a conflict are kept as copies, and a deletion has no valu
   t.is(conflict?.atMs, 9);
 });
 
-test('what is kept has a bound in number, bytes and rate, and the newest comes first', (t) => {
+test('the conflict log is bounded in number, bytes and rate, and lists the newest first', (t) => {
   const turn = { nowMs: 0, wallMs: 0 };
   const log = new ConflictLog(turn as Turn);
   let noted = 0;
@@ -47,7 +47,7 @@ test('what is kept has a bound in number, bytes and rate, and the newest comes f
   t.is(list[0]?.winner.valueBytes, 1000);
 });
 
-test('conflicts are forgotten after a day, and the answer says since when none is missing, whatever the wall clock did', (t) => {
+test('conflicts are forgotten after a day, and the list says since when it is complete, despite clock jumps', (t) => {
   const turn = { nowMs: 1000, wallMs: 501_000 };
   const log = new ConflictLog(turn as Turn);
   const at = (nowMs: number): void => {

@@ -76,7 +76,7 @@ function present(session: SimSession, node: string, keys: readonly string[]): nu
   return keys.filter((key) => !session.get(node, key).absent).length;
 }
 
-/** What a node's index holds of a key, with its stamp. */
+/** Describes the version of a key in a node's index, with its stamp. */
 function heldBy(cluster: SimCluster, name: string, key: string): string {
   const { store } = cluster.node(name);
   const bytes = bytesOf(key);
@@ -87,7 +87,7 @@ function heldBy(cluster: SimCluster, name: string, key: string): string {
   return `${kind === RecordKind.value ? 'value' : 'tombstone'} @${counter}/${node}`;
 }
 
-/** Writes, again while the node extends its clock's lease or is full for a moment. */
+/** Writes, and retries while the node extends its clock's lease or is full for a moment. */
 function write(session: SimSession, node: string, key: string, value: string, level: number = LEVEL.quorum): void {
   for (let attempt = 0; attempt < 200; attempt++) {
     const { error } = session.set(node, key, value, level);
@@ -97,7 +97,7 @@ function write(session: SimSession, node: string, key: string, value: string, le
   throw new Error(`${node} takes no write`);
 }
 
-test('lru: keys far beyond max_memory are taken, memory stays within it, and the newest are there', (t) => {
+test('lru: writes far beyond max_memory succeed, memory stays within it, and the newest keys remain', (t) => {
   const { cluster, session } = running(1, { eviction: 'lru', memoryBytesMax: 8 * MiB });
   let most = 0;
   const written = fill(cluster, session, names('key', 12_000), 'x'.repeat(2_000), () => {
@@ -116,7 +116,7 @@ test('lru: keys far beyond max_memory are taken, memory stays within it, and the
   }
 });
 
-test('lru: what is read stays, what is not goes', (t) => {
+test('lru: keys that are read stay, and unread keys are evicted', (t) => {
   const { cluster, session } = running(2, { eviction: 'lru', entriesMax: 600 });
   const read = names('read', 100);
   const idle = names('idle', 100);
@@ -139,7 +139,7 @@ test('an acknowledged write that the evictor did not know of survives, though it
   write(session, 'n2', 'gone', 'old', LEVEL.all);
   for (const name of ['n2', 'n3']) world.cut('n1', name);
   world.run(world.nowMs + 5_000);
-  // n1, alone, runs far ahead with its clock, and evicts what it has not seen used.
+  // Isolated, n1 advances its Lamport clock far ahead, and evicts the keys that it has not seen used.
   for (const key of names('alone', 1_500)) write(session, 'n1', key, 'v', LEVEL.one);
   t.regex(heldBy(cluster, 'n1', 'k'), /tombstone/);
   t.regex(heldBy(cluster, 'n1', 'gone'), /tombstone/);
@@ -149,11 +149,11 @@ test('an acknowledged write that the evictor did not know of survives, though it
   world.heal();
   cluster.awaitReady();
   for (const name of cluster.names) t.is(session.get(name, 'k').value, 'new', name);
-  // Nobody wrote the other one again: gone for one is gone for all, by the first quorum read already.
+  // The other key was not written again, so its eviction on n1 holds for all nodes from the first quorum read on.
   for (const name of cluster.names) t.true(session.get(name, 'gone').absent, name);
 });
 
-test('what was evicted does not come back: replicas agree, and restarts change nothing', (t) => {
+test('evicted keys do not come back: replicas agree, and restarts change nothing', (t) => {
   const { cluster, session, world } = running(4, { eviction: 'lru', entriesMax: 300, partitions: 4 });
   const first = names('first', 300);
   fill(cluster, session, first, 'v');
@@ -171,7 +171,7 @@ test('what was evicted does not come back: replicas agree, and restarts change n
       return held.every((version) => version === held[0]);
     });
   t.true(world.runUntil(() => agree(), world.nowMs + 60_000) || agree());
-  // Long enough for purges, whose floors lie above the stamps of evicted keys.
+  // Long enough for purges, whose watermarks are above the stamps of evicted keys.
   world.run(world.nowMs + 20_000);
   t.true(total(cluster, 'audit_purged_total') > 0);
   for (const name of cluster.names) {
@@ -183,7 +183,7 @@ test('what was evicted does not come back: replicas agree, and restarts change n
   t.true(world.runUntil(() => agree(), world.nowMs + 30_000) || agree());
 });
 
-test('a read finds the last acknowledged write or nothing, never an older one, whatever is evicted, cut or killed', (t) => {
+test('a read finds the last acknowledged write or nothing, never an older one, under evictions and faults', (t) => {
   for (let seed = 200; seed < 206; seed++) {
     const { cluster, session, world } = running(seed, { eviction: 'lru', entriesMax: 40, partitions: 8 });
     const { random } = world;
@@ -217,7 +217,7 @@ test('a read finds the last acknowledged write or nothing, never an older one, w
         const why = `npx ava dist/test/keys/evictor.sim.long.test.js: seed ${seed}, step ${step}, ${key}`;
         if (expected !== undefined && !absent) t.is(value, `${expected.step}`, why);
         if (expected !== undefined && absent) t.true(counter >= expected.stamp, why);
-        // An absent key may answer with a floor, which is no stamp of its own.
+        // An absent key may answer with a purge watermark, which is not the stamp of a write.
         if (absent) continue;
         t.true(counter >= (seen.get(key) ?? 0), why);
         seen.set(key, counter);

@@ -33,14 +33,14 @@ function running(
   return { cluster, world, session: new SimSession(cluster) };
 }
 
-/** Writes, again while the node extends its clock's lease: after a restart anywhere it has to. */
+/** Writes, and retries while the node extends its clock's lease, as it must after any node restarts. */
 function write(session: SimSession, node: string, key: string, value: string, level: number, ttlMs: number): void {
   let reply = session.set(node, key, value, level, ttlMs);
   while (reply.error?.code === 'clock-ahead') reply = session.set(node, key, value, level, ttlMs);
   if (reply.error !== undefined) throw reply.error;
 }
 
-/** What a node holds of a key: its deadline, 0 for none; undefined when it holds no value. */
+/** The expiry of a key on a node, 0 for none; undefined if the node holds no version of it. */
 function deadlineAt(cluster: SimCluster, name: string, key: string): number | undefined {
   const { store } = cluster.node(name);
   const bytes = bytesOf(key);
@@ -55,7 +55,7 @@ function awaitCaughtUp(cluster: SimCluster, world: SimWorld, member: number): vo
   if (!world.runUntil(done, world.nowMs + 20_000)) throw new Error(`member ${member} was not caught up`);
 }
 
-test('a value is there until its time to live is over, and absent from then on, by every way of reading', (t) => {
+test('every kind of read returns a value until its time to live is over, and absent from then on', (t) => {
   const { session, world, cluster } = running(1, 3, { ...PURGE_PACE, intervalMs: DAY_MS });
   const written = session.set('n1', 'k', 'v', LEVEL.all, 10_000);
   t.is(written.error, undefined);
@@ -70,7 +70,7 @@ test('a value is there until its time to live is over, and absent from then on, 
     t.is(cluster.ports(name).telemetry.metric('expired_keys'), 1);
     for (const level of [LEVEL.one, LEVEL.quorum, LEVEL.all]) {
       const { absent, counter, node } = session.get(name, 'k', level);
-      // The version is still there, with its stamp: it takes part like any other.
+      // The version is still there, with its stamp: it is ordered like any other version.
       t.deepEqual({ absent, counter, node }, { absent: true, counter: written.counter, node: written.node });
     }
     t.false(session.contains(name, 'k'));
@@ -80,7 +80,7 @@ test('a value is there until its time to live is over, and absent from then on, 
   }
 });
 
-test('the deadline is fixed once, by the coordinator, and is the same on every replica', (t) => {
+test('the expiry is fixed once, by the coordinator, and is the same on every replica', (t) => {
   const { session, cluster, world } = running(2);
   world.jumpWallClock('n2', -DAY_MS);
   const before = cluster.ports('n1').clock.wallMs();
@@ -91,7 +91,7 @@ test('the deadline is fixed once, by the coordinator, and is the same on every r
   t.true((deadlines[0] ?? 0) <= cluster.ports('n1').clock.wallMs() + 60_001);
 });
 
-test('a plain write over a value that would expire stays', (t) => {
+test('a write without a time to live does not inherit the expiry of the value that it replaces', (t) => {
   const { session, world, cluster } = running(3);
   session.set('n1', 'k', 'passing', LEVEL.quorum, 1_000);
   session.set('n2', 'k', 'staying');
@@ -104,7 +104,7 @@ test('a plain write over a value that would expire stays', (t) => {
   }
 });
 
-test('catch-up, a restart of every node and a write-back carry the deadline', (t) => {
+test('catch-up, a restart of every node and read repair preserve the expiry', (t) => {
   const { session, world, cluster } = running(4);
   session.set('n1', 'caught up', 'old', LEVEL.all);
   cluster.crash('n3');
@@ -115,7 +115,7 @@ test('catch-up, a restart of every node and a write-back carry the deadline', (t
   awaitCaughtUp(cluster, world, 3);
   t.is(deadlineAt(cluster, 'n3', 'caught up'), deadline);
 
-  // Only n1 holds it: a quorum read through n2 takes it over, and writes it back to where it is missing.
+  // Only n1 holds it: a quorum read through n2 finds it, and repairs the replicas that lack it.
   for (const name of ['n2', 'n3']) world.cut('n1', name);
   world.run(world.nowMs + 3_000);
   write(session, 'n1', 'written back', 'v', LEVEL.one, 100_000);
@@ -138,7 +138,7 @@ test('catch-up, a restart of every node and a write-back carry the deadline', (t
   for (const name of cluster.names) t.true(session.get(name, 'caught up', LEVEL.one).absent);
 });
 
-test('a quorum read writes an expired version back too: what it shadows must not come back', (t) => {
+test('read repair also spreads an expired version, so that the older value does not come back', (t) => {
   const { session, world, cluster } = running(5);
   session.set('n1', 'k', 'long ago', LEVEL.all);
   for (const name of ['n2', 'n3']) world.cut('n1', name);
@@ -153,7 +153,7 @@ test('a quorum read writes an expired version back too: what it shadows must not
   t.true(session.get('n2', 'k').absent);
 });
 
-test('a write with a time to live that is stamped again keeps its deadline', (t) => {
+test('a write with a time to live that is stamped again keeps its expiry', (t) => {
   const { session, world, cluster } = running(17);
   const before = cluster.ports('n1').clock.wallMs();
   let answered = 0;
@@ -178,7 +178,7 @@ test('a write with a time to live that is stamped again keeps its deadline', (t)
   }
 });
 
-test('getMany and setMany know times to live, forwarded items too', async (t) => {
+test('getMany and setMany honour times to live, also for forwarded items', async (t) => {
   const { world, cluster } = running(6, 5);
   const client = createClient({
     seeds: cluster.names.map((host) => ({ host, port: SIM_PORT })),
@@ -202,7 +202,7 @@ test('getMany and setMany know times to live, forwarded items too', async (t) =>
   const left = (await settle(client.getMany(keys))).flatMap(({ key, value }) => (value === undefined ? [] : [key]));
   t.deepEqual(left, ['key-0', 'key-1']);
   await settle(client.close());
-  // Through a node that owns nothing of it.
+  // Through a node that is not a replica.
   const session = new SimSession(cluster, 'other');
   for (const name of cluster.names) t.is(session.set(name, 'forwarded', name, LEVEL.quorum, 5_000).error, undefined);
   t.is(session.get('n1', 'forwarded').value, 'n5');
@@ -252,7 +252,7 @@ test('wall clocks that drift and jump by days lose no acknowledged write that is
   }
 });
 
-test('one wrong clock ends no value too early, and keeps none for long, whoever is asked', (t) => {
+test('one wrong clock neither expires a value early nor keeps it for long, at any node', (t) => {
   for (const [seed, wrongMs] of [-DAY_MS, -300_000, 300_000, DAY_MS].entries()) {
     const { session, world, cluster } = running(200 + seed);
     write(session, 'n2', 'before', 'v', LEVEL.all, 200_000);
@@ -281,7 +281,7 @@ test('one wrong clock ends no value too early, and keeps none for long, whoever 
   }
 });
 
-test('with two nodes a wrong clock ends no value too early', (t) => {
+test('with two nodes a wrong clock expires no value early', (t) => {
   for (const [seed, wrongMs] of [-DAY_MS, DAY_MS].entries()) {
     const { session, world, cluster } = running(210 + seed);
     cluster.crash('n3');
@@ -298,7 +298,7 @@ test('with two nodes a wrong clock ends no value too early', (t) => {
   }
 });
 
-test('what expired does not come back: not after restarts, and not from a node that was away', (t) => {
+test('an expired value does not come back after restarts, or from a node that was away', (t) => {
   const { session, world, cluster } = running(8);
   session.set('n1', 'k', 'before', LEVEL.all);
   cluster.shutDown('n3');

@@ -22,7 +22,7 @@ interface From {
   readonly after: string;
 }
 
-/** The page of `size` keys behind a place, as a replica makes it; `early` ends it below a key instead of at one. */
+/** A replica's page of `size` keys after `from`. With `early` it ends at a hash position instead of at a key. */
 function pageOf(replica: Replica, from: From, size: number, early: boolean): ReplicaPage {
   const behind = [...replica.keys()]
     .filter((key) => positionOf(key) > from.position || (positionOf(key) === from.position && key > from.after))
@@ -37,7 +37,7 @@ function pageOf(replica: Replica, from: From, size: number, early: boolean): Rep
   return { reach: ScanReach.lastEntry, position: 0, floor: { counter: 0, node: 0 }, entries };
 }
 
-test('whatever a majority of replicas is asked for each page, what is on a majority is found and what is deleted there is not', (t) => {
+test('merged pages of any majority include keys written at quorum, and omit keys deleted at quorum', (t) => {
   const key = fc.nat(40).map((number) => `k${number}`);
   const version = fc.record({ key, counter: fc.integer({ min: 2, max: 9 }), missing: fc.integer({ min: 0, max: 5 }) });
   const step = fc.record({
@@ -73,7 +73,7 @@ test('whatever a majority of replicas is asked for each page, what is on a major
   );
 });
 
-test('a value that one replica still showed, while another had purged its deletion already, is not found', (t) => {
+test('a stale value on one replica is omitted if another replica has already purged its deletion', (t) => {
   const page = (watermark: number, entries: ScanEntry[]): ReplicaPage => ({
     reach: ScanReach.end,
     position: 0,
@@ -93,12 +93,12 @@ test('a value that one replica still showed, while another had purged its deleti
   };
   t.deepEqual(found([page(0, [value('k', 30)]), page(40, [])]), []);
   t.deepEqual(found([page(0, [value('k', 41)]), page(40, [])]), ['k']);
-  // The floor of a replica that holds the key says nothing about it.
+  // The purge watermark of a replica that holds the key says nothing about it.
   t.deepEqual(found([page(40, [value('k', 30)]), page(0, [])]), ['k']);
   t.deepEqual(found([page(40, [value('k', 30)]), page(40, [value('k', 30)])]), ['k']);
 });
 
-test('a serial version beats plain ones of any stamp, on whatever page it stands, unless it is a deletion that was purged', (t) => {
+test('a serial version beats plain ones of any stamp, on any page, unless it is a purged deletion', (t) => {
   const entry = (absent: boolean, serial: boolean, counter: number): ScanEntry => {
     return { key: Buffer.from('k'), absent, serial, stamp: { counter, node: 1 } };
   };

@@ -15,11 +15,10 @@ const SET = {
 const VALUE = new Uint8Array([118]);
 
 /**
- * A read that met an expired value on one replica, and the purge watermark with which another had purged that very value, wrote a
- * tombstone with the stamp of the value back. Evictions made such a tombstone the newer version: one stamp, two contents.
- * Found by `npm run sim -- --seed 524974565` and `--seed 620395570`.
+ * One replica reports an expired value, and another the watermark with which it purged that value. Read repair must not
+ * write a tombstone with the value's stamp: it would win like an eviction, and give one stamp two contents.
  */
-test('a value that expired and was purged on one replica stays what it is on the others, and counts as over', (t) => {
+test('an expired value that one replica has purged reads as absent, and is not repaired into a tombstone', (t) => {
   const read = new KeyRead({ bytes: 0 });
   read.set = SET;
   read.clear();

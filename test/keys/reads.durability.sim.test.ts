@@ -6,10 +6,10 @@ import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
- * Found by `npm run sim -- --seed 24`: a read waited for its own log, to vote with an older version. Meanwhile others
- * had voted, and when the log got there the node counted itself as a holder of their newer version.
+ * A read waits for the local log to sync an older version, while other replicas report a newer one. After the sync, the
+ * node must not count itself as a holder of the newer version.
  */
-test('a quorum read is not answered before a majority holds durably what it returns', (t) => {
+test('a quorum read is not answered before its result is durable on a majority', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start();
@@ -17,7 +17,7 @@ test('a quorum read is not answered before a majority holds durably what it retu
   const session = new SimSession(cluster);
   const clients = cluster.names.map((name) => session.to(name));
   world.run(world.nowMs + 2000);
-  // n1 syncs slowly, n3 too once it has the older version, and n3 hears nothing of what n2 writes.
+  // n1 syncs slowly, n3 too once it has the older version, and n3 does not receive the writes of n2.
   Object.assign(world.disk('n1').behaviour, { syncMsMin: 300, syncMsMax: 300 });
   world.cut('n2', 'n3', { oneWay: true });
   let read: number | undefined;

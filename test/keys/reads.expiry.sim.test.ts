@@ -10,7 +10,7 @@ import { writeKeyRequest } from '../harness/support/wire.js';
 const MINUTE = 60_000;
 const LEVELS = ['one', 'quorum', 'all', 'serial'] as const;
 
-/** Five nodes, of which some know nothing of deadlines in replies, and a client. */
+/** Five nodes, of which the `older` ones cannot return expiries, and a client. */
 async function connected(older: readonly string[] = []) {
   const world = new SimWorld(4);
   const features = new Map(older.map((name) => [name, FEATURES_KNOWN & ~Feature.deadline]));
@@ -36,7 +36,7 @@ async function connected(older: readonly string[] = []) {
 
 type Connected = Awaited<ReturnType<typeof connected>>;
 
-/** The client loses all replicas of the key, so that another node asks them for it. */
+/** The client loses all replicas of the key, so that another node has to forward its requests. */
 async function cutReplicas({ world, cluster, db, settle }: Connected, key: string) {
   const { owners } = await settle(db.explain(key));
   const asked = cluster.names.filter((name) => owners.some(({ node }) => node === cluster.node(name).number));
@@ -45,7 +45,7 @@ async function cutReplicas({ world, cluster, db, settle }: Connected, key: strin
   return () => world.heal();
 }
 
-test('every read can tell when the value expires, also by way of another node', async (t) => {
+test('every read can return the expiry of the value, also when it is forwarded', async (t) => {
   const all = await connected();
   const { world, db, settle } = all;
   const isSoon = ({ value, expiresAt }: { value?: string | undefined; expiresAt?: Date | undefined }, what: string) => {
@@ -72,7 +72,7 @@ test('every read can tell when the value expires, also by way of another node', 
   t.deepEqual([absent.value, absent.expiresAt], [undefined, undefined]);
 });
 
-test('nodes of the first release answer without a deadline, and are never asked for one', async (t) => {
+test('nodes of the first release answer without an expiry, and are never asked for one', async (t) => {
   const all = await connected(['n1', 'n2', 'n3', 'n4']);
   const { db, settle, hangUps } = all;
   for (const key of ['plain', 'serial']) {
@@ -85,7 +85,7 @@ test('nodes of the first release answer without a deadline, and are never asked 
   t.deepEqual([...all.cluster.fatal], []);
 });
 
-test('a client that asks for a deadline though its node did not agree to tell any is refused, and goes on', (t) => {
+test('a read that requests the expiry without the negotiated feature is refused, and the connection stays', (t) => {
   const world = new SimWorld(5);
   const cluster = new SimCluster(world, { nodes: 1, features: new Map([['n1', FEATURES_KNOWN & ~Feature.deadline]]) });
   cluster.start();

@@ -8,9 +8,9 @@ import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
- * A `quorumGet` brings replicas up to date behind its answer. Where the node that drives it was behind itself, and had
- * promised a round on the key since it voted, the read went on as a serial one and was answered as a plain one as well:
- * twice. The client hung up on the second answer, and two later reads got one slot, so that one of them was never answered.
+ * A `quorumGet` repairs stale replicas as it replies. If the coordinator is stale itself, and has promised a ballot on
+ * the key in the meantime, the read continues as a serial one. It must not also be answered as a plain one: the client
+ * would disconnect on the second reply, and two later reads would share one pooled object.
  */
 test('a quorumGet is answered once when its key turns serial while it waits', (t) => {
   const world = new SimWorld(1);
@@ -26,7 +26,7 @@ test('a quorumGet is answered once when its key turns serial while it waits', (t
     (name) => [...(sets?.preferenceOfHash(hashOf(cluster, name)) ?? [])].join() === order,
   );
   if (key === undefined) throw new Error('no key is preferred in that order');
-  // n1 hears nothing of what n2 writes.
+  // n1 does not receive the writes of n2.
   world.cut('n2', 'n1', { oneWay: true });
   two.set(key, 'v', LEVEL.quorum, () => {});
   world.run(world.nowMs + 20);

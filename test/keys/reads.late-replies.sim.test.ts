@@ -7,10 +7,10 @@ import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
- * Found by `npm run sim -- --seed 19`: while a read wrote its version back, a replica answered late with a newer one.
- * That became what the read returned, and replicas that stored the older one counted as its holders.
+ * During read repair, a replica answers late with a newer version. If the read returned that one, the replicas that
+ * stored the older version would wrongly count as its holders.
  */
-test('an answer that comes while a read writes back does not change what the read returns', (t) => {
+test('a reply that arrives during read repair does not change the result of the read', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start();
@@ -22,7 +22,7 @@ test('an answer that comes while a read writes back does not change what the rea
   const slow = (name: string, ms: number): void => {
     Object.assign(world.disk(name).behaviour, { syncMsMin: ms, syncMsMax: ms });
   };
-  // n2 hears nothing of n3 and has the first version, n1 has the second; the third only n3 knows.
+  // n2 is cut off from n3 and has the first version, n1 has the second, and only n3 has the third.
   world.cut('n3', 'n2', { oneWay: true });
   one.set(key, 'first', LEVEL.one, () => {});
   world.run(world.nowMs + 50);
@@ -39,7 +39,7 @@ test('an answer that comes while a read writes back does not change what the rea
   one.get(key, LEVEL.quorum, (reply) => {
     read = reply.counter;
     const holders = replicasOf(world, cluster, key).filter(
-      // Below a newer version that is not durable yet stands the one that is.
+      // A replica whose newer version is not durable yet still has the durable one in its log.
       (held) =>
         held !== 'down' &&
         (held.stamp.counter > reply.counter || (held.stamp.counter === reply.counter && held.durable)),
@@ -55,7 +55,7 @@ test('an answer that comes while a read writes back does not change what the rea
   t.true(read > 0);
 });
 
-/** A key for which one node asks a certain other one before all others. */
+/** A key for which the first given node queries the second before any other replica. */
 function keyThatAsksFirst(cluster: SimCluster, replyTo: string, asked: string): string {
   const { replication, number } = cluster.node(replyTo);
   for (let index = 0; ; index++) {

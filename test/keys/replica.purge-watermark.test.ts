@@ -2,10 +2,10 @@ import test from 'ava';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
 /**
- * A version that comes by a live stream after its key was purged here was refused, and yet appended to the log. Once
- * compaction had dropped the tombstone, nothing hid it from the next start.
+ * A version that arrives on a live stream after its key was purged is refused, and must not be appended to the log
+ * either. Once compaction has dropped the tombstone, a restart would bring that version back.
  */
-test('a version below the floor does not reach the log, and so not the index of the next start', (t) => {
+test('a version below the purge watermark is not logged, so a restart does not bring it back', (t) => {
   const sender = new StorageWorld(1);
   sender.set('k', 'late', 5);
   sender.settle();

@@ -9,8 +9,8 @@ import { StorageWorld } from '../harness/support/storage-world.js';
 import { writeFrame } from '../harness/support/wire.js';
 
 /**
- * Found by `npm run fuzz -- --target peer --seed 1`. One flipped bit of a repair was stored as a stamp far above every
- * clock: the purge of tombstones met it and ended the node. Above 2^53 it wrote a record that no start could read.
+ * One flipped bit in a repair frame can yield a stamp far above every clock. If stored, it would crash the node at the
+ * next purge, and above 2^53 make the log unreadable at a restart.
  */
 test('a repair with a stamp above the clock of its sender is refused, and nothing is stored', (t) => {
   const world = new StorageWorld(1);

@@ -32,7 +32,7 @@ function readPage(world: StorageWorld, pages: ScanPages, place: ScanPlace, prefi
 
 let scanners = 0;
 
-/** Each in a process of its own: one that met a flipped bit has ended. */
+/** Each scanner gets its own simulated process, because a flipped bit terminates it. */
 function pagesOf(world: StorageWorld): ScanPages {
   const { timers, clock } = world.world.createPorts(`scanner ${++scanners}`);
   return new ScanPages(world.store.scanWindow, timers, new Turn(timers, clock));
@@ -40,13 +40,13 @@ function pagesOf(world: StorageWorld): ScanPages {
 
 const start = (partition: number): ScanPlace => ({ partition, position: 0, after: new Uint8Array() });
 
-test('keys there from the beginning come exactly once, however the index grows meanwhile and whatever hashes collide', (t) => {
+test('scan pages list each existing key exactly once, despite index growth and hash collisions', (t) => {
   const masks = fc.constantFrom(0, 0xff, 0x00ff00ff, 0xffffffff);
   const sizes = fc.record({ before: fc.nat(6000), added: fc.nat(6000), seed: fc.nat(1000) });
   fc.assert(
     fc.property(masks, fc.constantFrom(1, 4), sizes, (mask, partitions, { before, added, seed }) => {
       const world = new StorageWorld(seed, { durability: 'none', partitions });
-      // All hashes alike make every lookup a walk: fewer keys, with less in common than their length.
+      // With identical hashes every lookup is a linear search, so use fewer keys.
       const scale = mask === 0 ? 0.05 : 1;
       world.hash = (key) => (Math.imul(Number(key.slice(1)) + seed, 0x85ebca6b) & mask) >>> 0;
       const pages = pagesOf(world);
@@ -90,7 +90,7 @@ test('thousands of keys of one hash come in pages of bounded size', (t) => {
   t.deepEqual(found, names.sort());
 });
 
-test('a page names deletions, and tells the highest LSN that it speaks of', (t) => {
+test('a scan page includes deletions, and reports the highest LSN among its records', (t) => {
   const world = new StorageWorld(1, { partitions: 1 });
   world.set('a', '1', 1, 1);
   world.delete('a', 2, 1);
@@ -100,7 +100,7 @@ test('a page names deletions, and tells the highest LSN that it speaks of', (t) 
   t.is(lsn, world.store.lastLsn);
 });
 
-test('a prefix that nothing has ends pages by work and not by bytes', (t) => {
+test('a scan page for a prefix without matches ends at the work limit, not the byte limit', (t) => {
   const world = new StorageWorld(1, { durability: 'none', partitions: 1 });
   for (let index = 0; index < 40_000; index++) world.set(`a${index}`, '', 1, 1);
   const pages = pagesOf(world);
@@ -113,7 +113,7 @@ test('a prefix that nothing has ends pages by work and not by bytes', (t) => {
   t.true(count >= 2);
 });
 
-test('a value whose time has come counts as deleted', (t) => {
+test('a scan page reports an expired value as deleted', (t) => {
   const world = new StorageWorld(1, { durability: 'none', partitions: 1 });
   const { timers, clock } = world.world.createPorts('scanner');
   const pages = new ScanPages(world.store.scanWindow, timers, new Turn(timers, clock));
@@ -144,7 +144,7 @@ function scanAll(world: StorageWorld, pages: ScanPages, prefix = ''): string[] {
   return found.sort();
 }
 
-test('a page speaks of no flipped bit, wherever in a record it is', (t) => {
+test('a scan stops the process on a flipped bit anywhere in a record, instead of listing it', (t) => {
   const world = new StorageWorld(3, { partitions: 1 });
   const names = Array.from({ length: 300 }, (_, index) => `key-${String(index).padStart(3, '0')}`);
   for (const name of names) world.set(name, 'x'.repeat(20), 1, 1);
@@ -163,7 +163,7 @@ test('a page speaks of no flipped bit, wherever in a record it is', (t) => {
   t.deepEqual(scanAll(world, pagesOf(world)), names);
 });
 
-test('pages of large records take slices that are bounded by bytes, and miss nothing', (t) => {
+test('scan pages of large records are built in slices bounded by bytes, and miss no key', (t) => {
   const world = new StorageWorld(5, { durability: 'none', partitions: 1, segmentBytes: 2 ** 22 });
   const names = Array.from({ length: 150 }, (_, index) => `key-${String(index).padStart(3, '0')}`);
   for (const name of names) world.set(name, 'x'.repeat(100_000), 1, 1);

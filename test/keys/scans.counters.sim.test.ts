@@ -31,7 +31,7 @@ async function addToAll(db: Client, names: readonly string[], consistency: 'quor
   await Promise.all(names.map((name) => db.counter(name).add(1n, { consistency })));
 }
 
-test('every counter is listed once, whoever added to it and how; keys are none', async (t) => {
+test('a counter scan lists every plain and serial counter once, and no keys', async (t) => {
   const { world, db, settle, cluster, connect } = running(1);
   t.deepEqual(await settle(all(db.counters())), []);
   const plain = named('plain:', 1500);
@@ -64,7 +64,7 @@ test('every counter is listed once, whoever added to it and how; keys are none',
   t.is(cluster.fatal.size, 0);
 });
 
-test('a counter of which nothing but a promise is known is none', async (t) => {
+test('a counter that has only Paxos state and no value is not listed', async (t) => {
   const { world, db, settle } = running(2);
   await settle(db.ready());
   const bare = new BareClient(world.createPorts('bare'), { host: 'n1', port: SIM_PORT });
@@ -80,7 +80,7 @@ test('a counter of which nothing but a promise is known is none', async (t) => {
   t.deepEqual(await settle(all(db.counters())), []);
 });
 
-test('counters there from the beginning come exactly once, while others begin and a node dies', async (t) => {
+test('a counter scan lists each existing counter exactly once, while new ones appear and a node crashes', async (t) => {
   for (let seed = 1; seed <= 8; seed++) {
     const { world, cluster, db, settle, connect } = running(seed, { nodes: 3 + (seed % 2), partitions: 4 });
     const kept = named('kept:', 2500);
@@ -92,7 +92,7 @@ test('counters there from the beginning come exactly once, while others begin an
         const name = world.random.chance(0.5) ? world.random.pick(kept) : `new:${writer}:${index}`;
         fresh.add(name);
         const consistency = world.random.pick(['one', 'quorum', 'serial'] as const);
-        // Whatever becomes of it, the counter may come.
+        // Even if the add fails, the counter may be listed.
         await db
           .counter(name)
           .add(1n, { consistency })

@@ -9,7 +9,7 @@ import { writeFrame } from '../harness/support/wire.js';
 
 const CORRELATION = 1_000_000;
 
-/** A cluster that holds a few keys, and two longer ones than any client writes: older nodes could be told to take them. */
+/** A cluster with a few keys, and two that exceed the limit for new keys, which older releases could raise. */
 function clusterWithLongKeys(seed: number) {
   const world = new SimWorld(seed);
   const options = { nodes: 3, keyBytesMax: STORED_KEY_BYTES_MAX };
@@ -43,7 +43,7 @@ function setRaw(world: SimWorld, session: SimSession, key: string): void {
   if (!world.runUntil(() => isStored, world.nowMs + 5000)) throw new Error('the long key was not stored');
 }
 
-test('keys are listed with longer ones among them than are written, and no link breaks', async (t) => {
+test('a scan lists stored keys that exceed the key size limit, and no link breaks', async (t) => {
   const { cluster, db, settle, keys } = clusterWithLongKeys(1);
   await settle(db.ready());
   const listed = async (): Promise<string[]> => {
@@ -59,7 +59,7 @@ test('keys are listed with longer ones among them than are written, and no link 
   );
 });
 
-test('a stored key that is longer than new ones may be is read and deleted, and not written', async (t) => {
+test('a stored key that exceeds the key size limit can be read and deleted, but not written', async (t) => {
   const { db, settle, keys } = clusterWithLongKeys(2);
   await settle(db.ready());
   for (const key of keys.slice(3)) {

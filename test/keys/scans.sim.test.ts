@@ -46,7 +46,7 @@ async function all(keys: AsyncIterable<string>): Promise<string[]> {
 const named = (prefix: string, count: number): string[] =>
   Array.from({ length: count }, (_, index) => `${prefix}${index.toString().padStart(6, '0')}`);
 
-test('a scan returns every key once, and with a prefix those that begin so', async (t) => {
+test('a scan returns every key once, and with a prefix only the matching keys', async (t) => {
   const { db, settle, cluster } = await running(1);
   t.deepEqual(await settle(all(db.keys())), []);
   const users = named('user:', 3000);
@@ -68,7 +68,7 @@ test('a page ends after a bounded number of keys, even if none has the prefix', 
   await settle(db.close());
 });
 
-test('keys there throughout come exactly once, whatever is written, deleted and crashes meanwhile', async (t) => {
+test('a scan returns each key that exists throughout exactly once, despite writes, deletes and crashes', async (t) => {
   for (let seed = 1; seed <= 12; seed++) {
     const { world, cluster, db, settle } = await running(seed, { nodes: 3 + (seed % 2), partitions: 4 });
     const kept = named('kept:', 4000);
@@ -83,7 +83,7 @@ test('keys there throughout come exactly once, whatever is written, deleted and 
       for (let index = 0; scanning; index++) {
         const dice = world.random.below(4);
         const fresh = `new:${writer}:${index}`;
-        // An error is a failure of this write alone: what it was about counts as changed meanwhile.
+        // An error fails only this write, and its key still counts as changed during the scan.
         if (dice === 0) await db.set(world.random.pick(kept), 'again').catch(() => undefined);
         else if (dice === 1) await db.delete(doomed[index % doomed.length]).catch(() => undefined);
         else {
@@ -118,7 +118,7 @@ test('keys there throughout come exactly once, whatever is written, deleted and 
   }
 });
 
-test('a scan goes on at another node when the one it had asked dies, and after an error where it stood', async (t) => {
+test('a scan resumes at another node when its coordinator crashes, and in place after an error', async (t) => {
   const { world, cluster, db, settle } = await running(3, { partitions: 1 });
   const names = named('k', 5000);
   await settle(fill(db, names));
@@ -146,13 +146,13 @@ test('a scan goes on at another node when the one it had asked dies, and after a
   await settle(db.close());
 });
 
-test('a key that one replica of the majority lacks is found, and one that it has not heard deleted is not', async (t) => {
+test('a scan reflects the writes and deletions that one replica of the majority has missed', async (t) => {
   const { world, cluster, db, settle } = await running(4);
   const session = new SimSession(cluster, 'writer');
   t.is(session.set('n1', 'goes', 'x').error, undefined);
   cluster.crash('n3');
   world.run(world.nowMs + 3000);
-  // Node 1 owes node 3 these, and dies before it can tell: node 2 alone has them now.
+  // Node 1 crashes before it can stream these to node 3, so only node 2 has them.
   for (const key of named('late', 50)) t.is(session.set('n1', key, 'x').error, undefined);
   t.is(session.delete('n1', 'goes').error, undefined);
   cluster.crash('n1');
@@ -162,7 +162,7 @@ test('a key that one replica of the majority lacks is found, and one that it has
   await settle(db.close());
 });
 
-test('a loop that is left early leaves nothing behind, and a signal ends a scan', async (t) => {
+test('breaking out of a scan loop leaks nothing, and an abort signal ends a scan', async (t) => {
   const { db, settle, cluster } = await running(5);
   await settle(fill(db, named('k', 3000)));
   const first = async (): Promise<string | undefined> => {
@@ -185,7 +185,7 @@ test('a loop that is left early leaves nothing behind, and a signal ends a scan'
   for (const name of cluster.names) t.is(cluster.node(name).replication?.scans.pending, 0);
 });
 
-test('too many scans at once are refused with what to do, and the node goes on', async (t) => {
+test('excess concurrent scans are refused with advice, and the node keeps serving', async (t) => {
   const { db, settle } = await running(6);
   await settle(fill(db, named('k', 2000)));
   const scans = Array.from({ length: 100 }, () => all(db.keys({ timeoutMs: 8 })));
@@ -196,7 +196,7 @@ test('too many scans at once are refused with what to do, and the node goes on',
   await settle(db.close());
 });
 
-test('binary keys and prefixes come as they are', async (t) => {
+test('a scan handles binary keys and prefixes unchanged', async (t) => {
   const { db, settle } = await running(7);
   const keys = [Uint8Array.of(0, 255, 1), Uint8Array.of(0, 255, 2), Uint8Array.of(1)];
   for (const key of keys) await settle(db.set(key, ''));
@@ -219,7 +219,7 @@ test('a scan is refused once too few replicas are left, long before its deadline
   t.true(world.runUntil(() => client.ready, world.nowMs + 5000));
   cluster.crash('n3');
   t.true(world.runUntil(() => cluster.node('n1').membership?.reachable(3) === false, world.nowMs + 20_000));
-  // Node 1 asks node 2, and hears nothing.
+  // Node 1 queries node 2, and gets no reply.
   world.cut('n1', 'n2');
   const replies: BareReply[] = [];
   const out = new OutgoingBuffer();

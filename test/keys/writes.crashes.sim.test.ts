@@ -9,8 +9,8 @@ const ROUNDS = 6;
 const WRITES_PER_ROUND = 60;
 
 /**
- * Load on all nodes, and in each round some nodes lose power, hang, or are cut off. What was acknowledged at quorum is
- * there at the end; so is the newest of what one client wrote to its own key.
+ * Load on all nodes, and in each round some nodes lose power, hang, or are cut off. Writes acknowledged at quorum must
+ * survive.
  */
 for (const seed of SEEDS) {
   test(`no acknowledged write is lost under crashes, pauses and cuts (seed ${seed})`, (t) => {

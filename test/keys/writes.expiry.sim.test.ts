@@ -21,7 +21,7 @@ import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js'
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 const HOUR = 3_600_000;
-/** What each message of the client and of n1 takes, so that a deadline which travels as a time to live moves. */
+/** Latency of each message of the client and of n1, so that an expiry sent as a time to live shifts visibly. */
 const DETOUR_MS = 20;
 const OLDER = FEATURES_KNOWN & ~Feature.expiresAt;
 
@@ -70,12 +70,12 @@ async function throughOneNode(older: readonly string[]) {
   return { db, judge, settle, ask, deadlineOf, nearMs, hangUps };
 }
 
-/** Enough keys for n1 to be the first replica of some, another replica of some, and no replica of others. */
+/** Enough keys for n1 to be the first replica of some, a later replica of some, and not a replica of the rest. */
 function keysFor(label: string): string[] {
   return Array.from({ length: 8 }, (_, index) => `${label} ${index}`);
 }
 
-test('every write stores its deadline to the millisecond, also by way of another node', async (t) => {
+test('every write stores its expiry to the millisecond, also when it is forwarded', async (t) => {
   const { db, judge, settle, ask, deadlineOf, nearMs } = await throughOneNode([]);
   for (const deadlineMs of [nearMs, EXPIRES_AT_MS_MAX]) {
     for (const [name, write] of Object.entries(WRITES)) {
@@ -92,7 +92,7 @@ test('every write stores its deadline to the millisecond, also by way of another
   }
 });
 
-test('a write whose deadline has passed leaves the key absent', async (t) => {
+test('a write whose expiry has passed leaves the key absent', async (t) => {
   const { db, settle } = await throughOneNode([]);
   for (const [name, write] of Object.entries(WRITES)) {
     if (name.startsWith('set') && !name.includes('serial')) await settle(db.set(name, 'old'));
@@ -102,7 +102,7 @@ test('a write whose deadline has passed leaves the key absent', async (t) => {
 });
 
 for (const older of [['n1'], ['n2', 'n3', 'n4', 'n5']]) {
-  test(`nodes of an older release (${older}) get the time that is left until a deadline`, async (t) => {
+  test(`nodes of an older release (${older}) receive an expiry as the remaining time to live`, async (t) => {
     const { db, settle, deadlineOf, nearMs, hangUps } = await throughOneNode(older);
     for (const [name, write] of Object.entries(WRITES)) {
       const outcomes = new Set<string>();
@@ -121,7 +121,7 @@ for (const older of [['n1'], ['n2', 'n3', 'n4', 'n5']]) {
   });
 }
 
-test('a far deadline of a Redis command is exact among nodes of an older release too', async (t) => {
+test('a distant expiry of a Redis command is exact among nodes of an older release too', async (t) => {
   const { ask, deadlineOf } = await throughOneNode(['n2', 'n3', 'n4', 'n5']);
   for (const key of keysFor('redis')) {
     t.is(await ask('SET', key, 'v', 'EXAT', '4102444800'), '+OK\r\n');
@@ -129,7 +129,7 @@ test('a far deadline of a Redis command is exact among nodes of an older release
   }
 });
 
-test('a node refuses a deadline outside the calendar, and one that it did not agree to take', (t) => {
+test('a node refuses an expiry that is out of range, or sent without the negotiated feature', (t) => {
   const header = { flags: 0, correlation: 1000, deadlineMs: 0, counter: 1, epoch: 0 };
   const key = { bytes: Uint8Array.of(107), view: new DataView(Uint8Array.of(107).buffer), length: 1 };
   const serial = { namespace: Namespace.key, key: key.bytes, ttlMs: 0, expiresAtMs: 1, isRepeated: false };
@@ -137,7 +137,7 @@ test('a node refuses a deadline outside the calendar, and one that it did not ag
     { ...serial, id: clientOperationId(1, 1, 1), expected: undefined, value: key.bytes },
     false,
   );
-  /** Each writes a frame, and has its deadline at this offset. */
+  /** Each writes a frame, and has its expiry at this offset. */
   const frames: [(out: OutgoingBuffer) => void, number][] = [
     [(out) => writeSetRequest(out, { ...header, opcode: Opcode.set }, LEVEL.quorum, key, 'v', 0, 1), 33],
     [(out) => writeSetManyRequest(out, { ...header, opcode: Opcode.setMany }, LEVEL.quorum, [['k', 'v']], 0, 1), 32],

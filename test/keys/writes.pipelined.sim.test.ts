@@ -5,10 +5,10 @@ import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
- * Found by `npm run sim -- --seed 40`: a write at `all` that somebody else's newer version superseded was stamped again
- * above a later write of the same connection, which had been answered since it asked for one replica only.
+ * A write at `all` is superseded by another node's newer version. It must not be stamped again above a later write of
+ * the same connection, which is already acknowledged because it needed only one replica.
  */
-test('a write that is stamped again does not overtake a later one, at a weaker level, of its connection', (t) => {
+test('a write that is stamped again does not overtake a later, weaker-consistency write of its connection', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start();
@@ -16,7 +16,7 @@ test('a write that is stamped again does not overtake a later one, at a weaker l
   const session = new SimSession(cluster);
   const [first, second] = [session.to('n1'), session.to('n2')];
   world.run(world.nowMs + 2000);
-  // n2 has a newer version, of which n1 hears only when it is told why its own is refused.
+  // n2 has a newer version, which n1 learns of only from the refusal of its own write.
   world.cut('n2', 'n1', { oneWay: true });
   second.counter = 10_000;
   second.set('key', 'of somebody else', LEVEL.one, () => {});

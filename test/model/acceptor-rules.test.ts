@@ -34,7 +34,7 @@ test('an opening ranks above its base, and below a newer plain version and any f
   );
 });
 
-test('a replica takes an opening unless it has a newer version or a promise', (t) => {
+test('a replica accepts a first proposal without Prepare unless it has a newer version or a promise', (t) => {
   const held = [FRESH_SERIAL_STATE, plain(20), plain(21), { ...plain(20), promised: ballot(1) }];
   t.deepEqual(
     held.map((state) => takesOpening(state, OPENING.base ?? t.fail())),
@@ -42,7 +42,7 @@ test('a replica takes an opening unless it has a newer version or a promise', (t
   );
 });
 
-test('an opening is neither read from a majority nor copied, as a firm state is', (t) => {
+test('unlike a firm state, an opening on a majority is neither returned by a read nor relayed', (t) => {
   t.deepEqual([decidedState(answers(OPENING, OPENING), 1), relay(plain(20), OPENING)], [undefined, undefined]);
   t.like(
     [decidedState(answers(firm(90), firm(90)), 1), relay(plain(20), firm(90))],
@@ -50,7 +50,7 @@ test('an opening is neither read from a majority nor copied, as a firm state is'
   );
 });
 
-test('a key without a promise has promised the floor', (t) => {
+test('a key without a promise refuses ballots below the purge watermark', (t) => {
   const taken = (counter: number) => [
     promise(FRESH_SERIAL_STATE, ballot(counter), 50) !== undefined,
     accept(FRESH_SERIAL_STATE, firm(counter), 50) !== undefined,
@@ -59,7 +59,7 @@ test('a key without a promise has promised the floor', (t) => {
   t.deepEqual([taken(49), taken(50)], [Array(3).fill(false), Array(3).fill(true)]);
 });
 
-test('a round passes over a state that one of its acceptors has purged, and inherits the forgotten ids', (t) => {
+test('a round ignores a state that one of its acceptors has purged, and inherits the forgotten ids', (t) => {
   const base = (state: SerialState) =>
     baseOf([...answers(state), { kind: 'state', state: plain(60), floor: WATERMARK }]);
   for (const purged of [firm(30, TOMBSTONE), { ...firm(30), expiresAtMs: 1000 }]) {
@@ -68,7 +68,7 @@ test('a round passes over a state that one of its acceptors has purged, and inhe
   for (const kept of [firm(30), { ...firm(30), expiresAtMs: 1001 }, firm(50, TOMBSTONE)]) t.is(base(kept).state, kept);
 });
 
-test('a survey closes the ballots below it, except on values that stay', (t) => {
+test('a proposed purge closes the ballots below it, except for keys with a live value', (t) => {
   const ballots = new Ballots(1, 0);
   ballots.close(0, 50, 1000);
   const states = [firm(30, TOMBSTONE), { ...firm(30), expiresAtMs: 1000 }, firm(30), firm(49, TOMBSTONE)];
@@ -78,7 +78,7 @@ test('a survey closes the ballots below it, except on values that stay', (t) => 
   t.deepEqual(closed, [true, true, false, false]);
 });
 
-test('replicas agree on the lowest of their limits, once their digests and restart counts are equal', (t) => {
+test('a purge agrees on the lowest limit of the replicas, once their digests and restart counts match', (t) => {
   const table = new Int32Array(ANTI_ENTROPY_TABLE_WORDS);
   const reply: SurveyReply = {
     table,

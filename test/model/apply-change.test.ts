@@ -35,7 +35,7 @@ const CHANGES: readonly KeyChange[] = [
   { condition: { kind: 'otherValue', value: text('x') }, effect: add, expiry: { kind: 'keep' }, tells: 'after' },
 ];
 
-test('a change is read as it was written, and one that is cut or malformed is refused', (t) => {
+test('a change round-trips through its encoding, and a truncated or malformed one is refused', (t) => {
   for (const change of CHANGES) {
     const bytes = encodeKeyChange(change);
     t.deepEqual(decodeKeyChange(bytes), change);
@@ -48,7 +48,7 @@ test('a change is read as it was written, and one that is cut or malformed is re
   }
 });
 
-test('the reply to a change is read as it was written', (t) => {
+test('the reply to a change round-trips through its encoding', (t) => {
   const stamp = { counter: 90, node: 2 };
   const replies: readonly ChangeReply[] = [
     { applied: true, stamp, expiresAtMs: 0, value: undefined },
@@ -60,7 +60,7 @@ test('the reply to a change is read as it was written', (t) => {
   }
 });
 
-test('a sum beyond its bounds is the nearer bound where that is asked for, and no value grows beyond the limit', (t) => {
+test('a saturating add clamps to its bounds, and no value grows beyond the size limit', (t) => {
   const held = { value: text('5'), expiresAtMs: 9, stamp: { counter: 1, node: 1 } };
   const change = { condition: { kind: 'none' }, expiry: { kind: 'keep' }, tells: 'after' } as const;
   const bounded = { ...add, amount: 9n, least: 0n, most: 10n };

@@ -17,7 +17,7 @@ const hindrance = (count: number, away: readonly number[], awaited: readonly num
     isPending: false,
   }) ?? 'nothing';
 
-test('while a majority is there, a change names whom it waits for, and how to go on without them', (t) => {
+test('with a majority up, a blocked reconfiguration names the missing nodes and how to proceed without them', (t) => {
   t.is(hindrance(3, []), 'nothing');
   t.is(hindrance(3, [2], []), 'nothing', 'the one that is away is the one that is removed');
   t.regex(
@@ -27,7 +27,7 @@ test('while a majority is there, a change names whom it waits for, and how to go
   t.regex(hindrance(5, [2, 4], [4]), /^node 4 .* memdb remove 4/);
 });
 
-test('without a majority nobody is told to remove nodes: that cannot be decided', (t) => {
+test('without a majority the advice does not suggest removing nodes, which would need one', (t) => {
   for (const awaited of [[2], [3], [2, 3]]) {
     const text = hindrance(3, [2, 3], awaited);
     t.regex(text, /^node 2 \(h2:1\), node 3 \(h3:1\) cannot be reached, .* bring 1 of them back\. .* memdb salvage/);
@@ -39,6 +39,6 @@ test('without a majority nobody is told to remove nodes: that cannot be decided'
     lostMajorityText(nodes(4), (node) => node === 1),
     undefined,
   );
-  // Of four, two are none.
+  // Two of four are not a majority.
   t.regex(lostMajorityText(nodes(4), (node) => node < 3) ?? '', /bring 1 of them back/);
 });

@@ -16,7 +16,7 @@ const initialMember = {
 };
 const first = composeFirstEpoch(new Uint8Array(16), [initialMember], { partitions: 8, replicationFactor: 3 }, 5);
 
-test('the replica sets have the format of their epoch, and an epoch that names none has the first', (t) => {
+test('replica sets have the format of their epoch, which defaults to format 1', (t) => {
   const sets = new ReplicaSets(first, 1);
   t.is(sets.format, FORMAT_FIRST);
   sets.update(withSetting(first, FORMAT_SETTING, String(FORMAT_HIGHEST)));

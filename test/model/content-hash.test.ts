@@ -26,7 +26,7 @@ function push(reader: FrameReader, stream: Uint8Array, from: number = 0, to: num
   }
 }
 
-/** Fills so many buffers at the same time, which takes the spare ones that fit. */
+/** Fills `count` buffers at once, which takes the fitting spare buffers out of the pool. */
 function filled(count: number, bytes: number): Uint8Array[] {
   return Array.from({ length: count }, () => {
     const out = new OutgoingBuffer();
@@ -35,7 +35,7 @@ function filled(count: number, bytes: number): Uint8Array[] {
   });
 }
 
-test.serial('long frames that follow each other are gathered in the same memory', (t) => {
+test.serial('consecutive long frames are assembled in the same buffer', (t) => {
   const places = new Set<ArrayBufferLike>();
   const reader = readerOf((frame) => places.add(frame.buffer));
   const frame = ping(700_000, 1);
@@ -45,12 +45,12 @@ test.serial('long frames that follow each other are gathered in the same memory'
   t.is(places.size, 1);
 });
 
-test.serial('long frames of several connections, which arrive in turns, do not mix', (t) => {
+test.serial('interleaved long frames of several connections do not mix', (t) => {
   const streams = [1, 2, 3].map((number) => [300_000, 70_000, 500_001].map((bytes) => ping(bytes * number, number)));
   const wholes = streams.map((frames) => new Uint8Array(Buffer.concat(frames)));
   const readers = streams.map((frames) =>
     readerOf((frame) => {
-      // A handler that answers at length must not be given the memory of the frame that it reads.
+      // A handler that writes a long reply must not be given the memory of the frame that it reads.
       filled(4, frame.length / 2);
       t.is(Buffer.compare(frame, frames.shift() as Uint8Array), 0);
     }),
@@ -71,7 +71,7 @@ test.serial('a peer that announces a long frame and sends little is not given a 
   t.true(reader.heldBytes <= 8 * 40_000);
 });
 
-test.serial('a buffer that a connection keeps is used again when its bytes have left, and not before', (t) => {
+test.serial('a buffer retained by a connection is reused only after its bytes are sent', (t) => {
   const out = new OutgoingBuffer();
   out.append(new Uint8Array(400_000).fill(1));
   const kept = out.bytes;
@@ -88,7 +88,7 @@ test.serial('a buffer that a connection keeps is used again when its bytes have 
 });
 
 test.serial(
-  'a buffer whose bytes were taken at once stays with its replica when the connection says that they left',
+  'a buffer that was written synchronously is not returned to the pool by the write callback',
   (t) => {
     const out = new OutgoingBuffer();
     out.append(new Uint8Array(400_000));
@@ -105,7 +105,7 @@ test.serial(
 );
 
 test.serial(
-  'a copy has zeros behind it and the hash of its content, on both sides of the length that takes two passes',
+  'copyHashed pads with zeros and returns the content hash, below and above the two-pass threshold',
   (t) => {
     const source = Uint8Array.from({ length: 3000 }, (_, index) => 1 + (index % 251)).subarray(3);
     for (let length = 2030; length < 2070; length++) {

@@ -5,7 +5,7 @@ interface Item extends Chained<Item> {
   readonly name: string;
 }
 
-test('items of one bucket, and of one hash, are found, whichever of them goes first', (t) => {
+test('items that share a bucket or a hash are still found after any one of them is removed', (t) => {
   for (let gone = 0; gone < 4; gone++) {
     const table = new HashChains<Item>(4);
     const items = [5, 5, 5 + 2 ** 31, 6].map((hash, at): Item => ({ name: `${at}`, hash, following: undefined }));

@@ -27,7 +27,7 @@ function leased(start: number): { clock: LamportClock; marks: number[]; grant: (
   };
 }
 
-test('no stamp is given before the mark above it is durable', (t) => {
+test('no stamp is issued before the lease that covers it is durable', (t) => {
   const { clock, grant } = leased(100);
   t.is(clock.next(0), 0);
   t.false(clock.leased);
@@ -35,7 +35,7 @@ test('no stamp is given before the mark above it is durable', (t) => {
   t.is(clock.next(0), 101);
 });
 
-test('stamps strictly increase, above all that was seen and asked for', (t) => {
+test('stamps strictly increase, and exceed every observed counter and the requested minimum', (t) => {
   const { clock, grant } = leased(0);
   clock.extend();
   grant();
@@ -46,7 +46,7 @@ test('stamps strictly increase, above all that was seen and asked for', (t) => {
   t.true(first < second && second > 500 && third > 900);
 });
 
-test('a restart begins at the mark, which is above every stamp the last run gave', (t) => {
+test('a restarted clock begins at the end of the lease, above every stamp of the last run', (t) => {
   const { clock, marks, grant } = leased(7);
   clock.extend();
   grant();
@@ -67,7 +67,7 @@ test('the lease is extended well before it is used up', (t) => {
   t.true(clock.next(0) > 0);
 });
 
-test('a jump beyond the lease refuses stamps until the new mark is durable', (t) => {
+test('a jump beyond the lease refuses stamps until the new lease is durable', (t) => {
   const { clock, grant } = leased(0);
   clock.extend();
   grant();

@@ -7,7 +7,7 @@ import type { CliIo } from '../../src/terminal/cli-io.js';
 
 const nodes = [{ number: 1, id: 'a1', address: 'h:1', standing: 'member', zone: 'old zone', host: 'é' }];
 
-test('a node moves to places that the configuration has names for, and to those that the cluster has', (t) => {
+test('a zone or host name is accepted if it is well-formed or already used in the cluster', (t) => {
   for (const [zone, host] of [
     ['', 'h1'],
     ['eu-1.a', 'h_1'],

@@ -10,11 +10,9 @@ const chosen: Ballot = { counter: 20, node: 1, generation: 1 };
 const between: Ballot = { counter: 25, node: 2, generation: 1 };
 const kept: Ballot = { counter: 30, node: 1, generation: 1 };
 
-// A copy of a state came to an acceptor, by repair, before the proposer's own Accept. That one was answered as accepted, but
-// the promise that goes with it was not kept: its proposer went on in ballot 30 without a Prepare, and a round of ballot 25
-// could be decided in between and be lost. Seen by the watch over acceptors: a promise that was not found after a restart
-// (load large, seed 1192397738 of a tree with other files).
-test('an Accept of what came as a copy before promises the next ballot of its proposer all the same', (t) => {
+// Repair may deliver a state before the proposer's own Accept. After that Accept the proposer continues in ballot 30
+// without a Prepare. Unless the acceptor has promised 30, a round of ballot 25 could be decided in between and be lost.
+test('an Accept of an already relayed state still promises the next ballot of its proposer', (t) => {
   const world = new StorageWorld(1, { partitions: 1 });
   world.untilRoom(4096);
   const hash = world.hashOf('k');
@@ -43,7 +41,7 @@ test('an Accept of what came as a copy before promises the next ballot of its pr
   acceptor.prepare(Namespace.key, hash, KEY, between, (answer) => said.push(answer));
   world.settle();
   t.deepEqual(said.pop(), { kind: 'refused', promised: kept });
-  // What it promised since stays: the copy of an Accept lowers nothing.
+  // A repeated Accept does not lower a later promise.
   const higher = { ...kept, counter: 40 };
   acceptor.prepare(Namespace.key, hash, KEY, higher, (answer) => said.push(answer));
   acceptor.accept(Namespace.key, hash, KEY, proposal, (answer) => said.push(answer));

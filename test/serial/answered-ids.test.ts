@@ -9,7 +9,7 @@ function begin(ids: AnsweredIds, sequence: number): SerialOperation {
   return operation;
 }
 
-test('the range grows over the ids that are answered, in whatever order', (t) => {
+test('the range of answered ids grows when ids are answered in any order', (t) => {
   const ids = new AnsweredIds(10);
   for (const sequence of [11, 13, 14]) begin(ids, sequence);
   ids.end(13, true);
@@ -18,7 +18,7 @@ test('the range grows over the ids that are answered, in whatever order', (t) =>
   t.like(begin(ids, 16), { answeredAbove: 10, answeredUpTo: 13 });
 });
 
-test('the range never holds an id that is in flight, or ended without an answer', (t) => {
+test('the range of answered ids never includes an id that is in flight, or ended without an answer', (t) => {
   const step = fc.oneof(fc.constant(undefined), fc.tuple(fc.nat(), fc.constantFrom(true, true, true, false)));
   const property = fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
     const ids = new AnsweredIds(0);

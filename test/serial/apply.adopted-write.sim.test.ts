@@ -5,13 +5,13 @@ import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-/** One that n3 drives the rounds of. */
+/** A key whose proposer is n3. */
 const KEY = 'k0';
 
 /**
- * Found by thinking through what a model of three acceptors leaves out: with five copies a plain write that one replica
- * superseded is stamped again while its first copy still spreads. A compare-and-set took over that copy, and was itself
- * overwritten when the write became a round under its second stamp.
+ * The model with three acceptors cannot show this. With five replicas, a plain write that one replica refused is
+ * stamped again while its first version still spreads. A compare-and-set may adopt that version, and must not be
+ * overwritten when the write is resubmitted as a serial one under its second stamp.
  */
 test('a plain write that a compare-and-set has replaced does not come back under another stamp', (t) => {
   const world = new SimWorld(1);
@@ -22,12 +22,12 @@ test('a plain write that a compare-and-set has replaced does not come back under
   const [first, second, third] = [session.to('n1'), session.to('n2'), session.to('n3')];
   const others = ['n3', 'n4', 'n5'];
   world.run(world.nowMs + 2000);
-  // n2 has a newer version, of which n1 hears only when it is told why its own is refused.
+  // n2 has a newer version, which n1 learns of only from the refusal of its own write.
   for (const name of ['n1', ...others]) world.cut('n2', name, { oneWay: true });
   second.counter = 10_000;
   second.set(KEY, 'newer', LEVEL.one, () => {});
   world.run(world.nowMs + 50);
-  // All others have the first copy, and one of them can say so.
+  // All others have the write under its first stamp, and only one of them can acknowledge it.
   for (const name of ['n4', 'n5']) world.cut(name, 'n1', { oneWay: true });
   let plain: BareReply | undefined;
   first.set(KEY, 'plain', LEVEL.quorum, (reply) => {

@@ -4,7 +4,7 @@ import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js'
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
 
-/** Clocks of a world that moves none of them. */
+/** The wall clock of every node, in a simulation without clock faults. */
 const wallMs = ({ nowMs }: SimWorld): number => Date.UTC(2026, 0, 1) + nowMs;
 
 interface Running {
@@ -31,7 +31,7 @@ function running(seed: number): Running {
   };
 }
 
-test('a change is made if its condition holds, and tells what the key held before', async (t) => {
+test('a change is applied if its condition holds, and returns the previous value', async (t) => {
   const { world, db, change } = running(1);
   t.like(await change('k', { if: 'absent', then: { set: 'one' } }), { applied: true, before: undefined });
   const refused = await change('k', { if: 'absent', then: { set: 'two' } });
@@ -47,7 +47,7 @@ test('a change is made if its condition holds, and tells what the key held befor
   t.false((await change('k', { if: 'present', then: { set: 'six' } })).applied);
 });
 
-test('numbers are added to within bounds, and what is no number is left alone', async (t) => {
+test('a change adds to a number within bounds, and leaves a non-numeric value unchanged', async (t) => {
   const { world, db, change } = running(2);
   t.is((await change('n', { then: { add: 5 } })).sum, 5n);
   t.is((await change('n', { then: { add: -7n } })).sum, -2n);
@@ -62,7 +62,7 @@ test('numbers are added to within bounds, and what is no number is left alone', 
   }
 });
 
-test('a change keeps, sets and ends the time to live', async (t) => {
+test('a change keeps, sets or clears the time to live', async (t) => {
   const { world, change } = running(3);
   const leftOf = async (): Promise<number | undefined> => {
     const { expiresAt } = await change('k', { if: 'present' });
@@ -83,7 +83,7 @@ test('a change keeps, sets and ends the time to live', async (t) => {
   t.false((await change('k', { if: 'present' })).applied);
 });
 
-test('of many that add at once, while nodes die, each sum is told once', async (t) => {
+test('concurrent adds each return a distinct sum, while nodes crash', async (t) => {
   const { world, cluster, db } = running(4);
   const sums: bigint[] = [];
   let unknown = 0;
@@ -108,7 +108,7 @@ test('of many that add at once, while nodes die, each sum is told once', async (
   t.true(unknown < 100);
 });
 
-test('what is no change is refused with what to write', async (t) => {
+test('an invalid change is refused with a message that says how to fix it', async (t) => {
   const { db } = running(5);
   const wrong: readonly [object, RegExp][] = [
     [{ when: 'absent' }, /has no when/],

@@ -33,7 +33,7 @@ class Registers {
     this.session = new SimSession(this.cluster);
   }
 
-  /** An add under an id of its own. */
+  /** An add with a fresh operation id. */
   make(amount: bigint): SerialAdd {
     this.#sequence = Math.max(this.#sequence, this.session.to('n1').counter) + 1;
     return { name: NAME, amount, id: clientOperationId(this.#sequence, 1, 2), isRepeated: false };
@@ -108,7 +108,7 @@ test('a serial add answers with the new value, whichever node it is sent to, and
   }
 });
 
-test('plain and serial adds of one counter are counted together, and a key of its name is another thing', (t) => {
+test('plain and serial adds of one counter are counted together, and a key with the same name is independent', (t) => {
   const registers = new Registers(2);
   registers.session.set('n1', 'hits', 'a key');
   registers.plain('n2', 100n);
@@ -124,7 +124,7 @@ test('plain and serial adds of one counter are counted together, and a key of it
   for (const name of NODES) t.is(registers.cluster.node(name).store?.serial.keys, 0);
 });
 
-test('a copy of an add at any node is the same add, answered with the value that it led to then', (t) => {
+test('a retried serial add counts once at any node, and returns its original result', (t) => {
   const registers = new Registers(3);
   const once = registers.make(10n);
   t.is(registers.add('n1', once).number, 10n);
@@ -138,13 +138,13 @@ test('a copy of an add at any node is the same add, answered with the value that
   t.is(registers.get('n2').number, 11n);
 });
 
-test('a repeated add that does not fit, or was cancelled, surely had no effect, whichever node it is sent to', (t) => {
+test('a retried add that overflows, or was cancelled, fails as not applied at every node', (t) => {
   const nodes = [...NODES, 'n4'];
   const registers = new Registers(3, { nodes: nodes.length });
   registers.add('n1', registers.make(MAX));
   const cancelled = registers.make(-1n);
   t.is(registers.resolve('n1', cancelled), Resolution.notApplied);
-  // Three of the four own it: one forwards.
+  // Three of the four nodes are replicas; the other one forwards.
   for (const node of nodes) {
     const { error } = registers.add(node, { ...registers.make(1n), isRepeated: true });
     t.like(error, { code: 'counter-overflow', outcome: 'not-applied' }, node);
@@ -153,7 +153,7 @@ test('a repeated add that does not fit, or was cancelled, surely had no effect, 
   }
 });
 
-test('an add that does not fit is refused, and a late copy of it has no effect once there is room', (t) => {
+test('an add that overflows is refused, and a late attempt of it has no effect even if it would fit by then', (t) => {
   const registers = new Registers(4);
   t.is(registers.add('n1', registers.make(MAX)).number, MAX);
   const late = registers.make(1n);
@@ -170,7 +170,7 @@ test('an add that does not fit is refused, and a late copy of it has no effect o
   t.like(registers.get('n3').error, { code: 'counter-overflow' }, 'entries and register together are beyond the range');
 });
 
-test('what waits for a counter goes into one round', (t) => {
+test('queued serial adds to a counter share one round', (t) => {
   const registers = new Registers(5);
   registers.add('n1', registers.make(1n));
   const before = registers.rounds();
@@ -184,7 +184,7 @@ test('what waits for a counter goes into one round', (t) => {
   t.true(registers.rounds() - before <= 4, `${registers.rounds() - before} rounds`);
 });
 
-test('a register is there after every node was killed, and goes on counting', (t) => {
+test('serial adds survive a kill of every node, and the counter continues from them', (t) => {
   const registers = new Registers(6);
   const once = registers.make(3n);
   registers.add('n1', once);
@@ -201,7 +201,7 @@ test('a register is there after every node was killed, and goes on counting', (t
   t.is(store?.lookup(registers.hash, viewOf(NAME), 0, NAME.length), false, 'no key has its place');
 });
 
-test('a register of one node is answered at once', (t) => {
+test('a serial add on a single node is answered at once', (t) => {
   const registers = new Registers(7, { nodes: 1 });
   t.is(registers.add('n1', registers.make(3n)).number, 3n);
   registers.plain('n1', 2n);
@@ -215,10 +215,10 @@ test('serial adds need no disk', (t) => {
   for (const node of NODES) t.is(registers.get(node).number, 7n);
 });
 
-test('an add in the round in which its register forgets old operations leaves a register that all can read', (t) => {
+test('a register stays readable on all nodes when one round adds to it and forgets old operations', (t) => {
   const registers = new Registers(21);
   const { cluster, world, hash } = registers;
-  // Nobody had added: all that the register knows is that these never will.
+  // The register has no value yet, only the ids of these cancelled adds.
   for (let count = 0; count < 11; count++) t.is(registers.resolve('n1', registers.make(5n)), Resolution.notApplied);
   world.run(world.nowMs + 70_000);
   const { id, amount } = registers.make(7n);

@@ -30,14 +30,14 @@ function opening(): SerialDraft {
   return draft;
 }
 
-/** Whether a plain delete with this stamp, which has become a round, deletes the value. */
+/** Whether a plain delete with this stamp deletes the value when it is resubmitted as a serial operation. */
 function deletes(draft: SerialDraft, sequence: number, node: number): boolean {
   const id = { sequence, sessionLow: node, sessionHigh: 0, isRepeated: true, isElsewhere: true, opcode: Opcode.delete };
   apply(draft, Object.assign(new SerialOperation().resetToWrite(Opcode.delete, 0), id), STAMPER);
   return draft.head.content !== SerialContent.value;
 }
 
-test('a plain write does not pass a later one of its coordinator that the first round has adopted', (t) => {
+test('a plain write does not overtake a later one of its coordinator that the first round has adopted', (t) => {
   for (const isFirm of [false, true]) {
     const outcomes = [
       [49, 2],
@@ -53,7 +53,7 @@ test('a plain write does not pass a later one of its coordinator that the first 
   }
 });
 
-test('the adopted write is remembered by its id, also if a failed operation has named its version', (t) => {
+test('an adopted plain write is remembered by its id, even if a failed operation refers to its version', (t) => {
   const draft = opening();
   const failed = Object.assign(new SerialOperation().reset('change', Namespace.key), {
     sequence: 7,

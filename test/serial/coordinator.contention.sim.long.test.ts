@@ -18,8 +18,8 @@ const ADDS = 5;
 const NAME = Buffer.from('hits');
 
 /**
- * One that goes on adding one to the same counter until it has done so often enough. It comes as a node that passes requests
- * on: who gets them proposes itself, instead of asking the preferred one.
+ * Increments one counter `ADDS` times. It poses as a forwarding node, so the receiver proposes by itself instead of
+ * forwarding to the preferred replica.
  */
 class Adder {
   readonly replies: BareReply[] = [];
@@ -56,7 +56,7 @@ async function connected({ world, cluster }: Running, name: string): Promise<Cli
   return client;
 }
 
-/** Three nodes that serve. */
+/** A ready cluster of three nodes. */
 function running(seed: number): Running {
   const world = new SimWorld(seed);
   const cluster = new SimCluster(world, { nodes: 3 });
@@ -65,7 +65,7 @@ function running(seed: number): Running {
   return { world, cluster };
 }
 
-test('a hundred clients count with one counter: each add is made at once, and none is in doubt', async (t) => {
+test('a hundred clients add to one counter without delay, and no add has an unknown outcome', async (t) => {
   const { world, cluster } = running(1);
   const seeds = cluster.names.map((host) => ({ host, port: SIM_PORT }));
   const clients = Array.from({ length: CLIENTS }, (_, index) => {
@@ -108,7 +108,7 @@ test('a hundred clients of one counter are all answered while every node propose
     const replies = adders.flatMap((adder) => adder.replies);
     const counted = replies.flatMap(({ number }) => (number === undefined ? [] : [number]));
     t.is(new Set(counted).size, counted.length, 'no two are told the same');
-    // One that was proposed before anybody had noticed that others propose may be forgotten by the time it comes through.
+    // An add proposed before the nodes noticed the contention may be forgotten by the time it is retried.
     t.true(replies.every(({ error }) => error === undefined || error.code === 'operation-forgotten'));
     t.true(counted.length >= 0.9 * replies.length, `${counted.length} are known to count`);
     t.true(counted.every((value) => value <= replies.length));
@@ -121,11 +121,11 @@ test('a hundred clients of one counter are all answered while every node propose
   }
 });
 
-test('whoever drives the counter dies, and each add of many clients is made once: none is in doubt', async (t) => {
+test('when the proposer of a busy counter crashes, each add is applied once, with a known outcome', async (t) => {
   for (const seed of [1, 2]) {
     const scene = running(seed);
     const { world, cluster } = scene;
-    // More than a key remembers while nothing happens.
+    // More clients than a key usually remembers operations.
     const clients = await Promise.all(Array.from({ length: 150 }, (_, index) => connected(scene, `client ${index}`)));
     const values: bigint[] = [];
     let isOver = false;
@@ -153,7 +153,7 @@ test('whoever drives the counter dies, and each add of many clients is made once
   }
 });
 
-test('whoever drives a lock that is held for long dies, and each of those who want it is told that it is held', async (t) => {
+test('when the proposer of a long-held lock crashes, every contender still learns that it is held', async (t) => {
   const scene = running(5);
   const { world, cluster } = scene;
   const clients = await Promise.all(Array.from({ length: 60 }, (_, index) => connected(scene, `client ${index}`)));
@@ -181,7 +181,7 @@ test('whoever drives a lock that is held for long dies, and each of those who wa
   t.true(refused > before + 60, `${refused - before} were told`);
 });
 
-test('a client that is far away adds to a counter that many others add to all the time', async (t) => {
+test('a high-latency client can add to a heavily contended counter', async (t) => {
   const scene = running(4);
   const { world } = scene;
   const near = await Promise.all(Array.from({ length: 40 }, (_, index) => connected(scene, `near ${index}`)));

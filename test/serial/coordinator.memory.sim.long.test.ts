@@ -7,7 +7,7 @@ import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-test('long values of serial writes that wait take up no more than their share, wherever they are sent', (t) => {
+test('pending serial writes with long values stay within their memory budget, whether local or forwarded', (t) => {
   const MiB = 2 ** 20;
   const world = new SimWorld(21);
   const cluster = new SimCluster(world, { nodes: 3, segmentBytes: 16 * MiB, valueBytesMax: 8 * MiB });
@@ -16,7 +16,7 @@ test('long values of serial writes that wait take up no more than their share, w
   const session = new SimSession(cluster);
   const client = session.to('n1');
   const preferred = cluster.node('n1').number;
-  // With what stands beside it.
+  // Leaves space for the key and the headers.
   const value = new Uint8Array(8 * MiB - 1024);
   // Rounds take a while.
   for (const name of cluster.names) Object.assign(world.disk(name).behaviour, { syncMsMin: 3000, syncMsMax: 3000 });
@@ -40,7 +40,7 @@ test('long values of serial writes that wait take up no more than their share, w
       const id = clientOperationId(++client.counter, 1, 2);
       client.serial(Opcode.set, { ...request, id, expected: undefined, value }, (reply) => replies.push(reply), 60_000);
     }
-    // A read holds none.
+    // A read carries no value, so it is admitted.
     const reads: BareReply[] = [];
     client.get(keys[sent], LEVEL.serial, (reply) => reads.push(reply), 60_000);
     t.true(world.runUntil(() => replies.length === sent && reads.length === 1, world.nowMs + 60_000));

@@ -9,8 +9,8 @@ import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /**
- * Seeds 253085380, 253085492, 253085531 and 253085557 of the load `serial-moves`: a node proposed an operation, owned its
- * key no more in the next epoch, and reached no replica. It answered not applied, while its proposal was decided.
+ * A node proposes an operation, is no longer a replica of the key in the next epoch, and cannot reach any replica. Its
+ * proposal may have been decided, so the outcome must be unknown.
  */
 test('a serial write that was proposed before its replicas changed is not refused as not applied', (t) => {
   const world = new SimWorld(1);
@@ -44,7 +44,7 @@ test('a serial write that was proposed before its replicas changed is not refuse
   );
   const isAccepted = (): boolean => others.some((name) => acceptedBy(cluster, name, moving) === 'written');
   t.true(world.runUntil(isAccepted, world.nowMs + 1000));
-  // What they answer stays on the way, and so does all that n1 sends from now on.
+  // Their replies are not delivered, and neither is anything that n1 sends from now on.
   for (const name of others) world.cut('n1', name);
   change.commit('n2', others);
   const { membership } = cluster.node('n1');
@@ -68,7 +68,7 @@ function acceptedBy(cluster: SimCluster, name: string, { hash, bytes, view }: Ha
   return state === undefined ? undefined : Buffer.from(state.value).toString();
 }
 
-/** A key of which n1 is the first replica, and will be none. */
+/** A key whose first replica is n1, until n1 has left. */
 function movingKey(cluster: SimCluster): HashedKey {
   const { topology } = cluster;
   if (topology === undefined) throw new Error('there is no topology');

@@ -8,7 +8,7 @@ import { operationOf } from '../harness/support/serial-rounds.js';
 
 const USUAL = SERIAL_REMEMBERED + SERIAL_REMEMBERED_PER_WAITING;
 
-test('while copies are expected keys remember more, as long as all rounds together do not write many times as much', (t) => {
+test('keys remember more operations while retries are expected, within a budget shared by all rounds', (t) => {
   const memory = new Memory(SERIAL_OPERATIONS_MAX);
   const remembered = (held: number): number => memory.most(1, held);
   t.is(remembered(SERIAL_OPERATIONS_MAX), USUAL, 'nothing is expected');
@@ -25,7 +25,7 @@ test('while copies are expected keys remember more, as long as all rounds togeth
   t.is(remembered(SERIAL_OPERATIONS_MAX), USUAL, 'all is over');
 });
 
-test('an operation that changes nothing fails as not applied, whatever the error says about writes', (t) => {
+test('a read-only serial operation fails as not applied, even with an error that leaves a write unknown', (t) => {
   const outcomes: string[] = [];
   const coordinator = new SerialCoordinator({
     sets: { sets: [] },

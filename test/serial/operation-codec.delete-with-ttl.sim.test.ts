@@ -7,10 +7,10 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
 
 /**
- * `cas(key, expected, undefined, { ttlMs })` made a deletion with a deadline, which no node can read: the one that drove the
- * round kept it in its log and ended, at every start anew, and the client sent the operation to the next.
+ * `cas(key, expected, undefined, { ttlMs })` must not write a deletion with an expiry, which no node can read. The
+ * proposer would log it and crash at every restart, and the client would retry the operation at the next node.
  */
-test('a comparison that deletes and names a time to live deletes the key, and ends no node', async (t) => {
+test('a deleting compare-and-set with a time to live deletes the key, and crashes no node', async (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start();
@@ -24,7 +24,7 @@ test('a comparison that deletes and names a time to live deletes the key, and en
   });
   t.true(await world.settle(db.cas('lock', 'mine', undefined, { ttlMs: 5000 }), world.nowMs + 5000));
   t.true(await world.settle(db.cas('lock', undefined, 'again'), world.nowMs + 5000));
-  // The protocol lets a deletion name one too.
+  // The protocol allows a time to live on a serial delete too.
   const line = session.to('n2');
   line.counter = db.session.token + 1;
   const id = clientOperationId(line.counter, 1, 2);

@@ -77,7 +77,7 @@ test('"allkeys-lru" evicts the serial keys that were used least, on all replicas
   );
 });
 
-test('expired values give up their memory before anything live is evicted', async (t) => {
+test('expired values are freed before any live key is evicted', async (t) => {
   const stage = new RedisStage({ ...CACHE, memoryBytesMax: 4 * MiB, eviction: 'lru' });
   await stage.call('n1', ...many(20, (at) => ['SET', `page-${at}`, 'x'.repeat(20_000)]));
   const replies = new Set();

@@ -29,12 +29,12 @@ function running(seed: number): Running {
   return { cluster, world, session: new SimSession(cluster) };
 }
 
-/** Keys that are serial, at all nodes together. */
+/** The number of serial keys, summed over all nodes. */
 function serialKeys(cluster: SimCluster): number {
   return cluster.names.reduce((sum, name) => sum + storeOf(cluster, name).serial.keys, 0);
 }
 
-test('serial reads of plain keys whose values expire leave them plain, before the deadline and after', (t) => {
+test('serial reads leave expiring plain keys plain, before and after the expiry', (t) => {
   const { cluster, world, session } = running(1);
   for (const key of KEYS) t.is(session.set('n1', key, 'v', LEVEL.all, 10_000).error, undefined);
   for (const key of KEYS) for (const name of cluster.names) t.is(session.get(name, key, LEVEL.serial).value, 'v');
@@ -45,7 +45,7 @@ test('serial reads of plain keys whose values expire leave them plain, before th
   t.true(runUntilQuiet(world, () => metricSum(cluster, 'audit_purged_total') === 3 * KEYS.length, 150_000));
 });
 
-test('replicas whose clocks differ give expired values one end: once a serial read finds one gone, it is gone', (t) => {
+test('once a serial read finds a value expired, no later one returns it, despite clock skew', (t) => {
   const { cluster, world, session } = running(2);
   world.jumpWallClock('n1', -20_000);
   for (const key of KEYS) t.is(session.set('n1', key, 'v', LEVEL.all, 5_000).error, undefined);
@@ -61,12 +61,12 @@ test('replicas whose clocks differ give expired values one end: once a serial re
   t.is(gone.size, KEYS.length);
 });
 
-test('nor does a comparison find it, driven by a replica whose clock is behind', (t) => {
+test('a compare-and-set at a replica with a slow clock does not see a value already read as expired', (t) => {
   const { cluster, world, session } = running(4);
   world.jumpWallClock('n1', -60_000);
   for (const key of KEYS) t.is(session.set('n1', key, 'v', LEVEL.all, 30_000).error, undefined);
   for (const name of ['n2', 'n3']) world.cut('n1', name);
-  // Others drive its keys then, and find them gone. It goes by its own clock, since it reaches nobody.
+  // The others take over the keys of n1, and find them expired. n1 is isolated, so it uses its own clock.
   world.run(world.nowMs + 35_000);
   for (const key of KEYS) t.true(session.get('n2', key, LEVEL.serial).absent);
   t.is(serialKeys(cluster), 0);
@@ -84,7 +84,7 @@ test('nor does a comparison find it, driven by a replica whose clock is behind',
   }
 });
 
-test('serial reads of keys that are not there create nothing while their replicas purge, each when it can', (t) => {
+test('serial reads of absent keys create no state while the replicas purge at different times', (t) => {
   const { cluster, world, session } = running(3);
   const [deleted, ...never] = keysBeside(cluster, 'k', 'beside', 400);
   const partition = partitionOf(cluster, 'k');

@@ -36,7 +36,7 @@ function heads(): SerialHead[] {
 /** 10, 20, … */
 const hundred: readonly number[] = Array.from({ length: 100 }, (_, index) => 10 * (index + 1));
 
-test('the oldest are forgotten down to what is to be kept, four for each that comes', (t) => {
+test('a key forgets its oldest operations down to the limit, at most four for each new one', (t) => {
   for (const head of heads()) {
     const remembered = remembering(hundred.map((counter) => operation(counter)));
     for (const counter of [1001, 1002]) {
@@ -54,7 +54,7 @@ test('the oldest are forgotten down to what is to be kept, four for each that co
   }
 });
 
-test('of those that are old the last eight are remembered, and all that are not', (t) => {
+test('a key remembers all recent operations, and forgets old ones down to the last eight', (t) => {
   for (const head of heads()) {
     const remembered = remembering(hundred.map((counter) => operation(counter)));
     remembered.forget(head, 1000, 305, 100);
@@ -66,7 +66,7 @@ test('of those that are old the last eight are remembered, and all that are not'
   }
 });
 
-test('the old operations of nodes are all forgotten in format 2, since nobody resolves them', (t) => {
+test('format 2 forgets all old operations whose id a node chose, since those are never resolved', (t) => {
   const id = (sequence: number): OperationId => ({ sequence, sessionLow: 2, sessionHigh: 1 });
   const left = heads().map((head) => {
     const remembered = remembering(hundred.map((counter) => ({ ...operation(counter), id: id(counter - 1) })));
@@ -76,7 +76,7 @@ test('the old operations of nodes are all forgotten in format 2, since nobody re
   t.deepEqual(left, [8, 0]);
 });
 
-test('what had no effect is as old as its name, however old the version is that it met', (t) => {
+test('a failed or cancelled operation ages by its id, however old the version that it found', (t) => {
   for (const [verdict, counter] of [
     [SerialVerdict.failed, 5],
     [SerialVerdict.cancelled, 0],
@@ -93,14 +93,14 @@ test('what had no effect is as old as its name, however old the version is that 
   }
 });
 
-test('of a forgotten operation whose first copy may still come its sequence is kept', (t) => {
+test('a key keeps the highest sequence of forgotten operations whose first attempt may still arrive', (t) => {
   for (const head of heads()) {
     remembering(hundred.map((counter) => operation(counter, SerialVerdict.repeated))).forget(head, 10, 0, 5);
     t.is(head.forgotten, 199);
   }
 });
 
-test('a register remembers what each operation led to, and forgets it with it', (t) => {
+test('a register remembers the result of each add, and forgets it with the operation', (t) => {
   const remembered = remembering([], true);
   const named = (counter: number) => operationOf('add', operation(counter).id);
   for (let count = 1; count <= 20; count++) {

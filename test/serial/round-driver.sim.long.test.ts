@@ -80,7 +80,7 @@ class Serial {
 
 const KEY = new Uint8Array(Buffer.from('k'));
 
-test('compare-and-set applies once, tells what it found, and sees what was acknowledged at quorum before', (t) => {
+test('compare-and-set applies once, reports whether it matched, and sees earlier quorum writes', (t) => {
   const serial = new Serial(1);
   serial.session.set('n1', 'k', 'plain');
   t.like(serial.ask('n2', Opcode.cas, serial.cas(undefined, 'x')).cas, { applied: false });
@@ -92,7 +92,7 @@ test('compare-and-set applies once, tells what it found, and sees what was ackno
   }
 });
 
-test('a comparison of values that are too long together says so', (t) => {
+test('a compare-and-set whose two values together exceed the limit is refused with that reason', (t) => {
   const serial = new Serial(15, { valueBytesMax: 100_000 });
   const [one, other] = ['1', '2'].map((digit) => digit.repeat(60_000));
   t.true(serial.ask('n1', Opcode.cas, serial.cas(undefined, one)).cas?.applied);
@@ -105,7 +105,7 @@ test('a comparison of values that are too long together says so', (t) => {
   t.true(serial.ask('n1', Opcode.cas, serial.cas(one, undefined)).cas?.applied);
 });
 
-test('quorumGet names the replicas that hold what was decided', (t) => {
+test('quorumGet of a serial key lists the replicas that hold the decided state', (t) => {
   const serial = new Serial(7);
   serial.ask('n1', Opcode.cas, serial.cas(undefined, 'x'));
   for (const node of serial.cluster.names) {
@@ -133,7 +133,7 @@ test('batches with the consistency serial are serial operations, key by key', as
     read.map(({ value, error }) => value ?? error),
     [...entries.map(([, value]) => value), undefined],
   );
-  // They are serial keys from then on, wherever one asks.
+  // They are serial keys from then on, at every node.
   t.is(await settle(db.cas('k-0', 'value of k-0', 'next')), true);
   for (const node of cluster.names) t.is(session.get(node, 'k-0').value, 'next');
   const serials = cluster.names.map((name) => cluster.node(name).store?.serial.keys);
@@ -144,7 +144,7 @@ test('batches with the consistency serial are serial operations, key by key', as
   await settle(db.close());
 });
 
-test('a copy of an operation at any node is the same operation, and one that was resolved never has an effect', (t) => {
+test('a retry at any node is deduplicated, and an operation cancelled by resolve never takes effect', (t) => {
   const serial = new Serial(2);
   const once = serial.cas(undefined, 'a');
   t.true(serial.ask('n1', Opcode.cas, once).cas?.applied);
@@ -164,7 +164,7 @@ test('a copy of an operation at any node is the same operation, and one that was
   );
 });
 
-test('another process than the one that made it may ask about an operation that no node has heard of', async (t) => {
+test('a client can resolve an operation of another client that no node has received', async (t) => {
   const { world, cluster, session } = new Serial(12);
   session.set('n1', 'k', 'before');
   const connect = (name: string): Client =>
@@ -189,13 +189,13 @@ test('another process than the one that made it may ask about an operation that 
   t.is(session.get('n1', 'k').value, 'before', 'late copies have no effect');
 });
 
-test('a serial write waits for the lease of a clock that has been moved beyond it', (t) => {
+test('a serial write waits for a new lease when the Lamport clock has jumped beyond the old one', (t) => {
   const serial = new Serial(15);
   serial.session.to('n1').counter += 2 ** 25;
   t.true(serial.ask('n1', Opcode.cas, serial.cas(undefined, 'a')).cas?.applied);
 });
 
-test('a late first copy has no effect once a repeated one has compared in vain', (t) => {
+test('a delayed first attempt of a compare-and-set has no effect once its retry has failed', (t) => {
   const serial = new Serial(7);
   serial.ask('n1', Opcode.cas, serial.cas(undefined, 'a'));
   const late = serial.cas('b', 'mine');
@@ -205,7 +205,7 @@ test('a late first copy has no effect once a repeated one has compared in vain',
   t.is(serial.session.get('n1', 'k').value, 'b');
 });
 
-test('an id that the key has forgotten is answered unknown when it was sent before, and never applied again', (t) => {
+test('a retry whose id the key has forgotten ends as unknown, and is never applied again', (t) => {
   const serial = new Serial(3, { serialOperationsMax: 63 });
   const old = serial.cas(undefined, 'old');
   t.true(serial.ask('n1', Opcode.cas, old).cas?.applied);
@@ -217,7 +217,7 @@ test('an id that the key has forgotten is answered unknown when it was sent befo
   t.is(serial.session.get('n3', 'k').value, 'v69');
 });
 
-test('a first copy that comes after 63 others has its effect, unless another one of it may have come before', (t) => {
+test('a first attempt delayed behind 63 writes is applied, unless a retry or resolve may have preceded it', (t) => {
   const serial = new Serial(14, { serialOperationsMax: 63 });
   const write63 = (): void => {
     for (let count = 0; count < 63; count++) serial.ask('n2', Opcode.set, serial.cas(undefined, 'v'));
@@ -237,10 +237,10 @@ test('a first copy that comes after 63 others has its effect, unless another one
   t.is(serial.session.get('n3', 'k').value, 'v');
 });
 
-test('nor is it any older when its first round came too late', (t) => {
+test('a first attempt delayed behind 63 writes is also applied when its first round is preempted', (t) => {
   const serial = new Serial(16, { serialOperationsMax: 63 });
   const { world, cluster, session, hash } = serial;
-  // One of them drives the key.
+  // One of the nodes is the key's proposer.
   for (const node of cluster.names) {
     const far = serial.cas(undefined, 'far');
     for (let count = 0; count < 63; count++) serial.ask('n2', Opcode.set, serial.cas(undefined, 'v'));
@@ -267,7 +267,7 @@ test('a key remembers its last operations for as long as it has a value, and for
     { isDeleted: true, waitMs: 90_000, expected: Resolution.unknown },
   ]) {
     const serial = new Serial(11);
-    // Deletions are looked for all the time: this one comes at any moment between two looks.
+    // Purges run periodically, so delete at a random moment between two of them.
     serial.world.run(serial.world.nowMs + serial.world.random.below(60_000));
     const first = serial.cas(undefined, 'a');
     t.true(serial.ask('n1', Opcode.cas, first).cas?.applied);
@@ -278,7 +278,7 @@ test('a key remembers its last operations for as long as it has a value, and for
   }
 });
 
-test('what a key did since its old deletion was found is remembered, however many deletions are forgotten at once', (t) => {
+test('a key that is reused during a purge of many deletions still remembers its new operations', (t) => {
   const serial = new Serial(13);
   const { world, cluster } = serial;
   const names = Array.from({ length: 300 }, (_, index) => Buffer.from(`lock-${index}`));
@@ -333,7 +333,7 @@ function statesOf(serial: Serial): (SerialState | undefined)[] {
   });
 }
 
-/** A proposer prepares in a ballot above all there were, reaches one node alone, and dies. */
+/** A proposer prepares a ballot above all earlier ones, reaches only one node, and crashes. */
 function prepareAt({ cluster, world, hash }: Serial, node: string): void {
   const clocks = cluster.names.map((name) => cluster.node(name).lamport);
   const counter = 1 + Math.max(...clocks.map((clock) => clock?.current ?? 0));
@@ -343,14 +343,14 @@ function prepareAt({ cluster, world, hash }: Serial, node: string): void {
   world.run(world.nowMs + 100);
 }
 
-test('a replica whose promise keeps out what the others have accepted is brought up to date, asked or not', (t) => {
+test('a replica whose promise blocks the state that the others accepted catches up without a client request', (t) => {
   for (const node of ['n1', 'n2', 'n3']) {
     const serial = new Serial(9);
     const { world, cluster } = serial;
     const [one, other] = cluster.names.filter((name) => name !== node);
     serial.ask(one, Opcode.cas, serial.cas(undefined, 'old'));
     for (const name of [one, other]) world.cut(node, name);
-    // Until it is noticed: operations go to the next in the preference list then.
+    // Wait until the partition is detected: operations then go to the next replica in the preference list.
     world.run(world.nowMs + 10_000);
     const last = serial.cas('old', 'new');
     t.is(serial.ask(other, Opcode.cas, last).error, undefined);
@@ -367,7 +367,7 @@ test('a replica whose promise keeps out what the others have accepted is brought
   }
 });
 
-test('so is a replica whose bare promise keeps out a newer plain version', (t) => {
+test('a replica whose bare promise blocks a newer plain version catches up without a client request', (t) => {
   for (const node of ['n1', 'n2', 'n3']) {
     const serial = new Serial(10);
     const { world, cluster, session } = serial;
@@ -381,7 +381,7 @@ test('so is a replica whose bare promise keeps out a newer plain version', (t) =
   }
 });
 
-test('in steady state a write takes one question to the acceptors, and what waits goes into one round', (t) => {
+test('in steady state a serial write takes one round trip to the acceptors, and queued writes share a round', (t) => {
   const serial = new Serial(5);
   serial.ask('n1', Opcode.cas, serial.cas(undefined, '0'));
   const before = serial.rounds();
@@ -403,7 +403,7 @@ test('in steady state a write takes one question to the acceptors, and what wait
   t.is(serial.session.get('n3', 'k').value, 'w99', 'in the order of the connection');
 });
 
-test('an expired value of a serial key is absent, and its deletion is purged when nobody asks any more', (t) => {
+test('an expired value of a serial key is absent, and its deletion is purged once the key is idle', (t) => {
   const serial = new Serial(6);
   serial.ask('n1', Opcode.cas, { ...serial.cas(undefined, 'short'), ttlMs: 500 });
   t.is(serial.session.get('n2', 'k').value, 'short');

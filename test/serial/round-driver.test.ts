@@ -17,7 +17,7 @@ const SET = {
   nextMajority: 0,
 };
 
-/** A key of three replicas that the first of them drives; it promises at once what it is asked. */
+/** A key with three replicas, of which the first is the proposer. Its local acceptor promises at once. */
 class Driven {
   readonly asked: string[] = [];
   readonly failed: ReplyError[] = [];
@@ -74,13 +74,13 @@ class Driven {
     this.#driver.onAnswer(SET.members.indexOf(member), answer);
   }
 
-  /** The time of waiting is over. */
+  /** Fires the backoff timers. */
   goOn(): void {
     for (const then of this.#timers.splice(0)) then();
   }
 }
 
-test('nothing is proposed to fewer than it takes', (t) => {
+test('a driver sends no Accept when less than a quorum is reachable', (t) => {
   const driven = new Driven();
   driven.write();
   t.deepEqual(driven.asked.splice(0), ['prepare 2', 'prepare 3']);
@@ -91,7 +91,7 @@ test('nothing is proposed to fewer than it takes', (t) => {
   t.like(driven.failed, [{ code: 'unavailable', outcome: 'not-applied' }]);
 });
 
-test('a round that too few can answer begins anew, without a wait for who was not asked', (t) => {
+test('a round that can no longer reach a quorum restarts without waiting for a replica it did not contact', (t) => {
   const driven = new Driven();
   driven.alive = 0b011;
   driven.write();

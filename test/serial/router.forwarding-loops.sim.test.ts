@@ -7,14 +7,14 @@ import { SimReconfiguration } from '../harness/simulator/world/sim-reconfigurati
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-/** How long the disk of the new replica stands still. */
+/** How long the disk of the new replica stalls. */
 const STALL_MS = 1000;
 
 /**
- * The former replica sent it to the new one, and that, whose log had not taken the epoch yet, sent it back: to and fro, as fast
- * as the network allows, with a place taken on both nodes each time, until no room for anything else was left there.
+ * The former replica forwards an operation to the new one, which has not logged the epoch yet. If that sent it back,
+ * the operation would loop, and take an in-flight slot on both nodes each time until none was left.
  */
-test('a serial operation waits at a new replica that is still in the epoch before, and is not sent back', (t) => {
+test('a serial operation waits at a new replica that is still in the previous epoch, and is not sent back', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
   const initialMembers = ['n1', 'n2', 'n3'];

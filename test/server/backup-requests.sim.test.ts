@@ -69,7 +69,7 @@ for (const durability of ['sync', 'none'] as const) {
     t.is(found.size, 299);
     for (const [key, value] of found) t.is(value, '0'.padEnd(1000, '.'), key);
     await settle(snapshot.close());
-    // What was pinned is let go: memory does not keep twelve rounds.
+    // The pinned segments are released, so memory does not keep twelve rounds of writes.
     for (let round = 12; round < 24; round++) await settle(write(db, round, 300));
     world.run(world.nowMs + 2000);
     const segments = cluster.node('n1').store?.stats().segments ?? 0;
@@ -79,7 +79,7 @@ for (const durability of ['sync', 'none'] as const) {
   });
 }
 
-test('what one snapshot holds of a segment, later ones hold too', async (t) => {
+test('a segment in a later snapshot begins with the same bytes as in an earlier one', async (t) => {
   const { db, settle } = await running(2);
   await settle(write(db, 0, 20));
   const first = await settle(db.openSnapshot(1));
@@ -100,7 +100,7 @@ test('what one snapshot holds of a segment, later ones hold too', async (t) => {
   await settle(db.close());
 });
 
-test('a snapshot nobody reads is let go, one too many is refused, and one that ended says so', async (t) => {
+test('an idle snapshot is released, an excess one is refused, and reading an ended one fails', async (t) => {
   const { world, db, settle, cluster } = await running(3);
   await settle(write(db, 0, 20));
   const open = [];

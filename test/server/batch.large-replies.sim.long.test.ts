@@ -23,7 +23,7 @@ function running(
   replicationFactor = 3,
 ): { cluster: SimCluster; world: SimWorld; session: SimSession } {
   const world = new SimWorld(seed);
-  // What is sent together arrives together.
+  // The network does not split writes.
   world.network.behaviour.splitChance = 0;
   world.network.behaviour.retainChance = 0;
   world.network.behaviour.windowBytes = WINDOW_BYTES;
@@ -33,7 +33,7 @@ function running(
   return { cluster, world, session: new SimSession(cluster) };
 }
 
-/** Refusals after which a client asks again: a replica may find the way to who forwards too long. */
+/** Refusals that a client retries. `overloaded` comes from a replica whose link to the forwarder is saturated. */
 const AGAIN: ReadonlySet<string> = new Set(['batch-too-large', 'overloaded']);
 
 /** How many items of a getMany came with their value; all others are to be asked for again. */
@@ -44,7 +44,7 @@ function valuesIn({ items = [] }: BareReply): number {
 }
 
 for (const nodes of [1, 4]) {
-  test(`${nodes} nodes: a getMany is answered in one frame of bounded length, and what does not fit is named`, (t) => {
+  test(`${nodes} nodes: a getMany is answered in one frame of bounded length, and excess items are marked`, (t) => {
     const { cluster, world, session } = running(1, nodes);
     t.is(session.set('n1', 'big', 'x'.repeat(VALUE_BYTES)).error, undefined);
     // With four nodes and three replicas one of them forwards.
@@ -59,7 +59,7 @@ for (const nodes of [1, 4]) {
   });
 }
 
-test('many batches at once hold no more than their room together, and give it back', (t) => {
+test('concurrent batches stay within their shared memory budget, and release it', (t) => {
   const { world, session } = running(2, 1);
   t.is(session.set('n1', 'big', 'x'.repeat(VALUE_BYTES)).error, undefined);
   const client = session.to('n1');
@@ -107,7 +107,7 @@ const ASKED: Readonly<Record<string, Ask>> = {
 };
 
 for (const [name, ask] of Object.entries(ASKED)) {
-  test(`${name}: who does not read is answered with values up to a bound, its own node's and those of others`, (t) => {
+  test(`${name}: a client that does not read is sent a bounded amount of local and forwarded values`, (t) => {
     const { cluster, world, session } = running(1, 4, 1);
     const keys = cluster.names.map((owner) => keyOf(cluster, owner));
     for (const key of keys) t.is(session.set('n1', key, 'x'.repeat(VALUE_BYTES)).error, undefined);
@@ -122,13 +122,13 @@ for (const [name, ask] of Object.entries(ASKED)) {
     t.true(world.runUntil(() => replies.length === 600, world.nowMs + 60_000));
     const refused = replies.filter(({ error }) => error !== undefined);
     t.true(refused.every(({ error }) => error?.code === 'overloaded' && error.outcome === 'not-applied'));
-    // The value that reached the bound, and what the client's side had taken.
+    // The value that reached the bound, and the client's receive window.
     const most = SESSION_OUTPUT_MAX_BYTES / VALUE_BYTES + 1 + WINDOW_BYTES / VALUE_BYTES;
     t.true(replies.length - refused.length <= most, `${replies.length - refused.length} values`);
   });
 }
 
-test('who does not read is told nothing long about the cluster either', (t) => {
+test('a client with too much pending output is refused topology and status requests too', (t) => {
   const { world, session } = running(1, 1);
   t.is(session.set('n1', 'big', 'x'.repeat(VALUE_BYTES)).error, undefined);
   const client = session.to('n1');
@@ -143,7 +143,7 @@ test('who does not read is told nothing long about the cluster either', (t) => {
 });
 
 for (const kind of ['get', 'quorumGet'] as const) {
-  test(`${kind}: reads that wait for other owners hold long values up to a bound, and give the room back`, (t) => {
+  test(`${kind}: pending quorum reads of long values stay within a memory budget, and release it`, (t) => {
     const { cluster, world, session } = running(1, 3);
     t.is(session.set('n1', 'big', 'x'.repeat(VALUE_BYTES), LEVEL.all).error, undefined);
     const client = session.to('n1');
@@ -170,7 +170,7 @@ for (const kind of ['get', 'quorumGet'] as const) {
   });
 }
 
-/** A key that this node owns alone. */
+/** A key whose only replica is the given node. */
 function keyOf(cluster: SimCluster, owner: string): string {
   const { replication } = cluster.node(owner);
   for (let index = 0; index < 1000; index++) {

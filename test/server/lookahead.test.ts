@@ -7,7 +7,7 @@ import { writeFrame } from '../harness/support/wire.js';
 
 const SEED = 99;
 
-/** Remembers what it was asked to warm. */
+/** Records the prefetch calls. */
 class Warmed implements Warmable {
   readonly hashSeed = SEED;
   worthWarming = true;
@@ -33,7 +33,7 @@ function gets(count: number): Uint8Array {
   return Buffer.concat(Array.from({ length: count }, (_, index) => request(Opcode.get, `key-${index}`)));
 }
 
-test('the keys of pipelined requests are warmed together, values too when one of them reads', (t) => {
+test('the keys of pipelined requests are prefetched together, and values too if one request is a get', (t) => {
   const warmed = new Warmed();
   const names = ['a', 'bb', 'ccc', 'dddd'];
   const sets = Buffer.concat(names.map((name) => request(Opcode.set, name, 'value')));
@@ -48,7 +48,7 @@ test('the keys of pipelined requests are warmed together, values too when one of
   ]);
 });
 
-test('no more requests than the bound are looked at, and the next look begins behind them', (t) => {
+test('lookahead examines a bounded number of requests, and the next call continues after them', (t) => {
   const warmed = new Warmed();
   const lookahead = new Lookahead(() => warmed);
   const { bytes, view, start, end } = placed(gets(LOOKAHEAD_FRAMES_MAX + LOOKAHEAD_FRAMES_MIN));
@@ -61,7 +61,7 @@ test('no more requests than the bound are looked at, and the next look begins be
   );
 });
 
-test('few requests, a small store and a node without a cluster are left alone', (t) => {
+test('lookahead prefetches nothing for few requests, a small store or a node without a cluster', (t) => {
   const warmed = new Warmed();
   const { bytes, view, start, end } = placed(gets(LOOKAHEAD_FRAMES_MIN));
   t.is(new Lookahead(() => undefined).look(bytes, view, start, end), end);
@@ -73,7 +73,7 @@ test('few requests, a small store and a node without a cluster are left alone', 
   t.is(warmed.calls.length, 0);
 });
 
-test('frames that are cut or make no sense are left to whoever answers them, at every cut and every byte', (t) => {
+test('lookahead tolerates frames that are truncated or corrupted at any byte', (t) => {
   const lookahead = new Lookahead(() => new Warmed());
   const whole = gets(6);
   for (let length = 0; length < whole.length; length++) {

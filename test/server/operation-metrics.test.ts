@@ -34,7 +34,7 @@ function following(nowMs: () => number, telemetry: Kept): OperationMetrics {
   return new OperationMetrics(clock, telemetry, new OperationLog(clock, telemetry));
 }
 
-test('one operation in 64 is timed, and answered through its connection as if it were not', (t) => {
+test('one operation in 64 is timed, and its reply is unaffected', (t) => {
   let nowMs = 0;
   const telemetry = new Kept();
   const metrics = following(() => nowMs, telemetry);
@@ -52,7 +52,7 @@ test('one operation in 64 is timed, and answered through its connection as if it
   t.deepEqual(telemetry.lines, ['operation']);
 });
 
-test('slow operations of the sample are logged, so many a second', (t) => {
+test('slow sampled operations are logged, at a limited rate', (t) => {
   let nowMs = 1000;
   const telemetry = new Kept();
   const metrics = following(() => nowMs, telemetry);

@@ -6,7 +6,7 @@ import { Operations, type OperationsOptions } from '../../src/server/operations.
 import { NullTelemetry } from '../harness/support/null-telemetry.js';
 import { ReplySink, testReplies } from '../harness/support/reply-sink.js';
 
-test('a forwarded write to a node that has just lost the partition is told so, though earlier ones wait there', (t) => {
+test('a write forwarded to a node that has just lost the partition is refused as not-replica', (t) => {
   const owners = Uint16Array.of(2);
   const topology = { epoch: 2, partitions: 1, replicas: 1, owners, settings: [] } as unknown as WireTopology;
   const replication = { hashSeed: 7, sets: new ReplicaSets(topology, 1) };

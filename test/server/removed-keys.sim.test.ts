@@ -20,7 +20,7 @@ function running(nodes: number, seed: number) {
   const cluster = new SimCluster(world, { nodes, keysOf });
   cluster.start();
   cluster.awaitReady();
-  /** As a file that is read again, it has copies of the secrets. */
+  /** Replaces the key rings and reloads. The secrets are copied, as they are when the file is read again. */
   const writeKeys = (names: readonly string[], keys: readonly SharedKey[]): void => {
     for (const name of names) {
       keysOf(name).replaceWith(new KeyRing(keys.map((key) => ({ ...key, secret: key.secret.slice() }))));
@@ -94,7 +94,7 @@ test('a rotation of the key of the nodes fails no write, and leaves no connectio
   }
 });
 
-test('a node that has only a removed key can neither ask the others, nor gets their writes', (t) => {
+test('a node that has only a removed key can neither query the others nor receive their writes', (t) => {
   const { cluster, writeKeys, pass } = running(3, 3);
   const session = new SimSession(cluster);
   writeKeys(['n1', 'n2'], [NEW_PEERS, APP]);

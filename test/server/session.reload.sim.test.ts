@@ -12,7 +12,7 @@ interface Reloaded {
   readonly long: string;
 }
 
-/** Three nodes and a client, all connected, before these nodes read a higher limit. */
+/** Three nodes and a client, all connected, after which the named nodes reload a higher limit. */
 function reloaded(names: readonly string[]): Reloaded {
   const world = new SimWorld(1);
   world.network.behaviour.windowBytes = 4 * MiB;
@@ -40,7 +40,7 @@ test('values may be longer once the limit was raised, on connections that are op
   t.is(session.get('n2', 'long').value?.length, long.length);
 });
 
-test('a node whose limit was raised before that of the others goes on storing, and all read what it stored', (t) => {
+test('a node whose value limit is raised first keeps accepting writes, and all nodes can read them', (t) => {
   const { cluster, session, long } = reloaded(['n1']);
   t.is(session.set('n1', 'long', long).error, undefined);
   t.is(session.set('n1', 'short', 'y').error, undefined);

@@ -16,7 +16,7 @@ async function clientOf(
   return client;
 }
 
-test('whoever has the key of a client is refused what changes the cluster or ends a node, and serves itself all the same', async (t) => {
+test('a client key is refused reconfigurations and admin requests, and can still read and write', async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
   const client = await clientOf(t, node, 'client');
@@ -42,7 +42,7 @@ test('whoever has the key of a client is refused what changes the cluster or end
   t.is(await client.get('alive'), 'yes');
 });
 
-test('an administrator may change the cluster, but lets nobody join in its name', async (t) => {
+test('an administrator may reconfigure the cluster, but may not request a join for a node', async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
   const admin = await clientOf(t, node, 'admin');
@@ -62,7 +62,7 @@ test('an administrator may change the cluster, but lets nobody join in its name'
 const refusals = (node: RealNode, level: string): number =>
   node.log.filter((line) => line.event === 'session-refused' && line.level === level).length;
 
-test("an administrator's key is refused for a client, as by earlier releases, and nobody is alarmed", async (t) => {
+test("an administrator's key is refused for a client, as by earlier releases, and no warning is logged", async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
   await t.throwsAsync(() => clientOf(t, node, 'client', TEST_KEYS.admin), { code: 'authentication-failed' });
@@ -77,7 +77,7 @@ test('a wrong secret, and the key of a client or node where another role is aske
   await t.throwsAsync(() => clientOf(t, node, 'client', wrong), { code: 'authentication-failed' });
   await t.throwsAsync(() => clientOf(t, node, 'client', TEST_KEYS.node), { code: 'authentication-failed' });
   await t.throwsAsync(() => clientOf(t, node, 'admin', TEST_KEYS.client), { code: 'authentication-failed' });
-  // The node hears of the last one after its client has given up.
+  // The node logs the last refusal after its client has given up.
   while (refusals(node, 'warn') < 3) await new Promise((resolve) => setImmediate(resolve));
   t.pass();
 });

@@ -10,7 +10,7 @@ import { writeKeyRequest } from '../harness/support/wire.js';
 interface Running {
   readonly world: SimWorld;
   readonly session: SimSession;
-  /** Why connections were closed that made no progress. */
+  /** The logged reasons for closing stalled connections. */
   readonly reasons: () => string[];
 }
 
@@ -45,7 +45,7 @@ function askForMuch(session: SimSession, answered: () => void): BareClient {
   return client;
 }
 
-test('who sends no more of a frame that it began is closed after a while, with the reason in the log', (t) => {
+test('a connection that stalls in the middle of a frame is closed after a while, and the reason is logged', (t) => {
   const { world, session, reasons } = running(1);
   const client = session.to('n1');
   client.sendRaw(request(7, 'a key').subarray(0, 30));
@@ -56,7 +56,7 @@ test('who sends no more of a frame that it began is closed after a while, with t
   t.regex(reasons()[0], /sent no more of a frame/);
 });
 
-test('a frame may come as slowly as it likes, and a connection that is idle between frames stays', (t) => {
+test('a connection stays open while a frame arrives slowly, or while it is idle between frames', (t) => {
   const { world, session, reasons } = running(2);
   const client = session.to('n1');
   const bytes = request(7, 'a key');
@@ -75,7 +75,7 @@ test('a frame may come as slowly as it likes, and a connection that is idle betw
   t.deepEqual(reasons(), []);
 });
 
-test('who reads slowly is given all the time that it takes', (t) => {
+test('a client that reads its replies slowly stays connected', (t) => {
   const { world, session, reasons } = running(3);
   let answers = 0;
   const client = askForMuch(session, () => answers++);
@@ -91,7 +91,7 @@ test('who reads slowly is given all the time that it takes', (t) => {
   t.deepEqual(reasons(), []);
 });
 
-test('who takes no more replies is closed after a while, with the reason in the log', (t) => {
+test('a client that stops reading replies is disconnected after a while, and the reason is logged', (t) => {
   const { world, session, reasons } = running(4);
   const client = askForMuch(session, () => {});
   world.run(world.nowMs + SESSION_STALL_MS - 1000);

@@ -23,7 +23,7 @@ test('a few prefixes match exactly the names that begin with one of them', (t) =
   );
 });
 
-test('many prefixes, and long ones, are cut so that they still match all their names', (t) => {
+test('many prefixes, and long ones, are truncated so that they still match all their names', (t) => {
   const prefixes = Array.from({ length: 5000 }, (_, index) => `user:${index}:`.padEnd(index % 100, '-'));
   const covering = coveringPrefixes(prefixes);
   t.true(covering.length <= LOG_PREFIXES_MAX && covering.every(({ length }) => length <= 64));

@@ -18,7 +18,7 @@ function running(seed: number, options: Partial<SimClusterOptions> = {}) {
     createClient({ ports: world.createPorts(name), seeds, key: TEST_KEYS.client, timeoutMs: 10_000, ...more });
   const settle = <Result>(promise: Promise<Result>, ms = 60_000): Promise<Result> =>
     world.settle(promise, world.nowMs + ms);
-  /** Time passes while programs go on. */
+  /** Advances simulated time while async code keeps running. */
   const pass = (ms: number): Promise<void> =>
     settle(new Promise((resolve) => world.at(world.nowMs + ms, resolve)), ms + 1);
   const total = (metric: string): number => {
@@ -45,7 +45,7 @@ async function untilSynced(watch: KeyWatch): Promise<WatchEvent[]> {
 const said = (events: readonly WatchEvent[]): string[] =>
   events.map(({ kind, key, value }) => [kind, key, value].filter((part) => part !== undefined).join(' '));
 
-test('a watch tells what is there, and then each change of plain and serial keys with its prefix, once', async (t) => {
+test('a watch lists the existing keys with its prefix, then reports each plain or serial change once', async (t) => {
   const { db, settle, pass } = running(1);
   await settle(Promise.all([db.set('c/a', '1'), db.set('other', '1'), db.counter('c/count').add(1n)]));
   const watch = db.watch({ prefix: 'c/' });
@@ -69,7 +69,7 @@ test('a watch tells what is there, and then each change of plain and serial keys
   t.like(event, { keyBytes: Uint8Array.of(99, 47, 255), bytes: Uint8Array.of(254), stamp, expiresAt });
 });
 
-test('from now nothing is listed; counters are told as numbers', async (t) => {
+test('a watch from now lists no existing keys, and counters are reported as numbers', async (t) => {
   const { db, settle } = running(2);
   await settle(Promise.all([db.set('a', '1'), db.counter('old').add(7n, { consistency: 'all' })]));
   const keys = db.watch({ from: 'now' });
@@ -84,7 +84,7 @@ test('from now nothing is listed; counters are told as numbers', async (t) => {
   t.deepEqual(said(await settle(take(keys, 1))), ['put b 2']);
 });
 
-test('a value that a watch has told is told again when it expires, and not when it was written anew', async (t) => {
+test('a watch reports a delete when a delivered value expires, unless the key was written again', async (t) => {
   const { db, settle, pass, world } = running(3);
   const watch = db.watch({ from: 'now' });
   await settle(untilSynced(watch));
@@ -101,7 +101,7 @@ test('a value that a watch has told is told again when it expires, and not when 
   t.is(await Promise.race([more, pass(15_000)]), undefined);
 });
 
-test('a watch goes on without a gap when its node dies, stands still or stops', async (t) => {
+test('a watch continues without a gap when its node crashes, hangs or stops', async (t) => {
   const { db, settle, pass, cluster, world, serving, connect, total } = running(4);
   const watch = connect('watcher').watch({ from: 'now' });
   await settle(untilSynced(watch));
@@ -126,7 +126,7 @@ test('a watch goes on without a gap when its node dies, stands still or stops', 
   t.is(total('watch_gaps_total'), 0);
 });
 
-test('a token of less than a minute goes on; after a purge there is a gap, and what is not named does not exist', async (t) => {
+test('a watch token is good for a minute; after a purge it yields a gap and a fresh listing', async (t) => {
   const { db, settle, pass, total } = running(5);
   await settle(db.setMany(['a', 'b', 'c'].map((key) => [key, '1'])));
   const first = db.watch();
@@ -144,7 +144,7 @@ test('a token of less than a minute goes on; after a purge there is a gap, and w
   t.is(total('watch_gaps_total'), 1);
 });
 
-test('deletions that no watcher may need are purged as soon as ever, and a quiet watch gets no gap by them', async (t) => {
+test('deletions that no watcher needs are purged promptly, and purges cause no gap for an idle watch', async (t) => {
   const { db, settle, pass, total } = running(6);
   await settle(db.delete('before'));
   await pass(8000);
@@ -160,7 +160,7 @@ test('deletions that no watcher may need are purged as soon as ever, and a quiet
   t.deepEqual(said(await settle(next)), ['put quiet no more']);
 });
 
-test('other replicas are a gap, other settings are none; so is a token of another prefix or cluster', async (t) => {
+test('new replicas or a token of another prefix or cluster cause a gap, and a new setting does not', async (t) => {
   const { db, settle, pass, cluster } = running(7, { nodes: 4 });
   await settle(db.set('a', '1'));
   const watch = db.watch();
@@ -183,10 +183,10 @@ test('other replicas are a gap, other settings are none; so is a token of anothe
   t.deepEqual(said(await settle(again)), ['gap', 'put a 2', 'synced']);
 });
 
-test('a listing names a key whose deletion no majority holds, and the read decides', async (t) => {
+test('a watch listing includes a key deleted on only a minority, and the quorum read decides its state', async (t) => {
   const { db, settle, cluster, connect } = running(9);
   await settle(db.set('a', '1', { consistency: 'all' }));
-  // Such a deletion stands on one replica alone, as after a coordinator died before it could send it.
+  // The deletion is stored on one replica only, as after a coordinator died before it could send it.
   const { hash } = await settle(db.explain('a'));
   const key = Buffer.from('a');
   for (const name of cluster.names.slice(0, 2)) cluster.node(name).replication?.antiEntropy.stop();
@@ -197,7 +197,7 @@ test('a listing names a key whose deletion no majority holds, and the read decid
   t.deepEqual(said(listed), ['gap', 'delete a', 'synced']);
 });
 
-test('a thousand watchers share their reads, and take no room from other calls of their client', async (t) => {
+test('a thousand watchers share their reads, and do not crowd out other calls of their client', async (t) => {
   const { db, settle, total, pass } = running(10);
   const watches = Array.from({ length: 1000 }, () => db.watch({ prefix: 'hot', from: 'now' }));
   await settle(Promise.all(watches.map(untilSynced)));
@@ -213,7 +213,7 @@ test('a thousand watchers share their reads, and take no room from other calls o
   }
 });
 
-test('a program that is far behind, or does not read, holds up no other one', async (t) => {
+test('a watcher that is far behind, or does not read, delays no other watcher', async (t) => {
   const watchLimits = { ...WATCH_LIMITS, walkRecords: 20 };
   const { db, settle, pass, total, world } = running(11, { watchLimits });
   const [behind, stopped] = [db.watch({ from: 'now' }), db.watch({ from: 'now' })];
@@ -235,7 +235,7 @@ test('a program that is far behind, or does not read, holds up no other one', as
   t.is(new Set((await settle(all)).map(({ key }) => key)).size, 4001);
 });
 
-test('long values and long keys come in replies of bounded length, each of them', async (t) => {
+test('a watch delivers all long values and long keys, in replies of bounded length', async (t) => {
   const { db, settle } = running(12, { keyBytesMax: 16_384, segmentBytes: 8 * 1024 * 1024, partitions: 1 });
   const keys = Array.from({ length: 60 }, (_, index) => `${index}`.padEnd(index < 5 ? 16_384 : 3, '.'));
   for (const key of keys) await settle(db.set(key, 'x'.repeat(250_000)));
@@ -254,7 +254,7 @@ test('long values and long keys come in replies of bounded length, each of them'
   t.true(Math.max(...lengths) * 250_000 < 5 * 1024 * 1024, `${lengths}`);
 });
 
-test('without a majority a watch waits, or fails by its time limit and goes on afterwards', async (t) => {
+test('without a majority a watch waits, or times out and resumes afterwards', async (t) => {
   const { db, settle, cluster, pass } = running(13);
   const [patient, limited] = [db.watch({ from: 'now' }), db.watch({ from: 'now', timeoutMs: 3000 })];
   await settle(Promise.all([untilSynced(patient), untilSynced(limited)]));
@@ -270,7 +270,7 @@ test('without a majority a watch waits, or fails by its time limit and goes on a
   t.deepEqual(said([...(await settle(next)), ...(await settle(take(limited, 1)))]), ['put k back', 'put k back']);
 });
 
-test('a watch ends with its loop, its signal and its client, at once', async (t) => {
+test('a watch ends at once when its loop exits, its signal aborts or its client closes', async (t) => {
   const { db, settle, pass } = running(14);
   const stopper = new AbortController();
   const watches = [
@@ -289,7 +289,7 @@ test('a watch ends with its loop, its signal and its client, at once', async (t)
   t.deepEqual(await settle(closed, 1), { done: true, value: undefined });
 });
 
-test('what cannot be watched is refused with what to do, and the connection goes on', async (t) => {
+test('an invalid watch is refused with advice, and the connection stays usable', async (t) => {
   const features = new Map([['n3', FEATURES_KNOWN & ~Feature.watch]]);
   const { db, settle, connect, cluster } = running(15, { features });
   const failureOf = (watch: KeyWatch): Promise<MemDbError> => settle(watch.next().then(undefined, (error) => error));
@@ -314,7 +314,7 @@ test('what cannot be watched is refused with what to do, and the connection goes
   t.deepEqual(said(heard), ['put key value'], 'one that has begun goes on');
 });
 
-test('a watch that begins while a node is away is not told all of its log when it returns', async (t) => {
+test('a watch begun while a node is down gets a gap when the node returns, not a replay of its log', async (t) => {
   const { db, settle, cluster, pass } = running(16);
   await settle(db.set('old', '1', { consistency: 'all' }));
   cluster.shutDown('n3');
@@ -327,7 +327,7 @@ test('a watch that begins while a node is away is not told all of its log when i
   t.deepEqual(said(await settle(next)).sort(), ['gap', 'put new 2', 'put old 1', 'synced']);
 });
 
-test('watches that were ended while they waited take no room from other requests', async (t) => {
+test('abandoned watch requests do not count against the in-flight limit of their connection', async (t) => {
   const { db, settle, pass, total } = running(17, { nodes: 1 });
   for (let round = 0; round < 5; round++) {
     const watches = Array.from({ length: 2000 }, () => db.watch({ from: 'now' }));
