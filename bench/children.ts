@@ -90,27 +90,31 @@ export function logTail(child: Child, lines = 15): string {
   return readFileSync(child.logFile, 'utf8').trimEnd().split('\n').slice(-lines).join('\n');
 }
 
-/** A loopback port that was free a moment ago. */
-export async function freePort(wanted = 0): Promise<number> {
-  return await new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once('error', reject);
-    server.listen(wanted, '127.0.0.1', () => {
-      const address = server.address();
-      const port = typeof address === 'object' && address !== null ? address.port : 0;
-      server.close(() => resolve(port));
-    });
-  });
+/** Below the ephemeral ports, since an outgoing connection could take one of those before its server listens. */
+const PORTS = { first: 4000, count: 4000 };
+let portsTried = process.pid;
+
+/** A port that nobody listens on. */
+export async function freePort(): Promise<number> {
+  return (await freePorts(1))[0];
 }
 
-/** So many ports in a row that nobody listens on. */
+/** This many consecutive ports that nobody listens on. */
 export async function freePorts(count: number): Promise<number[]> {
   for (;;) {
-    const first = await freePort();
+    const first = PORTS.first + (portsTried % PORTS.count);
+    portsTried += count;
     const ports = Array.from({ length: count }, (_, offset) => first + offset);
-    const tried = await Promise.allSettled(ports.slice(1).map((port) => freePort(port)));
-    if (tried.every(({ status }) => status === 'fulfilled')) return ports;
+    if ((await Promise.all(ports.map(isFree))).every(Boolean)) return ports;
   }
+}
+
+function isFree(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const server = createServer();
+    server.once('error', () => resolve(false));
+    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
+  });
 }
 
 /** The processes that one has started. */
