@@ -10,7 +10,7 @@ const PREFIX = 'forgotten/';
 const ENTRY_BYTES = 16;
 
 const MESSAGE =
-  'Damage has cost this node what it promised for a serial key. Start the version before this one on this data directory, wait until its metric memdb_lost_keys is 0, and upgrade then. Where that is not possible, start this version with an empty data directory, and run "memdb replace NODE".';
+  'Damage has cost this node what it promised for a serial key. Start version 0.1.0 on this data directory, wait until its metric memdb_lost_keys is 0, and upgrade then. Where that is not possible, start this version with an empty data directory, and run "memdb replace NODE".';
 
 /**
  * Throws if an earlier version lost a serial key's promises to damage, and has accepted nothing for it since. This

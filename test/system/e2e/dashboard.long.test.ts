@@ -13,7 +13,7 @@ import { startPathProxy } from './path-proxy.js';
 const executablePath = '/usr/bin/chromium';
 /** Allows for a slow machine; the page itself is fast. */
 const SLOW_MS = 60_000;
-/** Set it to a directory to keep what the test sees: `MEMDB_SCREENSHOTS=DIRECTORY npx ava dist/test/system/e2e/dashboard.test.js`. */
+/** Set it to a directory to keep what the test sees: `MEMDB_SCREENSHOTS=DIRECTORY npx ava dist/test/system/e2e/dashboard.long.test.js`. */
 const screenshots = process.env.MEMDB_SCREENSHOTS;
 
 const ENTRIES_MAX = 10_000;
