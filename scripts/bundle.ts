@@ -62,7 +62,7 @@ write([...server.outputFiles, ...commands.outputFiles]);
 // Lets the bundle's `readLua` load Lua already metered, instead of instrumenting it again.
 const { readLua } = await import(new URL('../src/platform/lua-file.js', import.meta.url).href);
 writeFileSync(join(root, folder, 'platform/lua.wasm'), readLua());
-keepCompiled();
+writeCodeCache();
 
 /** Writes entry points last, so that a concurrent start finds their imports. Then removes files of earlier builds. */
 function write(files: readonly OutputFile[]): void {
@@ -80,7 +80,7 @@ function write(files: readonly OutputFile[]): void {
 }
 
 /** Fills V8's code cache by running the server once, up to where it would open its log. */
-function keepCompiled(): void {
+function writeCodeCache(): void {
   const words = ['server', '--config', 'etc/memdb/memdb.toml', '--print-config'];
   const options = { cwd: root, encoding: 'utf8', env: {} } as const;
   const { status, stderr } = spawnSync(process.execPath, ['dist/scripts/keep-server.js', ...words], options);

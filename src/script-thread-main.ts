@@ -1,11 +1,11 @@
-import { answerNode } from './platform/script-thread.js';
+import { serveScriptRequests } from './platform/script-thread.js';
 import { compileLua } from './redis/lua/lua-program.js';
 import type { CallValue, RedisCall, ScriptRequest, ScriptResult } from './redis/lua/script.js';
 import { ScriptMachine } from './redis/lua/script-machine.js';
 import { STEPS_UNLIMITED } from './redis/lua/steps.js';
 
 /** The thread of slow scripts: `systemLua` starts it. */
-answerNode<ScriptRequest, ScriptResult, RedisCall, CallValue>((bytes, ask) => {
+serveScriptRequests<ScriptRequest, ScriptResult, RedisCall, CallValue>((bytes, ask) => {
   const lua = compileLua(bytes);
   let machine = new ScriptMachine(lua);
   const { memoryBytes } = machine;

@@ -57,7 +57,7 @@ function options(disk: FileDisk | undefined): StoreOptions {
     entriesMax: 0,
     eviction: flags.eviction === 'lru' ? 'lru' : 'reject',
     onDurable: () => {},
-    onRoom: () => {},
+    onCapacity: () => {},
     onFatal: (error) => {
       throw error;
     },

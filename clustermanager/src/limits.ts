@@ -8,11 +8,11 @@ export const VALUE_BYTES_MAX: number = 1024 * 1024;
 export const VALUE_BODY_BYTES_MAX: number = 6 * VALUE_BYTES_MAX + 1024;
 /** Longest request line and headers: a token has 200 bytes, a key in a path up to three times 4096. */
 export const HEADER_BYTES_MAX: number = 32 * 1024;
-/** Time that a client has for the headers of a request, and then for each `ARRIVAL_BYTES_MIN` of the body. */
+/** Time that a client has for the headers of a request, and then for each `UPLOAD_PROGRESS_BYTES_MIN` of the body. */
 export const REQUEST_TIMEOUT_MS = 10_000;
-export const ARRIVAL_BYTES_MIN: number = 16 * 1024;
+export const UPLOAD_PROGRESS_BYTES_MIN: number = 16 * 1024;
 /** A request without traffic for this long is cut off. No answer takes longer. */
-export const SILENCE_MS = 60_000;
+export const REQUEST_IDLE_TIMEOUT_MS = 60_000;
 /**
  * How long an idle connection stays open. Load balancers keep theirs for 60 s, and answer 502 if the manager closes one
  * just as they use it again.
@@ -24,7 +24,7 @@ export const CHECK_INTERVAL_MS = 1000;
 export const CONNECTIONS_MAX = 4096;
 
 /** Smaller bodies and values bypass `MemoryBudget`: all connections together can hold only 64 MiB of them. */
-export const LONG_BYTES_MIN: number = 16 * 1024;
+export const RESERVATION_BYTES_MIN: number = 16 * 1024;
 /** The size of `MemoryBudget`. Real use is higher, since a body exists two or three times while it is parsed. */
 export const BUDGET_BYTES_MAX: number = 256 * 1024 * 1024;
 /** A request that has held a reservation for longer is disconnected when others need the memory. */
@@ -47,9 +47,9 @@ export const JSON_FIELD_ITEMS_MAX: number = 16 * BATCH_OPERATIONS_MAX;
 export const JSON_VALUE_ITEMS_MAX = 1_000_000;
 export const JSON_COMMAND_ITEMS_MAX = 100_000;
 /** Memory reserved per argument of a Redis command: each may be a key, with its own plan and reply. */
-export const WORD_BYTES = 2000;
+export const COMMAND_ARGUMENT_BYTES = 2000;
 /** Arguments per request that need no reservation in `MemoryBudget`. */
-export const WORDS_FREE: number = 10 * BATCH_OPERATIONS_MAX;
+export const UNRESERVED_ARGUMENTS_MAX: number = 10 * BATCH_OPERATIONS_MAX;
 /** Responses to adds that are cached for idempotent retries, 500 bytes each. */
 export const ADD_ANSWERS_MAX = 100_000;
 /** An add with an idempotency key is retried this long, so that its outcome is rarely unknown. */
@@ -70,8 +70,8 @@ export const GRPC_WINDOW_BYTES: number = 1024 * 1024;
 export const CALL_TIMEOUT_MS_MAX = 25_000;
 
 /** Shutdown timeouts: first for requests in flight (covers the longest operation), then for sending responses. */
-export const STOP_WORK_MS: number = CALL_TIMEOUT_MS_MAX + 1000;
-export const STOP_READ_MS = 2000;
+export const DRAIN_REQUESTS_MS: number = CALL_TIMEOUT_MS_MAX + 1000;
+export const DRAIN_RESPONSES_MS = 2000;
 
 /** Failed logins that one address may have in a burst; it gets one more each `LOGIN_REFILL_MS`. */
 export const LOGIN_FAILURES_MAX = 5;
@@ -108,8 +108,8 @@ export const VIEWER_BYTES_MAX: number = 1024 * 1024;
 export const VIEWER_SILENCE_MS = 30_000;
 
 /** How long `kill` waits for the cluster to notice. The failure detector takes one to three seconds. */
-export const NOTICE_MS = 6000;
+export const KILL_DETECTION_TIMEOUT_MS = 6000;
 /** How often `kill` asks the other nodes meanwhile. */
-export const NOTICE_POLL_MS = 100;
+export const KILL_DETECTION_POLL_MS = 100;
 /** Values in answers about keys and conflicts are cut to this. */
 export const SHOWN_VALUE_BYTES_MAX: number = 64 * 1024;

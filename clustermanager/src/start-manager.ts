@@ -45,8 +45,8 @@ export async function startManager(options: ManagerOptions, world: World = realW
   const { seeds, nodeTls, adminKeys, clientKeys } = options;
   const onConnected = (client: Client): void => {
     client.on('node', (event) => watcher.onConnection(event));
-    client.on('topology', () => void watcher.look());
-    void watcher.look();
+    client.on('topology', () => void watcher.poll());
+    void watcher.poll();
   };
   const link = new ClusterLink({ seeds, nodeTls, role: 'admin', keys: adminKeys, onConnected }, world);
   const data = new ClusterLink(
@@ -63,12 +63,12 @@ export async function startManager(options: ManagerOptions, world: World = realW
   const checkWatches = (): void => {
     for (const check of dataContext.watchChecks) check();
   };
-  const onLook = (): void => {
+  const onPoll = (): void => {
     feed.tick();
     checkWatches();
     noteReadiness();
   };
-  const watcher: Watcher = new Watcher({ link, world, events, onLook });
+  const watcher: Watcher = new Watcher({ link, world, events, onPoll });
   const readiness = new Readiness({ watcher, link, data, world });
   const tokens = new Tokens(sourcesOf(options));
   const stop = new AbortController();

@@ -21,9 +21,9 @@ export function lifetimeFor(ttlMs: number, nowMs: number): Lifetime {
  * The expiry option for a value that expires at a Unix time. Unless that was given as an absolute time (`isAbsolute`),
  * it was computed from this process's clock, so the remaining time to live is returned and clock skew cancels out.
  */
-export function lifetimeUntil(deadlineMs: number, isAbsolute: boolean, nowMs: number): Lifetime {
-  const ttlMs = Math.max(1, Math.ceil(deadlineMs - nowMs));
-  return isAbsolute || ttlMs > TTL_MS_MAX ? { expiresAt: new Date(Math.ceil(deadlineMs)) } : { ttlMs };
+export function lifetimeUntil(expiresAtMs: number, isAbsolute: boolean, nowMs: number): Lifetime {
+  const ttlMs = Math.max(1, Math.ceil(expiresAtMs - nowMs));
+  return isAbsolute || ttlMs > TTL_MS_MAX ? { expiresAt: new Date(Math.ceil(expiresAtMs)) } : { ttlMs };
 }
 
 const MONTHS = 'january february march april may june july august september october november december'.split(' ');

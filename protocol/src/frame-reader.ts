@@ -99,13 +99,13 @@ export class FrameReader {
     if (this.#stopped) return;
     let at = start;
     if (this.#skipBytes > 0) at = this.#skip(at, end);
-    if (this.#partialBytes > 0) at = this.#resume(bytes, at, end);
+    if (this.#partialBytes > 0) at = this.#resumePartial(bytes, at, end);
     let ahead = this.#onAhead === undefined ? end : at;
     while (end - at >= FRAME_HEADER_BYTES && !this.#stopped) {
       if (at >= ahead && this.#onAhead !== undefined) ahead = this.#onAhead(bytes, view, at, end);
       const length = view.getUint32(at, true) + 4;
-      if (!this.#isSound(view, at, length)) {
-        if (this.#refuse(view, at, FRAME_HEADER_BYTES)) {
+      if (!this.#isValidHeader(view, at, length)) {
+        if (this.#validateOrSkip(view, at, FRAME_HEADER_BYTES)) {
           at = this.#skip(at, end);
           continue;
         }
@@ -116,13 +116,13 @@ export class FrameReader {
       at = next;
     }
     if (at < end && !this.#stopped) {
-      this.#refuse(view, at, end - at);
-      this.#keep(bytes, at, end, end - at < 4 ? 0 : view.getUint32(at, true) + 4);
+      this.#validateOrSkip(view, at, end - at);
+      this.#keepPartial(bytes, at, end, end - at < 4 ? 0 : view.getUint32(at, true) + 4);
     }
   }
 
-  /** Fast check of a complete header; `#refuse` handles the failures. */
-  #isSound(view: DataView, at: number, length: number): boolean {
+  /** Fast check of a complete header; `#validateOrSkip` handles the failures. */
+  #isValidHeader(view: DataView, at: number, length: number): boolean {
     return (
       length >= FRAME_HEADER_BYTES &&
       length <= this.#maxFrameBytes &&
@@ -135,7 +135,7 @@ export class FrameReader {
    * Validates the `available` bytes of a header, and throws if they are invalid. Returns true if the header is complete
    * and its frame, header included, is now being skipped.
    */
-  #refuse(view: DataView, at: number, available: number): boolean {
+  #validateOrSkip(view: DataView, at: number, available: number): boolean {
     if (available < 4) return false;
     const length = view.getUint32(at, true) + 4;
     if (length < FRAME_HEADER_BYTES) {
@@ -172,7 +172,7 @@ export class FrameReader {
   }
 
   /** Keeps the partial frame `bytes[at, end)`. `frameBytes` is its full length, or 0 if that is not known yet. */
-  #keep(bytes: Uint8Array, at: number, end: number, frameBytes: number): void {
+  #keepPartial(bytes: Uint8Array, at: number, end: number, frameBytes: number): void {
     const count = end - at;
     if (this.#partial.length < count) this.#allocate(Math.max(count, PARTIAL_START_BYTES), frameBytes);
     this.#partial.set(bytes.subarray(at, end), 0);
@@ -181,7 +181,7 @@ export class FrameReader {
   }
 
   /** Continues the kept frame; returns the offset in the chunk at which to continue, which may be before `at`. */
-  #resume(bytes: Uint8Array, at: number, end: number): number {
+  #resumePartial(bytes: Uint8Array, at: number, end: number): number {
     const held = this.#partialBytes;
     const length = held >= 4 ? this.#partialView.getUint32(0, true) + 4 : 0;
     if (held <= at && length <= held + (end - at)) {
@@ -193,15 +193,15 @@ export class FrameReader {
       }
       return at - held;
     }
-    return this.#gather(bytes, at, end);
+    return this.#appendToPartial(bytes, at, end);
   }
 
   /** Adds `bytes[at, end)` to the kept frame and delivers it once complete; returns the offset of the unused rest. */
-  #gather(bytes: Uint8Array, at: number, end: number): number {
+  #appendToPartial(bytes: Uint8Array, at: number, end: number): number {
     let from = at;
     if (this.#partialBytes < FRAME_HEADER_BYTES) {
       from = this.#fill(bytes, from, end, FRAME_HEADER_BYTES);
-      if (this.#refuse(this.#partialView, 0, this.#partialBytes)) {
+      if (this.#validateOrSkip(this.#partialView, 0, this.#partialBytes)) {
         this.#skipBytes -= this.#partialBytes;
         this.#partialBytes = 0;
         return this.#skip(from, end);

@@ -188,7 +188,7 @@ export class ClientHandshake {
       generation,
       bootNonce: hex(bootNonce),
     };
-    const error = this.#unacceptable(welcome);
+    const error = this.#rejectionReason(welcome);
     if (error !== undefined) return this.#fail(out, error, result);
     this.#state = { kind: 'awaiting-ready', result };
     appendHandshakeFrame(out, Opcode.proof, proofs.client);
@@ -196,7 +196,7 @@ export class ClientHandshake {
   }
 
   /** The reason to reject a node even though it is authenticated, if there is one. */
-  #unacceptable(welcome: Welcome): MemDbError | undefined {
+  #rejectionReason(welcome: Welcome): MemDbError | undefined {
     const { identity, bootNonce, clusterId, versions, features } = this.#options;
     const min = versions?.min ?? PROTOCOL_VERSION;
     const max = versions?.max ?? PROTOCOL_VERSION;

@@ -16,7 +16,7 @@ export const BOOT_NONCE_BYTES = 8;
 /** Handshake frames always have header version 1, because they negotiate the version of all later frames. */
 const HANDSHAKE_FRAME_VERSION = 1;
 
-/** version 1, zero 1, node number 2, and a `Presentation` of 112. */
+/** version 1, zero 1, node number 2, and a `SenderFields` of 112. */
 export const WELCOME_BYTES_WITHOUT_PROOF = 116;
 
 /** The options that both sides of a handshake have. */
@@ -40,7 +40,7 @@ export interface HandshakeOptions {
 }
 
 /** The fields that describe the sender, common to a hello and a welcome. */
-interface Presentation {
+interface SenderFields {
   readonly features: number;
   /** 16 zeros: any cluster. */
   readonly clusterId: Uint8Array;
@@ -51,7 +51,7 @@ interface Presentation {
   readonly nonce: Uint8Array;
 }
 
-export interface Hello extends Presentation {
+export interface Hello extends SenderFields {
   readonly versionMin: number;
   readonly versionMax: number;
   readonly role: Role;
@@ -60,7 +60,7 @@ export interface Hello extends Presentation {
   readonly advertisedAddress: string;
 }
 
-export interface Welcome extends Presentation {
+export interface Welcome extends SenderFields {
   readonly version: number;
   /** 0 while the node has no number. */
   readonly nodeNumber: number;
@@ -76,7 +76,7 @@ export function isKeyId(text: string): boolean {
 export function encodeHello(hello: Hello): Uint8Array {
   const keyId = Buffer.from(hello.keyId);
   const body = new BodyWriter().u8(hello.versionMin).u8(hello.versionMax).u8(hello.role).u8(keyId.length);
-  return writePresentation(body, hello).bytes(keyId).string(hello.advertisedAddress).finish();
+  return writeSenderFields(body, hello).bytes(keyId).string(hello.advertisedAddress).finish();
 }
 
 /** The role that a hello frame claims; 0 if the frame is too short. */
@@ -92,13 +92,13 @@ export function decodeHello(body: Uint8Array): Hello {
   if (versionMin > versionMax) reader.fail(`versions ${versionMin} to ${versionMax}`);
   const role = readRole(reader);
   const keyIdBytes = reader.u8('key id length');
-  const presentation = readPresentation(reader);
+  const senderFields = readSenderFields(reader);
   const keyId = reader.text(keyIdBytes, KEY_ID_BYTES_MAX, 'key id');
   if (!isKeyId(keyId)) reader.fail('key id is empty or has other characters than A-Z a-z 0-9 . _ -');
   const advertisedAddress = reader.string(ADDRESS_BYTES_MAX, 'address');
   if (advertisedAddress !== '' && role !== Role.node) reader.fail('only nodes advertise an address');
   reader.finish();
-  return { versionMin, versionMax, role, ...presentation, keyId, advertisedAddress };
+  return { versionMin, versionMax, role, ...senderFields, keyId, advertisedAddress };
 }
 
 function readRole(reader: BodyReader): Role {
@@ -109,7 +109,7 @@ function readRole(reader: BodyReader): Role {
 
 /** The welcome's body without its proof: the part that the transcript covers. */
 export function encodeWelcome(welcome: Welcome): Uint8Array {
-  return writePresentation(new BodyWriter().u8(welcome.version).zeros(1).u16(welcome.nodeNumber), welcome).finish();
+  return writeSenderFields(new BodyWriter().u8(welcome.version).zeros(1).u16(welcome.nodeNumber), welcome).finish();
 }
 
 /** Reads a welcome's body with its proof. Throws ProtocolError. */
@@ -117,19 +117,19 @@ export function decodeWelcome(body: Uint8Array): { readonly welcome: Welcome; re
   const reader = new BodyReader('welcome', body, viewOf(body), 0, body.length);
   const version = reader.u8('version');
   reader.zeros(1);
-  const welcome = { version, nodeNumber: reader.u16('node number'), ...readPresentation(reader) };
+  const welcome = { version, nodeNumber: reader.u16('node number'), ...readSenderFields(reader) };
   const proof = reader.bytes(PROOF_BYTES, 'proof');
   reader.finish();
   return { welcome, proof };
 }
 
-function writePresentation(body: BodyWriter, side: Presentation): BodyWriter {
+function writeSenderFields(body: BodyWriter, side: SenderFields): BodyWriter {
   body.u32(side.features).fixed(UUID_BYTES, side.clusterId).fixed(UUID_BYTES, side.identity);
   body.u32(side.generation).fixed(BOOT_NONCE_BYTES, side.bootNonce);
   return body.fixed(PUBLIC_KEY_BYTES, side.publicKey).fixed(NONCE_BYTES, side.nonce);
 }
 
-function readPresentation(reader: BodyReader): Presentation {
+function readSenderFields(reader: BodyReader): SenderFields {
   return {
     features: reader.u32('features'),
     clusterId: reader.bytes(UUID_BYTES, 'cluster id'),

@@ -158,7 +158,7 @@ export class ServerHandshake {
     const { identity, clusterId, nodeNumber, generation, bootNonce, features, random } = this.#options;
     const { keyAgreement = naclAgreement } = this.#options;
     const hello = decodeHello(helloBody);
-    const refusal = this.#refusal(hello, out);
+    const refusal = this.#refuseHello(hello, out);
     if (refusal !== undefined) return refusal;
     const version = Math.min(hello.versionMax, this.#versions().max);
     const common = (hello.features & (features ?? FEATURES_KNOWN)) >>> 0;
@@ -193,7 +193,7 @@ export class ServerHandshake {
   }
 
   /** Refusals that need no authentication, because they reveal nothing that the welcome would not. */
-  #refusal(hello: Hello, out: OutgoingBuffer): ServerHandshakeStep | undefined {
+  #refuseHello(hello: Hello, out: OutgoingBuffer): ServerHandshakeStep | undefined {
     const { min, max } = this.#versions();
     if (hello.versionMax < min || hello.versionMin > max) {
       const ranges = `this node speaks protocol versions ${min} to ${max}, the peer ${hello.versionMin} to ${hello.versionMax}`;
@@ -206,7 +206,11 @@ export class ServerHandshake {
       );
     }
     const clusterId = this.#options.clusterId;
-    if (clusterId !== undefined && isOtherCluster(clusterId, hello.clusterId) && !this.#mayFollow(hello, clusterId)) {
+    if (
+      clusterId !== undefined &&
+      isOtherCluster(clusterId, hello.clusterId) &&
+      !this.#expectsEarlierRun(hello, clusterId)
+    ) {
       const ids = `this node belongs to cluster ${formatUuid(clusterId)}, the peer asks for ${formatUuid(hello.clusterId)}`;
       return fail(out, Opcode.hello, 'wrong-cluster', `Not this cluster: ${ids}. Check the seeds.`, ids);
     }
@@ -215,7 +219,7 @@ export class ServerHandshake {
   }
 
   /** Whether a client expects an earlier run of this diskless cluster. It gets the welcome, as proof of the new id. */
-  #mayFollow(hello: Hello, clusterId: Uint8Array): boolean {
+  #expectsEarlierRun(hello: Hello, clusterId: Uint8Array): boolean {
     const isDiskless = (hello.features & (this.#options.features ?? FEATURES_KNOWN) & Feature.diskless) !== 0;
     return hello.role !== Role.node && isDiskless && areNamesakes(clusterId, hello.clusterId);
   }

@@ -74,9 +74,9 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
   let unavailable = 0;
   let unwritable = 0;
   for (let partition = 0; partition < topology.partitions; partition++) {
-    const owners = ownersOf(topology, partition);
+    const owners = replicasOf(topology, partition);
     // During a reconfiguration, a quorum also needs a majority of the new replicas, which answer before they serve.
-    const next = ownersOf(topology.pending ?? topology, partition);
+    const next = replicasOf(topology.pending ?? topology, partition);
     const hasQuorum = (from: number): boolean =>
       isMajority(owners, (to) => serves(to) && reaches(from, to)) && isMajority(next, (to) => reaches(from, to));
     if (!owners.every((from) => serves(from) && owners.every((to) => reaches(from, to)))) underReplicated++;
@@ -84,10 +84,10 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
     else if (!isMajority(owners, takesWrites)) unwritable++;
   }
   const lost = copiesLost(topology);
-  const problems = [...limitTexts(nodes, 'reached'), ...cutTexts(topology, nodes)];
+  const problems = [...limitTexts(nodes, 'reached'), ...unreachableTexts(topology, nodes)];
   // A member that is leaving owns nothing, and may still hold the only copy of a write. A joining one holds none.
-  const isAnyAway = topology.nodes.some(({ number, standing }) => standing !== 'joining' && !serves(number));
-  const isDegraded = isAnyAway || underReplicated + lost + problems.length > 0;
+  const isAnyDown = topology.nodes.some(({ number, standing }) => standing !== 'joining' && !serves(number));
+  const isDegraded = isAnyDown || underReplicated + lost + problems.length > 0;
   const level = unavailable + unwritable > 0 ? 'critical' : isDegraded ? 'degraded' : 'ok';
   const warnings = [...limitTexts(nodes, 'near'), ...purgeTexts(nodes), ...upgradeTexts(topology, nodes)];
   return { level, underReplicated, unavailable, unwritable, copiesLost: lost, problems, warnings };
@@ -102,7 +102,7 @@ export function tightestLimit<Limit extends LimitReport>(limits: readonly Limit[
   return limits.toSorted((a, b) => urgency(b) - urgency(a))[0];
 }
 
-function ownersOf({ owners, replicas }: Pick<WireTopology, 'owners' | 'replicas'>, partition: number): number[] {
+function replicasOf({ owners, replicas }: Pick<WireTopology, 'owners' | 'replicas'>, partition: number): number[] {
   return [...owners.subarray(partition * replicas, (partition + 1) * replicas)];
 }
 
@@ -122,7 +122,7 @@ function limitTexts(nodes: ReadonlyMap<number, NodeHealth>, state: LimitReport['
 }
 
 /** One message for each running node that some serving nodes cannot reach. */
-function cutTexts(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>): string[] {
+function unreachableTexts(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>): string[] {
   return topology.nodes.flatMap(({ number, address }) => {
     const others = [...nodes].filter(([, { serves, missing }]) => serves && missing.includes(number));
     if (!nodes.has(number) || others.length === 0) return [];
@@ -140,13 +140,13 @@ function purgeTexts(nodes: ReadonlyMap<number, NodeHealth>): string[] {
   const outlook =
     fullInSeconds === undefined
       ? 'their memory does not grow now'
-      : `at the present rate ${limit} is reached in ${spanText(fullInSeconds)}`;
+      : `at the present rate ${limit} is reached in ${durationText(fullInSeconds)}`;
   const what =
     'deleted and expired keys stay in memory until every member is back or removed, and moves and upgrades end';
   return [`${nodesText(blocks.map(({ node }) => node))}: ${what}; ${outlook}`];
 }
 
-function spanText(seconds: number): string {
+function durationText(seconds: number): string {
   const units = [
     ['days', 86_400],
     ['hours', 3600],

@@ -50,7 +50,7 @@ export interface KeyChange {
 const CONDITIONS = ['none', 'absent', 'present', 'value', 'otherValue', 'stamp'] as const;
 const EFFECTS = ['keep', 'remove', 'put', 'append', 'add'] as const;
 const EXPIRIES = ['keep', 'never', 'at'] as const;
-const TELLS = ['nothing', 'before', 'after'] as const;
+const RETURNED_VALUES = ['nothing', 'before', 'after'] as const;
 const UNLESS_SET = 16;
 const SATURATES = 16;
 
@@ -65,7 +65,7 @@ export function encodeKeyChange({ condition, effect, expiry, tells }: KeyChange)
     .u8(CONDITIONS.indexOf(condition.kind))
     .u8(EFFECTS.indexOf(effect.kind) | (effect.kind === 'add' && effect.saturates ? SATURATES : 0))
     .u8(EXPIRIES.indexOf(expiry.kind) | ('ms' in expiry && expiry.unlessSet ? UNLESS_SET : 0))
-    .u8(TELLS.indexOf(tells));
+    .u8(RETURNED_VALUES.indexOf(tells));
   if ('value' in condition) body.u32(condition.value.length).bytes(condition.value);
   if (condition.kind === 'stamp') body.stamp(condition.stamp);
   if ('ms' in expiry) body.u64(expiry.ms);
@@ -80,7 +80,7 @@ export function decodeKeyChange(bytes: Uint8Array): KeyChange {
   const conditionKind = nameOf(CONDITIONS, body, 'condition');
   const effectByte = body.u8('effect');
   const expiryByte = body.u8('expiry');
-  const tells = nameOf(TELLS, body, 'what is told');
+  const tells = nameOf(RETURNED_VALUES, body, 'what is told');
   const condition = readCondition(conditionKind, bytes, body);
   const expiry = readExpiry(expiryByte, body);
   return { condition, effect: readEffect(effectByte, bytes, view, body), expiry, tells };

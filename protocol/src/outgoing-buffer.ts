@@ -79,10 +79,10 @@ export class OutgoingBuffer {
       if (index === length) return length;
       this.end = at;
     }
-    const room = length > MEASURED_TEXT_LENGTH ? Buffer.byteLength(text) : length * 3;
-    this.reserve(room);
+    const maxBytes = length > MEASURED_TEXT_LENGTH ? Buffer.byteLength(text) : length * 3;
+    this.reserve(maxBytes);
     this.#text ??= Buffer.from(this.bytes.buffer);
-    const written = this.#text.write(text, at, room, 'utf8');
+    const written = this.#text.write(text, at, maxBytes, 'utf8');
     this.end = at + written;
     return written;
   }
@@ -131,14 +131,15 @@ export class OutgoingBuffer {
 export function flushTo(out: OutgoingBuffer, connection: ByteSink): boolean {
   if (out.end === 0) return true;
   const { bytes, end } = out;
-  const taken = end < OUTGOING_STEADY_BYTES ? connection.write(bytes, 0, end) : lend(bytes, end, connection);
+  const taken =
+    end < OUTGOING_STEADY_BYTES ? connection.write(bytes, 0, end) : writeLargeBuffer(bytes, end, connection);
   if (taken) out.clearAndShrink();
   else out.replace();
   return taken;
 }
 
 /** Writes a large buffer. If the connection retains it, it goes to `spareBuffers` once its bytes are sent. */
-function lend(bytes: Uint8Array, end: number, connection: ByteSink): boolean {
+function writeLargeBuffer(bytes: Uint8Array, end: number, connection: ByteSink): boolean {
   let isKept = false;
   isKept = !connection.write(bytes, 0, end, () => {
     if (isKept) spareBuffers.give(bytes);

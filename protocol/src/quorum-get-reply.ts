@@ -50,8 +50,8 @@ export function writeQuorumGetReply(
   for (const response of reply.responses) writeResponse(out, response);
   if (reply.expiresAtMs !== 0) {
     // `reserve` may replace `out.view`, so it comes first.
-    const deadlineAt = out.reserve(DEADLINE_BYTES);
-    writeCounter(out.view, deadlineAt, reply.expiresAtMs);
+    const expiryAt = out.reserve(DEADLINE_BYTES);
+    writeCounter(out.view, expiryAt, reply.expiresAtMs);
   }
   const bodyBytes = out.end - body;
   const flags = reply.expiresAtMs === 0 ? Flag.reply : Flag.reply | Flag.expires;

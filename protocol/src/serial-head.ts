@@ -204,7 +204,7 @@ export function isSerialState(view: DataView, start: number, end: number, counte
   if (end - start < SERIAL_FIXED_BYTES) return false;
   const flags = view.getUint16(start, true);
   const operations = serialOperations(view, start);
-  if (!areSound(flags, counter) || operations > SERIAL_OPERATIONS_MAX) return false;
+  if (!areValidFlags(flags, counter) || operations > SERIAL_OPERATIONS_MAX) return false;
   if (counter === 0 && view.getUint32(start + 4, true) !== 0) return false;
   const valueAt = start + serialValueOffset(view, start);
   const isValue = serialContent(view, start) === SerialContent.value;
@@ -225,7 +225,7 @@ export function isSerialState(view: DataView, start: number, end: number, counte
   return true;
 }
 
-function areSound(flags: number, counter: number): boolean {
+function areValidFlags(flags: number, counter: number): boolean {
   if ((flags & UNKNOWN) !== 0 || (flags & CONTENT) >> 8 > SerialContent.tombstone) return false;
   if ((flags & FORGOTTEN) !== 0 && (flags & FORGOTTEN_TO_BALLOT) !== 0) return false;
   if ((flags & PROMISE) !== 0 && (flags & PROMISES_NEXT) !== 0) return false;

@@ -117,10 +117,10 @@ export function decodeSerialRequest(
   if ((options & ~OPTIONS_KNOWN) !== 0) body.fail(`options ${options}`);
   const key = body.brief(body.u16('key bytes'), 'key');
   const hasTtl = (options & RequestOption.ttl) !== 0;
-  const hasDeadline = (options & RequestOption.expiresAt) !== 0;
-  if (hasDeadline && (hasTtl || !hasValue)) body.fail(`options ${options}`);
+  const hasExpiresAt = (options & RequestOption.expiresAt) !== 0;
+  if (hasExpiresAt && (hasTtl || !hasValue)) body.fail(`options ${options}`);
   const ttlMs = hasTtl ? body.u64('time to live') : 0;
-  const expiresAtMs = hasDeadline ? body.u64('deadline') : 0;
+  const expiresAtMs = hasExpiresAt ? body.u64('deadline') : 0;
   const hasId = (options & RequestOption.operation) !== 0;
   const id = hasId ? readSoundOperationId(body, view) : undefined;
   const hasRange = hasId && (options & RequestOption.answered) !== 0;
@@ -135,7 +135,7 @@ export function decodeSerialRequest(
   const namespace = (options & RequestOption.counter) === 0 ? Namespace.key : Namespace.counter;
   const isRepeated = (options & RequestOption.repeated) !== 0;
   const tellsDeadline = !hasRange && (options & RequestOption.deadline) !== 0;
-  if (hasDeadline) return { namespace, key, ttlMs, expiresAtMs, id, ...range, isRepeated, expected, value };
+  if (hasExpiresAt) return { namespace, key, ttlMs, expiresAtMs, id, ...range, isRepeated, expected, value };
   const request = { namespace, key, ttlMs, id, ...range, isRepeated, expected, value };
   return tellsDeadline ? { ...request, tellsDeadline } : request;
 }

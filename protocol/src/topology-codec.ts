@@ -32,7 +32,7 @@ export function encodeTopology(topology: WireTopology): Uint8Array {
   for (const owner of topology.owners) body.u16(owner);
   writeRest(body, topology);
   const bytes = body.finish();
-  refuseBrokenTopology(topology, bytes);
+  checkRoundTrip(topology, bytes);
   return bytes;
 }
 
@@ -56,7 +56,7 @@ function writeRest(body: BodyWriter, topology: WireTopology): void {
 }
 
 /** A number that does not fit its field wraps silently, so the encoded topology is decoded and compared. */
-function refuseBrokenTopology(topology: WireTopology, bytes: Uint8Array): void {
+function checkRoundTrip(topology: WireTopology, bytes: Uint8Array): void {
   try {
     const back = decodeTopology(bytes, viewOf(bytes), 0, bytes.length);
     if (back.epoch !== topology.epoch || back.hashSeed !== topology.hashSeed) {
@@ -98,7 +98,7 @@ export function decodeTopology(bytes: Uint8Array, view: DataView, start: number,
     reader.fail(`${replicas} replicas on ${nodeCount} nodes, 1 to ${REPLICAS_MAX} are accepted`);
   }
   const nodes = readNodes(reader, nodeCount);
-  const owners = readOwners(reader, view, nodes, ['member'], partitions, replicas);
+  const owners = readReplicas(reader, view, nodes, ['member'], partitions, replicas);
   const rest = readRest(reader, view, state, nodes, partitions);
   reader.finish();
   return { epoch, clusterId, hashSeed, partitions, replicas, nodes, owners, ...rest };
@@ -136,7 +136,7 @@ function readStanding(reader: BodyReader): NodeStanding {
   return standing;
 }
 
-function readOwners(
+function readReplicas(
   reader: BodyReader,
   view: DataView,
   nodes: readonly WireNode[],
@@ -208,12 +208,12 @@ function readRest(
   for (let index = 0; index < formerCount; index++) {
     const entry = { partition: reader.u32('partition'), node: reader.u16('former owner') };
     if (entry.partition >= partitions || !known.has(entry.node))
-      reader.fail('a former owner with an unknown node or partition');
+      reader.fail('a former replica with an unknown node or partition');
     former.push(entry);
   }
   let pending: WirePending | undefined;
   if (isPending) {
-    const owners = readOwners(reader, view, nodes, ['member', 'joining'], partitions, replicas);
+    const owners = readReplicas(reader, view, nodes, ['member', 'joining'], partitions, replicas);
     pending = { begun, isPaused: state === 2, changes, replicas, owners };
   }
   return { pending, replicationFactor, highestNumber, settings, removed, former };

@@ -143,24 +143,24 @@ function hundredths(weight: number): number {
 }
 
 /** The setting that records the number of replicas before nodes left. Older nodes pass it on unchanged. */
-const COPIES_BEFORE = 'copies.before';
+const REPLICAS_BEFORE_SETTING = 'copies.before';
 
 /**
  * How many replicas each key has lost because nodes left. It is 0 if the cluster never had more, as when it was
  * bootstrapped with fewer nodes than its replication factor.
  */
 export function copiesLost({ settings, replicationFactor, replicas }: WireTopology): number {
-  const before = Number(settings.find(({ name }) => name === COPIES_BEFORE)?.value ?? 0);
+  const before = Number(settings.find(({ name }) => name === REPLICAS_BEFORE_SETTING)?.value ?? 0);
   return Math.max(0, Math.min(before, replicationFactor) - replicas);
 }
 
 /** The settings for the epoch `after`, with `copies.before` set if replicas were lost, and removed otherwise. */
 export function withCopiesNoted(before: WireTopology, after: WireTopology): readonly WireSetting[] {
   const most = before.replicas + copiesLost(before);
-  const others = after.settings.filter(({ name }) => name !== COPIES_BEFORE);
+  const others = after.settings.filter(({ name }) => name !== REPLICAS_BEFORE_SETTING);
   const isLess = after.replicas < Math.min(most, after.replicationFactor);
   if (!isLess) return others;
-  return [...others, { name: COPIES_BEFORE, value: String(most) }].sort((a, b) => (a.name < b.name ? -1 : 1));
+  return [...others, { name: REPLICAS_BEFORE_SETTING, value: String(most) }].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /** The setting that holds the cluster's format. Older nodes pass it on unchanged, and no operator can set it. */

@@ -25,15 +25,15 @@ const TOKEN = /^[\w-]{1,12000}$/;
 /** An idle watch polls this often, so its token stays well within the minute for which nodes keep deletions. */
 const WAIT_MS = 10_000;
 /** Stamps of at least this many keys are kept to drop duplicates: replicas may report a change in separate replies. */
-const TOLD_KEYS = 4096;
+const REPORTED_KEYS = 4096;
 /** Memory limit for tracked expiry times. Each counts as 64 bytes plus its key. */
-const DEADLINES_BYTES_MAX: number = 4 * 1024 * 1024;
-const DEADLINE_BYTES = 64;
+const EXPIRIES_BYTES_MAX: number = 4 * 1024 * 1024;
+const EXPIRY_ENTRY_BYTES = 64;
 /** Shortest interval between two scans for expired keys. */
 const DUE_EVERY_MS = 200;
 const NO_BYTES = new Uint8Array(0);
 
-type Told = WireStamp & { readonly hasValue: boolean };
+type ReportedVersion = WireStamp & { readonly hasValue: boolean };
 
 /**
  * The client's side of a watch, without I/O: it builds requests and turns replies into events. Nodes keep no state
@@ -46,11 +46,11 @@ export class WatchState {
   #isFromNow: boolean;
   #isListing = false;
   /** The last reported version of recent keys, in two generations; the older one is dropped as a whole. */
-  #told: Map<string, Told> = new Map();
-  #toldBefore: Map<string, Told> = new Map();
+  #reported: Map<string, ReportedVersion> = new Map();
+  #reportedBefore: Map<string, ReportedVersion> = new Map();
   /** An expiry writes no record, so the watch tracks expiry times and requests each key again when it is due. */
-  readonly #deadlines: Map<string, number> = new Map();
-  #deadlinesBytes = 0;
+  readonly #expiries: Map<string, number> = new Map();
+  #expiriesBytes = 0;
   #nextDueMs: number = Number.POSITIVE_INFINITY;
   #due: Uint8Array[] = [];
   /** The time reported by the last node that answered. */
@@ -97,10 +97,10 @@ export class WatchState {
     this.#isFromNow = false;
     this.#isListing = reply.isListing;
     this.#nowMs = reply.nowMs;
-    if (this.#told.size >= TOLD_KEYS) [this.#toldBefore, this.#told] = [this.#told, new Map()];
+    if (this.#reported.size >= REPORTED_KEYS) [this.#reportedBefore, this.#reported] = [this.#reported, new Map()];
     for (const version of reply.versions) {
-      const told = this.#newsOf(version, before);
-      if (told !== undefined) news.push(told);
+      const event = this.#eventOf(version, before);
+      if (event !== undefined) news.push(event);
     }
     if (isSynced) news.push({ kind: 'synced', token: before });
     // The new token covers the whole reply, so only the last event gets it.
@@ -111,31 +111,31 @@ export class WatchState {
   }
 
   /** Undefined if this version or a newer one was already reported. */
-  #newsOf({ key, value, stamp, expiresAtMs }: WatchedVersion, token: string): WatchNews | undefined {
+  #eventOf({ key, value, stamp, expiresAtMs }: WatchedVersion, token: string): WatchNews | undefined {
     const hasValue = value !== undefined;
     const kind = hasValue ? 'put' : 'delete';
     // Counters have no stamps and never expire.
     if (this.#namespace === Namespace.counter) return { kind, key, value, stamp, expiresAtMs, token };
     const name = byteText(key);
-    const deadlineMs = this.#noteDeadline(name, expiresAtMs);
-    const last = this.#told.get(name) ?? this.#toldBefore.get(name);
+    const expiryMs = this.#recordExpiry(name, expiresAtMs);
+    const last = this.#reported.get(name) ?? this.#reportedBefore.get(name);
     // At equal stamps the deletion is newer: it is an eviction or an expiry.
     const order =
       last && (compareStamps(stamp.counter, stamp.node, last.counter, last.node) || +last.hasValue - +hasValue);
     if (order !== undefined && order <= 0) return undefined;
-    this.#told.set(name, { counter: stamp.counter, node: stamp.node, hasValue });
-    const endMs = hasValue ? expiresAtMs : deadlineMs <= this.#nowMs ? deadlineMs : 0;
+    this.#reported.set(name, { counter: stamp.counter, node: stamp.node, hasValue });
+    const endMs = hasValue ? expiresAtMs : expiryMs <= this.#nowMs ? expiryMs : 0;
     return { kind, key, value, stamp, expiresAtMs: endMs, token };
   }
 
   /** Records a key's expiry and returns its previous one; 0 for none. */
-  #noteDeadline(name: string, expiresAtMs: number): number {
-    const before = this.#deadlines.get(name) ?? 0;
-    const bytes = DEADLINE_BYTES + name.length;
-    if (this.#deadlines.delete(name)) this.#deadlinesBytes -= bytes;
-    if (expiresAtMs === 0 || this.#deadlinesBytes > DEADLINES_BYTES_MAX || name.length > WATCH_DUE_BYTES) return before;
-    this.#deadlines.set(name, expiresAtMs);
-    this.#deadlinesBytes += bytes;
+  #recordExpiry(name: string, expiresAtMs: number): number {
+    const before = this.#expiries.get(name) ?? 0;
+    const bytes = EXPIRY_ENTRY_BYTES + name.length;
+    if (this.#expiries.delete(name)) this.#expiriesBytes -= bytes;
+    if (expiresAtMs === 0 || this.#expiriesBytes > EXPIRIES_BYTES_MAX || name.length > WATCH_DUE_BYTES) return before;
+    this.#expiries.set(name, expiresAtMs);
+    this.#expiriesBytes += bytes;
     this.#nextDueMs = Math.min(this.#nextDueMs, Math.max(expiresAtMs, this.#nowMs + DUE_EVERY_MS));
     return before;
   }
@@ -145,9 +145,9 @@ export class WatchState {
     if (this.#nowMs < this.#nextDueMs) return;
     let soonestMs = Number.POSITIVE_INFINITY;
     let bytes = 0;
-    for (const [name, deadlineMs] of this.#deadlines) {
-      soonestMs = Math.min(soonestMs, deadlineMs);
-      if (deadlineMs > this.#nowMs) continue;
+    for (const [name, expiryMs] of this.#expiries) {
+      soonestMs = Math.min(soonestMs, expiryMs);
+      if (expiryMs > this.#nowMs) continue;
       // The remaining keys go in the next request.
       if (this.#due.length === WATCH_DUE_MAX || bytes > WATCH_DUE_BYTES) return;
       this.#due.push(textBytes(name));
@@ -158,9 +158,9 @@ export class WatchState {
 
   /** After a gap all existing keys are reported again. */
   #forget(): void {
-    this.#told.clear();
-    this.#toldBefore.clear();
-    this.#deadlines.clear();
-    this.#deadlinesBytes = 0;
+    this.#reported.clear();
+    this.#reportedBefore.clear();
+    this.#expiries.clear();
+    this.#expiriesBytes = 0;
   }
 }

@@ -40,10 +40,10 @@ export function emptyAssignment(
   former: Int32Array,
 ): Assignment {
   const nodes = nodeQuotas.length;
-  const { hosts, zones, hostFloor, hostZone } = domains;
+  const { hosts, zones, hostReplicasMin, hostZone } = domains;
   const row: number[] = [];
-  for (const [host, floor] of hostFloor.entries()) {
-    for (let copy = 0; copy < floor; copy++) row.push(nodes + 1 + host);
+  for (const [host, minimum] of hostReplicasMin.entries()) {
+    for (let replica = 0; replica < minimum; replica++) row.push(nodes + 1 + host);
   }
   while (row.length < replicas) row.push(nodes);
   const owners = new Int32Array(partitions * replicas);
@@ -100,7 +100,7 @@ export function mayLeaveHost(assignment: Assignment, slot: number): boolean {
   let inHost = 0;
   const start = slot - (slot % replicas);
   for (let other = start; other < start + replicas; other++) if (hostOf[owners[other]] === host) inHost++;
-  return inHost > domains.hostFloor[host];
+  return inHost > domains.hostReplicasMin[host];
 }
 
 /**

@@ -42,7 +42,7 @@ function cheapestPath(assignment: Assignment): Step[] | undefined {
     level.push(owner);
   }
   while (level.length > 0) {
-    const dearer: number[] = [];
+    const nextLevel: number[] = [];
     // The list grows during the loop, so vertices at no extra cost are visited in this round.
     for (const vertex of level) {
       if (vertex < 0) {
@@ -51,11 +51,11 @@ function cheapestPath(assignment: Assignment): Step[] | undefined {
       }
       if (load[vertex] < quotas[vertex]) return pathTo(vertex);
       for (const slot of slotsOf[vertex]) {
-        const copyGivenUp = ownedBefore(assignment, Math.floor(slot / replicas), vertex);
-        (copyGivenUp ? dearer : level).push(~slot);
+        const losesReplica = ownedBefore(assignment, Math.floor(slot / replicas), vertex);
+        (losesReplica ? nextLevel : level).push(~slot);
       }
     }
-    level = dearer;
+    level = nextLevel;
   }
   return undefined;
 

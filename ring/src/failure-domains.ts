@@ -5,7 +5,7 @@ import type { RingNode } from './topology.js';
  * Groups of nodes that fail together: every node belongs to a host, every host to a zone.
  *
  * A partition has at most `hostCap` replicas on one host and `zoneCap` in one zone. Both are the smallest numbers with
- * which all replicas find a place, so 1 where there are enough hosts or zones. With too few hosts, `hostFloor` spreads
+ * which all replicas find a place, so 1 where there are enough hosts or zones. With too few hosts, `hostReplicasMin` spreads
  * the replicas evenly: each host gets at least `hostCap` - 1, as far as it has nodes.
  */
 export interface FailureDomains {
@@ -18,8 +18,8 @@ export interface FailureDomains {
   readonly hostCap: number;
   readonly zoneCap: number;
   /** The fewest and the most replicas of a partition on each host. */
-  readonly hostFloor: Uint16Array;
-  readonly hostRoom: Uint16Array;
+  readonly hostReplicasMin: Uint16Array;
+  readonly hostReplicasMax: Uint16Array;
 }
 
 /**
@@ -55,20 +55,20 @@ export function failureDomains(nodes: readonly RingNode[], replicas: number): Fa
     hostNodes[host]++;
   }
   const hostCap = smallestCap(hostNodes, replicas);
-  const hostFloor = Uint16Array.from(hostNodes, (count) => Math.min(count, hostCap - 1));
-  const hostRoom = Uint16Array.from(hostNodes, (count) => Math.min(count, hostCap));
+  const hostReplicasMin = Uint16Array.from(hostNodes, (count) => Math.min(count, hostCap - 1));
+  const hostReplicasMax = Uint16Array.from(hostNodes, (count) => Math.min(count, hostCap));
   const hostZone = Uint16Array.from(hostZones);
   const zones = zoneIndex.size;
   const zoneCap = Math.max(
-    smallestCap([...sumBy(hostRoom, hostZone, zones)], replicas),
-    ...sumBy(hostFloor, hostZone, zones),
+    smallestCap([...sumBy(hostReplicasMax, hostZone, zones)], replicas),
+    ...sumBy(hostReplicasMin, hostZone, zones),
   );
-  return { hostOf, zoneOf, hostZone, hosts: hostIndex.size, zones, hostCap, zoneCap, hostFloor, hostRoom };
+  return { hostOf, zoneOf, hostZone, hosts: hostIndex.size, zones, hostCap, zoneCap, hostReplicasMin, hostReplicasMax };
 }
 
 /** The smallest per-group cap with which `replicas` fit into groups of the given capacities. */
-function smallestCap(rooms: readonly number[], replicas: number): number {
+function smallestCap(capacities: readonly number[], replicas: number): number {
   let cap = 1;
-  while (rooms.reduce((sum, room) => sum + Math.min(cap, room), 0) < replicas) cap++;
+  while (capacities.reduce((sum, capacity) => sum + Math.min(cap, capacity), 0) < replicas) cap++;
   return cap;
 }

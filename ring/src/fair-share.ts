@@ -15,8 +15,8 @@ import type { RingNode } from './topology.js';
  * fairShares([a, b, c, d], 3); // four equal nodes on hosts of their own: [0.75, 0.75, 0.75, 0.75]
  */
 export function fairShares(nodes: readonly RingNode[], replicas: number): Float64Array {
-  const copies = Math.min(replicas, nodes.length);
-  return nestedShares(nodes, failureDomains(nodes, copies), copies);
+  const replicationFactor = Math.min(replicas, nodes.length);
+  return nestedShares(nodes, failureDomains(nodes, replicationFactor), replicationFactor);
 }
 
 /**
@@ -24,8 +24,12 @@ export function fairShares(nodes: readonly RingNode[], replicas: number): Float6
  * a zone the sum of its hosts, each clamped to its bounds. One common level fills all zones to the replication factor;
  * a zone or host that hits a bound gets its own level.
  */
-export function nestedShares(nodes: readonly RingNode[], domains: FailureDomains, copies: number): Float64Array {
-  const { hostOf, hostZone, hosts, zones, hostFloor, hostRoom, zoneCap } = domains;
+export function nestedShares(
+  nodes: readonly RingNode[],
+  domains: FailureDomains,
+  replicationFactor: number,
+): Float64Array {
+  const { hostOf, hostZone, hosts, zones, hostReplicasMin, hostReplicasMax, zoneCap } = domains;
   const weights = Float64Array.from(nodes, (node) => node.weight);
   const highest = 1 / weights.reduce((least, weight) => Math.min(least, weight), Number.POSITIVE_INFINITY);
 
@@ -36,15 +40,17 @@ export function nestedShares(nodes: readonly RingNode[], domains: FailureDomains
     return sumBy(nodeShares(Float64Array.from(hostZone, (zone) => zoneLevels[zone])), hostOf, hosts);
   };
   const hostShares = (zoneLevels: Float64Array): Float64Array => {
-    return unbounded(zoneLevels).map((share, host) => Math.max(hostFloor[host], Math.min(hostRoom[host], share)));
+    return unbounded(zoneLevels).map((share, host) =>
+      Math.max(hostReplicasMin[host], Math.min(hostReplicasMax[host], share)),
+    );
   };
   const zoneShares = (zoneLevels: Float64Array): Float64Array => sumBy(hostShares(zoneLevels), hostZone, zones);
 
-  const everywhere = levelsFor(1, highest, Float64Array.of(copies), ([level]) => {
+  const commonLevel = levelsFor(1, highest, Float64Array.of(replicationFactor), ([level]) => {
     const shares = zoneShares(new Float64Array(zones).fill(level));
     return Float64Array.of(shares.reduce((sum, share) => sum + Math.min(zoneCap, share), 0));
   })[0];
-  const zoneTargets = zoneShares(new Float64Array(zones).fill(everywhere)).map((share) => Math.min(zoneCap, share));
+  const zoneTargets = zoneShares(new Float64Array(zones).fill(commonLevel)).map((share) => Math.min(zoneCap, share));
   const zoneLevels = levelsFor(zones, highest, zoneTargets, zoneShares);
   const hostLevels = levelsFor(hosts, highest, hostShares(zoneLevels), (levels) => {
     return sumBy(nodeShares(levels), hostOf, hosts);
@@ -67,12 +73,12 @@ function levelsFor(
   const low = new Float64Array(count);
   const high = new Float64Array(count).fill(highest);
   for (let halving = 0; halving < halvings; halving++) {
-    const middle = low.map((level, vessel) => (level + high[vessel]) / 2);
+    const middle = low.map((level, group) => (level + high[group]) / 2);
     const held = fill(middle);
-    for (let vessel = 0; vessel < count; vessel++) {
+    for (let group = 0; group < count; group++) {
       // Without the tolerance, a target that rounding puts just above the capacity would never be reached.
-      if (held[vessel] >= targets[vessel] - tolerance) high[vessel] = middle[vessel];
-      else low[vessel] = middle[vessel];
+      if (held[group] >= targets[group] - tolerance) high[group] = middle[group];
+      else low[group] = middle[group];
     }
   }
   return high;

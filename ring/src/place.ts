@@ -3,10 +3,10 @@ import { augment } from './augment.js';
 import { failureDomains } from './failure-domains.js';
 import { nestedShares } from './fair-share.js';
 import { keepFormerOwners } from './keep.js';
+import { minimizeMovement } from './minimize-movement.js';
 import { balancePreference } from './preference-order.js';
 import { slotQuotas } from './quotas.js';
 import { walkRing } from './ring-walk.js';
-import { saveCopies } from './save-copies.js';
 import { tokenRing } from './token-ring.js';
 import { checkInput, type Placement, type PlacementInput } from './topology.js';
 
@@ -50,7 +50,7 @@ export function place(input: PlacementInput): Placement {
   keepFormerOwners(assignment);
   walkRing(assignment, tokenRing(nodes));
   augment(assignment);
-  saveCopies(assignment);
+  minimizeMovement(assignment);
   balancePreference(assignment);
   return { partitions, replicas, owners: Uint16Array.from(assignment.owners, (node) => given[node]) };
 }

@@ -19,7 +19,7 @@ export function balancePreference(assignment: Assignment): void {
     const held = rankLoads(assignment, rank);
     exchangeDirectly(assignment, rank, held, least);
     exchangeDirectly(assignment, rank, held, most);
-    while (relieve(assignment, rank, held, least, most));
+    while (rebalanceRank(assignment, rank, held, least, most));
     for (const [node, slots] of held.entries()) open[node] -= slots;
   }
 }
@@ -68,7 +68,13 @@ function exchange(assignment: Assignment, held: Int32Array, first: number, slot:
  *
  * @returns false when every node is within bounds
  */
-function relieve(assignment: Assignment, rank: number, held: Int32Array, least: Int32Array, most: Int32Array): boolean {
+function rebalanceRank(
+  assignment: Assignment,
+  rank: number,
+  held: Int32Array,
+  least: Int32Array,
+  most: Int32Array,
+): boolean {
   const tooOften = held.some((slots, node) => slots > most[node]);
   if (!tooOften && held.every((slots, node) => slots >= least[node])) return false;
   const bound = tooOften ? most : least;

@@ -36,9 +36,9 @@ export function slotQuotas(
   replicas: number,
   domains: FailureDomains,
 ): Int32Array {
-  const { hostOf, hosts, hostZone, zones, hostFloor, hostRoom, zoneCap } = domains;
-  const zoneFloor = sumBy(hostFloor, hostZone, zones);
-  const zoneRoom = sumBy(hostRoom, hostZone, zones);
+  const { hostOf, hosts, hostZone, zones, hostReplicasMin, hostReplicasMax, zoneCap } = domains;
+  const zoneReplicasMin = sumBy(hostReplicasMin, hostZone, zones);
+  const zoneReplicasMax = sumBy(hostReplicasMax, hostZone, zones);
   const nodes: Level = {
     shares: shares.map((share) => share * partitions),
     held,
@@ -49,15 +49,15 @@ export function slotQuotas(
   const machines: Level = {
     shares: sumBy(nodes.shares, hostOf, hosts),
     held: sumBy(held, hostOf, hosts),
-    least: (host) => hostFloor[host] * partitions,
-    most: (host) => hostRoom[host] * partitions,
+    least: (host) => hostReplicasMin[host] * partitions,
+    most: (host) => hostReplicasMax[host] * partitions,
     quotas: new Int32Array(hosts),
   };
   const regions: Level = {
     shares: sumBy(machines.shares, hostZone, zones),
     held: sumBy(machines.held, hostZone, zones),
-    least: (zone) => zoneFloor[zone] * partitions,
-    most: (zone) => Math.min(zoneCap, zoneRoom[zone]) * partitions,
+    least: (zone) => zoneReplicasMin[zone] * partitions,
+    most: (zone) => Math.min(zoneCap, zoneReplicasMax[zone]) * partitions,
     quotas: new Int32Array(zones),
   };
   apportion(regions, [...regions.quotas.keys()], partitions * replicas);

@@ -10,9 +10,9 @@ interface Walk {
   /** For each token, a later token to skip to; the nodes in between are at their quota. Skips lengthen with use. */
   readonly skip: Uint32Array;
   /** By node: the last partition whose walk visited it. */
-  readonly metBy: Int32Array;
+  readonly visitedBy: Int32Array;
   /** Nodes below their quota. */
-  wanting: number;
+  belowQuota: number;
 }
 
 /**
@@ -33,10 +33,10 @@ export function walkRing(assignment: Assignment, ring: TokenRing): void {
       ring,
       starts,
       skip: Uint32Array.from(ring.nodes.keys()),
-      metBy: new Int32Array(assignment.nodes).fill(-1),
-      wanting: assignment.quotas.reduce((count, quota, node) => count + (assignment.load[node] < quota ? 1 : 0), 0),
+      visitedBy: new Int32Array(assignment.nodes).fill(-1),
+      belowQuota: assignment.quotas.reduce((count, quota, node) => count + (assignment.load[node] < quota ? 1 : 0), 0),
     };
-    for (let partition = 0; partition < assignment.partitions && walk.wanting > 0; partition++) {
+    for (let partition = 0; partition < assignment.partitions && walk.belowQuota > 0; partition++) {
       if (hasDonor(assignment, partition)) walkFrom(walk, partition, reach);
     }
   }
@@ -44,33 +44,33 @@ export function walkRing(assignment: Assignment, ring: TokenRing): void {
 
 /** Walks clockwise from a partition's start until it has no slot to give away, or `reach` nodes were visited. */
 function walkFrom(walk: Walk, partition: number, reach: number): void {
-  const { assignment, ring, metBy } = walk;
+  const { assignment, ring, visitedBy } = walk;
   const { load, quotas } = assignment;
   const tokens = ring.nodes.length;
   let token = walk.starts[partition];
   let met = 0;
-  for (let passed = 0; passed < tokens && met < reach && walk.wanting > 0; passed++) {
+  for (let passed = 0; passed < tokens && met < reach && walk.belowQuota > 0; passed++) {
     if (reach === Number.POSITIVE_INFINITY) {
-      const wanted = firstWanting(walk, token);
+      const wanted = firstBelowQuota(walk, token);
       passed += (wanted - token + tokens) % tokens;
       token = wanted;
     }
     const node = ring.nodes[token];
     token = token + 1 === tokens ? 0 : token + 1;
-    if (metBy[node] === partition) continue;
-    metBy[node] = partition;
+    if (visitedBy[node] === partition) continue;
+    visitedBy[node] = partition;
     met++;
     if (load[node] >= quotas[node]) continue;
     const slot = slotToGive(assignment, partition, node);
     if (slot < 0) continue;
     swap(assignment, slot, node);
-    if (load[node] === quotas[node]) walk.wanting--;
+    if (load[node] === quotas[node]) walk.belowQuota--;
     if (!hasDonor(assignment, partition)) return;
   }
 }
 
 /** The first token from here on whose node is below its quota; one must exist. Union-find with path halving. */
-function firstWanting(walk: Walk, from: number): number {
+function firstBelowQuota(walk: Walk, from: number): number {
   const { skip, ring } = walk;
   const { load, quotas } = walk.assignment;
   let token = from;

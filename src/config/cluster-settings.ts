@@ -13,7 +13,7 @@ export interface ClusterSettings {
   readonly connectionsMax: number | undefined;
   readonly logLevel: ConfiguredLogLevel | undefined;
   /** One operation in this many is traced through the cluster. */
-  readonly followedEvery: number | undefined;
+  readonly tracedEvery: number | undefined;
   /** Traced operations that take longer than this are logged. */
   readonly slowOperationMs: number | undefined;
   /** Rate limit for the partition transfers into each node, in bytes per second; 0: no limit. */
@@ -40,12 +40,12 @@ const schema = {
     kind.oneOf('debug', 'info', 'warn', 'error'),
     'lowest level that is logged',
   ),
-  followedEvery: setting('log.sample', kind.integer(1, 1_000_000), 'one operation in so many is followed'),
-  slowOperationMs: setting('log.slow', kind.durationMs(1, 60_000), 'what takes longer, of those followed, is logged'),
+  tracedEvery: setting('log.sample', kind.integer(1, 1_000_000), 'one operation in this many is traced'),
+  slowOperationMs: setting('log.slow', kind.durationMs(1, 60_000), 'traced operations that take longer are logged'),
   transferBytesPerSecond: setting(
     'transfer.rate',
     kind.bytes(64 * KiB, 64 * GiB, 'no bound'),
-    'bytes a second that each node takes of partitions that move to it',
+    'limit on the partition data that each node receives, in bytes per second',
   ),
 };
 
@@ -98,7 +98,7 @@ export function clusterSettings(
     inflightMax: find(schema.inflightMax),
     connectionsMax: find(schema.connectionsMax),
     logLevel: find(schema.logLevel),
-    followedEvery: find(schema.followedEvery),
+    tracedEvery: find(schema.tracedEvery),
     slowOperationMs: find(schema.slowOperationMs),
     transferBytesPerSecond: find(schema.transferBytesPerSecond),
   };

@@ -1,7 +1,12 @@
 import { showBytes } from '../model/byte-text.js';
 import { formatAddress, isWildcard } from './address.js';
 import type { MemDbConfig } from './config.js';
-import { MEMORY_BYTES_MAX, memoryOfAProcess, PARTITIONS_OF_A_PROCESS, SEGMENTS_TO_EVICT_IN } from './processes.js';
+import {
+  EVICTION_SEGMENTS_MIN,
+  MEMORY_BYTES_MAX,
+  minMemoryPerProcess,
+  PARTITIONS_PER_PROCESS_MIN,
+} from './processes.js';
 import type { MachineFacts } from './schema.js';
 import { formatBytes } from './units.js';
 
@@ -32,13 +37,13 @@ export function warningsAbout(config: MemDbConfig, { memoryLimitBytes }: Machine
   if (cluster.founders === 1 && others.length > 0 && first === formatAddress(node.advertise)) {
     warnings.push(
       `cluster.founders = 1: should this node ever start with an empty directory while it cannot reach ${others.join(', ')}, ` +
-        'it founds a second cluster; set cluster.founders to 2 or more on all nodes before the cluster is founded',
+        'it bootstraps a second cluster; set cluster.founders to 2 or more on all nodes before the cluster is bootstrapped',
     );
   }
-  if (node.processes > 1 && cluster.partitions < PARTITIONS_OF_A_PROCESS * node.processes) {
+  if (node.processes > 1 && cluster.partitions < PARTITIONS_PER_PROCESS_MIN * node.processes) {
     warnings.push(
       `${node.processes} processes cannot share ${cluster.partitions} partitions evenly: lower node.processes, or raise ` +
-        'cluster.partitions before the cluster is founded',
+        'cluster.partitions before the cluster is bootstrapped',
     );
   }
   return warnings;
@@ -49,7 +54,7 @@ function memoryWarnings({ node, storage }: MemDbConfig, limitBytes: number): str
   const needs = (bytes: number): number => bytes * MEMORY_FACTOR + node.processes * RUNTIME_BYTES;
   if (needs(storage.memoryBytesMax || node.processes * MEMORY_BYTES_MAX) <= limitBytes) return [];
   const fits = Math.floor((limitBytes - needs(0)) / MEMORY_FACTOR / MiB) * MiB;
-  const least = node.processes * memoryOfAProcess(storage);
+  const least = node.processes * minMemoryPerProcess(storage);
   const fewer = node.processes > 1 ? ', or lower node.processes' : '';
   const remedy =
     fits >= least
@@ -85,13 +90,13 @@ export function crossCheck(config: MemDbConfig, machine: MachineFacts): BrokenRu
       message: `storage.eviction = "${storage.eviction}" evicts nothing without a bound: set storage.max_memory or storage.max_entries`,
     });
   }
-  const memoryBytesMin = storage.segmentBytes * SEGMENTS_TO_EVICT_IN;
+  const memoryBytesMin = storage.segmentBytes * EVICTION_SEGMENTS_MIN;
   if (storage.eviction !== 'reject' && storage.memoryBytesMax !== 0 && storage.memoryBytesMax < memoryBytesMin) {
     broken.push({
       key: 'storage.max_memory',
       message:
-        `storage.max_memory = "${formatBytes(storage.memoryBytesMax)}" leaves no room for eviction = "${storage.eviction}" to work: ` +
-        `it needs ${SEGMENTS_TO_EVICT_IN} × storage.segment_size = "${formatBytes(memoryBytesMin)}"; ` +
+        `storage.max_memory = "${formatBytes(storage.memoryBytesMax)}" is too small for eviction = "${storage.eviction}" to work: ` +
+        `it needs ${EVICTION_SEGMENTS_MIN} × storage.segment_size = "${formatBytes(memoryBytesMin)}"; ` +
         'raise max_memory or lower segment_size',
     });
   }
@@ -162,7 +167,7 @@ function brokenByProcesses({ node, storage, redis }: MemDbConfig): BrokenRule[] 
     if (address.host !== listen.host && !isWildcard(address.host) && !isWildcard(listen.host)) continue;
     messages.push(`takes the ports ${listen.port} to ${lastPort}, and ${key} has ${address.port}: give it another one`);
   }
-  const bytesMin = processes * memoryOfAProcess(storage);
+  const bytesMin = processes * minMemoryPerProcess(storage);
   if (storage.memoryBytesMax !== 0 && storage.memoryBytesMax < bytesMin) {
     messages.push(
       `needs a storage.max_memory of "${formatBytes(bytesMin)}" or more, since the processes share it: raise it, or run fewer`,

@@ -57,7 +57,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
 
   if (merge.problems.length > 0) throw new ConfigError(merge.problems);
   const assembled = (): MemDbConfig => assemble((setting) => merge.read(setting), sources.machine);
-  merge.lowerToHonoured(assembled().node.processes);
+  merge.clampToSupported(assembled().node.processes);
   const config = assembled();
   const broken = crossCheck(config, sources.machine);
   if (broken.length > 0) {
@@ -95,9 +95,9 @@ class Merge {
   }
 
   /** Lowers values that older releases accepted but no node supports, with a warning, so that the node still starts. */
-  lowerToHonoured(processes: number): void {
+  clampToSupported(processes: number): void {
     for (const [name, value] of this.values) {
-      const { honoured: ofOne, format } = settingByName.get(name)?.kind ?? {};
+      const { supportedMax: ofOne, format } = settingByName.get(name)?.kind ?? {};
       if (format === undefined || typeof ofOne !== 'number') continue;
       const honoured = name === 'storage.max_memory' ? ofOne * processes : ofOne;
       if ((value as number) <= honoured) continue;
@@ -125,7 +125,7 @@ function readFile(fileName: string, text: string, merge: Merge): void {
   }
   for (const [section, content] of Object.entries(document)) {
     if (typeof content !== 'object' || content === null || Array.isArray(content) || content instanceof Date) {
-      const message = `${section} stands outside a section: ${suggestion(section)}`;
+      const message = `${section} is outside a section: ${suggestion(section)}`;
       merge.problems.push({ source: fileName, key: section, message });
       continue;
     }

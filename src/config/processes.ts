@@ -6,22 +6,22 @@ export const PROCESSES_MAX = 128;
 /** The default ports of `node.listen` and `node.http` are 100 apart, and each process connects to every other. */
 const AUTO_MAX = 64;
 /** Minimum number of partitions per process. With fewer, a single partition is a large part of a process's load. */
-export const PARTITIONS_OF_A_PROCESS = 4;
+export const PARTITIONS_PER_PROCESS_MIN = 4;
 export const MEMORY_BYTES_MIN: number = 64 * 2 ** 20;
 /** The log of a node has 2^32 words of 4 bytes. */
 export const MEMORY_BYTES_MAX: number = 16 * 2 ** 30;
 /** Eviction needs four segments: the active one, compaction's output, one awaiting reuse, and one with data. */
-export const SEGMENTS_TO_EVICT_IN = 4;
+export const EVICTION_SEGMENTS_MIN = 4;
 
 /** The smallest share of `storage.max_memory` that a process can work with. */
-export function memoryOfAProcess({ eviction, segmentBytes }: MemDbConfig['storage']): number {
-  return Math.max(MEMORY_BYTES_MIN, eviction !== 'reject' ? segmentBytes * SEGMENTS_TO_EVICT_IN : 0);
+export function minMemoryPerProcess({ eviction, segmentBytes }: MemDbConfig['storage']): number {
+  return Math.max(MEMORY_BYTES_MIN, eviction !== 'reject' ? segmentBytes * EVICTION_SEGMENTS_MIN : 0);
 }
 
 /** Resolves `node.processes = "auto"`: one process per core, as far as there are enough partitions and memory. */
 export function autoProcesses(cores: number, partitions: number, storage: MemDbConfig['storage']): number {
-  const byMemory = storage.memoryBytesMax === 0 ? AUTO_MAX : storage.memoryBytesMax / memoryOfAProcess(storage);
-  return Math.max(1, Math.floor(Math.min(cores, AUTO_MAX, partitions / PARTITIONS_OF_A_PROCESS, byMemory)));
+  const byMemory = storage.memoryBytesMax === 0 ? AUTO_MAX : storage.memoryBytesMax / minMemoryPerProcess(storage);
+  return Math.max(1, Math.floor(Math.min(cores, AUTO_MAX, partitions / PARTITIONS_PER_PROCESS_MIN, byMemory)));
 }
 
 /** The address of a server's process, counted from 1. The processes use consecutive ports. */

@@ -120,19 +120,19 @@ const clusterSettings = {
     'founders',
     kind.integer(1, 64),
     1,
-    'how many seeds, from the first on, found a new cluster together',
+    'how many seeds, from the first on, bootstrap a new cluster together',
   ),
   replicationFactor: cluster(
     'replication_factor',
     kind.integer(1, REPLICAS_MAX),
     3,
-    'copies of each key; after founding, use `memdb replicate`',
+    'replicas of each key; after the bootstrap, use `memdb replicate`',
   ),
   partitions: cluster(
     'partitions',
     kind.powerOfTwo(1, 4096),
     256,
-    'how many ranges the keys are divided into; fixed at founding',
+    'how many ranges the keys are divided into; fixed at the bootstrap',
   ),
   format: cluster<number | 'auto'>(
     'format',

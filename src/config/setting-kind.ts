@@ -8,7 +8,7 @@ export interface SettingKind<T> {
   /** The value, or undefined when `raw` is not allowed. */
   parse(raw: unknown): T | undefined;
   /** The highest value that a node supports. Older releases accepted more, so a higher value is lowered to this. */
-  readonly honoured?: T;
+  readonly supportedMax?: T;
   /** The value that switches the setting off. `MemDbConfig` has undefined instead. */
   readonly none?: T;
   /** The value as a TOML literal that `parse` reads back. */
@@ -83,7 +83,7 @@ export function bytes(
       if (value === 0 && zeroMeans !== undefined) return 0;
       return within(value, minimum, accepted, Number.isSafeInteger);
     },
-    honoured: maximum,
+    supportedMax: maximum,
     format: (value) => (value === 0 ? '0' : JSON.stringify(formatBytes(value))),
   };
 }

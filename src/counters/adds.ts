@@ -1,7 +1,7 @@
 import { type CounterAdd, CounterEntryList, partitionOfHash } from '@memdb/protocol';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { COUNTER_ENTRIES_OPENED_MAX } from '../model/limits.js';
+import { COUNTER_ENTRIES_SOFT_MAX } from '../model/limits.js';
 import { RecordKind } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { WriteQueues, type WriteQueuesOptions } from '../replicas/write-queues.js';
@@ -10,7 +10,7 @@ import type { Request } from '../replies/request.js';
 import { LEASE_SHORT, REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
 import { ADD_TIMEOUT, ENTRY_FULL, OVERFLOW, TOO_MANY_ENTRIES } from './errors.js';
-import { CounterSum, raise } from './sum.js';
+import { addToEntry, CounterSum } from './sum.js';
 
 export interface CounterAddsOptions extends WriteQueuesOptions {
   readonly store: Store;
@@ -64,8 +64,8 @@ export class CounterAdds extends WriteQueues {
     const lane = this.laneOf(set, request.consistency);
     const unavailable = this.unavailable(lane);
     if (unavailable !== undefined) return unavailable;
-    const room = store.admissionForClient(store.entries.bytesOf(keyLength), RecordKind.counterEntry);
-    if (room !== 'ok') return REFUSAL_BY_ADMISSION[room];
+    const admission = store.admissionForClient(store.entries.bytesOf(keyLength), RecordKind.counterEntry);
+    if (admission !== 'ok') return REFUSAL_BY_ADMISSION[admission];
     const entries = this.#entries;
     entries.clear();
     store.entries.collect(hash, view, keyStart, keyLength, entries);
@@ -74,14 +74,14 @@ export class CounterAdds extends WriteQueues {
     const generation = store.entries.generationOf(partitionOfHash(hash, sets.partitions));
     let index = entries.find(self, generation);
     if (index === -1) {
-      if (entries.count >= COUNTER_ENTRIES_OPENED_MAX) return TOO_MANY_ENTRIES;
+      if (entries.count >= COUNTER_ENTRIES_SOFT_MAX) return TOO_MANY_ENTRIES;
       index = entries.count;
       entries.push(self, generation, 0, 0, 0, 0, 0);
     }
     const counter = lamport.next(entries.counter(index));
     if (counter === 0) return LEASE_SHORT;
-    if (!this.#sum.mayTake(amountHigh, amountLow, subtracts)) return OVERFLOW;
-    if (!raise(entries, index, counter, amountHigh, amountLow, subtracts)) return ENTRY_FULL;
+    if (!this.#sum.canAdd(amountHigh, amountLow, subtracts)) return OVERFLOW;
+    if (!addToEntry(entries, index, counter, amountHigh, amountLow, subtracts)) return ENTRY_FULL;
     const lsn = store.entries.append(hash, bytes, keyStart, keyLength, entries, index);
     this.#appended = true;
     this.#stream(set, lsn);

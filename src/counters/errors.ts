@@ -15,12 +15,12 @@ export const ENTRY_FULL: ReplyError = refusal(
 
 export const OUT_OF_RANGE: ReplyError = refusal(
   'counter-overflow',
-  'adds at several nodes at once have led the value of the counter out of the 64-bit range; subtract until it is back',
+  'adds at several nodes at once have pushed the value of the counter out of the 64-bit range; subtract until it is back',
 );
 
 export const TOO_MANY_ENTRIES: ReplyError = refusal(
   'not-supported',
-  'the partition of this counter has moved too often: the counter has as many entries as a counter may have; count on under another name',
+  'the partition of this counter has moved too often: the counter has as many entries as a counter may have; continue with a counter of another name',
 );
 
 export const ADD_TIMEOUT: ReplyError = {

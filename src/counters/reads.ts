@@ -28,7 +28,7 @@ export interface CounterReadsOptions extends QuorumReadsOptions {
   readonly held: HeldReplies;
   readonly telemetry: Telemetry;
   /** Entries that this node had lost came back from a peer, and were appended to the log. */
-  readonly onReturned: () => void;
+  readonly onOwnWritesRecovered: () => void;
   /** Finishes the read of a counter that has a register: its value is to be added to `entries`, the entries' sum. */
   readonly onRegister: (replyTo: ReplyContext, name: Uint8Array, hash: number, entries: bigint) => void;
 }
@@ -78,7 +78,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
   }
 
   /** Reads the value from this replica alone. The name of the counter is the key of the request. */
-  readHere({ target, correlation, deadlineMs, keyValue }: Request): void {
+  readLocal({ target, correlation, deadlineMs, keyValue }: Request): void {
     const { store, replies, held } = this.#options;
     this.#entries.clear();
     store.entries.collect(keyValue.hash, keyValue.view, keyValue.keyStart, keyValue.keyLength, this.#entries);
@@ -116,7 +116,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     this.start(read);
   }
 
-  protected override ask(read: CounterRead, link: PeerLink): void {
+  protected override query(read: CounterRead, link: PeerLink): void {
     const { name } = read;
     const bodyBytes = COUNTER_LIST_HEADER_BYTES + name.length;
     const at = link.begin(Opcode.counterEntries, 0, read.id, this.remainingMs(read), bodyBytes);
@@ -124,7 +124,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     link.out.bytes.set(name, at + COUNTER_LIST_HEADER_BYTES);
   }
 
-  protected override askSelf(read: CounterRead): void {
+  protected override querySelf(read: CounterRead): void {
     const { entries, lastLsn, syncedLsn } = this.#options.store;
     read.own.clear();
     entries.collect(read.hash, viewOf(read.name), 0, read.name.length, read.own);
@@ -142,7 +142,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
   }
 
   protected override onOwnDurable(read: CounterRead): void {
-    if (!read.writesBack) read.vote(read.set.selfIndex, read.own);
+    if (!read.isRepairing) read.vote(read.set.selfIndex, read.own);
     else if (read.merged.isHeldIn(read.own)) read.holders |= 1 << read.set.selfIndex;
     this.advance(read);
   }
@@ -157,11 +157,11 @@ export class CounterReads extends QuorumReads<CounterRead> {
   ): void {
     const hasRegister = readCounterEntries(view, start, end, this.#entries);
     read.hasRegister ||= hasRegister;
-    if (read.writesBack) read.answered |= 1 << at;
+    if (read.isRepairing) read.answered |= 1 << at;
     else read.vote(at, this.#entries);
   }
 
-  protected override give(read: CounterRead, link: PeerLink, at: number): void {
+  protected override sendRepair(read: CounterRead, link: PeerLink, at: number): void {
     this.#readRepairs.value++;
     const lacked = this.#entries;
     read.merged.lackedBy(1 << at, lacked);
@@ -171,14 +171,14 @@ export class CounterReads extends QuorumReads<CounterRead> {
     writeCounterList(link.out.bytes, link.out.view, body, lacked, name, 0, name.length);
   }
 
-  protected override giveSelf(read: CounterRead): void {
+  protected override repairSelf(read: CounterRead): void {
     this.#readRepairs.value++;
-    const { store, turn, onReturned } = this.#options;
+    const { store, turn, onOwnWritesRecovered } = this.#options;
     const { selfIndex } = read.set;
     read.merged.lackedBy(1 << selfIndex, this.#entries);
-    if (mergeInto(store, read.hash, read.name, this.#entries, onReturned)) {
+    if (mergeInto(store, read.hash, read.name, this.#entries, onOwnWritesRecovered)) {
       turn.wake();
-      this.askSelf(read);
+      this.querySelf(read);
     } else read.failed |= 1 << selfIndex;
   }
 
@@ -214,14 +214,14 @@ export function mergeInto(
   hash: number,
   name: Uint8Array,
   entries: CounterEntryList,
-  onReturned: () => void,
+  onOwnWritesRecovered: () => void,
 ): boolean {
   // Like a repair, this may exceed the memory limit, since it only restores acknowledged adds.
   const size = store.entries.bytesOf(name.length);
   for (let index = 0; index < entries.count; index++) {
     if (store.admission(size, RecordKind.tombstone) !== 'ok') return false;
     const kept = store.entries.merge(hash, name, 0, name.length, entries, index);
-    if (kept && entries.node(index) === store.entries.self) onReturned();
+    if (kept && entries.node(index) === store.entries.self) onOwnWritesRecovered();
   }
   return true;
 }

@@ -21,16 +21,16 @@ export class CounterReplica {
   readonly #store: Store;
   readonly #replies: Replies;
   readonly #hashSeed: number;
-  readonly #onReturned: () => void;
+  readonly #onOwnWritesRecovered: () => void;
   readonly #entries: CounterEntryList = new CounterEntryList();
   /** Answers that wait for a log sync. */
   #held = 0;
 
-  constructor(store: Store, replies: Replies, hashSeed: number, onReturned: () => void) {
+  constructor(store: Store, replies: Replies, hashSeed: number, onOwnWritesRecovered: () => void) {
     this.#store = store;
     this.#replies = replies;
     this.#hashSeed = hashSeed;
-    this.#onReturned = onReturned;
+    this.#onOwnWritesRecovered = onOwnWritesRecovered;
   }
 
   /** counterEntries, with the body `[body, end)`. Throws ProtocolError when it is malformed. */
@@ -64,12 +64,12 @@ export class CounterReplica {
     const { start, length } = readCounterMerge(view, body, end, this.#entries);
     const hash = counterHash(bytes, view, start, length, this.#hashSeed);
     const name = Uint8Array.prototype.slice.call(bytes, start, start + length);
-    if (!mergeInto(this.#store, hash, name, this.#entries, this.#onReturned)) {
+    if (!mergeInto(this.#store, hash, name, this.#entries, this.#onOwnWritesRecovered)) {
       this.#replies.error(
         target,
         Opcode.counterMerge,
         correlation,
-        refusal('overloaded', 'no room in the log of this node'),
+        refusal('overloaded', 'no free space in the log of this node'),
       );
       return;
     }

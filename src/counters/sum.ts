@@ -44,7 +44,7 @@ export class CounterSum {
   }
 
   /** Whether an add, of an amount from 0 to 2^63, keeps the value in the range, or brings it back towards it. */
-  mayTake(amountHigh: number, amountLow: number, subtracts: boolean): boolean {
+  canAdd(amountHigh: number, amountLow: number, subtracts: boolean): boolean {
     const sign = subtracts ? -1 : 1;
     const high = this.high + sign * amountHigh + Math.floor((this.low + sign * amountLow) / TWO_32);
     return subtracts ? high >= -HIGH_END : high < HIGH_END;
@@ -67,7 +67,7 @@ export class CounterSum {
  * Applies an add to the entry at `index`, and sets the counter of its stamp. Returns false, and changes nothing, if the
  * entry's sum would not fit into 64 bits.
  */
-export function raise(
+export function addToEntry(
   entries: CounterEntryList,
   index: number,
   counter: number,

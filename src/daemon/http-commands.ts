@@ -12,11 +12,19 @@ import {
 } from '../redis/commands/command.js';
 import { execute } from '../redis/commands/execute.js';
 import { KeyWindow } from '../redis/commands/key-window.js';
-import { Fraction, NO_LIST, RedisError, type Reply, Report, Resp3Reply, Status } from '../redis/commands/reply.js';
+import {
+  DoubleReply,
+  NULL_ARRAY,
+  RedisError,
+  type Reply,
+  Resp3Reply,
+  Status,
+  VerbatimReply,
+} from '../redis/commands/reply.js';
 import { bytesIn } from '../redis/commands/reply-size.js';
 import type { Scripts } from '../redis/commands/scripts.js';
 import { COMMANDS, isRead } from '../redis/commands/table.js';
-import { SERVER_FACTS } from '../redis/endpoint/connection-state.js';
+import { SERVER_INFO } from '../redis/endpoint/connection-state.js';
 import { errorText } from '../redis/endpoint/error-text.js';
 import { TransactionQueue } from '../redis/endpoint/transaction-queue.js';
 import { ClientDatabase } from './client-database.js';
@@ -47,7 +55,7 @@ export class HttpCommands implements CommandRunner {
   run(commands: readonly CommandWords[], bound: ReplyBound, log: CallerLog): Promise<readonly CommandReply[]> {
     const pipeline = { context: this.#context(log), bound, order: new KeyOrder(), window: new KeyWindow() };
     return Promise.all(
-      commands.map(async (words) => plainReply(await settled(() => run(words, pipeline), isRead(words[0])))),
+      commands.map(async (words) => plainReply(await catchAsReply(() => run(words, pipeline), isRead(words[0])))),
     );
   }
 
@@ -58,14 +66,14 @@ export class HttpCommands implements CommandRunner {
   ): Promise<readonly CommandReply[] | Error> {
     const queue = new TransactionQueue(this.#database, () => 0);
     queue.open();
-    const reply = await settled(async () => {
+    const reply = await catchAsReply(async () => {
       const queued = commands.map(commandOf);
       for (const [command, given] of queued) queue.add(command, given);
       const steps = queue.steps(this.#context(log));
       const keys = new Set(steps.flatMap(({ plans }) => plans.map(({ key }) => byteText(key))));
       const writesSeveral = keys.size > 1 && queued.some(([command]) => mayWrite(command));
-      const replies = (await inParts(queue.run(steps), writesSeveral)) as readonly Reply[];
-      return Promise.all(queued.map(([command], at) => settled(() => admitted(replies[at], command, bound))));
+      const replies = (await withPartialOutcome(queue.run(steps), writesSeveral)) as readonly Reply[];
+      return Promise.all(queued.map(([command], at) => catchAsReply(() => admitted(replies[at], command, bound))));
     });
     return reply instanceof Error ? reply : (reply as readonly Reply[]).map(plainReply);
   }
@@ -79,7 +87,7 @@ export class HttpCommands implements CommandRunner {
       onFlush: (command) => log('flush', { command, ...(command === 'FLUSHDB' && { database: 0 }) }),
       estimateKeys: () => this.#estimateKeys(),
       // Memory, limits and connections belong to a node, and an HTTP request is not tied to one.
-      facts: () => ({ Server: () => SERVER_FACTS }),
+      facts: () => ({ Server: () => SERVER_INFO }),
       settings: () => ({}),
     };
   }
@@ -142,11 +150,12 @@ function run(words: CommandWords, { context, bound, order, window }: Pipeline): 
         if (plans.length <= 1) return admit(await join(await Promise.all(plans.map((one) => execute(database, one)))));
         // Each value counts against the size limit of the reply as soon as it arrives.
         const parts = window.map(plans, (plan) => execute(database, plan).then(admit));
-        return join(await inParts(parts, mayWrite(command)));
+        return join(await withPartialOutcome(parts, mayWrite(command)));
       });
     }
     case 'server': {
-      const answer = async (): Promise<Reply> => admit(await inParts(command.run(given, context), mayWrite(command)));
+      const answer = async (): Promise<Reply> =>
+        admit(await withPartialOutcome(command.run(given, context), mayWrite(command)));
       return command.isAboutAllKeys ? order.afterAll(answer) : answer();
     }
     case 'session':
@@ -159,7 +168,7 @@ function mayWrite({ kind, flags }: Command): boolean {
 }
 
 /** If a write of several keys fails, some may have been written, so its outcome becomes unknown. */
-async function inParts<Result>(work: Result | Promise<Result>, writesSeveral: boolean): Promise<Result> {
+async function withPartialOutcome<Result>(work: Result | Promise<Result>, writesSeveral: boolean): Promise<Result> {
   try {
     return await work;
   } catch (error) {
@@ -177,7 +186,7 @@ function admitted(reply: Reply, command: Command, bound: ReplyBound): Reply {
 }
 
 /** The reply of a command, with Redis and MemDB errors turned into error replies. */
-async function settled(answer: () => Reply | Promise<Reply>, onlyReads = false): Promise<Reply> {
+async function catchAsReply(answer: () => Reply | Promise<Reply>, onlyReads = false): Promise<Reply> {
   try {
     return await answer();
   } catch (error) {
@@ -189,9 +198,9 @@ async function settled(answer: () => Reply | Promise<Reply>, onlyReads = false):
 
 /** Converts a reply to the types of RESP2. */
 function plainReply(reply: Reply): CommandReply {
-  if (reply === NO_LIST) return null;
+  if (reply === NULL_ARRAY) return null;
   if (reply instanceof Status) return { status: reply.text };
-  if (reply instanceof Report || reply instanceof Fraction) return reply.text;
+  if (reply instanceof VerbatimReply || reply instanceof DoubleReply) return reply.text;
   if (reply instanceof Resp3Reply) return plainReply(reply.value.plain);
   if (reply instanceof Map) return [...reply].flatMap(([name, value]) => [name, plainReply(value)]);
   return Array.isArray(reply) ? reply.map(plainReply) : (reply as CommandReply);

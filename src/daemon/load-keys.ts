@@ -22,12 +22,12 @@ const uses = {
 /** Reads the keys file, which must hold a key of role `needed`. Throws `ConfigError` with advice. */
 export function loadKeys(path: string, io: CliIo, needed: KeyRole = 'node'): LoadedKeys {
   const keys = readKeys(path, io);
-  if (keys.ring.preferred(needed) === undefined) throw problem(path, lackOf(needed));
+  if (keys.ring.preferred(needed) === undefined) throw problem(path, missingRoleText(needed));
   return keys;
 }
 
 /** The error text for a keys file that has no key of this role. It follows the file's name. */
-export function lackOf(role: KeyRole): string {
+export function missingRoleText(role: KeyRole): string {
   return `holds no key of role "${role}", ${uses[role]}; append the output of: memdb keygen --role ${role}`;
 }
 

@@ -8,7 +8,7 @@ import type { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import type { CliIo } from '../terminal/cli-io.js';
 import { asText } from '../terminal/value-text.js';
-import { lackOf, loadKeys, readKeys } from './load-keys.js';
+import { loadKeys, missingRoleText, readKeys } from './load-keys.js';
 import { planManagerReload, tryReload } from './reload.js';
 
 /** Long enough that a token cannot be guessed. */
@@ -65,7 +65,7 @@ export class AccessFiles {
       telemetry.setLevel(config.log.level);
       if (applied.length > 0) this.#watch(config);
       this.#warn(warnings);
-      if (ring.preferred('admin') === undefined) this.#warn([`${config.auth.keysFile} ${lackOf('admin')}`]);
+      if (ring.preferred('admin') === undefined) this.#warn([`${config.auth.keysFile} ${missingRoleText('admin')}`]);
       telemetry.log('info', 'reloaded', { cause, applied: applied.join(', '), keys: ring.describe() });
       return plan;
     });

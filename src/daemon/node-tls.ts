@@ -55,7 +55,7 @@ export function registerTlsMetrics(
 }
 
 /** A warning about addresses that other machines can reach without encryption, if there are any. */
-export function warningAboutOpen(
+export function unencryptedWarning(
   { node, redis }: Pick<MemDbConfig, 'node' | 'redis'>,
   tls: { readonly acceptsPlain: boolean } | undefined,
 ): string | undefined {

@@ -112,7 +112,7 @@ async function untilStopped(
 ): Promise<ExitCode> {
   const stop = new StopRequest(['SIGTERM', 'SIGINT']);
   stop.onAgain(() => {
-    telemetry.log('warn', 'stopped-at-once', { message: 'told again to end: not waiting for the rest' });
+    telemetry.log('warn', 'stopped-at-once', { message: 'second stop signal: exiting without waiting' });
     telemetry.flush();
     process.exit(ExitCode.failed);
   });

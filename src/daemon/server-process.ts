@@ -6,9 +6,9 @@ import type { LoadedConfig } from '../config/load-config.js';
 import type { Departure } from '../node/departure.js';
 import { ListenFailure } from '../node/listen-failure.js';
 import { createNode, type Node } from '../node/node.js';
-import { partOf } from '../platform/disk/data-parts.js';
 import { FileDisk } from '../platform/disk/file-disk.js';
 import { watchForChange } from '../platform/disk/file-watch.js';
+import { processDirectory } from '../platform/disk/process-directories.js';
 import { clientsPossible, descriptorsMax } from '../platform/network/descriptor-limit.js';
 import type { HttpHealth } from '../platform/network/http-health.js';
 import type { ListenTcp } from '../platform/network/tcp-listener.js';
@@ -18,14 +18,14 @@ import { sourceStack } from '../platform/process/source-stack.js';
 import { SystemKeyAgreement, SystemRandom } from '../platform/process/system-random.js';
 import { SystemClock, SystemTimers } from '../platform/process/system-time.js';
 import { systemLua } from '../platform/script-thread.js';
-import { tellReady } from '../platform/service-manager.js';
+import { notifyReady } from '../platform/service-manager.js';
 import { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
 import type { LogLevel } from '../ports/telemetry.js';
 import { StorageError } from '../storage/log/storage-error.js';
 import { ExitCode } from '../terminal/cli-error.js';
 import type { CliIo } from '../terminal/cli-io.js';
 import { loadKeys } from './load-keys.js';
-import { loadNodeTls, type NodeTls, warningAboutOpen } from './node-tls.js';
+import { loadNodeTls, type NodeTls, unencryptedWarning } from './node-tls.js';
 import { makeTransports } from './node-transports.js';
 import type { ProcessHealth } from './processes/assignment.js';
 import { planReload, tryReload } from './reload.js';
@@ -79,10 +79,10 @@ export class ServerProcess {
   readonly #waitingLoggedMs: Map<string, number> = new Map();
   #started = false;
   /** A reload was requested during startup. */
-  #reloadWaits = false;
+  #isReloadPending = false;
   #stopping = false;
   /** The log level of the cluster-wide settings, which overrides the configured one. */
-  #agreedLevel: ConfiguredLogLevel | undefined;
+  #clusterLogLevel: ConfiguredLogLevel | undefined;
 
   /** Reads the keys and assembles the node. Throws `ConfigError`. */
   constructor(options: ServerProcessOptions) {
@@ -90,7 +90,7 @@ export class ServerProcess {
     onSignals(['SIGHUP'], () => this.reload('SIGHUP'));
     // Until the node has started, the default action of a signal ends it, even while it reads its log. PID 1 of a
     // container has no default action, so it needs the handlers now.
-    if (isFirstProcess()) this.#listenToStops();
+    if (isFirstProcess()) this.#handleStopSignals();
     this.ended = new Promise((resolve) => {
       this.#resolveEnded = resolve;
     });
@@ -112,7 +112,9 @@ export class ServerProcess {
     }
     for (const message of warnings) this.#warn('config-warning', message);
     this.#disk =
-      storage.durability === 'none' ? undefined : new FileDisk(partOf(node.dataDir, supervised?.part.process ?? 1));
+      storage.durability === 'none'
+        ? undefined
+        : new FileDisk(processDirectory(node.dataDir, supervised?.part.process ?? 1));
     const transports = makeTransports(tls, telemetry, () => this.#clock.wallMs(), supervised?.listenRedis);
     const clientKeys = (): readonly SharedKey[] => this.#keys.all('client');
     this.#node = createNode({
@@ -127,8 +129,8 @@ export class ServerProcess {
       keys: this.#keys,
       onFatal: (error) => this.#fatal(error),
       onDeparted: (departure) => this.#depart(departure),
-      onAgreed: ({ logLevel }) => {
-        this.#agreedLevel = logLevel;
+      onClusterSettings: ({ logLevel }) => {
+        this.#clusterLogLevel = logLevel;
         telemetry.setLevel(logLevel ?? this.#config.log.level);
       },
       redis: redis.listen && {
@@ -175,7 +177,7 @@ export class ServerProcess {
   async start(): Promise<void> {
     process.on('uncaughtException', (error) => this.#fatal(error));
     this.#options.parent?.onGone(() => this.stop('the parent process ended'));
-    const warning = warningAboutOpen(this.#config, this.#tls);
+    const warning = unencryptedWarning(this.#config, this.#tls);
     if (warning !== undefined) this.#warn('not-encrypted', warning);
     await this.#listenHttp();
     try {
@@ -191,13 +193,13 @@ export class ServerProcess {
       throw listenError(address, this.#flag(setting === 'node.listen' ? '--listen' : setting), error);
     }
     this.#started = true;
-    tellReady();
-    if (!isFirstProcess()) this.#listenToStops();
+    notifyReady();
+    if (!isFirstProcess()) this.#handleStopSignals();
     this.#watchKeys();
     if (this.#tls !== undefined) followTls(this.#tls.credentials, this.#tls.files, this.#options.io, this.#telemetry);
     // The disk space reserve is allocated late, so that the log's files get their space first.
     this.#timers.start(reserveDelayMs, () => this.#disk?.keepReserve());
-    if (this.#reloadWaits) this.reload('SIGHUP');
+    if (this.#isReloadPending) this.reload('SIGHUP');
     this.#announceServing();
   }
 
@@ -228,7 +230,7 @@ export class ServerProcess {
   /** Rereads configuration and keys, and applies what can change at run time. If they are invalid, nothing changes. */
   reload(cause: string): void {
     if (!this.#started) {
-      this.#reloadWaits = true;
+      this.#isReloadPending = true;
       return;
     }
     tryReload(this.#telemetry, cause, () => {
@@ -237,7 +239,7 @@ export class ServerProcess {
       const keys = loadKeys(config.auth.keysFile, this.#options.io);
       this.#config = config;
       this.#keys.replaceWith(keys.ring);
-      this.#telemetry.setLevel(this.#agreedLevel ?? config.log.level);
+      this.#telemetry.setLevel(this.#clusterLogLevel ?? config.log.level);
       this.#node.reload(config);
       this.#watchKeys();
       for (const message of keys.warnings) this.#warn('config-warning', message);
@@ -251,10 +253,10 @@ export class ServerProcess {
     if ((this.#options.supervised?.part.process ?? 1) === 1) this.#telemetry.log('warn', event, { message });
   }
 
-  #listenToStops(): void {
+  #handleStopSignals(): void {
     onStopSignals(
       (cause) => this.stop(cause),
-      () => this.#exit(ExitCode.failed, 'warn', 'stopped-at-once', 'told again to end: not waiting for the rest'),
+      () => this.#exit(ExitCode.failed, 'warn', 'stopped-at-once', 'second stop signal: exiting without waiting'),
     );
   }
 

@@ -41,12 +41,12 @@ function listenMessage(address: Address, flag: string, error: unknown): string {
 export function damageError(error: StorageError, { cluster, node }: MemDbConfig): CliError {
   const own = formatAddress(node.advertise);
   const isAlone = !cluster.seeds.some((seed) => formatAddress(seed) !== own);
-  const hasCopies = !isAlone && cluster.replicationFactor > 1;
+  const hasReplicas = !isAlone && cluster.replicationFactor > 1;
   const save = `\`memdb salvage --from ${shellWord(node.dataDir)} --to DIR\``;
   const putBack =
     'Put the undamaged file back into this very directory (`memdb log verify FILE` checks it), never an older copy of the directory, and start again. When there is none, ';
   const place = isAlone ? '' : ', give it the place of the old one with `memdb replace NODE`,';
-  const advice = hasCopies
+  const advice = hasReplicas
     ? `The other nodes go on without it. ${putBack}start the node with an empty directory instead, and give it the place of the old one with \`memdb replace NODE\`: it is filled from the replicas. If no other node is left, empty nothing: ${save} saves what can be read.`
     : `No other node has a copy of its data. ${putBack}save what can be read with ${save}, which says what is lost. Then start the node with an empty directory${place} and fill it with \`memdb restore --from DIR${isAlone ? '' : ' --merge'}\`.`;
   return new CliError('log-damaged', ExitCode.failed, `${error.message} ${advice}`, error);

@@ -20,7 +20,7 @@ export interface TlsFiles {
 
 /** Reads and checks the files. Throws `ConfigError` that names the file and says what is wrong with it. */
 export function loadTls(files: TlsFiles, io: CliIo): TlsCredentials {
-  return named(files, () => new TlsCredentials(readTexts(files, io)));
+  return withConfigError(files, () => new TlsCredentials(readTexts(files, io)));
 }
 
 /** Reloads the files for new connections whenever they change. Unusable files are logged and change nothing. */
@@ -29,7 +29,7 @@ export function followTls(credentials: TlsCredentials, files: TlsFiles, io: CliI
   let timer: Timer | undefined;
   const reload = (): void => {
     try {
-      named(files, () => credentials.replace(readTexts(files, io)));
+      withConfigError(files, () => credentials.replace(readTexts(files, io)));
       telemetry.log('info', 'certificate-reloaded', {
         file: files.certFile,
         validUntil: new Date(credentials.expiresMs).toISOString(),
@@ -67,7 +67,7 @@ function readTexts({ certFile, keyFile, caFile }: TlsFiles, io: CliIo): TlsTexts
 }
 
 /** Runs `work`, and turns a `TlsTextError` into a `ConfigError` that names the file and the setting. */
-function named<T>({ section, certFile, keyFile, caFile = '' }: TlsFiles, work: () => T): T {
+function withConfigError<T>({ section, certFile, keyFile, caFile = '' }: TlsFiles, work: () => T): T {
   try {
     return work();
   } catch (error) {

@@ -42,7 +42,7 @@ export interface RememberedConflicts {
   readonly conflicts: readonly Conflict[];
 }
 
-interface Noted {
+interface LoggedConflict {
   /** On the monotonic clock, since the wall clock may be set. */
   readonly notedMs: number;
   readonly conflict: Conflict;
@@ -55,7 +55,7 @@ interface Noted {
 export class ConflictLog {
   readonly #turn: Turn;
   /** The oldest first. */
-  readonly #kept: Noted[] = [];
+  readonly #kept: LoggedConflict[] = [];
   /** Monotonic time of the latest forgotten conflict; at first, of the start of this log. */
   #forgottenMs: number;
   #windowMs = 0;
@@ -67,7 +67,7 @@ export class ConflictLog {
   }
 
   /** Whether the rate allows another conflict to be noted. Hot where every write is a conflict. */
-  takesMore(): boolean {
+  isWithinRate(): boolean {
     const { nowMs } = this.#turn;
     if (nowMs - this.#windowMs >= 1000) {
       this.#windowMs = nowMs;

@@ -2,15 +2,15 @@ import { Opcode, PRESSURE_BYTES, writePressure } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import {
-  EVICTION_CEILING_MAX_PART,
-  EVICTION_CEILING_MIN_PART,
-  EVICTION_CEILING_START_PART,
-  EVICTION_EASY_PART,
+  EVICTION_CEILING_MAX_FRACTION,
+  EVICTION_CEILING_MIN_FRACTION,
+  EVICTION_CEILING_START_FRACTION,
+  EVICTION_HIGH_USAGE_FRACTION,
   EVICTION_KEYS_PER_STEP_MAX,
-  EVICTION_PRESSED_PART,
+  EVICTION_LOW_USAGE_FRACTION,
   EVICTION_SLOTS_PER_STEP,
   EVICTION_TIME_CONSTANT_MS,
-  EVICTION_URGENT_PART,
+  EVICTION_URGENT_FRACTION,
   EVICTION_URGENT_TIME_CONSTANT_MS,
   entriesSlack,
 } from '../model/limits.js';
@@ -54,8 +54,8 @@ const AWAITED_SWEEPS_MAX = 50;
 /** Skipping a partition is charged as this many index slots. */
 const PARTITION_SLOTS = 16;
 /** Per tick, the ceiling falls by this fraction of the excess, or rises by the next fraction of `max_memory`. */
-const LOWERED_PART = 0.05;
-const RAISED_PART = 0.001;
+const CEILING_DECREASE_FRACTION = 0.05;
+const CEILING_INCREASE_FRACTION = 0.001;
 
 /**
  * Evicts the least recently used keys when the node holds too much (docs/design/quorum.md#expiry-and-eviction). The
@@ -78,14 +78,14 @@ export class Evictor {
   /** How many keys may be evicted now; the fraction carries over to the next step. */
   #allowance = 0;
   /** By member number: its excess in keys, and when it reported that. */
-  readonly #pressures: Map<number, { readonly keys: number; readonly saidMs: number }> = new Map();
+  readonly #pressures: Map<number, { readonly keys: number; readonly reportedMs: number }> = new Map();
   /** The longest record that has waited for free memory since the last sweep, and in the interval before. */
   #awaitedBytes = 0;
   #awaitedBytesBefore = 0;
   #awaitedSweeps = 0;
   /** Bytes that expired values are about to free, as of the last sweep. */
   #freeingBytes = 0;
-  #saidPressure = false;
+  #hasReportedExcess = false;
   #steppedMs = 0;
   #partition = 0;
   #timer: Timer | undefined;
@@ -94,8 +94,8 @@ export class Evictor {
     this.#options = options;
     const { telemetry, limits } = options;
     this.#memoryBytesMax = limits.memoryBytesMax;
-    this.#ceiling = limits.memoryBytesMax * EVICTION_CEILING_START_PART;
-    this.#evictions = telemetry.counter('evictions_total', 'Keys that this node let go for want of memory.');
+    this.#ceiling = limits.memoryBytesMax * EVICTION_CEILING_START_FRACTION;
+    this.#evictions = telemetry.counter('evictions_total', 'Keys that this node evicted.');
     this.onLiveness();
     if (limits.memoryBytesMax === 0) return;
     telemetry.gauge('eviction_ceiling_bytes', 'What may be held before keys are evicted.', () => this.#ceiling);
@@ -116,17 +116,18 @@ export class Evictor {
     const { sets, remover } = this.#options;
     const partitions = Array.from({ length: sets.partitions }, (_, partition) => partition);
     const held = partitions.filter((partition) => sets.ofPartition(partition).selfIndex !== -1);
-    this.#share = held.length === 0 ? 0 : held.filter((partition) => remover.isFirst(partition)).length / held.length;
+    this.#share =
+      held.length === 0 ? 0 : held.filter((partition) => remover.isFirstReachable(partition)).length / held.length;
   }
 
   /** A member reports by how many keys it exceeds its limits. */
   onPressure(member: number, keys: number): void {
     if (keys === 0) this.#pressures.delete(member);
-    else this.#pressures.set(member, { keys, saidMs: this.#options.turn.nowMs });
+    else this.#pressures.set(member, { keys, reportedMs: this.#options.turn.nowMs });
   }
 
   /** Whether a write has waited for free memory in this sweep interval or the previous one. */
-  get isAwaited(): boolean {
+  get hasWaitingWrites(): boolean {
     return this.#awaitedBytes + this.#awaitedBytesBefore !== 0;
   }
 
@@ -134,13 +135,14 @@ export class Evictor {
    * Whether the write of a value must wait, because it does not fit now and eviction or compaction will free space. The
    * caller polls again in later turns. Hot.
    */
-  isAwaitedBy(hash: number, key: Span, valueLength: number): boolean {
+  mustWriteWait(hash: number, key: Span, valueLength: number): boolean {
     const { store, limits } = this.#options;
     const { candidates } = store;
     const bytes = recordBytes(key.length, expiryBytes(1) + valueLength);
     if (store.admission(bytes, RecordKind.value) === 'memory-full') {
-      const roomMax = limits.memoryBytesMax * EVICTION_CEILING_MAX_PART - bytes;
-      if (roomMax <= 0 || (candidates.keys === 0 && candidates.heldBytes - this.#freeingBytes > roomMax)) return false;
+      const heldBytesMax = limits.memoryBytesMax * EVICTION_CEILING_MAX_FRACTION - bytes;
+      if (heldBytesMax <= 0 || (candidates.keys === 0 && candidates.heldBytes - this.#freeingBytes > heldBytesMax))
+        return false;
     } else {
       if (!store.isFull || candidates.keys === 0) return false;
       if (store.lookup(hash, key.view, key.start, key.length) && store.found.kind === RecordKind.value) return false;
@@ -157,31 +159,34 @@ export class Evictor {
     this.#memoryBytesMax = max;
     this.#awaitedSweeps = this.#awaitedBytes === 0 ? 0 : this.#awaitedSweeps + 1;
     this.#freeingBytes = this.#awaitedSweeps < AWAITED_SWEEPS_MAX ? this.#options.expiry.freeingBytes : 0;
-    const tooMuch = store.accountedBytes - this.#freeingBytes - max * EVICTION_PRESSED_PART;
+    const tooMuch = store.accountedBytes - this.#freeingBytes - max * EVICTION_HIGH_USAGE_FRACTION;
     if (tooMuch > 0) {
-      this.#ceiling = Math.max(max * EVICTION_CEILING_MIN_PART, this.#ceiling - tooMuch * LOWERED_PART);
-    } else if (store.accountedBytes < max * EVICTION_EASY_PART) {
-      this.#ceiling = Math.min(max * EVICTION_CEILING_MAX_PART, this.#ceiling + max * RAISED_PART);
+      this.#ceiling = Math.max(
+        max * EVICTION_CEILING_MIN_FRACTION,
+        this.#ceiling - tooMuch * CEILING_DECREASE_FRACTION,
+      );
+    } else if (store.accountedBytes < max * EVICTION_LOW_USAGE_FRACTION) {
+      this.#ceiling = Math.min(max * EVICTION_CEILING_MAX_FRACTION, this.#ceiling + max * CEILING_INCREASE_FRACTION);
     }
     this.#awaitedBytesBefore = this.#awaitedBytes;
     this.#awaitedBytes = 0;
-    this.#tell();
+    this.#reportExcess();
     if (this.#timer === undefined) this.#step();
   }
 
-  #tell(): void {
+  #reportExcess(): void {
     const { links, self, turn } = this.#options;
     const excess = Math.max(0, this.#excess());
-    if (excess === 0 && !this.#saidPressure) return;
-    this.#saidPressure = excess > 0;
+    if (excess === 0 && !this.#hasReportedExcess) return;
+    this.#hasReportedExcess = excess > 0;
     for (const link of links) {
       if (link?.isUp !== true) continue;
       const at = link.begin(Opcode.memoryPressure, 0, 0, 0, PRESSURE_BYTES);
       writePressure(link.out.view, at, self, excess);
     }
     const { nowMs } = turn;
-    for (const [member, { saidMs }] of this.#pressures) {
-      if (nowMs - saidMs > PRESSURE_KEPT_MS) this.#pressures.delete(member);
+    for (const [member, { reportedMs }] of this.#pressures) {
+      if (nowMs - reportedMs > PRESSURE_KEPT_MS) this.#pressures.delete(member);
     }
   }
 
@@ -209,13 +214,13 @@ export class Evictor {
     while (left > 0 && slots > 0) {
       const before = candidates.slot;
       // Any replica may be the proposer of a serial key.
-      const isHeld = candidates.takesSerial
+      const isHeld = candidates.includesSerial
         ? sets.ofPartition(this.#partition).coordinates
-        : remover.isFirst(this.#partition);
-      const mine = isHeld && this.#isPressed(this.#partition);
+        : remover.isFirstReachable(this.#partition);
+      const mine = isHeld && this.#hasExcessIn(this.#partition);
       const segment = mine && candidates.next(this.#partition, slots) ? candidates.segment : undefined;
       const outcome = segment && remover.remove(segment, candidates.offset, candidates.hash);
-      if (outcome === 'no-room') break;
+      if (outcome === 'no-capacity') break;
       if (outcome === 'removed') {
         this.#evictions.value++;
         left--;
@@ -232,7 +237,7 @@ export class Evictor {
   #isUrgent(): boolean {
     const { limits, store } = this.#options;
     const { memoryBytesMax, entriesMax } = limits;
-    if (memoryBytesMax !== 0 && store.accountedBytes > memoryBytesMax * EVICTION_URGENT_PART) return true;
+    if (memoryBytesMax !== 0 && store.accountedBytes > memoryBytesMax * EVICTION_URGENT_FRACTION) return true;
     return entriesMax !== 0 && store.keys > entriesMax + entriesSlack(entriesMax) / 2;
   }
 
@@ -244,7 +249,7 @@ export class Evictor {
   }
 
   /** Whether any replica of the partition holds too much. */
-  #isPressed(partition: number): boolean {
+  #hasExcessIn(partition: number): boolean {
     if (this.#excess() > 0) return true;
     return this.#options.sets.preference(partition).some((member) => this.#pressures.has(member));
   }

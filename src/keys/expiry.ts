@@ -45,7 +45,7 @@ export class Expiry {
       const { bytes, view } = segment;
       const hash = keyHash(bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset), hashSeed);
       const outcome = remover.remove(segment, offset, hash);
-      if (outcome === 'no-room' || (outcome === 'removed' && --left === 0)) return;
+      if (outcome === 'no-capacity' || (outcome === 'removed' && --left === 0)) return;
     }
   }
 }

@@ -45,9 +45,9 @@ export class LocalReads {
     }
     // Verify tombstones too: one may be a value with a flipped bit.
     found.verify();
-    const told = answersValue ? returnedExpiryMs(target, found.expiresAtMs) : 0;
-    const flags = absent ? Flag.absent : told === 0 ? 0 : Flag.expires;
-    const bodyBytes = STAMP_BYTES + valueLength + expiryBytes(told);
+    const expiresAtMs = answersValue ? returnedExpiryMs(target, found.expiresAtMs) : 0;
+    const flags = absent ? Flag.absent : expiresAtMs === 0 ? 0 : Flag.expires;
+    const bodyBytes = STAMP_BYTES + valueLength + expiryBytes(expiresAtMs);
     const { durable } = found;
     if (!durable && held.full) {
       replies.error(target, opcode, correlation, DISK_BEHIND);
@@ -59,6 +59,6 @@ export class LocalReads {
     const out = durable ? target.out : held.out;
     writeStamp(out.view, at, found.counter, found.node);
     copyBytes(out.bytes, out.view, at + STAMP_BYTES, found.bytes, found.view, found.valueStart, valueLength);
-    if (told !== 0) writeExpiry(out.view, at + STAMP_BYTES + valueLength, told);
+    if (expiresAtMs !== 0) writeExpiry(out.view, at + STAMP_BYTES + valueLength, expiresAtMs);
   }
 }

@@ -37,13 +37,13 @@ const NO_BYTES = new Uint8Array(0);
  * Only keys that **all** pages cover are merged. Beyond the shortest page, its replica may have a tombstone, or the
  * only version of a key in this majority. The rest comes with the next page, which begins where this one ends.
  *
- * `takesAny`: a value on one page is enough, even if another has a newer deletion, which may not have a quorum yet.
+ * `includesUncertain`: a value on one page is enough, even if another has a newer deletion, which may not have a quorum yet.
  */
 export function mergePages(
   pages: readonly ReplicaPage[],
   hashSeed: number,
   present: (key: Uint8Array) => void,
-  takesAny = false,
+  includesUncertain = false,
 ): MergedReach {
   const cursors = pages.map((page) => new PageCursor(page, hashSeed));
   const limit = cursors.map((cursor) => cursor.bound()).reduce((low, bound) => (order(bound, low) < 0 ? bound : low));
@@ -75,7 +75,7 @@ export function mergePages(
       newest = plain.entry;
     // A value at or below the purge watermark of a replica that lacks the key is deleted: its own replica made its page
     // before the deletion arrived, and the other one has purged the deletion since.
-    if (takesAny ? hasValue : !newest.absent && isAbove(newest, watermark)) present(key);
+    if (includesUncertain ? hasValue : !newest.absent && isAbove(newest, watermark)) present(key);
   }
   if (limit.position === TWO_32) return { kind: 'end' };
   return { kind: 'place', ...limit };

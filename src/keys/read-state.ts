@@ -38,10 +38,10 @@ class Scratch {
   bytes: Uint8Array = new Uint8Array(64);
   view: DataView = new DataView(this.bytes.buffer);
   length = 0;
-  readonly #room: ReadMemory;
+  readonly #memory: ReadMemory;
 
-  constructor(room: ReadMemory) {
-    this.#room = room;
+  constructor(memory: ReadMemory) {
+    this.#memory = memory;
   }
 
   set(from: Uint8Array, start: number, length: number): void {
@@ -56,8 +56,8 @@ class Scratch {
   }
 
   #replace(capacity: number): void {
-    if (this.bytes.length > SCRATCH_KEPT_BYTES) this.#room.bytes -= this.bytes.length;
-    if (capacity > SCRATCH_KEPT_BYTES) this.#room.bytes += capacity;
+    if (this.bytes.length > SCRATCH_KEPT_BYTES) this.#memory.bytes -= this.bytes.length;
+    if (capacity > SCRATCH_KEPT_BYTES) this.#memory.bytes += capacity;
     this.bytes = new Uint8Array(capacity);
     this.view = new DataView(this.bytes.buffer);
   }
@@ -106,17 +106,17 @@ export class KeyRead extends QuorumRead {
   answers: ReplicaAnswer[] | undefined;
   /** Size of the values in `answers`. */
   #answerBytes = 0;
-  readonly #room: ReadMemory;
+  readonly #memory: ReadMemory;
 
-  constructor(room: ReadMemory) {
+  constructor(memory: ReadMemory) {
     super();
-    this.#room = room;
-    this.key = new Scratch(room);
-    this.value = new Scratch(room);
+    this.#memory = memory;
+    this.key = new Scratch(memory);
+    this.value = new Scratch(memory);
   }
 
   /** A `quorumGet` names the answer of each replica. */
-  override get asksAll(): boolean {
+  override get queriesAll(): boolean {
     return this.answers !== undefined;
   }
 
@@ -138,8 +138,8 @@ export class KeyRead extends QuorumRead {
   }
 
   /** Counts a replica's version. The newest one is kept, and its expiry is checked at the end. */
-  vote(at: number, told: ReportedVersion): void {
-    const { kind, counter, node, expiresAtMs, bytes, start, length } = told;
+  vote(at: number, reported: ReportedVersion): void {
+    const { kind, counter, node, expiresAtMs, bytes, start, length } = reported;
     const bit = 1 << at;
     this.answered |= bit;
     if (kind === VersionKind.never) {
@@ -147,7 +147,7 @@ export class KeyRead extends QuorumRead {
       this.#watermarkCounters[at] = counter;
       this.#watermarkNodes[at] = node;
     } else {
-      // Any version replaces a mere purge watermark here; `#weighWatermarks` compares the two afterwards.
+      // Any version replaces a mere purge watermark here; `#applyWatermarks` compares the two afterwards.
       const order =
         this.kind === VersionKind.never
           ? 1
@@ -162,11 +162,11 @@ export class KeyRead extends QuorumRead {
         this.value.set(bytes, start, length);
       } else if (order === 0) this.holders |= bit;
     }
-    if (this.#absent !== 0) this.#weighWatermarks();
+    if (this.#absent !== 0) this.#applyWatermarks();
     if (this.answers === undefined) return;
     const value = kind === VersionKind.value ? bytes.slice(start, start + length) : undefined;
     this.#answerBytes += length;
-    this.#room.bytes += length;
+    this.#memory.bytes += length;
     this.answers.push({
       node: this.set.members[at],
       kind,
@@ -178,7 +178,7 @@ export class KeyRead extends QuorumRead {
   }
 
   #forgetAnswers(): void {
-    this.#room.bytes -= this.#answerBytes;
+    this.#memory.bytes -= this.#answerBytes;
     this.#answerBytes = 0;
     this.answers = undefined;
   }
@@ -188,7 +188,7 @@ export class KeyRead extends QuorumRead {
    * a holder of any deletion up to there. A value at or below a watermark is void: it comes from a disk or a connection
    * that missed its deletion.
    */
-  #weighWatermarks(): void {
+  #applyWatermarks(): void {
     let top = 0;
     let topNode = 0;
     for (let member = 0; 1 << member <= this.#absent; member++) {
@@ -267,7 +267,7 @@ export class KeyRead extends QuorumRead {
   }
 
   /** Whether a version with this stamp and `RecordKind` is at least as new as the newest one seen. */
-  isReachedBy(counter: number, node: number, kind: number): boolean {
+  isSatisfiedBy(counter: number, node: number, kind: number): boolean {
     return compareVersions(counter, node, kind, this.counter, this.node, recordKindOf(this.kind)) >= 0;
   }
 

@@ -27,7 +27,7 @@ import { TOO_MANY_READS } from '../replies/read-errors.js';
 import type { ReplyContext, Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
 import { KeyRead, type ReadMemory, ReportedVersion, recordKindOf } from './read-state.js';
-import { type Replica, versionDeadline } from './replica.js';
+import { type Replica, readVersionExpiry } from './replica.js';
 
 export interface KeyReadsOptions extends QuorumReadsOptions {
   readonly store: Store;
@@ -47,12 +47,12 @@ const BUCKETS = 2048;
  */
 export class KeyReads extends QuorumReads<KeyRead> {
   readonly #options: KeyReadsOptions;
-  readonly #room: ReadMemory = { bytes: 0 };
+  readonly #memory: ReadMemory = { bytes: 0 };
   /** Unanswered reads by the hash of their key. */
   readonly inFlight: HashChains<KeyRead> = new HashChains(BUCKETS);
   /** Finished read objects, for reuse. */
   readonly #free: KeyRead[] = [];
-  readonly #told: ReportedVersion = new ReportedVersion();
+  readonly #reported: ReportedVersion = new ReportedVersion();
   readonly #readRepairs: Counter;
   readonly #hedges: Counter;
 
@@ -63,7 +63,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     this.#readRepairs = telemetry.counter('reads_written_back_total', 'Versions written to stale replicas by a read.');
     this.#hedges = telemetry.counter(
       'reads_hedged_total',
-      'Quorum reads that asked more replicas for want of an answer.',
+      'Quorum reads that queried more replicas because a reply was late.',
     );
   }
 
@@ -76,11 +76,11 @@ export class KeyReads extends QuorumReads<KeyRead> {
       replies.error(target, opcode, correlation, saturation);
       return;
     }
-    if (this.pending >= READS_MAX || this.#room.bytes > READ_VALUES_BYTES_MAX) {
+    if (this.pending >= READS_MAX || this.#memory.bytes > READ_VALUES_BYTES_MAX) {
       replies.error(target, opcode, correlation, TOO_MANY_READS);
       return;
     }
-    const read = this.#free.pop() ?? new KeyRead(this.#room);
+    const read = this.#free.pop() ?? new KeyRead(this.#memory);
     read.target = target;
     read.opcode = opcode;
     read.correlation = correlation;
@@ -139,7 +139,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   }
 
   /** Sends a readVersion with the local stamp, so that a replica with the same version need not send its value. */
-  protected override ask(read: KeyRead, link: PeerLink): void {
+  protected override query(read: KeyRead, link: PeerLink): void {
     const { key, localKind, localCounter, localNode } = read;
     const bodyBytes = VERSION_HEADER_BYTES + key.length;
     const at = link.begin(Opcode.readVersion, 0, read.id, this.remainingMs(read), bodyBytes);
@@ -161,34 +161,34 @@ export class KeyReads extends QuorumReads<KeyRead> {
   ): void {
     const valueAt = start + VERSION_HEADER_BYTES;
     if (end < valueAt) throw new ProtocolError('bad-request', start, 'version reply is cut');
-    const told = this.#told;
-    told.kind = view.getUint8(start);
-    told.counter = readCounter(view, start + 4);
-    told.node = view.getUint16(start + 12, true);
+    const reported = this.#reported;
+    reported.kind = view.getUint8(start);
+    reported.counter = readCounter(view, start + 4);
+    reported.node = view.getUint16(start + 12, true);
     if (read.localKind === RecordKind.serial) {
-      if (told.kind !== VersionKind.same)
+      if (reported.kind !== VersionKind.same)
         throw new ProtocolError('bad-request', start, 'a version instead of a ballot');
       read.answered |= 1 << at;
       read.holders |= 1 << at;
       return;
     }
-    if (read.writesBack || told.kind === VersionKind.same) {
+    if (read.isRepairing || reported.kind === VersionKind.same) {
       // Neither case can change the result: that is fixed once read repair begins, and the local version was counted
       // first. All that matters is whether the replica holds the result, or a newer version.
-      const kind = told.kind === VersionKind.same ? read.localKind : recordKindOf(told.kind);
+      const kind = reported.kind === VersionKind.same ? read.localKind : recordKindOf(reported.kind);
       read.answered |= 1 << at;
-      if (read.isReachedBy(told.counter, told.node, kind)) read.holders |= 1 << at;
+      if (read.isSatisfiedBy(reported.counter, reported.node, kind)) read.holders |= 1 << at;
       return;
     }
-    told.expiresAtMs = versionDeadline(view, start, valueAt, end, told.kind === VersionKind.value);
-    told.bytes = bytes;
-    told.start = valueAt + expiryBytes(told.expiresAtMs);
-    told.length = end - told.start;
-    read.vote(at, told);
+    reported.expiresAtMs = readVersionExpiry(view, start, valueAt, end, reported.kind === VersionKind.value);
+    reported.bytes = bytes;
+    reported.start = valueAt + expiryBytes(reported.expiresAtMs);
+    reported.length = end - reported.start;
+    read.vote(at, reported);
   }
 
   /** Counts the local version once it is durable. It is looked up again after a wait, since it may be replaced. */
-  protected override askSelf(read: KeyRead): void {
+  protected override querySelf(read: KeyRead): void {
     const { store } = this.#options;
     const has = this.#lookup(read);
     const { found } = store;
@@ -202,22 +202,22 @@ export class KeyReads extends QuorumReads<KeyRead> {
       this.awaitDurable(read, store.lastLsn);
       return;
     }
-    const told = this.#told;
+    const reported = this.#reported;
     const isValue = has && found.kind === RecordKind.value;
-    told.kind = isValue ? VersionKind.value : has ? VersionKind.tombstone : VersionKind.never;
-    told.counter = found.counter;
-    told.node = found.node;
-    told.expiresAtMs = has ? found.expiresAtMs : 0;
-    told.bytes = found.bytes;
-    told.start = found.valueStart;
-    told.length = isValue ? found.valueLength : 0;
-    read.vote(read.set.selfIndex, told);
+    reported.kind = isValue ? VersionKind.value : has ? VersionKind.tombstone : VersionKind.never;
+    reported.counter = found.counter;
+    reported.node = found.node;
+    reported.expiresAtMs = has ? found.expiresAtMs : 0;
+    reported.bytes = found.bytes;
+    reported.start = found.valueStart;
+    reported.length = isValue ? found.valueLength : 0;
+    read.vote(read.set.selfIndex, reported);
     this.advance(read);
   }
 
   protected override onOwnDurable(read: KeyRead): void {
-    if (!read.writesBack) {
-      this.askSelf(read);
+    if (!read.isRepairing) {
+      this.querySelf(read);
       return;
     }
     // The wait may have been for an older version. This node is a holder if its present one is new enough, and durable.
@@ -225,7 +225,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     const has = this.#lookup(read);
     if (has && found.serial) this.#becomeSerial(read);
     // A deletion that was purged meanwhile counts by the purge watermark.
-    else if (!read.isReachedBy(found.counter, found.node, has ? found.kind : RecordKind.tombstone)) return;
+    else if (!read.isSatisfiedBy(found.counter, found.node, has ? found.kind : RecordKind.tombstone)) return;
     else if (has && !found.durable) this.awaitDurable(read, lastLsn);
     else {
       read.holders |= 1 << read.set.selfIndex;
@@ -234,10 +234,10 @@ export class KeyReads extends QuorumReads<KeyRead> {
   }
 
   /** A quorumGet that has enough replies still waits up to `READ_HEDGE_MS` for the other replicas. */
-  protected override hasHeardEnough(read: KeyRead): boolean {
-    if (!read.isEnough(read.answered)) return false;
-    const isAwaited = read.answers !== undefined && (read.asked & ~read.answered & ~read.failed) !== 0;
-    return !isAwaited || this.#options.turn.nowMs - read.askedMs > READ_HEDGE_MS;
+  protected override hasEnoughAnswers(read: KeyRead): boolean {
+    if (!read.isQuorum(read.answered)) return false;
+    const isAwaited = read.answers !== undefined && (read.queried & ~read.answered & ~read.failed) !== 0;
+    return !isAwaited || this.#options.turn.nowMs - read.requestedMs > READ_HEDGE_MS;
   }
 
   protected override onHedged(): void {
@@ -251,7 +251,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   protected override onRefused(read: KeyRead, at: number, view: DataView, body: number, end: number): void {
     const code = end - body >= 2 ? view.getUint16(body, true) : 0;
     if (code === ErrorCode['serial-key']) this.#becomeSerial(read);
-    else this.lose(read, at);
+    else this.onReplicaFailed(read, at);
   }
 
   protected override release(read: KeyRead): void {
@@ -269,7 +269,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   }
 
   /** repair: sends a replica the newest version. */
-  protected override give(read: KeyRead, link: PeerLink): void {
+  protected override sendRepair(read: KeyRead, link: PeerLink): void {
     this.#readRepairs.value++;
     const { key, value, kind, counter, node, expiresAtMs } = read;
     const expiry = expiryBytes(expiresAtMs);
@@ -285,7 +285,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     copyBytes(out.bytes, out.view, keyAt + key.length + expiry, value.bytes, value.view, 0, value.length);
   }
 
-  protected override giveSelf(read: KeyRead): void {
+  protected override repairSelf(read: KeyRead): void {
     this.#readRepairs.value++;
     const { replica, store, turn } = this.#options;
     const { key, value, set } = read;

@@ -43,7 +43,7 @@ export class Remover {
   }
 
   /** Whether this node is the first replica of the partition that can be reached, which removes its plain values. */
-  isFirst(partition: number): boolean {
+  isFirstReachable(partition: number): boolean {
     const { sets, self, reachable } = this.#options;
     for (const member of sets.preference(partition)) {
       if (member === self) return true;
@@ -53,17 +53,17 @@ export class Remover {
   }
 
   /** Removes the value in the verified record at `offset`, if that is up to this node and the key is not in use. */
-  remove(segment: Segment, offset: number, hash: number): 'removed' | 'skipped' | 'no-room' {
+  remove(segment: Segment, offset: number, hash: number): 'removed' | 'skipped' | 'no-capacity' {
     const { store, sets, streams, self, serial } = this.#options;
     const { bytes, view } = segment;
     const keyLength = recordKeyLength(view, offset);
     // A client may still wait for a version that is not durable.
     if (segment.lsnAt(offset) > store.durableLsn) return 'skipped';
-    if (store.admission(recordBytes(keyLength, 0), RecordKind.tombstone) !== 'ok') return 'no-room';
+    if (store.admission(recordBytes(keyLength, 0), RecordKind.tombstone) !== 'ok') return 'no-capacity';
     if (segment.kindAt(offset) === RecordKind.serial) {
       return serial.drives(segment, offset, hash) && serial.remove(segment, offset, hash) ? 'removed' : 'skipped';
     }
-    if (!this.isFirst(partitionOfHash(hash, sets.partitions))) return 'skipped';
+    if (!this.isFirstReachable(partitionOfHash(hash, sets.partitions))) return 'skipped';
     const [counter, node] = [recordCounter(view, offset), recordNode(view, offset)];
     const keyStart = offset + RECORD_HEADER_BYTES;
     const lsn = store.append(

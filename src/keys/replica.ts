@@ -75,7 +75,7 @@ export class Replica {
     let valueLength = 0;
     let expiry = 0;
     if (has) {
-      const asked = compareVersions(
+      const order = compareVersions(
         found.counter,
         found.node,
         found.kind,
@@ -84,8 +84,8 @@ export class Replica {
         view.getUint8(body) === HELD_TOMBSTONE ? RecordKind.tombstone : RecordKind.value,
       );
       // Verify tombstones too: one may be a value with a flipped bit.
-      if (asked !== 0) found.verify();
-      if (asked === 0) kind = VersionKind.same;
+      if (order !== 0) found.verify();
+      if (order === 0) kind = VersionKind.same;
       else if (found.kind === RecordKind.tombstone) kind = VersionKind.tombstone;
       else {
         kind = VersionKind.value;
@@ -147,7 +147,7 @@ export class Replica {
       throw new ProtocolError('bad-request', body, `repair of record kind ${kind}`);
     const keyStart = body + VERSION_HEADER_BYTES;
     const keyEnd = keyStart + keyLength;
-    const expiresAtMs = versionDeadline(view, body, keyEnd, end, kind === RecordKind.value);
+    const expiresAtMs = readVersionExpiry(view, body, keyEnd, end, kind === RecordKind.value);
     const valueStart = keyEnd + expiryBytes(expiresAtMs);
     const correlation = frameCorrelation(view, start);
     const counter = readCounter(view, body + 4);
@@ -170,14 +170,14 @@ export class Replica {
     version.expiresAtMs = expiresAtMs;
     const stored = this.store(kind, counter, node, version);
     if (stored === 'serial') this.#replies.error(target, Opcode.repair, correlation, SERIAL_KEY);
-    else if (stored === 'full') this.#replies.error(target, Opcode.repair, correlation, NO_LOG_ROOM);
+    else if (stored === 'full') this.#replies.error(target, Opcode.repair, correlation, LOG_FULL);
     else if (this.#store.lastLsn <= this.#store.durableLsn) {
       this.#replies.begin(target, Opcode.repair, 0, correlation, 0);
     } else this.#held.begin(this.#store.lastLsn, Number.POSITIVE_INFINITY, target, Opcode.repair, 0, correlation, 0);
   }
 
   /** Keeps a version unless one at least as new is held, or its key is serial here. */
-  store(kind: number, counter: number, node: number, version: KeyValue): Stored {
+  store(kind: number, counter: number, node: number, version: KeyValue): StoreOutcome {
     const { bytes, view, keyStart, keyLength, valueStart, valueLength, expiresAtMs } = version;
     const store = this.#store;
     const hash = recordHash(kind, bytes, view, keyStart, keyLength, this.#hashSeed);
@@ -198,8 +198,8 @@ export class Replica {
     }
     // Like a tombstone, a repair may exceed the memory limit, since it only restores an acknowledged write.
     const size = RECORD_HEADER_BYTES + keyLength + expiryBytes(expiresAtMs) + valueLength;
-    const room = store.admission(size, RecordKind.tombstone);
-    if (room !== 'ok') return 'full';
+    const admission = store.admission(size, RecordKind.tombstone);
+    if (admission !== 'ok') return 'full';
     store.append(kind, counter, node, hash, bytes, keyStart, keyLength, bytes, valueStart, valueLength, expiresAtMs);
     this.onStored(node);
     return 'stored';
@@ -216,7 +216,7 @@ export class Replica {
   ): void {
     const body = start + FRAME_HEADER_BYTES;
     const keyStart = body + VERSION_HEADER_BYTES;
-    const copy = decodeSerialState(
+    const transferred = decodeSerialState(
       bytes,
       view,
       keyStart + keyLength,
@@ -231,26 +231,26 @@ export class Replica {
     const store = this.#store;
     const key = Uint8Array.prototype.slice.call(bytes, keyStart, keyStart + keyLength);
     const correlation = frameCorrelation(view, start);
-    if (store.admission(store.serial.bytesOf(keyLength, copy) + BALLOT_BYTES, RecordKind.tombstone) !== 'ok') {
-      this.#replies.error(target, Opcode.repair, correlation, NO_LOG_ROOM);
+    if (store.admission(store.serial.bytesOf(keyLength, transferred) + BALLOT_BYTES, RecordKind.tombstone) !== 'ok') {
+      this.#replies.error(target, Opcode.repair, correlation, LOG_FULL);
       return;
     }
-    store.takeTransferred(namespace, nameHash(namespace, key, this.#hashSeed), key, copy);
+    store.takeTransferred(namespace, nameHash(namespace, key, this.#hashSeed), key, transferred);
     store.whenSynced(() => this.#replies.body(target, Opcode.repair, 0, correlation, NO_BYTES));
   }
 }
 
 /** The result of `Replica.store`. `stored` also covers a version that was not newer than the one held. */
-export type Stored = 'stored' | 'full' | 'serial';
+export type StoreOutcome = 'stored' | 'full' | 'serial';
 
 const NO_BYTES = new Uint8Array(0);
-const NO_LOG_ROOM: ReplyError = refusal('overloaded', 'no room in the log of this node');
+const LOG_FULL: ReplyError = refusal('overloaded', 'no free space in the log of this node');
 
 /**
  * The time of expiry that a version frame has at `at`, in front of its value; 0 if its options announce none. Throws
  * `ProtocolError` if the options are unknown, or the version cannot expire.
  */
-export function versionDeadline(view: DataView, body: number, at: number, end: number, isValue: boolean): number {
+export function readVersionExpiry(view: DataView, body: number, at: number, end: number, isValue: boolean): number {
   const options = view.getUint8(body + 1);
   if (options === 0) return 0;
   if (options !== VERSION_EXPIRES || !isValue) throw new ProtocolError('bad-request', body + 1, `options ${options}`);

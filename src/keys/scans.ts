@@ -49,7 +49,7 @@ class Scan extends QuorumRead {
   /** This node's own page, while it waits for a log sync. */
   own: ReplicaPage | undefined;
   /** See `mergePages`. */
-  takesAny = false;
+  includesUncertain = false;
 
   constructor(opcode: number, { partition, position, after }: ScanPlace, prefix: Uint8Array) {
     super();
@@ -106,7 +106,7 @@ export class Scans extends QuorumReads<Scan> {
   /** As `scan`, but returns every key that may have a value, for a caller that reads each of them at quorum. */
   scanCandidates(replyTo: ReplyContext, place: ScanPlace, prefix: Uint8Array): void {
     const scan = new Scan(replyTo.opcode, place, prefix);
-    scan.takesAny = true;
+    scan.includesUncertain = true;
     this.#begin(replyTo, scan);
   }
 
@@ -139,25 +139,25 @@ export class Scans extends QuorumReads<Scan> {
     const { links, sets } = this.#options;
     if (this.pending >= SCANS_MAX) return TOO_MANY;
     if (place.partition >= sets.partitions) return NO_PARTITION;
-    const older = links.find((link) => link?.isUp === true && !knows(link, opcode));
+    const older = links.find((link) => link?.isUp === true && !supportsScan(link, opcode));
     return older && tooOld(older.number);
   }
 
-  protected override ask(scan: Scan, link: PeerLink): void {
+  protected override query(scan: Scan, link: PeerLink): void {
     // A node of an older release has connected since the page was asked for. The other replicas have to answer.
-    if (!knows(link, scan.opcode)) return;
+    if (!supportsScan(link, scan.opcode)) return;
     const body = encodeScanRequest(scan, scan.prefix);
     const at = link.begin(scan.opcode, Flag.forwarded, scan.id, this.remainingMs(scan), body.length);
     link.out.bytes.set(body, at);
   }
 
-  protected override askSelf(scan: Scan): void {
+  protected override querySelf(scan: Scan): void {
     const { pages, store } = this.#options;
     const { id } = scan;
     const { selfIndex } = scan.set;
     if (pages.full) {
       scan.refusal = TOO_BUSY;
-      this.lose(scan, selfIndex);
+      this.onReplicaFailed(scan, selfIndex);
       return;
     }
     const onPage = (body: Uint8Array, lsn: number): void => {
@@ -190,7 +190,7 @@ export class Scans extends QuorumReads<Scan> {
 
   protected override onRefused(scan: Scan, at: number): void {
     scan.refusal = TOO_BUSY;
-    this.lose(scan, at);
+    this.onReplicaFailed(scan, at);
   }
 
   /** Merges the pages of one partition. Then continues with the next partition, or answers. */
@@ -201,7 +201,7 @@ export class Scans extends QuorumReads<Scan> {
       appendScanKey(scan.keys, key);
       scan.count++;
     };
-    const reach = mergePages(scan.pages, seed, present, scan.takesAny);
+    const reach = mergePages(scan.pages, seed, present, scan.includesUncertain);
     const { partition } = scan;
     if (reach.kind === 'place') {
       this.#answer(scan, { partition, position: reach.position, after: reach.after });
@@ -220,8 +220,8 @@ export class Scans extends QuorumReads<Scan> {
   }
 
   /** A scan does not wait for an unreachable replica: the client retries from the same position. */
-  protected override awaitable({ asked, set }: Scan): number {
-    return asked | this.reachable(set);
+  protected override awaitable({ queried, set }: Scan): number {
+    return queried | this.reachable(set);
   }
 
   /** At the deadline, returns the completed partitions as a short page. */
@@ -240,7 +240,7 @@ export class Scans extends QuorumReads<Scan> {
 }
 
 /** Whether the node at the other end can make a page for a scan of this kind. */
-function knows({ features }: PeerLink, opcode: number): boolean {
+function supportsScan({ features }: PeerLink, opcode: number): boolean {
   const needed = featureOf(opcode);
   return (features & needed) === needed;
 }
@@ -254,11 +254,11 @@ function tooOld(node: number): ReplyError {
 
 const TOO_MANY: ReplyError = refusal(
   'overloaded',
-  `this node drives ${SCANS_MAX} scans already; try again in a moment, or let fewer scans run at once`,
+  `this node coordinates ${SCANS_MAX} scans already; try again in a moment, or let fewer scans run at once`,
 );
 const TOO_BUSY: ReplyError = refusal(
   'overloaded',
-  'too few replicas have room for another scan now; try again in a moment, or let fewer scans run at once',
+  'too few replicas have capacity for another scan now; try again in a moment, or let fewer scans run at once',
 );
 const NO_PARTITION: ReplyError = refusal(
   'bad-request',

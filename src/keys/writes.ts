@@ -1,5 +1,5 @@
 import { Consistency, Opcode, type OperationId, operationIdOfStamp, type WireStamp } from '@memdb/protocol';
-import { isEnough, quorumOf } from '../cluster/epochs/quorum.js';
+import { isQuorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { KeyValue } from '../model/key-value.js';
 import type { LamportClock } from '../model/lamport-clock.js';
@@ -57,7 +57,7 @@ export class KeyWrites extends WriteQueues {
   /** By lane (replica set and consistency): the LSN of its latest write. */
   #latest: Float64Array = new Float64Array(0);
   /** Reused for a write that leaves its queue, to be stamped again or to become a round. */
-  readonly #again: Request = new Request();
+  readonly #rebuiltRequest: Request = new Request();
   /** The latest writes that were made without knowing the version they replaced. */
   readonly conflicts: ConflictLog;
   readonly #conflicts: Counter;
@@ -108,26 +108,26 @@ export class KeyWrites extends WriteQueues {
     const length = RECORD_HEADER_BYTES + expiryBytes(1) + bytes;
     return (
       this.load.refusal(inflight, bytes) !== undefined ||
-      this.#room(inflight, bytes, length, RecordKind.tombstone) === 'busy' ||
+      this.#admission(inflight, bytes, length, RecordKind.tombstone) === 'busy' ||
       !this.#options.lamport.hasStamps(0, 1)
     );
   }
 
   /** Whether `count` writes with `bytes` of keys and values in all could begin now. */
-  takes(count: number, bytes: number): boolean {
+  canAdmit(count: number, bytes: number): boolean {
     const { store, lamport } = this.#options;
     const length = count * RECORD_HEADER_BYTES + bytes;
     return (
-      this.load.takes(length) &&
+      this.load.canAdmit(length) &&
       store.admissionForClient(length, RecordKind.tombstone) !== 'busy' &&
       lamport.hasStamps(0, count)
     );
   }
 
   /** Hot. */
-  #room(inflight: number, valueLength: number, length: number, kind: number): Admission {
+  #admission(inflight: number, valueLength: number, length: number, kind: number): Admission {
     const { store } = this.#options;
-    return WriteLoad.isModest(inflight, valueLength)
+    return WriteLoad.mayUseReserve(inflight, valueLength)
       ? store.admission(length, kind)
       : store.admissionForClient(length, kind);
   }
@@ -142,7 +142,7 @@ export class KeyWrites extends WriteQueues {
     const known = store.lookup(hash, view, keyStart, keyLength);
     if (store.found.serial) {
       // Earlier writes to the key become rounds first, so that the writes of a connection keep their order.
-      if (this.oldestLsnOf(set) < store.found.lsn) this.#convert(keyValue);
+      if (this.oldestLsnOf(set) < store.found.lsn) this.#convertToSerial(keyValue);
       this.#options.onSerial(request, undefined);
       return;
     }
@@ -154,24 +154,24 @@ export class KeyWrites extends WriteQueues {
     }
     const kind = opcode === Opcode.delete ? RecordKind.tombstone : RecordKind.value;
     const length = RECORD_HEADER_BYTES + keyLength + expiryBytes(expiresAtMs) + valueLength;
-    const room = this.#room(target.inflight, valueLength, length, kind);
-    if (room !== 'ok') {
-      replies.error(target, opcode, correlation, REFUSAL_BY_ADMISSION[room]);
+    const admission = this.#admission(target.inflight, valueLength, length, kind);
+    if (admission !== 'ok') {
+      replies.error(target, opcode, correlation, REFUSAL_BY_ADMISSION[admission]);
       return;
     }
     if (kind === RecordKind.value && store.isFull && !(known && store.found.kind === RecordKind.value)) {
       replies.error(target, opcode, correlation, ENTRIES_FULL);
       return;
     }
-    const watermark = store.found.counter;
-    const counter = lamport.next(watermark);
+    const currentCounter = store.found.counter;
+    const counter = lamport.next(currentCounter);
     if (counter === 0) {
       replies.error(target, opcode, correlation, LEASE_SHORT);
       return;
     }
-    if (known && request.token < watermark) {
+    if (known && request.token < currentCounter) {
       this.#conflicts.value++;
-      if (this.conflicts.takesMore()) {
+      if (this.conflicts.isWithinRate()) {
         store.found.verify();
         const winner = { counter, node: self, kind, bytes, valueStart, valueLength };
         this.conflicts.note(bytes, keyStart, keyLength, winner, store.found);
@@ -193,7 +193,7 @@ export class KeyWrites extends WriteQueues {
     if (set.members.length !== 1) this.#stream(set, lsn);
     this.#latest[lane] = lsn;
     const quorum = this.quorums[lane];
-    if (quorum.replicas === 1 && quorum.next === 0 && lsn <= store.durableLsn) {
+    if (quorum.current === 1 && quorum.next === 0 && lsn <= store.durableLsn) {
       replies.stamp(target, opcode, 0, correlation, counter, self);
     } else this.queues[lane].push(request, lsn, counter, store.appended);
   }
@@ -212,8 +212,8 @@ export class KeyWrites extends WriteQueues {
     this.#overtaken.answer(lsn);
   }
 
-  override giveUp(why: ReplyError): void {
-    super.giveUp(why);
+  override failAll(why: ReplyError): void {
+    super.failAll(why);
     this.#overtaken.giveUp(why);
   }
 
@@ -237,12 +237,12 @@ export class KeyWrites extends WriteQueues {
       if (at === -1) return;
       if (serial) {
         const request = this.#requestOf(queue, slot);
-        if (request !== undefined) this.#convert(request.keyValue);
+        if (request !== undefined) this.#convertToSerial(request.keyValue);
         return;
       }
       queue.refuse(slot, at, counter);
-      const possible = (set.currentMask | set.next) & ~queue.refused(slot);
-      if (!isEnough(set, possible, this.quorums[lane])) this.supersede(queue, slot, lane);
+      const possible = (set.currentMask | set.nextMask) & ~queue.refused(slot);
+      if (!isQuorum(set, possible, this.quorums[lane])) this.supersede(queue, slot, lane);
       return;
     }
   }
@@ -260,7 +260,7 @@ export class KeyWrites extends WriteQueues {
     const oldLsn = queue.lsn(slot);
     store.lookup(hash, view, keyStart, keyLength);
     if (store.found.serial) {
-      this.#convert(keyValue);
+      this.#convertToSerial(keyValue);
       return;
     }
     const later = this.#laterWrite(lane, oldLsn, keyValue);
@@ -282,7 +282,8 @@ export class KeyWrites extends WriteQueues {
     const set = this.setAt(lane);
     const mayBeAdopted = queue.mayBeAdopted(slot) || this.#mayBeAdopted(set, queue.refused(slot));
     const length = valueStart + valueLength - keyStart + RECORD_HEADER_BYTES;
-    const counter = store.admission(length, RecordKind.tombstone) === 'ok' ? lamport.next(queue.above(slot)) : 0;
+    const counter =
+      store.admission(length, RecordKind.tombstone) === 'ok' ? lamport.next(queue.supersedingCounter(slot)) : 0;
     queue.answer(slot);
     if (counter === 0) {
       replies.error(target, opcode, correlation, RESTAMP_FAILED);
@@ -316,7 +317,7 @@ export class KeyWrites extends WriteQueues {
    */
   #mayBeAdopted(set: ReplicaSet, refused: number): boolean {
     const own = set.selfIndex === -1 ? 0 : 1 << set.selfIndex;
-    return isEnough(set, (set.currentMask | set.next) & ~refused & ~own, quorumOf(set, Consistency.quorum));
+    return isQuorum(set, (set.currentMask | set.nextMask) & ~refused & ~own, quorumOf(set, Consistency.quorum));
   }
 
   /** Rebuilds the request of a waiting write from its record in the log; undefined if it was answered already. */
@@ -327,7 +328,7 @@ export class KeyWrites extends WriteQueues {
     const offset = queue.offset(slot);
     const { bytes, view } = segment;
     verifyRecord(segment, offset);
-    const request = this.#again;
+    const request = this.#rebuiltRequest;
     request.target = target;
     request.opcode = queue.opcode(slot);
     request.correlation = queue.correlation(slot);
@@ -345,12 +346,12 @@ export class KeyWrites extends WriteQueues {
   }
 
   /** Resubmits all pending writes to a key as serial operations, in order, because the key has become serial. */
-  #convert(key: KeyValue): void {
+  #convertToSerial(key: KeyValue): void {
     const found = this.queues.flatMap((queue) => {
-      const slots = queue.size === 0 ? [] : queue.unanswered().filter((slot) => queue.isTo(key, slot));
+      const slots = queue.size === 0 ? [] : queue.unanswered().filter((slot) => queue.isWriteTo(key, slot));
       return slots.map((slot) => ({ queue, slot, lsn: queue.lsn(slot) }));
     });
-    for (const { queue, slot, lsn } of found.sort((a, b) => a.lsn - b.lsn)) this.#toRound(queue, slot, lsn);
+    for (const { queue, slot, lsn } of found.sort((a, b) => a.lsn - b.lsn)) this.#resubmitAsSerial(queue, slot, lsn);
   }
 
   /**
@@ -358,7 +359,7 @@ export class KeyWrites extends WriteQueues {
    * (docs/design/serial-keys.md#a-promise-refuses-plain-writes). An earlier stamp of it would not be found, and then
    * the outcome is unknown.
    */
-  #toRound(queue: PendingWrites, slot: number, lsn: number): void {
+  #resubmitAsSerial(queue: PendingWrites, slot: number, lsn: number): void {
     const request = this.#requestOf(queue, slot);
     if (request === undefined) return;
     const { target, opcode, correlation } = request;

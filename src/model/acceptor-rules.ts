@@ -18,7 +18,7 @@ import { compareVersions } from './version-order.js';
  */
 
 /** The fields of a state that identify its version. */
-export type Holding = Pick<SerialState, 'accepted' | 'stamp' | 'content' | 'base'>;
+export type VersionIdentity = Pick<SerialState, 'accepted' | 'stamp' | 'content' | 'base'>;
 
 /** Whether the acceptor has promised to refuse the ballot. */
 function refuses({ promised }: SerialState, ballot: Ballot, watermark: number): boolean {
@@ -55,7 +55,7 @@ export function accept(state: SerialState, proposal: SerialState, watermark = 0)
  * (docs/design/serial-keys.md#openings). It must have promised nothing, and hold no newer version. `state` comes from
  * `reportedAt`, so an expired value counts as a newer deletion.
  */
-export function takesOpening(state: SerialState, base: SerialBase): boolean {
+export function canAcceptOpening(state: SerialState, base: SerialBase): boolean {
   if (state.promised.counter !== 0) return false;
   // The key is absent on both sides, so their purge watermarks do not matter.
   if (state.content === SerialContent.never && base.content !== SerialContent.value) return true;
@@ -79,14 +79,14 @@ export function acceptAgain(state: SerialState, proposal: SerialState): SerialSt
 /**
  * Applies another acceptor's state, received by repair or anti-entropy. It counts as a relayed Accept and must pass the
  * promise check, or a state below the promise would put an older value on a majority
- * (docs/design/serial-keys.md#copies-obey-promises). What the other acceptor promised does not matter here.
+ * (docs/design/serial-keys.md#relayed-states-obey-promises). What the other acceptor promised does not matter here.
  */
-export function relay(state: SerialState, copy: SerialState, watermark = 0): SerialState | undefined {
+export function acceptRelayed(state: SerialState, incoming: SerialState, watermark = 0): SerialState | undefined {
   // An opening that a replica lacks is not decided, and may be wrong. A round settles it.
-  if (copy.accepted.counter === 0 || copy.base !== undefined || refuses(state, copy.accepted, watermark))
+  if (incoming.accepted.counter === 0 || incoming.base !== undefined || refuses(state, incoming.accepted, watermark))
     return undefined;
-  if (hasAccepted(state, copy.accepted)) return undefined;
-  return { ...copy, isVote: true, promised: copy.accepted };
+  if (hasAccepted(state, incoming.accepted)) return undefined;
+  return { ...incoming, isVote: true, promised: incoming.accepted };
 }
 
 /**
@@ -95,17 +95,25 @@ export function relay(state: SerialState, copy: SerialState, watermark = 0): Ser
  * so is the higher promise. The result is not a vote until a real Accept comes: this node's earlier answers did not
  * report the content, and a round under that promise may not have seen the vote.
  */
-export function takeTransferred(state: SerialState, copy: SerialState, isCopyNewer: boolean): SerialState | undefined {
-  const isHigher = compareBallots(copy.promised, state.promised) > 0;
-  if (!isCopyNewer && !isHigher) return undefined;
-  return { ...(isCopyNewer ? copy : state), isVote: false, promised: isHigher ? copy.promised : state.promised };
+export function mergeTransferred(
+  state: SerialState,
+  incoming: SerialState,
+  isIncomingNewer: boolean,
+): SerialState | undefined {
+  const isHigher = compareBallots(incoming.promised, state.promised) > 0;
+  if (!isIncomingNewer && !isHigher) return undefined;
+  return {
+    ...(isIncomingNewer ? incoming : state),
+    isVote: false,
+    promised: isHigher ? incoming.promised : state.promised,
+  };
 }
 
 /**
  * Whether one state is newer than the other: accepted in a higher ballot or, if neither has accepted anything, the
  * newer plain version. Promises and votes do not matter.
  */
-export function isNewer(one: Holding, other: Holding): boolean {
+export function isNewer(one: VersionIdentity, other: VersionIdentity): boolean {
   const order = compareBallots(one.accepted, other.accepted);
   if (order !== 0 || one.accepted.counter !== 0) return order > 0;
   if (one.content === SerialContent.never || other.content === SerialContent.never) {
@@ -118,7 +126,7 @@ export function isNewer(one: Holding, other: Holding): boolean {
  * Whether a round must prefer one state to the other. A firm state beats all others, and ranks by its ballot. Among the
  * rest stamps decide: an absent key ranks as a deletion at the purge watermark, and an opening just above its base.
  */
-export function outranks(one: Holding, other: Holding): boolean {
+export function outranks(one: VersionIdentity, other: VersionIdentity): boolean {
   const ballots = compareBallots(one.accepted, other.accepted);
   if (isFirmState(one) || isFirmState(other)) return isFirmState(one) && (ballots > 0 || !isFirmState(other));
   const order = comparePlain(one.base ?? one, other.base ?? other) || ballots;
@@ -127,7 +135,7 @@ export function outranks(one: Holding, other: Holding): boolean {
 }
 
 /** Whether a state is firm: accepted, and not an opening (a key's first proposal, without Prepare). */
-export function isFirmState({ accepted, base }: Holding): boolean {
+export function isFirmState({ accepted, base }: VersionIdentity): boolean {
   return accepted.counter !== 0 && base === undefined;
 }
 

@@ -11,7 +11,7 @@ export interface KeyContent {
 }
 
 /** The result of a change. */
-export type Changed =
+export type ChangeOutcome =
   | { readonly kind: 'applied'; readonly value: Uint8Array | undefined; readonly expiresAtMs: number }
   /** The condition did not hold, or the sum of an add is outside the requested bounds. */
   | { readonly kind: 'unmet' }
@@ -31,9 +31,14 @@ const SUMS_VIEW = viewOf(SUMS);
  * unless it returns `applied`. No value becomes longer than `valueBytesMax`. The result of an add is in a shared
  * buffer, and survives one more call. Hot.
  */
-export function applyChangeTo(head: SerialHead, value: Span, change: Change, valueBytesMax: number): Changed['kind'] {
+export function applyChangeTo(
+  head: SerialHead,
+  value: Span,
+  change: Change,
+  valueBytesMax: number,
+): ChangeOutcome['kind'] {
   const hasValue = head.content === SerialContent.value;
-  if (!isMet(change, head, hasValue, value)) return 'unmet';
+  if (!isConditionMet(change, head, hasValue, value)) return 'unmet';
   const { effect } = change;
   if (effect === Effect.remove || (effect === Effect.keep && !hasValue)) {
     head.content = SerialContent.tombstone;
@@ -44,14 +49,14 @@ export function applyChangeTo(head: SerialHead, value: Span, change: Change, val
   const next = valueAfter(change, hasValue, value);
   if (typeof next === 'string') return next;
   if (next.length > valueBytesMax) return 'too-long';
-  value.pointLike(next);
+  value.pointToSame(next);
   head.content = SerialContent.value;
   const keeps = change.expiry === Expiry.keep || (change.unlessSet && head.expiresAtMs !== 0);
   if (!keeps) head.expiresAtMs = change.expiresAtMs;
   return 'applied';
 }
 
-function isMet(change: Change, head: SerialHead, hasValue: boolean, value: Span): boolean {
+function isConditionMet(change: Change, head: SerialHead, hasValue: boolean, value: Span): boolean {
   switch (change.condition) {
     case Condition.absent:
       return !hasValue;
@@ -139,7 +144,7 @@ const VALUE = new Span();
 const CHANGE = new Change();
 
 /** `applyChangeTo` for a private copy of a key, as held by a transaction or script. */
-export function applyChange(content: KeyContent, change: KeyChange, valueBytesMax: number): Changed {
+export function applyChange(content: KeyContent, change: KeyChange, valueBytesMax: number): ChangeOutcome {
   HEAD.content = content.value === undefined ? SerialContent.tombstone : SerialContent.value;
   HEAD.expiresAtMs = content.expiresAtMs;
   HEAD.stampCounter = content.stamp.counter;

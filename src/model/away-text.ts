@@ -6,7 +6,7 @@ const NAMED_MAX = 5;
 type AwayNode = Pick<WireNode, 'number' | 'uuid' | 'address' | 'standing'>;
 
 /** The state of the nodes while a reconfiguration waits. */
-export interface Awaited {
+export interface ReconfigurationWait {
   /** The nodes of the current epoch. */
   readonly nodes: readonly AwayNode[];
   readonly isAway: (node: number) => boolean;
@@ -21,7 +21,7 @@ export interface Awaited {
  *
  * @example hindranceText({ … }) // 'node 2 (h:1) cannot be reached: bring it back, or, if it is gone for good, …'
  */
-export function hindranceText({ nodes, isAway, isAwaited, isPending }: Awaited): string | undefined {
+export function blockingNodesText({ nodes, isAway, isAwaited, isPending }: ReconfigurationWait): string | undefined {
   const lost = lostMajorityText(nodes, isAway);
   if (lost !== undefined) return lost;
   const away = nodes.filter(({ number }) => isAway(number) && isAwaited(number));
@@ -38,7 +38,7 @@ export function lostMajorityText(nodes: readonly AwayNode[], isAway: (node: numb
   const lacking = Math.floor(voters.length / 2) + 1 - (voters.length - away.length);
   if (lacking <= 0) return undefined;
   const which = away.length === lacking ? (lacking === 1 ? 'it' : 'them') : `${lacking} of them`;
-  return `${namesOf(away)} cannot be reached, and without a majority of its nodes a cluster can neither change nor remove any: bring ${which} back. If that cannot be, ever: memdb salvage saves what is left for a new cluster`;
+  return `${namesOf(away)} cannot be reached, and without a majority of its nodes a cluster can neither change nor remove any: bring ${which} back. If that is impossible: memdb salvage saves what is left for a new cluster`;
 }
 
 function awayText(nodes: readonly AwayNode[], isPending: boolean): string {

@@ -1,5 +1,5 @@
 /** A size with three digits and a unit, written as in the configuration: `12.3MiB`. */
-export function roundBytes(bytes: number): string {
+export function formatBytesCompact(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
   let value = bytes;
   let unit = 0;
@@ -10,7 +10,7 @@ export function roundBytes(bytes: number): string {
   return `${unit === 0 ? value : value.toPrecision(3)}${units[unit]}`;
 }
 
-/** As `roundBytes`, for a sentence: `12.3 MiB`, `80 bytes`. */
+/** As `formatBytesCompact`, for a sentence: `12.3 MiB`, `80 bytes`. */
 export function showBytes(bytes: number): string {
-  return roundBytes(bytes).replace(/[A-Z]/, ' $&').replace(/ B$/, ' bytes');
+  return formatBytesCompact(bytes).replace(/[A-Z]/, ' $&').replace(/ B$/, ' bytes');
 }

@@ -59,10 +59,10 @@ export class Change {
   }
 
   /** Makes this a shallow copy of `other`: both point to the same values. */
-  pointLike(other: Change): void {
+  pointToSame(other: Change): void {
     this.reset(other.condition, other.effect, other.expiry, other.returns);
-    if (other.compared.length !== 0) this.compared.pointLike(other.compared);
-    if (other.value.length !== 0) this.value.pointLike(other.value);
+    if (other.compared.length !== 0) this.compared.pointToSame(other.compared);
+    if (other.value.length !== 0) this.value.pointToSame(other.value);
     this.stampCounter = other.stampCounter;
     this.stampNode = other.stampNode;
     this.amount = other.amount;
@@ -94,11 +94,11 @@ export class Change {
 
   /** Reads an encoded change in place. Throws `ProtocolError`. */
   read(bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    if (!this.#readUsual(bytes, view, start, end)) this.load(decodeKeyChange(bytes.subarray(start, end)));
+    if (!this.#readFastPath(bytes, view, start, end)) this.load(decodeKeyChange(bytes.subarray(start, end)));
   }
 
   /** Fast path of `read`. Returns false for a rare or malformed change. */
-  #readUsual(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
+  #readFastPath(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     let at = start + FIXED_BYTES;
     if (at > end) return false;
     const { condition, effect, expiry, returns } = this.reset(
@@ -110,7 +110,7 @@ export class Change {
     if (condition > Condition.stamp || effect > Effect.add || expiry > Expiry.at || returns > Returns.after)
       return false;
     if (condition === Condition.stamp) {
-      if (at + STAMP_BYTES > end || !isCounter(view, at) || view.getUint16(at + 10, true) !== 0) return false;
+      if (at + STAMP_BYTES > end || !isSafeU64(view, at) || view.getUint16(at + 10, true) !== 0) return false;
       this.stampCounter = readCounter(view, at);
       this.stampNode = view.getUint16(at + 8, true);
       at += STAMP_BYTES;
@@ -119,7 +119,7 @@ export class Change {
       at += 4 + this.compared.point(bytes, view, at + 4, view.getUint32(at, true)).length;
     }
     if (expiry === Expiry.at) {
-      if (at + 8 > end || !isCounter(view, at)) return false;
+      if (at + 8 > end || !isSafeU64(view, at)) return false;
       this.expiresAtMs = readCounter(view, at);
       at += 8;
     }
@@ -172,6 +172,6 @@ export class Change {
 }
 
 /** Whether the u64 at `at` is below 2^53. */
-export function isCounter(view: DataView, at: number): boolean {
+export function isSafeU64(view: DataView, at: number): boolean {
   return view.getUint32(at + 4, true) >>> 21 === 0;
 }

@@ -20,19 +20,19 @@ export function contentHash(view: DataView, start: number, end: number): number 
     let d = -PRIME_1 | 0;
     const stripesEnd = end - 16;
     do {
-      a = stirred(a, view.getInt32(at, true));
-      b = stirred(b, view.getInt32(at + 4, true));
-      c = stirred(c, view.getInt32(at + 8, true));
-      d = stirred(d, view.getInt32(at + 12, true));
+      a = mixLane(a, view.getInt32(at, true));
+      b = mixLane(b, view.getInt32(at + 4, true));
+      c = mixLane(c, view.getInt32(at + 8, true));
+      d = mixLane(d, view.getInt32(at + 12, true));
       at += 16;
     } while (at <= stripesEnd);
-    hash = (joined(a, b, c, d) + (end - start)) | 0;
+    hash = (mergeLanes(a, b, c, d) + (end - start)) | 0;
   } else {
     // 0x165667b1 is the specification's fifth prime.
     hash = (0x165667b1 + (end - start)) | 0;
   }
-  for (; at < end; at += 4) hash = withWord(hash, view.getInt32(at, true));
-  return finished(hash);
+  for (; at < end; at += 4) hash = mixTailWord(hash, view.getInt32(at, true));
+  return avalanche(hash);
 }
 
 /**
@@ -42,10 +42,10 @@ export function contentHash(view: DataView, start: number, end: number): number 
  */
 export function copyHashed(view: DataView, start: number, source: DataView, from: number, length: number): number {
   if (length >= TWO_PASSES_BYTES) return copyThenHash(view, start, source, from, length);
-  let a = stirred((PRIME_1 + PRIME_2) | 0, view.getInt32(start, true));
-  let b = stirred(PRIME_2 | 0, view.getInt32(start + 4, true));
-  let c = stirred(0, view.getInt32(start + 8, true));
-  let d = stirred(-PRIME_1 | 0, view.getInt32(start + 12, true));
+  let a = mixLane((PRIME_1 + PRIME_2) | 0, view.getInt32(start, true));
+  let b = mixLane(PRIME_2 | 0, view.getInt32(start + 4, true));
+  let c = mixLane(0, view.getInt32(start + 8, true));
+  let d = mixLane(-PRIME_1 | 0, view.getInt32(start + 12, true));
   let at = start + 16;
   let next = from;
   for (const stripesEnd = at + (length & ~15); at < stripesEnd; at += 16, next += 16) {
@@ -58,27 +58,27 @@ export function copyHashed(view: DataView, start: number, source: DataView, from
     view.setInt32(at + 4, second, true);
     view.setInt32(at + 8, third, true);
     view.setInt32(at + 12, fourth, true);
-    a = stirred(a, first);
-    b = stirred(b, second);
-    c = stirred(c, third);
-    d = stirred(d, fourth);
+    a = mixLane(a, first);
+    b = mixLane(b, second);
+    c = mixLane(c, third);
+    d = mixLane(d, fourth);
   }
   const rest = length & 15;
   if (rest > 12) {
     // The padding completes a stripe.
-    a = stirred(a, copyWord(view, at, source, next));
-    b = stirred(b, copyWord(view, at + 4, source, next + 4));
-    c = stirred(c, copyWord(view, at + 8, source, next + 8));
-    d = stirred(d, copyRest(view, at + 12, source, next + 12, rest - 12));
+    a = mixLane(a, copyWord(view, at, source, next));
+    b = mixLane(b, copyWord(view, at + 4, source, next + 4));
+    c = mixLane(c, copyWord(view, at + 8, source, next + 8));
+    d = mixLane(d, copyRest(view, at + 12, source, next + 12, rest - 12));
   }
-  let hash = (joined(a, b, c, d) + 16 + ((length + 3) & ~3)) | 0;
+  let hash = (mergeLanes(a, b, c, d) + 16 + ((length + 3) & ~3)) | 0;
   if (rest <= 12) {
     for (const wordsEnd = at + (rest & 12); at < wordsEnd; at += 4, next += 4) {
-      hash = withWord(hash, copyWord(view, at, source, next));
+      hash = mixTailWord(hash, copyWord(view, at, source, next));
     }
-    if ((rest & 3) !== 0) hash = withWord(hash, copyRest(view, at, source, next, rest & 3));
+    if ((rest & 3) !== 0) hash = mixTailWord(hash, copyRest(view, at, source, next, rest & 3));
   }
-  return finished(hash);
+  return avalanche(hash);
 }
 
 function copyThenHash(view: DataView, start: number, source: DataView, from: number, length: number): number {
@@ -105,22 +105,22 @@ function copyRest(view: DataView, at: number, source: DataView, from: number, co
 }
 
 /** Mixes one word of a stripe into its lane. */
-function stirred(lane: number, word: number): number {
+function mixLane(lane: number, word: number): number {
   const sum = (lane + Math.imul(word, PRIME_2)) | 0;
   return Math.imul((sum << 13) | (sum >>> 19), PRIME_1);
 }
 
-function joined(a: number, b: number, c: number, d: number): number {
+function mergeLanes(a: number, b: number, c: number, d: number): number {
   return (((a << 1) | (a >>> 31)) + ((b << 7) | (b >>> 25)) + ((c << 12) | (c >>> 20)) + ((d << 18) | (d >>> 14))) | 0;
 }
 
 /** Mixes in a word that follows the last full stripe. */
-function withWord(hash: number, word: number): number {
+function mixTailWord(hash: number, word: number): number {
   const sum = (hash + Math.imul(word, PRIME_3)) | 0;
   return Math.imul((sum << 17) | (sum >>> 15), PRIME_4);
 }
 
-function finished(hash: number): number {
+function avalanche(hash: number): number {
   let mixed = Math.imul(hash ^ (hash >>> 15), PRIME_2);
   mixed = Math.imul(mixed ^ (mixed >>> 13), PRIME_3);
   return mixed ^ (mixed >>> 16);

@@ -11,39 +11,39 @@ export interface Chained<T> {
  * `bench -- speed` measure it.
  */
 export class HashChains<T extends Chained<T>> {
-  readonly #firsts: (T | undefined)[];
+  readonly #buckets: (T | undefined)[];
   readonly #mask: number;
   size = 0;
 
   /** `buckets` is a power of two. There may be more items than that. */
   constructor(buckets: number) {
-    this.#firsts = Array.from({ length: buckets }, () => undefined);
+    this.#buckets = Array.from({ length: buckets }, () => undefined);
     this.#mask = buckets - 1;
   }
 
   /** The first item that may have this hash; the others follow it. */
   first(hash: number): T | undefined {
-    return this.#firsts[hash & this.#mask];
+    return this.#buckets[hash & this.#mask];
   }
 
   /** True if there is certainly no item with this hash; false if there may be one. Hot. */
   hasNone(hash: number): boolean {
-    return this.size === 0 || this.#firsts[hash & this.#mask] === undefined;
+    return this.size === 0 || this.#buckets[hash & this.#mask] === undefined;
   }
 
   /** `item` must not be in here yet. */
   add(item: T): void {
     const bucket = item.hash & this.#mask;
-    item.following = this.#firsts[bucket];
-    this.#firsts[bucket] = item;
+    item.following = this.#buckets[bucket];
+    this.#buckets[bucket] = item;
     this.size++;
   }
 
   /** Does nothing if `item` was removed before. */
   remove(item: T): void {
     const bucket = item.hash & this.#mask;
-    let before = this.#firsts[bucket];
-    if (before === item) this.#firsts[bucket] = item.following;
+    let before = this.#buckets[bucket];
+    if (before === item) this.#buckets[bucket] = item.following;
     else {
       while (before !== undefined && before.following !== item) before = before.following;
       if (before === undefined) return;
@@ -57,7 +57,7 @@ export class HashChains<T extends Chained<T>> {
   all(): T[] {
     const items: T[] = [];
     if (this.size === 0) return items;
-    for (const first of this.#firsts) {
+    for (const first of this.#buckets) {
       for (let item = first; item !== undefined; item = item.following) items.push(item);
     }
     return items;

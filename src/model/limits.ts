@@ -90,7 +90,7 @@ export const HANDSHAKE_TIMEOUT_MS = 5_000;
  * Unauthenticated connections that are allowed however low `limits.max_connections` is, because all members of the
  * largest cluster dial a node that starts. Each costs about 10 KB.
  */
-export const SESSIONS_UNPROVEN_MIN = 1024;
+export const SESSIONS_UNAUTHENTICATED_MIN = 1024;
 
 /** Replies held until their record is durable, in bytes, for all connections: 64 in flight × 1 MiB. */
 export const HELD_REPLY_BYTES_MAX: number = 64 * 1024 * 1024;
@@ -125,7 +125,7 @@ export const COUNTER_ANSWERS_HELD_MAX = 4096;
  * No node adds a new entry to a counter that has this many. It is half of what a frame carries, so simultaneous
  * additions still fit. A counter has an entry for each node, and another each time its partition returns to a node.
  */
-export const COUNTER_ENTRIES_OPENED_MAX = 1024;
+export const COUNTER_ENTRIES_SOFT_MAX = 1024;
 
 /** Interval between two anti-entropy steps. */
 export const ANTI_ENTROPY_TICK_MS = 100;
@@ -140,16 +140,16 @@ export const ANTI_ENTROPY_CYCLE_MS = 2000;
 export const ANTI_ENTROPY_RECHECK_MS = 250;
 
 /** Partitions per peer that are repaired at once. Others wait their turn. */
-export const ANTI_ENTROPY_FOCUS_MAX = 16;
+export const ANTI_ENTROPY_REPAIRS_MAX = 16;
 
 /** Buckets listed for one partition before its table of bucket digests is compared again. */
 export const ANTI_ENTROPY_BUCKETS_LISTED_MAX = 8;
 
 /** Checks of a partition whose differences keep changing (busy keys) before its buckets are listed anyway. */
-export const ANTI_ENTROPY_LOOKS_UNSTABLE = 4;
+export const ANTI_ENTROPY_UNSTABLE_CHECKS_MAX = 4;
 
 /** Consecutive checks of one partition, each followed by a repair: 16 × 8 buckets list all 64 twice over. */
-export const ANTI_ENTROPY_LOOKS_MAX = 20;
+export const ANTI_ENTROPY_CHECKS_MAX = 20;
 
 /** Digest tables requested from one peer per tick: each may cost a partition scan, 120 µs at a million keys. */
 export const ANTI_ENTROPY_TABLES_PER_TICK = 4;
@@ -160,7 +160,7 @@ export const ANTI_ENTROPY_TABLES_PER_TICK = 4;
 export const ANTI_ENTROPY_FETCH_MAX = 2048;
 
 /** Timeout of an anti-entropy request. */
-export const ANTI_ENTROPY_ANSWER_MS = 5000;
+export const ANTI_ENTROPY_TIMEOUT_MS = 5000;
 
 /** Bytes of records in one page of a transfer, plus one record. Storing a page of 140-byte records takes 1 ms. */
 export const TRANSFER_PAGE_BYTES: number = 256 * 1024;
@@ -171,7 +171,7 @@ export const TRANSFER_ANSWERS_MAX = 16;
 /**
  * A transfer's list ends once it has this many versions. Its last index slice adds at most 4096; a frame holds 8192.
  */
-export const TRANSFER_VERSIONS_REACHED = 4096;
+export const TRANSFER_LIST_VERSIONS = 4096;
 
 /** Slices of the index in one page or list: 64 × 0.3 ms = 20 ms of work, spread over as many turns. */
 export const TRANSFER_LIST_SLICES = 64;
@@ -189,7 +189,7 @@ export const TRANSFER_TICK_MS = 20;
 export const TRANSFER_WAIT_MS = 100;
 
 /** How often a node checks for versions in flight before it lists the partition again: 2 seconds in all. */
-export const TRANSFER_LOOKS_MAX = 20;
+export const TRANSFER_POLLS_MAX = 20;
 
 /** Partitions that a former replica hands over at once. */
 export const HANDOVERS_MAX = 4;
@@ -263,7 +263,7 @@ export const PURGE_KEYS_PER_TICK = 16_384;
  * Each tombstone or expiring value written raises the survey budget by this many keys. So purging keeps up with
  * any rate of writes, and at most a quarter of the keys wait for it.
  */
-export const PURGE_KEYS_PER_MORTAL = 4;
+export const PURGE_KEYS_PER_PURGEABLE_WRITE = 4;
 /** Partitions whose purge a node runs at once. */
 export const PURGE_ROUNDS_MAX = 128;
 /** Surveys in one purge. At full load a quarter of the buckets differ in each, by writes in flight. */
@@ -283,12 +283,12 @@ export const EVICTION_SLOTS_PER_STEP = 16_384;
  * The evictor's ceiling for live versions and index, as a fraction of max_memory; the rest is for garbage that
  * compaction has not reclaimed yet. It starts where a log that is 70 % live fits, and moves between these bounds.
  */
-export const EVICTION_CEILING_START_PART = 0.7;
-export const EVICTION_CEILING_MIN_PART = 0.25;
-export const EVICTION_CEILING_MAX_PART = 0.9;
+export const EVICTION_CEILING_START_FRACTION = 0.7;
+export const EVICTION_CEILING_MIN_FRACTION = 0.25;
+export const EVICTION_CEILING_MAX_FRACTION = 0.9;
 /** The ceiling is lowered while more than the first fraction of max_memory is in use, and raised below the second. */
-export const EVICTION_PRESSED_PART = 0.92;
-export const EVICTION_EASY_PART = 0.87;
+export const EVICTION_HIGH_USAGE_FRACTION = 0.92;
+export const EVICTION_LOW_USAGE_FRACTION = 0.87;
 /**
  * Decay time of the excess over the ceiling. It is long compared with a tombstone's replication delay, so that
  * each replica sees what the others evict. It is short compared with the time in which writes at full load (100 MB/s)
@@ -298,7 +298,7 @@ export const EVICTION_TIME_CONSTANT_MS = 50;
 /** The decay time when a limit is about to be reached. */
 export const EVICTION_URGENT_TIME_CONSTANT_MS = 5;
 /** Eviction is urgent while more than this fraction of max_memory is in use. */
-export const EVICTION_URGENT_PART = 0.95;
+export const EVICTION_URGENT_FRACTION = 0.95;
 /** With eviction, new keys are refused only this far above max_entries: a sixteenth, and two steps' worth. */
 export function entriesSlack(entriesMax: number): number {
   return Math.ceil(entriesMax / 16) + 2 * EVICTION_KEYS_PER_STEP_MAX;
@@ -337,7 +337,7 @@ export const MEMBERS_MAX = 2048;
  * Rumors per gossip message: 64 × 130 bytes, so 8 KiB at most, and none while nothing changes. When a network partition
  * heals, or many nodes start together, there are as many rumors as members.
  */
-export const RUMORS_TOLD_MAX = 64;
+export const RUMORS_PER_MESSAGE_MAX = 64;
 
 /** Concurrent write traces, and likewise spans of other nodes' traces, 200 bytes each: 10,000 a second for 100 ms. */
 export const TRACES_MAX = 1024;
@@ -349,7 +349,7 @@ export const TRACES_MAX = 1024;
 export const SLOW_OPERATION_MS = 100;
 
 /** One operation in this many is sampled, unless `log.sample` says otherwise: 100 ns shared by 64 are negligible. */
-export const FOLLOWED_EVERY = 64;
+export const SAMPLED_EVERY = 64;
 
 /** Conflicts that a node remembers: 256 × (4 KiB of key + 2 × 256 bytes of value) = 1.2 MiB at most. */
 export const CONFLICTS_KEPT = 256;
@@ -375,12 +375,12 @@ export const SERIAL_REMEMBERED_MS = 30_000;
  * For this long after a lost peer or a retry, keys remember as many operations as they can: five times the default
  * timeout of a client.
  */
-export const SERIAL_COPIES_MS = 10_000;
+export const SERIAL_RETRY_WINDOW_MS = 10_000;
 /**
  * Extra remembered operations that all rounds of a node may carry between two sweeps (`SWEEP_INTERVAL_MS`): 34 MB/s.
  * That is enough for one key with hundreds of writers, which has a few hundred rounds a second.
  */
-export const SERIAL_COPIES_OPERATIONS_PER_SWEEP = 24_000;
+export const SERIAL_EXTRA_IDS_PER_SWEEP = 24_000;
 /** Operations that wait for one key's rounds at a node: 32 rounds if all have an id; one more is refused. */
 export const SERIAL_WAITING_MAX = 8192;
 /** Idle operations, and drivers, that a node keeps for reuse: typically 1 KB each, and the largest buffer kept. */
@@ -395,7 +395,7 @@ export const SERIAL_VALUES_BYTES_MAX: number = 128 * 1024 * 1024;
  * Forwarded serial operations that wait for this node to reach the sender's epoch; one more is refused. It is half of a
  * connection's limit on requests in flight, so they do not crowd out others. `SERIAL_VALUES_BYTES_MAX` applies too.
  */
-export const SERIAL_EARLY_MAX = 4096;
+export const SERIAL_AWAITING_EPOCH_MAX = 4096;
 /**
  * Bytes of operations that wait for earlier ones of their session on the same key, each counted as 500 plus its key and
  * values. A hundred thousand short ones fit.
@@ -428,7 +428,7 @@ export const SERIAL_LAGGING_AFTER_MS = 1000;
  * A log file has at least `storage.segment_size` divided by this, 2 MiB by default, however little data there is. Each
  * new file costs a sync: at 70 MB/s a file of 512 KiB is full after 7 ms, which costs a fifth of the throughput.
  */
-export const LOG_FILE_SHARE = 8;
+export const LOG_FILE_MIN_DIVISOR = 8;
 
 /**
  * Limits of the change feed. Simulations lower them, so that pages end early, steps leave keys unread, and deletions
@@ -451,11 +451,11 @@ export const LOG_PAGE_BYTES: number = 1024 * 1024;
 /** Log cursors that a node caches at the ends of recent pages: 100 bytes each. */
 export const LOG_CURSORS_KEPT = 64;
 /** Timeout of a long poll for new log records. The requester has begun another watch step by then. */
-export const LOG_WAIT_MS = 2000;
+export const LOG_LONG_POLL_MS = 2000;
 /** After this long, a watch step proceeds with the logs of a majority: longer than a busy disk takes to sync. */
-export const LOG_PATIENCE_MS = 1000;
+export const LOG_STRAGGLER_TIMEOUT_MS = 1000;
 /** How long tombstones are kept for watchers while memory is low: still far longer than `WATCH_IDLE_MS`. */
-export const DELETIONS_KEPT_SHORT_MS = 5000;
+export const DELETIONS_KEPT_LOW_MEMORY_MS = 5000;
 
 /** Memory for the watch requests that wait at a node: 60,000 of them, or fewer with long prefixes. */
 export const WATCHERS_BYTES_MAX: number = 64 * 1024 * 1024;

@@ -4,7 +4,7 @@ import { Consistency, Opcode } from '@memdb/protocol';
 export type RequiredRole = 'client' | 'admin' | 'node' | 'nobody';
 
 /** The component that handles a request, and also its reply on the node that sent it. */
-export type Part =
+export type HandlerComponent =
   | 'keys'
   | 'batches'
   | 'scans'
@@ -12,14 +12,14 @@ export type Part =
   | 'counters'
   | 'watches'
   | 'backups'
-  | 'changes'
+  | 'reconfiguration'
   | 'self'
   | 'process'
   | 'streams'
   | 'replica'
   | 'acceptor'
   | 'entries'
-  | 'comparison'
+  | 'anti-entropy'
   | 'purge'
   | 'log'
   | 'pressure'
@@ -33,7 +33,7 @@ export interface Operation {
   readonly name: string;
   readonly opcode: number;
   readonly requiredRole: RequiredRole;
-  readonly part: Part;
+  readonly part: HandlerComponent;
   /**
    * What it does to the data of clients; undefined for all other operations. Operations with an effect are counted,
    * timed and traced. A read may be sent again to another node. A write without an answer has an unknown outcome.
@@ -41,7 +41,7 @@ export interface Operation {
   readonly effect: 'reads' | 'writes' | undefined;
 }
 
-type Row = readonly [requiredRole: RequiredRole, part: Part, effect?: 'reads' | 'writes'];
+type Row = readonly [requiredRole: RequiredRole, part: HandlerComponent, effect?: 'reads' | 'writes'];
 
 /** Every operation of the protocol. A new one needs a line here, and a case in the component that handles it. */
 const ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
@@ -71,8 +71,8 @@ const ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
   backupOpen: ['client', 'backups'],
   backupRead: ['client', 'backups'],
   backupClose: ['client', 'backups'],
-  epochChange: ['client', 'changes'],
-  epochPreview: ['client', 'changes'],
+  epochChange: ['client', 'reconfiguration'],
+  epochPreview: ['client', 'reconfiguration'],
 
   kill: ['admin', 'process'],
   metrics: ['admin', 'process'],
@@ -86,10 +86,10 @@ const ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
   serialAccept: ['node', 'acceptor'],
   counterEntries: ['node', 'entries'],
   counterMerge: ['node', 'entries'],
-  auditRoots: ['node', 'comparison'],
-  auditTable: ['node', 'comparison'],
-  auditList: ['node', 'comparison'],
-  auditFetch: ['node', 'comparison'],
+  auditRoots: ['node', 'anti-entropy'],
+  auditTable: ['node', 'anti-entropy'],
+  auditList: ['node', 'anti-entropy'],
+  auditFetch: ['node', 'anti-entropy'],
   purgeSurvey: ['node', 'purge'],
   purgeCommit: ['node', 'purge'],
   purgeWanted: ['node', 'purge'],

@@ -8,7 +8,7 @@ import {
 } from '@memdb/protocol';
 import { fillSerialHead, highestRemembered, NO_BASE, SerialHead } from '@memdb/protocol/internal';
 import { kindOf, RecordKind, recordCounter, recordKindLength, recordNode } from './record.js';
-import { goneAtMs, LASTING, readHead } from './serial-record.js';
+import { absentFromMs, NEVER_ABSENT, readHead } from './serial-record.js';
 
 /**
  * A purge watermark (docs/design/replication.md#purging-deletions) covers a key that is deleted, or expired by the
@@ -25,12 +25,12 @@ export function isRecordPurgedBy(watermark: WireFloor, view: DataView, offset: n
   }
   if (compareStamps(recordCounter(view, offset), recordNode(view, offset), watermark.counter, watermark.node) > 0)
     return false;
-  const goneMs = goneAtMs(kind, view, offset);
-  return goneMs !== LASTING && goneMs <= watermark.cutoffMs;
+  const goneMs = absentFromMs(kind, view, offset);
+  return goneMs !== NEVER_ABSENT && goneMs <= watermark.cutoffMs;
 }
 
 /** As `isRecordPurgedBy`, and the watermark also covers the record's promise, so the record can be erased. */
-export function isRecordErasedBy(watermark: WireFloor, view: DataView, offset: number): boolean {
+export function isRecordErasableBy(watermark: WireFloor, view: DataView, offset: number): boolean {
   if (!isRecordPurgedBy(watermark, view, offset)) return false;
   const isSerial = kindOf(recordKindLength(view, offset)) === RecordKind.serial;
   return !isSerial || HEAD.promisedCounter < (watermark.serial?.counter ?? 0);
@@ -45,7 +45,7 @@ export function isStatePurgedBy(watermark: WireFloor, state: SerialState): boole
 function isHeadPurgedBy({ serial, cutoffMs }: WireFloor, head: SerialHead, view: DataView, at: number): boolean {
   if (serial === undefined || head.nextCounter > serial.counter) return false;
   if (head.content === SerialContent.value && (head.expiresAtMs === 0 || head.expiresAtMs > cutoffMs)) return false;
-  return retryBoundOf(head, view, at) <= serial.forgotten;
+  return highestKnownSequence(head, view, at) <= serial.forgotten;
 }
 
 /**
@@ -53,7 +53,7 @@ function isHeadPurgedBy({ serial, cutoffMs }: WireFloor, head: SerialHead, view:
  * none. Its operations are stored at `view[at]`. The base of an opening counts, since that plain write may still be
  * retried as a serial one.
  */
-export function retryBoundOf(head: SerialHead, view: DataView, at: number): number {
+export function highestKnownSequence(head: SerialHead, view: DataView, at: number): number {
   const hasBase = head.baseContent !== NO_BASE && head.baseContent !== SerialContent.never;
   const count = Math.min(head.operations, Math.floor((view.byteLength - at) / APPLIED_OPERATION_BYTES));
   const remembered = highestRemembered(view, at, count);

@@ -162,7 +162,7 @@ export function isEntryShape(
 }
 
 /** Whether this version understands the flags, and the shape, of a record whose lengths were checked. Hot. */
-export function isUnderstood(view: DataView, offset: number): boolean {
+export function isSupportedRecord(view: DataView, offset: number): boolean {
   const flags = recordFlags(view, offset);
   const kindLength = recordKindLength(view, offset);
   const kind = kindOf(kindLength);

@@ -48,14 +48,14 @@ export function valueExpiresAtMs(view: DataView, offset: number): number {
   return serialExpiresAtMs(view, serialBodyAt(view, offset));
 }
 
-/** What `goneAtMs` returns for a record that is never purged. */
-export const LASTING = -1;
+/** What `absentFromMs` returns for a record that is never purged. */
+export const NEVER_ABSENT = -1;
 
-/** The time from which a record's key has no value: 0 for a deletion, else its expiry, or `LASTING`. Hot. */
-export function goneAtMs(kind: number, view: DataView, offset: number): number {
-  if (kind === RecordKind.value) return recordExpiresAtMs(view, offset) || LASTING;
+/** The time from which a record's key has no value: 0 for a deletion, else its expiry, or `NEVER_ABSENT`. Hot. */
+export function absentFromMs(kind: number, view: DataView, offset: number): number {
+  if (kind === RecordKind.value) return recordExpiresAtMs(view, offset) || NEVER_ABSENT;
   if (kind === RecordKind.tombstone) return 0;
-  if (kind !== RecordKind.serial) return LASTING;
+  if (kind !== RecordKind.serial) return NEVER_ABSENT;
   const body = serialBodyAt(view, offset);
-  return serialContent(view, body) === SerialContent.value ? serialExpiresAtMs(view, body) || LASTING : 0;
+  return serialContent(view, body) === SerialContent.value ? serialExpiresAtMs(view, body) || NEVER_ABSENT : 0;
 }

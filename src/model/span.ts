@@ -20,7 +20,7 @@ export class Span {
     return this;
   }
 
-  pointLike(other: Span): this {
+  pointToSame(other: Span): this {
     return this.point(other.bytes, other.view, other.start, other.length);
   }
 

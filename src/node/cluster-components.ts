@@ -47,7 +47,7 @@ export interface ClusterOptions {
   /** Called when an epoch comes into force, before any of these components is notified. */
   readonly onEpoch: (topology: WireTopology) => void;
   /** See `MembershipOptions`. */
-  readonly onOtherStart: () => void;
+  readonly onNewRun: () => void;
 }
 
 /** Number of the member with that UUID; 0 for a non-member, and before bootstrap. */
@@ -78,7 +78,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       onUnlinked: (peer) => transfers.onDown(peer),
       onFrame: (peer, bytes, view, start, end) => {
         const epoch = frameEpoch(view, start);
-        if (epoch !== epochs.current.epoch) epochs.onShown(peer.number, epoch);
+        if (epoch !== epochs.current.epoch) epochs.onPeerEpoch(peer.number, epoch);
         if (transfers.onReply(peer, bytes, view, start, end)) return;
         if (replication.onReply(peer, bytes, view, start, end)) return;
         if (reconfigurer.onReply(peer, bytes, view, start, end)) return;
@@ -99,17 +99,17 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
       const voters = votersOf(epochs.current);
       return epochs.current.nodes.filter(({ number }) => voters.includes(number)).map(({ uuid }) => uuid);
     },
-    onKnown: (member, number) => {
-      records.note(member);
+    onMemberUpdated: (member, number) => {
+      records.saveIfChanged(member);
       turn.wake();
-      if (member.profile.epoch > epochs.current.epoch) epochs.onShown(number, member.profile.epoch);
+      if (member.profile.epoch > epochs.current.epoch) epochs.onPeerEpoch(number, member.profile.epoch);
     },
     onLiveness: (number, reachable) => {
       replication.onLiveness(number, reachable);
       if (reachable) reconfigurer.onReachable();
       else watches.logs.onLost(number);
     },
-    onOtherStart: options.onOtherStart,
+    onNewRun: options.onNewRun,
     onAdmitted: () => turn.wake(),
     onRefused: ports.onFatal,
   });
@@ -159,7 +159,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     lamport,
     cursorOf: (member) => replication.cursorOf(member),
     isPending: (partition) => replication.hasPendingIn(partition),
-    onReturned: () => replication.onReturned(),
+    onOwnWritesRecovered: () => replication.onOwnWritesRecovered(),
     onReleased: (partition, node) => replication.purger.onReleased(partition, node),
   });
   const share =
@@ -178,16 +178,16 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     format: offeredFormat(config),
     addressOf: (node) => membership.addressOf(node),
     progress: () => transfers.progress(),
-    leaves: part !== undefined && part.process > part.processes,
-    forgets: config.storage.durability === 'none',
+    isSurplus: part !== undefined && part.process > part.processes,
+    isDiskless: config.storage.durability === 'none',
     isReleased: (entry) => transfers.isReleased(entry),
     settingRefusal: clusterSettingRefusal,
   });
   const joining = (): string | undefined => {
     if (nodeOf(epochs.current, self)?.standing !== 'joining') return undefined;
     const { filled, partitions } = transfers.progress();
-    const { hindrance } = reconfigurer;
-    const why = hindrance === undefined ? '' : `; ${hindrance}`;
+    const { blockedReason } = reconfigurer;
+    const why = blockedReason === undefined ? '' : `; ${blockedReason}`;
     return `the node is joining: it holds ${filled} of its ${partitions} partitions${why}`;
   };
   membership.start(topology.nodes);

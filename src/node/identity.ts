@@ -16,7 +16,7 @@ export interface Identity {
  * Reads or creates the identity of a data directory, and durably increments its restart count. Without a disk every run
  * is a new node. Throws when the file is damaged: a guess could impersonate another run of this node.
  */
-export function takeIdentity(disk: Disk | undefined, random: Random, part?: ServerPart): Identity {
+export function loadIdentityForRun(disk: Disk | undefined, random: Random, part?: ServerPart): Identity {
   const bootNonce = new Uint8Array(8);
   random.fill(bootNonce);
   const fresh = new Uint8Array(16);

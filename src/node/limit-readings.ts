@@ -8,7 +8,7 @@ import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 
 /** The current usage of one limit. `LimitWatch` adds the history. */
-export interface Reading extends Pick<LimitReport, 'name' | 'unit' | 'used' | 'max' | 'evicts'> {
+export interface LimitReading extends Pick<LimitReport, 'name' | 'unit' | 'used' | 'max' | 'evicts'> {
   /** The limit, as the subject of a sentence. */
   readonly subject: string;
   readonly remedy: string;
@@ -21,7 +21,7 @@ export interface Reading extends Pick<LimitReport, 'name' | 'unit' | 'used' | 'm
 }
 
 /** The parts of a node that have limits. */
-export interface Limited {
+export interface LimitedComponents {
   readonly store: Store;
   readonly evicts: boolean;
   readonly disk: Disk | undefined;
@@ -37,7 +37,7 @@ const NOT_EVICTED =
   'eviction frees too little, since counters and deletions that a dead node has not confirmed stay, and serial keys unless storage.eviction = "allkeys-lru"';
 
 /** All limits that apply to the node. */
-export function readLimits(node: Limited): Reading[] {
+export function readLimits(node: LimitedComponents): LimitReading[] {
   const readings = [memory(node), entries(node), log(node), disk(node), container(node), connections(node)];
   return readings.filter((reading) => reading !== undefined);
 }
@@ -51,7 +51,7 @@ export function freeBytesOf(disk: Disk): number | undefined {
   }
 }
 
-function memory({ store, evicts }: Limited): Reading | undefined {
+function memory({ store, evicts }: LimitedComponents): LimitReading | undefined {
   const max = store.bounds.memoryBytesMax;
   if (max === 0) return undefined;
   // Garbage is not counted as used, because compaction frees it when memory gets short.
@@ -65,7 +65,7 @@ function memory({ store, evicts }: Limited): Reading | undefined {
   };
 }
 
-function entries({ store, evicts }: Limited): Reading | undefined {
+function entries({ store, evicts }: LimitedComponents): LimitReading | undefined {
   const max = store.bounds.entriesMax;
   if (max === 0) return undefined;
   return {
@@ -83,17 +83,17 @@ function storageRemedy(evicts: boolean): string {
 }
 
 /** The log can address a fixed number of segments. */
-function log({ store }: Limited): Reading {
+function log({ store }: LimitedComponents): LimitReading {
   const { accountedBytes: used, unusedBytes } = store;
   return {
     ...{ name: 'log', unit: 'bytes', used, max: used + unusedBytes, evicts: false },
     subject: `the most that one node can hold (${showBytes(MEMORY_BYTES_MAX)} of log)`,
-    remedy: 'delete keys, raise node.processes, or run more nodes than a key has copies',
+    remedy: 'delete keys, raise node.processes, or run more nodes than the replication factor',
     isFull: unusedBytes === 0,
   };
 }
 
-function disk({ store, disk }: Limited): Reading | undefined {
+function disk({ store, disk }: LimitedComponents): LimitReading | undefined {
   const free = disk && freeBytesOf(disk);
   if (free === undefined || free === Number.POSITIVE_INFINITY) return undefined;
   const used = store.stats().logBytesOnDisk;
@@ -107,7 +107,7 @@ function disk({ store, disk }: Limited): Reading | undefined {
   };
 }
 
-function container({ process }: Limited): Reading | undefined {
+function container({ process }: LimitedComponents): LimitReading | undefined {
   const memory = process?.containerMemory();
   if (memory === undefined) return undefined;
   return {
@@ -119,7 +119,7 @@ function container({ process }: Limited): Reading | undefined {
 }
 
 /** The limit applies to the native port and the Redis port separately. */
-function connections({ server, redis, connectionsMax }: Limited): Reading {
+function connections({ server, redis, connectionsMax }: LimitedComponents): LimitReading {
   const clients = server.clientSessions.filter(({ role }) => role === Role.client).length;
   const used = Math.max(clients, redis()?.connections ?? 0);
   const max = connectionsMax();

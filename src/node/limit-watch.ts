@@ -2,13 +2,13 @@ import type { LimitReport } from '@memdb/protocol';
 import { showBytes } from '../model/byte-text.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { FailureCounts } from '../replies/failure-counts.js';
-import { type Limited, type Reading, readLimits } from './limit-readings.js';
+import { type LimitedComponents, type LimitReading, readLimits } from './limit-readings.js';
 
 type State = LimitReport['state'];
 
 /** A limit becomes `near` at the first fraction, and stays so until its use falls below the second. */
-const NEAR_PART = 0.8;
-const CLEAR_PART = 0.75;
+const NEAR_FRACTION = 0.8;
+const CLEAR_FRACTION = 0.75;
 /** A refused write counts for this many checks, so that the state does not change with every request. */
 const REFUSAL_CHECKS = 10;
 const STATES: readonly State[] = ['ok', 'near', 'reached'];
@@ -16,7 +16,7 @@ const LEVELS = { ok: 'info', near: 'warn', reached: 'error' } as const;
 
 /** Reports which limits of a node are near or reached: in its status, its log and its metrics. */
 export class LimitWatch {
-  readonly #node: Limited;
+  readonly #node: LimitedComponents;
   readonly #failures: FailureCounts;
   readonly #telemetry: Telemetry;
   /** By name, as of the last check. */
@@ -27,7 +27,7 @@ export class LimitWatch {
   /** Nothing was appended between the last two checks. */
   #isLogIdle = false;
 
-  constructor(node: Limited, failures: FailureCounts, telemetry: Telemetry) {
+  constructor(node: LimitedComponents, failures: FailureCounts, telemetry: Telemetry) {
     this.#node = node;
     this.#failures = failures;
     this.#telemetry = telemetry;
@@ -60,14 +60,14 @@ export class LimitWatch {
     }
   }
 
-  #stateOf({ name, used, max, evicts, isFull, refusal, leftMin = 0 }: Reading): State {
+  #stateOf({ name, used, max, evicts, isFull, refusal, leftMin = 0 }: LimitReading): State {
     const before = this.#checked.get(name)?.state ?? 'ok';
     if (refusal !== undefined && this.#failures.total(refusal) > this.#refused[refusal][0]) return 'reached';
     // A cache is full whenever writes are ahead of eviction. It is stuck only if the log gets no evictions.
     if (evicts) return isFull && (this.#isLogIdle || before === 'reached') ? 'reached' : 'ok';
     if (isFull) return 'reached';
-    const part = before === 'ok' ? NEAR_PART : CLEAR_PART;
-    return used >= max * part || max - used < (leftMin * NEAR_PART) / part ? 'near' : 'ok';
+    const fraction = before === 'ok' ? NEAR_FRACTION : CLEAR_FRACTION;
+    return used >= max * fraction || max - used < (leftMin * NEAR_FRACTION) / fraction ? 'near' : 'ok';
   }
 
   #register(name: string): void {
@@ -80,7 +80,7 @@ export class LimitWatch {
   }
 }
 
-function messageOf({ subject, remedy, unit, used, max }: Reading, state: State): string {
+function messageOf({ subject, remedy, unit, used, max }: LimitReading, state: State): string {
   if (state === 'reached') {
     const refused = { bytes: 'writes', keys: 'writes of new keys', connections: 'new clients' }[unit];
     return `${subject} is reached, and ${refused} are refused: ${remedy}`;

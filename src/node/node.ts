@@ -9,7 +9,7 @@ import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import { type ClusterSettings, clusterSettings } from '../config/cluster-settings.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { FOLLOWED_EVERY, GOODBYE_WAIT_MS, SLOW_OPERATION_MS, TRANSFER_BYTES_PER_SECOND } from '../model/limits.js';
+import { GOODBYE_WAIT_MS, SAMPLED_EVERY, SLOW_OPERATION_MS, TRANSFER_BYTES_PER_SECOND } from '../model/limits.js';
 import { RecordKind } from '../model/record.js';
 import { RELEASE } from '../model/release.js';
 import { formatAddress } from '../ports/address.js';
@@ -56,7 +56,7 @@ export class Node {
   readonly #options: NodeOptions;
   #config: NodeConfig;
   /** The cluster-wide settings of the current epoch. */
-  #agreed: ClusterSettings = clusterSettings([]);
+  #clusterSettings: ClusterSettings = clusterSettings([]);
   /** The limits in force, computed anew whenever `#config` or `#agreed` changes. */
   #limits: NodeConfig['limits'];
   /** The wall clock for expiry and for times shown to operators. */
@@ -196,19 +196,19 @@ export class Node {
     const { lamport, store } = this.#recovered();
     let hasStamps = false;
     let hasBegun = false;
-    const look = (): void => {
+    const check = (): void => {
       if (hasBegun || this.#phase !== 'running') return;
-      const room = store.admissionForClient(0, RecordKind.value);
-      hasBegun = room === 'disk-full' || (hasStamps && room !== 'busy');
+      const admission = store.admissionForClient(0, RecordKind.value);
+      hasBegun = admission === 'disk-full' || (hasStamps && admission !== 'busy');
       if (hasBegun) begin();
     };
     const poll = (): void => {
-      look();
+      check();
       if (!hasBegun && this.#phase === 'running') this.#options.timers.start(DISK_POLL_MS, poll);
     };
     lamport.extend(() => {
       hasStamps = true;
-      look();
+      check();
     });
     poll();
   }
@@ -409,7 +409,7 @@ export class Node {
     const self = topology.nodes.find((node) => node.uuid === this.uuid);
     if (self === undefined) throw new Error(`epoch ${topology.epoch} does not name this node`);
     this.#number = self.number;
-    this.#use(topology);
+    this.#applyTopology(topology);
     this.#closeRefusedPeers();
     components.store.configurePlacement(topology.partitions, topology.hashSeed);
     this.#cluster = joinCluster({
@@ -426,7 +426,7 @@ export class Node {
       operations,
       link: this.#linkContext(),
       onEpoch: (next) => this.#onEpoch(next),
-      onOtherStart: () => this.#closeRefusedPeers(),
+      onNewRun: () => this.#closeRefusedPeers(),
     });
     this.#setTransferRate();
     telemetry.log('info', 'cluster-ready', {
@@ -439,7 +439,7 @@ export class Node {
 
   #onEpoch(topology: WireTopology): void {
     const last = this.#topology;
-    this.#use(topology);
+    this.#applyTopology(topology);
     this.#closeRefusedPeers();
     this.#options.telemetry.log('info', 'epoch', {
       epoch: topology.epoch,
@@ -456,21 +456,21 @@ export class Node {
     this.#serving?.server.closeRefusedPeers();
   }
 
-  #use(topology: WireTopology): void {
+  #applyTopology(topology: WireTopology): void {
     this.#topology = topology;
     const agreed = clusterSettings(topology.settings);
-    this.#agreed = agreed;
+    this.#clusterSettings = agreed;
     this.#limits = this.#limitsInForce();
-    this.#options.onAgreed?.(agreed);
+    this.#options.onClusterSettings?.(agreed);
     const { operationLog } = this.#recovered();
-    operationLog.every = agreed.followedEvery ?? FOLLOWED_EVERY;
+    operationLog.sampleEvery = agreed.tracedEvery ?? SAMPLED_EVERY;
     operationLog.slowMs = agreed.slowOperationMs ?? SLOW_OPERATION_MS;
     this.#setTransferRate();
   }
 
   /** Cluster-wide settings override the configuration, and the processes of a server share its connections. */
   #limitsInForce(): NodeConfig['limits'] {
-    const { requestTimeoutMs, inflightMax, connectionsMax } = this.#agreed;
+    const { requestTimeoutMs, inflightMax, connectionsMax } = this.#clusterSettings;
     const configured = this.#config.limits;
     return {
       ...configured,
@@ -481,7 +481,7 @@ export class Node {
   }
 
   #setTransferRate(): void {
-    const bytesPerSecond = this.#agreed.transferBytesPerSecond ?? TRANSFER_BYTES_PER_SECOND;
+    const bytesPerSecond = this.#clusterSettings.transferBytesPerSecond ?? TRANSFER_BYTES_PER_SECOND;
     const transfers = this.#cluster?.transfers;
     if (transfers !== undefined) transfers.bytesPerSecond = bytesPerSecond || Number.MAX_SAFE_INTEGER;
   }

@@ -76,7 +76,7 @@ export interface NodeOptions extends NodePorts {
   /** Called when the cluster no longer lists this node; the callee drains it. By default the node drains itself. */
   readonly onDeparted?: (departure: Departure) => void;
   /** Called with the cluster-wide settings of each new epoch. The node applies the limits among them itself. */
-  readonly onAgreed?: (settings: ClusterSettings) => void;
+  readonly onClusterSettings?: (settings: ClusterSettings) => void;
   /** The key agreement for handshakes; default: the JavaScript implementation. */
   readonly keyAgreement?: KeyAgreement;
   /** The protocol versions that the node speaks; default: only that of this program. */

@@ -1,13 +1,13 @@
 import { readCounter, viewOf, writeCounter } from '@memdb/protocol';
 import { LamportClock } from '../model/lamport-clock.js';
-import { LOG_FILE_SHARE } from '../model/limits.js';
+import { LOG_FILE_MIN_DIVISOR } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
 import { FailureCounts } from '../replies/failure-counts.js';
 import { HeldReplies } from '../replies/held-replies.js';
 import { OperationLog } from '../replies/operation-log.js';
 import { Replies } from '../replies/replies.js';
 import { Store } from '../storage/store.js';
-import { type Identity, takeIdentity } from './identity.js';
+import { type Identity, loadIdentityForRun } from './identity.js';
 import { freeBytesOf } from './limit-readings.js';
 import type { NodeOptions } from './options.js';
 
@@ -43,20 +43,20 @@ export function recoverComponents(options: NodeOptions, turn: Turn, wiring: Reco
   const { storage, cluster } = options.config;
   const unsure = disk?.lock();
   if (unsure !== undefined) telemetry.log('warn', 'lock-unsure', { message: unsure });
-  const identity = takeIdentity(disk, random, options.part);
+  const identity = loadIdentityForRun(disk, random, options.part);
   const store = Store.open({
     disk,
     timers,
     clock,
     telemetry,
     ...storage,
-    fileBytesMin: storage.segmentBytes / LOG_FILE_SHARE,
+    fileBytesMin: storage.segmentBytes / LOG_FILE_MIN_DIVISOR,
     compression: storage.compression === 'on',
     partitions: cluster.partitions,
     hashSeed: 0,
     readLsn: wiring.readLsn,
     onDurable: wiring.onDurable,
-    onRoom: () => turn.wake(),
+    onCapacity: () => turn.wake(),
     onFatal,
   });
   registerBounds(options, store);

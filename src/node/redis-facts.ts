@@ -1,5 +1,5 @@
-import type { Facts, Fields } from '../redis/commands/command.js';
-import { SERVER_FACTS } from '../redis/endpoint/connection-state.js';
+import type { Fields, InfoSections } from '../redis/commands/command.js';
+import { SERVER_INFO } from '../redis/endpoint/connection-state.js';
 import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import type { NodeConfig, NodeOptions } from './options.js';
 import type { NodeState } from './status.js';
@@ -14,7 +14,7 @@ export interface FactSources {
 const DAY_SECONDS = 86_400;
 
 /** The sections of INFO, with the names that Redis tools expect. What MemDB does not measure is left out. */
-export function factsOf(sources: FactSources): Facts {
+export function factsOf(sources: FactSources): InfoSections {
   const { node, server, ports, limits } = sources;
   return {
     Server: () => serverFacts(sources),
@@ -27,8 +27,8 @@ export function factsOf(sources: FactSources): Facts {
     }),
     Persistence: () => ({ loading: node.ready() === undefined ? 0 : 1, aof_enabled: ports.disk === undefined ? 0 : 1 }),
     Stats: () => ({
-      total_connections_received: server.connectionsEver,
-      total_commands_processed: server.commandsEver,
+      total_connections_received: server.connectionsTotal,
+      total_commands_processed: server.commandsTotal,
       rejected_connections: server.connectionsRefused,
       evicted_keys: node.replication?.evictions ?? 0,
       keyspace_hits: server.lookups.hits,
@@ -56,7 +56,7 @@ export function settingsOf(sources: FactSources): Fields {
 function serverFacts({ node: { process }, server, ports }: FactSources): Fields {
   const seconds = process && Math.max(0, Math.round((ports.clock.wallMs() - process.startedAtMs) / 1000));
   return {
-    ...SERVER_FACTS,
+    ...SERVER_INFO,
     process_id: process?.pid ?? 0,
     tcp_port: server.port,
     uptime_in_seconds: seconds ?? 0,

@@ -1,9 +1,9 @@
 import type { Timer, Timers } from '../ports/timers.js';
 import { AddressWatch } from './address-watch.js';
-import { type Limited, readLimits } from './limit-readings.js';
+import { BlockedPurgeForecast } from './blocked-purge-forecast.js';
+import { type LimitedComponents, readLimits } from './limit-readings.js';
 import { LimitWatch } from './limit-watch.js';
 import type { NodeOptions } from './options.js';
-import { PurgeOutlook } from './purge-outlook.js';
 import type { NodeComponents } from './recovery.js';
 import type { NodeState } from './status.js';
 
@@ -13,9 +13,9 @@ const CHECK_MS = 1000;
 export class SelfChecks {
   readonly limits: LimitWatch;
   readonly address: AddressWatch;
-  readonly purges: PurgeOutlook;
+  readonly purges: BlockedPurgeForecast;
   readonly #node: NodeState;
-  readonly #limited: Limited;
+  readonly #limited: LimitedComponents;
   readonly #timers: Timers;
   #timer: Timer | undefined;
 
@@ -23,13 +23,13 @@ export class SelfChecks {
     node: NodeState,
     { timers, telemetry, disk, process, config }: NodeOptions,
     { store, failures }: NodeComponents,
-    ports: Pick<Limited, 'server' | 'redis' | 'connectionsMax'>,
+    ports: Pick<LimitedComponents, 'server' | 'redis' | 'connectionsMax'>,
   ) {
     const evicts = config.storage.eviction !== 'reject';
     this.#node = node;
     this.#limited = { ...ports, store, evicts, disk, process };
     this.limits = new LimitWatch(this.#limited, failures, telemetry);
-    this.purges = new PurgeOutlook(telemetry);
+    this.purges = new BlockedPurgeForecast(telemetry);
     this.address = new AddressWatch(node, telemetry);
     this.#timers = timers;
     this.#check();

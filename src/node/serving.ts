@@ -65,7 +65,8 @@ export function makeServer(node: NodeState, options: ServingOptions): Serving {
     replies,
     lamport,
     replication: () => admitted()?.replication,
-    topology: () => (node.topology === undefined ? undefined : admitted()?.membership.locate(node.topology)),
+    topology: () =>
+      node.topology === undefined ? undefined : admitted()?.membership.withCurrentAddresses(node.topology),
     limits,
     closing,
     status: () => nodeStatus(node),
@@ -93,7 +94,7 @@ export function makeServer(node: NodeState, options: ServingOptions): Serving {
     replica: () => admitted()?.replica,
     counters: () => cluster()?.replication.counters.replica,
     acceptor: () => admitted()?.replication.serial.acceptor,
-    audit: new AntiEntropyResponder(store, replies),
+    antiEntropy: new AntiEntropyResponder(store, replies),
     turn,
     purger: () => cluster()?.replication.purger,
     scanPages: () => cluster()?.replication.scanPages,

@@ -1,5 +1,5 @@
 import { siblingsOf, type WireTopology } from '@memdb/protocol';
-import { rowOf } from '../cluster/epochs/epoch-roles.js';
+import { preferenceListOf } from '../cluster/epochs/epoch-roles.js';
 import { MEMORY_BYTES_MAX, MEMORY_BYTES_MIN } from '../config/processes.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Store } from '../storage/store.js';
@@ -7,9 +7,9 @@ import type { NodeConfig } from './options.js';
 
 const STEP_MS = 1000;
 /** Each step lowers the memory limit to no less than this fraction, since compaction frees handed-over data late. */
-const FALLS_TO = 0.97;
+const DECAY_PER_STEP = 0.97;
 /** While the limit is being lowered step by step, it stays at most this factor above the memory in use. */
-const SPARE = 1.5;
+const HEADROOM_FACTOR = 1.5;
 
 export interface StorageShareOptions {
   readonly uuid: string;
@@ -41,7 +41,7 @@ export class StorageShare {
   update(): void {
     const { totals, store, timers } = this.#options;
     const share = this.#share();
-    const lagging = Math.min(this.#memoryBytes * FALLS_TO, store.accountedBytes * SPARE);
+    const lagging = Math.min(this.#memoryBytes * DECAY_PER_STEP, store.accountedBytes * HEADROOM_FACTOR);
     this.#memoryBytes = Math.min(MEMORY_BYTES_MAX, Math.max(totals.memoryBytesMax * share, MEMORY_BYTES_MIN, lagging));
     store.bounds.memoryBytesMax = Math.min(totals.memoryBytesMax, Math.floor(this.#memoryBytes));
     store.bounds.entriesMax = Math.ceil(totals.entriesMax * share);
@@ -64,7 +64,7 @@ export class StorageShare {
     const all = new Set(own);
     for (const { owners, replicas } of [topology, topology.pending ?? topology]) {
       for (let partition = 0; partition < topology.partitions; partition++) {
-        const row = rowOf(owners, replicas, partition);
+        const row = preferenceListOf(owners, replicas, partition);
         if (row.includes(self)) own.add(partition);
         if (row.some((replica) => siblings.has(replica))) all.add(partition);
       }

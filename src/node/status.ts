@@ -1,5 +1,5 @@
 import type { LimitReport, NodeFormats, PurgeBlock, WireTopology } from '@memdb/protocol';
-import { rowOf } from '../cluster/epochs/epoch-roles.js';
+import { preferenceListOf } from '../cluster/epochs/epoch-roles.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
@@ -99,7 +99,7 @@ export function registerGauges(node: NodeState, telemetry: Telemetry): void {
     'Serial keys without a value that wait for their purge.',
     () => store.serial.tombstones,
   );
-  telemetry.gauge('expired_keys', 'Values past their deadline that still take memory.', () => store.expired.count);
+  telemetry.gauge('expired_keys', 'Expired values that still take memory.', () => store.expired.count);
   telemetry.gauge('accounted_bytes', 'Memory that max_memory counts.', () => store.stats().accountedBytes);
   const records = 'Bytes of records, in memory and in the log alike: live ones, and dead ones that compaction frees.';
   telemetry.gauge('record_bytes', records, () => store.stats().liveBytes, { use: 'live' });
@@ -108,7 +108,7 @@ export function registerGauges(node: NodeState, telemetry: Telemetry): void {
   telemetry.gauge('segment_bytes', 'Memory set aside for segments, used or not.', () => store.stats().segmentBytes);
   telemetry.gauge('log_disk_bytes', 'Bytes of log files.', () => store.stats().logBytesOnDisk);
   telemetry.gauge('log_lsn', 'LSN of the newest record.', () => store.lastLsn);
-  telemetry.gauge('log_durable_lsn', 'LSN up to which replies may speak.', () => store.durableLsn);
+  telemetry.gauge('log_durable_lsn', 'LSN up to which the log is durable.', () => store.durableLsn);
   telemetry.gauge('pending_requests', 'Requests of clients not answered yet.', () => node.replication?.pending ?? 0);
   telemetry.gauge('members_reachable', 'Members that answer, this node included.', () => {
     return reachableOf(node).length;
@@ -116,9 +116,13 @@ export function registerGauges(node: NodeState, telemetry: Telemetry): void {
   telemetry.gauge('members_unreachable', 'Members of the cluster that do not answer this node.', () => {
     return (node.topology?.nodes.length ?? 0) - reachableOf(node).length;
   });
-  telemetry.gauge('partitions_without_quorum', 'Partitions of whose owners this node reaches no majority.', () => {
-    return node.topology === undefined ? 0 : withoutQuorum(node.topology, new Set(reachableOf(node)));
-  });
+  telemetry.gauge(
+    'partitions_without_quorum',
+    'Partitions for which this node reaches no majority of replicas.',
+    () => {
+      return node.topology === undefined ? 0 : withoutQuorum(node.topology, new Set(reachableOf(node)));
+    },
+  );
   telemetry.gauge('epochs_behind', 'Epochs that others know to be in force and this node has not entered.', () => {
     const own = node.topology?.epoch;
     if (own === undefined) return 0;
@@ -140,7 +144,8 @@ function withoutQuorum({ partitions, replicas, owners }: WireTopology, reachable
   const majority = Math.floor(replicas / 2) + 1;
   let count = 0;
   for (let partition = 0; partition < partitions; partition++) {
-    if (rowOf(owners, replicas, partition).filter((replica) => reachable.has(replica)).length < majority) count++;
+    if (preferenceListOf(owners, replicas, partition).filter((replica) => reachable.has(replica)).length < majority)
+      count++;
   }
   return count;
 }

@@ -65,7 +65,7 @@ export function startChildNode(options: ChildNodeOptions): ChildNode {
 
 /** One of the processes of a server. */
 export interface ChildServer {
-  readonly line: IpcChannel;
+  readonly channel: IpcChannel;
   /** Resolves, with a text for people, when the process has ended and its log is read. */
   readonly ended: Promise<string>;
   readonly signal: (name: 'SIGTERM' | 'SIGKILL') => void;
@@ -74,7 +74,7 @@ export interface ChildServer {
 /** Starts a process for a supervisor, in a process group of its own too. `onLine` gets its log line by line. */
 export function startChildServer(
   environment: Readonly<Record<string, string | undefined>>,
-  onLine: (line: string) => void,
+  onLine: (channel: string) => void,
 ): ChildServer {
   const child = spawn(process.execPath, [...process.execArgv, program, 'server', '--supervised'], {
     // Only the supervisor notifies systemd that the service is ready.
@@ -88,5 +88,5 @@ export function startChildServer(
     child.on('error', (error) => resolve(error.message));
     child.once('close', (code, signal) => resolve(signal ?? `exit code ${code}`));
   });
-  return { line: child, ended, signal: (name) => void child.kill(name) };
+  return { channel: child, ended, signal: (name) => void child.kill(name) };
 }

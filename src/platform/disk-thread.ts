@@ -20,7 +20,7 @@ export class DiskThread {
   #waiting: Waiting[] = [];
   #worker: WorkerThread<DiskRequest> | undefined;
 
-  ask(request: DiskRequest, done: Done): void {
+  send(request: DiskRequest, done: Done): void {
     this.#worker ??= this.#start();
     this.#worker.keepAlive(true);
     this.#worker.post(request);

@@ -11,9 +11,9 @@ const HEAP_MEGABYTES = 128;
  * After an answer, the main thread waits briefly for the script's next query, and keeps that up for a while. With one
  * answer per event-loop turn, a script with a thousand commands would run out of time on a busy node.
  */
-const [NEXT_QUESTION_MS, ANSWERING_MS] = [0.1, 2];
+const [NEXT_QUERY_WAIT_MS, ANSWERING_MS] = [0.1, 2];
 /** Indexes of `ThreadData.counts`. */
-const [ASKED, ANSWERED] = [0, 1];
+const [QUERIED, ANSWERED] = [0, 1];
 
 interface ThreadData {
   readonly lua: Uint8Array;
@@ -23,14 +23,12 @@ interface ThreadData {
   readonly counts: Int32Array;
 }
 
-export function systemLua<Request, Reply, Question, Answer>(): LuaPort<Request, Reply, Question, Answer> {
+export function systemLua<Request, Reply, Query, Answer>(): LuaPort<Request, Reply, Query, Answer> {
   return { read: readLua, startThread };
 }
 
 /** Starts the thread that runs slow scripts. It does not keep the process alive. */
-function startThread<Request, Reply, Question, Answer>(
-  events: LuaThreadEvents<Reply, Question, Answer>,
-): Thread<Request> {
+function startThread<Request, Reply, Query, Answer>(events: LuaThreadEvents<Reply, Query, Answer>): Thread<Request> {
   const { port1: port, port2 } = new MessageChannel();
   const counts = new Int32Array(new SharedArrayBuffer(8));
   const thread = startWorkerThread<Request, Reply>(new URL('../script-thread-main.js', import.meta.url), events, {
@@ -44,15 +42,15 @@ function startThread<Request, Reply, Question, Answer>(
     port.close();
     void thread.end();
   };
-  const answer = (first: Question): void => {
+  const answer = (first: Query): void => {
     if (hasEnded) return;
     const untilMs = performance.now() + ANSWERING_MS;
     try {
-      for (let next: { message: Question } | undefined = { message: first }; next; next = receiveMessageOnPort(port)) {
-        port.postMessage(events.onQuestion(next.message));
+      for (let next: { message: Query } | undefined = { message: first }; next; next = receiveMessageOnPort(port)) {
+        port.postMessage(events.onQuery(next.message));
         const answered = announce(counts, ANSWERED);
         if (performance.now() > untilMs) return;
-        Atomics.wait(counts, ASKED, answered, NEXT_QUESTION_MS);
+        Atomics.wait(counts, QUERIED, answered, NEXT_QUERY_WAIT_MS);
       }
     } catch (error) {
       end();
@@ -60,7 +58,7 @@ function startThread<Request, Reply, Question, Answer>(
     }
   };
   // Deferred: otherwise the port would deliver one query after another and starve the event loop.
-  port.on('message', (question: Question) => setImmediate(answer, question)).unref();
+  port.on('message', (query: Query) => setImmediate(answer, query)).unref();
   return { post: thread.post, end };
 }
 
@@ -68,17 +66,17 @@ function startThread<Request, Reply, Question, Answer>(
  * Runs in the thread. `begin` gets Lua's WebAssembly and a function that queries the main thread, and returns the
  * function that answers each request.
  */
-export function answerNode<Request, Reply, Question, Answer>(
-  begin: (lua: Uint8Array, ask: (question: Question) => Answer) => (request: Request) => Reply,
+export function serveScriptRequests<Request, Reply, Query, Answer>(
+  begin: (lua: Uint8Array, queryMainThread: (query: Query) => Answer) => (request: Request) => Reply,
 ): void {
   const { lua, port, counts } = workerData as ThreadData;
-  const ask = (question: Question): Answer => {
-    port.postMessage(question);
-    const before = (announce(counts, ASKED) - 1) | 0;
+  const queryMainThread = (query: Query): Answer => {
+    port.postMessage(query);
+    const before = (announce(counts, QUERIED) - 1) | 0;
     while (Atomics.load(counts, ANSWERED) === before) Atomics.wait(counts, ANSWERED, before);
     return receiveMessageOnPort(port)?.message;
   };
-  answerRequests(begin(lua, ask));
+  answerRequests(begin(lua, queryMainThread));
 }
 
 /** Counts a message, and wakes the thread that waits for it. Returns the new count. */

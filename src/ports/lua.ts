@@ -1,15 +1,15 @@
 import type { Thread, ThreadEvents } from './thread.js';
 
 /** The Lua interpreter, and a thread to run it in. Both are loaded on demand. */
-export interface LuaPort<Request, Reply, Question, Answer> {
+export interface LuaPort<Request, Reply, Query, Answer> {
   /** Lua 5.1 as a WebAssembly module that exports a `Meter`. */
   read(): Uint8Array;
-  startThread(events: LuaThreadEvents<Reply, Question, Answer>): Thread<Request>;
+  startThread(events: LuaThreadEvents<Reply, Query, Answer>): Thread<Request>;
 }
 
-export interface LuaThreadEvents<Reply, Question, Answer> extends ThreadEvents<Reply> {
+export interface LuaThreadEvents<Reply, Query, Answer> extends ThreadEvents<Reply> {
   /** Answers a query that the thread makes during a request, and blocks on. If this throws, the thread fails. */
-  readonly onQuestion: (question: Question) => Answer;
+  readonly onQuery: (query: Query) => Answer;
 }
 
 /** Counts the steps of a WebAssembly module, which traps as soon as it has taken more than it was allowed. */

@@ -43,10 +43,10 @@ export interface Connection {
   readonly remote: Address;
   /**
    * Sends `bytes[start, end)`. Returns true if the buffer may be reused at once. Returns false if the connection
-   * retains it; the caller must then not change it until `onLeft` is called. `onLeft` is called at most once, possibly
+   * retains it; the caller must then not change it until `onSent` is called. `onSent` is called at most once, possibly
    * also after true, and possibly never. On a closed connection this does nothing and returns true.
    */
-  write(bytes: Uint8Array, start: number, end: number, onLeft?: () => void): boolean;
+  write(bytes: Uint8Array, start: number, end: number, onSent?: () => void): boolean;
   /** Bytes accepted by `write` that the kernel has not taken yet. */
   retainedBytes(): number;
   /** Total bytes that the kernel has taken. It also grows while a large write is only partly sent. */

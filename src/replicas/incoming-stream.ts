@@ -25,7 +25,7 @@ import type { Store } from '../storage/store.js';
 
 const TWO_32 = 4294967296;
 /** Most traced records that are awaited at once; one record in 64 is traced. */
-const FOLLOWED_MAX = 64;
+const TRACED_MAX = 64;
 
 /** A refused record, by its LSN at the sender, and the stamp of the newer version that is held here. */
 interface Refusal {
@@ -52,7 +52,7 @@ export class IncomingStream {
   readonly #needsSync: boolean[] = [];
   readonly #refusals: Refusal[] = [];
   /** Traced records that were announced and have not arrived yet. */
-  #followed: { readonly trace: WireTrace; readonly arrivedMs: number; readonly traces: Traces }[] = [];
+  #traced: { readonly trace: WireTrace; readonly arrivedMs: number; readonly traces: Traces }[] = [];
   #streamId = 0;
   #refusedStreamId = -1;
   #lastLsn = 0;
@@ -79,7 +79,7 @@ export class IncomingStream {
     this.#lastLsn = runLastLsn(view, body);
     const stored = this.#ingest(bytes, view, body, end);
     if (!stored || this.#refusals.length > STREAM_REFUSALS_HELD_MAX) {
-      this.#refuse(streamId, 'overloaded', 'no room in the log of this node');
+      this.#refuse(streamId, 'overloaded', 'no free space in the log of this node');
       return;
     }
     this.#ownLsns.push(this.#store.lastLsn);
@@ -87,26 +87,26 @@ export class IncomingStream {
     const needsSync = this.#store.hasIngestedSerial && this.#store.durability === 'interval';
     this.#needsSync.push(needsSync);
     if (needsSync) this.#store.syncNow(this.#onSynced);
-    if (this.#followed.length !== 0) this.#onFollowed();
+    if (this.#traced.length !== 0) this.#onTracedArrived();
     if (this.#store.lastLsn <= this.#store.durableLsn) this.onDurable(this.#store.durableLsn);
   }
 
   /** Registers a trace for the record whose LSN in the sender's log is `trace.place`. */
-  follow(trace: WireTrace, arrivedMs: number, traces: Traces): void {
+  traceRecord(trace: WireTrace, arrivedMs: number, traces: Traces): void {
     if (trace.place <= this.#lastLsn) {
       traces.awaitDurable(trace, arrivedMs);
       return;
     }
-    if (this.#followed.length === FOLLOWED_MAX) this.#followed.shift();
-    this.#followed.push({ trace, arrivedMs, traces });
+    if (this.#traced.length === TRACED_MAX) this.#traced.shift();
+    this.#traced.push({ trace, arrivedMs, traces });
   }
 
-  #onFollowed(): void {
+  #onTracedArrived(): void {
     const lastLsn = this.#lastLsn;
-    for (const { trace, arrivedMs, traces } of this.#followed) {
+    for (const { trace, arrivedMs, traces } of this.#traced) {
       if (trace.place <= lastLsn) traces.awaitDurable(trace, arrivedMs);
     }
-    this.#followed = this.#followed.filter(({ trace }) => trace.place > lastLsn);
+    this.#traced = this.#traced.filter(({ trace }) => trace.place > lastLsn);
   }
 
   /** False when the store is full. */

@@ -33,7 +33,7 @@ type StreamState =
   | { readonly kind: 'refused'; readonly timer: Timer };
 
 /** Why gathering stopped: the frame is full, the log has ended, or a record may not be sent yet. */
-type Found = 'more' | 'end' | 'held';
+type GatherResult = 'more' | 'end' | 'held';
 
 /** Wait before a stream that was refused starts again. */
 const REFUSED_RETRY_MS = 100;
@@ -44,7 +44,7 @@ export interface OutgoingStreamOptions {
   /** The LSN up to which the peer had acknowledged everything, as saved in the log. */
   readonly cursor: number;
   /** Whether a record in the log is one that this node coordinated for the peer. */
-  readonly concerns: (bytes: Uint8Array, view: DataView, cursor: LogCursor) => boolean;
+  readonly isForPeer: (bytes: Uint8Array, view: DataView, cursor: LogCursor) => boolean;
   /** The peer holds a version newer than the record with this LSN. Called before `onProgress` of the same frame. */
   readonly onRefused: (peer: number, lsn: number, held: WireStamp, serial: boolean) => void;
   readonly onProgress: () => void;
@@ -173,8 +173,8 @@ export class OutgoingStream {
    * A record that this node coordinated, and lost in a crash, came back from a peer and was appended. The other peers
    * may lack it too, so the stream catches up from the log.
    */
-  onReturned(): void {
-    if (this.#state.kind === 'live') this.#fallBehind();
+  onOwnWritesRecovered(): void {
+    if (this.#state.kind === 'live') this.#switchToCatchUp();
   }
 
   /** End of turn: sends what may be sent now. */
@@ -284,10 +284,10 @@ export class OutgoingStream {
     this.#runLastLsns.splice(0, sent);
     this.#runSyncLsns.splice(0, sent);
     // A peer that does not keep up is caught up from the log, which keeps the queue bounded.
-    if (this.#queuedBytes > STREAM_WINDOW_BYTES) this.#fallBehind();
+    if (this.#queuedBytes > STREAM_WINDOW_BYTES) this.#switchToCatchUp();
   }
 
-  #fallBehind(): void {
+  #switchToCatchUp(): void {
     this.#dropQueued();
     this.#state = { kind: 'catching-up', cursor: this.#options.store.logCursor(this.#sentLsn) };
   }
@@ -295,26 +295,26 @@ export class OutgoingStream {
   #flushCatchUp(cursor: LogCursor): void {
     const link = this.#link;
     if (link === undefined) return;
-    let found: Found = 'more';
+    let found: GatherResult = 'more';
     while (found === 'more' && this.#unacknowledgedBytes < this.#windowBytes) found = this.#sendGathered(link, cursor);
     // The cursor reached the end of the log in this turn, so the next record appended is the first live one.
     if (found === 'end') this.#state = { kind: 'live' };
   }
 
   /** Gathers records for the peer into one frame, with checksums as if they began at offset 0 of generation 0. */
-  #sendGathered(link: PeerLink, cursor: LogCursor): Found {
+  #sendGathered(link: PeerLink, cursor: LogCursor): GatherResult {
     const { syncedLsn } = this.#options.store;
     let frame = -1;
     let bytes = 0;
     let lastLsn = 0;
-    let found: Found = 'more';
+    let found: GatherResult = 'more';
     while (bytes < STREAM_RUN_BYTES_MAX) {
       if (!cursor.next()) {
         found = 'end';
         break;
       }
       const segment = cursor.segment;
-      if (!this.#options.concerns(segment.bytes, segment.view, cursor)) continue;
+      if (!this.#options.isForPeer(segment.bytes, segment.view, cursor)) continue;
       if (cursor.kind === RecordKind.counterEntry && cursor.lsn > syncedLsn) {
         // This node's own entry waits until it is synced.
         cursor.stepBack();

@@ -1,5 +1,5 @@
 import { BodyReader, BodyWriter, readCounter, viewOf, type WireTopology } from '@memdb/protocol';
-import { rowOf } from '../cluster/epochs/epoch-roles.js';
+import { preferenceListOf } from '../cluster/epochs/epoch-roles.js';
 import type { Store } from '../storage/store.js';
 
 /** The name of the meta record in which `OwnedSince` is saved. Each entry is u32 partition, u16 node, u64 LSN. */
@@ -81,7 +81,8 @@ export class OwnedSince {
 
 /** The current and next replicas of a partition. */
 function replicasIn({ owners, replicas, pending }: WireTopology, partition: number): Set<number> {
-  const nodes = new Set(rowOf(owners, replicas, partition));
-  if (pending !== undefined) for (const node of rowOf(pending.owners, pending.replicas, partition)) nodes.add(node);
+  const nodes = new Set(preferenceListOf(owners, replicas, partition));
+  if (pending !== undefined)
+    for (const node of preferenceListOf(pending.owners, pending.replicas, partition)) nodes.add(node);
   return nodes;
 }

@@ -26,7 +26,7 @@ export class PendingWrites {
   /** Bit per position in the replica set: that replica refused this stamp as superseded. */
   #refused: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
   /** The highest Lamport counter among the newer versions that replicas reported when refusing. */
-  #above: Float64Array = new Float64Array(INITIAL_CAPACITY);
+  #supersedingCounter: Float64Array = new Float64Array(INITIAL_CAPACITY);
   /** 1: the first serial round of the key may adopt this write under an earlier stamp. */
   #mayBeAdopted: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
   /** Where the record is stored in the log, in case it needs a new stamp. */
@@ -55,7 +55,7 @@ export class PendingWrites {
     this.#correlation[slot] = request.correlation;
     this.#opcode[slot] = request.opcode;
     this.#refused[slot] = 0;
-    this.#above[slot] = 0;
+    this.#supersedingCounter[slot] = 0;
     this.#mayBeAdopted[slot] = 0;
     this.#segment[slot] = record.segment;
     this.#offset[slot] = record.offset;
@@ -105,8 +105,8 @@ export class PendingWrites {
   hash(slot: number): number {
     return this.#hash[slot];
   }
-  above(slot: number): number {
-    return this.#above[slot];
+  supersedingCounter(slot: number): number {
+    return this.#supersedingCounter[slot];
   }
   mayBeAdopted(slot: number): boolean {
     return this.#mayBeAdopted[slot] === 1;
@@ -118,7 +118,7 @@ export class PendingWrites {
   /** Records that a replica refused the write because it holds a newer version with this Lamport counter. */
   refuse(slot: number, memberIndex: number, counter: number): void {
     this.#refused[slot] |= 1 << memberIndex;
-    if (counter > this.#above[slot]) this.#above[slot] = counter;
+    if (counter > this.#supersedingCounter[slot]) this.#supersedingCounter[slot] = counter;
   }
   /** The slots of the writes that are not answered, in order. Not hot. */
   unanswered(): number[] {
@@ -147,7 +147,7 @@ export class PendingWrites {
   answer(slot: number): void {
     if (this.#target[slot] === undefined) return;
     this.#target[slot] = undefined;
-    this.#load.take(this.#bytes[slot]);
+    this.#load.remove(this.#bytes[slot]);
   }
   pop(): void {
     this.answer(this.#head);
@@ -180,7 +180,7 @@ export class PendingWrites {
   }
 
   /** Whether the write in this slot is to that key. */
-  isTo({ hash, view, keyStart, keyLength }: KeyValue, slot: number): boolean {
+  isWriteTo({ hash, view, keyStart, keyLength }: KeyValue, slot: number): boolean {
     const segment = this.#segment[slot];
     if (this.#hash[slot] !== hash || segment === undefined) return false;
     const offset = this.#offset[slot];
@@ -193,7 +193,7 @@ export class PendingWrites {
     for (let index = this.#size - 1; index >= 0; index--) {
       const slot = this.slotAt(index);
       if (this.#lsn[slot] <= lsn) return 0;
-      if (this.isTo(key, slot)) return this.#lsn[slot];
+      if (this.isWriteTo(key, slot)) return this.#lsn[slot];
     }
     return 0;
   }
@@ -214,7 +214,7 @@ export class PendingWrites {
     this.#hash = moved(this.#hash, new Uint32Array(capacity));
     this.#offset = moved(this.#offset, new Uint32Array(capacity));
     this.#bytes = moved(this.#bytes, new Uint32Array(capacity));
-    this.#above = moved(this.#above, new Float64Array(capacity));
+    this.#supersedingCounter = moved(this.#supersedingCounter, new Float64Array(capacity));
     this.#refused = moved(this.#refused, new Uint32Array(capacity));
     this.#mayBeAdopted = moved(this.#mayBeAdopted, new Uint8Array(capacity));
     const targets: (ReplyTarget | undefined)[] = new Array(capacity).fill(undefined);

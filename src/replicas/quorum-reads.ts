@@ -24,20 +24,20 @@ export class QuorumRead extends QuorumRequest {
   consistency = 0;
   partition = 0;
   deadlineMs = 0;
-  askedMs = 0;
+  requestedMs = 0;
   /** A quorum has answered, and read repair of the replicas that lack the result has begun. */
-  writesBack = false;
+  isRepairing = false;
   /** Replicas that durably hold the merged result. */
   holders = 0;
   /** Replicas that were sent a read repair. */
-  given = 0;
+  repairSent = 0;
   /** This node's own answer waits until its log is durable up to here; 0: it does not wait. */
   awaitedLsn = 0;
   /** The error for the client when too few replicas answer. */
   refusal: ReplyError = READ_UNAVAILABLE;
 
   /** Whether all replicas are asked at once, and not just a quorum. */
-  get asksAll(): boolean {
+  get queriesAll(): boolean {
     return false;
   }
 
@@ -46,19 +46,19 @@ export class QuorumRead extends QuorumRequest {
   }
 
   override get done(): number {
-    return this.writesBack ? this.holders : this.answered;
+    return this.isRepairing ? this.holders : this.answered;
   }
 
   override postpone(at: number): void {
     super.postpone(at);
-    this.given &= ~(1 << at);
+    this.repairSent &= ~(1 << at);
   }
 
   override clear(): void {
     super.clear();
-    this.writesBack = false;
+    this.isRepairing = false;
     this.holders = 0;
-    this.given = 0;
+    this.repairSent = 0;
     this.awaitedLsn = 0;
     this.refusal = READ_UNAVAILABLE;
   }
@@ -82,10 +82,10 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   }
 
   /** Sends the read request over the link. */
-  protected abstract ask(read: R, link: PeerLink): void;
+  protected abstract query(read: R, link: PeerLink): void;
 
   /** Counts this node's own answer, at once or later. */
-  protected abstract askSelf(read: R): void;
+  protected abstract querySelf(read: R): void;
 
   /** Merges what a replica answered: the body is `bytes[start, end)`. Throws `ProtocolError` when it is malformed. */
   protected abstract merge(read: R, at: number, bytes: Uint8Array, view: DataView, start: number, end: number): void;
@@ -94,14 +94,14 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   protected abstract finish(read: R): void;
 
   /** Sends a read repair to another replica. */
-  protected give(_read: R, _link: PeerLink, _at: number): void {}
+  protected sendRepair(_read: R, _link: PeerLink, _at: number): void {}
 
   /** Applies the read repair to this node's store. */
-  protected giveSelf(_read: R): void {}
+  protected repairSelf(_read: R): void {}
 
   /** The log is durable up to the LSN that `read` waited for. */
   protected onOwnDurable(read: R): void {
-    this.askSelf(read);
+    this.querySelf(read);
   }
 
   /** Further replicas were asked, because the first ones have not answered. */
@@ -113,20 +113,20 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   }
 
   /** Whether the answers suffice. */
-  protected hasHeardEnough(read: R): boolean {
-    return read.isEnough(read.answered);
+  protected hasEnoughAnswers(read: R): boolean {
+    return read.isQuorum(read.answered);
   }
 
   /**
    * The replicas that are worth waiting for. By default all, since one that is down may be back before the deadline.
    */
   protected awaitable({ set }: R): number {
-    return set.currentMask | set.next;
+    return set.currentMask | set.nextMask;
   }
 
   /** Reads that are not answered yet. */
   get pending(): number {
-    return this.asking;
+    return this.inFlightCount;
   }
 
   /** Queries the replicas of the current epoch. Earlier answers do not count. */
@@ -136,25 +136,25 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     const { members, selfIndex } = set;
     read.set = set;
     read.quorum = read.quorumOf(set);
-    read.askedMs = turn.nowMs;
+    read.requestedMs = turn.nowMs;
     this.begin(read);
     const alive = this.reachable(set);
-    if (!read.isEnough(alive)) {
+    if (!read.isQuorum(alive)) {
       this.fail(read, unavailable(alive, read.quorum, set));
       return;
     }
-    if (selfIndex !== -1) read.asked |= 1 << selfIndex;
+    if (selfIndex !== -1) read.queried |= 1 << selfIndex;
     const preference = sets.preference(read.partition);
-    for (let place = 0; place < preference.length && this.#asksMore(read); place++) {
+    for (let place = 0; place < preference.length && this.#needsMoreReplicas(read); place++) {
       const at = members.indexOf(preference[place]);
-      if ((alive & (1 << at)) !== 0) this.#ask(read, at);
+      if ((alive & (1 << at)) !== 0) this.#queryReplica(read, at);
     }
     // Then the next replicas of a pending reconfiguration.
-    for (let at = 0; at < members.length && this.#asksMore(read); at++) {
-      if ((alive & (1 << at)) !== 0) this.#ask(read, at);
+    for (let at = 0; at < members.length && this.#needsMoreReplicas(read); at++) {
+      if ((alive & (1 << at)) !== 0) this.#queryReplica(read, at);
     }
     // Last, because this answer may complete the read.
-    if (selfIndex !== -1) this.askSelf(read);
+    if (selfIndex !== -1) this.querySelf(read);
   }
 
   /** Restarts all reads in the new epoch. */
@@ -164,7 +164,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
 
   /** Handles a replica's reply. Throws `ProtocolError` when it is malformed. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    const read = this.heard(link, view, start, end);
+    const read = this.matchReply(link, view, start, end);
     if (read === undefined) return;
     const at = read.set.members.indexOf(link.number);
     if ((read.answered & (1 << at)) !== 0) return;
@@ -174,9 +174,9 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   }
 
   /** Handles a replica's acknowledgement that a read repair is durable. */
-  onGiven(link: PeerLink, view: DataView, start: number, end: number): void {
-    const read = this.heard(link, view, start, end);
-    if (read?.writesBack !== true) return;
+  onRepaired(link: PeerLink, view: DataView, start: number, end: number): void {
+    const read = this.matchReply(link, view, start, end);
+    if (read?.isRepairing !== true) return;
     read.holders |= 1 << read.set.members.indexOf(link.number);
     read.target?.trace?.mark(`written back to node ${link.number}`);
     this.advance(read);
@@ -198,7 +198,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   sweep(nowMs: number): void {
     for (const read of this.all()) {
       if (read.deadlineMs <= nowMs || read.target?.closed === true) this.expire(read);
-      else if (nowMs - read.askedMs > READ_HEDGE_MS) this.#askMore(read);
+      else if (nowMs - read.requestedMs > READ_HEDGE_MS) this.#queryRemaining(read);
     }
   }
 
@@ -210,13 +210,13 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
 
   /** Begins read repair once enough replicas have answered, and finishes once enough hold the result. */
   protected advance(read: R): void {
-    if (!read.writesBack) {
-      if (!this.hasHeardEnough(read)) return;
-      read.writesBack = true;
+    if (!read.isRepairing) {
+      if (!this.hasEnoughAnswers(read)) return;
+      read.isRepairing = true;
       read.target?.trace?.mark('quorum');
-      if (!read.isEnough(read.holders)) this.readRepair(read, read.answered);
+      if (!read.isQuorum(read.holders)) this.readRepair(read, read.answered);
     }
-    if (read.id !== 0 && read.isEnough(read.holders)) this.finish(read);
+    if (read.id !== 0 && read.isQuorum(read.holders)) this.finish(read);
   }
 
   /** Sends the result to those of `replicas` (a bit mask) that lack it. */
@@ -224,28 +224,28 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     const { id, set } = read;
     for (let at = 0; at < set.members.length && read.id === id; at++) {
       const bit = 1 << at;
-      if ((replicas & bit) === 0 || ((read.holders | read.given) & bit) !== 0) continue;
+      if ((replicas & bit) === 0 || ((read.holders | read.repairSent) & bit) !== 0) continue;
       if (at === set.selfIndex) {
-        read.given |= bit;
-        this.giveSelf(read);
+        read.repairSent |= bit;
+        this.repairSelf(read);
         continue;
       }
       const link = this.#options.links[set.members[at]];
       if (link?.isUp !== true) continue;
-      read.asked |= bit;
-      read.given |= bit;
-      this.give(read, link, at);
+      read.queried |= bit;
+      read.repairSent |= bit;
+      this.sendRepair(read, link, at);
     }
   }
 
   /** Gives up on a replica, and queries others instead. */
-  protected override lose(read: R, at: number): void {
+  protected override onReplicaFailed(read: R, at: number): void {
     const { id } = read;
     read.failed |= 1 << at;
-    this.#askMore(read);
+    this.#queryRemaining(read);
     if (read.id !== id) return;
     const possible = this.awaitable(read) & ~(read.failed & ~read.done);
-    if (!read.isEnough(possible)) this.fail(read, read.refusal);
+    if (!read.isQuorum(possible)) this.fail(read, read.refusal);
   }
 
   protected fail(read: R, error: ReplyError): void {
@@ -266,28 +266,28 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     return Math.max(1, Math.ceil(read.deadlineMs - this.#options.turn.nowMs));
   }
 
-  #asksMore(read: R): boolean {
-    return read.asksAll || !read.isEnough(read.asked);
+  #needsMoreReplicas(read: R): boolean {
+    return read.queriesAll || !read.isQuorum(read.queried);
   }
 
-  #ask(read: R, at: number): boolean {
+  #queryReplica(read: R, at: number): boolean {
     const member = read.set.members[at];
     const link = this.#options.links[member];
-    if (link?.isUp !== true || (read.asked & (1 << at)) !== 0) return false;
-    read.asked |= 1 << at;
-    this.ask(read, link);
+    if (link?.isUp !== true || (read.queried & (1 << at)) !== 0) return false;
+    read.queried |= 1 << at;
+    this.query(read, link);
     const trace = read.target?.trace;
-    if (trace !== undefined) this.#options.traces.tell(member, trace, TraceAbout.readVersion, 0);
+    if (trace !== undefined) this.#options.traces.propagate(member, trace, TraceAbout.readVersion, 0);
     return true;
   }
 
   /** Sends the read, or the read repair, to all remaining replicas. */
-  #askMore(read: R): void {
+  #queryRemaining(read: R): void {
     const { members } = read.set;
-    if (read.writesBack) this.readRepair(read, (1 << members.length) - 1);
+    if (read.isRepairing) this.readRepair(read, (1 << members.length) - 1);
     else {
       let asked = false;
-      for (let at = 0; at < members.length; at++) asked = this.#ask(read, at) || asked;
+      for (let at = 0; at < members.length; at++) asked = this.#queryReplica(read, at) || asked;
       if (asked) this.onHedged();
     }
     if (read.id !== 0) this.advance(read);

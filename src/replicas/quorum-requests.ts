@@ -1,8 +1,8 @@
 import { Flag, FRAME_HEADER_BYTES, frameCorrelation, frameEpoch, frameFlags } from '@memdb/protocol';
-import { isEnough, type Quorum } from '../cluster/epochs/quorum.js';
+import { isQuorum, type Quorum } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { REPAIR_SLOT } from '../cluster/rebalance/peer-asks.js';
+import { REPAIR_SLOT } from '../cluster/rebalance/outgoing-requests.js';
 
 const NO_REPLICAS: ReplicaSet = {
   index: 0,
@@ -10,11 +10,11 @@ const NO_REPLICAS: ReplicaSet = {
   selfIndex: -1,
   coordinates: false,
   currentMask: 0,
-  next: 0,
+  nextMask: 0,
   majority: 0,
   nextMajority: 0,
 };
-const NO_QUORUM: Quorum = { replicas: 0, next: 0 };
+const NO_QUORUM: Quorum = { current: 0, next: 0 };
 
 /**
  * A request to the replicas of a key or partition, with the replicas that were asked and that have answered. `at` is a
@@ -26,14 +26,14 @@ export class QuorumRequest {
   set: ReplicaSet = NO_REPLICAS;
   /** How many answers it needs. */
   quorum: Quorum = NO_QUORUM;
-  asked = 0;
+  queried = 0;
   answered = 0;
   /** Replicas that refused, or were lost. A late answer from them still counts. */
   failed = 0;
 
   /** Resets the request to unsent. */
   clear(): void {
-    this.asked = 0;
+    this.queried = 0;
     this.answered = 0;
     this.failed = 0;
   }
@@ -45,14 +45,14 @@ export class QuorumRequest {
 
   /** Marks the replica as not asked, so that it is asked again later. */
   postpone(at: number): void {
-    this.asked &= ~(1 << at);
+    this.queried &= ~(1 << at);
   }
 
   /**
    * Whether these replicas are a quorum. During a reconfiguration that takes quorums of both the old and the new set.
    */
-  isEnough(replicas: number): boolean {
-    return isEnough(this.set, replicas, this.quorum);
+  isQuorum(replicas: number): boolean {
+    return isQuorum(this.set, replicas, this.quorum);
   }
 }
 
@@ -85,15 +85,15 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
   }
 
   /** A replica that was asked will not answer, or not soon. */
-  protected abstract lose(request: Q, at: number): void;
+  protected abstract onReplicaFailed(request: Q, at: number): void;
 
   /** A replica answered with an error, whose body begins at `body`. */
   protected onRefused(request: Q, at: number, _view: DataView, _body: number, _end: number): void {
-    this.lose(request, at);
+    this.onReplicaFailed(request, at);
   }
 
   /** Number of requests in flight. */
-  get asking(): number {
+  get inFlightCount(): number {
     return this.#size;
   }
 
@@ -144,7 +144,7 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
   }
 
   /** The request that a reply answers; undefined if the reply is late, from another epoch, or an error. */
-  protected heard(link: PeerLink, view: DataView, start: number, end: number): Q | undefined {
+  protected matchReply(link: PeerLink, view: DataView, start: number, end: number): Q | undefined {
     const request = this.find(frameCorrelation(view, start));
     const at = request === undefined ? -1 : request.set.members.indexOf(link.number);
     if (request === undefined || at === -1) return undefined;
@@ -162,7 +162,7 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
   onLost(member: number): void {
     for (const request of this.all()) {
       const at = request.set.members.indexOf(member);
-      if (at !== -1 && (request.asked & ~request.done & (1 << at)) !== 0) this.lose(request, at);
+      if (at !== -1 && (request.queried & ~request.done & (1 << at)) !== 0) this.onReplicaFailed(request, at);
     }
   }
 

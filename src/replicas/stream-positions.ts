@@ -6,10 +6,10 @@ import type { OutgoingStream } from './outgoing-stream.js';
 import { OwnedSince } from './owned-since.js';
 
 /** An epoch that is in the log, and may not be in force yet. */
-interface Logged {
+interface LoggedEpoch {
   readonly epoch: number;
   /** The LSN from which all streams start again once it is in force. */
-  readonly anewLsn: number;
+  readonly restartLsn: number;
 }
 
 /**
@@ -25,7 +25,7 @@ export class StreamPositions {
   readonly #self: number;
   readonly #cursors: Cursors;
   readonly #ownedSince: OwnedSince;
-  #logged: Logged | undefined;
+  #logged: LoggedEpoch | undefined;
 
   constructor(store: Store, self: number) {
     this.#store = store;
@@ -44,7 +44,7 @@ export class StreamPositions {
    * dropped the partition are left out: they were handed over, and may be deleted and purged by now. Hot during
    * catch-up.
    */
-  from(replica: number, partition: number): number {
+  streamStartLsn(replica: number, partition: number): number {
     return Math.max(this.#ownedSince.of(replica, partition), this.#store.droppedLsn(partition));
   }
 
@@ -57,23 +57,23 @@ export class StreamPositions {
     this.#ownedSince.onLogging(current, next, this.#self, lsn, oldest, (peer) => {
       return Math.min(this.#cursors.of(peer), lowest - 1);
     });
-    const anewLsn = Math.min(lowest, this.#logged?.anewLsn ?? lowest);
-    this.#logged = { epoch: next.epoch, anewLsn };
+    const restartLsn = Math.min(lowest, this.#logged?.restartLsn ?? lowest);
+    this.#logged = { epoch: next.epoch, restartLsn };
     const known = new Set(current.nodes.map(({ number }) => number));
     for (const { number } of next.nodes) {
       if (number === this.#self) continue;
-      if (known.has(number)) this.#cursors.lower(number, anewLsn - 1);
-      else this.#cursors.begin(number, anewLsn - 1);
+      if (known.has(number)) this.#cursors.lower(number, restartLsn - 1);
+      else this.#cursors.begin(number, restartLsn - 1);
     }
   }
 
   /** Restarts all streams in the new epoch, early enough for the writes that must be acknowledged again. */
   onEpoch(epoch: number, streams: readonly (OutgoingStream | undefined)[]): void {
     assert(this.#logged !== undefined, `epoch ${epoch} is in force and was not logged`);
-    const { anewLsn } = this.#logged;
+    const { restartLsn } = this.#logged;
     if (this.#logged.epoch === epoch) this.#logged = undefined;
     for (const [peer, stream] of streams.entries()) {
-      stream?.onEpoch(anewLsn);
+      stream?.onEpoch(restartLsn);
       const acknowledgedLsn = stream?.acknowledgedLsn ?? Number.POSITIVE_INFINITY;
       assert(this.#cursors.of(peer) <= acknowledgedLsn, `the log is ahead of what member ${peer} has acknowledged`);
     }

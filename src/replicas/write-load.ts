@@ -18,7 +18,7 @@ const GROWTH = 1.1;
 
 const OVERLOADED: ReplyError = refusal(
   'overloaded',
-  'this node has more writes under way than it completes in time; have fewer at once, or try again later',
+  'this node has more writes in flight than it completes in time; have fewer at once, or try again later',
 );
 
 /**
@@ -45,7 +45,7 @@ export class WriteLoad {
   }
 
   /** A record has stopped waiting. Hot. */
-  take(bytes: number): void {
+  remove(bytes: number): void {
     this.#bytes -= bytes;
     if (bytes > SHORT_BYTES) this.#longBytes -= bytes;
   }
@@ -63,12 +63,12 @@ export class WriteLoad {
   }
 
   /** Whether a write is short, and its connection's only request. Such a write may use the log's reserve. Hot. */
-  static isModest(inflight: number, bytes: number): boolean {
+  static mayUseReserve(inflight: number, bytes: number): boolean {
     return inflight <= 1 && bytes <= SHORT_BYTES;
   }
 
   /** Whether records of this total size can be added without any of them being refused. */
-  takes(bytes: number): boolean {
+  canAdmit(bytes: number): boolean {
     return this.#bytes + bytes < PENDING_BYTES_MIN && this.#longBytes + bytes < this.#longBytesMax;
   }
 

@@ -1,5 +1,5 @@
 import { partitionOfHash } from '@memdb/protocol';
-import { isEnough, type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
+import { isQuorum, type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { Counter } from '../ports/telemetry.js';
 import type { Replies, ReplyError } from '../replies/replies.js';
@@ -93,7 +93,7 @@ export abstract class WriteQueues {
     });
     this.#available = Uint8Array.from(this.quorums, (quorum, lane) => {
       const set = this.setAt(lane);
-      return isEnough(set, this.#reachable[set.index], quorum) ? 1 : 0;
+      return isQuorum(set, this.#reachable[set.index], quorum) ? 1 : 0;
     });
   }
 
@@ -117,7 +117,7 @@ export abstract class WriteQueues {
   }
 
   /** Notes by partition the lowest LSN of a write that is not answered. */
-  noteOldest(oldest: Map<number, number>): void {
+  collectOldestLsns(oldest: Map<number, number>): void {
     for (const queue of this.queues) {
       for (const slot of queue.unanswered()) {
         const partition = partitionOfHash(queue.hash(slot), this.#options.sets.partitions);
@@ -129,9 +129,11 @@ export abstract class WriteQueues {
   /** Whether a write to a key of the partition is in flight here. */
   hasPendingIn(partition: number): boolean {
     const { partitions } = this.#options.sets;
-    const isMeant = (queue: PendingWrites, slot: number): boolean =>
+    const isInPartition = (queue: PendingWrites, slot: number): boolean =>
       partitionOfHash(queue.hash(slot), partitions) === partition;
-    return this.queues.some((queue) => queue.size !== 0 && queue.unanswered().some((slot) => isMeant(queue, slot)));
+    return this.queues.some(
+      (queue) => queue.size !== 0 && queue.unanswered().some((slot) => isInPartition(queue, slot)),
+    );
   }
 
   /** Whether a write of `session` to a key with this hash is not answered yet. */
@@ -173,7 +175,7 @@ export abstract class WriteQueues {
         if (lsn > commitLsn) return;
         // The commit point includes replicas that refused the write, so the others are counted one by one. Waiting for
         // more of them would block all later writes, and they may be down.
-        if (queue.refused(slot) !== 0 && !isEnough(set, this.#holders(set, lsn, queue.refused(slot)), quorum)) {
+        if (queue.refused(slot) !== 0 && !isQuorum(set, this.#holders(set, lsn, queue.refused(slot)), quorum)) {
           this.supersede(queue, slot, lane);
         } else {
           replies.stamp(target, queue.opcode(slot), 0, queue.correlation(slot), queue.counter(slot), self);
@@ -188,8 +190,8 @@ export abstract class WriteQueues {
    * The LSN up to which a quorum has everything: of the current replicas and, in a reconfiguration, of the next too.
    */
   #commitPoint(set: ReplicaSet, quorum: Quorum): number {
-    const lsn = this.#commitPointAmong(set, set.currentMask, quorum.replicas);
-    return quorum.next === 0 ? lsn : Math.min(lsn, this.#commitPointAmong(set, set.next, quorum.next));
+    const lsn = this.#commitPointAmong(set, set.currentMask, quorum.current);
+    return quorum.next === 0 ? lsn : Math.min(lsn, this.#commitPointAmong(set, set.nextMask, quorum.next));
   }
 
   /** The `needed`-th highest LSN that these replicas (as bits) have acknowledged. */
@@ -220,7 +222,7 @@ export abstract class WriteQueues {
   }
 
   /** Fails all waiting writes. */
-  giveUp(why: ReplyError): void {
+  failAll(why: ReplyError): void {
     this.#answerDue(Number.POSITIVE_INFINITY, why);
   }
 

@@ -2,8 +2,8 @@ import { OPERATIONS, operationName } from '../model/operation-table.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 
 /** Error codes that a well-formed request can get. */
-const EITHER_FAILS = ['unavailable', 'overloaded'];
-const WRITE_FAILS = ['storage-full', 'memory-full'];
+const COMMON_ERROR_CODES = ['unavailable', 'overloaded'];
+const WRITE_ERROR_CODES = ['storage-full', 'memory-full'];
 
 /** Operations that were answered with an error, by kind, code and outcome: `operations_failed_total`. */
 export class FailureCounts {
@@ -20,7 +20,7 @@ export class FailureCounts {
       if (effect === undefined) continue;
       const writes = effect === 'writes';
       this.#counter(name, 'timeout', writes ? 'unknown' : 'not-applied');
-      for (const code of writes ? [...EITHER_FAILS, ...WRITE_FAILS] : EITHER_FAILS) {
+      for (const code of writes ? [...COMMON_ERROR_CODES, ...WRITE_ERROR_CODES] : COMMON_ERROR_CODES) {
         this.#counter(name, code, 'not-applied');
       }
     }

@@ -94,7 +94,7 @@ const BUCKETS = 2048;
 /** The reply to an applied write has at most a stamp and a number. A longer reply carries a value. */
 const CHANGE_REPLY_BYTES_MAX: number = STAMP_BYTES + 8;
 /** Errors that a Paxos round has decided, so they hold for every attempt of the operation. */
-const DECIDED: ReadonlySet<number> = new Set([
+const DECIDED_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode['counter-overflow'],
   ErrorCode['no-number'],
   ErrorCode.aborted,
@@ -140,7 +140,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
   forward(replyTo: ReplyContext, replicas: Uint16Array, hash: number, body: OutgoingBuffer): void {
     const { target, opcode, correlation } = replyTo;
     const member = this.choose(replicas);
-    const forwarded = member === 0 ? undefined : this.#take(replyTo, target, hash, body.end);
+    const forwarded = member === 0 ? undefined : this.#allocateSlot(replyTo, target, hash, body.end);
     if (forwarded === undefined) {
       this.#refuse(target, opcode, correlation, false, member === 0 ? NO_REPLICA : TOO_MANY);
       return;
@@ -157,7 +157,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     this.sender.write(operation, body);
     // Reads carry no value, so the limit does not apply to them.
     const mayGo = target !== undefined && member !== 0 && !(isWrite && this.#serialBytes > SERIAL_VALUES_BYTES_MAX);
-    const forwarded = mayGo ? this.#take(operation, target, hash, body.end) : undefined;
+    const forwarded = mayGo ? this.#allocateSlot(operation, target, hash, body.end) : undefined;
     if (forwarded === undefined) {
       if (target !== undefined)
         this.#refuse(target, opcode, correlation, isWrite && isRepeated, member === 0 ? NO_REPLICA : TOO_MANY);
@@ -172,7 +172,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
   }
 
   /** Fills a free slot; undefined if there is none. */
-  #take(
+  #allocateSlot(
     { opcode, correlation, deadlineMs }: Omit<ReplyContext, 'target'>,
     target: ReplyTarget,
     hash: number,
@@ -216,7 +216,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     const { out } = target;
     copyBytes(out.bytes, out.view, at, bytes, view, start + FRAME_HEADER_BYTES, bodyBytes);
     if (!isRepeated || (flags & Flag.error) === 0) return;
-    if (!DECIDED.has(out.view.getUint16(at, true))) markUnknown(out.view, at);
+    if (!DECIDED_ERRORS.has(out.view.getUint16(at, true))) markUnknown(out.view, at);
   }
 
   /** The link to a member went down. Reads and serial operations fail over; plain writes end as `unknown`. */
@@ -246,7 +246,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
       const before = this.#silences[member];
       const isCounted = before?.heardMs === heardMs && bytes < SLOW_BYTES;
       this.#silences[member] = { heardMs, sweeps: isCounted ? before.sweeps + 1 : 0 };
-      if (this.answers(member)) continue;
+      if (this.isResponsive(member)) continue;
       for (const forwarded of this.#sentTo(member)) {
         const { operation, replicas = NO_REPLICAS } = forwarded;
         const next =
@@ -313,13 +313,13 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
   }
 
   /** Whether the member can be reached, and has not fallen silent. */
-  answers(member: number): boolean {
+  isResponsive(member: number): boolean {
     return this.#options.reachable(member) && !this.#isSilent(member);
   }
 
   /** The first of these replicas that answers, or else that can be reached; 0 if there is none. */
   choose(replicas: Uint16Array, except = 0): number {
-    for (const member of replicas) if (member !== except && this.answers(member)) return member;
+    for (const member of replicas) if (member !== except && this.isResponsive(member)) return member;
     for (const member of replicas) if (member !== except && this.#options.reachable(member)) return member;
     return 0;
   }
@@ -346,13 +346,13 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     const trace = forwarded.target?.trace;
     if (trace !== undefined) {
       trace.mark(`sent to node ${member}`);
-      this.#options.traces.tell(member, trace, TraceAbout.forwarded, correlation);
+      this.#options.traces.propagate(member, trace, TraceAbout.forwarded, correlation);
     }
     const at = link.begin(forwarded.opcode, Flag.forwarded, correlation, remainingMs, forwarded.bytes);
     copyBytes(link.out.bytes, link.out.view, at, bytes, view, 0, forwarded.bytes);
     // A replica of an older release cannot return the expiry, so the option is cleared.
-    const mayTell = forwarded.opcode === Opcode.get || forwarded.opcode === Opcode.quorumGet;
-    if (mayTell && (link.features & Feature.deadline) === 0) link.out.bytes[at + 1] &= ~RequestOption.deadline;
+    const mayReturnExpiry = forwarded.opcode === Opcode.get || forwarded.opcode === Opcode.quorumGet;
+    if (mayReturnExpiry && (link.features & Feature.deadline) === 0) link.out.bytes[at + 1] &= ~RequestOption.deadline;
     if ((link.features & Feature.expiresAt) === 0 && carriesExpiry(forwarded.opcode, link.out.view, at)) {
       replaceExpiryByTtl(forwarded.opcode, link.out.view, at, this.#options.turn.beginMs);
     }

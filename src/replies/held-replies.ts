@@ -3,8 +3,8 @@ import { HELD_REPLY_BYTES_MAX } from '../model/limits.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from './replies.js';
 
 /** The lists are compacted only after this many entries, or bytes, were released, which amortises the move. */
-const FORGET_AFTER = 1024;
-const FORGET_AFTER_BYTES: number = 1024 * 1024;
+const COMPACT_AFTER_ENTRIES = 1024;
+const COMPACT_AFTER_BYTES: number = 1024 * 1024;
 
 /**
  * Holds back replies that depend on records which are not durable yet
@@ -95,11 +95,11 @@ export class HeldReplies {
     }
     this.#released = index;
     if (index === 0) return;
-    if (index === this.#lsns.length) this.#forget(index, this.#bodies.end);
+    if (index === this.#lsns.length) this.#compact(index, this.#bodies.end);
     else {
       const bytes = this.#starts[index];
-      const isLong = index > FORGET_AFTER && index > this.#lsns.length / 2;
-      if (isLong || (bytes > FORGET_AFTER_BYTES && bytes > this.#bodies.end / 2)) this.#forget(index, bytes);
+      const isLong = index > COMPACT_AFTER_ENTRIES && index > this.#lsns.length / 2;
+      if (isLong || (bytes > COMPACT_AFTER_BYTES && bytes > this.#bodies.end / 2)) this.#compact(index, bytes);
     }
   }
 
@@ -120,7 +120,7 @@ export class HeldReplies {
   }
 
   /** Drops the first `count` entries and the bodies below `bytes`, so that steady load does not grow the lists. */
-  #forget(count: number, bytes: number): void {
+  #compact(count: number, bytes: number): void {
     this.#released = 0;
     const { length } = this.#lsns;
     const numbers = [this.#deadlines, this.#opcodes, this.#flags, this.#correlations, this.#starts, this.#ends];
@@ -141,5 +141,5 @@ export class HeldReplies {
 
 const NOT_DURABLE_IN_TIME: ReplyError = refusal(
   'timeout',
-  'the disk of this node did not take what was to be answered before the deadline; try again',
+  'the data for this reply did not become durable on this node before the deadline; try again',
 );

@@ -1,4 +1,4 @@
-import { FOLLOWED_EVERY, SLOW_OPERATION_MS } from '../model/limits.js';
+import { SAMPLED_EVERY, SLOW_OPERATION_MS } from '../model/limits.js';
 import type { Clock } from '../ports/clock.js';
 import type { LogFields, Telemetry } from '../ports/telemetry.js';
 
@@ -9,7 +9,7 @@ export class OperationLog {
   readonly #clock: Clock;
   readonly #telemetry: Telemetry;
   /** One operation in this many is sampled (`log.sample`). Hot. */
-  every: number = FOLLOWED_EVERY;
+  sampleEvery: number = SAMPLED_EVERY;
   /** An operation that takes at least this long is slow (`log.slow`). */
   slowMs: number = SLOW_OPERATION_MS;
   #windowMs = 0;

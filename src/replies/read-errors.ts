@@ -4,7 +4,7 @@ import { type ReplyError, refusal } from './replies.js';
 
 export const TOO_MANY_READS: ReplyError = refusal(
   'overloaded',
-  'too many quorum reads are under way on this node; try again in a moment',
+  'too many quorum reads are in flight on this node; try again in a moment',
 );
 
 export const DISK_BEHIND: ReplyError = refusal(

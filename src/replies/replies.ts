@@ -115,13 +115,13 @@ export class Replies {
       this.error(target, opcode, correlation, saturation);
       return;
     }
-    const told = returnedExpiryMs(target, expiresAtMs);
-    const bodyBytes = STAMP_BYTES + length + expiryBytes(told);
-    const at = this.begin(target, opcode, told === 0 ? 0 : Flag.expires, correlation, bodyBytes);
+    const returnedExpiry = returnedExpiryMs(target, expiresAtMs);
+    const bodyBytes = STAMP_BYTES + length + expiryBytes(returnedExpiry);
+    const at = this.begin(target, opcode, returnedExpiry === 0 ? 0 : Flag.expires, correlation, bodyBytes);
     const { out } = target;
     writeStamp(out.view, at, counter, node);
     copyBytes(out.bytes, out.view, at + STAMP_BYTES, bytes, view, 0, length);
-    if (told !== 0) writeExpiry(out.view, at + STAMP_BYTES + length, told);
+    if (returnedExpiry !== 0) writeExpiry(out.view, at + STAMP_BYTES + length, returnedExpiry);
   }
 
   error(target: ReplyTarget, opcode: number, correlation: number, error: ReplyError): void {
@@ -174,8 +174,8 @@ export class Replies {
       this.error(target, Opcode.quorumGet, correlation, saturation);
       return;
     }
-    const told = { ...reply, expiresAtMs: returnedExpiryMs(target, reply.expiresAtMs) };
-    writeQuorumGetReply(target.out, correlation, this.#lamport.current, this.#epoch(), told);
+    const returnedExpiry = { ...reply, expiresAtMs: returnedExpiryMs(target, reply.expiresAtMs) };
+    writeQuorumGetReply(target.out, correlation, this.#lamport.current, this.#epoch(), returnedExpiry);
     this.#answered(target);
   }
 

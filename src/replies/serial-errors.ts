@@ -13,12 +13,12 @@ export const TOO_MANY_WAITING: ReplyError = refusal(
   'too many serial operations wait for this key; try again in a moment, or spread them over more keys',
 );
 
-export const TOO_LONG_WAITING: ReplyError = refusal(
+export const TOO_MANY_BYTES_WAITING: ReplyError = refusal(
   'overloaded',
   'serial operations with long values wait at this node; try again in a moment',
 );
 
-export const TOO_MANY_EARLY: ReplyError = refusal(
+export const TOO_MANY_AWAITING_REPLICA: ReplyError = refusal(
   'overloaded',
   'too many serial operations wait for a node that is about to own their keys; try again in a moment',
 );

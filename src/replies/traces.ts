@@ -70,15 +70,15 @@ export interface TracesOptions {
   readonly log: OperationLog;
 }
 
-interface FollowedWrite {
+interface TracedWrite {
   readonly trace: Trace;
   readonly lsn: number;
   /** Numbers of the members that have not acknowledged it yet; 0 stands for this node. */
   readonly awaited: Set<number>;
 }
 
-interface OwnPart {
-  readonly told: WireTrace;
+interface ReplicaSpan {
+  readonly remoteTrace: WireTrace;
   readonly arrivedMs: number;
   /** This node's part ends when its log is durable up to here. */
   readonly lsn: number;
@@ -91,8 +91,8 @@ interface OwnPart {
 export class Traces {
   readonly #options: TracesOptions;
   #sequence = 0;
-  #writes: FollowedWrite[] = [];
-  #parts: OwnPart[] = [];
+  #writes: TracedWrite[] = [];
+  #spans: ReplicaSpan[] = [];
 
   constructor(options: TracesOptions) {
     this.#options = options;
@@ -106,7 +106,7 @@ export class Traces {
   }
 
   /** Notifies a peer that a frame belongs to a traced operation; `place` is the frame's correlation id or LSN. */
-  tell(member: number, trace: Trace, about: number, place: number): void {
+  propagate(member: number, trace: Trace, about: number, place: number): void {
     const link = this.#options.links[member];
     if (link?.isUp !== true) return;
     const at = link.begin(Opcode.trace, 0, 0, 0, TRACE_BYTES);
@@ -115,16 +115,16 @@ export class Traces {
   }
 
   /** Notifies a member that a request to its acceptor belongs to a traced operation. */
-  followRound(member: number, trace: Trace): void {
-    this.tell(member, trace, TraceAbout.round, 0);
+  traceRound(member: number, trace: Trace): void {
+    this.propagate(member, trace, TraceAbout.round, 0);
   }
 
   /** Traces the write that was just appended, unless it was refused: each acknowledgement of it is a stage. */
-  followWrite(trace: Trace, set: ReplicaSet): void {
+  traceWrite(trace: Trace, set: ReplicaSet): void {
     const { self, store } = this.#options;
     const lsn = store.lastLsn;
     const others = set.members.filter((member) => member !== self);
-    for (const member of others) this.tell(member, trace, TraceAbout.record, lsn);
+    for (const member of others) this.propagate(member, trace, TraceAbout.record, lsn);
     if (trace.isOver) return;
     if (this.#writes.length === TRACES_MAX) this.#writes.shift();
     this.#writes.push({ trace, lsn, awaited: new Set([0, ...others]) });
@@ -138,17 +138,17 @@ export class Traces {
   /** This node's log is durable up to `lsn`. */
   onDurable(lsn: number): void {
     if (this.#writes.length !== 0) this.#reached(0, lsn, 'log');
-    if (this.#parts.length === 0) return;
-    for (const part of this.#parts) if (part.lsn <= lsn) this.#notePart(part);
-    this.#parts = this.#parts.filter((part) => part.lsn > lsn);
+    if (this.#spans.length === 0) return;
+    for (const span of this.#spans) if (span.lsn <= lsn) this.#logSpan(span);
+    this.#spans = this.#spans.filter((span) => span.lsn > lsn);
   }
 
   /** Logs this node's part in another node's operation once the log is durable up to its present end. */
-  awaitDurable(told: WireTrace, arrivedMs: number): void {
+  awaitDurable(remoteTrace: WireTrace, arrivedMs: number): void {
     const { store } = this.#options;
-    const part = { told, arrivedMs, lsn: store.lastLsn };
-    if (part.lsn <= store.durableLsn) this.#notePart(part);
-    else if (this.#parts.length < TRACES_MAX) this.#parts.push(part);
+    const span = { remoteTrace, arrivedMs, lsn: store.lastLsn };
+    if (span.lsn <= store.durableLsn) this.#logSpan(span);
+    else if (this.#spans.length < TRACES_MAX) this.#spans.push(span);
   }
 
   #reached(member: number, lsn: number, stage: string): void {
@@ -158,9 +158,13 @@ export class Traces {
     this.#writes = this.#writes.filter(({ trace, awaited }) => !trace.isOver && awaited.size !== 0);
   }
 
-  #notePart({ told, arrivedMs }: OwnPart): void {
+  #logSpan({ remoteTrace, arrivedMs }: ReplicaSpan): void {
     const { clock, log } = this.#options;
-    const fields = (): LogFields => ({ ...traceFields(told, told), path: 'replica', from: told.node });
+    const fields = (): LogFields => ({
+      ...traceFields(remoteTrace, remoteTrace),
+      path: 'replica',
+      from: remoteTrace.node,
+    });
     log.note(fields, clock.monotonicMs() - arrivedMs);
   }
 }

@@ -8,9 +8,9 @@ import { type ReplyError, refusal } from './replies.js';
 /** The error for an unreachable quorum. `reachable`: the members of the set that can be reached, as bits. */
 export function unavailable(reachable: number, quorum: Quorum, set: ReplicaSet): ReplyError {
   // During a reconfiguration there are two sets of replicas; the error names the one that lacks members.
-  const lacksReplicas = bitCount(reachable & set.currentMask) < quorum.replicas;
-  const among = lacksReplicas || set.next === 0 ? set.currentMask : set.next;
-  const needed = among === set.currentMask ? quorum.replicas : quorum.next;
+  const lacksReplicas = bitCount(reachable & set.currentMask) < quorum.current;
+  const among = lacksReplicas || set.nextMask === 0 ? set.currentMask : set.nextMask;
+  const needed = among === set.currentMask ? quorum.current : quorum.next;
   const members = set.members.filter((_, at) => (among & (1 << at)) !== 0);
   return refusal(
     'unavailable',

@@ -111,7 +111,7 @@ export class SerialAcceptor {
     const held = this.#stateOf(namespace, hash, key);
     const isRegister = namespace === Namespace.counter && held.content === SerialContent.value;
     const value = isRegister ? held.value.subarray(0, REGISTER_NUMBER_BYTES) : held.value;
-    const state = this.#told(ownSerialState({ ...held, operations: NO_OPERATIONS, value }));
+    const state = this.#withExpiryApplied(ownSerialState({ ...held, operations: NO_OPERATIONS, value }));
     this.#whenSynced(() => answer({ kind: 'state', state }));
   }
 
@@ -122,13 +122,13 @@ export class SerialAcceptor {
     const next = promise(state, ballot, watermark.serial?.counter);
     this.#ballots.contend(hash, this.#turn.nowMs);
     if (next === undefined) this.#refuse(state, watermark.serial?.counter, answer);
-    else if (this.#keep(namespace, hash, key, next, state, answer)) {
-      const told = { kind: 'state', state: this.#told(next) } as const;
-      this.#whenSynced(() => answer(watermark.serial === undefined ? told : { ...told, floor: watermark }));
+    else if (this.#persist(namespace, hash, key, next, state, answer)) {
+      const reported = { kind: 'state', state: this.#withExpiryApplied(next) } as const;
+      this.#whenSynced(() => answer(watermark.serial === undefined ? reported : { ...reported, floor: watermark }));
     }
   }
 
-  #told(state: SerialState): SerialState {
+  #withExpiryApplied(state: SerialState): SerialState {
     // Only a value that expires needs the clock.
     return state.expiresAtMs === 0 ? state : reportedAt(state, this.#turn.wallMs);
   }
@@ -138,7 +138,7 @@ export class SerialAcceptor {
     const state = this.#stateOf(namespace, hash, key);
     if (hasAccepted(state, proposal.accepted)) {
       const next = acceptAgain(state, proposal);
-      if (next !== undefined && !this.#keep(namespace, hash, key, next, state, answer)) return;
+      if (next !== undefined && !this.#persist(namespace, hash, key, next, state, answer)) return;
     } else {
       const watermark = this.#store.serial.watermarkOf(namespace, hash).serial?.counter;
       // Unlike a record on a stream, this proposal may be in no log, so a purge has not waited for it.
@@ -148,7 +148,7 @@ export class SerialAcceptor {
         this.#refuse(state, watermark, answer);
         return;
       }
-      if (!this.#keep(namespace, hash, key, next, state, answer)) return;
+      if (!this.#persist(namespace, hash, key, next, state, answer)) return;
     }
     this.#whenSynced(() => answer({ kind: 'accepted' }));
   }
@@ -160,11 +160,11 @@ export class SerialAcceptor {
   }
 
   #stateOf(namespace: number, hash: number, key: Uint8Array): SerialState {
-    return this.#store.serial.look(namespace, hash, viewOf(key), 0, key.length);
+    return this.#store.serial.peek(namespace, hash, viewOf(key), 0, key.length);
   }
 
   /** Stores the next state. If the store does not admit it, answers with an error and returns false. */
-  #keep(
+  #persist(
     namespace: number,
     hash: number,
     key: Uint8Array,
@@ -174,10 +174,10 @@ export class SerialAcceptor {
   ): boolean {
     const store = this.#store;
     // Like a repair, consensus may exceed the memory limit.
-    const room = store.admission(store.serial.bytesOf(key.length, next), RecordKind.tombstone);
-    if (room !== 'ok') answer(REFUSAL_BY_ADMISSION[room]);
+    const admission = store.admission(store.serial.bytesOf(key.length, next), RecordKind.tombstone);
+    if (admission !== 'ok') answer(REFUSAL_BY_ADMISSION[admission]);
     else store.serial.keep(namespace, hash, key, next, held);
-    return room === 'ok';
+    return admission === 'ok';
   }
 
   #whenSynced(done: () => void): void {

@@ -26,7 +26,7 @@ import type { SerialOperation } from './operation.js';
 const FAILURES = {
   'no-number': NO_NUMBER,
   'too-long': VALUE_TOO_LONG,
-  untold: RESULT_LOST,
+  'result-lost': RESULT_LOST,
   overflow: OVERFLOW,
   cancelled: CANCELLED,
   overtaken: OVERTAKEN,

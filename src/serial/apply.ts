@@ -27,11 +27,11 @@ export function expire(draft: SerialDraft, wallMs: number, { self, lamport }: St
 export function apply(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): void {
   const { head } = draft;
   const { result, task } = operation;
-  if (operation.proposed !== undefined && isProposed(draft, operation)) return;
-  if (operation.isWrite && (operation.sequence !== 0 || operation.isRepeated) && isKnown(draft, operation)) return;
+  if (operation.proposed !== undefined && reuseProposedResult(draft, operation)) return;
+  if (operation.isWrite && (operation.sequence !== 0 || operation.isRepeated) && deduplicate(draft, operation)) return;
   result.set('applied', head.stampCounter, head.stampNode);
   if (task === 'change') change(draft, operation, stamper);
-  else if (task === 'read') draft.tell(result);
+  else if (task === 'read') draft.returnValueIn(result);
   else if (task === 'add') add(draft, operation, stamper);
   else if (task === 'sum') result.number = draft.number + operation.amount;
   else if (task === 'resolve') resolve(draft, operation);
@@ -41,14 +41,14 @@ export function apply(draft: SerialDraft, operation: SerialOperation, stamper: S
  * Reuses the result from an earlier proposal of this node, if that is part of the key's history. If evaluated again,
  * the operation would see later operations (docs/design/serial-keys.md#a-repeated-round-keeps-the-order).
  */
-function isProposed({ remembered }: SerialDraft, { proposed, result }: SerialOperation): boolean {
+function reuseProposedResult({ remembered }: SerialDraft, { proposed, result }: SerialOperation): boolean {
   const earlier = proposed?.find(({ counter, node }) => remembered.hasVersion(counter, node));
   if (earlier !== undefined) result.copyFrom(earlier.result);
   return earlier !== undefined;
 }
 
 /** Deduplicates a write: sets its result if it is remembered, or may be forgotten. False if it is to be applied. */
-function isKnown(draft: SerialDraft, operation: SerialOperation): boolean {
+function deduplicate(draft: SerialDraft, operation: SerialOperation): boolean {
   const { remembered, head } = draft;
   const { result, sequence } = operation;
   const index = sequence === 0 ? -1 : remembered.find(operation);
@@ -102,28 +102,29 @@ function answerApplied(draft: SerialDraft, operation: SerialOperation, index: nu
   const { counter, node } = result.set('applied', remembered.counterAt(index), remembered.nodeAt(index));
   if (task === 'add') result.number = remembered.numbers[index];
   else if (change.returns === Returns.after && counter === head.stampCounter && node === head.stampNode)
-    draft.tell(result);
-  else if (change.returns === Returns.after || change.returns === Returns.before) result.kind = 'untold';
+    draft.returnValueIn(result);
+  else if (change.returns === Returns.after || change.returns === Returns.before) result.kind = 'result-lost';
 }
 
 /** Answers a retry of a failed write. The reason is not stored, so a dry run on the current state supplies one. */
 function answerFailed(draft: SerialDraft, operation: SerialOperation): void {
   const { head } = draft;
   const { result, task, change, valueBytesMax } = operation;
-  const [triedHead, triedValue] = [Object.assign(new SerialHead(), head), new Span().pointLike(draft.value)];
+  const [triedHead, triedValue] = [Object.assign(new SerialHead(), head), new Span().pointToSame(draft.value)];
   const kind = task === 'change' ? applyChangeTo(triedHead, triedValue, change, valueBytesMax) : 'overflow';
   result.set(kind === 'applied' ? 'cancelled' : kind, head.stampCounter, head.stampNode);
-  if (kind === 'unmet' && change.returns !== Returns.nothing) draft.tell(result);
+  if (kind === 'unmet' && change.returns !== Returns.nothing) draft.returnValueIn(result);
 }
 
 function change(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): void {
   const { result, change } = operation;
   const { returns } = change;
-  if (returns === Returns.before) draft.tell(result);
+  if (returns === Returns.before) draft.returnValueIn(result);
   result.kind = applyChangeTo(draft.head, draft.value, change, operation.valueBytesMax);
-  if (result.kind === 'applied') written(draft, operation, stamper);
-  else keepFailure(draft, operation);
-  if (returns === Returns.after || (returns === Returns.refused && result.kind === 'unmet')) draft.tell(result);
+  if (result.kind === 'applied') recordWrite(draft, operation, stamper);
+  else rememberFailure(draft, operation);
+  if (returns === Returns.after || (returns === Returns.refused && result.kind === 'unmet'))
+    draft.returnValueIn(result);
 }
 
 function add(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): void {
@@ -131,18 +132,18 @@ function add(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): 
   const number = draft.number + operation.amount;
   if (number < NUMBER_MIN || number > NUMBER_MAX) {
     result.kind = 'overflow';
-    keepFailure(draft, operation);
+    rememberFailure(draft, operation);
     return;
   }
   draft.number = number;
   draft.head.content = SerialContent.value;
   result.number = number;
-  const index = written(draft, operation, stamper);
+  const index = recordWrite(draft, operation, stamper);
   if (index !== -1) draft.remembered.numbers[index] = number;
 }
 
 /** Stamps the new version, and remembers the operation if it has an id. Returns its index then, otherwise -1. */
-function written(draft: SerialDraft, operation: SerialOperation, { self, lamport }: Stamper): number {
+function recordWrite(draft: SerialDraft, operation: SerialOperation, { self, lamport }: Stamper): number {
   const counter = lamport.next(0);
   draft.stamp(counter, self);
   operation.result.counter = counter;
@@ -166,7 +167,7 @@ function written(draft: SerialDraft, operation: SerialOperation, { self, lamport
  * Remembers that a retry failed. Otherwise a delayed earlier attempt would be evaluated again, and could be applied
  * (docs/design/serial-keys.md#an-operation-has-its-effect-once). A first attempt needs no record.
  */
-function keepFailure({ remembered, head }: SerialDraft, operation: SerialOperation): void {
+function rememberFailure({ remembered, head }: SerialDraft, operation: SerialOperation): void {
   if (operation.sequence === 0 || !operation.isElsewhere) return;
   remembered.add(operation, SerialVerdict.failed, head.stampCounter, head.stampNode);
 }

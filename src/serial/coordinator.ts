@@ -18,10 +18,15 @@ import { RecordKind, recordBytes } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRequests, type QuorumRequestsOptions } from '../replicas/quorum-requests.js';
 import type { Replies, ReplyError } from '../replies/replies.js';
-import { SERIAL_NOT_APPLIED, SERIAL_UNKNOWN, TOO_LONG_WAITING, TOO_MANY_WAITING } from '../replies/serial-errors.js';
+import {
+  SERIAL_NOT_APPLIED,
+  SERIAL_UNKNOWN,
+  TOO_MANY_BYTES_WAITING,
+  TOO_MANY_WAITING,
+} from '../replies/serial-errors.js';
 import { ENTRIES_FULL, REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
 import { answer } from './answer.js';
-import { Memory } from './memory.js';
+import { IdRetention } from './id-retention.js';
 import { OperationPool, type SerialOperation } from './operation.js';
 import { Proposer } from './proposer.js';
 import { ANSWERED, RoundDriver, type RoundOptions, type SerialContext } from './round-driver.js';
@@ -50,7 +55,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   readonly inFlight: HashChains<RoundDriver> = new HashChains(KEY_BUCKETS);
   /** Operations that wait here for a round, or for its end. */
   pending = 0;
-  readonly #memory: Memory;
+  readonly #retention: IdRetention;
   readonly #idle: RoundDriver[] = [];
   /** The first `#dueCount` drivers begin an attempt at the end of the turn. */
   readonly #due: RoundDriver[] = [];
@@ -67,11 +72,14 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   constructor(options: SerialCoordinatorOptions) {
     super(options);
     this.options = options;
-    this.#memory = new Memory(options.operationsMax);
-    this.proposer = new Proposer(options, this.#memory);
+    this.#retention = new IdRetention(options.operationsMax);
+    this.proposer = new Proposer(options, this.#retention);
     this.streamed = new StreamedProposals(options);
     const { telemetry } = options;
-    this.#rounds = telemetry.counter('serial_rounds_total', 'Questions to the acceptors of a serial key.');
+    this.#rounds = telemetry.counter(
+      'serial_rounds_total',
+      'Paxos phases (read, Prepare, Accept) sent to the acceptors of a serial key.',
+    );
     this.#operations = telemetry.counter('serial_operations_total', 'Serial operations that were answered.');
     this.onEpoch();
   }
@@ -80,7 +88,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   add(operation: SerialOperation): void {
     if (operation.isRepeated) this.expectRetries();
     let driver = this.driverOf(operation);
-    const refusal = (driver?.size ?? 0) >= SERIAL_WAITING_MAX ? TOO_MANY_WAITING : this.#full(operation);
+    const refusal = (driver?.size ?? 0) >= SERIAL_WAITING_MAX ? TOO_MANY_WAITING : this.#capacityError(operation);
     if (refusal !== undefined) {
       this.refuse(operation, refusal);
       return;
@@ -108,8 +116,8 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
    * The error if the operation exceeds a capacity limit. Acceptors store a proposal regardless of the memory limit, so
    * the coordinator checks before it proposes. A retry passes, since it may be applied already and only need a reply.
    */
-  #full(operation: SerialOperation): ReplyError | undefined {
-    if (this.#heldBytes > SERIAL_VALUES_BYTES_MAX && operation.heldBytes !== 0) return TOO_LONG_WAITING;
+  #capacityError(operation: SerialOperation): ReplyError | undefined {
+    if (this.#heldBytes > SERIAL_VALUES_BYTES_MAX && operation.heldBytes !== 0) return TOO_MANY_BYTES_WAITING;
     const { namespace, key, hash, writtenBytes, isRepeated } = operation;
     if (writtenBytes === 0 || isRepeated) return undefined;
     const { store } = this.options;
@@ -168,7 +176,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
 
   /** Handles an acceptor's reply. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    const driver = this.heard(link, view, start, end);
+    const driver = this.matchReply(link, view, start, end);
     if (driver === undefined) return;
     const hasState = frameOpcode(view, start) !== Opcode.serialAccept;
     const answered = decodeSerialAnswer(bytes, view, start + FRAME_HEADER_BYTES, end, hasState);
@@ -178,7 +186,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     driver.onAnswer(driver.set.members.indexOf(link.number), answered);
   }
 
-  protected override lose(driver: RoundDriver, at: number): void {
+  protected override onReplicaFailed(driver: RoundDriver, at: number): void {
     driver.lose(at);
   }
 
@@ -205,7 +213,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   }
 
   sweep(nowMs: number): void {
-    this.#memory.sweep(nowMs, this.options.lamport.current);
+    this.#retention.sweep(nowMs, this.options.lamport.current);
     for (const driver of this.inFlight.all()) driver.sweep(nowMs);
   }
 
@@ -223,7 +231,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   }
 
   expectRetries(): void {
-    this.#memory.expectRetries(this.options.turn.nowMs);
+    this.#retention.expectRetries(this.options.turn.nowMs);
   }
 
   schedule(driver: RoundDriver): void {

@@ -21,8 +21,8 @@ export class SerialDraft {
   isWritten = false;
   #isRegister = false;
   /** A copy of a long value, for the results that return it. */
-  readonly #told: Span = new Span();
-  #isTold = false;
+  readonly #sharedValue: Span = new Span();
+  #hasSharedValue = false;
 
   /** Continues from this acceptor's verified record. */
   loadRecord(namespace: number, found: FoundRecord): void {
@@ -65,7 +65,7 @@ export class SerialDraft {
   #loadOperations(namespace: number, bytes: Uint8Array, view: DataView, at: number): void {
     const { head, remembered, value } = this;
     this.isWritten = false;
-    this.#isTold = false;
+    this.#hasSharedValue = false;
     this.#isRegister = namespace === Namespace.counter;
     remembered.load(bytes, view, at, head.operations, this.#isRegister);
     if (!head.isCompact) head.forgottenRetries = remembered.impliedBound(head);
@@ -75,7 +75,7 @@ export class SerialDraft {
   }
 
   /** Marks the operations up to this sequence as forgotten, since earlier states of the key may have been purged. */
-  inherit(forgotten: number): void {
+  inheritForgotten(forgotten: number): void {
     const { head } = this;
     head.forgotten = Math.max(head.forgotten, forgotten);
     head.forgottenRetries = Math.max(head.forgottenRetries, forgotten);
@@ -97,17 +97,18 @@ export class SerialDraft {
     this.head.stampCounter = counter;
     this.head.stampNode = node;
     this.isWritten = true;
-    this.#isTold = false;
+    this.#hasSharedValue = false;
   }
 
   /** Puts the current value, if there is one, into the result. */
-  tell(result: SerialResult): void {
+  returnValueIn(result: SerialResult): void {
     const { head, value } = this;
     if (head.content !== SerialContent.value) return;
     const isLong = value.length > RESULT_COPIED_BYTES_MAX;
-    if (isLong && !this.#isTold) this.#told.pointToAll(briefCopy(value.bytes, value.start, value.start + value.length));
-    this.#isTold ||= isLong;
-    result.tell(isLong ? this.#told : value, head.expiresAtMs);
+    if (isLong && !this.#hasSharedValue)
+      this.#sharedValue.pointToAll(briefCopy(value.bytes, value.start, value.start + value.length));
+    this.#hasSharedValue ||= isLong;
+    result.setValue(isLong ? this.#sharedValue : value, head.expiresAtMs);
   }
 
   /** Completes `head` and `value`, so that the state can be written. */

@@ -16,7 +16,7 @@ import {
   writeCounter,
 } from '@memdb/protocol';
 import { ANSWERED_BYTES } from '@memdb/protocol/internal';
-import { Condition, Effect, Expiry, isCounter, Returns } from '../model/change.js';
+import { Condition, Effect, Expiry, isSafeU64, Returns } from '../model/change.js';
 import type { Request } from '../replies/request.js';
 import type { SerialOperation } from './operation.js';
 
@@ -44,8 +44,8 @@ export function readOperation(
   const hasValue = isCas || opcode === Opcode.set || opcode === Opcode.change;
   const at = readHead(operation, request, bytes, view, start, end);
   const options = bytes[start + 1];
-  const isExpirySound = (options & RequestOption.expiresAt) === 0 || (hasValue && (options & RequestOption.ttl) === 0);
-  if (at !== -1 && isExpirySound && readValues(operation, opcode, options, bytes, view, at, end)) return;
+  const isExpiryValid = (options & RequestOption.expiresAt) === 0 || (hasValue && (options & RequestOption.ttl) === 0);
+  if (at !== -1 && isExpiryValid && readValues(operation, opcode, options, bytes, view, at, end)) return;
   decodeSerialRequest(bytes, view, start, end, isCas, hasValue);
   throw new ProtocolError('bad-request', start, 'a serial request is malformed');
 }
@@ -72,20 +72,20 @@ function readHead(
   const hasRange = hasId && task === 'change' && (options & RequestOption.answered) !== 0;
   request.returnsExpiry = isRead && (options & RequestOption.deadline) !== 0;
   if ((options & EXPIRY_OPTIONS) !== 0) {
-    if (at + TTL_BYTES > end || !isCounter(view, at)) return -1;
+    if (at + TTL_BYTES > end || !isSafeU64(view, at)) return -1;
     if ((options & RequestOption.ttl) !== 0) request.ttlMs = readCounter(view, at);
     // An expiry of 0 is refused like one that is out of range.
     else request.expiresAtMs = readCounter(view, at) || -1;
     at += TTL_BYTES;
   }
   if (!hasId) return at > end ? -1 : at;
-  if (at + OPERATION_ID_BYTES + (hasRange ? ANSWERED_BYTES : 0) > end || !isCounter(view, at)) return -1;
+  if (at + OPERATION_ID_BYTES + (hasRange ? ANSWERED_BYTES : 0) > end || !isSafeU64(view, at)) return -1;
   operation.sequence = readCounter(view, at);
   operation.sessionLow = view.getInt32(at + 8, true);
   operation.sessionHigh = view.getInt32(at + 12, true);
   at += OPERATION_ID_BYTES;
   if (operation.sequence === 0 || !hasRange) return operation.sequence === 0 ? -1 : at;
-  if (!isCounter(view, at) || !isCounter(view, at + 8)) return -1;
+  if (!isSafeU64(view, at) || !isSafeU64(view, at + 8)) return -1;
   operation.answeredAbove = readCounter(view, at);
   operation.answeredUpTo = readCounter(view, at + 8);
   return at + ANSWERED_BYTES;

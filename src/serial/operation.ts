@@ -21,7 +21,7 @@ export const CONNECTIONS_MAX: number = 2 ** 31 - 1;
 
 /** Length of the longest signed 64-bit number in decimal. */
 const NUMBER_TEXT_BYTES = 20;
-const FIRST_BYTES = 128;
+const BUFFER_BYTES_MIN = 128;
 
 /**
  * One serial operation. The code that decodes a request fills in an object of its own, whose key and values point into
@@ -148,13 +148,16 @@ export class SerialOperation {
     this.since = 0;
     this.isSent = false;
     const { change } = this;
-    change.pointLike(other.change);
+    change.pointToSame(other.change);
     const length = other.key.length + other.heldBytes;
     if (length > this.#bytes.length) {
       const isKept = length <= SERIAL_POOLED_BYTES_MAX;
-      this.#use(isKept ? new Uint8Array(Math.max(FIRST_BYTES, length)) : briefBytes(length));
+      this.#setBuffer(isKept ? new Uint8Array(Math.max(BUFFER_BYTES_MIN, length)) : briefBytes(length));
     }
-    this.#own(change.value, this.#own(change.compared, this.#own(this.key.pointLike(other.key), 0)));
+    this.#copyIntoBuffer(
+      change.value,
+      this.#copyIntoBuffer(change.compared, this.#copyIntoBuffer(this.key.pointToSame(other.key), 0)),
+    );
     return this;
   }
 
@@ -164,16 +167,16 @@ export class SerialOperation {
     this.proposed = undefined;
     this.result.clear();
     if (this.#bytes.length <= SERIAL_POOLED_BYTES_MAX) return;
-    this.#use(new Uint8Array(0));
+    this.#setBuffer(new Uint8Array(0));
     for (const span of [this.key, this.change.compared, this.change.value]) span.clear();
   }
 
-  #use(bytes: Uint8Array): void {
+  #setBuffer(bytes: Uint8Array): void {
     this.#bytes = bytes;
     this.#view = viewOf(bytes);
   }
 
-  #own(span: Span, at: number): number {
+  #copyIntoBuffer(span: Span, at: number): number {
     if (span.length === 0) return at;
     const end = span.copyTo(this.#bytes, this.#view, at);
     span.point(this.#bytes, this.#view, at, span.length);
@@ -186,14 +189,14 @@ export class OperationPool {
   #first: SerialOperation | undefined = undefined;
   #size = 0;
 
-  copyOf(described: SerialOperation): SerialOperation {
+  copyOf(template: SerialOperation): SerialOperation {
     const operation = this.#first ?? new SerialOperation();
     if (operation === this.#first) {
       this.#first = operation.next;
       this.#size--;
       operation.next = undefined;
     }
-    return operation.copyFrom(described);
+    return operation.copyFrom(template);
   }
 
   /** Returns an answered operation to the pool. Nothing may refer to it any more. */

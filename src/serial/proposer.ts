@@ -11,7 +11,7 @@ import type { Store } from '../storage/store.js';
 import { apply, expire } from './apply.js';
 import type { Ballots } from './ballots.js';
 import { SerialDraft } from './draft.js';
-import type { Memory } from './memory.js';
+import type { IdRetention } from './id-retention.js';
 import type { Round } from './round.js';
 
 export interface ProposerOptions {
@@ -28,9 +28,9 @@ export interface ProposerOptions {
 }
 
 /** Stamps that a round may need: one for each operation, for an expiry or absence, and for two ballots. */
-const STAMPS: number = SERIAL_BATCH_MAX + 3;
+const STAMPS_PER_ROUND_MAX: number = SERIAL_BATCH_MAX + 3;
 /** Placeholder for a ballot chosen after the state is built, so that it can equal the stamp and need no extra bytes. */
-const FRESH = 0;
+const FRESH_BALLOT = 0;
 
 /**
  * Builds the proposals of all rounds of this node (docs/design/serial-keys.md#rounds). Each `make…` moves waiting
@@ -40,41 +40,41 @@ const FRESH = 0;
 export class Proposer {
   readonly draft: SerialDraft = new SerialDraft();
   readonly #options: ProposerOptions;
-  readonly #memory: Memory;
+  readonly #retention: IdRetention;
   /** This acceptor has promised no more than the draft's ballot, and its record was the last one looked up. */
-  #isOwnReady = false;
+  #canAcceptLocally = false;
 
-  constructor(options: ProposerOptions, memory: Memory) {
+  constructor(options: ProposerOptions, retention: IdRetention) {
     this.#options = options;
-    this.#memory = memory;
+    this.#retention = retention;
   }
 
   /** Whether the clock's lease covers a round whose state has this stamp. If not, the lease is being extended. */
   hasStamps(counter: number): boolean {
     const { lamport } = this.#options;
     lamport.observe(counter);
-    return lamport.hasStamps(0, STAMPS);
+    return lamport.hasStamps(0, STAMPS_PER_ROUND_MAX);
   }
 
   /** Proposes without Prepare: continues this node's own ballot, or with `mayOpen` makes a plain key serial. */
-  makeAtOnce(round: Round, mayOpen: boolean): boolean {
+  makeWithoutPrepare(round: Round, mayOpen: boolean): boolean {
     const { store, turn } = this.#options;
     const { set, namespace, hash } = round;
     const has = this.#lookup(round);
     const { found } = store;
     if (!set.coordinates || !this.hasStamps(found.counter)) return false;
     if (has) found.verify();
-    if (found.serial) return this.#continue(round);
+    if (found.serial) return this.#continueOwnBallot(round);
     // This node must be able to store the record, since an opening is only sent on the replication streams.
-    const isPossible = mayOpen && this.#isCompact && namespace === Namespace.key && set.next === 0;
+    const isPossible = mayOpen && this.#isCompact && namespace === Namespace.key && set.nextMask === 0;
     if (!isPossible || store.admission(RECORD_HEADER_BYTES, RecordKind.tombstone) !== 'ok') return false;
     this.draft.loadPlain(has, found, turn.wallMs);
-    this.draft.inherit(store.serial.forgottenOf(hash));
-    this.#make(round, FRESH, true);
+    this.draft.inheritForgotten(store.serial.forgottenOf(hash));
+    this.#make(round, FRESH_BALLOT, true);
     return true;
   }
 
-  #continue(round: Round): boolean {
+  #continueOwnBallot(round: Round): boolean {
     const { self, store, ballots } = this.#options;
     const { head, lsn } = store.found;
     const isAlone = round.set.members.length === 1 && head.acceptedCounter !== 0 && head.stampNode === self;
@@ -82,7 +82,7 @@ export class Proposer {
     if (!isAlone && (!isPromised || ballots.isClosed(round.hash, head.promisedCounter, head))) return false;
     this.draft.loadRecord(round.namespace, store.found);
     this.draft.makeFirm();
-    this.#make(round, isAlone ? FRESH : head.promisedCounter, true);
+    this.#make(round, isAlone ? FRESH_BALLOT : head.promisedCounter, true);
     return true;
   }
 
@@ -105,7 +105,7 @@ export class Proposer {
     found.verify();
     this.draft.loadRecord(round.namespace, found);
     this.draft.makeFirm();
-    this.#isOwnReady = true;
+    this.#canAcceptLocally = true;
     this.#finish(round, found.head.promisedCounter);
     return true;
   }
@@ -119,7 +119,7 @@ export class Proposer {
     const { head } = draft;
     const { self, store } = this.#options;
     draft.loadState(round.namespace, base);
-    if (head.acceptedCounter === 0 || head.baseContent !== NO_BASE) draft.inherit(forgotten);
+    if (head.acceptedCounter === 0 || head.baseContent !== NO_BASE) draft.inheritForgotten(forgotten);
     draft.makeFirm();
     // The node that wrote this version may still need to know whether it became part of the history.
     if (head.content !== SerialContent.never) {
@@ -132,16 +132,16 @@ export class Proposer {
     this.#make(round, ballot.counter, isReplica && promisedCounter === ballot.counter && promisedNode === self);
   }
 
-  #make(round: Round, ballot: number, isOwnReady: boolean): void {
+  #make(round: Round, ballot: number, canAcceptLocally: boolean): void {
     const options = this.#options;
     const { draft } = this;
     const { head, remembered } = draft;
     const { waiting, batch } = round;
     const since = options.lamport.current;
     const isCompact = this.#isCompact;
-    const most = this.#memory.most(waiting.size, remembered.count);
+    const most = this.#retention.limitFor(waiting.size, remembered.count);
     head.isCompact = isCompact;
-    this.#isOwnReady = isOwnReady;
+    this.#canAcceptLocally = canAcceptLocally;
     if (head.expiresAtMs !== 0) expire(draft, options.turn.wallMs, options);
     let ids = 0;
     while (batch.size < SERIAL_BATCH_MAX && ids < SERIAL_BATCH_IDS_MAX) {
@@ -159,9 +159,9 @@ export class Proposer {
       head.content = SerialContent.tombstone;
       draft.stamp(options.lamport.next(0), options.self);
     }
-    if (remembered.count !== 0) remembered.forget(head, most, this.#memory.oldCounter, batch.size);
+    if (remembered.count !== 0) remembered.forget(head, most, this.#retention.oldCounter, batch.size);
     round.stampCounter = draft.isWritten ? head.stampCounter : 0;
-    this.#finish(round, ballot === FRESH ? round.stampCounter || options.lamport.next(0) : ballot);
+    this.#finish(round, ballot === FRESH_BALLOT ? round.stampCounter || options.lamport.next(0) : ballot);
   }
 
   #finish(round: Round, ballot: number): void {
@@ -184,7 +184,7 @@ export class Proposer {
     const { self, store, streams } = this.#options;
     const { head, remembered, value } = this.draft;
     const { members } = set;
-    if (!this.#isOwnReady || !(this.#isCompact || members.length === 1)) return 0;
+    if (!this.#canAcceptLocally || !(this.#isCompact || members.length === 1)) return 0;
     const operations = remembered.span;
     const bytes = RECORD_HEADER_BYTES + key.length + head.bytes + operations.length + value.length;
     // Like a repair, consensus may exceed the memory limit.

@@ -50,7 +50,10 @@ function agreedVersion(states: readonly SerialState[]): SerialState | undefined 
  * The state from which a round starts after these answers to its Prepare, and the highest sequence that a purge may
  * have forgotten. A state that any of the acceptors has purged is ignored, since plain writes may have followed it.
  */
-export function baseOf(answers: readonly StateAnswer[]): { readonly state: SerialState; readonly forgotten: number } {
+export function baseStateOf(answers: readonly StateAnswer[]): {
+  readonly state: SerialState;
+  readonly forgotten: number;
+} {
   const watermarks = answers.flatMap(({ floor }) => floor ?? []);
   const states = answers.map(({ state }) => {
     return watermarks.some((watermark) => isStatePurgedBy(watermark, state)) ? FRESH_SERIAL_STATE : state;

@@ -17,7 +17,7 @@ export type ResultKind =
   | 'no-number'
   | 'too-long'
   | 'overflow'
-  | 'untold'
+  | 'result-lost'
   | 'cancelled'
   | 'overtaken'
   | 'forgotten';
@@ -51,11 +51,11 @@ export class SerialResult {
   }
 
   /** Sets the value to return. A long value is not copied, so its buffer must not change any more. */
-  tell(value: Span, expiresAtMs: number): void {
+  setValue(value: Span, expiresAtMs: number): void {
     this.hasValue = true;
     this.expiresAtMs = expiresAtMs;
     if (value.length > RESULT_COPIED_BYTES_MAX) {
-      this.value.pointLike(value);
+      this.value.pointToSame(value);
       return;
     }
     this.#bytes ??= new Uint8Array(RESULT_COPIED_BYTES_MAX);
@@ -66,7 +66,7 @@ export class SerialResult {
 
   copyFrom(other: SerialResult): this {
     this.set(other.kind, other.counter, other.node).number = other.number;
-    if (other.hasValue) this.tell(other.value, other.expiresAtMs);
+    if (other.hasValue) this.setValue(other.value, other.expiresAtMs);
     return this;
   }
 

@@ -26,7 +26,7 @@ import { isReplyError, type OnAnswer, type SerialAcceptor } from './acceptor.js'
 import { apply } from './apply.js';
 import type { SerialOperation } from './operation.js';
 import type { Proposer, ProposerOptions } from './proposer.js';
-import { baseOf, decidedState, type StateAnswer } from './quorum-states.js';
+import { baseStateOf, decidedState, type StateAnswer } from './quorum-states.js';
 import { SerialResult } from './result.js';
 import { Round } from './round.js';
 
@@ -88,7 +88,7 @@ export class RoundDriver extends Round {
   /** An attempt has failed, so this node's own record may show a promise that no quorum has given. */
   #isInDoubt = false;
   /** The counter of the highest promise for which an acceptor refused. */
-  #outbid = 0;
+  #preemptedBy = 0;
   #attempts = 0;
   /** Timeout of one phase. It doubles after each timeout, so that slow disks can answer at all. */
   #timeoutMs: number = SERIAL_PHASE_MS;
@@ -106,7 +106,7 @@ export class RoundDriver extends Round {
     this.namespace = namespace;
     this.hash = hash;
     this.#attempts = 0;
-    this.#outbid = 0;
+    this.#preemptedBy = 0;
     this.#timeoutMs = SERIAL_PHASE_MS;
     this.#findReplicas();
   }
@@ -119,7 +119,10 @@ export class RoundDriver extends Round {
   /** Whether an operation of `session` is in flight: with `reads` a read, with `writes` a write. */
   isInFlight(session: object, reads: boolean, writes: boolean): boolean {
     if (!writes && (!reads || this.reads === 0)) return false;
-    return has(this.waiting.first, session, reads, writes) || has(this.batch.first, session, reads, writes);
+    return (
+      hasOperationOf(this.waiting.first, session, reads, writes) ||
+      hasOperationOf(this.batch.first, session, reads, writes)
+    );
   }
 
   /** A counter at or below every ballot and version of its attempts so far; infinity if there were none. */
@@ -139,7 +142,7 @@ export class RoundDriver extends Round {
     if (!operation.isWrite) this.reads++;
     const trace = operation.target?.trace;
     if (trace !== undefined) this.#traces = [...(this.#traces ?? []), trace];
-    if (this.#phase === 'idle') this.#goOn();
+    if (this.#phase === 'idle') this.#scheduleOrRelease();
   }
 
   /**
@@ -148,16 +151,16 @@ export class RoundDriver extends Round {
    * operations, since it alone knows the results that it has proposed.
    */
   onEpoch(): void {
-    this.#giveUp();
+    this.#abortAttempt();
     this.#findReplicas();
-    this.#goOn();
+    this.#scheduleOrRelease();
   }
 
   /** Fails all operations. */
   abandon(error: ReplyError): void {
-    this.#giveUp();
+    this.#abortAttempt();
     this.#dropWaiting(() => true, error);
-    this.#goOn();
+    this.#scheduleOrRelease();
   }
 
   /** Handles an acceptor's answer to the current request. */
@@ -169,24 +172,24 @@ export class RoundDriver extends Round {
     }
     this.answered |= 1 << at;
     this.failed &= ~(1 << at);
-    this.#mark(`node ${this.set.members[at]}`);
+    this.#markTraces(`node ${this.set.members[at]}`);
     if (answer.kind === 'state') this.#answers.push(answer);
-    if (!this.isEnough(this.answered)) return;
+    if (!this.isQuorum(this.answered)) return;
     if (this.#phase === 'reading') this.#onRead();
     else if (this.#phase === 'preparing') this.#onPrepared();
     else this.onDecided(this.answered);
   }
 
   override onRefused(at: number, promised: number): void {
-    this.#outbid = Math.max(this.#outbid, promised);
+    this.#preemptedBy = Math.max(this.#preemptedBy, promised);
     this.lose(at);
   }
 
   /** Counts an acceptor as failed, because it refused or became unreachable. */
   lose(at: number): void {
-    if (!this.#isAsking || (this.answered & (1 << at)) !== 0) return;
+    if (!this.#isAwaitingReplies || (this.answered & (1 << at)) !== 0) return;
     this.failed |= 1 << at;
-    if (!this.isEnough(this.#expected)) this.#again();
+    if (!this.isQuorum(this.#expected)) this.#retry();
   }
 
   /** Fails operations that are past their deadline, and begins another attempt if acceptors do not answer. */
@@ -200,31 +203,31 @@ export class RoundDriver extends Round {
     while (due !== undefined && due.deadlineMs > nowMs) due = due.next;
     if (due !== undefined) this.#dropWaiting(({ deadlineMs }) => deadlineMs <= nowMs);
     if (this.size === 0) {
-      this.#giveUp();
-      this.#goOn();
-    } else if (!this.#isAsking) return;
+      this.#abortAttempt();
+      this.#scheduleOrRelease();
+    } else if (!this.#isAwaitingReplies) return;
     // Too few acceptors remain for a quorum, so waiting cannot help.
-    else if (!this.isEnough(this.#expected)) this.#again();
+    else if (!this.isQuorum(this.#expected)) this.#retry();
     // Unless a reachable replica was not asked, or has refused, another attempt would only add load to slow disks.
     else if (nowMs - this.beganMs > this.#timeoutMs && (context.reachable(this.set) & ~this.#expected) !== 0) {
       this.#timeoutMs = Math.min(SERIAL_PHASE_MS_MAX, 2 * this.#timeoutMs);
-      this.#again();
+      this.#retry();
     }
   }
 
-  get #isAsking(): boolean {
+  get #isAwaitingReplies(): boolean {
     return this.#phase === 'reading' || this.#phase === 'preparing' || this.#phase === 'accepting';
   }
 
   /** The replicas that have answered, or still may. */
   get #expected(): number {
-    return this.asked & ~(this.failed & ~this.answered);
+    return this.queried & ~(this.failed & ~this.answered);
   }
 
-  /** Fails the waiting operations that match `isMeant`, with `error` or else with a timeout. */
-  #dropWaiting(isMeant: (operation: SerialOperation) => boolean, error?: ReplyError): void {
+  /** Fails the waiting operations that match `matches`, with `error` or else with a timeout. */
+  #dropWaiting(matches: (operation: SerialOperation) => boolean, error?: ReplyError): void {
     for (const operation of this.waiting.drain()) {
-      if (!isMeant(operation)) {
+      if (!matches(operation)) {
         this.waiting.push(operation);
         continue;
       }
@@ -240,7 +243,7 @@ export class RoundDriver extends Round {
   }
 
   /** Schedules the next attempt, or releases the key if no operation waits. */
-  #goOn(): void {
+  #scheduleOrRelease(): void {
     const context = this.#context;
     if (this.waiting.size !== 0) {
       this.#phase = 'due';
@@ -259,13 +262,13 @@ export class RoundDriver extends Round {
     if (this.#phase !== 'due') return;
     const context = this.#context;
     const alive = context.reachable(this.set);
-    if (!this.isEnough(alive)) {
+    if (!this.isQuorum(alive)) {
       // An operation that may have been accepted somewhere waits for its deadline, or for more replicas.
       this.#dropWaiting(({ isSent }) => !isSent, unavailable(alive, this.quorum, this.set));
-      if (this.waiting.size === 0) this.#goOn();
+      if (this.waiting.size === 0) this.#scheduleOrRelease();
       else this.#backOff();
-    } else if (this.#attempts === 0 && this.reads === this.size && onlyRead(this.waiting.first)) this.#read(alive);
-    else if (!this.#isInDoubt && context.proposer.makeAtOnce(this, this.#attempts === 0)) {
+    } else if (this.#attempts === 0 && this.reads === this.size && areAllReads(this.waiting.first)) this.#read(alive);
+    else if (!this.#isInDoubt && context.proposer.makeWithoutPrepare(this, this.#attempts === 0)) {
       this.#ballot = NO_BALLOT;
       this.#propose(alive);
     } else this.#prepare(alive);
@@ -273,7 +276,7 @@ export class RoundDriver extends Round {
 
   #begin(phase: Phase): void {
     this.#phase = phase;
-    if (this.#traces !== undefined) this.#mark(phase);
+    if (this.#traces !== undefined) this.#markTraces(phase);
     this.beganMs = this.#context.options.turn.nowMs;
   }
 
@@ -283,7 +286,7 @@ export class RoundDriver extends Round {
     // Reads that arrive later wait for the next attempt, since a write may have been acknowledged in between.
     for (const operation of this.waiting.drain()) this.batch.push(operation);
     this.#begin('reading');
-    this.#ask(alive, Opcode.serialRead, encodeSerialRead({ namespace, key }), (answer) =>
+    this.#sendToAcceptors(alive, Opcode.serialRead, encodeSerialRead({ namespace, key }), (answer) =>
       this.#context.options.acceptor.read(namespace, hash, key, answer),
     );
   }
@@ -292,9 +295,9 @@ export class RoundDriver extends Round {
     const context = this.#context;
     const state = decidedState(this.#answers, context.options.turn.wallMs);
     if (state === undefined) {
-      this.#putBack();
+      this.#requeueBatch();
       this.#attempts = 1;
-      this.#goOn();
+      this.#scheduleOrRelease();
       return;
     }
     const { draft } = context.proposer;
@@ -307,16 +310,16 @@ export class RoundDriver extends Round {
 
   #prepare(alive: number): void {
     const { self, generation, lamport, acceptor } = this.#context.options;
-    const ballot = { counter: lamport.next(this.#outbid), node: self, generation };
+    const ballot = { counter: lamport.next(this.#preemptedBy), node: self, generation };
     if (ballot.counter === 0) {
-      this.#again();
+      this.#retry();
       return;
     }
     const { namespace, hash } = this;
     const key = this.key.copy();
     this.#ballot = ballot;
     this.#begin('preparing');
-    this.#ask(alive, Opcode.serialPrepare, encodeSerialPrepare({ namespace, ballot, key }), (answer) =>
+    this.#sendToAcceptors(alive, Opcode.serialPrepare, encodeSerialPrepare({ namespace, ballot, key }), (answer) =>
       acceptor.prepare(namespace, hash, key, ballot, answer),
     );
   }
@@ -324,10 +327,10 @@ export class RoundDriver extends Round {
   #onPrepared(): void {
     const context = this.#context;
     const alive = context.reachable(this.set);
-    const { state, forgotten } = baseOf(this.#answers);
+    const { state, forgotten } = baseStateOf(this.#answers);
     // With too few acceptors the proposal could not be decided, and its outcome would be unknown.
-    if (!this.isEnough(alive) || !context.proposer.hasStamps(state.stamp.counter)) {
-      this.#again();
+    if (!this.isQuorum(alive) || !context.proposer.hasStamps(state.stamp.counter)) {
+      this.#retry();
       return;
     }
     // If another node drove this busy key before, its clients may now send retries.
@@ -347,32 +350,32 @@ export class RoundDriver extends Round {
     this.refused = 0;
     this.lsn = proposer.stream(this);
     if (this.lsn !== 0) {
-      this.asked = alive;
-      if (this.#traces !== undefined) for (const trace of this.#traces) options.traces.followWrite(trace, this.set);
+      this.queried = alive;
+      if (this.#traces !== undefined) for (const trace of this.#traces) options.traces.traceWrite(trace, this.set);
       context.onStreamed(this);
-    } else if (this.isOpening) this.#again();
+    } else if (this.isOpening) this.#retry();
     else {
       const { namespace, hash } = this;
       const [key, proposal] = [this.key.copy(), proposer.draft.toState()];
       // If the local acceptor cannot store the proposal, its record still promises the ballot that is now used up.
       options.ballots.doubt(hash, options.store.lastLsn);
-      this.#ask(alive, Opcode.serialAccept, encodeSerialAccept({ namespace, key, proposal }), (answer) =>
+      this.#sendToAcceptors(alive, Opcode.serialAccept, encodeSerialAccept({ namespace, key, proposal }), (answer) =>
         options.acceptor.accept(namespace, hash, key, proposal, answer),
       );
     }
   }
 
-  override onEstablished(): void {
+  override onOpeningOnMajority(): void {
     const context = this.#context;
     if (context.proposer.makeFirm(this)) this.#propose(context.reachable(this.set));
-    else this.#again();
+    else this.#retry();
   }
 
   override onDecided(holders: number): void {
     this.answered = holders;
     this.#isInDoubt = false;
     this.#attempts = 0;
-    this.#outbid = 0;
+    this.#preemptedBy = 0;
     // The timeout shrinks step by step, or slow disks would time out again after each quick round.
     if (this.#timeoutMs > SERIAL_PHASE_MS && 4 * (this.#context.options.turn.nowMs - this.beganMs) < this.#timeoutMs) {
       this.#timeoutMs /= 2;
@@ -387,11 +390,11 @@ export class RoundDriver extends Round {
       context.answer(operation, this);
       this.#release(operation);
     }
-    this.#goOn();
+    this.#scheduleOrRelease();
   }
 
   /** Sends a request to the other replicas, and calls the local acceptor through `askSelf`. */
-  #ask(alive: number, opcode: number, body: Uint8Array, askSelf: (answer: OnAnswer) => void): void {
+  #sendToAcceptors(alive: number, opcode: number, body: Uint8Array, askSelf: (answer: OnAnswer) => void): void {
     const context = this.#context;
     const { members, selfIndex } = this.set;
     this.#answers = [];
@@ -399,11 +402,11 @@ export class RoundDriver extends Round {
     const { id } = this;
     for (const [at, member] of members.entries()) {
       if ((alive & (1 << at)) === 0 || at === selfIndex || !context.send(this, member, opcode, body)) continue;
-      this.asked |= 1 << at;
-      for (const trace of this.#traces ?? []) context.options.traces.followRound(member, trace);
+      this.queried |= 1 << at;
+      for (const trace of this.#traces ?? []) context.options.traces.traceRound(member, trace);
     }
     if (selfIndex === -1) return;
-    this.asked |= 1 << selfIndex;
+    this.queried |= 1 << selfIndex;
     askSelf((answer) => {
       if (id === this.id && isReplyError(answer)) this.lose(selfIndex);
       else if (id === this.id && !isReplyError(answer)) this.onAnswer(selfIndex, answer);
@@ -412,23 +415,23 @@ export class RoundDriver extends Round {
   }
 
   /** Notes a stage of the round in the trace of each traced operation. */
-  #mark(stage: string): void {
+  #markTraces(stage: string): void {
     const traces = this.#traces?.filter(({ isOver }) => !isOver) ?? [];
     for (const trace of traces) trace.mark(stage);
     this.#traces = traces.length === 0 ? undefined : traces;
   }
 
   /** Retries the operations of a failed attempt in a higher ballot, after a backoff. */
-  #again(): void {
+  #retry(): void {
     const { ballots, turn } = this.#context.options;
-    this.#giveUp();
+    this.#abortAttempt();
     this.#attempts++;
     ballots.contend(this.hash, turn.nowMs);
-    if (this.size === 0) this.#goOn();
+    if (this.size === 0) this.#scheduleOrRelease();
     else this.#backOff();
   }
 
-  #giveUp(): void {
+  #abortAttempt(): void {
     this.#isInDoubt ||= this.#phase === 'preparing' || this.#phase === 'accepting';
     if (this.#phase === 'accepting') {
       const { self: node } = this.#context.options;
@@ -439,11 +442,11 @@ export class RoundDriver extends Round {
       }
       this.#context.expectRetries();
     }
-    this.#putBack();
+    this.#requeueBatch();
   }
 
   /** Ends the attempt. The batch returns to the front of the queue, without the operations that `sweep` has failed. */
-  #putBack(): void {
+  #requeueBatch(): void {
     this.stop();
     for (const operation of [...this.batch.drain(), ...this.waiting.drain()]) {
       if (operation.deadlineMs === ANSWERED) this.#release(operation);
@@ -459,7 +462,7 @@ export class RoundDriver extends Round {
     const span = Math.min(SERIAL_BACKOFF_MS_MAX, SERIAL_BACKOFF_MS_MIN * 2 ** Math.min(this.#attempts, 10));
     this.#timer = timers.start(span * (0.1 + random.uint32() / 2 ** 32), () => {
       this.#timer = undefined;
-      this.#goOn();
+      this.#scheduleOrRelease();
     });
   }
 
@@ -474,7 +477,7 @@ export class RoundDriver extends Round {
 /** Sentinel deadline of an operation that was answered with an error while its round continues. */
 export const ANSWERED: number = Number.POSITIVE_INFINITY;
 
-function has(first: SerialOperation | undefined, session: object, reads: boolean, writes: boolean): boolean {
+function hasOperationOf(first: SerialOperation | undefined, session: object, reads: boolean, writes: boolean): boolean {
   let operation = first;
   while (operation !== undefined && !(operation.target?.session === session && (operation.isWrite ? writes : reads))) {
     operation = operation.next;
@@ -482,7 +485,7 @@ function has(first: SerialOperation | undefined, session: object, reads: boolean
   return operation !== undefined;
 }
 
-function onlyRead(first: SerialOperation | undefined): boolean {
+function areAllReads(first: SerialOperation | undefined): boolean {
   let operation = first;
   while (operation?.task === 'read' || operation?.task === 'sum') operation = operation.next;
   return operation === undefined;

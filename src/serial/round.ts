@@ -41,7 +41,7 @@ export abstract class Round extends QuorumRequest {
   abstract onDecided(holders: number): void;
 
   /** A majority has the opening on disk, and the other replicas are not worth waiting for. */
-  abstract onEstablished(): void;
+  abstract onOpeningOnMajority(): void;
 
   /** The replica at `at` has refused the proposal, for a promise with this counter. */
   abstract onRefused(at: number, promised: number): void;

@@ -3,11 +3,11 @@ import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { FORMAT_SERIAL_STREAMS } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { SERIAL_EARLY_MAX, SERIAL_VALUES_BYTES_MAX } from '../model/limits.js';
+import { SERIAL_AWAITING_EPOCH_MAX, SERIAL_VALUES_BYTES_MAX } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
 import type { Forwarder, SerialSender } from '../replies/forwarder.js';
 import type { ReplyContext, Request } from '../replies/request.js';
-import { TOO_MANY_EARLY } from '../replies/serial-errors.js';
+import { TOO_MANY_AWAITING_REPLICA } from '../replies/serial-errors.js';
 import { LEASE_SHORT } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
 import { AnsweredIds } from './answered-ids.js';
@@ -30,7 +30,7 @@ export interface SerialRouterOptions {
 }
 
 /** An operation forwarded by a node that is in a newer epoch than this one. */
-interface EarlyOperation {
+interface OperationAwaitingEpoch {
   readonly operation: SerialOperation;
   readonly epoch: number;
 }
@@ -45,13 +45,13 @@ interface EarlyOperation {
  */
 export class SerialRouter implements SerialSender<SerialOperation> {
   readonly #options: SerialRouterOptions;
-  readonly #described: SerialOperation = new SerialOperation();
+  readonly #template: SerialOperation = new SerialOperation();
   readonly #answered: AnsweredIds;
-  #early: EarlyOperation[] = [];
-  /** Bytes of the values in `#early`. */
-  #earlyBytes = 0;
+  #awaitingEpoch: OperationAwaitingEpoch[] = [];
+  /** Bytes of the values in `#awaitingEpoch`. */
+  #awaitingEpochBytes = 0;
   /** Connection numbers by session. Ids include one, so that a replica can detect a retry behind a later write. */
-  readonly #numbers: WeakMap<object, number> = new WeakMap();
+  readonly #connectionNumbers: WeakMap<object, number> = new WeakMap();
   #lastNumber = 0;
 
   constructor(options: SerialRouterOptions) {
@@ -62,24 +62,24 @@ export class SerialRouter implements SerialSender<SerialOperation> {
 
   /** Operations that wait for an epoch. */
   get waiting(): number {
-    return this.#early.length;
+    return this.#awaitingEpoch.length;
   }
 
   /** Resubmits the operations that waited for a newer epoch. */
   onEpoch(): void {
-    this.#earlyBytes = 0;
-    for (const { operation, epoch } of this.#early.splice(0))
+    this.#awaitingEpochBytes = 0;
+    for (const { operation, epoch } of this.#awaitingEpoch.splice(0))
       this.submit(operation, this.proposerOf(operation, true), epoch);
   }
 
   /** Fails the operations whose deadline has passed while they waited for an epoch. */
   sweep(nowMs: number): void {
-    if (this.#early.length === 0) return;
+    if (this.#awaitingEpoch.length === 0) return;
     const { coordinator } = this.#options;
-    const due = this.#early.filter(({ operation }) => operation.deadlineMs <= nowMs);
-    this.#early = this.#early.filter(({ operation }) => operation.deadlineMs > nowMs);
+    const due = this.#awaitingEpoch.filter(({ operation }) => operation.deadlineMs <= nowMs);
+    this.#awaitingEpoch = this.#awaitingEpoch.filter(({ operation }) => operation.deadlineMs > nowMs);
     for (const { operation } of due) {
-      this.#earlyBytes -= operation.heldBytes;
+      this.#awaitingEpochBytes -= operation.heldBytes;
       coordinator.expire(operation);
       coordinator.pool.release(operation);
     }
@@ -94,12 +94,15 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     if (member === self) coordinator.add(operation);
     else if (operation.target === undefined) coordinator.pool.release(operation);
     else if (epoch <= sets.epoch) this.#forward(operation, member);
-    else if (this.#early.length >= SERIAL_EARLY_MAX || this.#earlyBytes > SERIAL_VALUES_BYTES_MAX) {
-      coordinator.refuse(operation, TOO_MANY_EARLY);
+    else if (
+      this.#awaitingEpoch.length >= SERIAL_AWAITING_EPOCH_MAX ||
+      this.#awaitingEpochBytes > SERIAL_VALUES_BYTES_MAX
+    ) {
+      coordinator.refuse(operation, TOO_MANY_AWAITING_REPLICA);
     } else {
       // By this node's older epoch, the operation might go back to its sender. It waits for the newer epoch.
-      this.#earlyBytes += operation.heldBytes;
-      this.#early.push({ operation, epoch });
+      this.#awaitingEpochBytes += operation.heldBytes;
+      this.#awaitingEpoch.push({ operation, epoch });
     }
   }
 
@@ -112,7 +115,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
         return;
       }
       operation.sessionLow = self;
-      operation.sessionHigh = this.#numberOf(operation.target?.session ?? this);
+      operation.sessionHigh = this.#connectionNumberOf(operation.target?.session ?? this);
       this.#answered.begin(operation);
     }
     if (sets.format < FORMAT_SERIAL_STREAMS) operation.answeredUpTo = 0;
@@ -147,21 +150,21 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     const { opcode, keyValue } = request;
     const { bytes, view, hash } = keyValue;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
-    const described = this.#described;
-    if (isWrite) described.resetToWrite(opcode, keyValue.expiresAtMs);
-    else described.reset('read', Namespace.key);
-    if (opcode === Opcode.set) described.change.value.point(bytes, view, keyValue.valueStart, keyValue.valueLength);
-    described.key.point(bytes, view, keyValue.keyStart, keyValue.keyLength);
-    described.hash = hash;
-    return this.#options.coordinator.pool.copyOf(described.answerTo(request));
+    const template = this.#template;
+    if (isWrite) template.resetToWrite(opcode, keyValue.expiresAtMs);
+    else template.reset('read', Namespace.key);
+    if (opcode === Opcode.set) template.change.value.point(bytes, view, keyValue.valueStart, keyValue.valueLength);
+    template.key.point(bytes, view, keyValue.keyStart, keyValue.keyLength);
+    template.hash = hash;
+    return this.#options.coordinator.pool.copyOf(template.answerTo(request));
   }
 
   /** As `operationOf`, for a read of a key or the sum of a counter. */
   readOf(replyTo: ReplyContext, namespace: number, key: Uint8Array, hash: number): SerialOperation {
-    const described = this.#described.reset(namespace === Namespace.key ? 'read' : 'sum', namespace);
-    described.key.pointToAll(key);
-    described.hash = hash;
-    return this.#options.coordinator.pool.copyOf(described.answerTo(replyTo));
+    const template = this.#template.reset(namespace === Namespace.key ? 'read' : 'sum', namespace);
+    template.key.pointToAll(key);
+    template.hash = hash;
+    return this.#options.coordinator.pool.copyOf(template.answerTo(replyTo));
   }
 
   /** Turns a plain write into a serial one. `id` is set if it was already replicated and may have taken effect. Hot. */
@@ -193,20 +196,20 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     if (!set.coordinates) return forwarder.choose(sets.preferenceOfHash(hash));
     // A serial quorumGet has no encoding in which it could be forwarded.
     if (isChosen || set.members.length === 1 || operation.opcode === Opcode.quorumGet) return self;
-    const isOpened = sets.format >= FORMAT_SERIAL_STREAMS;
-    if (isOpened && ballots.isContended(hash, turn.nowMs)) return this.preferredReplica(hash);
+    const supportsOpenings = sets.format >= FORMAT_SERIAL_STREAMS;
+    if (supportsOpenings && ballots.isContended(hash, turn.nowMs)) return this.preferredReplica(hash);
     if (coordinator.driverOf(operation) !== undefined) return self;
-    if (!isOpened) return this.preferredReplica(hash);
+    if (!supportsOpenings) return this.preferredReplica(hash);
     if (!store.lookup(hash, key.view, key.start, key.length, operation.namespace) || !store.found.serial) return self;
     const driver = store.found.head.promisedNode;
     if (driver === self) return self;
     // MemDB's clients send to the preferred replica, so it becomes the proposer again instead of forwarding forever.
     if (operation.isFromClient && sets.preferenceOfHash(hash)[0] === self) return self;
-    return this.isDriver(driver, hash) ? driver : this.preferredReplica(hash);
+    return this.isLiveReplica(driver, hash) ? driver : this.preferredReplica(hash);
   }
 
   /** Whether the member is a live replica of a key with this hash. Hot. */
-  isDriver(member: number, hash: number): boolean {
+  isLiveReplica(member: number, hash: number): boolean {
     const { members, currentMask } = this.#options.sets.ofHash(hash);
     const at = members.indexOf(member);
     return at !== -1 && (currentMask & (1 << at)) !== 0 && this.#isLive(member);
@@ -220,14 +223,14 @@ export class SerialRouter implements SerialSender<SerialOperation> {
 
   #isLive(member: number): boolean {
     const { self, links, forwarder } = this.#options;
-    return member === self || (links[member]?.isUp === true && forwarder.answers(member));
+    return member === self || (links[member]?.isUp === true && forwarder.isResponsive(member));
   }
 
-  #numberOf(session: object): number {
-    const known = this.#numbers.get(session);
+  #connectionNumberOf(session: object): number {
+    const known = this.#connectionNumbers.get(session);
     if (known !== undefined) return known;
     this.#lastNumber = (this.#lastNumber % CONNECTIONS_MAX) + 1;
-    this.#numbers.set(session, this.#lastNumber);
+    this.#connectionNumbers.set(session, this.#lastNumber);
     return this.#lastNumber;
   }
 }

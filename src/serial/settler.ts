@@ -30,7 +30,7 @@ const SETTLE_TIMEOUT_MS = 2000;
  */
 export class SerialSettler {
   readonly #options: SerialSettlerOptions;
-  readonly #described: SerialOperation = new SerialOperation();
+  readonly #template: SerialOperation = new SerialOperation();
   /** When the round for each lagging key is due. */
   readonly #dueMs: WeakMap<LaggingKey, number> = new WeakMap();
 
@@ -52,8 +52,8 @@ export class SerialSettler {
       const dueMs = this.#dueMs.get(lagging) ?? nowMs + waitMs;
       this.#dueMs.set(lagging, dueMs);
       if (nowMs < dueMs || begun === SERIAL_SETTLE_KEYS_PER_TICK) continue;
-      if (!store.lagging.take(lagging) || !sets.ofHash(lagging.hash).coordinates) continue;
-      this.#described.reset('settle', lagging.namespace).key.pointToAll(lagging.key);
+      if (!store.lagging.removeAndCheck(lagging) || !sets.ofHash(lagging.hash).coordinates) continue;
+      this.#template.reset('settle', lagging.namespace).key.pointToAll(lagging.key);
       this.#begin(lagging.hash);
       begun++;
     }
@@ -64,13 +64,14 @@ export class SerialSettler {
     const { self, sets, router } = this.#options;
     const driver = headAt(view, offset).promisedNode;
     return (
-      sets.ofHash(hash).coordinates && (router.isDriver(driver, hash) ? driver : router.preferredReplica(hash)) === self
+      sets.ofHash(hash).coordinates &&
+      (router.isLiveReplica(driver, hash) ? driver : router.preferredReplica(hash)) === self
     );
   }
 
   /** Deletes the value in the verified record at `offset`, unless it is replaced first. False if the key is in use. */
   remove({ bytes, view }: Segment, offset: number, hash: number): boolean {
-    const { change, key } = this.#described.reset('change', Namespace.key);
+    const { change, key } = this.#template.reset('change', Namespace.key);
     const { stampCounter, stampNode } = headAt(view, offset);
     key.point(bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset));
     change.reset(Condition.stamp, Effect.remove, Expiry.keep, Returns.nothing);
@@ -81,11 +82,11 @@ export class SerialSettler {
 
   #begin(hash: number): boolean {
     const { coordinator, turn } = this.#options;
-    const described = this.#described;
-    described.hash = hash;
-    described.deadlineMs = turn.nowMs + SETTLE_TIMEOUT_MS;
-    if (coordinator.driverOf(described) !== undefined) return false;
-    coordinator.add(coordinator.pool.copyOf(described));
+    const template = this.#template;
+    template.hash = hash;
+    template.deadlineMs = turn.nowMs + SETTLE_TIMEOUT_MS;
+    if (coordinator.driverOf(template) !== undefined) return false;
+    coordinator.add(coordinator.pool.copyOf(template));
     return true;
   }
 }

@@ -97,14 +97,14 @@ export class StreamedProposals {
   #releaseProposed({ set, proposed, established }: Lane): void {
     for (let round = proposed.first; round !== undefined; ) {
       const { later } = round;
-      const reached = this.#reached(set, round.lsn);
-      if (!round.isEnough(reached)) return;
+      const reached = this.#acknowledgedBy(set, round.lsn);
+      if (!round.isQuorum(reached)) return;
       const holders = reached & ~round.refused;
-      if (round.isEnough(holders)) {
+      if (round.isQuorum(holders)) {
         proposed.remove(round);
         if (!round.isOpening || holders === set.currentMask) round.onDecided(holders);
-        else if (this.#mayCome(round, set.currentMask & ~holders)) this.#await(established, round);
-        else round.onEstablished();
+        else if (this.#areWorthAwaiting(round, set.currentMask & ~holders)) this.#awaitRemaining(established, round);
+        else round.onOpeningOnMajority();
       }
       round = later;
     }
@@ -112,23 +112,23 @@ export class StreamedProposals {
 
   #releaseEstablished({ set, established }: Lane): void {
     for (let round = established.first; round !== undefined; round = established.first) {
-      if (this.#reached(set, round.lsn) !== set.currentMask) return;
+      if (this.#acknowledgedBy(set, round.lsn) !== set.currentMask) return;
       established.remove(round);
       if (round.refused === 0) round.onDecided(set.currentMask);
-      else round.onEstablished();
+      else round.onOpeningOnMajority();
     }
   }
 
   /** The replicas that have acknowledged this LSN, as bits. */
-  #reached(set: ReplicaSet, lsn: number): number {
+  #acknowledgedBy(set: ReplicaSet, lsn: number): number {
     let reached = 0;
     for (let at = 0; at < set.members.length; at++) if (this.#heldLsn(set, at) >= lsn) reached |= 1 << at;
     return reached;
   }
 
   /** Whether these replicas are likely to accept the opening soon. */
-  #mayCome({ set, asked, failed }: Round, missing: number): boolean {
-    if ((missing & ~(asked & ~failed)) !== 0) return false;
+  #areWorthAwaiting({ set, queried, failed }: Round, missing: number): boolean {
+    if ((missing & ~(queried & ~failed)) !== 0) return false;
     const { members } = set;
     for (let at = 0; at < members.length; at++) {
       if ((missing & (1 << at)) !== 0 && this.#heldLsn(set, at) < (this.#missedLsns[members[at]] ?? 0)) return false;
@@ -142,7 +142,7 @@ export class StreamedProposals {
   }
 
   /** Waits for the other replicas as long as the majority took, since proposing again would take no less. */
-  #await(established: RoundList, round: Round): void {
+  #awaitRemaining(established: RoundList, round: Round): void {
     const { turn, timers } = this.#options;
     const { nowMs } = turn;
     round.dueMs = nowMs + Math.max(SERIAL_OPENING_WAIT_MS, nowMs - round.beganMs);
@@ -155,12 +155,12 @@ export class StreamedProposals {
     this.#timer = undefined;
     for (const { set, established } of this.#lanes) {
       for (let round = established.first; round !== undefined && round.dueMs <= turn.nowMs; round = established.first) {
-        const reached = this.#reached(set, round.lsn);
+        const reached = this.#acknowledgedBy(set, round.lsn);
         for (const [at, member] of set.members.entries()) {
           if ((reached & (1 << at)) === 0) this.#missedLsns[member] = round.lsn;
         }
         established.remove(round);
-        round.onEstablished();
+        round.onOpeningOnMajority();
       }
       if (established.first !== undefined) this.#timer ??= timers.start(SERIAL_OPENING_WAIT_MS, this.#onTimer);
     }

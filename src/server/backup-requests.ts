@@ -39,7 +39,7 @@ export class BackupRequests {
       case Opcode.backupRead: {
         const { session, id, generation, offset, length } = decodeChunkRequest(bytes, view, body, end);
         if (length === 0) {
-          if (this.#sessions.letGo(session, id, generation))
+          if (this.#sessions.unpin(session, id, generation))
             this.#replies.report(target, opcode, correlation, NO_BYTES);
           else this.#replies.error(target, opcode, correlation, NO_SESSION);
           return;
@@ -90,7 +90,7 @@ const TOO_MANY: ReplyError = refusal(
 );
 const BUSY: ReplyError = refusal(
   'overloaded',
-  'the log of this node did not come to rest within two seconds; try again in a moment',
+  'the log of this node did not quiesce within two seconds; try again in a moment',
 );
 const NO_SESSION: ReplyError = refusal(
   'bad-request',

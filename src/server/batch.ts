@@ -40,13 +40,13 @@ export class Batch implements ReplyTarget {
   readonly #correlation: number;
   readonly #results: (Uint8Array | undefined)[];
   #unanswered: number;
-  readonly #room: BatchMemory;
+  readonly #memory: BatchMemory;
   /** Size of the results so far. */
   #bytes = 0;
 
-  constructor(replies: Replies, room: BatchMemory, { target, opcode, correlation }: Request, count: number) {
+  constructor(replies: Replies, memory: BatchMemory, { target, opcode, correlation }: Request, count: number) {
     this.#replies = replies;
-    this.#room = room;
+    this.#memory = memory;
     this.#target = target;
     this.session = target.session;
     this.#opcode = opcode;
@@ -58,7 +58,7 @@ export class Batch implements ReplyTarget {
   /** Each reply is bounded, and so are all waiting replies together. The client retries excess items singly. */
   get saturation(): ReplyError | undefined {
     const added = this.out.end;
-    const isFull = this.#bytes + added > BATCH_REPLY_BYTES_MAX || this.#room.bytes + added > BATCH_RESULTS_BYTES_MAX;
+    const isFull = this.#bytes + added > BATCH_REPLY_BYTES_MAX || this.#memory.bytes + added > BATCH_RESULTS_BYTES_MAX;
     return isFull ? BATCH_FULL : this.#target.saturation;
   }
 
@@ -69,7 +69,7 @@ export class Batch implements ReplyTarget {
   run(operations: Operations, request: Request, at: number, end: number): void {
     const { keyValue } = request;
     const set = this.#opcode === Opcode.setMany;
-    const items = this.#locate(set, keyValue.view, at, end);
+    const items = this.#parseItems(set, keyValue.view, at, end);
     if (items.length === 0) this.#answer();
     request.opcode = set ? Opcode.set : Opcode.get;
     for (const [index, { keyStart, keyLength, valueLength }] of items.entries()) {
@@ -84,17 +84,17 @@ export class Batch implements ReplyTarget {
       operations.run(request);
     }
     // Count the immediate results before the next batch of this turn begins.
-    this.#take();
+    this.#collectResults();
   }
 
   /** End of turn: sends the reply if this was the last answer. */
   flush(): void {
-    this.#take();
+    this.#collectResults();
     if (this.#unanswered === 0) this.#answer();
   }
 
   /** Moves the replies in `out` to the results. */
-  #take(): void {
+  #collectResults(): void {
     const { bytes, view } = this.out;
     for (let at = 0; at < this.out.end; at += frameBytes(view, at)) {
       const body = at + FRAME_HEADER_BYTES;
@@ -103,7 +103,7 @@ export class Batch implements ReplyTarget {
       const result = this.#encode(flags, bytes, body, end);
       this.#results[frameCorrelation(view, at)] = result;
       this.#bytes += result.length;
-      this.#room.bytes += result.length;
+      this.#memory.bytes += result.length;
       this.#unanswered--;
     }
     this.out.clearAndShrink();
@@ -127,7 +127,7 @@ export class Batch implements ReplyTarget {
 
   #answer(): void {
     const target = this.#target;
-    this.#room.bytes -= this.#bytes;
+    this.#memory.bytes -= this.#bytes;
     if (target.closed) {
       target.inflight--;
       return;
@@ -142,7 +142,7 @@ export class Batch implements ReplyTarget {
     }
   }
 
-  #locate(
+  #parseItems(
     set: boolean,
     view: DataView,
     start: number,

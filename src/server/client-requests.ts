@@ -46,7 +46,7 @@ import {
   batchTooLarge,
   CLOCK_AHEAD,
   frameTooLarge,
-  isSoundTtl,
+  isValidTtl,
   NO_OPTIONS,
   NOT_BOOTSTRAPPED,
   PEERS_ONLY,
@@ -91,7 +91,7 @@ export class ClientRequests {
   /** One request frame. Throws `ProtocolError` when it is malformed. Hot. */
   onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const request = this.#begin(target, view, start);
-    const refusal = this.#notNow(request) ?? this.#run(request, bytes, view, start, end);
+    const refusal = this.#generalRefusal(request) ?? this.#run(request, bytes, view, start, end);
     if (refusal !== undefined) this.#options.operations.refuse(request, refusal);
   }
 
@@ -126,7 +126,7 @@ export class ClientRequests {
   }
 
   /** The refusals that do not depend on the operation. */
-  #notNow({ target, token }: Request): ReplyError | undefined {
+  #generalRefusal({ target, token }: Request): ReplyError | undefined {
     const { inflightMax } = this.#options.limits();
     if (target.inflight > inflightMax) return tooManyInFlight(inflightMax);
     return this.#options.closing() ?? (this.#options.lamport.observeClient(token) ? undefined : CLOCK_AHEAD);
@@ -167,13 +167,13 @@ export class ClientRequests {
       case 'backups':
         backups.onRequest(target, bytes, view, start, end);
         return undefined;
-      case 'changes':
+      case 'reconfiguration':
         reconfigurer.onRequest(target, bytes, view, start, end);
         return undefined;
       case 'self':
         if (opcode === Opcode.ping) replies.body(target, opcode, 0, correlation, bytes.subarray(body, end));
         else if (opcode === Opcode.status) replies.report(target, opcode, correlation, json(status()));
-        else return this.#tellTopology(request);
+        else return this.#sendTopology(request);
         return undefined;
       default:
         return unknownOpcode(opcode);
@@ -213,14 +213,14 @@ export class ClientRequests {
   }
 
   #runSerially(request: Request, operation: SerialOperation): ReplyError | undefined {
-    const isSound = operation.task === 'read' ? operation.sequence === 0 : this.#isSoundId(request, operation);
-    if (!request.isForwarded && !isSound) return BAD_OPERATION_ID;
+    const isValid = operation.task === 'read' ? operation.sequence === 0 : this.#isValidId(request, operation);
+    if (!request.isForwarded && !isValid) return BAD_OPERATION_ID;
     this.#options.operations.runSerially(request, operation);
     return undefined;
   }
 
   /** A serial write, or a resolve, needs an id from a client whose sequence is not above the frame's counter. */
-  #isSoundId({ token }: Request, { task, sequence, isFromClient }: SerialOperation): boolean {
+  #isValidId({ token }: Request, { task, sequence, isFromClient }: SerialOperation): boolean {
     // A resolve may come from another process than the operation did, and no node may have seen that sequence yet.
     return isFromClient && (sequence <= token || (task === 'resolve' && this.#options.lamport.observeClient(sequence)));
   }
@@ -274,7 +274,7 @@ export class ClientRequests {
     return undefined;
   }
 
-  #tellTopology({ target, opcode, correlation }: Request): ReplyError | undefined {
+  #sendTopology({ target, opcode, correlation }: Request): ReplyError | undefined {
     const topology = this.#options.topology();
     if (topology === undefined) return NOT_BOOTSTRAPPED;
     this.#options.replies.report(target, opcode, correlation, encodeTopology(topology));
@@ -294,7 +294,7 @@ function readExpiry(
   if (at + TTL_BYTES > end) throw new ProtocolError('bad-request', at, 'expiry is cut');
   if (options === RequestOption.ttl) {
     request.ttlMs = readCounter(view, at);
-    return isSoundTtl(request.ttlMs) ? undefined : badTtl(request.ttlMs);
+    return isValidTtl(request.ttlMs) ? undefined : badTtl(request.ttlMs);
   }
   request.expiresAtMs = readCounter(view, at);
   return isValidExpiry(request.expiresAtMs) ? undefined : badExpiry(request.expiresAtMs);

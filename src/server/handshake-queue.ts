@@ -4,7 +4,7 @@ import type { Timers } from '../ports/timers.js';
 const HELLOS_PER_TURN = 4;
 
 /** A connection whose hello has arrived. */
-export interface Greeter {
+export interface PendingHello {
   readonly closed: boolean;
   /** Derives the keys, and answers. */
   answerHello(): void;
@@ -17,39 +17,39 @@ export interface Greeter {
  */
 export class HandshakeQueue {
   readonly #timers: Timers;
-  readonly #urgent: Set<Greeter> = new Set();
-  readonly #others: Set<Greeter> = new Set();
-  #isPlanned = false;
+  readonly #urgent: Set<PendingHello> = new Set();
+  readonly #others: Set<PendingHello> = new Set();
+  #isScheduled = false;
 
   constructor(timers: Timers) {
     this.#timers = timers;
   }
 
-  add(greeter: Greeter, isUrgent: boolean): void {
-    (isUrgent ? this.#urgent : this.#others).add(greeter);
-    this.#plan();
+  add(hello: PendingHello, isUrgent: boolean): void {
+    (isUrgent ? this.#urgent : this.#others).add(hello);
+    this.#schedule();
   }
 
   /** Sockets are read between two batches, which reveals the clients that have given up. */
-  #plan(): void {
-    if (this.#isPlanned) return;
-    this.#isPlanned = true;
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
     this.#timers.endOfTurn(this.#answer);
   }
 
   readonly #answer = (): void => {
-    this.#isPlanned = false;
+    this.#isScheduled = false;
     let answered = 0;
     for (const waiting of [this.#urgent, this.#others]) {
-      for (const greeter of waiting) {
+      for (const hello of waiting) {
         if (answered === HELLOS_PER_TURN) {
-          this.#plan();
+          this.#schedule();
           return;
         }
-        waiting.delete(greeter);
-        if (greeter.closed) continue;
+        waiting.delete(hello);
+        if (hello.closed) continue;
         answered++;
-        greeter.answerHello();
+        hello.answerHello();
       }
     }
   };

@@ -26,7 +26,7 @@ import type { SerialCoordinator } from '../serial/coordinator.js';
 import type { SerialOperation } from '../serial/operation.js';
 import type { SerialRouter } from '../serial/router.js';
 import type { Store } from '../storage/store.js';
-import { EARLIER_UNANSWERED, EVICTION_TOO_SLOW, NOT_REPLICA, TOO_MANY_BEHIND } from './refusals.js';
+import { EARLIER_UNANSWERED, EVICTION_TOO_SLOW, NOT_REPLICA, TOO_MANY_QUEUED } from './refusals.js';
 
 export interface KeyRouterOptions {
   readonly self: number;
@@ -64,7 +64,7 @@ interface KeyQueue {
 }
 
 /** A power of two. */
-const LINE_BUCKETS = 256;
+const QUEUE_BUCKETS = 256;
 /** Memory that a waiting operation takes beside its key and values. */
 const FIXED_BYTES = 500;
 const KEY = new Span();
@@ -79,7 +79,7 @@ const KEY = new Span();
  */
 export class KeyRouter {
   readonly #options: KeyRouterOptions;
-  readonly #lines: HashChains<KeyQueue> = new HashChains(LINE_BUCKETS);
+  readonly #queues: HashChains<KeyQueue> = new HashChains(QUEUE_BUCKETS);
   #waitingBytes = 0;
   /** The body of a request that is forwarded. */
   readonly #body: OutgoingBuffer = new OutgoingBuffer();
@@ -90,7 +90,7 @@ export class KeyRouter {
 
   /** Operations that have not begun. */
   get pending(): number {
-    return this.#lines.all().reduce((sum, { waiting }) => sum + waiting.length, 0);
+    return this.#queues.all().reduce((sum, { waiting }) => sum + waiting.length, 0);
   }
 
   /** A get, set, delete, contains or quorumGet without an operation id; `set` has the replicas of its key. Hot. */
@@ -106,24 +106,24 @@ export class KeyRouter {
   /** For a plain operation on an idle key that this node coordinates. Hot. */
   #mayHaveToWait(request: Request, set: ReplicaSet): boolean {
     const { opcode, keyValue } = request;
-    if (opcode === Opcode.set) return this.#awaitsRoom(request);
+    if (opcode === Opcode.set) return this.#awaitsEviction(request);
     return opcode !== Opcode.delete && !isLocalRead(request, set) && this.#options.writes.mayBeInFlight(keyValue, set);
   }
 
   /** Hot. */
-  #awaitsRoom({ opcode, keyValue }: Request): boolean {
+  #awaitsEviction({ opcode, keyValue }: Request): boolean {
     const { evictor } = this.#options;
     const { bytes, view, keyStart, keyLength, valueLength } = keyValue;
     return (
       evictor !== undefined &&
       opcode === Opcode.set &&
-      evictor.isAwaitedBy(keyValue.hash, KEY.point(bytes, view, keyStart, keyLength), valueLength)
+      evictor.mustWriteWait(keyValue.hash, KEY.point(bytes, view, keyStart, keyLength), valueLength)
     );
   }
 
   #runInOrder(request: Request): void {
     const { replies } = this.#options;
-    if (!this.#hasLine(request.target.session, request.keyValue.hash) && this.#begin(request)) return;
+    if (!this.#hasQueue(request.target.session, request.keyValue.hash) && this.#begin(request)) return;
     const copy = request.copy();
     const { target, opcode, correlation, deadlineMs, keyValue } = copy;
     const fail = (error: ReplyError): void => replies.error(target, opcode, correlation, error);
@@ -132,14 +132,14 @@ export class KeyRouter {
   }
 
   /** An operation at consistency `serial`, whose key and values point into the request. Hot. */
-  runSerially(described: SerialOperation, { target, isForwarded, epoch }: Request): void {
+  runSerially(template: SerialOperation, { target, isForwarded, epoch }: Request): void {
     const { router, coordinator } = this.#options;
-    const operation = coordinator.pool.copyOf(described);
+    const operation = coordinator.pool.copyOf(template);
     const { task, hash } = operation;
     // Adds to a counter commute, and a resolve asks about another operation.
     if (task === 'add' || task === 'resolve')
       router.submit(operation, router.proposerOf(operation, isForwarded), epoch);
-    else if (this.#hasLine(target.session, hash) || !this.#beginSerially(operation, target, isForwarded, epoch)) {
+    else if (this.#hasQueue(target.session, hash) || !this.#beginSerially(operation, target, isForwarded, epoch)) {
       this.#waitSerially(operation, target, isForwarded, epoch, false);
     }
   }
@@ -151,7 +151,7 @@ export class KeyRouter {
     const member = router.proposerOf(operation, isForwarded);
     if (!this.#mayBegin(session, hash, isWrite, true, member, isForwarded)) return false;
     const bytes = evictor === undefined || member !== self || operation.isRepeated ? 0 : operation.writtenBytes;
-    if (bytes !== 0 && evictor?.isAwaitedBy(hash, key, bytes) === true) return false;
+    if (bytes !== 0 && evictor?.mustWriteWait(hash, key, bytes) === true) return false;
     router.submit(operation, member, epoch);
     return true;
   }
@@ -191,7 +191,7 @@ export class KeyRouter {
       const set = sets.ofHash(hash);
       const member = set.coordinates ? self : forwarder.choose(sets.preferenceOfHash(hash));
       if (this.#mayBegin(session, hash, isWrite, false, member, isForwarded)) {
-        if (set.coordinates && this.#awaitsRoom(request)) return false;
+        if (set.coordinates && this.#awaitsEviction(request)) return false;
         this.#beginPlain(request, set);
         return true;
       }
@@ -201,7 +201,7 @@ export class KeyRouter {
     const operation = router.operationOf(request);
     const proposer = router.proposerOf(operation, false);
     const mayBegin = this.#mayBegin(session, hash, isWrite, true, proposer, isForwarded);
-    const isBegun = mayBegin && !(proposer === self && this.#awaitsRoom(request));
+    const isBegun = mayBegin && !(proposer === self && this.#awaitsEviction(request));
     if (isBegun) router.submit(operation, proposer, 0);
     else coordinator.pool.release(operation);
     return isBegun;
@@ -225,7 +225,7 @@ export class KeyRouter {
     const { writes, traces } = this.#options;
     writes.write(request, set);
     const { trace } = request.target;
-    if (trace !== undefined) traces.followWrite(trace, set);
+    if (trace !== undefined) traces.traceWrite(trace, set);
   }
 
   #forward(request: Request): void {
@@ -247,7 +247,7 @@ export class KeyRouter {
   #isIdle(hash: number): boolean {
     const { coordinator, forwarder, reads } = this.#options;
     return (
-      this.#lines.hasNone(hash) &&
+      this.#queues.hasNone(hash) &&
       coordinator.inFlight.hasNone(hash) &&
       forwarder.inFlight.hasNone(hash) &&
       reads.inFlight.hasNone(hash)
@@ -255,8 +255,8 @@ export class KeyRouter {
   }
 
   /** Whether earlier operations of the session on this hash wait here, so that a later one has to wait too. Hot. */
-  #hasLine(session: object, hash: number): boolean {
-    return this.#lines.size !== 0 && this.#lineOf(session, hash) !== undefined;
+  #hasQueue(session: object, hash: number): boolean {
+    return this.#queues.size !== 0 && this.#queueOf(session, hash) !== undefined;
   }
 
   /**
@@ -288,48 +288,48 @@ export class KeyRouter {
   /** Queues an operation behind the others of its session on this hash, or with `isFirst` in front of them. */
   #wait(hash: number, operation: WaitingOperation, isFirst = false): void {
     if (this.#waitingBytes > ORDER_WAITING_BYTES_MAX) {
-      operation.fail(TOO_MANY_BEHIND);
+      operation.fail(TOO_MANY_QUEUED);
       return;
     }
     this.#waitingBytes += operation.bytes + FIXED_BYTES;
     const { session } = operation.target;
-    const line = this.#lineOf(session, hash);
-    if (line !== undefined) line.waiting.splice(isFirst ? 0 : line.waiting.length, 0, operation);
-    else this.#lines.add({ session, hash, following: undefined, waiting: [operation] });
+    const queue = this.#queueOf(session, hash);
+    if (queue !== undefined) queue.waiting.splice(isFirst ? 0 : queue.waiting.length, 0, operation);
+    else this.#queues.add({ session, hash, following: undefined, waiting: [operation] });
   }
 
   /** End of turn: begins the waiting operations that are no longer blocked. */
   flush(): void {
-    for (const line of this.#lines.all()) {
+    for (const queue of this.#queues.all()) {
       // Dequeue it first: a read that begins may find its key serial, and rejoin the queue at the front.
-      let next = line.waiting.shift();
+      let next = queue.waiting.shift();
       while (next?.begin() === true) {
         next.target.trace?.mark('begun');
         this.#waitingBytes -= next.bytes + FIXED_BYTES;
-        next = line.waiting.shift();
+        next = queue.waiting.shift();
       }
-      if (next === undefined) this.#lines.remove(line);
-      else line.waiting.unshift(next);
+      if (next === undefined) this.#queues.remove(queue);
+      else queue.waiting.unshift(next);
     }
   }
 
   /** Fails the waiting operations that are past their deadline. */
   sweep(nowMs: number): void {
-    for (const line of this.#lines.all()) {
-      const due = line.waiting.filter(({ deadlineMs }) => deadlineMs <= nowMs);
+    for (const queue of this.#queues.all()) {
+      const due = queue.waiting.filter(({ deadlineMs }) => deadlineMs <= nowMs);
       if (due.length === 0) continue;
-      line.waiting = line.waiting.filter(({ deadlineMs }) => deadlineMs > nowMs);
+      queue.waiting = queue.waiting.filter(({ deadlineMs }) => deadlineMs > nowMs);
       for (const { bytes, fail } of due) {
         this.#waitingBytes -= bytes + FIXED_BYTES;
-        fail(this.#options.evictor?.isAwaited === true ? EVICTION_TOO_SLOW : EARLIER_UNANSWERED);
+        fail(this.#options.evictor?.hasWaitingWrites === true ? EVICTION_TOO_SLOW : EARLIER_UNANSWERED);
       }
     }
   }
 
-  #lineOf(session: object, hash: number): KeyQueue | undefined {
-    let line = this.#lines.first(hash);
-    while (line !== undefined && !(line.hash === hash && line.session === session)) line = line.following;
-    return line;
+  #queueOf(session: object, hash: number): KeyQueue | undefined {
+    let queue = this.#queues.first(hash);
+    while (queue !== undefined && !(queue.hash === hash && queue.session === session)) queue = queue.following;
+    return queue;
   }
 }
 

@@ -28,7 +28,7 @@ export class Lookahead {
   }
 
   /** Prefetches the keys of the frames in `bytes[start, end)`; returns the offset of the first frame not examined. */
-  look(bytes: Uint8Array, view: DataView, start: number, end: number): number {
+  prefetch(bytes: Uint8Array, view: DataView, start: number, end: number): number {
     const replication = this.#replication();
     if (replication?.worthWarming !== true) return end;
     const hashes = this.#hashes;

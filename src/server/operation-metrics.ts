@@ -23,7 +23,7 @@ export class OperationMetrics {
   readonly #counters: (Counter | undefined)[] = new Array(SLOTS).fill(undefined);
   readonly #histograms: (Histogram | undefined)[] = new Array(SLOTS).fill(undefined);
   /** Operations since the last sampled one. */
-  #unwatched = 0;
+  #sinceLastSample = 0;
   #nextId: RequestId | undefined;
   #ratedCount = 0;
   #ratedMs: number;
@@ -58,20 +58,20 @@ export class OperationMetrics {
   }
 
   /** Whether the next operation is to be sampled. Hot. */
-  isDue(): boolean {
-    if (++this.#unwatched < this.#log.every) return false;
-    this.#unwatched = 0;
+  isSampleDue(): boolean {
+    if (++this.#sinceLastSample < this.#log.sampleEvery) return false;
+    this.#sinceLastSample = 0;
     return true;
   }
 
   /** Samples the next operation, because the node that forwarded it traces it under this id. */
-  follow(id: RequestId): void {
-    this.#unwatched = this.#log.every;
+  sampleNextAs(id: RequestId): void {
+    this.#sinceLastSample = this.#log.sampleEvery;
     this.#nextId = id;
   }
 
   /** Times and traces this operation, under `ownId()` unless another node traces it. `path` names its route. */
-  watch(request: Request, path: string, ownId: () => RequestId): void {
+  sample(request: Request, path: string, ownId: () => RequestId): void {
     const id = this.#nextId ?? ownId();
     this.#nextId = undefined;
     const { opcode, consistency, keyValue } = request;

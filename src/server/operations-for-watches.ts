@@ -16,7 +16,7 @@ import { nameHash } from '../model/record.js';
 import type { Timers } from '../ports/timers.js';
 import { TARGET_SATURATED } from '../replies/replies.js';
 import type { ListedPage, NameRead, WatchReads } from '../watch/watch-reads.js';
-import { LISTED } from '../watch/watch-tokens.js';
+import { LISTING_DONE } from '../watch/watch-tokens.js';
 import { LocalClient, type LocalSession } from './local-client.js';
 import type { Operations } from './operations.js';
 import type { ReplicationComponents } from './replication-components.js';
@@ -85,7 +85,7 @@ export class OperationsForWatches implements WatchReads {
         names.push(byteText(key));
         lsns.push(partitionOfHash(hash, sets.partitions) * POSITIONS + scanPosition(hash) + 1);
       }
-      const reachLsn = next === undefined ? LISTED : next.partition * POSITIONS + next.position;
+      const reachLsn = next === undefined ? LISTING_DONE : next.partition * POSITIONS + next.position;
       // Long keys with one hash may fill a whole page without moving the position.
       if (next !== undefined && reachLsn <= after) scan(next);
       else done({ names, lsns, reachLsn });

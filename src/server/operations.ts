@@ -27,7 +27,7 @@ import {
   BAD_CONSISTENCY,
   badExpiry,
   badTtl,
-  isSoundTtl,
+  isValidTtl,
   KEY_EMPTY,
   keyTooLarge,
   NO_OPTIONS,
@@ -51,7 +51,7 @@ export interface OperationsOptions {
 }
 
 /** The timeout that a client asks for is capped at this multiple of `limits.request_timeout`. */
-const GRANTED_TIMEOUTS = 30;
+const TIMEOUT_MULTIPLE_MAX = 30;
 
 /**
  * The entry point for operations on keys and counters, from MemDB's protocol and from the Redis endpoint alike. It
@@ -73,7 +73,7 @@ export class Operations {
   /** The monotonic deadline of a request with this timeout; 0 stands for the default timeout. Hot. */
   deadlineOf(timeoutMs: number): number {
     const { requestTimeoutMs } = this.#options.limits();
-    const timeout = timeoutMs === 0 ? requestTimeoutMs : Math.min(timeoutMs, requestTimeoutMs * GRANTED_TIMEOUTS);
+    const timeout = timeoutMs === 0 ? requestTimeoutMs : Math.min(timeoutMs, requestTimeoutMs * TIMEOUT_MULTIPLE_MAX);
     return this.#options.turn.nowMs + timeout;
   }
 
@@ -95,9 +95,9 @@ export class Operations {
     return this.#options.replication()?.forwarder.carriesExpiry !== false;
   }
 
-  /** See `KeyWrites.takes`. */
-  takes(count: number, bytes: number): boolean {
-    return this.#options.replication()?.writes.takes(count, bytes) === true;
+  /** See `KeyWrites.canAdmit`. */
+  canAdmit(count: number, bytes: number): boolean {
+    return this.#options.replication()?.writes.canAdmit(count, bytes) === true;
   }
 
   /** Answers a request with an error before it has begun. */
@@ -153,7 +153,7 @@ export class Operations {
     if (key.length === 0) return KEY_EMPTY;
     const stores = operation.isWrite && opcode !== Opcode.delete;
     if (key.length > limits.keyBytesMax && stores) return keyTooLarge(key.length, limits);
-    if (ttlMs !== 0 && !isSoundTtl(ttlMs)) return badTtl(ttlMs);
+    if (ttlMs !== 0 && !isValidTtl(ttlMs)) return badTtl(ttlMs);
     if (expiresAtMs !== 0 && !isValidExpiry(expiresAtMs)) return badExpiry(Math.max(0, expiresAtMs));
     const valueLength = Math.max(change.compared.length, change.value.length);
     if (valueLength > limits.valueBytesMax) return valueTooLarge(valueLength, limits);
@@ -214,12 +214,12 @@ export class Operations {
     const { adds, reads } = replication.counters;
     if (amount !== undefined) {
       adds.add(request, set, amount);
-      if (target.trace !== undefined) replication.traces.followWrite(target.trace, set);
+      if (target.trace !== undefined) replication.traces.traceWrite(target.trace, set);
       return undefined;
     }
     // With a single replica and no pending reconfiguration, a local read is a quorum read.
     const isAlone = set.majority === 1 && set.nextMajority === 0 && set.members.length === 1;
-    if (isAlone || consistency === Consistency.one) reads.readHere(request);
+    if (isAlone || consistency === Consistency.one) reads.readLocal(request);
     else reads.read(request);
     return undefined;
   }
@@ -248,7 +248,7 @@ export class Operations {
 
   /** Times and traces the operation if it is its turn to be sampled. Hot. */
   #sample(request: Request, path: string, { traces }: ReplicationComponents): void {
-    if (this.metrics.isDue()) this.metrics.watch(request, path, () => traces.nextId());
+    if (this.metrics.isSampleDue()) this.metrics.sample(request, path, () => traces.nextId());
   }
 }
 

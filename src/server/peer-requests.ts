@@ -67,7 +67,7 @@ export interface PeerRequestsOptions {
   readonly replica: () => Replica | undefined;
   readonly counters: () => CounterReplica | undefined;
   readonly acceptor: () => SerialAcceptor | undefined;
-  readonly audit: AntiEntropyResponder;
+  readonly antiEntropy: AntiEntropyResponder;
   readonly scanPages: () => ScanPages | undefined;
   readonly logPages: () => LogPages | undefined;
   /** A member reports by how many keys it exceeds its limits. */
@@ -173,12 +173,12 @@ export class PeerRequests {
       case 'purge':
         this.#onPurge(session, bytes, view, start, end);
         return;
-      case 'comparison':
+      case 'anti-entropy':
         this.#onAntiEntropy(session, view, start, end);
         return;
       default:
         if (this.#announced?.session === session && this.#announced.trace.place === correlation) {
-          this.#options.operations.metrics.follow(this.#announced.trace);
+          this.#options.operations.metrics.sampleNextAs(this.#announced.trace);
           this.#announced = undefined;
         }
         this.#options.clientRequests.onRequest(session, bytes, view, start, end);
@@ -188,9 +188,9 @@ export class PeerRequests {
   /** The reply to a `ping` echoes its body. A body of eight zeros asks for this node's wall clock instead. */
   #pong(body: Uint8Array): Uint8Array {
     if (body.length !== CLOCK_BYTES || body.some((byte) => byte !== 0)) return body;
-    const told = new Uint8Array(CLOCK_BYTES);
-    writeCounter(viewOf(told), 0, Math.max(0, Math.floor(this.#options.clock.wallMs())));
-    return told;
+    const clockBytes = new Uint8Array(CLOCK_BYTES);
+    writeCounter(viewOf(clockBytes), 0, Math.max(0, Math.floor(this.#options.clock.wallMs())));
+    return clockBytes;
   }
 
   /** While a long frame of a peer arrives slowly, sends an unrequested `ping` reply as a keep-alive. */
@@ -205,7 +205,7 @@ export class PeerRequests {
     const traces = this.#options.traces();
     if (traces === undefined) return;
     if (trace.about === TraceAbout.forwarded) this.#announced = { session, trace };
-    else if (trace.about === TraceAbout.record) session.stream?.follow(trace, clock.monotonicMs(), traces);
+    else if (trace.about === TraceAbout.record) session.stream?.traceRecord(trace, clock.monotonicMs(), traces);
     else traces.awaitDurable(trace, clock.monotonicMs());
   }
 
@@ -225,7 +225,7 @@ export class PeerRequests {
   /** The peer is in another epoch. Of the two nodes, the one that is behind learns of the newer epoch. */
   #onOtherEpoch(session: Session, epoch: number): void {
     const { epochs, numberOf } = this.#options;
-    if (session.state.kind === 'open') epochs()?.onShown(numberOf(session.state.peer.identity), epoch);
+    if (session.state.kind === 'open') epochs()?.onPeerEpoch(numberOf(session.state.peer.identity), epoch);
   }
 
   /** Peers get the epoch exactly as it was decided, because they log and compare it. */
@@ -238,12 +238,12 @@ export class PeerRequests {
 
   #onAntiEntropy(session: Session, view: DataView, start: number, end: number): void {
     session.inflight++;
-    const { audit, replica, epoch } = this.#options;
-    const asked = frameEpoch(view, start);
-    if (replica() === undefined || asked !== epoch()) this.#refuseEpoch(session, view, start);
+    const { antiEntropy, replica, epoch } = this.#options;
+    const requestEpoch = frameEpoch(view, start);
+    if (replica() === undefined || requestEpoch !== epoch()) this.#refuseEpoch(session, view, start);
     else {
       const body = start + FRAME_HEADER_BYTES;
-      audit.onRequest(session, frameOpcode(view, start), frameCorrelation(view, start), view, body, end);
+      antiEntropy.onRequest(session, frameOpcode(view, start), frameCorrelation(view, start), view, body, end);
     }
   }
 
@@ -259,8 +259,8 @@ export class PeerRequests {
   #onTransfer(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const { epoch, numberOf } = this.#options;
     const transfers = this.#options.transfers();
-    const asked = frameEpoch(view, start);
-    const counts = transfers !== undefined && asked === epoch();
+    const requestEpoch = frameEpoch(view, start);
+    const counts = transfers !== undefined && requestEpoch === epoch();
     if (frameOpcode(view, start) === Opcode.holdings) {
       const member = session.state.kind === 'open' ? numberOf(session.state.peer.identity) : 0;
       if (counts) transfers.onHoldings(member, bytes, view, start + FRAME_HEADER_BYTES, end);

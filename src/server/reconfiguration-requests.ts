@@ -48,15 +48,15 @@ export class ReconfigurationRequests {
     }
     const peer = target instanceof Session && target.state.kind === 'open' ? target.state.peer : undefined;
     const isMember = peer?.role === Role.node && this.#options.numberOf(peer.identity) !== 0;
-    if (peer === undefined || !mayAsk(peer, isMember, opcode, request)) {
+    if (peer === undefined || !isPermitted(peer, isMember, opcode, request)) {
       refuse(NOT_PERMITTED);
       return;
     }
     if (opcode === Opcode.epochChange) {
       const older = peer.role === Role.node ? reconfigurer.formatRefusal(peer.features) : undefined;
-      const reason = older ?? reconfigurer.ask(request, isMember);
+      const reason = older ?? reconfigurer.submit(request, isMember);
       // A member knows by itself which nodes are away.
-      const hindrance = isMember ? undefined : reconfigurer.hindrance;
+      const hindrance = isMember ? undefined : reconfigurer.blockedReason;
       if (reason === undefined) replies.body(target, opcode, 0, correlation, Buffer.from(hindrance ?? ''));
       else refuse(refusal('bad-request', reason));
       return;
@@ -70,7 +70,7 @@ export class ReconfigurationRequests {
   }
 }
 
-function mayAsk(
+function isPermitted(
   { role, identity }: ServerHandshakeResult,
   isMember: boolean,
   opcode: number,
@@ -83,5 +83,5 @@ function mayAsk(
 
 const NOT_PERMITTED: ReplyError = refusal(
   'not-permitted',
-  'changes of the cluster need a key of role "admin"; a node joins by itself',
+  'reconfigurations need a key of role "admin"; a node joins by itself',
 );

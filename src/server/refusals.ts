@@ -84,7 +84,7 @@ export const BATCH_FULL: ReplyError = refusal(
 );
 
 /** Whether a time to live is in the allowed range. */
-export function isSoundTtl(ttlMs: number): boolean {
+export function isValidTtl(ttlMs: number): boolean {
   return ttlMs >= 1 && ttlMs <= TTL_MS_MAX;
 }
 export function badTtl(ttlMs: number): ReplyError {
@@ -97,9 +97,9 @@ export function badExpiry(expiresAtMs: number): ReplyError {
   );
 }
 
-export const TOO_MANY_BEHIND: ReplyError = refusal(
+export const TOO_MANY_QUEUED: ReplyError = refusal(
   'overloaded',
-  'too many operations wait for earlier ones of their connections on the same keys; have fewer under way at once',
+  'too many operations wait for earlier ones of their connections on the same keys; have fewer in flight at once',
 );
 export const EARLIER_UNANSWERED: ReplyError = refusal(
   'timeout',
@@ -108,5 +108,5 @@ export const EARLIER_UNANSWERED: ReplyError = refusal(
 
 export const EVICTION_TOO_SLOW: ReplyError = refusal(
   'timeout',
-  'eviction did not make room before the deadline; try again, write less at once, or raise storage.max_memory',
+  'eviction did not free enough memory before the deadline; try again, write less at once, or raise storage.max_memory',
 );

@@ -120,18 +120,27 @@ export class ReplicationComponents {
     this.#positions = new StreamPositions(store, self);
     this.#refusedStreams = options.telemetry.counter(
       'streams_refused_total',
-      'Streams to a peer that had no room for what it was sent; each begins again.',
+      'Streams that a peer refused because it was full; each restarts.',
     );
     this.#makeStreams(topology);
     const { sets, streams, hashSeed } = this;
     const { replies, turn, eviction } = options;
-    const onReturned = (): void => this.onReturned();
+    const onOwnWritesRecovered = (): void => this.onOwnWritesRecovered();
     const traces = new Traces({ ...options, log: options.operationLog });
     const forwarder = new Forwarder<SerialOperation>({ ...options, traces });
     this.traces = traces;
     this.forwarder = forwarder;
     const ballots = new Ballots(sets.partitions, store.lastLsn);
-    const shared = { ...options, sets, streams, hashSeed, traces, forwarder, ballots, onReturned };
+    const shared = {
+      ...options,
+      sets,
+      streams,
+      hashSeed,
+      traces,
+      forwarder,
+      ballots,
+      onOwnWritesRecovered,
+    };
 
     const acceptor = new SerialAcceptor(store, replies, hashSeed, turn, ballots);
     const coordinator = new SerialCoordinator({ ...shared, acceptor });
@@ -159,12 +168,12 @@ export class ReplicationComponents {
     this.counters = {
       adds: new CounterAdds(shared),
       reads: new CounterReads({ ...shared, onRegister: (...read) => router.submitSum(...read) }),
-      replica: new CounterReplica(store, replies, hashSeed, onReturned),
+      replica: new CounterReplica(store, replies, hashSeed, onOwnWritesRecovered),
     };
 
     this.antiEntropy = new AntiEntropy(shared);
     options.replica.onStored = (node) => {
-      if (node === self) onReturned();
+      if (node === self) onOwnWritesRecovered();
     };
     this.scanPages = new ScanPages(store.scanWindow, timers, turn);
     this.scans = new Scans({ ...shared, pages: this.scanPages });
@@ -175,8 +184,8 @@ export class ReplicationComponents {
   /** Called before an epoch is logged after `lsn`. Logs the stream positions that a restart in that epoch needs. */
   onLogging(next: WireTopology, lsn: number): void {
     const oldest = new Map<number, number>();
-    this.writes.noteOldest(oldest);
-    this.counters.adds.noteOldest(oldest);
+    this.writes.collectOldestLsns(oldest);
+    this.counters.adds.collectOldestLsns(oldest);
     this.#positions.onLogging(this.#topology, next, lsn, oldest);
   }
 
@@ -192,8 +201,8 @@ export class ReplicationComponents {
     const isMember = nodeOf(topology, this.#options.self) !== undefined;
     const members = new Set(isMember ? topology.nodes.map(({ number }) => number) : []);
     if (!isMember) {
-      this.writes.giveUp(NODE_REMOVED);
-      this.counters.adds.giveUp(NODE_REMOVED);
+      this.writes.failAll(NODE_REMOVED);
+      this.counters.adds.failAll(NODE_REMOVED);
       this.serial.coordinator.giveUp(NODE_REMOVED);
     }
     for (const [number, stream] of this.streams.entries()) {
@@ -218,8 +227,8 @@ export class ReplicationComponents {
   }
 
   /** Versions that this node coordinated, and lost in a crash, came back from a peer and were appended to the log. */
-  onReturned(): void {
-    for (const stream of this.streams) stream?.onReturned();
+  onOwnWritesRecovered(): void {
+    for (const stream of this.streams) stream?.onOwnWritesRecovered();
   }
 
   /** The LSN up to which a member has acknowledged everything that this node coordinated for it. */
@@ -236,7 +245,7 @@ export class ReplicationComponents {
 
   /** The LSN after which a replica of a partition gets this node's writes by stream. The simulator checks it. */
   owedFrom(replica: number, partition: number): number {
-    return this.#positions.from(replica, partition);
+    return this.#positions.streamStartLsn(replica, partition);
   }
 
   /** Requests of clients that are not answered yet. */
@@ -341,19 +350,19 @@ export class ReplicationComponents {
         return true;
       case 'replica':
         if (opcode === Opcode.readVersion) this.reads.onReply(link, bytes, view, start, end);
-        else this.reads.onGiven(link, view, start, end);
+        else this.reads.onRepaired(link, view, start, end);
         return true;
       case 'acceptor':
         this.serial.coordinator.onReply(link, bytes, view, start, end);
         return true;
       case 'entries':
         if (opcode === Opcode.counterEntries) this.counters.reads.onReply(link, bytes, view, start, end);
-        else this.counters.reads.onGiven(link, view, start, end);
+        else this.counters.reads.onRepaired(link, view, start, end);
         return true;
       case 'scans':
         this.scans.onReply(link, bytes, view, start, end);
         return true;
-      case 'comparison':
+      case 'anti-entropy':
         this.antiEntropy.onReply(link, bytes, view, start, end);
         return true;
       case 'purge':
@@ -402,7 +411,7 @@ export class ReplicationComponents {
         store,
         timers,
         cursor: this.#positions.cursorOf(number),
-        concerns: (bytes, view, cursor) => this.#concerns(number, bytes, view, cursor),
+        isForPeer: (bytes, view, cursor) => this.#isRecordForPeer(number, bytes, view, cursor),
         onRefused: (peer, lsn, held, serial) => {
           this.writes.onRefused(peer, lsn, held, serial);
           if (serial) this.serial.coordinator.streamed.onRefused(peer, lsn, held.counter);
@@ -415,14 +424,14 @@ export class ReplicationComponents {
         },
       });
       this.streams[number] = stream;
-      this.#measure(number);
+      this.#registerPeerGauges(number);
       const link = links[number];
       if (link?.isUp === true) stream.open(link);
     }
   }
 
   /** The gauges vanish when the peer is no longer a member, or alerts about it would never end. */
-  #measure(peer: number): void {
+  #registerPeerGauges(peer: number): void {
     const { telemetry } = this.#options;
     const labels = { peer };
     const stream = (): OutgoingStream | undefined => this.streams[peer];
@@ -434,7 +443,7 @@ export class ReplicationComponents {
     );
     telemetry.gauge(
       'peer_stream_live',
-      '1 while this peer is sent what happens; 0: it is away, or catches up.',
+      '1 while this peer receives writes live; 0 while it is away or catching up.',
       () => {
         const state = stream()?.state;
         return state === undefined ? undefined : Number(state === 'live');
@@ -444,13 +453,13 @@ export class ReplicationComponents {
   }
 
   /** Whether a record in the log is one that this node coordinated for a peer. */
-  #concerns(peer: number, bytes: Uint8Array, view: DataView, cursor: LogCursor): boolean {
+  #isRecordForPeer(peer: number, bytes: Uint8Array, view: DataView, cursor: LogCursor): boolean {
     const isPlain = cursor.kind === RecordKind.value || cursor.kind === RecordKind.tombstone;
     if (cursor.node !== this.#options.self) return false;
     if (!isPlain && cursor.kind !== RecordKind.counterEntry && !isProposal(view, cursor)) return false;
     const hash = recordHash(cursor.kind, bytes, view, cursor.keyStart, cursor.keyLength, this.hashSeed);
     if (!this.sets.ofHash(hash).members.includes(peer)) return false;
-    return cursor.lsn > this.#positions.from(peer, partitionOfHash(hash, this.sets.partitions));
+    return cursor.lsn > this.#positions.streamStartLsn(peer, partitionOfHash(hash, this.sets.partitions));
   }
 
   readonly #sweep = (): void => {

@@ -12,7 +12,7 @@ import {
   RequestOption,
   Role,
 } from '@memdb/protocol';
-import { PEER_FRAME_BYTES_MAX, SESSION_SWEEP_MS, SESSIONS_UNPROVEN_MIN } from '../model/limits.js';
+import { PEER_FRAME_BYTES_MAX, SESSION_SWEEP_MS, SESSIONS_UNAUTHENTICATED_MIN } from '../model/limits.js';
 import { operationOf } from '../model/operation-table.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Timer, Timers } from '../ports/timers.js';
@@ -49,7 +49,7 @@ export class Server {
   readonly #options: ServerOptions;
   readonly #sessions = new Set<Session>();
   /** Sessions that have not proved a key yet. */
-  readonly #unproven = new Set<Session>();
+  readonly #handshaking = new Set<Session>();
   readonly #clients = new Set<Session>();
   readonly #accepted: Counter;
   readonly #refused: Counter;
@@ -130,7 +130,7 @@ export class Server {
         if (session.isRefused) clientRequests.refuse(session, view, start, KEY_REMOVED);
         else if (
           ((session.features & FEATURES_KNOWN) | Feature.diskless) !== FEATURES_KNOWN &&
-          !isAgreed(session.features, view, start, end)
+          !hasNegotiatedFeatures(session.features, view, start, end)
         ) {
           if (role === Role.node)
             throw new ProtocolError('bad-request', start, 'needs a feature that was not agreed on');
@@ -141,27 +141,27 @@ export class Server {
         } else clientRequests.onRequest(session, bytes, view, start, end);
       },
       onAhead: (session, bytes, view, start, end) =>
-        session.role === Role.node ? end : lookahead.look(bytes, view, start, end),
+        session.role === Role.node ? end : lookahead.prefetch(bytes, view, start, end),
       onTooLarge: (session, view, start, frameBytes) => clientRequests.onTooLarge(session, view, start, frameBytes),
       onSlowFrame: (session) => peerRequests.onSlowFrame(session),
       onOpen: (session, peer) => {
-        this.#unproven.delete(session);
+        this.#handshaking.delete(session);
         if (peer.role === Role.client) this.#clients.add(session);
         if (peer.role === Role.node) onPeer(peer);
       },
       onClosed: (session) => {
         this.#sessions.delete(session);
-        this.#unproven.delete(session);
+        this.#handshaking.delete(session);
         this.#clients.delete(session);
       },
       onAuthenticationFailed: () => this.#unauthenticated.value++,
     });
     this.#sessions.add(session);
-    this.#unproven.add(session);
-    const unprovenMax = Math.max(this.#options.limits().connectionsMax, SESSIONS_UNPROVEN_MIN);
-    if (this.#unproven.size > unprovenMax) {
+    this.#handshaking.add(session);
+    const handshakingMax = Math.max(this.#options.limits().connectionsMax, SESSIONS_UNAUTHENTICATED_MIN);
+    if (this.#handshaking.size > handshakingMax) {
       this.#refused.value++;
-      session.close('warn', 'session-refused', `${unprovenMax} connections have not proved a key yet`);
+      session.close('warn', 'session-refused', `${handshakingMax} connections have not proved a key yet`);
     } else this.#accepted.value++;
     return session;
   }
@@ -191,7 +191,7 @@ export class Server {
 }
 
 /** Whether the connection has agreed on every feature that the request needs. */
-function isAgreed(features: number, view: DataView, start: number, end: number): boolean {
+function hasNegotiatedFeatures(features: number, view: DataView, start: number, end: number): boolean {
   const opcode = frameOpcode(view, start);
   const needed = featureOf(opcode);
   if (needed !== 0) return (features & needed) !== 0;

@@ -32,7 +32,7 @@ import type { HandshakeQueue } from './handshake-queue.js';
 const SKIPPED_FRAME_BYTES_MAX: number = maxFrameBytes(KEY_BYTES_HARD_MAX, VALUE_BYTES_HARD_MAX);
 
 /** Handshake refusals that are not authentication failures. */
-const PROVEN_REFUSALS: ReadonlySet<ErrorCodeName> = new Set(['duplicate-node', 'same-node', 'overloaded']);
+const NON_AUTH_REFUSALS: ReadonlySet<ErrorCodeName> = new Set(['duplicate-node', 'same-node', 'overloaded']);
 
 export type SessionState =
   | { readonly kind: 'handshaking'; readonly handshake: ServerHandshake; readonly startedMs: number }
@@ -98,14 +98,14 @@ export class Session implements ConnectionHandler, ReplyTarget {
   #state: SessionState;
   /** The first frame, while it waits in the `HandshakeQueue`. */
   #hello: Uint8Array | undefined;
-  #isGreeted = false;
+  #hasReceivedHello = false;
   #out: OutgoingBuffer | undefined;
   #paused = false;
   /** The peer's byte count, received or sent, at the last sweep, and for how many sweeps it has not moved. */
   #progress = 0;
   #quietSweeps = 0;
   /** When an incomplete frame began, or its sender last got a keep-alive; 0 between frames. */
-  #cutMs = 0;
+  #partialFrameMs = 0;
   readonly #connection: Connection;
   readonly #context: SessionContext;
   readonly #reader: FrameReader;
@@ -180,19 +180,19 @@ export class Session implements ConnectionHandler, ReplyTarget {
       this.#malformed(view, start, error.message);
       return;
     }
-    if (!this.#reader.midFrame) this.#cutMs = 0;
-    else if (this.role === Role.node) this.#reassure();
+    if (!this.#reader.midFrame) this.#partialFrameMs = 0;
+    else if (this.role === Role.node) this.#keepAlive();
   }
 
   /**
    * The peer's pings are queued behind its long frame. Without a keep-alive it would take this node for dead, close
    * the connection, and send the same frame again, for ever.
    */
-  #reassure(): void {
+  #keepAlive(): void {
     const { nowMs } = this.#context.turn;
-    if (this.#cutMs !== 0 && nowMs - this.#cutMs < SLOW_FRAME_MS) return;
-    if (this.#cutMs !== 0) this.#context.onSlowFrame(this);
-    this.#cutMs = nowMs;
+    if (this.#partialFrameMs !== 0 && nowMs - this.#partialFrameMs < SLOW_FRAME_MS) return;
+    if (this.#partialFrameMs !== 0) this.#context.onSlowFrame(this);
+    this.#partialFrameMs = nowMs;
   }
 
   onDrain(): void {
@@ -276,13 +276,13 @@ export class Session implements ConnectionHandler, ReplyTarget {
     if (this.#state.kind === 'open') this.#context.onRequest(this, bytes, view, start, end);
     else if (this.#state.kind === 'handshaking') {
       const { handshake } = this.#state;
-      if (this.#isGreeted) {
+      if (this.#hasReceivedHello) {
         // The peer has sent its next frame without waiting, so its hello is answered out of turn.
         this.answerHello();
         if (!this.closed) this.#onHandshake(handshake, bytes, view, start, end);
         return;
       }
-      this.#isGreeted = true;
+      this.#hasReceivedHello = true;
       this.#hello = bytes.slice(start, end);
       this.#context.handshakes.add(this, !handshake.isOfClient(this.#hello));
     }
@@ -324,7 +324,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
       case 'failed': {
         // A node with a copied directory did prove its key, and a client over the limit may have the right one.
         const isProven = step.isProven === true;
-        if (!isProven && !PROVEN_REFUSALS.has(step.code)) this.#context.onAuthenticationFailed();
+        if (!isProven && !NON_AUTH_REFUSALS.has(step.code)) this.#context.onAuthenticationFailed();
         this.#ended(isProven ? 'debug' : 'warn', 'session-refused', step.reason);
         this.#connection.end();
         return;

@@ -16,7 +16,7 @@ export function ingestRecords(
   isJoining: boolean = false,
 ): boolean {
   try {
-    const source = isJoining ? 'transfer' : 'copy';
+    const source = isJoining ? 'transfer' : 'relay';
     return store.ingestRun({ bytes, view, start, end, generation: 0, offset: 0, source, wallMs: 0 }, () => {});
   } catch (error) {
     if (error instanceof StorageError && error.code === 'bad-run') {

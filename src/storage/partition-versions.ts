@@ -25,10 +25,10 @@ import {
 import {
   encodeWatermark,
   higherWatermark,
-  type KeptWatermark,
   NO_WATERMARK,
   risesAbove,
   SERIAL_PURGES_META,
+  type StoredWatermark,
   type Watermark,
   watermarkMetaName,
 } from './index/watermarks.js';
@@ -50,7 +50,7 @@ export type OnRecord = (segment: Segment, offset: number, bytes: number) => bool
 type OnKey = (hash: number, segment: Segment, offset: number) => void;
 
 /** The part of the store that watermarks are written through. */
-export interface MetaKeeper {
+export interface MetaWriter {
   admission(bytes: number, kind: number): Admission;
   putMeta(name: string, value: Uint8Array): number;
 }
@@ -64,16 +64,16 @@ export interface MetaKeeper {
  */
 export class PartitionVersions {
   readonly #directory: KeyDirectory;
-  readonly #metas: MetaKeeper;
-  readonly #onBare: OnKey;
+  readonly #metas: MetaWriter;
+  readonly #onBarePromise: OnKey;
   /** Nothing above this LSN may be purged yet, because watchers may not have seen it. */
   purgeableLsn: number = Number.POSITIVE_INFINITY;
   /** For the same reason an expired value stays this long. */
   expiredKeptMs = 0;
 
-  /** `onBare` is called for each bare promise (a key with nothing accepted) in a bucket that is listed. */
-  constructor(directory: KeyDirectory, metas: MetaKeeper, onBare: OnKey) {
-    this.#onBare = onBare;
+  /** `onBarePromise` is called for each bare promise (a key with nothing accepted) in a bucket that is listed. */
+  constructor(directory: KeyDirectory, metas: MetaWriter, onBarePromise: OnKey) {
+    this.#onBarePromise = onBarePromise;
     this.#directory = directory;
     this.#metas = metas;
   }
@@ -99,19 +99,19 @@ export class PartitionVersions {
   }
 
   /** Whether the partition may have keys that are deleted, or expired at `wallMs`. */
-  hasGone(partition: number, wallMs: number): boolean {
-    const { mortal, firstGoneMs } = this.#directory.versions;
-    return mortal[partition] !== 0 && firstGoneMs[partition] <= wallMs;
+  mayHaveDeletedOrExpired(partition: number, wallMs: number): boolean {
+    const { purgeableKeys, firstGoneMs } = this.#directory.versions;
+    return purgeableKeys[partition] !== 0 && firstGoneMs[partition] <= wallMs;
   }
 
-  /** See `VersionTable.mortalsAdded`. */
-  get mortalsAdded(): number {
-    return this.#directory.versions.mortalsAdded;
+  /** See `VersionTable.purgeablesAdded`. */
+  get purgeablesAdded(): number {
+    return this.#directory.versions.purgeablesAdded;
   }
 
   /** Number of deleted and expiring keys in the partition: those that may eventually be purged. */
-  mortalOf(partition: number): number {
-    return this.#directory.versions.mortal[partition];
+  purgeableKeysOf(partition: number): number {
+    return this.#directory.versions.purgeableKeys[partition];
   }
 
   /** Whether the partition has a serial key or a register. */
@@ -149,7 +149,11 @@ export class PartitionVersions {
     const base = partition * ANTI_ENTROPY_TABLE_WORDS;
     const table = versions.words.slice(base, base + ANTI_ENTROPY_TABLE_WORDS);
     const own = watermarks.of(partition);
-    if (versions.mortal[partition] === 0 || !(risesAbove(other, own) || versions.late[partition] === 1)) return table;
+    if (
+      versions.purgeableKeys[partition] === 0 ||
+      !(risesAbove(other, own) || versions.hasLateArrival[partition] === 1)
+    )
+      return table;
     index.each(partition, (hash, location) => {
       const segment = segments.segmentAt(location);
       const { view } = segment;
@@ -180,7 +184,7 @@ export class PartitionVersions {
       // The digest covers neither the plain version under a bare promise nor the id of a counter entry.
       const isBare = isConsensus(kind) && recordCounter(segment.view, offset) === 0;
       if (isBare || kind === RecordKind.counterEntry) verifyRecord(segment, offset);
-      if (isBare) this.#onBare(hash, segment, offset);
+      if (isBare) this.#onBarePromise(hash, segment, offset);
       const isListed = listed.length < limit && !isPurgedState(watermark, segment, offset);
       if (isListed) listed.push(this.#listed(hash, segment, offset));
       last = { segment, offset };
@@ -194,7 +198,7 @@ export class PartitionVersions {
   }
 
   /** This replica's versions of the same keys and counter entries, as a transfer lists them. */
-  likeThose(partition: number, versions: readonly ListedVersion[]): ListedVersion[] {
+  ownVersionsOf(partition: number, versions: readonly ListedVersion[]): ListedVersion[] {
     const { index, segments, watermarks } = this.#directory;
     const listed: ListedVersion[] = [];
     for (const hash of new Set(versions.map((version) => version.hash))) {
@@ -271,11 +275,11 @@ export class PartitionVersions {
     const watermark = { ...higherWatermark(own, other), lsn: own.lsn };
     if (!this.#log(partition, watermark)) return false;
     watermarks.raise(partition, watermark);
-    versions.late[partition] = 1;
+    versions.hasLateArrival[partition] = 1;
     return true;
   }
 
-  #log(partition: number, watermark: KeptWatermark): boolean {
+  #log(partition: number, watermark: StoredWatermark): boolean {
     const metas = this.#metas;
     if (metas.admission(WATERMARK_RECORD_BYTES, RecordKind.tombstone) !== 'ok') return false;
     const isFirst = watermark.serial !== undefined && this.#directory.metas.lsnOf(SERIAL_PURGES_META) === 0;

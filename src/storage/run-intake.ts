@@ -3,7 +3,7 @@ import { contentHash } from '../model/content-hash.js';
 import {
   isConsensus,
   isData,
-  isUnderstood,
+  isSupportedRecord,
   isVersion,
   kindOf,
   lengthOf,
@@ -32,11 +32,11 @@ export interface RecordRun {
   readonly generation: number;
   readonly offset: number;
   /**
-   * How to treat serial states. `stream`: they are the sender's own proposals, so each is an Accept. `copy`: each is a
+   * How to treat serial states. `stream`: they are the sender's own proposals, so each is an Accept. `relay`: each is a
    * relayed Accept. `transfer`: this node is joining the replicas, so it also stores states below its promise, without
    * counting them as votes, and adopts their promises.
    */
-  readonly source: 'stream' | 'copy' | 'transfer';
+  readonly source: 'stream' | 'relay' | 'transfer';
   /** Unix milliseconds, to judge expiry when an opening (a first proposal without Prepare) is checked. */
   readonly wallMs: number;
 }
@@ -67,8 +67,8 @@ export class RunIntake {
   /** Bytes of the largest record in the run that was verified last. */
   largest = 0;
   /** Whether that run contains counter entries, and whether it contains serial states. */
-  bringsEntries = false;
-  bringsSerial = false;
+  hasCounterEntries = false;
+  hasSerialStates = false;
 
   constructor(directory: KeyDirectory, log: ActiveLog, serial: SerialIntake) {
     this.#serial = serial;
@@ -83,8 +83,8 @@ export class RunIntake {
     let bytes = 0;
     let largest = 0;
     let at = start;
-    this.bringsEntries = false;
-    this.bringsSerial = false;
+    this.hasCounterEntries = false;
+    this.hasSerialStates = false;
     while (at < end) {
       if (end - at < RECORD_HEADER_BYTES) throw badRun(at - start, 'it ends inside a record');
       const kindLength = recordKindLength(view, at);
@@ -103,9 +103,9 @@ export class RunIntake {
       const checksum = (contentHash(view, at + 8, at + size) + recordSalt(generation, at + salted, lsnLow)) | 0;
       if (view.getInt32(at + 4, true) !== checksum) throw badRun(at - start, 'a checksum does not match');
       if (isData(kind)) {
-        if (keyLength === 0 || !isUnderstood(view, at)) throw badRun(at - start, 'a record is not understood');
-        if (kind === RecordKind.counterEntry) this.bringsEntries = true;
-        if (isConsensus(kind)) this.bringsSerial = true;
+        if (keyLength === 0 || !isSupportedRecord(view, at)) throw badRun(at - start, 'a record is not understood');
+        if (kind === RecordKind.counterEntry) this.hasCounterEntries = true;
+        if (isConsensus(kind)) this.hasSerialStates = true;
         // The stored state may also carry this acceptor's own promise.
         const stored = isConsensus(kind) ? size + BALLOT_BYTES : size;
         bytes += stored;
@@ -134,25 +134,25 @@ export class RunIntake {
       }
       const hash = this.#hashes[used++];
       const isTaken = isConsensus(kind)
-        ? this.#takesState(run, at, hash, onRefused)
-        : this.#takesVersion(run, at, hash, onRefused);
+        ? this.#handleSerialState(run, at, hash, onRefused)
+        : this.#handleVersion(run, at, hash, onRefused);
       if (isTaken) this.#copy(run, at, hash);
     }
   }
 
   /** True if the caller must append the serial state unchanged. Otherwise it was stored or refused here. */
-  #takesState(run: RecordRun, at: number, hash: number, onRefused: OnRefused): boolean {
+  #handleSerialState(run: RecordRun, at: number, hash: number, onRefused: OnRefused): boolean {
     const serial = this.#serial;
-    if (run.source !== 'stream') serial.takeCopy(run, at, hash, run.source === 'transfer');
-    else if (serial.isPlainlyAccepted(run.view, at, hash)) return true;
-    else if (!serial.takeProposal(run, at, hash, run.wallMs)) {
+    if (run.source !== 'stream') serial.storePeerState(run, at, hash, run.source === 'transfer');
+    else if (serial.isAcceptedOnFastPath(run.view, at, hash)) return true;
+    else if (!serial.handleAccept(run, at, hash, run.wallMs)) {
       onRefused(recordLsnLow(run.view, at), serial.promisedCounter, 0, true);
     }
     return false;
   }
 
   /** True if the plain version or counter entry is newer, so the caller must append it. Reports refusals itself. */
-  #takesVersion(run: RecordRun, at: number, hash: number, onRefused: OnRefused): boolean {
+  #handleVersion(run: RecordRun, at: number, hash: number, onRefused: OnRefused): boolean {
     const directory = this.#directory;
     const { view } = run;
     const verdict = directory.judge(view, at, hash);
@@ -161,7 +161,7 @@ export class RunIntake {
     // A later state of a counter entry includes the earlier one, so nothing was refused.
     if (verdict === Verdict.duplicate || !isVersion(kindOf(recordKindLength(view, at)))) return false;
     const { heldCounter, heldNode, heldSerial } = directory;
-    if (heldSerial && run.source === 'transfer') this.#serial.takeCopy(run, at, hash, true);
+    if (heldSerial && run.source === 'transfer') this.#serial.storePeerState(run, at, hash, true);
     else {
       onRefused(recordLsnLow(view, at), heldCounter, heldNode, heldSerial);
       if (heldSerial) this.#serial.onPlainRefused(run, at, hash);

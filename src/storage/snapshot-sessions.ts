@@ -51,7 +51,7 @@ export class SnapshotSessions {
     this.#opening++;
     this.#store.syncNow(() => {
       // Compaction is paused only after the sync, because on a full disk the sync waits for compaction to free space.
-      this.#store.awaitSnapshot();
+      this.#store.pauseCompaction();
       this.#take(TRIES_MAX, done);
     });
   }
@@ -67,9 +67,9 @@ export class SnapshotSessions {
   }
 
   /** Unpins a segment that the reader has finished; may be repeated. False for an unknown session. */
-  letGo(id: number, segmentId: number, generation: number): boolean {
+  unpin(id: number, segmentId: number, generation: number): boolean {
     const snapshot = this.#use(id);
-    snapshot?.letGo(segmentId, generation);
+    snapshot?.unpin(segmentId, generation);
     return snapshot !== undefined;
   }
 
@@ -91,7 +91,7 @@ export class SnapshotSessions {
     const open = this.#open.get(id);
     if (open === undefined) return undefined;
     this.#timers.stop(open.timer);
-    open.timer = this.#expiry(id);
+    open.timer = this.#startIdleTimer(id);
     return open.snapshot;
   }
 
@@ -103,18 +103,18 @@ export class SnapshotSessions {
       return;
     }
     this.#opening--;
-    this.#store.endSnapshotWait();
+    this.#store.resumeCompaction();
     if (snapshot === undefined) {
       done(undefined);
       return;
     }
     this.#lastId = (this.#lastId + 1) >>> 0;
     const id = this.#lastId;
-    this.#open.set(id, { snapshot, timer: this.#expiry(id) });
+    this.#open.set(id, { snapshot, timer: this.#startIdleTimer(id) });
     done({ id, lastLsn, segments: snapshot.segments });
   }
 
-  #expiry(id: number): Timer {
+  #startIdleTimer(id: number): Timer {
     return this.#timers.start(SNAPSHOT_IDLE_MS, () => this.close(id));
   }
 }

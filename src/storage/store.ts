@@ -1,7 +1,7 @@
 import { copyBytes, Namespace, type SerialState, viewOf } from '@memdb/protocol';
 import type { SerialHead } from '@memdb/protocol/internal';
 import { contentHash, copyHashed } from '../model/content-hash.js';
-import { EVICTION_CEILING_START_PART, entriesSlack } from '../model/limits.js';
+import { EVICTION_CEILING_START_FRACTION, entriesSlack } from '../model/limits.js';
 import {
   consensusKind,
   expiryBytes,
@@ -101,7 +101,7 @@ export class Store {
   #announcedLsn: number;
   /** Where the log ended at the last `commit`. */
   #committedLsn: number;
-  /** A write was refused for lack of space since `onRoom` was last called. */
+  /** A write was refused for lack of space since `onCapacity` was last called. */
   #refused = false;
   #closed = false;
 
@@ -147,7 +147,7 @@ export class Store {
       sizes,
       bounds: this.bounds,
       accountedBytes: () => this.accountedBytes,
-      onFreed: () => this.#announceRoom(),
+      onFreed: () => this.#announceCapacity(),
     });
     this.#files?.supply.refill();
   }
@@ -251,7 +251,7 @@ export class Store {
 
   /** As `admission`, for a client's write. The last prepared space is reserved for records from other nodes. Hot. */
   admissionForClient(bytes: number, kind: number): Admission {
-    return this.#log.isScarce ? 'busy' : this.admission(bytes, kind);
+    return this.#log.isDownToReserve ? 'busy' : this.admission(bytes, kind);
   }
 
   /** Keys with a value. */
@@ -268,7 +268,7 @@ export class Store {
 
   /** Bytes that count against the memory bound: touched memory of segments, and the index. */
   get accountedBytes(): number {
-    return this.#log.touchedBytes + this.#compactor.copyBytes + this.#directory.index.bytes;
+    return this.#log.touchedBytes + this.#compactor.outputBytes + this.#directory.index.bytes;
   }
 
   /** By how many bytes the log can still grow, whatever the bounds are. At 0, only deletions are accepted. */
@@ -284,7 +284,7 @@ export class Store {
   /** Whether the memory bound is near. A node that evicts stays in this state. */
   get isShortOfMemory(): boolean {
     const max = this.bounds.memoryBytesMax;
-    return max > 0 && this.accountedBytes > max * EVICTION_CEILING_START_PART;
+    return max > 0 && this.accountedBytes > max * EVICTION_CEILING_START_FRACTION;
   }
 
   /**
@@ -436,19 +436,19 @@ export class Store {
       this.#refused = true;
       return false;
     }
-    if (this.#intake.bringsEntries) this.entries.onArriving(run.bytes, run.view, run.start, run.end);
+    if (this.#intake.hasCounterEntries) this.entries.checkIncomingRun(run.bytes, run.view, run.start, run.end);
     this.#intake.store(run, onRefused);
     return true;
   }
 
   /** Whether the run that `ingestRun` was given last had a serial state. */
   get hasIngestedSerial(): boolean {
-    return this.#intake.bringsSerial;
+    return this.#intake.hasSerialStates;
   }
 
   /** Stores the state of a serial key or counter register from a former replica. Call `admission` first. */
-  takeTransferred(namespace: number, hash: number, key: Uint8Array, copy: SerialState): void {
-    this.#serialIntake.takeTransferred(namespace, hash, key, copy);
+  takeTransferred(namespace: number, hash: number, key: Uint8Array, state: SerialState): void {
+    this.#serialIntake.takeTransferred(namespace, hash, key, state);
   }
 
   /**
@@ -528,13 +528,13 @@ export class Store {
     return takeSnapshot(this.#directory.segments, this.#files !== undefined);
   }
 
-  /** Pauses new compactions, so that `snapshot` soon succeeds. Match each call with `endSnapshotWait`. */
-  awaitSnapshot(): void {
-    this.#compactor.hold();
+  /** Pauses new compactions, so that `snapshot` soon succeeds. Match each call with `resumeCompaction`. */
+  pauseCompaction(): void {
+    this.#compactor.pause();
   }
 
-  endSnapshotWait(): void {
-    this.#compactor.goOn();
+  resumeCompaction(): void {
+    this.#compactor.resume();
   }
 
   get census(): KeyCensus {
@@ -553,7 +553,7 @@ export class Store {
       done();
       return;
     }
-    this.#log.leaveOutgrown();
+    this.#log.rollIfOutgrown();
     closeLogFiles(files, this.#log.active, done);
   }
 
@@ -562,18 +562,18 @@ export class Store {
       active: () => this.#log.active,
       expectsSpare: () => this.#files?.sealed.isReclaiming === true || this.#compactor.isBusy,
       onFatal: (error) => this.#fail(error),
-      onSpace: () => this.#announceRoom(),
+      onSpace: () => this.#announceCapacity(),
       onReady: () => {
         this.#log.attachFile();
-        this.#announceRoom();
+        this.#announceCapacity();
       },
     });
   }
 
-  #announceRoom(): void {
+  #announceCapacity(): void {
     if (!this.#refused || this.#closed) return;
     this.#refused = false;
-    this.#options.onRoom();
+    this.#options.onCapacity();
   }
 
   #stop(): void {

@@ -21,7 +21,7 @@ export class StopRequest {
   #resolve: (cause: StopCause) => void = () => {};
   readonly #clock: SystemClock = new SystemClock();
   #firstMs: number | undefined;
-  #impatient = false;
+  #wasRepeated = false;
   #onAgain: () => void = () => {};
 
   constructor(signals: readonly ProcessSignal[] = ['SIGTERM', 'SIGINT', 'SIGHUP']) {
@@ -39,7 +39,7 @@ export class StopRequest {
   /** Calls `callback` for each repeated signal, and at once if one has already come. */
   onAgain(callback: () => void): void {
     this.#onAgain = callback;
-    if (this.#impatient) callback();
+    if (this.#wasRepeated) callback();
   }
 
   close(): void {
@@ -52,7 +52,7 @@ export class StopRequest {
       this.#firstMs = nowMs;
       this.#resolve(cause);
     } else if (nowMs - this.#firstMs >= sameRequestMs) {
-      this.#impatient = true;
+      this.#wasRepeated = true;
       this.#onAgain();
     }
   }

@@ -1,4 +1,4 @@
-export { roundBytes, showBytes } from '../model/byte-text.js';
+export { formatBytesCompact, showBytes } from '../model/byte-text.js';
 
 /** Aligns rows in columns. Scripts split the lines at blanks, so only the last cell should contain any. */
 export function textTable(rows: readonly (readonly string[])[]): string {

@@ -1,4 +1,4 @@
-import { DELETIONS_KEPT_SHORT_MS } from '../model/limits.js';
+import { DELETIONS_KEPT_LOW_MEMORY_MS } from '../model/limits.js';
 import type { Store } from '../storage/store.js';
 
 /**
@@ -44,6 +44,6 @@ export class KeptDeletions {
   }
 
   get #keptNowMs(): number {
-    return this.#store.isShortOfMemory ? Math.min(this.#keptMs, DELETIONS_KEPT_SHORT_MS) : this.#keptMs;
+    return this.#store.isShortOfMemory ? Math.min(this.#keptMs, DELETIONS_KEPT_LOW_MEMORY_MS) : this.#keptMs;
   }
 }

@@ -7,7 +7,13 @@ import {
   writeLogNamesHead,
 } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
-import { LOG_CURSORS_KEPT, LOG_PAGE_BYTES, LOG_WAIT_MS, LOG_WALK_BYTES, type WatchLimits } from '../model/limits.js';
+import {
+  LOG_CURSORS_KEPT,
+  LOG_LONG_POLL_MS,
+  LOG_PAGE_BYTES,
+  LOG_WALK_BYTES,
+  type WatchLimits,
+} from '../model/limits.js';
 import { ENTRY_ID_BYTES, isData, namespaceOf, RecordKind } from '../model/record.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
@@ -42,7 +48,7 @@ class Walk {
   }
 
   /** The walk has used up the budget of one request. */
-  get isLong(): boolean {
+  get isBudgetSpent(): boolean {
     return this.#recordsLeft === 0 || this.#bytes >= LOG_WALK_BYTES;
   }
 
@@ -50,7 +56,7 @@ class Walk {
   next(): boolean {
     const { cursor } = this;
     const { afterLsn, namespace } = this.#request;
-    while (!this.isLong && cursor.next()) {
+    while (!this.isBudgetSpent && cursor.next()) {
       const { kind } = cursor;
       if (cursor.lsn <= afterLsn) continue;
       this.#recordsLeft--;
@@ -65,8 +71,8 @@ class Walk {
 }
 
 /** A long poll, answered once the log has a matching record. */
-interface Waiting {
-  readonly replyTo: object;
+interface LongPoll {
+  readonly requester: object;
   readonly namespace: number;
   readonly walk: Walk;
   readonly untilMs: number;
@@ -82,7 +88,7 @@ export class LogPages {
   readonly #deletions: KeptDeletions;
   /** Cursors at the ends of recent pages, by LSN. A new cursor would have to walk from the start of its segment. */
   readonly #cursors: Map<number, LogCursor> = new Map();
-  #waiting: Waiting[] = [];
+  #waiting: LongPoll[] = [];
   /** The highest LSN at which this node dropped a partition that it now replicates again; cached per epoch. */
   #dropped = { epoch: 0, lsn: 0 };
   #timer: Timer | undefined;
@@ -92,8 +98,8 @@ export class LogPages {
     this.#deletions = new KeptDeletions(options.store, options.limits.deletionsKeptMs);
   }
 
-  /** Calls `done` with the body of the reply, in this turn or a later one. `replyTo` identifies the connection. */
-  answer(replyTo: object, request: LogNamesRequest, done: (body: Uint8Array) => void): void {
+  /** Calls `done` with the body of the reply, in this turn or a later one. `requester` identifies the connection. */
+  answer(requester: object, request: LogNamesRequest, done: (body: Uint8Array) => void): void {
     const { turn, timers, limits } = this.#options;
     const { namespace } = request;
     if (namespace === Namespace.key) this.#deletions.onFollowed(turn.nowMs);
@@ -103,14 +109,14 @@ export class LogPages {
       this.#makePage(walk, namespace, done);
       return;
     }
-    this.#answerWaiting((earlier) => earlier.replyTo === replyTo && earlier.namespace === namespace);
-    if (walk.next() || walk.isLong) done(NO_BYTES);
-    else this.#waiting.push({ replyTo, namespace, walk, untilMs: turn.nowMs + LOG_WAIT_MS, done });
+    this.#answerWaiting((earlier) => earlier.requester === requester && earlier.namespace === namespace);
+    if (walk.next() || walk.isBudgetSpent) done(NO_BYTES);
+    else this.#waiting.push({ requester, namespace, walk, untilMs: turn.nowMs + LOG_LONG_POLL_MS, done });
   }
 
   /** Answers the long polls that new log records match. */
   onDurable(): void {
-    if (this.#waiting.length !== 0) this.#answerWaiting(({ walk }) => walk.next() || walk.isLong);
+    if (this.#waiting.length !== 0) this.#answerWaiting(({ walk }) => walk.next() || walk.isBudgetSpent);
   }
 
   stop(): void {
@@ -126,7 +132,7 @@ export class LogPages {
       appendLogName(out, cursor.lsn, cursor.segment, cursor.keyStart, walk.nameLength);
     }
     const endLsn = store.lastLsn;
-    const reachLsn = out.end >= LOG_PAGE_BYTES || walk.isLong ? cursor.lsn : endLsn;
+    const reachLsn = out.end >= LOG_PAGE_BYTES || walk.isBudgetSpent ? cursor.lsn : endLsn;
     writeLogNamesHead(out, { reachLsn, endLsn, erasedLsn: this.#erasedLsn(namespace) });
     this.#cursors.delete(reachLsn);
     this.#cursors.set(reachLsn, cursor);
@@ -165,7 +171,7 @@ export class LogPages {
     return isNear ? kept.copy() : store.logCursor(Math.min(afterLsn, store.lastLsn));
   }
 
-  #answerWaiting(isDue: (waiting: Waiting) => boolean): void {
+  #answerWaiting(isDue: (waiting: LongPoll) => boolean): void {
     const due = this.#waiting.filter(isDue);
     if (due.length !== 0) this.#waiting = this.#waiting.filter((waiting) => !due.includes(waiting));
     for (const { done } of due) done(NO_BYTES);
@@ -176,8 +182,8 @@ export class LogPages {
     const { nowMs } = turn;
     this.#answerWaiting(({ untilMs }) => untilMs <= nowMs);
     for (const [lsn, { segment }] of this.#cursors) if (segment.retired) this.#cursors.delete(lsn);
-    const goesOn = this.#deletions.tick(nowMs) || this.#waiting.length !== 0;
-    if (!goesOn) this.#cursors.clear();
-    this.#timer = goesOn ? timers.start(SWEEP_MS, this.#sweep) : undefined;
+    const isActive = this.#deletions.tick(nowMs) || this.#waiting.length !== 0;
+    if (!isActive) this.#cursors.clear();
+    this.#timer = isActive ? timers.start(SWEEP_MS, this.#sweep) : undefined;
   };
 }

@@ -14,7 +14,7 @@ import {
 } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { LOG_PATIENCE_MS } from '../model/limits.js';
+import { LOG_STRAGGLER_TIMEOUT_MS } from '../model/limits.js';
 import type { Timers } from '../ports/timers.js';
 import type { LogPages } from './log-pages.js';
 
@@ -36,7 +36,7 @@ export interface LogsRequest extends Pick<LogNamesRequest, 'namespace' | 'prefix
 }
 
 /** An unanswered request to one member. `done` gets undefined if the member refused, or was lost. */
-interface Asked {
+interface PendingRequest {
   readonly member: number;
   readonly waits: boolean;
   readonly done: (page: LogNames | undefined) => void;
@@ -46,7 +46,7 @@ interface Asked {
 export class MemberLogs {
   readonly #options: MemberLogsOptions;
   /** By correlation id. */
-  readonly #asked: Map<number, Asked> = new Map();
+  readonly #pending: Map<number, PendingRequest> = new Map();
   /** Members that answered too slowly for a step. They are not asked again until they have answered. */
   readonly #late: Set<number> = new Set();
   #correlation = 0;
@@ -62,25 +62,25 @@ export class MemberLogs {
 
   /**
    * Calls `done` with a page for each member, undefined for those that have not answered. Waits for all members, but
-   * after `LOG_PATIENCE_MS` only for a majority.
+   * after `LOG_STRAGGLER_TIMEOUT_MS` only for a majority.
    */
   pages({ namespace, prefixes, members, after }: LogsRequest, done: (pages: (LogNames | undefined)[]) => void): void {
     const { timers } = this.#options;
     const pages: (LogNames | undefined)[] = members.map(() => undefined);
     const awaited = new Set(members);
-    let heard = 0;
-    let isPatient = true;
+    let answered = 0;
+    let waitsForAll = true;
     let isOver = false;
-    const look = (): void => {
-      if (isOver || (awaited.size !== 0 && (isPatient || 2 * heard <= members.length))) return;
+    const finishIfReady = (): void => {
+      if (isOver || (awaited.size !== 0 && (waitsForAll || 2 * answered <= members.length))) return;
       isOver = true;
       timers.stop(timer);
       for (const member of awaited) this.#late.add(member);
       done(pages);
     };
-    const timer = timers.start(LOG_PATIENCE_MS, () => {
-      isPatient = false;
-      look();
+    const timer = timers.start(LOG_STRAGGLER_TIMEOUT_MS, () => {
+      waitsForAll = false;
+      finishIfReady();
     });
     for (const [index, member] of members.entries()) {
       const onPage = (page: LogNames | undefined): void => {
@@ -88,42 +88,43 @@ export class MemberLogs {
         if (isOver) this.#late.delete(member);
         else if (page !== undefined) {
           pages[index] = page;
-          heard++;
+          answered++;
         }
-        look();
+        finishIfReady();
       };
-      if (!this.#ask(member, { namespace, prefixes, afterLsn: after[index], waits: false }, onPage)) onPage(undefined);
+      if (!this.#query(member, { namespace, prefixes, afterLsn: after[index], waits: false }, onPage))
+        onPage(undefined);
     }
   }
 
-  /** Calls `wake` whenever one of the logs has a matching record, or its long poll times out (`LOG_WAIT_MS`). */
+  /** Calls `wake` whenever one of the logs has a matching record, or its long poll times out (`LOG_LONG_POLL_MS`). */
   wait({ namespace, prefixes, members, after }: LogsRequest, wake: () => void): void {
     for (const [index, member] of members.entries()) {
-      this.#ask(member, { namespace, prefixes, afterLsn: after[index], waits: true }, wake);
+      this.#query(member, { namespace, prefixes, afterLsn: after[index], waits: true }, wake);
     }
   }
 
   /** A reply on a peer link. Throws `ProtocolError` when it is malformed. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const correlation = frameCorrelation(view, start);
-    const asked = this.#asked.get(correlation);
-    if (asked?.member !== link.number) return;
+    const pending = this.#pending.get(correlation);
+    if (pending?.member !== link.number) return;
     const counts = (frameFlags(view, start) & Flag.error) === 0 && frameEpoch(view, start) === this.#options.sets.epoch;
-    const page = counts && !asked.waits ? decodeLogNames(bytes, view, start + FRAME_HEADER_BYTES, end) : undefined;
-    this.#asked.delete(correlation);
+    const page = counts && !pending.waits ? decodeLogNames(bytes, view, start + FRAME_HEADER_BYTES, end) : undefined;
+    this.#pending.delete(correlation);
     // A refused wait wakes nothing, since the member would refuse the next request at once too.
-    if (counts || !asked.waits) asked.done(page);
+    if (counts || !pending.waits) pending.done(page);
   }
 
   /** The link to a member went down, or the member became suspect. */
   onLost(member: number): void {
-    const lost = [...this.#asked].filter(([, asked]) => asked.member === member);
-    for (const [correlation] of lost) this.#asked.delete(correlation);
+    const lost = [...this.#pending].filter(([, pending]) => pending.member === member);
+    for (const [correlation] of lost) this.#pending.delete(correlation);
     for (const [, { waits, done }] of lost) if (!waits) done(undefined);
   }
 
   /** Sends the request; false if the member cannot be queried now. */
-  #ask(member: number, request: LogNamesRequest, done: Asked['done']): boolean {
+  #query(member: number, request: LogNamesRequest, done: PendingRequest['done']): boolean {
     const { self, pages, links, reachable } = this.#options;
     const { waits } = request;
     if (this.#late.has(member)) return false;
@@ -136,7 +137,7 @@ export class MemberLogs {
     const link = links[member];
     if (link?.isUp !== true || !reachable(member) || (link.features & Feature.watch) === 0) return false;
     this.#correlation = (this.#correlation + 1) >>> 0;
-    this.#asked.set(this.#correlation, { member, waits, done });
+    this.#pending.set(this.#correlation, { member, waits, done });
     const body = encodeLogNamesRequest(request);
     link.send(Opcode.logNames, body, this.#correlation);
     return true;

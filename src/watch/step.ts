@@ -1,29 +1,29 @@
 import { byteText, type LogNames, OutgoingBuffer } from '@memdb/protocol';
 import { WATCH_READS_FIRST, WATCH_READS_WAVE, WATCH_STEP_BYTES } from '../model/limits.js';
 import type { ListedPage, NameRead, WatchReads } from './watch-reads.js';
-import { LISTED, type Positions, UNHEARD } from './watch-tokens.js';
+import { LISTING_DONE, type Positions, UNKNOWN_POSITION } from './watch-tokens.js';
 import type { Watcher } from './watcher.js';
 
 /** The LSNs of the first and of the last record of a key in the page of one log. */
-interface Place {
+interface LsnRange {
   readonly log: number;
   readonly first: number;
   last: number;
 }
 
 /** A key that appears in at least one page. */
-interface Name extends NameRead {
-  readonly places: Place[];
+interface ChangedKey extends NameRead {
+  readonly places: LsnRange[];
   /** The groups of watchers whose prefix matches it. */
-  readonly audiences: readonly Audience[];
+  readonly groups: readonly PrefixGroup[];
   isQueued: boolean;
 }
 
 /** The watchers of one prefix, and the keys that match it. */
-interface Audience {
+interface PrefixGroup {
   /** By log: the lowest position of these watchers. */
   readonly lowest: number[];
-  readonly names: Name[];
+  readonly names: ChangedKey[];
 }
 
 /** The result of a step for one watcher. */
@@ -31,7 +31,7 @@ export type Outcome =
   /** Changes may have been missed. The watcher continues from the ends of the logs. */
   | { readonly kind: 'gap'; readonly positions: Positions }
   | {
-      readonly kind: 'told';
+      readonly kind: 'changes';
       readonly positions: Positions;
       readonly versions: readonly NameRead[];
       /** A key that the watcher has not received yet could not be read at quorum. */
@@ -55,11 +55,11 @@ export class Step {
   readonly #after: Positions;
   readonly #logs: readonly (LogNames | undefined)[];
   readonly #pages: readonly (ListedPage | undefined)[];
-  readonly #audiences: Map<string, Audience> = new Map();
+  readonly #groups: Map<string, PrefixGroup> = new Map();
   readonly #prefixLengths: readonly number[];
-  readonly #names: Map<string, Name> = new Map();
+  readonly #names: Map<string, ChangedKey> = new Map();
   /** In the order in which they are read. */
-  readonly #queue: Name[] = [];
+  readonly #queue: ChangedKey[] = [];
 
   /** `after` has the positions after which the pages begin. */
   constructor(
@@ -71,8 +71,8 @@ export class Step {
     this.#after = after;
     this.#logs = logs;
     this.#pages = [...logs, listed];
-    const followers = watchers.filter((watcher) => this.#followedFrom(watcher) !== undefined);
-    for (const watcher of followers) this.#addToAudience(watcher);
+    const followers = watchers.filter((watcher) => this.#resumePositions(watcher) !== undefined);
+    for (const watcher of followers) this.#addToGroup(watcher);
     this.#prefixLengths = [...new Set(followers.map(({ prefix }) => prefix.length))];
     const named = this.#pages.map((page, log) => (page === undefined ? [] : this.#gather(page, log)));
     // Keys are queued from the logs in turn, so that every position moves even if not all keys are read.
@@ -101,10 +101,10 @@ export class Step {
 
   /** Call it after `read` is done. */
   outcomeOf(watcher: Watcher): Outcome {
-    const from = this.#followedFrom(watcher);
+    const from = this.#resumePositions(watcher);
     if (from === undefined) return { kind: 'gap', positions: this.#ends(watcher) };
     const to = from.map((position, log) => Math.max(position, this.#pageFor(from, log)?.reachLsn ?? 0));
-    const { names } = this.#audiences.get(watcher.prefix) as Audience;
+    const { names } = this.#groups.get(watcher.prefix) as PrefixGroup;
     let isStuck = watcher.isListing && this.#pages[this.#logs.length] === undefined;
     for (const { end, places, hasFailed } of names) {
       if (end !== 0) continue;
@@ -123,13 +123,13 @@ export class Step {
         versions.push(name);
     }
     const isAtEnd = to.every(
-      (position, log) => position >= (log < this.#logs.length ? (this.#logs[log]?.endLsn ?? 0) : LISTED),
+      (position, log) => position >= (log < this.#logs.length ? (this.#logs[log]?.endLsn ?? 0) : LISTING_DONE),
     );
-    return { kind: 'told', positions: to, versions, isStuck, isAtEnd };
+    return { kind: 'changes', positions: to, versions, isStuck, isAtEnd };
   }
 
   /** The watcher's positions; undefined if a log has erased records above its position, or ends before it. */
-  #followedFrom({ positions }: Watcher): Positions | undefined {
+  #resumePositions({ positions }: Watcher): Positions | undefined {
     const isLost = (page: LogNames | undefined, log: number): boolean =>
       page !== undefined &&
       positions !== undefined &&
@@ -139,8 +139,8 @@ export class Step {
 
   /** Positions at the ends of the logs, and at the start of the listing. A log without a page keeps its position. */
   #ends({ positions, request }: Watcher): Positions {
-    const ends = this.#logs.map((page, log) => page?.endLsn ?? positions?.[log] ?? UNHEARD);
-    return [...ends, request.isFromNow && request.token.length === 0 ? LISTED : 0];
+    const ends = this.#logs.map((page, log) => page?.endLsn ?? positions?.[log] ?? UNKNOWN_POSITION);
+    return [...ends, request.isFromNow && request.token.length === 0 ? LISTING_DONE : 0];
   }
 
   /** The page of a log, unless it begins beyond the position. */
@@ -148,17 +148,17 @@ export class Step {
     return positions[log] >= this.#after[log] ? this.#pages[log] : undefined;
   }
 
-  #addToAudience({ prefix, positions = [] }: Watcher): void {
-    const audience = this.#audiences.get(prefix) ?? { lowest: positions.map(() => LISTED), names: [] };
-    this.#audiences.set(prefix, audience);
+  #addToGroup({ prefix, positions = [] }: Watcher): void {
+    const group = this.#groups.get(prefix) ?? { lowest: positions.map(() => LISTING_DONE), names: [] };
+    this.#groups.set(prefix, group);
     for (const [log, position] of positions.entries()) {
-      if (this.#pageFor(positions, log) !== undefined) audience.lowest[log] = Math.min(audience.lowest[log], position);
+      if (this.#pageFor(positions, log) !== undefined) group.lowest[log] = Math.min(group.lowest[log], position);
     }
   }
 
   /** The keys in a page that some watcher has not received yet, in the order of their first records. */
-  #gather({ names, lsns }: ListedPage, log: number): Name[] {
-    const named: Name[] = [];
+  #gather({ names, lsns }: ListedPage, log: number): ChangedKey[] {
+    const named: ChangedKey[] = [];
     for (let index = 0; index < names.length; index++) {
       const name = this.#nameOf(names[index]);
       const place = name.places.at(-1);
@@ -168,33 +168,33 @@ export class Step {
         named.push(name);
       }
     }
-    return named.filter(({ places, audiences }) =>
-      audiences.some(({ lowest }) => lowest[log] < places[places.length - 1].last),
+    return named.filter(({ places, groups }) =>
+      groups.some(({ lowest }) => lowest[log] < places[places.length - 1].last),
     );
   }
 
-  #nameOf(text: string): Name {
+  #nameOf(text: string): ChangedKey {
     const known = this.#names.get(text);
     if (known !== undefined) return known;
-    const audiences: Audience[] = [];
+    const groups: PrefixGroup[] = [];
     for (const length of this.#prefixLengths) {
-      const audience = length > text.length ? undefined : this.#audiences.get(text.slice(0, length));
-      if (audience !== undefined) audiences.push(audience);
+      const group = length > text.length ? undefined : this.#groups.get(text.slice(0, length));
+      if (group !== undefined) groups.push(group);
     }
-    const name = { name: text, places: [], audiences, isQueued: false, start: 0, end: 0, hasFailed: false };
+    const name = { name: text, places: [], groups, isQueued: false, start: 0, end: 0, hasFailed: false };
     this.#names.set(text, name);
     return name;
   }
 
-  #enqueue(name: Name | undefined): void {
+  #enqueue(name: ChangedKey | undefined): void {
     if (name === undefined || name.isQueued) return;
     name.isQueued = true;
     this.#queue.push(name);
-    for (const { names } of name.audiences) names.push(name);
+    for (const { names } of name.groups) names.push(name);
   }
 }
 
 /** Whether the move from `from` to `to` may pass a record of the key, in any log. */
-function isBetween(places: readonly Place[], from: Positions, to: Positions): boolean {
+function isBetween(places: readonly LsnRange[], from: Positions, to: Positions): boolean {
   return places.some(({ log, first, last }) => last > from[log] && first <= to[log] && to[log] > from[log]);
 }

@@ -16,7 +16,7 @@ import { commonPrefix, coveringPrefixes } from './prefix-set.js';
 import { Step } from './step.js';
 import type { ListedPage, WatchReads } from './watch-reads.js';
 import type { WatchReplies } from './watch-replies.js';
-import { LISTED, type Positions } from './watch-tokens.js';
+import { LISTING_DONE, type Positions } from './watch-tokens.js';
 import type { Watcher } from './watcher.js';
 
 export interface WatchLoopOptions {
@@ -41,9 +41,9 @@ export class WatchLoop {
   #number = 0;
   #isStepping = false;
   /** Another step is to follow the one in progress. */
-  #isWanted = false;
+  #isStepRequested = false;
   /** The last step began at the lowest positions, and did not bring all watchers to the ends of the logs. */
-  #hasLeftSome = false;
+  #hasLaggingWatchers = false;
   #timer: Timer | undefined;
   /** When the last step ended, and the earliest time for the next one. */
   #endedMs = 0;
@@ -57,7 +57,7 @@ export class WatchLoop {
   add(watcher: Watcher): void {
     watcher.servedAt = this.#number;
     this.waiting.add(watcher);
-    this.#want();
+    this.#scheduleStep();
   }
 
   /** Answers watchers that have waited long enough, and starts a step now and then so that idle positions move too. */
@@ -67,10 +67,10 @@ export class WatchLoop {
       const isOver = watcher.deadlineMs <= nowMs || watcher.target.closed;
       if (!isOver && !(watcher.hasStepped && watcher.untilMs <= nowMs)) continue;
       this.waiting.delete(watcher);
-      if (watcher.hasStepped) answers.tell(watcher);
+      if (watcher.hasStepped) answers.sendVersions(watcher);
       else answers.fail(watcher, TOO_FEW_LOGS);
     }
-    if (this.waiting.size !== 0 && nowMs - this.#endedMs >= WATCH_IDLE_MS) this.#want();
+    if (this.waiting.size !== 0 && nowMs - this.#endedMs >= WATCH_IDLE_MS) this.#scheduleStep();
   }
 
   /** Aborts the step in progress, and removes and returns all watchers. */
@@ -84,9 +84,9 @@ export class WatchLoop {
     return watchers;
   }
 
-  #want(): void {
+  #scheduleStep(): void {
     const { timers, turn } = this.#options;
-    this.#isWanted = true;
+    this.#isStepRequested = true;
     if (this.#isStepping) return;
     this.#timer ??= timers.start(Math.max(0, this.#pausedUntilMs - turn.nowMs), () => {
       this.#timer = undefined;
@@ -98,9 +98,9 @@ export class WatchLoop {
     const { logs, reads, limits, keysRead } = this.#options;
     const number = ++this.#number;
     this.#isStepping = true;
-    this.#isWanted = false;
+    this.#isStepRequested = false;
     // Watchers that are far behind and those that are not take turns.
-    const first = this.#hasLeftSome ? longestWaiting(watchers) : undefined;
+    const first = this.#hasLaggingWatchers ? longestWaiting(watchers) : undefined;
     if (first !== undefined) first.servedAt = number;
     const request = this.#requestOf(watchers, first?.positions);
     const onPages = (pages: readonly (LogNames | undefined)[], listed: ListedPage | undefined): void => {
@@ -116,7 +116,7 @@ export class WatchLoop {
       const listedFrom = request.after[pages.length];
       // Without a majority of logs this node may be cut off, and its watchers would silently miss changes.
       if (2 * pages.filter((page) => page !== undefined).length <= pages.length) this.#refuse(watchers);
-      else if (listedFrom === LISTED) onPages(pages, undefined);
+      else if (listedFrom === LISTING_DONE) onPages(pages, undefined);
       else {
         const prefix = commonPrefix(watchers.map((watcher) => watcher.prefix));
         reads.list(this.#namespace, prefix, listedFrom, (listed) => onPages(pages, listed));
@@ -127,7 +127,7 @@ export class WatchLoop {
   /** Queries from `from`, or from the watchers' lowest positions. Without any, the logs only report their ends. */
   #requestOf(watchers: readonly Watcher[], from?: Positions): LogsRequest {
     const { members } = this.#options.answers.tokens;
-    const lowest = Array.from({ length: members.length + 1 }, () => LISTED);
+    const lowest = Array.from({ length: members.length + 1 }, () => LISTING_DONE);
     for (const { positions = [] } of watchers) {
       for (let log = 0; log < positions.length; log++) lowest[log] = Math.min(lowest[log], positions[log]);
     }
@@ -152,22 +152,22 @@ export class WatchLoop {
         watcher.servedAt = this.#number;
       watcher.positions = outcome.positions;
       watcher.hasStepped = true;
-      if (outcome.kind === 'gap') answers.begin(watcher);
+      if (outcome.kind === 'gap') answers.sendStartOrGap(watcher);
       else {
         isAtEnd &&= outcome.isAtEnd;
         if (outcome.versions.length !== 0 || wasListing !== watcher.isListing) {
-          bytes += answers.tell(watcher, outcome.versions, step.versions);
+          bytes += answers.sendVersions(watcher, outcome.versions, step.versions);
         } else if (outcome.isStuck) answers.fail(watcher, NO_QUORUM);
         else continue;
       }
       this.waiting.delete(watcher);
       replies++;
     }
-    this.#hasLeftSome = isFromLowest && !isAtEnd;
+    this.#hasLaggingWatchers = isFromLowest && !isAtEnd;
     const pauseMs = watchers.length * WATCH_PAUSE_MS_PER_WATCHER + replies * WATCH_PAUSE_MS_PER_REPLY;
     this.#end(WATCH_PAUSE_MS + (isAtEnd ? pauseMs : 0));
     if (this.waiting.size === 0) return;
-    if (!isAtEnd || this.#isWanted) this.#want();
+    if (!isAtEnd || this.#isStepRequested) this.#scheduleStep();
     else this.#wait(pages);
   }
 
@@ -175,17 +175,17 @@ export class WatchLoop {
   #wait(pages: readonly unknown[]): void {
     const number = this.#number;
     const { namespace, prefixes, members, after } = this.#requestOf([...this.waiting]);
-    const isHeard = (_: number, log: number): boolean => pages[log] !== undefined;
-    const request = { namespace, prefixes, members: members.filter(isHeard), after: after.filter(isHeard) };
+    const hasAnswered = (_: number, log: number): boolean => pages[log] !== undefined;
+    const request = { namespace, prefixes, members: members.filter(hasAnswered), after: after.filter(hasAnswered) };
     this.#options.logs.wait(request, () => {
-      if (number === this.#number) this.#want();
+      if (number === this.#number) this.#scheduleStep();
     });
   }
 
   #refuse(watchers: readonly Watcher[]): void {
     for (const watcher of watchers) if (this.waiting.delete(watcher)) this.#options.answers.fail(watcher, TOO_FEW_LOGS);
     this.#end(WATCH_PAUSE_MS);
-    if (this.waiting.size !== 0) this.#want();
+    if (this.waiting.size !== 0) this.#scheduleStep();
   }
 
   #end(pauseMs: number): void {
@@ -201,9 +201,9 @@ function longestWaiting(watchers: readonly Watcher[]): Watcher {
 
 const TOO_FEW_LOGS: ReplyError = refusal(
   'unavailable',
-  'half of the nodes or more do not answer this one, so it cannot tell what has changed; the watch goes on once they do',
+  'half of the nodes or more do not answer this one, so it cannot report what has changed; the watch resumes once they do',
 );
 const NO_QUORUM: ReplyError = refusal(
   'unavailable',
-  'too few replicas of a watched key answer; the watch goes on once they do',
+  'too few replicas of a watched key answer; the watch resumes once they do',
 );

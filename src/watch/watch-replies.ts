@@ -32,13 +32,13 @@ export class WatchReplies {
   }
 
   /** Answers a watcher that was moved to the ends of the logs. That is a gap, unless it asked to start there. */
-  begin(watcher: Watcher): void {
+  sendStartOrGap(watcher: Watcher): void {
     if (watcher.request.token.length !== 0) this.#gaps.value++;
     this.#writeHead(watcher, watcher.isListing, 0);
   }
 
   /** Answers with these versions, whose bytes are in `read`, and returns their size. */
-  tell(watcher: Watcher, versions: readonly NameRead[] = [], read?: OutgoingBuffer): number {
+  sendVersions(watcher: Watcher, versions: readonly NameRead[] = [], read?: OutgoingBuffer): number {
     const bytes = versions.reduce((sum, { start, end }) => sum + end - start, 0);
     let at = this.#writeHead(watcher, false, bytes);
     if (at === undefined || read === undefined) return 0;

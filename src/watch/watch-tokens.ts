@@ -7,13 +7,13 @@ import { keyHash, readCounter, viewOf, type WatchRequest, type WireTopology, wri
 export type Positions = readonly number[];
 
 /** The position of a listing that is at its end. */
-export const LISTED: number = Number.MAX_SAFE_INTEGER;
+export const LISTING_DONE: number = Number.MAX_SAFE_INTEGER;
 
 /**
  * The position in a log that was unreachable when the watch began. It is beyond the end, so that log's return causes a
  * gap.
  */
-export const UNHEARD: number = Number.MAX_SAFE_INTEGER;
+export const UNKNOWN_POSITION: number = Number.MAX_SAFE_INTEGER;
 
 const FORMAT = 1;
 /** format 1 + zero 1 + number of positions 2 + hash of its scope 8. */

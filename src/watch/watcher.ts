@@ -1,6 +1,6 @@
 import { byteText, type WatchRequest } from '@memdb/protocol';
 import type { ReplyTarget } from '../replies/replies.js';
-import { LISTED, type Positions } from './watch-tokens.js';
+import { LISTING_DONE, type Positions } from './watch-tokens.js';
 
 /** One pending watch request (a long poll). A node keeps no other state for a watch. */
 export class Watcher {
@@ -27,6 +27,6 @@ export class Watcher {
   }
 
   get isListing(): boolean {
-    return this.positions !== undefined && this.positions[this.positions.length - 1] !== LISTED;
+    return this.positions !== undefined && this.positions[this.positions.length - 1] !== LISTING_DONE;
   }
 }

@@ -40,7 +40,7 @@ export class Watches {
     this.#options = options;
     this.pages = new LogPages(options);
     this.logs = new MemberLogs({ ...options, pages: this.pages });
-    const gaps = telemetry.counter('watch_gaps_total', 'Watches that could not go on from their tokens.');
+    const gaps = telemetry.counter('watch_gaps_total', 'Watches that could not resume from their tokens.');
     const keysRead = telemetry.counter('watch_reads_total', 'Keys that were read for watchers.');
     this.#answers = new WatchReplies(replies, turn, new WatchTokens(topology), gaps);
     const shared = { ...options, logs: this.logs, answers: this.#answers, keysRead };
@@ -126,7 +126,7 @@ function bytesOf({ request: { prefix, token, due } }: Watcher): number {
 
 const BAD_TOKEN: ReplyError = refusal(
   'bad-request',
-  'this is no token of a watch, or only a part of one; give the whole token of an event, or none',
+  'this is not a watch token, or only a part of one; give the whole token of an event, or none',
 );
 const PREFIX_TOO_LONG: ReplyError = refusal(
   'key-too-large',

@@ -25,7 +25,7 @@ test('node i listens on port + i − 1, its http 100 above, and keeps everything
       ['node3', 10_002, 10_102, '/srv/dev/node3'],
     ],
   );
-  t.throws(() => planNodes({ nodes: 3, port: 65_500, directory }), { message: /leaves no room/ });
+  t.throws(() => planNodes({ nodes: 3, port: 65_500, directory }), { message: /is too high/ });
 });
 
 test("a node's Redis port is 200 above its data port, if that port exists", (t) => {

@@ -127,9 +127,9 @@ test('keys whose values do not fit into one reply are requested one by one', asy
   for (const server of fake.cluster.servers) {
     server.script = (request) => {
       if (request.opcode !== Opcode.getMany) return undefined;
-      let room = 20;
+      let freeBytes = 20;
       request.session.sendBatch(request, (entry) =>
-        room-- > 0
+        freeBytes-- > 0
           ? server.serveEntry(request, entry)
           : { kind: 'error', error: new MemDbError('batch-too-large', 'Ask for this one alone.') },
       );

@@ -43,7 +43,7 @@ test('explain reports a ballot with a majority of votes as decided, despite stal
     state(5, 5, 'old'),
   ]);
   t.deepEqual([isSerial, agreed, `${bytes}`], [true, false, 'new']);
-  t.regex(why, /This value is decided.*ballot 7 of node 2 \(start 1\) was accepted by 2 of the 3 owners/);
+  t.regex(why, /This value is decided.*ballot 7 of node 2 \(start 1\) was accepted by 2 of the 3 replicas/);
   t.regex(why, /Node 3 is behind/);
   t.regex(why, /Ballot 9 of node 2 \(start 1\) is promised for the next round/);
   t.deepEqual(
@@ -54,7 +54,7 @@ test('explain reports a ballot with a majority of votes as decided, despite stal
 
 test('explain counts no vote for a state streamed to a joining replica, and no decision without a majority', async (t) => {
   const { why, bytes, owners } = await explained([state(7, 7, 'new'), state(7, 9, 'new', false), undefined]);
-  t.regex(why, /accepted by 1 of the 3 owners, which is no majority/);
+  t.regex(why, /accepted by 1 of the 3 replicas, which is no majority/);
   t.is(`${bytes}`, 'read');
   t.deepEqual(
     owners.map(({ holds, consensus }) => [holds, consensus?.isVote]),

@@ -13,7 +13,7 @@ import { TlsAuthority } from '../harness/support/tls-authority.js';
 import type { Pair } from '../harness/support/tls-pair.js';
 
 /** Long timeouts for a busy machine. Refusals do not wait for them. */
-const PATIENT = { connectTimeoutMs: 60_000, timeoutMs: 60_000 };
+const LONG_TIMEOUTS = { connectTimeoutMs: 60_000, timeoutMs: 60_000 };
 
 interface Certified {
   readonly authority: TlsAuthority;
@@ -41,7 +41,7 @@ test.serial('a client runs its operations against three nodes over TLS', async (
   if (certified === undefined) return;
   const { authority, transport } = certified;
   const cluster = await startServers(t, 3, transport(await authority.issue('nodes')));
-  const db = await connect(urlOf(cluster), { ...PATIENT, tls: { ca: authority.cert } });
+  const db = await connect(urlOf(cluster), { ...LONG_TIMEOUTS, tls: { ca: authority.cert } });
   await exercise(t, db);
   await db.close();
 });
@@ -57,13 +57,13 @@ test.serial('the CA file that a URL names is read again for new connections', as
   await writeFile(file, other.cert);
   const cluster = await startServers(t, 1, transport(await authority.issue('node')));
   const url = `${urlOf(cluster)}?ca=${encodeURIComponent(file)}`;
-  await t.throwsAsync(() => connect(url, PATIENT), { code: 'tls-failed' });
+  await t.throwsAsync(() => connect(url, LONG_TIMEOUTS), { code: 'tls-failed' });
   await writeFile(file, other.cert + authority.cert);
-  await using db = await connect(url, PATIENT);
+  await using db = await connect(url, LONG_TIMEOUTS);
   await writeFile(file, 'half a fi');
   for (const session of cluster.servers[0]?.sessions ?? []) session.connection.destroy();
   t.is(await db.get('a'), undefined, 'those that were trusted before still are');
-  const error = await t.throwsAsync(() => connect(url, PATIENT), { instanceOf: MemDbError, code: 'bad-request' });
+  const error = await t.throwsAsync(() => connect(url, LONG_TIMEOUTS), { instanceOf: MemDbError, code: 'bad-request' });
   t.regex(error.message, /who signs\.pem, cannot be used: it holds no certificate/);
 });
 
@@ -71,7 +71,7 @@ test.serial('a TLS failure is reported at once, with advice', async (t) => {
   const certified = await certificates(t);
   if (certified === undefined) return;
   const { authority, transport } = certified;
-  const trusting = { ...PATIENT, tls: { ca: authority.cert } };
+  const trusting = { ...LONG_TIMEOUTS, tls: { ca: authority.cert } };
   const fails = async (cluster: FakeCluster, options: ClientOptions, says: RegExp): Promise<void> => {
     const error = await t.throwsAsync(() => connect(urlOf(cluster), options), { instanceOf: MemDbError });
     t.is(error.code, 'tls-failed');
@@ -79,8 +79,8 @@ test.serial('a TLS failure is reported at once, with advice', async (t) => {
     t.regex(error.message, says);
   };
   const good = await startServers(t, 1, transport(await authority.issue('good')));
-  await fails(good, { ...PATIENT, tls: true }, /not signed by anybody trusted here.*ca=FILE/);
-  await fails(good, PATIENT, /speaks TLS: add tls=true/);
+  await fails(good, { ...LONG_TIMEOUTS, tls: true }, /not signed by anybody trusted here.*ca=FILE/);
+  await fails(good, LONG_TIMEOUTS, /speaks TLS: add tls=true/);
   const elsewhere = await authority.issue('elsewhere', { subjectAltName: 'DNS:elsewhere.example,IP:10.0.0.1' });
   const misnamed = await startServers(t, 1, transport(elsewhere));
   await fails(misnamed, trusting, /is for another name.*subjectAltNames/);

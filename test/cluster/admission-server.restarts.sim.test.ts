@@ -29,7 +29,7 @@ function write({ session, world }: Running, from: number, count: number): void {
 }
 
 /** Asserts that the node ends with this message. */
-function isRefused(t: ExecutionContext, { cluster, world }: Running, name: string, sentence: RegExp): void {
+function assertRefused(t: ExecutionContext, { cluster, world }: Running, name: string, sentence: RegExp): void {
   t.true(
     world.runUntil(() => cluster.fatal.has(name), world.nowMs + 10_000),
     cluster.log(),
@@ -41,7 +41,7 @@ function isRefused(t: ExecutionContext, { cluster, world }: Running, name: strin
 }
 
 /** Asserts that these nodes are unaffected: running, alive to each other, and accepting writes. */
-function goesOn(t: ExecutionContext, run: Running, names: readonly string[], key: string): void {
+function assertUnaffected(t: ExecutionContext, run: Running, names: readonly string[], key: string): void {
   const { cluster, world, session } = run;
   world.run(world.nowMs + 5000);
   t.deepEqual([...cluster.fatal], []);
@@ -71,8 +71,8 @@ test('a directory that was copied while its node ran, and is put back after a cr
     cluster.crash('n1', { powerLoss: false });
     world.disk('n1').restore(copy);
     cluster.start(['n1']);
-    isRefused(t, run, 'n1', /ends at LSN \d+, and it had LSN \d+ on its disk before.*empty the data directory/);
-    goesOn(t, run, ['n2', 'n3'], 'after');
+    assertRefused(t, run, 'n1', /ends at LSN \d+, and it had LSN \d+ on its disk before.*empty the data directory/);
+    assertUnaffected(t, run, ['n2', 'n3'], 'after');
   }
 });
 
@@ -84,7 +84,7 @@ test('a restored directory does not start either when the others were all restar
   for (const name of ['n1', 'n2', 'n3']) cluster.crash(name);
   world.disk('n1').restore(copy);
   cluster.start(['n1', 'n2', 'n3']);
-  isRefused(t, run, 'n1', /was restored from a copy/);
+  assertRefused(t, run, 'n1', /was restored from a copy/);
 });
 
 test('a copy of a running node ends with a message, and the cluster is unaffected', (t) => {
@@ -94,8 +94,8 @@ test('a copy of a running node ends with a message, and the cluster is unaffecte
     write(run, 0, 5);
     world.disk('n4').restore(world.disk('n1').backup());
     cluster.start(['n4']);
-    isRefused(t, run, 'n4', /Another process (runs|was started).*Stop .*empty (the )?data directory/s);
-    goesOn(t, run, ['n1', 'n2', 'n3'], 'after');
+    assertRefused(t, run, 'n4', /Another process (runs|was started).*Stop .*empty (the )?data directory/s);
+    assertUnaffected(t, run, ['n1', 'n2', 'n3'], 'after');
   }
 });
 
@@ -128,8 +128,8 @@ test('a paused node ends when it resumes, if a copy of it was started meanwhile'
     cluster.log(),
   );
   world.resume('n1');
-  isRefused(t, run, 'n1', /started/);
-  goesOn(t, run, ['n4', 'n2', 'n3'], 'after');
+  assertRefused(t, run, 'n1', /started/);
+  assertUnaffected(t, run, ['n4', 'n2', 'n3'], 'after');
 });
 
 test('a node that advertises the address of a live node ends, and the cluster is unaffected', (t) => {
@@ -137,8 +137,8 @@ test('a node that advertises the address of a live node ends, and the cluster is
   const { cluster } = run;
   cluster.crash('n3', { powerLoss: false });
   cluster.start(['n3'], 'n3', 'n2');
-  isRefused(t, run, 'n3', /has the address n2:10000, and is alive.*node\.advertise/);
-  goesOn(t, run, ['n1', 'n2'], 'after');
+  assertRefused(t, run, 'n3', /has the address n2:10000, and is alive.*node\.advertise/);
+  assertUnaffected(t, run, ['n1', 'n2'], 'after');
 });
 
 test('an address is free for another node once the one that had it is gone', (t) => {

@@ -96,10 +96,10 @@ class LinkToEarlier {
   readonly state = { kind: 'up', peer: { identity: 'n1', bootNonce: startOf('n1', 3, 0).bootNonce } };
   readonly isUp = true;
   heardMs = 0;
-  answered = 0;
+  lastAnsweredPing = 0;
   asked = 0;
 
-  question(): number {
+  ping(): number {
     return ++this.asked;
   }
 }
@@ -121,7 +121,7 @@ test('only an answer to a ping proves that an earlier run is alive, not bytes th
     admissions.tick(5200);
     t.deepEqual(said, []);
     t.true(link.asked > 0);
-    if (lives) link.answered = 1;
+    if (lives) link.lastAnsweredPing = 1;
     admissions.tick(6100);
     t.is(said.length, 1);
     if (lives) t.regex(said[0] ?? '', /Another process runs as node n1/);

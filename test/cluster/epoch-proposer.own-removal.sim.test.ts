@@ -11,13 +11,13 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 test('a node that proposes its own removal announces the epoch before it ends', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4 });
-  const change = new SimReconfiguration(cluster);
+  const reconfiguration = new SimReconfiguration(cluster);
   cluster.start();
   cluster.awaitReady();
   const others = ['n1', 'n2', 'n3'];
-  change.begin('n4', [change.removeOf('n4')], cluster.names);
-  change.awaitComplete(others);
-  const epochs = change.epochs('n4');
+  reconfiguration.begin('n4', [reconfiguration.removeOf('n4')], cluster.names);
+  reconfiguration.awaitComplete(others);
+  const epochs = reconfiguration.epochs('n4');
   epochs.propose(commitReconfiguration(epochs.current));
   t.true(world.runUntil(() => !world.isRunning('n4'), world.nowMs + 20_000));
   const know = (): boolean => others.every((name) => cluster.node(name).topology?.nodes.length === 3);

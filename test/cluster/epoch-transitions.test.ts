@@ -2,7 +2,7 @@ import { decodeTopology, encodeTopology, type WireTopology } from '@memdb/protoc
 import test from 'ava';
 import fc from 'fast-check';
 import type { NodeRecord } from '../../src/cluster/epochs/bootstrap-messages.js';
-import { rowOf, votersOf } from '../../src/cluster/epochs/epoch-roles.js';
+import { preferenceListOf, votersOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
 import {
   abortReconfiguration,
@@ -143,7 +143,7 @@ test('a replica that loses a partition is named as a former replica until it has
   // A node that regains a partition is no longer a former replica of it.
   const back = commitReconfiguration(beginReconfiguration(joined, [{ kind: 'remove', node: 4 }]));
   t.deepEqual(
-    back.former.filter(({ partition, node }) => rowOf(back.owners, 1, partition).includes(node)),
+    back.former.filter(({ partition, node }) => preferenceListOf(back.owners, 1, partition).includes(node)),
     [],
   );
 });

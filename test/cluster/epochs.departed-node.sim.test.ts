@@ -14,7 +14,7 @@ test('a node that has left departs only once, even if it learns of another epoch
   cluster.ports('n4').telemetry.onLine = ({ event }): void => {
     if (event === 'departed') departures++;
   };
-  t.is(cluster.node('n1').reconfigurer?.ask({ kind: 'leave', node: cluster.node('n4').number }, false), undefined);
+  t.is(cluster.node('n1').reconfigurer?.submit({ kind: 'leave', node: cluster.node('n4').number }, false), undefined);
   const isGone = (): boolean => cluster.node('n1').topology?.nodes.length === 3;
   t.true(world.runUntil(isGone, world.nowMs + 20_000));
   t.is(departures, 0);

@@ -84,7 +84,7 @@ test('an unreachable node blocks a format upgrade until it returns or is removed
     run.restart('n2', FORMAT_HIGHEST);
     t.true(run.staysInFirst());
     if (how === 'returns') run.restart('n3', FORMAT_HIGHEST);
-    else t.is(run.cluster.node('n1').reconfigurer?.ask({ kind: 'remove', node: 3 }, false), undefined);
+    else t.is(run.cluster.node('n1').reconfigurer?.submit({ kind: 'remove', node: 3 }, false), undefined);
     t.true(run.switches(['n1', 'n2']), how);
   }
 });
@@ -94,7 +94,7 @@ test('a joining node that offers only the first format blocks a format upgrade',
   const { cluster, until } = run;
   run.restart('n4', FORMAT_FIRST);
   t.true(until(() => cluster.node('n1').topology?.pending !== undefined));
-  t.is(cluster.node('n1').reconfigurer?.ask({ kind: 'pause' }, false), undefined);
+  t.is(cluster.node('n1').reconfigurer?.submit({ kind: 'pause' }, false), undefined);
   cluster.crash('n2');
   t.true(until(() => cluster.topology?.pending?.isPaused === true));
   run.restart('n2', FORMAT_HIGHEST);

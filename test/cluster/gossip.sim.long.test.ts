@@ -38,7 +38,7 @@ for (const loss of [0, 0.05]) {
       world.loss = loss;
       world.start('new', 'n3');
       return world.runUntil(
-        () => world.allHold('new', 'alive') && world.node('new').swim.present === 101,
+        () => world.allHold('new', 'alive') && world.node('new').swim.liveCount === 101,
         60 * ROUND_MS,
       );
     });
@@ -103,7 +103,7 @@ test('a node that was down for an hour catches up on membership from any live no
   world.start('n4', 'n5');
   world.start('n9', 'n6');
   const { swim } = world.node('n5');
-  swim.describe({ ...swim.self.profile, epoch: 7 }, true);
+  swim.updateProfile({ ...swim.self.profile, epoch: 7 }, true);
   world.run(world.nowMs + 40 * 60_000);
   const returned = world.start('n1', 'n8');
   t.true((world.runUntil(() => world.isAgreed, 15 * ROUND_MS) ?? 0) <= 15 * ROUND_MS);

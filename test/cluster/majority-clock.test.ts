@@ -7,16 +7,16 @@ const HOUR_MS = 3_600_000;
 const NOW_MS = 50_000;
 
 /** A majority clock whose local clock is `aheadMs` past noon, with fresh readings of the `others`. */
-function clockOf(aheadMs: number, others: readonly number[], change: Partial<ReportedClock> = {}): MajorityClock {
+function clockOf(aheadMs: number, others: readonly number[], overrides: Partial<ReportedClock> = {}): MajorityClock {
   const clock = new MajorityClock({ monotonicMs: () => NOW_MS, wallMs: () => NOON_MS + aheadMs });
-  const told = others.map((ms) => ({
+  const readings = others.map((ms) => ({
     wallMs: NOON_MS + ms,
-    askedMs: NOW_MS,
+    requestedMs: NOW_MS,
     heardMs: NOW_MS,
     isRecent: true,
-    ...change,
+    ...overrides,
   }));
-  clock.hear(told, NOW_MS);
+  clock.update(readings, NOW_MS);
   return clock;
 }
 
@@ -62,15 +62,15 @@ test('a peer whose release does not report its clock is ignored', (t) => {
 test('values do not expire early when the monotonic clock jumps together with the local wall clock', (t) => {
   let aheadMs = 0;
   const clock = new MajorityClock({ monotonicMs: () => NOW_MS + aheadMs, wallMs: () => NOON_MS + aheadMs });
-  const told = [0, 0].map(() => ({ wallMs: NOON_MS, askedMs: NOW_MS, heardMs: NOW_MS, isRecent: true }));
+  const readings = [0, 0].map(() => ({ wallMs: NOON_MS, requestedMs: NOW_MS, heardMs: NOW_MS, isRecent: true }));
   aheadMs = HOUR_MS;
-  clock.hear(told, NOW_MS + aheadMs);
+  clock.update(readings, NOW_MS + aheadMs);
   t.is(clock.wallMs(), NOON_MS + CLOCKS_AGREE_MS);
 });
 
 test('the clock readings of silent members are extrapolated', (t) => {
   const clock = clockOf(0, [-HOUR_MS, -HOUR_MS], {
-    askedMs: NOW_MS - HOUR_MS,
+    requestedMs: NOW_MS - HOUR_MS,
     heardMs: NOW_MS - HOUR_MS,
     isRecent: false,
   });
@@ -79,7 +79,7 @@ test('the clock readings of silent members are extrapolated', (t) => {
 
 /** Readings that were requested `lateMs` ago, taken `takenMs` ago, and have just arrived. */
 function lateClockOf(aheadMs: number, lateMs: number, takenMs: number, isRecent: boolean): MajorityClock {
-  return clockOf(aheadMs, [-takenMs, -takenMs], { askedMs: NOW_MS - lateMs, isRecent });
+  return clockOf(aheadMs, [-takenMs, -takenMs], { requestedMs: NOW_MS - lateMs, isRecent });
 }
 
 test('late clock readings do not affect a correct clock, whichever direction was slow', (t) => {

@@ -2,7 +2,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import {
   compareClaims,
-  compareStarts,
+  compareRuns,
   MEMBER_STATES,
   type Member,
   mergeMembers,
@@ -23,8 +23,8 @@ const member: fc.Arbitrary<Member> = fc
   })
   .map(({ generation, nonce, incarnation, state, by, sinceMs, version }) => {
     const { profile } = startOf('n1', generation, 0);
-    const told: Profile = { ...profile, version, load: version * 100 + generation };
-    return { uuid: 'n1', generation, bootNonce: nonce, claim: { incarnation, state, by, sinceMs }, profile: told };
+    const reported: Profile = { ...profile, version, load: version * 100 + generation };
+    return { uuid: 'n1', generation, bootNonce: nonce, claim: { incarnation, state, by, sinceMs }, profile: reported };
   });
 
 function holds(property: fc.IRawProperty<unknown[]>): void {
@@ -57,7 +57,7 @@ test('merging member entries is idempotent, and returns the same object when not
 test('a merged entry never goes back in run, claim or version', (t) => {
   const property = fc.property(member, member, (held, heard) => {
     const merged = mergeMembers(held, heard);
-    const later = compareStarts(merged, held);
+    const later = compareRuns(merged, held);
     t.true(later >= 0);
     if (later > 0) return;
     t.true(compareClaims(merged.claim, held.claim) >= 0);

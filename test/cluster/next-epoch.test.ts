@@ -26,7 +26,7 @@ function next(topology: WireTopology, requests: readonly WireRequest[], isComple
   const drained = new Set(topology.nodes.map(({ number }) => number));
   const removed = (topology.pending?.changes ?? []).flatMap((one) => (one.kind === 'remove' ? [one.node] : []));
   const reachable = (node: number): boolean => !removed.includes(node);
-  return nextEpoch(topology, { requests, isComplete, drained, reachable, forgets: false, format: 1 });
+  return nextEpoch(topology, { requests, isComplete, drained, reachable, isDiskless: false, format: 1 });
 }
 
 const NOTHING_KNOWN: NextEpochFacts = {
@@ -34,7 +34,7 @@ const NOTHING_KNOWN: NextEpochFacts = {
   isComplete: false,
   drained: new Set(),
   reachable: () => true,
-  forgets: false,
+  isDiskless: false,
   format: 1,
 };
 
@@ -274,7 +274,7 @@ test('a node that returns while its removal is pending stays, and the rest of th
 });
 
 test('a reconfiguration does not begin if it would wait for an unreachable replica', (t) => {
-  const facts = { isComplete: false, drained: new Set<number>(), forgets: false, format: 1 };
+  const facts = { isComplete: false, drained: new Set<number>(), isDiskless: false, format: 1 };
   const reachable = (node: number): boolean => node !== 2;
   const first = bootstrapped(4);
   t.is(nextEpoch(first, { ...facts, requests: [join(9)], reachable }), undefined);
@@ -285,22 +285,22 @@ test('a reconfiguration does not begin if it would wait for an unreachable repli
 test('in a diskless cluster a node that joins at the address of a dead node replaces it', (t) => {
   const reachable = (node: number): boolean => node !== 2;
   const again: WireRequest = { kind: 'join', record: { ...record(9), address: 'h2:1' } };
-  const facts = { ...NOTHING_KNOWN, requests: [again], reachable, forgets: true };
+  const facts = { ...NOTHING_KNOWN, requests: [again], reachable, isDiskless: true };
   const changes = [
     { kind: 'join', node: 4 },
     { kind: 'remove', node: 2 },
   ];
   t.deepEqual(nextEpoch(bootstrapped(3), facts)?.pending?.changes, changes);
-  t.is(nextEpoch(bootstrapped(3), { ...facts, forgets: false, format: 1 }), undefined, 'a disk may come back');
+  t.is(nextEpoch(bootstrapped(3), { ...facts, isDiskless: false, format: 1 }), undefined, 'a disk may come back');
   t.is(nextEpoch(bootstrapped(3), { ...facts, requests: [join(9)] }), undefined, 'another address');
   t.is(nextEpoch(bootstrapped(3), { ...facts, reachable: () => true })?.pending?.changes.length, 1, 'it is there');
 });
 
 test('a diskless node that dies while joining blocks nothing once it is back', (t) => {
-  const joining = nextEpoch(bootstrapped(3), { ...NOTHING_KNOWN, requests: [join(9)], forgets: true });
+  const joining = nextEpoch(bootstrapped(3), { ...NOTHING_KNOWN, requests: [join(9)], isDiskless: true });
   if (joining === undefined) throw new Error('nothing began');
   const again: WireRequest = { kind: 'join', record: { ...record(10), address: 'h9:1' } };
-  const facts = { ...NOTHING_KNOWN, requests: [again], reachable: (node: number) => node !== 4, forgets: true };
+  const facts = { ...NOTHING_KNOWN, requests: [again], reachable: (node: number) => node !== 4, isDiskless: true };
   const amended = nextEpoch(joining, facts);
   t.deepEqual(
     amended?.nodes.map(({ number }) => number),

@@ -17,20 +17,20 @@ for (const { copies, nodes, dead } of [
   test(`with replication factor ${copies}, removing ${dead.length} dead replicas loses no acknowledged write`, (t) => {
     const world = new SimWorld(1);
     const cluster = new SimCluster(world, { nodes, replicationFactor: copies });
-    const change = new SimReconfiguration(cluster);
+    const reconfiguration = new SimReconfiguration(cluster);
     const session = new SimSession(cluster);
     cluster.start();
     cluster.awaitReady();
     for (let key = 0; key < KEYS; key++) t.is(session.set('n1', `key-${key}`, 'before').error, undefined);
     for (const name of dead) cluster.crash(name, {});
     const others = cluster.names.filter((name) => !dead.includes(name));
-    change.begin(
+    reconfiguration.begin(
       'n1',
-      dead.map((name) => change.removeOf(name)),
+      dead.map((name) => reconfiguration.removeOf(name)),
       others,
     );
-    change.awaitComplete(others);
-    change.commit('n1', others);
+    reconfiguration.awaitComplete(others);
+    reconfiguration.commit('n1', others);
     for (let key = 0; key < KEYS; key++) {
       t.is(session.get('n2', `key-${key}`).value, 'before');
       t.is(session.set('n1', `key-${key}`, 'after').error, undefined);

@@ -16,10 +16,10 @@ function running(seed: number, options: Partial<SimClusterOptions> = {}): { clus
 }
 
 /** Submits a request at one node. Returns the refusal, if any. */
-function ask(cluster: SimCluster, name: string, request: WireRequest): string | undefined {
+function submit(cluster: SimCluster, name: string, request: WireRequest): string | undefined {
   const { reconfigurer } = cluster.node(name);
   if (reconfigurer === undefined) throw new Error(`${name} is in no cluster`);
-  return reconfigurer.ask(request, false);
+  return reconfigurer.submit(request, false);
 }
 
 function numberOf(cluster: SimCluster, name: string): number {
@@ -49,9 +49,9 @@ function settingAt(cluster: SimCluster, name: string, setting: string): string |
 test('a setting requested at any node takes effect on all, without a restart', (t) => {
   for (const name of INITIAL_MEMBERS) {
     const { cluster } = running(1);
-    t.is(ask(cluster, name, { kind: 'set', name: 'limits.request_timeout', value: '3s' }), undefined);
+    t.is(submit(cluster, name, { kind: 'set', name: 'limits.request_timeout', value: '3s' }), undefined);
     t.true(shows(cluster, INITIAL_MEMBERS, (other) => settingAt(cluster, other, 'limits.request_timeout') === '3s'));
-    t.is(ask(cluster, name, { kind: 'set', name: 'limits.request_timeout', value: undefined }), undefined);
+    t.is(submit(cluster, name, { kind: 'set', name: 'limits.request_timeout', value: undefined }), undefined);
     t.true(
       shows(cluster, INITIAL_MEMBERS, (other) => settingAt(cluster, other, 'limits.request_timeout') === undefined),
     );
@@ -60,18 +60,18 @@ test('a setting requested at any node takes effect on all, without a restart', (
 
 test('unknown or invalid settings are refused with a message', (t) => {
   const { cluster } = running(2);
-  t.regex(ask(cluster, 'n1', { kind: 'set', name: 'limits.request_timeot', value: '3s' }) ?? '', /did you mean/);
-  t.regex(ask(cluster, 'n1', { kind: 'set', name: 'log.level', value: 'loud' }) ?? '', /"loud" and must be one of/);
-  t.regex(ask(cluster, 'n1', { kind: 'abort' }) ?? '', /no change is pending/);
-  t.regex(ask(cluster, 'n1', { kind: 'leave', node: 9 }) ?? '', /no node 9/);
-  t.regex(ask(cluster, 'n1', { kind: 'remove', node: 2 }) ?? '', /is alive/);
+  t.regex(submit(cluster, 'n1', { kind: 'set', name: 'limits.request_timeot', value: '3s' }) ?? '', /did you mean/);
+  t.regex(submit(cluster, 'n1', { kind: 'set', name: 'log.level', value: 'loud' }) ?? '', /"loud" and must be one of/);
+  t.regex(submit(cluster, 'n1', { kind: 'abort' }) ?? '', /no change is pending/);
+  t.regex(submit(cluster, 'n1', { kind: 'leave', node: 9 }) ?? '', /no node 9/);
+  t.regex(submit(cluster, 'n1', { kind: 'remove', node: 2 }) ?? '', /is alive/);
 });
 
 test('other voters carry out requests while the driver is dead or hangs', (t) => {
   for (const how of ['crash', 'pause'] as const) {
     const { cluster, world } = running(3);
     world[how]('n1');
-    t.is(ask(cluster, 'n3', { kind: 'set', name: 'log.level', value: 'warn' }), undefined);
+    t.is(submit(cluster, 'n3', { kind: 'set', name: 'log.level', value: 'warn' }), undefined);
     t.true(
       shows(cluster, ['n2', 'n3'], (name) => settingAt(cluster, name, 'log.level') === 'warn', 60_000),
       how,
@@ -156,7 +156,7 @@ test('a leaving node hands over its data, and its process ends cleanly', (t) => 
     fill(session, 'n1', 'a');
     join(cluster, 'n4');
     fill(session, 'n2', 'b');
-    t.is(ask(cluster, 'n3', { kind: 'leave', node: numberOf(cluster, name) }), undefined);
+    t.is(submit(cluster, 'n3', { kind: 'leave', node: numberOf(cluster, name) }), undefined);
     t.true(
       world.runUntil(() => !world.isRunning(name), world.nowMs + 60_000),
       cluster.log([name]),
@@ -176,7 +176,7 @@ test("a removed dead node's partitions are re-replicated; if it returns, it stop
   const { number } = cluster.node('n2');
   cluster.crash('n2');
   t.true(shows(cluster, ['n3'], (name) => cluster.node(name).membership?.reachable(number) === false));
-  t.is(ask(cluster, 'n3', { kind: 'remove', node: number }), undefined);
+  t.is(submit(cluster, 'n3', { kind: 'remove', node: number }), undefined);
   const rest = ['n1', 'n3', 'n4'];
   t.true(shows(cluster, rest, (name) => isSettled(cluster, name, 3), 60_000));
   for (const name of rest) t.deepEqual(missing(session, name, 'a'), [], name);
@@ -201,7 +201,7 @@ test('a node that dies while leaving and is then removed warns that it may hold 
     join(cluster, 'n4');
     fill(session, 'n1', 'a');
     const { number } = cluster.node('n4');
-    t.is(ask(cluster, 'n1', { kind: 'leave', node: number }), undefined);
+    t.is(submit(cluster, 'n1', { kind: 'leave', node: number }), undefined);
     const isAt = (name: string): boolean => {
       const { topology } = cluster.node(name);
       return moment === 'pending' ? topology?.pending !== undefined : !isMember(cluster, name);
@@ -214,7 +214,7 @@ test('a node that dies while leaving and is then removed warns that it may hold 
       return isSettled(cluster, name, 4) && membership?.reachable(number) === false;
     };
     t.true(shows(cluster, INITIAL_MEMBERS, isWaitedFor, 60_000));
-    t.is(ask(cluster, 'n1', { kind: 'remove', node: number }), undefined);
+    t.is(submit(cluster, 'n1', { kind: 'remove', node: number }), undefined);
     t.true(shows(cluster, INITIAL_MEMBERS, (name) => isSettled(cluster, name, 3), 60_000));
     // On the second restart it knows only that the epoch does not list it.
     for (const start of ['first', 'second']) {
@@ -232,15 +232,15 @@ test('a node that dies while its leave is pending can be removed at once, and is
   const { cluster, world } = running(18);
   join(cluster, 'n4');
   const node = numberOf(cluster, 'n4');
-  t.is(ask(cluster, 'n1', { kind: 'leave', node }), undefined);
+  t.is(submit(cluster, 'n1', { kind: 'leave', node }), undefined);
   t.true(shows(cluster, INITIAL_MEMBERS, (name) => cluster.node(name).topology?.pending !== undefined));
-  t.is(ask(cluster, 'n1', { kind: 'pause' }), undefined);
+  t.is(submit(cluster, 'n1', { kind: 'pause' }), undefined);
   t.true(shows(cluster, INITIAL_MEMBERS, (name) => cluster.node(name).topology?.pending?.isPaused === true));
   cluster.crash('n4');
   t.true(shows(cluster, INITIAL_MEMBERS, (name) => cluster.node(name).membership?.reachable(node) === false));
-  t.is(ask(cluster, 'n1', { kind: 'remove', node }), undefined);
+  t.is(submit(cluster, 'n1', { kind: 'remove', node }), undefined);
   world.run(world.nowMs + 2000);
-  t.is(ask(cluster, 'n1', { kind: 'resume' }), undefined);
+  t.is(submit(cluster, 'n1', { kind: 'resume' }), undefined);
   t.true(shows(cluster, INITIAL_MEMBERS, (name) => isSettled(cluster, name, 3), 60_000));
 });
 
@@ -248,7 +248,7 @@ test('a node that has left does not warn of remaining data when it is started ag
   const { cluster, world } = running(16);
   join(cluster, 'n4');
   fill(new SimSession(cluster), 'n1', 'a');
-  t.is(ask(cluster, 'n1', { kind: 'leave', node: numberOf(cluster, 'n4') }), undefined);
+  t.is(submit(cluster, 'n1', { kind: 'leave', node: numberOf(cluster, 'n4') }), undefined);
   t.true(world.runUntil(() => !world.isRunning('n4'), world.nowMs + 60_000));
   t.true(cluster.departed.get('n4')?.isOrderly);
   cluster.departed.clear();
@@ -261,7 +261,7 @@ test('a dead node that is back before its removal can begin is not removed', (t)
   const { cluster, world } = running(17);
   for (const name of ['n2', 'n3']) cluster.crash(name);
   t.true(world.runUntil(() => cluster.node('n1').membership?.reachable(2) === false, world.nowMs + 20_000));
-  t.is(ask(cluster, 'n1', { kind: 'remove', node: 2 }), undefined);
+  t.is(submit(cluster, 'n1', { kind: 'remove', node: 2 }), undefined);
   world.run(world.nowMs + 2000);
   cluster.start(['n2', 'n3']);
   cluster.awaitReady(INITIAL_MEMBERS);
@@ -282,7 +282,7 @@ test('a dead node is replaced by the next that joins', (t) => {
   const { number } = cluster.node('n2');
   cluster.crash('n2');
   t.true(world.runUntil(() => cluster.node('n1').membership?.reachable(number) === false, world.nowMs + 10_000));
-  t.is(ask(cluster, 'n1', { kind: 'replace', node: number }), undefined);
+  t.is(submit(cluster, 'n1', { kind: 'replace', node: number }), undefined);
   world.run(world.nowMs + 3000);
   t.is(cluster.node('n1').topology?.epoch, 1);
   cluster.start(['n4']);
@@ -307,7 +307,7 @@ test('an initial member that lost its disk joins as a new node, and bootstraps n
     const [other] = INITIAL_MEMBERS.filter((candidate) => candidate !== name);
     t.is(cluster.node(other).topology?.epoch, 1);
     t.regex(cluster.node(name).ready() ?? '', /to be admitted/);
-    t.is(ask(cluster, other, { kind: 'replace', node: INITIAL_MEMBERS.indexOf(name) + 1 }), undefined);
+    t.is(submit(cluster, other, { kind: 'replace', node: INITIAL_MEMBERS.indexOf(name) + 1 }), undefined);
     t.true(
       shows(cluster, INITIAL_MEMBERS, (initialMember) => isSettled(cluster, initialMember, 3), 60_000),
       cluster.log(),
@@ -352,7 +352,7 @@ test('a reconfiguration whose joining node died stays pending, and can be aborte
   t.true(INITIAL_MEMBERS.every((name) => cluster.node(name).topology?.pending !== undefined));
   t.is(streamAt(cluster, 'n1', 4), 0);
   fill(session, 'n2', 'b');
-  t.is(ask(cluster, 'n2', { kind: 'abort' }), undefined);
+  t.is(submit(cluster, 'n2', { kind: 'abort' }), undefined);
   t.true(shows(cluster, INITIAL_MEMBERS, (name) => isSettled(cluster, name, 3)));
   t.deepEqual(missing(session, 'n3', 'b'), []);
   t.deepEqual([streamAt(cluster, 'n1', 2), streamAt(cluster, 'n1', 4)], [1, undefined], 'no alert waits for it');
@@ -367,13 +367,13 @@ test('a replica that dies during a reconfiguration is removed from it, and the r
   join(cluster, 'n4');
   fill(session, 'n1', 'a');
   const { number } = cluster.node('n2');
-  t.is(ask(cluster, 'n1', { kind: 'pause' }), 'no change is pending');
+  t.is(submit(cluster, 'n1', { kind: 'pause' }), 'no change is pending');
   cluster.start(['n5']);
   t.true(shows(cluster, ['n1', 'n3'], (name) => cluster.node(name).topology?.pending !== undefined));
   cluster.crash('n2');
   world.run(world.nowMs + 10_000);
   t.not(cluster.node('n3').topology?.pending, undefined);
-  t.is(ask(cluster, 'n3', { kind: 'remove', node: number }), undefined);
+  t.is(submit(cluster, 'n3', { kind: 'remove', node: number }), undefined);
   const rest = ['n1', 'n3', 'n4', 'n5'];
   t.true(
     shows(cluster, rest, (name) => isSettled(cluster, name, 4), 60_000),
@@ -388,7 +388,7 @@ test('a paused reconfiguration survives crashes of all nodes, and waits until it
   fill(session, 'n1', 'a');
   cluster.start(['n4']);
   t.true(shows(cluster, INITIAL_MEMBERS, (name) => cluster.node(name).topology?.pending !== undefined));
-  t.is(ask(cluster, 'n3', { kind: 'pause' }), undefined);
+  t.is(submit(cluster, 'n3', { kind: 'pause' }), undefined);
   t.true(shows(cluster, INITIAL_MEMBERS, (name) => cluster.node(name).topology?.pending?.isPaused === true));
   const all = [...INITIAL_MEMBERS, 'n4'];
   for (const name of all) cluster.crash(name);
@@ -396,7 +396,7 @@ test('a paused reconfiguration survives crashes of all nodes, and waits until it
   cluster.awaitReady(INITIAL_MEMBERS);
   world.run(world.nowMs + 20_000);
   t.true(all.every((name) => cluster.node(name).topology?.pending?.isPaused === true));
-  t.is(ask(cluster, 'n3', { kind: 'resume' }), undefined);
+  t.is(submit(cluster, 'n3', { kind: 'resume' }), undefined);
   t.true(shows(cluster, all, (name) => isSettled(cluster, name, 4), 60_000));
   t.deepEqual(missing(session, 'n4', 'a'), []);
 });
@@ -407,20 +407,20 @@ test('data moves when weights, zones and hosts, or the replication factor change
   join(cluster, 'n4');
   fill(session, 'n1', 'a');
   const all = [...INITIAL_MEMBERS, 'n4'];
-  const changes: WireRequest[] = [
+  const requests: WireRequest[] = [
     { kind: 'weigh', node: 4, weight: 0.25 },
     { kind: 'replicate', replicationFactor: 2 },
     { kind: 'move', node: 1, zone: 'z', host: 'm' },
     { kind: 'replicate', replicationFactor: 3 },
   ];
-  for (const change of changes) {
-    t.is(ask(cluster, 'n2', change), undefined);
+  for (const reconfiguration of requests) {
+    t.is(submit(cluster, 'n2', reconfiguration), undefined);
     const done = (name: string): boolean => {
       const { topology } = cluster.node(name);
-      return topology !== undefined && isTakenUp(topology, change) && topology.pending === undefined;
+      return topology !== undefined && isTakenUp(topology, reconfiguration) && topology.pending === undefined;
     };
-    t.true(shows(cluster, all, done, 60_000), JSON.stringify(change));
-    for (const name of all) t.deepEqual(missing(session, name, 'a'), [], `${name} ${JSON.stringify(change)}`);
+    t.true(shows(cluster, all, done, 60_000), JSON.stringify(reconfiguration));
+    for (const name of all) t.deepEqual(missing(session, name, 'a'), [], `${name} ${JSON.stringify(reconfiguration)}`);
   }
   t.true(shares(cluster, ['n4'])[0] < 6);
   world.run(world.nowMs + 1000);
@@ -430,8 +430,8 @@ test('requests made during a reconfiguration begin together after it', (t) => {
   const { cluster } = running(13);
   cluster.start(['n4']);
   t.true(shows(cluster, INITIAL_MEMBERS, (name) => cluster.node(name).topology?.pending !== undefined));
-  t.is(ask(cluster, 'n3', { kind: 'leave', node: 1 }), undefined);
-  t.is(ask(cluster, 'n2', { kind: 'replicate', replicationFactor: 2 }), undefined);
+  t.is(submit(cluster, 'n3', { kind: 'leave', node: 1 }), undefined);
+  t.is(submit(cluster, 'n2', { kind: 'replicate', replicationFactor: 2 }), undefined);
   const { world } = cluster;
   t.true(
     world.runUntil(() => !world.isRunning('n1'), world.nowMs + 60_000),

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { simulateWishes } from '../harness/simulator/run/simulate-wishes.js';
+import { simulateObsoleteRequests } from '../harness/simulator/run/simulate-obsolete-requests.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
@@ -21,7 +21,7 @@ test('dead nodes that are queued for removal stay if they are restarted, togethe
   for (const apartMs of [0, 1, 300, 5000]) {
     const { cluster, world } = withTwoDead(1);
     const { reconfigurer } = cluster.node('n1');
-    for (const node of [2, 3]) t.is(reconfigurer?.ask({ kind: 'remove', node }, false), undefined);
+    for (const node of [2, 3]) t.is(reconfigurer?.submit({ kind: 'remove', node }, false), undefined);
     world.run(world.nowMs + 8000);
     for (const name of ['n2', 'n3']) {
       cluster.start([name]);
@@ -38,7 +38,7 @@ test('dead nodes that are queued for removal stay if they are restarted, togethe
 
 test('a removal that waits for another dead node begins once only that node is back', (t) => {
   const { cluster, world } = withTwoDead(2);
-  t.is(cluster.node('n1').reconfigurer?.ask({ kind: 'remove', node: 3 }, false), undefined);
+  t.is(cluster.node('n1').reconfigurer?.submit({ kind: 'remove', node: 3 }, false), undefined);
   cluster.start(['n2']);
   const isGone = (): boolean => cluster.members.length === 2 && cluster.topology?.pending === undefined;
   t.true(world.runUntil(isGone, world.nowMs + 30_000), cluster.log());
@@ -46,6 +46,6 @@ test('a removal that waits for another dead node begins once only that node is b
 
 test('when operators change their requests, nodes that return stay and the last request wins', (t) => {
   for (const seed of [3, 5]) {
-    t.deepEqual(simulateWishes({ seed }).broken, [], `npm run sim -- --workload wishes --seed ${seed}`);
+    t.deepEqual(simulateObsoleteRequests({ seed }).broken, [], `npm run sim -- --workload wishes --seed ${seed}`);
   }
 });

@@ -14,7 +14,7 @@ function said(member: Member, claim: Partial<Claim>): Member {
 }
 
 /** One `Swim` instance with some known members. It receives only the messages that the test sends. */
-class Alone {
+class LoneNode {
   readonly swim: Swim;
   readonly sent: { readonly to: string; readonly message: SwimMessage }[] = [];
   readonly actions: SwimAction[] = [];
@@ -26,7 +26,7 @@ class Alone {
       random: new SimRandom(1),
       isKept: (uuid) => kept.includes(uuid),
     });
-    this.swim.hear(others.map((name) => startOf(name, 1, 0)));
+    this.swim.merge(others.map((name) => startOf(name, 1, 0)));
     this.swim.takeActions();
   }
 
@@ -59,7 +59,7 @@ class Alone {
 
 test('a node reported as suspect or dead refutes with a higher incarnation, in its reply and by rumor', (t) => {
   for (const state of ['suspect', 'dead', 'left'] as const) {
-    const { swim } = new Alone(['n2']);
+    const { swim } = new LoneNode(['n2']);
     swim.receive('n2', { kind: 'ping', sequence: 7, members: [said(swim.self, { incarnation: 4, state, by: 'n3' })] });
     t.like(swim.self.claim, { incarnation: 5, state: 'alive', by: '' });
     t.is(swim.counts.refutations, 1);
@@ -69,18 +69,18 @@ test('a node reported as suspect or dead refutes with a higher incarnation, in i
 });
 
 test('accusations of an earlier incarnation or an earlier run are not refuted', (t) => {
-  const { swim } = new Alone(['n2']);
-  swim.hear([said(swim.self, { incarnation: 0, state: 'suspect', by: 'n3' })]);
-  swim.hear([said(swim.self, { incarnation: 0, state: 'dead', by: 'n3' })]);
-  swim.hear([said(startOf('n1', 1, 0), { incarnation: 9, state: 'dead', by: 'n3' })]);
+  const { swim } = new LoneNode(['n2']);
+  swim.merge([said(swim.self, { incarnation: 0, state: 'suspect', by: 'n3' })]);
+  swim.merge([said(swim.self, { incarnation: 0, state: 'dead', by: 'n3' })]);
+  swim.merge([said(startOf('n1', 1, 0), { incarnation: 9, state: 'dead', by: 'n3' })]);
   t.like(swim.self.claim, { incarnation: 1, state: 'alive' });
   t.is(swim.counts.refutations, 1);
 });
 
 test('a later run of this node is reported as superseding it, and is not refuted', (t) => {
   for (const later of [startOf('n1', 3, 0), { ...startOf('n1', 2, 0), bootNonce: 'ffffffffffffffff' }]) {
-    const { swim } = new Alone(['n2']);
-    swim.hear([said(later, { state: 'suspect', by: 'n3' })]);
+    const { swim } = new LoneNode(['n2']);
+    swim.merge([said(later, { state: 'suspect', by: 'n3' })]);
     t.deepEqual(
       swim.takeActions().map(({ kind }) => kind),
       ['superseded'],
@@ -91,7 +91,7 @@ test('a later run of this node is reported as superseding it, and is not refuted
 });
 
 test('a silent member is suspected after a round, and declared dead after the suspicion timeout', (t) => {
-  const alone = new Alone(['n2']);
+  const alone = new LoneNode(['n2']);
   alone.run(2 * ROUND_MS + TICK_MS);
   t.is(alone.held('n2')?.state, 'suspect');
   t.is(alone.held('n2')?.by, 'n1');
@@ -103,7 +103,7 @@ test('a silent member is suspected after a round, and declared dead after the su
 });
 
 test('members that answer probes or send other traffic are never suspected', (t) => {
-  const alone = new Alone(['n2', 'n3', 'n4']);
+  const alone = new LoneNode(['n2', 'n3', 'n4']);
   alone.run(60 * ROUND_MS, ['n2', 'n3', 'n4']);
   t.is(alone.swim.counts.probesFailed, 0);
   for (let round = 0; round < 120; round++) {
@@ -114,7 +114,7 @@ test('members that answer probes or send other traffic are never suspected', (t)
 });
 
 test('a silent target is probed indirectly before it is suspected, and one successful relay clears it', (t) => {
-  const alone = new Alone(['n2', 'n3', 'n4']);
+  const alone = new LoneNode(['n2', 'n3', 'n4']);
   const answering = ['n3', 'n4'];
   let asked = 0;
   for (let tick = 0; tick < 300; tick++) {
@@ -135,7 +135,7 @@ test('a silent target is probed indirectly before it is suspected, and one succe
 
 test('silent relays worsen the local health score, and relays that report a failed probe do not', (t) => {
   for (const isAnswering of [true, false]) {
-    const alone = new Alone(['n2', 'n3', 'n4', 'n5']);
+    const alone = new LoneNode(['n2', 'n3', 'n4', 'n5']);
     for (let tick = 0; tick < 40; tick++) {
       alone.run(TICK_MS, ['n3', 'n4', 'n5']);
       for (const { to, message } of alone.sent.splice(0)) {
@@ -149,7 +149,7 @@ test('silent relays worsen the local health score, and relays that report a fail
 });
 
 test('a relay reports in time whether it reached the target', (t) => {
-  const alone = new Alone(['n2', 'n3']);
+  const alone = new LoneNode(['n2', 'n3']);
   alone.swim.receive('n2', { kind: 'relay', sequence: 9, target: 'n3', members: [] });
   alone.take();
   const ping = alone.sent.at(-1);
@@ -169,8 +169,8 @@ test('a relay reports in time whether it reached the target', (t) => {
 });
 
 test('a ping to a suspect carries the accusation to refute', (t) => {
-  const alone = new Alone(['n2', 'n3']);
-  alone.swim.hear([said(ALIVE, { state: 'suspect', by: 'n3' })]);
+  const alone = new LoneNode(['n2', 'n3']);
+  alone.swim.merge([said(ALIVE, { state: 'suspect', by: 'n3' })]);
   alone.sent.length = 0;
   alone.run(3 * ROUND_MS, ['n3']);
   const pings = alone.sent.filter(({ to, message }) => to === 'n2' && message.kind === 'ping');
@@ -185,14 +185,14 @@ test('the suspicion timeout shrinks with each independent accuser, and a repeate
   const others = Array.from({ length: 20 }, (_, index) => `n${index + 3}`);
   const deathAfterMs = (accusers: readonly string[]): number => {
     // A tick sets the node's time.
-    const alone = new Alone(['n2', ...others]);
+    const alone = new LoneNode(['n2', ...others]);
     alone.run(TICK_MS);
-    for (const by of accusers) alone.swim.hear([said(ALIVE, { state: 'suspect', by })]);
+    for (const by of accusers) alone.swim.merge([said(ALIVE, { state: 'suspect', by })]);
     const startMs = alone.nowMs;
     // This node's probes accuse no member here: all accusations of n2 are received ones.
     while (alone.held('n2')?.state === 'suspect' && alone.nowMs < 120_000) {
       alone.run(TICK_MS, others);
-      for (const uuid of alone.swim.probing) if (uuid === 'n2') alone.swim.lost('n3');
+      for (const uuid of alone.swim.probing) if (uuid === 'n2') alone.swim.onConnectionLost('n3');
     }
     return alone.nowMs - startMs;
   };
@@ -203,9 +203,9 @@ test('the suspicion timeout shrinks with each independent accuser, and a repeate
 });
 
 test('time in which a node was paused does not count towards its suspicion timeouts', (t) => {
-  const alone = new Alone(['n2', 'n3']);
+  const alone = new LoneNode(['n2', 'n3']);
   alone.run(TICK_MS);
-  alone.swim.hear([said(ALIVE, { state: 'suspect', by: 'n3' })]);
+  alone.swim.merge([said(ALIVE, { state: 'suspect', by: 'n3' })]);
   // An hour passes in one turn of the event loop.
   alone.nowMs += 3_600_000;
   alone.run(TICK_MS);
@@ -215,64 +215,64 @@ test('time in which a node was paused does not count towards its suspicion timeo
 });
 
 test('a full exchange that reports a locally alive member as dead only makes it suspect', (t) => {
-  const alone = new Alone(['n2', 'n3']);
+  const alone = new LoneNode(['n2', 'n3']);
   alone.swim.receive('n3', { kind: 'exchanged', members: [said(ALIVE, { state: 'dead', by: 'n9' })] });
   t.like(alone.held('n2'), { state: 'suspect', by: 'n9' });
   // A new node accepts the report for members that it does not know.
-  const newcomer = new Alone([]);
+  const newcomer = new LoneNode([]);
   newcomer.swim.receive('n3', { kind: 'exchanged', members: [said(ALIVE, { state: 'dead', by: 'n9', sinceMs: 5 })] });
   t.like(newcomer.held('n2'), { state: 'dead', by: 'n9', sinceMs: 5 });
 });
 
 test('a leaving node announces it, and is neither probed nor suspected', (t) => {
-  const leaving = new Alone(['n2']);
+  const leaving = new LoneNode(['n2']);
   leaving.swim.leave();
-  t.is(leaving.swim.newsFor('n2')[0].claim.state, 'left');
-  const alone = new Alone(['n2']);
-  alone.swim.hear([said(ALIVE, { state: 'left' })]);
+  t.is(leaving.swim.entriesFor('n2')[0].claim.state, 'left');
+  const alone = new LoneNode(['n2']);
+  alone.swim.merge([said(ALIVE, { state: 'left' })]);
   alone.run(60 * ROUND_MS);
   t.is(alone.sent.length, 0);
   t.is(alone.held('n2')?.state, 'left');
-  alone.swim.hear([startOf('n2', 2, 0)]);
+  alone.swim.merge([startOf('n2', 2, 0)]);
   t.is(alone.held('n2')?.state, 'alive');
 });
 
 test('dead nodes are forgotten after a day and not learned again, except for members of the topology', (t) => {
-  const alone = new Alone(['n2', 'n3', 'n4'], ['n3']);
+  const alone = new LoneNode(['n2', 'n3', 'n4'], ['n3']);
   const dead = { state: 'dead', by: 'n9', sinceMs: 0 } as const;
-  alone.swim.hear(['n2', 'n3'].map((name) => said(startOf(name, 1, 0), dead)));
+  alone.swim.merge(['n2', 'n3'].map((name) => said(startOf(name, 1, 0), dead)));
   alone.swim.tick(0, FORGET_MS);
   alone.run(100 * ROUND_MS, ['n4']);
   t.true(alone.swim.others.has('n2'));
   alone.nowMs += FORGET_MS;
   alone.run(100 * ROUND_MS, ['n4']);
   t.deepEqual([...alone.swim.others.keys()], ['n3', 'n4']);
-  alone.swim.hear([said(ALIVE, dead)]);
+  alone.swim.merge([said(ALIVE, dead)]);
   t.false(alone.swim.others.has('n2'));
 });
 
 test('a full member table evicts the node that has been gone longest, and never a live one', (t) => {
-  const alone = new Alone([]);
+  const alone = new LoneNode([]);
   const named = (index: number): Member => startOf(`m${index}`, 1, 0);
-  alone.swim.hear(Array.from({ length: MEMBERS_MAX }, (_, index) => named(index)));
-  alone.swim.hear([named(MEMBERS_MAX)]);
+  alone.swim.merge(Array.from({ length: MEMBERS_MAX }, (_, index) => named(index)));
+  alone.swim.merge([named(MEMBERS_MAX)]);
   t.is(alone.swim.others.size, MEMBERS_MAX);
   t.false(alone.swim.others.has(`m${MEMBERS_MAX}`));
-  alone.swim.hear([
+  alone.swim.merge([
     said(named(5), { state: 'left', sinceMs: 5 }),
     said(named(4), { state: 'dead', sinceMs: 9, by: 'm1' }),
   ]);
-  alone.swim.hear([named(MEMBERS_MAX)]);
+  alone.swim.merge([named(MEMBERS_MAX)]);
   t.is(alone.swim.others.size, MEMBERS_MAX);
   t.false(alone.swim.others.has('m5'));
 });
 
 test('a profile update spreads by rumor if requested, and otherwise with the next message of its node', (t) => {
-  const { swim } = new Alone(['n2']);
+  const { swim } = new LoneNode(['n2']);
   const { profile } = swim.self;
-  swim.describe({ ...profile, epoch: 3 }, true);
-  swim.describe({ ...profile, epoch: 3, load: 50 }, false);
-  const news = swim.newsFor('n2');
+  swim.updateProfile({ ...profile, epoch: 3 }, true);
+  swim.updateProfile({ ...profile, epoch: 3, load: 50 }, false);
+  const news = swim.entriesFor('n2');
   t.like(news[0].profile, { version: 2, epoch: 3, load: 50 });
   t.true(news.slice(1).some(({ uuid, profile }) => uuid === 'n1' && profile.version === 1));
 });

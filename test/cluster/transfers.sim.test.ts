@@ -14,7 +14,7 @@ interface Stage {
   readonly world: SimWorld;
   readonly cluster: SimCluster;
   readonly session: SimSession;
-  readonly change: SimReconfiguration;
+  readonly reconfiguration: SimReconfiguration;
 }
 
 /** Three nodes that form a cluster, and others that wait to join. */
@@ -27,7 +27,7 @@ function staged(seed: number, nodes = 4): Stage {
   // The tests admit joining nodes explicitly, so automatic reconfiguration is stopped.
   for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
   cluster.start(cluster.names.slice(initialMembers.length));
-  return { world, cluster, session: new SimSession(cluster), change: new SimReconfiguration(cluster) };
+  return { world, cluster, session: new SimSession(cluster), reconfiguration: new SimReconfiguration(cluster) };
 }
 
 function fill(session: SimSession, keys: number, value = 'v'): string[] {
@@ -37,41 +37,41 @@ function fill(session: SimSession, keys: number, value = 'v'): string[] {
 }
 
 test('a joining node receives its partitions, and reads find the data there', (t) => {
-  const { cluster, session, change, world } = staged(1);
+  const { cluster, session, reconfiguration, world } = staged(1);
   const keys = fill(session, 200);
-  change.begin('n1', [change.joinOf('n4')], cluster.names);
-  change.awaitComplete(cluster.names);
-  change.commit('n2', cluster.names);
+  reconfiguration.begin('n1', [reconfiguration.joinOf('n4')], cluster.names);
+  reconfiguration.awaitComplete(cluster.names);
+  reconfiguration.commit('n2', cluster.names);
   for (const key of keys) {
     t.is(session.get('n4', key, LEVEL.quorum).value, `v ${key}`);
     for (const version of replicasOf(world, cluster, key))
       t.true(version !== 'down' && version.text() === `v ${key}`, key);
   }
-  for (const name of ['n1', 'n2', 'n3']) change.awaitDrained(name);
+  for (const name of ['n1', 'n2', 'n3']) reconfiguration.awaitDrained(name);
 });
 
 test('the count of received bytes covers the pending reconfiguration, and afterwards the last one', (t) => {
-  const { cluster, session, change } = staged(3);
+  const { cluster, session, reconfiguration } = staged(3);
   const { names } = cluster;
-  const bytesTaken = (): number => change.transfers('n4').progress().bytesTaken;
+  const bytesTaken = (): number => reconfiguration.transfers('n4').progress().bytesTaken;
   fill(session, 100);
-  move(change, [change.joinOf('n4')], names);
+  move(reconfiguration, [reconfiguration.joinOf('n4')], names);
   const joined = bytesTaken();
   t.true(joined > 0);
-  change.begin('n1', [change.leaveOf('n2')], names);
-  change.awaitComplete(names);
+  reconfiguration.begin('n1', [reconfiguration.leaveOf('n2')], names);
+  reconfiguration.awaitComplete(names);
   const total = cluster.ports('n4').telemetry.metric('transfer_bytes_total') ?? 0;
   t.true(bytesTaken() > 0);
   t.is(bytesTaken(), total - joined);
 });
 
 test('a leaving node hands over its partitions, and holds nothing in the end', (t) => {
-  const { cluster, session, change, world } = staged(2);
+  const { cluster, session, reconfiguration, world } = staged(2);
   const { names } = cluster;
   const keys = fill(session, 100);
-  move(change, [change.joinOf('n4')], names);
-  move(change, [change.leaveOf('n2')], names);
-  change.awaitDrained('n2');
+  move(reconfiguration, [reconfiguration.joinOf('n4')], names);
+  move(reconfiguration, [reconfiguration.leaveOf('n2')], names);
+  reconfiguration.awaitDrained('n2');
   t.is(keysAt(cluster, 'n2'), 0);
   for (const key of keys) {
     const versions = replicasOf(world, cluster, key);
@@ -82,103 +82,103 @@ test('a leaving node hands over its partitions, and holds nothing in the end', (
 
 test('a transfer resumes where it stopped after the joining node or a source crashes', (t) => {
   for (const victim of ['n4', 'n1', 'n2', 'n3']) {
-    const { cluster, session, change, world } = staged(3);
+    const { cluster, session, reconfiguration, world } = staged(3);
     const { names } = cluster;
     fill(session, 300, 'x'.repeat(5000));
-    change.begin('n1', [change.joinOf('n4')], names);
+    reconfiguration.begin('n1', [reconfiguration.joinOf('n4')], names);
     // The joining node has a `Transfers` component from now on.
     for (const name of names) slow(cluster, name);
     for (let again = 0; again < 2; again++) {
       world.run(world.nowMs + 60);
-      if (again === 0) t.false(change.areComplete(names), `${victim}: it was too fast to be interrupted`);
+      if (again === 0) t.false(reconfiguration.areComplete(names), `${victim}: it was too fast to be interrupted`);
       cluster.crash(victim, { powerLoss: true });
       cluster.start([victim]);
       cluster.awaitReady(['n1', 'n2', 'n3']);
       // A joining node is not ready, but resumes its transfers.
-      const goesOn = (): boolean => cluster.node(victim).transfers !== undefined;
-      t.true(world.runUntil(goesOn, world.nowMs + 20_000));
+      const hasResumed = (): boolean => cluster.node(victim).transfers !== undefined;
+      t.true(world.runUntil(hasResumed, world.nowMs + 20_000));
     }
-    for (const name of names) change.transfers(name).bytesPerSecond = 100_000_000;
-    change.awaitComplete(names);
-    change.commit('n1', names);
+    for (const name of names) reconfiguration.transfers(name).bytesPerSecond = 100_000_000;
+    reconfiguration.awaitComplete(names);
+    reconfiguration.commit('n1', names);
     t.is(session.get('n4', 'key-299').value?.length, 5000 + ' key-299'.length);
   }
 });
 
 test('replicas that have not entered the pending epoch are not used as sources, and their writes are not lost', (t) => {
-  const { cluster, session, change, world } = staged(8);
+  const { cluster, session, reconfiguration, world } = staged(8);
   fill(session, 100);
   const late: (() => void)[] = [];
   for (const name of ['n2', 'n3']) {
     // As when the log has no space for an epoch: it is known, but not entered.
-    const epochs = change.epochs(name);
+    const epochs = reconfiguration.epochs(name);
     const learn = epochs.learn.bind(epochs);
     epochs.learn = (encoded) => {
       late.push(() => learn(encoded));
     };
   }
-  const { current } = change.epochs('n1');
-  change.epochs('n1').propose(beginReconfiguration(current, [change.joinOf('n4')]));
+  const { current } = reconfiguration.epochs('n1');
+  reconfiguration.epochs('n1').propose(beginReconfiguration(current, [reconfiguration.joinOf('n4')]));
   t.true(world.runUntil(() => cluster.node('n4').topology?.epoch === current.epoch + 1, world.nowMs + 20_000));
   for (let index = 0; index < 20; index++) {
     world.run(world.nowMs + 100);
     t.is(session.set('n2', `late-${index}`, 'v').error, undefined);
   }
-  for (const name of ['n1', 'n4']) t.is(change.transfers(name).progress().filled, 0, name);
-  for (const name of ['n2', 'n3']) Reflect.deleteProperty(change.epochs(name), 'learn');
+  for (const name of ['n1', 'n4']) t.is(reconfiguration.transfers(name).progress().filled, 0, name);
+  for (const name of ['n2', 'n3']) Reflect.deleteProperty(reconfiguration.epochs(name), 'learn');
   for (const learn of late) learn();
-  change.awaitComplete(cluster.names);
-  change.commit('n1', cluster.names);
+  reconfiguration.awaitComplete(cluster.names);
+  reconfiguration.commit('n1', cluster.names);
   for (let index = 0; index < 20; index++) t.is(session.get('n4', `late-${index}`).value, 'v');
 });
 
 test('transfers stop while a reconfiguration is paused, and continue when it is resumed', (t) => {
-  const { cluster, session, change, world } = staged(4);
+  const { cluster, session, reconfiguration, world } = staged(4);
   const { names } = cluster;
   fill(session, 300, 'x'.repeat(5000));
   for (const name of names) slow(cluster, name);
-  change.begin('n1', [change.joinOf('n4')], names);
-  change.pause('n2', true, names);
-  for (const name of names) change.transfers(name).bytesPerSecond = 100_000_000;
-  const before = change.transfers('n4').progress();
+  reconfiguration.begin('n1', [reconfiguration.joinOf('n4')], names);
+  reconfiguration.pause('n2', true, names);
+  for (const name of names) reconfiguration.transfers(name).bytesPerSecond = 100_000_000;
+  const before = reconfiguration.transfers('n4').progress();
   world.run(world.nowMs + 20_000);
-  t.deepEqual(change.transfers('n4').progress(), before);
+  t.deepEqual(reconfiguration.transfers('n4').progress(), before);
   t.true(before.filled < before.partitions);
-  change.pause('n3', false, names);
-  change.awaitComplete(names);
+  reconfiguration.pause('n3', false, names);
+  reconfiguration.awaitComplete(names);
 });
 
 test('data filled for an aborted reconfiguration is dropped, and does not count for the next one', (t) => {
-  const { cluster, session, change, world } = staged(5, 5);
+  const { cluster, session, reconfiguration, world } = staged(5, 5);
   const { names } = cluster;
   const keys = fill(session, 100);
-  move(change, [change.joinOf('n4'), change.joinOf('n5')], names);
-  for (const name of names) change.awaitDrained(name);
+  move(reconfiguration, [reconfiguration.joinOf('n4'), reconfiguration.joinOf('n5')], names);
+  for (const name of names) reconfiguration.awaitDrained(name);
   const heavier = (weight: number): ReconfigurationRequest => ({
     kind: 'weigh',
     node: cluster.node('n4').number,
     weight,
   });
   const owned = keysAt(cluster, 'n4');
-  change.begin('n1', [heavier(4)], names);
-  change.awaitComplete(names);
+  reconfiguration.begin('n1', [heavier(4)], names);
+  reconfiguration.awaitComplete(names);
   t.true(keysAt(cluster, 'n4') > owned);
-  change.abort('n1', names);
+  reconfiguration.abort('n1', names);
   // Deleted and purged while n4 is not their replica: the data that it had received must not come back.
   for (const key of keys) session.delete('n1', key);
   t.true(
     world.runUntil(() => ['n1', 'n2', 'n3', 'n4', 'n5'].every((name) => purged(cluster, name)), world.nowMs + 60_000),
   );
-  change.begin('n2', [heavier(4)], names);
-  change.awaitComplete(names);
-  change.commit('n3', names);
+  reconfiguration.begin('n2', [heavier(4)], names);
+  reconfiguration.awaitComplete(names);
+  reconfiguration.commit('n3', names);
   for (const name of names) t.is(cluster.node(name).store?.stats().keys, 0, name);
 });
 
 test('a node that lost its partitions while it was down hands over writes that only it has before dropping them', (t) => {
-  const { cluster, session, change, world } = staged(6, 6);
+  const { cluster, session, reconfiguration, world } = staged(6, 6);
   const names = ['n1', 'n2', 'n4', 'n5', 'n6'];
-  move(change, [change.joinOf('n4')], ['n1', 'n2', 'n3', 'n4']);
+  move(reconfiguration, [reconfiguration.joinOf('n4')], ['n1', 'n2', 'n3', 'n4']);
   const keys = Array.from({ length: 40 }, (_, index) => `key-${index}`);
   const { number } = cluster.node('n3');
   const owned = keys.filter((key) =>
@@ -189,23 +189,31 @@ test('a node that lost its partitions while it was down hands over writes that o
   cluster.crash('n3');
   cluster.start(['n1', 'n2', 'n4']);
   cluster.awaitReady(['n1', 'n2', 'n4']);
-  move(change, [change.joinOf('n5'), change.joinOf('n6'), { kind: 'weigh', node: number, weight: 0.05 }], names);
+  move(
+    reconfiguration,
+    [reconfiguration.joinOf('n5'), reconfiguration.joinOf('n6'), { kind: 'weigh', node: number, weight: 0.05 }],
+    names,
+  );
   const lost = owned.filter((key) => !replicasOf(world, cluster, key).some((held) => held === 'down'));
   t.true(lost.length > 0);
   // Nothing may be purged until n3 has reported that it has dropped the partitions.
   for (const key of lost) t.true(session.get('n1', key).absent);
   cluster.start(['n3']);
   cluster.awaitReady();
-  change.awaitDrained('n3');
+  reconfiguration.awaitDrained('n3');
   for (const key of lost) t.is(session.get('n1', key).value, `only ${key}`);
 });
 
 test('the partitions of an unreachable former replica are not purged until it has dropped them', (t) => {
-  const { cluster, session, change, world } = staged(7, 4);
+  const { cluster, session, reconfiguration, world } = staged(7, 4);
   const keys = fill(session, 60);
   cluster.crash('n3');
   const others = ['n1', 'n2', 'n4'];
-  move(change, [change.joinOf('n4'), { kind: 'weigh', node: cluster.node('n3').number, weight: 0.05 }], others);
+  move(
+    reconfiguration,
+    [reconfiguration.joinOf('n4'), { kind: 'weigh', node: cluster.node('n3').number, weight: 0.05 }],
+    others,
+  );
   const moved = keys.filter((key) => !replicasOf(world, cluster, key).includes('down'));
   t.true(moved.length > 0);
   for (const key of moved) session.delete('n1', key);
@@ -228,10 +236,14 @@ test('the partitions of an unreachable former replica are not purged until it ha
 });
 
 /** Runs a reconfiguration from beginning to end. */
-function move(change: SimReconfiguration, requests: readonly ReconfigurationRequest[], names: readonly string[]): void {
-  change.begin(names[0], requests, names);
-  change.awaitComplete(names);
-  change.commit(names[0], names);
+function move(
+  reconfiguration: SimReconfiguration,
+  requests: readonly ReconfigurationRequest[],
+  names: readonly string[],
+): void {
+  reconfiguration.begin(names[0], requests, names);
+  reconfiguration.awaitComplete(names);
+  reconfiguration.commit(names[0], names);
 }
 
 function keysAt(cluster: SimCluster, name: string): number {

@@ -3,7 +3,7 @@ import test from 'ava';
 import fc from 'fast-check';
 import { place } from 'hash-ring-ts';
 import type { NodeRecord } from '../../src/cluster/epochs/bootstrap-messages.js';
-import { rowOf, votersOf } from '../../src/cluster/epochs/epoch-roles.js';
+import { preferenceListOf, votersOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
 import {
   beginReconfiguration,
@@ -22,7 +22,7 @@ function record(server: number, process: number): NodeRecord {
   return { uuid, address: `h${server}:${process}`, http: '', zone: '', host: 'h', weight: 1 };
 }
 
-function changed(topology: WireTopology, requests: readonly ReconfigurationRequest[]): WireTopology {
+function reconfigured(topology: WireTopology, requests: readonly ReconfigurationRequest[]): WireTopology {
   const next = beginReconfiguration(topology, requests);
   return next.pending === undefined ? next : commitReconfiguration(next);
 }
@@ -36,7 +36,7 @@ function grown(topology: WireTopology, processes: readonly number[]): WireTopolo
   const records = processes.flatMap((count, server) =>
     Array.from({ length: count }, (_, at) => record(server, at + 1)),
   );
-  return changed(
+  return reconfigured(
     topology,
     records.map((each) => ({ kind: 'join', record: each })),
   );
@@ -46,7 +46,7 @@ function grown(topology: WireTopology, processes: readonly number[]): WireTopolo
 function serversHolding({ nodes, owners, replicas }: WireTopology): string[][] {
   const names = new Map(nodes.map(({ number, uuid }) => [number, serverOf(uuid)]));
   return Array.from({ length: PARTITIONS }, (_, partition) =>
-    [...rowOf(owners, replicas, partition)].map((replica) => names.get(replica) ?? '').sort(),
+    [...preferenceListOf(owners, replicas, partition)].map((replica) => names.get(replica) ?? '').sort(),
   );
 }
 
@@ -79,21 +79,21 @@ test('separately started nodes are placed by the ring alone, even with several r
 
 test('added processes share the replicas of their server evenly, take none from other servers, and move a minimum', (t) => {
   fc.assert(
-    fc.property(shapes, shapes, fc.integer({ min: 1, max: 4 }), (first, more, copies) => {
-      const before = grown(bootstrapped(first.length, copies), first);
+    fc.property(shapes, shapes, fc.integer({ min: 1, max: 4 }), (first, more, replicationFactor) => {
+      const before = grown(bootstrapped(first.length, replicationFactor), first);
       const after = grown(
         before,
         first.map((count, server) => Math.max(count, more[server] ?? 0)),
       );
-      t.is(after.replicas, Math.min(copies, first.length));
-      t.deepEqual(serversHolding(after), serversHolding(bootstrapped(first.length, copies)));
+      t.is(after.replicas, Math.min(replicationFactor, first.length));
+      t.deepEqual(serversHolding(after), serversHolding(bootstrapped(first.length, replicationFactor)));
       t.deepEqual(votersOf(after), votersOf(bootstrapped(first.length)));
       for (const server of serversOf(after.nodes)) {
         const counts = server.map(({ number }) => countOf(after, number));
         t.true(Math.max(...counts) - Math.min(...counts) <= 1, String(counts));
       }
       const moved = [...after.owners].filter((replica, at) => {
-        return !rowOf(before.owners, before.replicas, Math.floor(at / after.replicas)).includes(replica);
+        return !preferenceListOf(before.owners, before.replicas, Math.floor(at / after.replicas)).includes(replica);
       });
       t.true(moved.every((replica) => replica > before.highestNumber));
     }),
@@ -109,7 +109,7 @@ test('the processes of a server are first replicas about equally often', (t) => 
 });
 
 test('weight, zone and host belong to the server, and a process that joins later inherits them', (t) => {
-  const topology = changed(grown(bootstrapped(4), [2, 1, 1, 1]), [
+  const topology = reconfigured(grown(bootstrapped(4), [2, 1, 1, 1]), [
     { kind: 'weigh', node: 5, weight: 0.5 },
     { kind: 'move', node: 1, zone: 'b', host: 'other' },
   ]);
@@ -141,5 +141,5 @@ test('a replacement server gets the partitions of the old one, whatever their nu
   const joins = [1, 2].map((process): ReconfigurationRequest => ({ kind: 'join', record: record(9, process) }));
   const [old, heir] = [0, 9].map((server) => serverOf(testUuid(server)));
   const expected = serversHolding(before).map((row) => row.map((server) => (server === old ? heir : server)).sort());
-  t.deepEqual(serversHolding(changed(before, [...gone, ...joins])), expected);
+  t.deepEqual(serversHolding(reconfigured(before, [...gone, ...joins])), expected);
 });

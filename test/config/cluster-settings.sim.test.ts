@@ -22,7 +22,7 @@ class Stage {
   /** Sets a cluster-wide setting at run time. An undefined value restores each node's own configuration. */
   agree(name: string, value: string | undefined): void {
     const { cluster, world } = this;
-    const refusal = cluster.node('n2').reconfigurer?.ask({ kind: 'set', name, value }, false);
+    const refusal = cluster.node('n2').reconfigurer?.submit({ kind: 'set', name, value }, false);
     if (refusal !== undefined) throw new Error(refusal);
     const isInForce = (node: string): boolean =>
       cluster.node(node).topology?.settings.find((setting) => setting.name === name)?.value === value;

@@ -92,7 +92,7 @@ test('an unknown key is an error that names the nearest known one', (t) => {
   t.regex(problems(() => load('[security]\n'))[0] ?? '', /unknown key security;/);
   t.regex(
     problems(() => load('listen = "a:1"\n'))[0] ?? '',
-    /listen stands outside a section: did you mean node\.listen\?/,
+    /listen is outside a section: did you mean node\.listen\?/,
   );
 });
 
@@ -136,7 +136,7 @@ test('the replication factor is limited to what the topology can encode', (t) =>
 
 test('a node that would bootstrap a cluster alone despite other seeds gets a warning', (t) => {
   const toml = '[node]\nlisten = "a:1"\n[cluster]\nseeds = ["a:1", "b:1", "c:1"]\n';
-  t.regex(load(toml).warnings[0] ?? '', /cannot reach b:1, c:1, it founds a second cluster/);
+  t.regex(load(toml).warnings[0] ?? '', /cannot reach b:1, c:1, it bootstraps a second cluster/);
   t.deepEqual(load(`${toml}founders = 3`).warnings, []);
   t.deepEqual(load(toml.replace('listen = "a:1"', 'listen = "b:1"')).warnings, []);
   t.deepEqual(load(toml.replace('"a:1", "b:1", "c:1"', '"a:1"')).warnings, []);

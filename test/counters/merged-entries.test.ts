@@ -2,7 +2,7 @@ import { CounterEntryList } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
 import { MergedEntries } from '../../src/counters/merged-entries.js';
-import { CounterSum, raise } from '../../src/counters/sum.js';
+import { addToEntry, CounterSum } from '../../src/counters/sum.js';
 import { CounterStore, textOf } from '../harness/simulator/checks/counter-store.js';
 
 const VALUE_MAX = 2n ** 63n - 1n;
@@ -42,7 +42,7 @@ test('the sum of counter entries and its overflow check match bigint arithmetic,
       const inRange = value >= VALUE_MIN && value <= VALUE_MAX;
       t.is(counted.isInRange, inRange);
       const next = subtracts ? value - amount : value + amount;
-      t.is(counted.mayTake(high(amount), low(amount), subtracts), subtracts ? next >= VALUE_MIN : next <= VALUE_MAX);
+      t.is(counted.canAdd(high(amount), low(amount), subtracts), subtracts ? next >= VALUE_MIN : next <= VALUE_MAX);
       if (!inRange) return;
       const bytes = new DataView(new ArrayBuffer(8));
       counted.write(bytes, 0);
@@ -55,7 +55,7 @@ test('the sum of counter entries and its overflow check match bigint arithmetic,
 test('raising an entry adds to one of its sums, and refuses a 64-bit overflow', (t) => {
   const property = fc.property(sum, sum, amounts, fc.boolean(), (added, subtracted, amount, subtracts) => {
     const list = listOf([[added, subtracted]]);
-    const raised = raise(list, 0, 9, high(amount), low(amount), subtracts);
+    const raised = addToEntry(list, 0, 9, high(amount), low(amount), subtracts);
     const next = subtracts ? [added, subtracted + amount] : [added + amount, subtracted];
     const fits = next.every((one) => one <= SUM_MAX);
     t.is(raised, fits);

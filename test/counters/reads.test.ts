@@ -47,7 +47,7 @@ class Reading {
   readonly reads: CounterReads;
 
   constructor() {
-    this.storage.untilRoom();
+    this.storage.untilAdmitted();
     const replicas = new Uint16Array(3 * PARTITIONS).map((_, place) => 1 + (place % 3));
     const topology = {
       epoch: 1,
@@ -64,7 +64,7 @@ class Reading {
       turn: this.turn,
       store: this.storage.store,
       telemetry: new NullTelemetry(),
-      onReturned: () => {},
+      onOwnWritesRecovered: () => {},
     };
     this.reads = new CounterReads(options as unknown as CounterReadsOptions);
   }

@@ -1,10 +1,10 @@
 import test from 'ava';
 import { loadConfig } from '../../src/config/load-config.js';
-import { warningAboutOpen } from '../../src/daemon/node-tls.js';
+import { unencryptedWarning } from '../../src/daemon/node-tls.js';
 
 function warning(redisListen: string, tls?: { readonly acceptsPlain: boolean }): string | undefined {
   const flags = [{ flag: '--set', key: 'redis.listen', value: redisListen }];
-  return warningAboutOpen(loadConfig({ flags, machine: { hostName: 'here' } }).config, tls);
+  return unencryptedWarning(loadConfig({ flags, machine: { hostName: 'here' } }).config, tls);
 }
 
 test('a node warns if its Redis port is reachable over the network without TLS', (t) => {

@@ -35,7 +35,7 @@ test('the conflict log is bounded in number, bytes and rate, and lists the newes
   for (let second = 1; second <= 10; second++) {
     turn.nowMs = second * 1000;
     for (let attempt = 0; attempt < 100; attempt++) {
-      if (!log.takesMore()) continue;
+      if (!log.isWithinRate()) continue;
       log.note(key, 0, 5, version(++noted, 'x'.repeat(1000)), version(0, 'y'));
     }
   }

@@ -41,7 +41,7 @@ function write(session: SimSession, node: string, key: string, value: string, le
 }
 
 /** The expiry of a key on a node, 0 for none; undefined if the node holds no version of it. */
-function deadlineAt(cluster: SimCluster, name: string, key: string): number | undefined {
+function expiryAt(cluster: SimCluster, name: string, key: string): number | undefined {
   const { store } = cluster.node(name);
   const bytes = bytesOf(key);
   if (store === undefined) return undefined;
@@ -85,10 +85,10 @@ test('the expiry is fixed once, by the coordinator, and is the same on every rep
   world.jumpWallClock('n2', -DAY_MS);
   const before = cluster.ports('n1').clock.wallMs();
   session.set('n1', 'k', 'v', LEVEL.all, 60_000);
-  const deadlines = cluster.names.map((name) => deadlineAt(cluster, name, 'k'));
-  t.is(new Set(deadlines).size, 1);
-  t.true((deadlines[0] ?? 0) >= before + 60_000);
-  t.true((deadlines[0] ?? 0) <= cluster.ports('n1').clock.wallMs() + 60_001);
+  const expiries = cluster.names.map((name) => expiryAt(cluster, name, 'k'));
+  t.is(new Set(expiries).size, 1);
+  t.true((expiries[0] ?? 0) >= before + 60_000);
+  t.true((expiries[0] ?? 0) <= cluster.ports('n1').clock.wallMs() + 60_001);
 });
 
 test('a write without a time to live does not inherit the expiry of the value that it replaces', (t) => {
@@ -109,30 +109,30 @@ test('catch-up, a restart of every node and read repair preserve the expiry', (t
   session.set('n1', 'caught up', 'old', LEVEL.all);
   cluster.crash('n3');
   session.set('n1', 'caught up', 'new', LEVEL.quorum, 100_000);
-  const deadline = deadlineAt(cluster, 'n1', 'caught up');
+  const expiry = expiryAt(cluster, 'n1', 'caught up');
   cluster.start(['n3']);
   cluster.awaitReady();
   awaitCaughtUp(cluster, world, 3);
-  t.is(deadlineAt(cluster, 'n3', 'caught up'), deadline);
+  t.is(expiryAt(cluster, 'n3', 'caught up'), expiry);
 
   // Only n1 holds it: a quorum read through n2 finds it, and repairs the replicas that lack it.
   for (const name of ['n2', 'n3']) world.cut('n1', name);
   world.run(world.nowMs + 3_000);
   write(session, 'n1', 'written back', 'v', LEVEL.one, 100_000);
-  const only = deadlineAt(cluster, 'n1', 'written back');
+  const only = expiryAt(cluster, 'n1', 'written back');
   world.heal();
   t.true(world.runUntil(() => cluster.node('n2').membership?.reachable(1) === true, world.nowMs + 10_000));
   const read = session.get('n2', 'written back', LEVEL.all);
   t.is(read.error, undefined);
   t.is(read.value, 'v');
-  for (const name of cluster.names) t.is(deadlineAt(cluster, name, 'written back'), only, name);
+  for (const name of cluster.names) t.is(expiryAt(cluster, name, 'written back'), only, name);
 
   for (const name of cluster.names) cluster.crash(name);
   cluster.start();
   cluster.awaitReady();
   for (const name of cluster.names) {
-    t.is(deadlineAt(cluster, name, 'caught up'), deadline);
-    t.is(deadlineAt(cluster, name, 'written back'), only);
+    t.is(expiryAt(cluster, name, 'caught up'), expiry);
+    t.is(expiryAt(cluster, name, 'written back'), only);
   }
   world.run(world.nowMs + 200_000);
   for (const name of cluster.names) t.true(session.get(name, 'caught up', LEVEL.one).absent);
@@ -172,8 +172,8 @@ test('a write with a time to live that is stamped again keeps its expiry', (t) =
     const cursor = cluster.node(name).store?.logCursor(0);
     while (cursor?.next()) {
       if (cursor.kind !== RecordKind.value) continue;
-      const deadline = recordExpiresAtMs(cursor.segment.view, cursor.offset);
-      t.true(deadline >= before + 50_000 && deadline <= before + 60_000, `${deadline - before}`);
+      const expiry = recordExpiresAtMs(cursor.segment.view, cursor.offset);
+      t.true(expiry >= before + 50_000 && expiry <= before + 60_000, `${expiry - before}`);
     }
   }
 });
@@ -268,7 +268,7 @@ test('one wrong clock neither expires a value early nor keeps it for long, at an
       t.deepEqual([...new Set(values())], [expected], `${when}, clock moved by ${wrongMs} ms`);
     };
     // Time enough for a purge, which waits a minute.
-    for (let look = 0; look < 8; look++) {
+    for (let poll = 0; poll < 8; poll++) {
       world.run(world.nowMs + 15_000);
       check('v', 'while it is wrong');
     }

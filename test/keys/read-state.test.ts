@@ -8,7 +8,7 @@ const SET = {
   selfIndex: 0,
   coordinates: true,
   currentMask: 0b111,
-  next: 0,
+  nextMask: 0,
   majority: 2,
   nextMajority: 0,
 };
@@ -23,11 +23,18 @@ test('an expired value that one replica has purged reads as absent, and is not r
   read.set = SET;
   read.clear();
   read.answers = [];
-  const told = new ReportedVersion();
-  Object.assign(told, { kind: VersionKind.value, counter: 964, node: 1, expiresAtMs: 5000, bytes: VALUE, length: 1 });
-  read.vote(0, told);
-  Object.assign(told, { kind: VersionKind.never, expiresAtMs: 0, length: 0 });
-  read.vote(1, told);
+  const reported = new ReportedVersion();
+  Object.assign(reported, {
+    kind: VersionKind.value,
+    counter: 964,
+    node: 1,
+    expiresAtMs: 5000,
+    bytes: VALUE,
+    length: 1,
+  });
+  read.vote(0, reported);
+  Object.assign(reported, { kind: VersionKind.never, expiresAtMs: 0, length: 0 });
+  read.vote(1, reported);
   t.is(read.kind, VersionKind.value);
   // Also where the clock of the coordinator is behind.
   t.false(read.hasValue(4000));

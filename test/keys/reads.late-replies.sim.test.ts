@@ -18,7 +18,7 @@ test('a reply that arrives during read repair does not change the result of the 
   const session = new SimSession(cluster);
   const [one, , three] = cluster.names.map((name) => session.to(name));
   world.run(world.nowMs + 2000);
-  const key = keyThatAsksFirst(cluster, 'n1', 'n2');
+  const key = keyThatQueriesFirst(cluster, 'n1', 'n2');
   const slow = (name: string, ms: number): void => {
     Object.assign(world.disk(name).behaviour, { syncMsMin: ms, syncMsMax: ms });
   };
@@ -56,8 +56,8 @@ test('a reply that arrives during read repair does not change the result of the 
 });
 
 /** A key for which the first given node queries the second before any other replica. */
-function keyThatAsksFirst(cluster: SimCluster, replyTo: string, asked: string): string {
-  const { replication, number } = cluster.node(replyTo);
+function keyThatQueriesFirst(cluster: SimCluster, coordinator: string, asked: string): string {
+  const { replication, number } = cluster.node(coordinator);
   for (let index = 0; ; index++) {
     const bytes = Buffer.from(`key-${index}`);
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);

@@ -14,7 +14,7 @@ import { writeFrame } from '../harness/support/wire.js';
  */
 test('a repair with a stamp above the clock of its sender is refused, and nothing is stored', (t) => {
   const world = new StorageWorld(1);
-  world.untilRoom();
+  world.untilAdmitted();
   const replies = testReplies();
   const replica = new Replica(world.store, replies, new HeldReplies(replies), 7);
   const sink = new ReplySink();

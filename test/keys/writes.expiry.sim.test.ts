@@ -65,9 +65,9 @@ async function throughOneNode(older: readonly string[]) {
   await settle(Promise.all([db.ready(), judge.ready()]));
   await world.play(world.nowMs + 1000);
   const ask = (...words: string[]) => settle(new Promise((done) => redis.send([words], (_, reply) => done(reply))));
-  const deadlineOf = async (key: string): Promise<number> => Number((await settle(judge.getVersion(key))).expiresAt);
+  const expiryOf = async (key: string): Promise<number> => Number((await settle(judge.getVersion(key))).expiresAt);
   const nearMs = Math.round(ports.clock.wallMs()) + HOUR;
-  return { db, judge, settle, ask, deadlineOf, nearMs, hangUps };
+  return { db, judge, settle, ask, deadlineOf: expiryOf, nearMs, hangUps };
 }
 
 /** Enough keys for n1 to be the first replica of some, a later replica of some, and not a replica of the rest. */

@@ -23,10 +23,10 @@ test('CORS is off unless origins are configured', async (t) => {
   const asked = await ask(app, 'OPTIONS', preflight);
   t.true(asked.status >= 400);
   t.deepEqual(corsOf(asked), []);
-  const told = await app.call('GET', '/nodes', undefined, { Origin: ORIGIN });
-  t.is(told.status, 200);
-  t.deepEqual(corsOf(told), []);
-  t.is(told.headers.get('cross-origin-resource-policy'), 'same-origin');
+  const allowedResponse = await app.call('GET', '/nodes', undefined, { Origin: ORIGIN });
+  t.is(allowedResponse.status, 200);
+  t.deepEqual(corsOf(allowedResponse), []);
+  t.is(allowedResponse.headers.get('cross-origin-resource-policy'), 'same-origin');
 });
 
 test('CORS admits a configured origin, also to error responses, and no other origin', async (t) => {
@@ -40,9 +40,9 @@ test('CORS admits a configured origin, also to error responses, and no other ori
   for (const name of ['authorization', 'content-type', 'idempotency-key']) t.true(allowed?.includes(name), name);
   t.is(asked.headers.get('access-control-allow-credentials'), null, 'tokens are no cookies');
 
-  const told = await ask(app, 'POST', { Origin: ORIGIN, Authorization: `Bearer ${TOKEN}` });
-  t.deepEqual([told.status, told.headers.get('access-control-allow-origin')], [200, ORIGIN]);
-  t.regex(told.headers.get('vary') ?? '', /origin/i);
+  const allowedResponse = await ask(app, 'POST', { Origin: ORIGIN, Authorization: `Bearer ${TOKEN}` });
+  t.deepEqual([allowedResponse.status, allowedResponse.headers.get('access-control-allow-origin')], [200, ORIGIN]);
+  t.regex(allowedResponse.headers.get('vary') ?? '', /origin/i);
   const refused = await ask(app, 'POST', { Origin: ORIGIN });
   t.deepEqual([refused.status, refused.headers.get('access-control-allow-origin')], [401, ORIGIN]);
   t.is(refused.headers.get('content-type'), 'application/problem+json');

@@ -8,7 +8,7 @@ const CODES = Object.keys(ErrorCode) as ErrorCodeName[];
 const stamp = { counter: 1, node: 1 };
 
 /** A client that cycles through all error codes, and succeeds in between. */
-function moody(): object {
+function flakyClient(): object {
   let turn = 0;
   const answer = (value: unknown) => async (): Promise<unknown> => {
     const code = CODES[turn++ % (CODES.length + 3)];
@@ -120,7 +120,7 @@ function asJson(document: unknown): Buffer {
 }
 
 test('the REST API answers random requests with JSON, and never with an internal error', async (t) => {
-  const app = managerApp(moody());
+  const app = managerApp(flakyClient());
   const statuses = new Map<number, number>();
   const method = fc.constantFrom('GET', 'POST', 'PUT', 'DELETE', 'PATCH', 'HEAD', 'OPTIONS');
   await fc.assert(

@@ -1,16 +1,16 @@
 import { MemDbError } from '@memdb/client';
-import { NOTICE_MS } from '@memdb/clustermanager/parts/limits.js';
+import { KILL_DETECTION_TIMEOUT_MS } from '@memdb/clustermanager/parts/limits.js';
 import test from 'ava';
 import { managerApp } from '../harness/support/manager-app.js';
 
 /** A killed node exits at once. Each other node notices after its number of polls, or never. */
-function dying(looks: Readonly<Record<number, number>>): object {
+function clientWithDyingNode(pollsUntilNoticed: Readonly<Record<number, number>>): object {
   const asked = new Map<number, number>();
   let onNode: (event: object) => void = () => {};
   const status = async (node: number): Promise<object> => {
     const count = (asked.get(node) ?? 0) + 1;
     asked.set(node, count);
-    const members = [{ number: 3, reachable: count <= (looks[node] ?? Number.POSITIVE_INFINITY) }];
+    const members = [{ number: 3, reachable: count <= (pollsUntilNoticed[node] ?? Number.POSITIVE_INFINITY) }];
     const facts = { uuid: '', number: node, generation: 1, phase: 'running', ready: true, epoch: 1, members };
     return { ...facts, lastLsn: 0, durableLsn: 0, connections: 0, pending: 0 };
   };
@@ -25,12 +25,12 @@ function dying(looks: Readonly<Record<number, number>>): object {
 }
 
 test('kill waits a bounded time for all nodes to detect the exit, and reports the first detection', async (t) => {
-  const soon = await (await managerApp(dying({ 1: 2, 2: 5 })).call('POST', '/nodes/3/kill')).json();
+  const soon = await (await managerApp(clientWithDyingNode({ 1: 2, 2: 5 })).call('POST', '/nodes/3/kill')).json();
   t.like(soon, { node: 3, graceful: false, endedAfterMs: 0, noticedAfterMs: 200, noticedBy: [1, 2] });
-  const app = managerApp(dying({ 1: 2 }));
+  const app = managerApp(clientWithDyingNode({ 1: 2 }));
   const never = await (await app.call('POST', '/nodes/3/kill?graceful=true')).json();
   t.like(never, { node: 3, graceful: true, endedAfterMs: 0, noticedAfterMs: 200, noticedBy: [1] });
-  t.is(app.nowMs, NOTICE_MS);
+  t.is(app.nowMs, KILL_DETECTION_TIMEOUT_MS);
 });
 
 test('killing an unreachable node fails with an error that names the node and the reason', async (t) => {
@@ -46,7 +46,7 @@ test('killing an unreachable node fails with an error that names the node and th
 });
 
 /** A client that records reconfiguration requests. */
-function asking(failure?: MemDbError): { client: object; asked: object[] } {
+function recordingClient(failure?: MemDbError): { client: object; asked: object[] } {
   const asked: object[] = [];
   const note = async (change: object): Promise<object> => {
     if (failure !== undefined) throw failure;
@@ -57,7 +57,7 @@ function asking(failure?: MemDbError): { client: object; asked: object[] } {
 }
 
 test('leave, remove, replace, pause, resume and abort are forwarded to the cluster and audited', async (t) => {
-  const { client, asked } = asking();
+  const { client, asked } = recordingClient();
   const app = managerApp(client);
   const cases: [string, string, object][] = [
     ['POST', '/nodes/2/leave', { kind: 'leave', node: 2 }],
@@ -95,7 +95,7 @@ test('leave, remove, replace, pause, resume and abort are forwarded to the clust
 });
 
 test('a dead node can be removed but cannot leave, since its handover would never finish', async (t) => {
-  const { client, asked } = asking();
+  const { client, asked } = recordingClient();
   const app = managerApp(client);
   Object.assign(app.context.watcher.node('3') ?? {}, { state: 'dead' });
   for (const [method, path] of [
@@ -117,7 +117,7 @@ test('a refused reconfiguration returns the code, outcome and message of the err
     [new MemDbError('timeout', 'no answer', { outcome: 'unknown' }), 504],
   ];
   for (const [failure, status] of failures) {
-    const app = managerApp(asking(failure).client);
+    const app = managerApp(recordingClient(failure).client);
     for (const path of [
       '/nodes/3/leave',
       '/nodes/3/remove',
@@ -134,7 +134,7 @@ test('a refused reconfiguration returns the code, outcome and message of the err
     }
     t.is((await app.call('GET', '/topology/preview?kind=remove&node=3')).status, status);
   }
-  const app = managerApp(asking().client);
+  const app = managerApp(recordingClient().client);
   for (const [path, status] of [
     ['/nodes/9/remove', 404],
     ['/topology/preview?kind=remove', 400],
@@ -162,9 +162,9 @@ test('a serial counter add returns the new value, and a retry with its idempoten
   const add = async (body: object, headers: Record<string, string> = {}): Promise<unknown> =>
     await (await app.call('POST', '/counters/a%2Fb/add', body, headers)).json();
   const once = { 'Idempotency-Key': 'one' };
-  const told = { name: 'a/b', added: '2', value: '42' };
-  t.deepEqual(await add({ amount: '2', consistency: 'serial' }, once), told);
-  t.deepEqual(await add({ amount: '2', consistency: 'serial' }, once), told);
+  const reported = { name: 'a/b', added: '2', value: '42' };
+  t.deepEqual(await add({ amount: '2', consistency: 'serial' }, once), reported);
+  t.deepEqual(await add({ amount: '2', consistency: 'serial' }, once), reported);
   t.deepEqual(await add({ amount: '-3' }), { name: 'a/b', added: '-3' });
   t.deepEqual(await add({ amount: '1', consistency: 'one' }), { name: 'a/b', added: '1' });
   t.deepEqual(await (await app.call('GET', '/counters/a%2Fb')).json(), { name: 'a/b', value: '40' });
@@ -203,8 +203,8 @@ test('a serial operation with an unknown outcome returns an id that /operations/
     const problem = (await (await app.call('POST', path, body)).json()) as Record<string, string>;
     t.deepEqual([problem.outcome, problem.operationId], ['unknown', 'AAAB']);
   }
-  const told = await app.call('POST', '/operations/resolve', { operationId: 'AAAB' });
-  t.deepEqual(await told.json(), { operationId: 'AAAB', settlement: 'not-applied' });
+  const reported = await app.call('POST', '/operations/resolve', { operationId: 'AAAB' });
+  t.deepEqual(await reported.json(), { operationId: 'AAAB', settlement: 'not-applied' });
   t.is((await app.call('POST', '/operations/resolve', { operationId: 'x' })).status, 400);
   t.is((await app.call('POST', '/operations/resolve', {})).status, 400);
   t.deepEqual(resolved, ['AAAB', 'x']);
@@ -245,7 +245,7 @@ test('/conflicts merges the lists of all responding nodes and reports since when
 });
 
 test('an admin action runs once per idempotency key, and the key is refused for other requests', async (t) => {
-  const { client, asked } = asking();
+  const { client, asked } = recordingClient();
   const app = managerApp(client);
   const key = { 'Idempotency-Key': 'once' };
   const first = await (await app.call('POST', '/nodes/3/remove', undefined, key)).text();
@@ -266,7 +266,7 @@ test('an admin action runs once per idempotency key, and the key is refused for 
 });
 
 test('a retried action is answered after its node has left, and runs again after a retryable error', async (t) => {
-  const { client, asked } = asking();
+  const { client, asked } = recordingClient();
   const app = managerApp(client);
   const key = { 'Idempotency-Key': 'once' };
   for (const [method, path] of [
@@ -326,7 +326,7 @@ test('failed logins are rate-limited for a while, and logins are audited', async
     [...Array.from({ length: 5 }, () => ['somebody', 'wrong-key']), ['ops', 'done']],
   );
   t.false(JSON.stringify(app.audit).includes(app.adminKey));
-  const told = app.context.events.recent.map(({ severity, message }) => `${severity}: ${message}`);
-  t.is(told[0], 'warning: A login was refused: wrong-key.');
-  t.is(told.at(-1), 'info: ops logged in.');
+  const reported = app.context.events.recent.map(({ severity, message }) => `${severity}: ${message}`);
+  t.is(reported[0], 'warning: A login was refused: wrong-key.');
+  t.is(reported.at(-1), 'info: ops logged in.');
 });

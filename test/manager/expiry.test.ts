@@ -2,7 +2,7 @@ import test from 'ava';
 import { managerApp } from '../harness/support/manager-app.js';
 
 /** A client whose key expires at `expiresAt`, and that records the options of writes. */
-function holding(expiresAt: Date | undefined): { readonly stored: unknown[]; readonly client: object } {
+function clientWithExpiry(expiresAt: Date | undefined): { readonly stored: unknown[]; readonly client: object } {
   const stored: unknown[] = [];
   const client = {
     getVersion: async () => ({ value: 'old', expiresAt }),
@@ -17,7 +17,7 @@ function holding(expiresAt: Date | undefined): { readonly stored: unknown[]; rea
 }
 
 test('PUT with keepExpiry keeps the expiry of the previous value', async (t) => {
-  const { stored, client } = holding(new Date(1_800_000_090_000));
+  const { stored, client } = clientWithExpiry(new Date(1_800_000_090_000));
   const app = managerApp(client);
   const put = (body: object): Promise<Response> => app.call('PUT', '/keys/k', { value: 'new', ...body });
   t.is((await put({ keepExpiry: true })).status, 200);
@@ -33,7 +33,7 @@ test('PUT with keepExpiry keeps the expiry of the previous value', async (t) => 
 });
 
 test('compare-and-set with keepExpiry keeps the expiry of the previous value', async (t) => {
-  const { stored, client } = holding(new Date(1_800_000_090_000));
+  const { stored, client } = clientWithExpiry(new Date(1_800_000_090_000));
   const change = { expected: { value: 'old' }, next: { value: 'new' } };
   const compare = async (more: object): Promise<number> =>
     (await managerApp(client).call('POST', '/keys/k/cas', { ...change, ...more })).status;
@@ -43,12 +43,15 @@ test('compare-and-set with keepExpiry keeps the expiry of the previous value', a
 });
 
 test('keepExpiry leaves a persistent value persistent, and GET /keys reports the expiry', async (t) => {
-  const { stored, client } = holding(undefined);
+  const { stored, client } = clientWithExpiry(undefined);
   const app = managerApp(client);
   t.is((await app.call('PUT', '/keys/k', { value: 'new', keepExpiry: true })).status, 200);
   t.deepEqual(stored, [{}]);
-  const told = async (app: ReturnType<typeof managerApp>): Promise<unknown> =>
+  const reportedExpiry = async (app: ReturnType<typeof managerApp>): Promise<unknown> =>
     ((await (await app.call('GET', '/keys/k')).json()) as { expiresAt: unknown }).expiresAt;
-  t.is(await told(app), null);
-  t.is(await told(managerApp(holding(new Date(1_800_000_090_000)).client)), '2027-01-15T08:01:30.000Z');
+  t.is(await reportedExpiry(app), null);
+  t.is(
+    await reportedExpiry(managerApp(clientWithExpiry(new Date(1_800_000_090_000)).client)),
+    '2027-01-15T08:01:30.000Z',
+  );
 });

@@ -57,16 +57,16 @@ test('gRPC errors carry their outcome, and an unknown outcome never gets a code 
   for (const name of names) {
     for (const outcome of ['unknown', 'not-applied'] as const) {
       failure = new MemDbError(name, 'why', { outcome });
-      const { code, failure: told } = await failureOf(db.set({ key }));
+      const { code, failure: reported } = await failureOf(db.set({ key }));
       const expected = outcome === 'unknown' ? Outcome.UNKNOWN : Outcome.NOT_APPLIED;
-      t.deepEqual([told.code, told.outcome, told.message], [name, expected, 'why']);
+      t.deepEqual([reported.code, reported.outcome, reported.message], [name, expected, 'why']);
       if (outcome === 'unknown') t.is(code, Code.DeadlineExceeded, name);
       else t.false([Code.DeadlineExceeded, Code.Internal, Code.Unknown].includes(code), `${name}: ${Code[code]}`);
     }
   }
   failure = new TypeError('a defect') as unknown as MemDbError;
-  const { code, failure: told } = await failureOf(db.set({ key }));
-  t.deepEqual([code, told.code, told.outcome], [Code.Internal, 'internal', Outcome.UNKNOWN]);
+  const { code, failure: reported } = await failureOf(db.set({ key }));
+  t.deepEqual([code, reported.code, reported.outcome], [Code.Internal, 'internal', Outcome.UNKNOWN]);
   const { results } = await db.setMany({ entries: [{ key }] });
   t.is(results[0]?.failure?.code, 'internal');
 });
@@ -82,8 +82,8 @@ test('gRPC data calls require a token, health checks do not', async (t) => {
     }
   }
   for (const token of [DATA_TOKEN, TOKEN]) {
-    const { value, stamp: told } = await createClient(KeyValue, transportTo(port, token)).get({ key });
-    t.deepEqual([value, told?.counter, told?.node], [new Uint8Array(key), 7n, 2]);
+    const { value, stamp: reported } = await createClient(KeyValue, transportTo(port, token)).get({ key });
+    t.deepEqual([value, reported?.counter, reported?.node], [new Uint8Array(key), 7n, 2]);
   }
   t.is((await createClient(Health, transportTo(port, '')).check({})).status, Status.NOT_SERVING);
 });
@@ -121,7 +121,7 @@ test('gRPC and HTTP share one memory budget for large values', async (t) => {
   const { port, app } = await grpcServer(t, { getVersion: async () => ({ bytes: long, stamp }), set: async () => {} });
   const db = createClient(KeyValue, transportTo(port));
   const other = Object.assign(new EventEmitter(), { destroy: () => {} });
-  app.data.budget.take(other, BUDGET_BYTES_MAX - VALUE_BYTES_MAX / 2);
+  app.data.budget.reserveIfLarge(other, BUDGET_BYTES_MAX - VALUE_BYTES_MAX / 2);
   for (const call of [db.get({ key }), db.set({ key, value: long })]) {
     const { code, failure } = await failureOf(call);
     t.deepEqual([code, failure.code, failure.outcome], [Code.Unavailable, 'overloaded', Outcome.NOT_APPLIED]);
@@ -190,17 +190,17 @@ test('a gRPC call is closed if its upload stalls, its response is not read, or i
       .request({ ...headers, authorization: `Bearer ${token}` }, { endStream: false })
       .on('error', () => {});
   };
-  const [standing, untaken, refused] = [call(DATA_TOKEN), call(DATA_TOKEN), call('wrong')];
-  standing.write(Buffer.from([0, 0, 0]));
-  untaken.end(Buffer.from([0, 0, 0, 0, 3, 10, 1, 107]));
+  const [stalled, unread, refused] = [call(DATA_TOKEN), call(DATA_TOKEN), call('wrong')];
+  stalled.write(Buffer.from([0, 0, 0]));
+  unread.end(Buffer.from([0, 0, 0, 0, 3, 10, 1, 107]));
   refused.write(Buffer.from([0, 0, 0]));
   const trailers = once(refused, 'trailers');
   refused.resume();
   t.is((await trailers)[0]['grpc-status'], `${Code.Unauthenticated}`);
   await once(refused, 'close');
   t.is(refused.rstCode, constants.NGHTTP2_NO_ERROR);
-  await Promise.all([standing, untaken].map((stream) => once(stream, 'close')));
-  t.deepEqual([standing.rstCode, untaken.rstCode], [constants.NGHTTP2_CANCEL, constants.NGHTTP2_CANCEL]);
+  await Promise.all([stalled, unread].map((stream) => once(stream, 'close')));
+  t.deepEqual([stalled.rstCode, unread.rstCode], [constants.NGHTTP2_CANCEL, constants.NGHTTP2_CANCEL]);
 });
 
 test('the gRPC port with TLS serves all protocols over HTTP/2 and 1.1, and reloads its certificate', async (t) => {

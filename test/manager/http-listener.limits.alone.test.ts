@@ -33,7 +33,7 @@ function endsInTime(t: ExecutionContext, { text, tookMs }: { text: string; tookM
   t.true(tookMs < REQUEST_TIMEOUT_MS + CHECK_INTERVAL_MS + SLACK_MS, `${what}: ${Math.round(tookMs)} ms`);
 }
 
-async function holdsOut(t: ExecutionContext, server: ManagerServer): Promise<void> {
+async function checkSlowClientsClosed(t: ExecutionContext, server: ManagerServer): Promise<void> {
   const head = `PUT /api/v1/keys/k HTTP/1.1\r\nHost: manager\r\nAuthorization: Bearer ${TOKEN}\r\n`;
   const [silent, slowHeader, slowBody] = await Promise.all([server.open(), server.open(), server.open()]);
   const ends = await Promise.all([
@@ -48,7 +48,7 @@ async function holdsOut(t: ExecutionContext, server: ManagerServer): Promise<voi
 }
 
 test('a client that is silent, or sends headers or body byte by byte, is disconnected in time', async (t) => {
-  await holdsOut(t, await managerServer(t));
+  await checkSlowClientsClosed(t, await managerServer(t));
 });
 
 test('an upload that keeps making progress may outlast the request timeout', async (t) => {
@@ -84,7 +84,7 @@ test('slow TLS clients, and those that never start the handshake, are disconnect
   const server = await managerServer(t, { tls });
   const bare = connectSocket({ host: '127.0.0.1', port: server.port });
   bare.on('error', () => {});
-  const [end] = await Promise.all([trickle(bare, '', ''), holdsOut(t, server)]);
+  const [end] = await Promise.all([trickle(bare, '', ''), checkSlowClientsClosed(t, server)]);
   endsInTime(t, end, 'no handshake');
 });
 
@@ -101,8 +101,8 @@ test('oversized headers and bodies are refused before buffering, with or without
     ['/keys/k', 'PUT', VALUE_BODY_BYTES_MAX],
   ] as const) {
     const body = JSON.stringify({ value: 'x'.repeat(bytesMax) });
-    const told = await fetch(`${server.url}/api/v1${path}`, { method, headers, body });
-    t.deepEqual([told.status, ((await told.json()) as { code: string }).code], [413, 'body-too-large'], path);
+    const response = await fetch(`${server.url}/api/v1${path}`, { method, headers, body });
+    t.deepEqual([response.status, ((await response.json()) as { code: string }).code], [413, 'body-too-large'], path);
   }
   // An endless chunked body, without a Content-Length.
   const socket = await server.open();

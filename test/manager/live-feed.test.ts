@@ -9,21 +9,21 @@ import { type ManagerServer, managerServer, untilEnded, upgradeRequest } from '.
 import { makeTlsPair, type Pair } from '../harness/support/tls-pair.js';
 
 /** Far more than the kernel buffers for one connection. */
-const TOLD_BYTES_MAX = 64 * 1024 * 1024;
+const EMITTED_BYTES_MAX = 64 * 1024 * 1024;
 const MESSAGE_BYTES = 64 * 1024;
 
 /** Emits events until a viewer is dropped, and returns the bytes emitted. Fails if none is dropped. */
-async function tellUntilDropped(t: ExecutionContext, { app, feed }: ManagerServer): Promise<number> {
+async function emitUntilDropped(t: ExecutionContext, { app, feed }: ManagerServer): Promise<number> {
   const viewers = feed.viewers;
-  for (let told = MESSAGE_BYTES; told <= TOLD_BYTES_MAX; told += MESSAGE_BYTES) {
+  for (let emitted = MESSAGE_BYTES; emitted <= EMITTED_BYTES_MAX; emitted += MESSAGE_BYTES) {
     app.context.events.add('told', 'info', 'x'.repeat(MESSAGE_BYTES));
     // Lets the sockets do their I/O.
     await turn();
     await turn();
-    if (feed.viewers < viewers) return told;
+    if (feed.viewers < viewers) return emitted;
   }
-  t.fail(`${TOLD_BYTES_MAX} bytes were told and the viewer that reads none of them is still there`);
-  return TOLD_BYTES_MAX;
+  t.fail(`${EMITTED_BYTES_MAX} bytes were told and the viewer that reads none of them is still there`);
+  return EMITTED_BYTES_MAX;
 }
 
 /** A viewer that reads everything. */
@@ -58,18 +58,18 @@ for (const scheme of ['ws', 'wss'] as const) {
     await opened(fast.socket);
     const slow = await server.openLive();
     t.is(feed.viewers, 2);
-    const told = await tellUntilDropped(t, server);
-    t.true(told > VIEWER_BYTES_MAX, 'not before the bound');
+    const emitted = await emitUntilDropped(t, server);
+    t.true(emitted > VIEWER_BYTES_MAX, 'not before the bound');
     t.is(feed.viewers, 1);
     slow.destroy();
-    while (fast.bytes() < told) await turn();
+    while (fast.bytes() < emitted) await turn();
     t.is(fast.socket.readyState, WebSocket.OPEN);
 
     // It reconnects with its cursor, gets the missed events, and does not read those either.
     const seen = app.context.events.recent.at(-4)?.cursor;
     const again = await server.openLive(seen);
     t.is(feed.viewers, 2);
-    await tellUntilDropped(t, server);
+    await emitUntilDropped(t, server);
     t.is(feed.viewers, 1);
     again.destroy();
     const last = app.context.events.recent.slice(-3);
@@ -89,21 +89,21 @@ for (const scheme of ['ws', 'wss'] as const) {
 test('the live feed drops a silent viewer, and closes with 4401 when a token expires', async (t) => {
   const server = await managerServer(t);
   const { app, feed } = server;
-  const dumb = await server.openLive();
+  const silent = await server.openLive();
   const { token } = (await (await app.call('POST', '/login', { adminKey: app.adminKey })).json()) as { token: string };
-  const guest = new WebSocket(`${server.url.replace(/^http/, 'ws')}/live`, ['memdb.live.v1', `token.${token}`]);
-  await opened(guest);
-  const code = new Promise((resolve) => guest.once('close', resolve));
+  const loggedIn = new WebSocket(`${server.url.replace(/^http/, 'ws')}/live`, ['memdb.live.v1', `token.${token}`]);
+  await opened(loggedIn);
+  const code = new Promise((resolve) => loggedIn.once('close', resolve));
   t.is(feed.viewers, 2);
   app.nowMs += VIEWER_SILENCE_MS + 1;
-  guest.send('here');
-  guest.ping();
+  loggedIn.send('here');
+  loggedIn.ping();
   // The pong proves that the earlier message has arrived.
-  await new Promise((resolve) => guest.once('pong', resolve));
+  await new Promise((resolve) => loggedIn.once('pong', resolve));
   feed.tick();
   while (feed.viewers > 1) await turn();
   t.is(feed.viewers, 1, 'the one that answered');
-  dumb.destroy();
+  silent.destroy();
   app.nowMs += 60_000;
   feed.tick();
   t.is(await code, 4401);
@@ -173,7 +173,7 @@ test('every 401 says how to authenticate', async (t) => {
 });
 
 /** Whether the peer has closed the connection fully, not just its half: a write then causes a reset. */
-async function isLetGo(socket: Socket): Promise<boolean> {
+async function isFullyClosed(socket: Socket): Promise<boolean> {
   for (let attempt = 0; attempt < 10_000 && !socket.closed; attempt++) {
     socket.write('x');
     await turn();
@@ -197,7 +197,7 @@ test('an invalid WebSocket upgrade is refused and closed, even if the client kee
     if (status === 101) socket.destroy();
     else {
       t.regex(await ended, new RegExp(`^HTTP/1\\.1 ${status} `), request);
-      t.true(await isLetGo(socket), request);
+      t.true(await isFullyClosed(socket), request);
     }
   }
 });

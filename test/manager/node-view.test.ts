@@ -2,11 +2,11 @@ import { describeCluster, describeNodes } from '@memdb/clustermanager/parts/clus
 import { healthOf, limitEvents } from '@memdb/clustermanager/parts/cluster/health.js';
 import type { NodeMetrics, NodeStatus } from '@memdb/clustermanager/parts/cluster/node-report.js';
 import {
-  type Answer,
-  isForgotten,
-  judge,
+  deriveNodeState,
+  isUnlistedByPeers,
   type NodeView,
-  opinionsOf,
+  type PollResult,
+  peerViewsOf,
 } from '@memdb/clustermanager/parts/cluster/node-view.js';
 import { difference, quantile, Rates } from '@memdb/clustermanager/parts/cluster/rates.js';
 import type { Watcher } from '@memdb/clustermanager/parts/cluster/watcher.js';
@@ -24,14 +24,18 @@ function status(number: number, heard: Readonly<Record<number, boolean>>, more: 
   };
 }
 
-function answered(number: number, heard: Readonly<Record<number, boolean>>, more: Partial<NodeStatus> = {}): Answer {
+function answered(
+  number: number,
+  heard: Readonly<Record<number, boolean>>,
+  more: Partial<NodeStatus> = {},
+): PollResult {
   return { kind: 'answered', status: status(number, heard, more), metrics };
 }
 
-const silent: Answer = { kind: 'silent', reason: 'It is quiet.' };
+const silent: PollResult = { kind: 'silent', reason: 'It is quiet.' };
 
-function stateOf(number: number, answers: ReadonlyMap<number, Answer>): string {
-  return judge(answers.get(number) ?? silent, opinionsOf(number, answers)).state;
+function stateOf(number: number, answers: ReadonlyMap<number, PollResult>): string {
+  return deriveNodeState(answers.get(number) ?? silent, peerViewsOf(number, answers)).state;
 }
 
 test('a silent node is dead if its peers have lost it, and otherwise unreachable', (t) => {
@@ -42,22 +46,25 @@ test('a silent node is dead if its peers have lost it, and otherwise unreachable
   ]);
   t.is(stateOf(3, missed), 'dead');
   t.is(stateOf(1, missed), 'up');
-  t.is(judge(silent, opinionsOf(3, missed)).reason, 'It is quiet. Nodes 1 and 2 do not hear from it.');
+  t.is(deriveNodeState(silent, peerViewsOf(3, missed)).reason, 'It is quiet. Nodes 1 and 2 do not hear from it.');
   const heard = new Map([...missed, [1, answered(1, { 3: true })] as const]);
   t.is(stateOf(3, heard), 'unreachable');
   t.is(stateOf(3, new Map([[3, silent]])), 'unreachable');
 });
 
 test('a node that all peers have lost is dead, and one that they reach but suspect is suspect', (t) => {
-  const saying = (reachable: boolean, state: string): ReadonlyMap<number, Answer> =>
+  const saying = (reachable: boolean, state: string): ReadonlyMap<number, PollResult> =>
     new Map([1, 2].map((number) => [number, answered(number, {}, { members: [{ number: 3, reachable, state }] })]));
   for (const state of ['alive', 'suspect', 'dead']) t.is(stateOf(3, saying(false, state)), 'dead');
   t.is(stateOf(3, saying(true, 'suspect')), 'suspect');
-  t.is(judge(silent, opinionsOf(3, saying(true, 'suspect'))).reason, 'It is quiet. Nodes 1 and 2 suspect it.');
+  t.is(
+    deriveNodeState(silent, peerViewsOf(3, saying(true, 'suspect'))).reason,
+    'It is quiet. Nodes 1 and 2 suspect it.',
+  );
   t.is(stateOf(3, saying(true, 'alive')), 'unreachable');
-  t.false(isForgotten(3, saying(false, 'dead')));
-  t.true(isForgotten(4, saying(false, 'dead')), 'it was removed, and that is not known here yet');
-  t.false(isForgotten(4, new Map([[4, silent]])));
+  t.false(isUnlistedByPeers(3, saying(false, 'dead')));
+  t.true(isUnlistedByPeers(4, saying(false, 'dead')), 'it was removed, and that is not known here yet');
+  t.false(isUnlistedByPeers(4, new Map([[4, silent]])));
 });
 
 test('a node that answers is up, starting or draining, regardless of what its peers report', (t) => {

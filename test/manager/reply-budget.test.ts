@@ -6,7 +6,7 @@ import { createGrpcTransport } from '@connectrpc/connect-node';
 import { createApp } from '@memdb/clustermanager/parts/api/app.js';
 import { createCalls } from '@memdb/clustermanager/parts/grpc/calls.js';
 import { KeyValue } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
-import { BUDGET_BYTES_MAX, BUDGET_HELD_MS_MAX, LONG_BYTES_MIN } from '@memdb/clustermanager/parts/limits.js';
+import { BUDGET_BYTES_MAX, BUDGET_HELD_MS_MAX, RESERVATION_BYTES_MIN } from '@memdb/clustermanager/parts/limits.js';
 import { GrpcListener } from '@memdb/clustermanager/parts/platform/grpc-listener.js';
 import { HttpListener } from '@memdb/clustermanager/parts/platform/http-listener.js';
 import { StaticFiles } from '@memdb/clustermanager/parts/platform/static-files.js';
@@ -58,7 +58,7 @@ async function serve(t: ExecutionContext, client: object) {
 /** Reserves all of the memory budget but `leftBytes`, as another request. Throws if less is free. */
 function fill(app: ManagerApp, leftBytes: number): EventEmitter {
   const other = Object.assign(new EventEmitter(), { destroy: () => {} });
-  app.data.budget.take(other, BUDGET_BYTES_MAX - leftBytes);
+  app.data.budget.reserveIfLarge(other, BUDGET_BYTES_MAX - leftBytes);
   return other;
 }
 
@@ -78,7 +78,7 @@ const longValues = {
 
 test('with a full memory budget, a write is still answered and a read fails individually', async (t) => {
   const { app, db, post } = await serve(t, longValues);
-  fill(app, LONG_BYTES_MIN);
+  fill(app, RESERVATION_BYTES_MIN);
   const pipeline = await post('/pipeline', [
     ['SET', 'o', '1'],
     ['GET', 'k'],
@@ -94,10 +94,10 @@ test('with a full memory budget, a write is still answered and a read fails indi
 
 test('a large write reply may overdraw the memory budget, which blocks further commands', async (t) => {
   const { app, post } = await serve(t, longValues);
-  const other = fill(app, LONG_BYTES_MIN);
+  const other = fill(app, RESERVATION_BYTES_MIN);
   const { result } = (await (await post('/', ['GETDEL', 'k'])).json()) as { result?: string };
   t.is(result?.length, long.length);
-  app.data.budget.owe(other as never, VALUE_BYTES_MAX);
+  app.data.budget.forceReserve(other as never, VALUE_BYTES_MAX);
   t.is((await post('/', ['GETDEL', 'k'])).status, 503);
 });
 
@@ -157,7 +157,7 @@ test('a chunked body reserves memory as it arrives', async (t) => {
   const other = fill(app, 0);
   t.is(await send(ask('POST', '/set'), '{"key":"k",', '"value":"v"}'), '204 ');
   t.is(await send(ask('POST', '/v1/kv/k/add')), '200 1');
-  t.regex(await send(ask('PUT', '/v1/kv/k'), long.subarray(0, LONG_BYTES_MIN)), /^503 /);
+  t.regex(await send(ask('PUT', '/v1/kv/k'), long.subarray(0, RESERVATION_BYTES_MIN)), /^503 /);
   other.emit('close');
   t.is(await send(ask('PUT', '/v1/kv/k'), long), '204 ');
   t.regex(await send(ask('PUT', '/v1/kv/k'), long, 'v'), /^413 /);

@@ -6,7 +6,7 @@ import { type ManagerOptions, type SharedKey, startManager } from '@memdb/cluste
 import { Health } from '@memdb/clustermanager/parts/grpc/generated/grpc/health/v1/health_pb.js';
 import { ServerReflection } from '@memdb/clustermanager/parts/grpc/generated/grpc/reflection/v1/reflection_pb.js';
 import { KeyValue } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
-import { STOP_READ_MS } from '@memdb/clustermanager/parts/limits.js';
+import { DRAIN_RESPONSES_MS } from '@memdb/clustermanager/parts/limits.js';
 import { realWorld } from '@memdb/clustermanager/parts/platform/world.js';
 import test, { type ExecutionContext } from 'ava';
 import { WebSocket } from 'ws';
@@ -143,10 +143,10 @@ test('gRPC reflection is also served as v1alpha', async (t) => {
   const { transport } = await start(t);
   const method = ServerReflection.method.serverReflectionInfo;
   const former = { ...method, parent: { ...ServerReflection, typeName: 'grpc.reflection.v1alpha.ServerReflection' } };
-  async function* questions() {
+  async function* requests() {
     yield { messageRequest: { case: 'listServices' as const, value: '' } };
   }
-  const { message } = await transport.stream(former, undefined, undefined, undefined, questions());
+  const { message } = await transport.stream(former, undefined, undefined, undefined, requests());
   const answers = [];
   for await (const { messageResponse } of message) answers.push(messageResponse);
   t.regex(JSON.stringify(answers), new RegExp(`${KeyValue.typeName}.*${Health.typeName}`));
@@ -179,7 +179,7 @@ test('a stopping manager waits for a slow gRPC call', async (t) => {
   const [finish] = await once(calls, 'set');
   app.stop();
   const closed = listener.close();
-  setTimeout(finish, STOP_READ_MS + 200);
+  setTimeout(finish, DRAIN_RESPONSES_MS + 200);
   await t.notThrowsAsync(call);
   await closed;
 });

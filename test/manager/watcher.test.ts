@@ -8,22 +8,22 @@ const STARTED_MS = 1_800_000_000_000;
 const HOUR_MS = 3_600_000;
 
 /** The gossip state of node 2 as node 1 reports it; undefined if node 1 does not answer either. */
-interface Said {
+interface ReportedState {
   readonly state: string;
   readonly sinceMs: number;
   readonly why: string;
 }
 
-/** A manager that starts after node 2 of two has died. `look` polls, and returns its view of node 2. */
-function manager(): { look(said: Said | undefined): Promise<NodeView | undefined>; nowMs: number } {
-  let said: Said | undefined;
+/** A manager that starts after node 2 of two has died. `poll` polls, and returns its view of node 2. */
+function manager(): { poll(reported: ReportedState | undefined): Promise<NodeView | undefined>; nowMs: number } {
+  let reported: ReportedState | undefined;
   const clock = { nowMs: STARTED_MS };
   const unreachable = new MemDbError('unavailable', 'No node of the cluster answered within 900 ms: it is gone');
   const status = async (number: number): Promise<object> => {
-    if (number === 2 || said === undefined) throw unreachable;
+    if (number === 2 || reported === undefined) throw unreachable;
     const members = [
       { number: 1, reachable: true, state: 'alive', sinceMs: STARTED_MS - 2 * HOUR_MS, why: 'it answers' },
-      { number: 2, reachable: false, ...said },
+      { number: 2, reachable: false, ...reported },
     ];
     const facts = { uuid: '', number, generation: 1, phase: 'running', ready: true, epoch: 1, members };
     return { ...facts, lastLsn: 0, durableLsn: 0, connections: 0, pending: 0 };
@@ -36,13 +36,13 @@ function manager(): { look(said: Said | undefined): Promise<NodeView | undefined
     link: { client },
     world: { wallMs: () => clock.nowMs, monotonicMs: () => clock.nowMs },
     events: new EventLog('run', () => clock.nowMs),
-    onLook: () => {},
+    onPoll: () => {},
   } as unknown as WatcherOptions;
   const watcher = new Watcher(options);
   return {
-    look: async (next) => {
-      said = next;
-      await watcher.look();
+    poll: async (next) => {
+      reported = next;
+      await watcher.poll();
       return watcher.node('2');
     },
     get nowMs() {
@@ -56,7 +56,7 @@ function manager(): { look(said: Said | undefined): Promise<NodeView | undefined
 
 test('a manager started after a node died takes the time and cause of death from the other nodes', async (t) => {
   const dead = { state: 'dead', sinceMs: STARTED_MS - HOUR_MS, why: 'it did not answer node 1 in time' };
-  t.like(await manager().look(dead), {
+  t.like(await manager().poll(dead), {
     state: 'dead',
     sinceMs: STARTED_MS - HOUR_MS,
     isSinceKnown: true,
@@ -66,14 +66,14 @@ test('a manager started after a node died takes the time and cause of death from
 
 test('the manager uses its own first observation as the time of death until a node reports one', async (t) => {
   const late = manager();
-  t.like(await late.look(undefined), { state: 'unreachable', sinceMs: STARTED_MS, isSinceKnown: false });
+  t.like(await late.poll(undefined), { state: 'unreachable', sinceMs: STARTED_MS, isSinceKnown: false });
   late.nowMs += 5000;
-  t.like(await late.look(undefined), { state: 'unreachable', sinceMs: STARTED_MS, isSinceKnown: false });
+  t.like(await late.poll(undefined), { state: 'unreachable', sinceMs: STARTED_MS, isSinceKnown: false });
   const unknown = { state: 'unknown', sinceMs: 0, why: 'nothing was heard of it since this node started' };
-  t.like(await late.look(unknown), { state: 'dead', sinceMs: STARTED_MS + 5000, isSinceKnown: false });
+  t.like(await late.poll(unknown), { state: 'dead', sinceMs: STARTED_MS + 5000, isSinceKnown: false });
   late.nowMs += 5000;
   const left = { state: 'left', sinceMs: STARTED_MS - 7, why: 'it was stopped in order' };
-  t.like(await late.look(left), { state: 'dead', sinceMs: STARTED_MS - 7, isSinceKnown: true });
+  t.like(await late.poll(left), { state: 'dead', sinceMs: STARTED_MS - 7, isSinceKnown: true });
 });
 
 test('after a cluster reset the manager shows the new nodes, even at a lower epoch', async (t) => {
@@ -90,11 +90,11 @@ test('after a cluster reset the manager shows the new nodes, even at a lower epo
   const kinds: string[] = [];
   const world = { wallMs: () => STARTED_MS };
   const events = { add: (kind: string) => kinds.push(kind) };
-  const watcher = new Watcher({ link: { client }, world, events, onLook: () => {} } as unknown as WatcherOptions);
-  await watcher.look();
+  const watcher = new Watcher({ link: { client }, world, events, onPoll: () => {} } as unknown as WatcherOptions);
+  await watcher.poll();
   client.topology = clusterOf('new', 1, 1);
-  await watcher.look();
-  await watcher.look();
+  await watcher.poll();
+  await watcher.poll();
   t.deepEqual([watcher.topology?.epoch, watcher.nodes.map(({ id }) => id)], [1, ['new-1']]);
   t.is(kinds.filter((kind) => kind === 'cluster-reset').length, 1);
 });

@@ -1,11 +1,11 @@
 import { FRESH_SERIAL_STATE, SerialContent, type SerialState } from '@memdb/protocol';
 import { fillSerialHead, SerialHead } from '@memdb/protocol/internal';
 import test from 'ava';
-import { accept, outranks, promise, relay, takesOpening } from '../../src/model/acceptor-rules.js';
+import { accept, acceptRelayed, canAcceptOpening, outranks, promise } from '../../src/model/acceptor-rules.js';
 import type { SurveyReply } from '../../src/replicas/purge/messages.js';
 import { PurgeRound } from '../../src/replicas/purge/purge-round.js';
 import { Ballots } from '../../src/serial/ballots.js';
-import { baseOf, decidedState } from '../../src/serial/quorum-states.js';
+import { baseStateOf, decidedState } from '../../src/serial/quorum-states.js';
 import { ANTI_ENTROPY_TABLE_WORDS } from '../../src/storage/index/partition-digests.js';
 import { NO_WATERMARK } from '../../src/storage/index/watermarks.js';
 
@@ -37,15 +37,15 @@ test('an opening ranks above its base, and below a newer plain version and any f
 test('a replica accepts a first proposal without Prepare unless it has a newer version or a promise', (t) => {
   const held = [FRESH_SERIAL_STATE, plain(20), plain(21), { ...plain(20), promised: ballot(1) }];
   t.deepEqual(
-    held.map((state) => takesOpening(state, OPENING.base ?? t.fail())),
+    held.map((state) => canAcceptOpening(state, OPENING.base ?? t.fail())),
     [true, true, false, false],
   );
 });
 
 test('unlike a firm state, an opening on a majority is neither returned by a read nor relayed', (t) => {
-  t.deepEqual([decidedState(answers(OPENING, OPENING), 1), relay(plain(20), OPENING)], [undefined, undefined]);
+  t.deepEqual([decidedState(answers(OPENING, OPENING), 1), acceptRelayed(plain(20), OPENING)], [undefined, undefined]);
   t.like(
-    [decidedState(answers(firm(90), firm(90)), 1), relay(plain(20), firm(90))],
+    [decidedState(answers(firm(90), firm(90)), 1), acceptRelayed(plain(20), firm(90))],
     Array(2).fill({ accepted: ballot(90) }),
   );
 });
@@ -54,14 +54,14 @@ test('a key without a promise refuses ballots below the purge watermark', (t) =>
   const taken = (counter: number) => [
     promise(FRESH_SERIAL_STATE, ballot(counter), 50) !== undefined,
     accept(FRESH_SERIAL_STATE, firm(counter), 50) !== undefined,
-    relay(FRESH_SERIAL_STATE, firm(counter), 50) !== undefined,
+    acceptRelayed(FRESH_SERIAL_STATE, firm(counter), 50) !== undefined,
   ];
   t.deepEqual([taken(49), taken(50)], [Array(3).fill(false), Array(3).fill(true)]);
 });
 
 test('a round ignores a state that one of its acceptors has purged, and inherits the forgotten ids', (t) => {
   const base = (state: SerialState) =>
-    baseOf([...answers(state), { kind: 'state', state: plain(60), floor: WATERMARK }]);
+    baseStateOf([...answers(state), { kind: 'state', state: plain(60), floor: WATERMARK }]);
   for (const purged of [firm(30, TOMBSTONE), { ...firm(30), expiresAtMs: 1000 }]) {
     t.deepEqual(base(purged), { state: plain(60), forgotten: 7 });
   }
@@ -86,14 +86,14 @@ test('a purge agrees on the lowest limit of the replicas, once their digests and
     erasable: 1,
     forgotten: 3,
     watermark: NO_WATERMARK,
-    starts: 3,
+    restartSum: 3,
     lsn: 9,
     cutoffMs: 500,
   };
   const round = new PurgeRound(0, 80, NO_WATERMARK);
-  t.is(new PurgeRound(0, 80, NO_WATERMARK).take([reply, reply, { ...reply, starts: 4 }]), 'over');
-  t.is(round.take([reply, reply, { ...reply, table: table.with(0, 1), limit: 70 }]), 'again');
+  t.is(new PurgeRound(0, 80, NO_WATERMARK).onReplies([reply, reply, { ...reply, restartSum: 4 }]), 'over');
+  t.is(round.onReplies([reply, reply, { ...reply, table: table.with(0, 1), limit: 70 }]), 'again');
   t.deepEqual(round.request.buckets, { low: 1, high: 0 });
-  t.is(round.take([reply, { ...reply, cutoffMs: 400, forgotten: 5 }, reply]), 'agreed');
+  t.is(round.onReplies([reply, { ...reply, cutoffMs: 400, forgotten: 5 }, reply]), 'agreed');
   t.deepEqual(round.agreed, { counter: 70, node: 0, cutoffMs: 400, serial: { counter: 70, forgotten: 5 } });
 });

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { hindranceText, lostMajorityText } from '../../src/model/away-text.js';
+import { blockingNodesText, lostMajorityText } from '../../src/model/away-text.js';
 
 const nodes = (count: number): { number: number; uuid: string; address: string; standing: 'member' }[] =>
   Array.from({ length: count }, (_, index) => ({
@@ -10,7 +10,7 @@ const nodes = (count: number): { number: number; uuid: string; address: string; 
   }));
 
 const hindrance = (count: number, away: readonly number[], awaited: readonly number[] = away): string =>
-  hindranceText({
+  blockingNodesText({
     nodes: nodes(count),
     isAway: (node) => away.includes(node),
     isAwaited: (node) => awaited.includes(node),

@@ -15,7 +15,7 @@ const DEADLINE_MS = 60_000;
 test('a write in flight is not acknowledged once its coordinator learns that it was removed', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4, replicationFactor: 4 });
-  const change = new SimReconfiguration(cluster);
+  const reconfiguration = new SimReconfiguration(cluster);
   const session = new SimSession(cluster);
   cluster.start();
   cluster.awaitReady();
@@ -25,9 +25,9 @@ test('a write in flight is not acknowledged once its coordinator learns that it 
   const replies: BareReply[] = [];
   client.set('key', 'late', LEVEL.quorum, (reply) => replies.push(reply), DEADLINE_MS);
   client.counterAdd('counter', LEVEL.quorum, 1n, (reply) => replies.push(reply), DEADLINE_MS);
-  change.begin('n1', [change.removeOf('n4')], others);
-  change.awaitComplete(others);
-  change.commit('n1', others);
+  reconfiguration.begin('n1', [reconfiguration.removeOf('n4')], others);
+  reconfiguration.awaitComplete(others);
+  reconfiguration.commit('n1', others);
   t.deepEqual(replies, []);
 
   world.heal();

@@ -10,13 +10,13 @@ test('a node reports how many members are unreachable, and how many partitions l
   const cluster = new SimCluster(world, { nodes: 3, partitions: 16 });
   cluster.start();
   cluster.awaitReady();
-  const told = (): (number | undefined)[] =>
+  const reported = (): (number | undefined)[] =>
     ['members_reachable', 'members_unreachable', 'partitions_without_quorum', 'epochs_behind'].map((name) =>
       cluster.ports('n1').telemetry.metric(name),
     );
   const becomes = (...wanted: number[]): void => {
-    world.runUntil(() => String(told()) === String(wanted), world.nowMs + 30_000);
-    t.deepEqual(told(), wanted);
+    world.runUntil(() => String(reported()) === String(wanted), world.nowMs + 30_000);
+    t.deepEqual(reported(), wanted);
   };
   becomes(3, 0, 0, 0);
   const refused = { operation: 'set', code: 'storage-full', outcome: 'not-applied' };

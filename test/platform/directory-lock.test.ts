@@ -88,7 +88,7 @@ test('the lock falls back from flock to perl, and returns a warning if neither i
   t.is(second, 'locked');
 });
 
-test('a process that reads a directory\'s files is detected by their access times', async (t) => {
+test("a process that reads a directory's files is detected by their access times", async (t) => {
   const directory = directoryOf(t);
   t.false(isDirectoryUsed(directory), 'there is nothing to lose in an empty one');
   writeFileSync(join(directory, 'segment'), 'x');

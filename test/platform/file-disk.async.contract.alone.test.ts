@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from 'ava';
 import { COMPRESSED_START, type CompressedPlace, type Disk, DiskError } from '../../src/ports/disk.js';
-import { UNLIKE_WORLDS } from './support/contract-world.js';
+import { DISTINCT_WORLDS } from './support/contract-world.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (content: Uint8Array): string => new TextDecoder().decode(content);
@@ -17,7 +17,7 @@ function mixed(length: number): Uint8Array {
   });
 }
 
-for (const [name, make] of UNLIKE_WORLDS) {
+for (const [name, make] of DISTINCT_WORLDS) {
   const promise = (title: string, body: (calls: Calls, t: ExecutionContext) => Promise<void>) => {
     test.serial(`${name}: ${title}`, async (t) => {
       const world = make();

@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from 'ava';
 import { type Disk, DiskError, type DiskErrorKind } from '../../src/ports/disk.js';
-import { type ContractWorld, UNLIKE_WORLDS } from './support/contract-world.js';
+import { type ContractWorld, DISTINCT_WORLDS } from './support/contract-world.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (content: Uint8Array): string => new TextDecoder().decode(content);
@@ -25,7 +25,7 @@ async function preallocate(
   return outcome?.[0];
 }
 
-for (const [name, make] of UNLIKE_WORLDS) {
+for (const [name, make] of DISTINCT_WORLDS) {
   const promise = (title: string, body: (world: ContractWorld, t: ExecutionContext) => Promise<void>) => {
     test.serial(`${name}: ${title}`, async (t) => {
       const world = make();

@@ -18,14 +18,14 @@ test('a public key of low order gives a secret of zeros', (t) => {
   t.deepEqual(keyAgreement.newPair().agree(new Uint8Array(32)), new Uint8Array(32));
 });
 
-test('the runtime\'s key agreement interoperates with that of tweetnacl', (t) => {
+test("the runtime's key agreement interoperates with that of tweetnacl", (t) => {
   const own = { keyAgreement };
   t.is(converse(clientHandshake(), serverHandshake(own)).client.kind, 'done');
   t.is(converse(clientHandshake(own), serverHandshake()).server.kind, 'done');
   t.is(converse(clientHandshake(own), serverHandshake(own)).client.kind, 'done');
 });
 
-test('the runtime\'s key agreement takes less than half the time of the JavaScript one', (t) => {
+test("the runtime's key agreement takes less than half the time of the JavaScript one", (t) => {
   const cost = (work: () => unknown): number => {
     for (let round = 0; round < 20; round++) work();
     const before = process.cpuUsage();

@@ -1,7 +1,7 @@
 import test, { type ExecutionContext } from 'ava';
-import { type ContractWorld, UNLIKE_WORLDS } from './support/contract-world.js';
+import { type ContractWorld, DISTINCT_WORLDS } from './support/contract-world.js';
 
-for (const [name, make] of UNLIKE_WORLDS) {
+for (const [name, make] of DISTINCT_WORLDS) {
   const promise = (title: string, body: (world: ContractWorld, t: ExecutionContext) => Promise<void>) => {
     test.serial(`${name}: ${title}`, async (t) => {
       const world = make();

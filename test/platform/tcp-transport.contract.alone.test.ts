@@ -177,20 +177,17 @@ for (const [name, make] of CONTRACT_WORLDS) {
     listener.close();
   });
 
-  promise(
-    'a connection with unsent bytes closes when its peer has ended and does not read',
-    async (world, t) => {
-      const { client, server, listener } = await connectPair(world);
-      server.send(pattern(32 * MIB));
-      client.connection?.pause();
-      client.send(pattern(1));
-      await world.until(() => server.receivedBytes === 1);
-      client.connection?.end();
-      await world.until(() => client.closes === 1 && server.closes === 1);
-      t.is(server.drains, 0);
-      listener.close();
-    },
-  );
+  promise('a connection with unsent bytes closes when its peer has ended and does not read', async (world, t) => {
+    const { client, server, listener } = await connectPair(world);
+    server.send(pattern(32 * MIB));
+    client.connection?.pause();
+    client.send(pattern(1));
+    await world.until(() => server.receivedBytes === 1);
+    client.connection?.end();
+    await world.until(() => client.closes === 1 && server.closes === 1);
+    t.is(server.drains, 0);
+    listener.close();
+  });
 
   promise('bytes written before end reach a peer that is still sending', async (world, t) => {
     const { client, server, listener } = await connectPair(world);

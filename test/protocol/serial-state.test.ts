@@ -168,7 +168,7 @@ const id = fc.record({ sequence: counter.map((value) => value || 1), sessionLow:
 const decided = states.filter(({ accepted }) => accepted.counter !== 0);
 
 /** Fills the unused part of the `briefBytes` pool with 0xff, to expose uninitialised bytes. */
-function soilMemory(): void {
+function dirtyPool(): void {
   const { buffer, byteOffset } = Buffer.allocUnsafe(8);
   new Uint8Array(buffer, byteOffset).fill(255);
 }
@@ -183,7 +183,7 @@ function roundTrips<T>(
 ): void {
   test(`${name} round-trips, and is refused when truncated`, (t) => {
     const property = fc.property(value, fc.nat(7), (written, before) => {
-      soilMemory();
+      dirtyPool();
       const body = encode(written);
       const bytes = new Uint8Array(before + body.length);
       bytes.set(body, before);

@@ -3,7 +3,7 @@ import { Redis } from 'ioredis';
 import { startNode } from './support/node-client.js';
 
 /** Pipelines that contain a read-modify-write. The last reply must reflect its effect. */
-const TALKS: readonly (readonly [lines: string, last: unknown])[] = [
+const PIPELINES: readonly (readonly [lines: string, last: unknown])[] = [
   ['INCRBYFLOAT a 1.5, GET a', '1.5'],
   ['SETRANGE b 2 x, STRLEN b', 3],
   ['EVAL return(redis.call("incrby",KEYS[1],5)) 1 c, EVAL return(redis.call("get",KEYS[1])) 1 c, GET c', '5'],
@@ -15,7 +15,7 @@ test('a pipelined command sees the effect of an earlier read-modify-write on its
   const redis = new Redis(await startNode(t));
   t.teardown(() => redis.disconnect());
   await redis.ping();
-  for (const [lines, last] of TALKS) {
+  for (const [lines, last] of PIPELINES) {
     const replies = lines.split(', ').map((line) => {
       const [name = '', ...given] = line.split(' ');
       return redis.call(name, ...given);

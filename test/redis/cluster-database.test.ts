@@ -2,7 +2,7 @@ import test from 'ava';
 import { COMMANDS } from '../../src/redis/commands/table.js';
 import { managerApp } from '../harness/support/manager-app.js';
 import { RealNode } from '../harness/support/real-node.js';
-import { DOORS, httpDoor, realScripts } from './support/entry-points.js';
+import { ENTRY_POINTS, httpEntryPoint, realScripts } from './support/entry-points.js';
 import { nativeClientAt } from './support/node-client.js';
 
 /** The year 2100, in seconds. */
@@ -66,7 +66,7 @@ const TABLE: readonly (readonly [lines: string, last: unknown])[] = [
   [`SCAN ${2 ** 40}`, /^-ERR the scan names a partition that this cluster does not have/],
 ];
 
-for (const [where, open] of Object.entries(DOORS)) {
+for (const [where, open] of Object.entries(ENTRY_POINTS)) {
   test(`each command in the table returns its expected reply ${where}`, async (t) => {
     const node = await RealNode.start();
     t.teardown(() => node.stop());
@@ -86,7 +86,7 @@ for (const [where, open] of Object.entries(DOORS)) {
 test("a read-modify-write over HTTP keeps the expiry, even if the manager's clock is wrong", async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
-  const ask = await httpDoor(t, node, () => Date.now() + 5000);
+  const ask = await httpEntryPoint(t, node, () => Date.now() + 5000);
   await ask(['SET', 'k', '1', 'EX', '60']);
   const deadline = await ask(['PEXPIRETIME', 'k']);
   t.is(await ask(['INCRBYFLOAT', 'k', '1']), '2');
@@ -96,8 +96,8 @@ test("a read-modify-write over HTTP keeps the expiry, even if the manager's cloc
 test("over HTTP an absolute expiry is stored unchanged, and a TTL counts by the nodes' clocks", async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
-  const ask = await httpDoor(t, node, () => Date.now() - 3_600_000);
-  const deadlineAfter = async (line: string): Promise<number> => {
+  const ask = await httpEntryPoint(t, node, () => Date.now() - 3_600_000);
+  const expiryAfter = async (line: string): Promise<number> => {
     await ask(['SET', 'k', '1']);
     t.notRegex(`${await ask(line.split(' '))}`, /^-/, line);
     return Number(await ask(['PEXPIRETIME', 'k']));
@@ -114,9 +114,9 @@ test("over HTTP an absolute expiry is stored unchanged, and a TTL counts by the 
     script(`call("${command}",KEYS[1],"${time}")`),
   ];
   const atMs = Date.now() + 60_000;
-  for (const line of linesWith('PXAT', 'PEXPIREAT', atMs)) t.is(await deadlineAfter(line), atMs, line);
+  for (const line of linesWith('PXAT', 'PEXPIREAT', atMs)) t.is(await expiryAfter(line), atMs, line);
   for (const line of linesWith('PX', 'PEXPIRE', 60_000)) {
-    const leftMs = (await deadlineAfter(line)) - Date.now();
+    const leftMs = (await expiryAfter(line)) - Date.now();
     t.true(leftMs > 30_000 && leftMs < 61_000, `${line}: ${leftMs} ms`);
   }
 });

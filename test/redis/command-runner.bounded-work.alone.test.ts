@@ -2,15 +2,15 @@ import { MemDbError } from '@memdb/client';
 import test from 'ava';
 import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
 import type { ServerCommand, ServerContext } from '../../src/redis/commands/command.js';
-import { KEYS_AT_ONCE } from '../../src/redis/commands/key-window.js';
+import { KEYS_IN_FLIGHT_MAX } from '../../src/redis/commands/key-window.js';
 import { COMMANDS } from '../../src/redis/commands/table.js';
 import { managerApp } from '../harness/support/manager-app.js';
 import { RealNode } from '../harness/support/real-node.js';
-import { type Door, portDoor } from './support/entry-points.js';
+import { type EntryPoint, portEntryPoint } from './support/entry-points.js';
 import { clientAt } from './support/node-client.js';
 
 /** Runs SCAN to the end, and returns the keys of each call. */
-async function scanned(ask: Door): Promise<string[][]> {
+async function scanned(ask: EntryPoint): Promise<string[][]> {
   const calls: string[][] = [];
   let cursor = '0';
   do {
@@ -23,11 +23,11 @@ async function scanned(ask: Door): Promise<string[][]> {
   return calls;
 }
 
-async function filled(t: Parameters<typeof portDoor>[0], keys: readonly string[]): Promise<Door> {
+async function filled(t: Parameters<typeof portEntryPoint>[0], keys: readonly string[]): Promise<EntryPoint> {
   const node = await RealNode.start({}, new TcpTransport(), { partitions: 1 });
   t.teardown(() => node.stop());
   await (await clientAt(t, node.redisPort)).send(keys.map((key) => ['SET', key, '']));
-  return portDoor(t, node);
+  return portEntryPoint(t, node);
 }
 
 function runOn(database: object, line: string) {
@@ -99,14 +99,14 @@ test.serial('an HTTP request has a bounded number of keys in flight across all i
   ] as const) {
     const { counts, app } = countingManager();
     t.is((await app.ask('POST', path, JSON.stringify(body))).status, 200);
-    t.deepEqual(counts, { begun: operations, now: 0, most: KEYS_AT_ONCE }, `${path} ${body}`.slice(0, 30));
+    t.deepEqual(counts, { begun: operations, now: 0, most: KEYS_IN_FLIGHT_MAX }, `${path} ${body}`.slice(0, 30));
   }
 });
 
 test.serial('a multi-key command fails fast when the cluster is unavailable', async (t) => {
   const { counts, app } = countingManager(new MemDbError('unavailable', 'no majority'));
   t.is((await app.ask('POST', '/', JSON.stringify(['MGET', ...MANY_KEYS]))).status, 503);
-  t.like(counts, { begun: KEYS_AT_ONCE, now: 0 });
+  t.like(counts, { begun: KEYS_IN_FLIGHT_MAX, now: 0 });
 });
 
 test.serial('a pipelined command never overtakes the last keys of a multi-key command', async (t) => {

@@ -74,7 +74,7 @@ test('a guessed version saves the read for a step that writes, but not for a rea
   key.set('1');
   const stale = key.content;
   t.deepEqual([await steps.run(KEY, stale, increment), reads], [2n, 0]);
-  const isAsBefore: KeyStep<boolean> = async (view) => view.isAsAt(stale);
+  const isAsBefore: KeyStep<boolean> = async (view) => view.isUnchangedSince(stale);
   t.deepEqual([await steps.run(KEY, stale, isAsBefore), reads], [false, 1]);
 });
 

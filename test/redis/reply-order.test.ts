@@ -11,7 +11,7 @@ test('replies are sent in request order, whatever order they complete in', (t) =
     const replies = new ReplyOrder();
     const numbers = order.map(() => replies.begin());
     for (const at of order) {
-      replies.outOf(numbers[at]).appendText(`${at};`);
+      replies.bufferFor(numbers[at]).appendText(`${at};`);
       replies.done(numbers[at]);
     }
     t.is(Buffer.from(replies.out.bytes.subarray(0, replies.out.end)).toString(), '0;1;2;3;');
@@ -25,7 +25,7 @@ test('reply order survives the wrap-around of 32-bit request numbers', (t) => {
   const numbers = Uint32Array.from({ length: 4 }, () => replies.begin());
   t.is(replies.pending, 4);
   for (const at of [3, 1, 0, 2]) {
-    replies.outOf(numbers[at]).appendText(`${at};`);
+    replies.bufferFor(numbers[at]).appendText(`${at};`);
     replies.done(numbers[at]);
   }
   t.is(Buffer.from(replies.out.bytes.subarray(0, replies.out.end)).toString(), '0;1;2;3;');

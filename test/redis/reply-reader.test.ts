@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import test from 'ava';
 import { DEPTH_MAX } from '../../src/redis/lua/reply-reader.js';
 import { RealNode } from '../harness/support/real-node.js';
-import { DOORS } from './support/entry-points.js';
+import { ENTRY_POINTS } from './support/entry-points.js';
 import { startNodeClient } from './support/node-client.js';
 
 /** Scripts with their RESP2 and RESP3 replies, as Valkey 9.1 sends them. `|` marks a line end. */
@@ -36,7 +36,7 @@ const nested = (times: number, around: string): string =>
   `local t = 7 for _ = 1, ${times} do t = ${around} end return t`;
 const shaOf = (script: string): string => createHash('sha1').update(script).digest('hex');
 
-for (const [where, open] of Object.entries(DOORS)) {
+for (const [where, open] of Object.entries(ENTRY_POINTS)) {
   test(`script replies, math.random and the script cache work ${where}`, async (t) => {
     const node = await RealNode.start();
     t.teardown(() => node.stop());

@@ -3,14 +3,14 @@ import { type RespLimits, RespReader, type RespRequest } from '../../src/redis/e
 
 const LIMITS: RespLimits = { argumentsMax: 100, argumentBytesMax: 1000, requestBytesMax: 5000 };
 
-class Heard {
+class RequestRecorder {
   readonly commands: string[][] = [];
   /** How many requests it accepts before it defers one. */
-  room: number = Number.POSITIVE_INFINITY;
+  capacity: number = Number.POSITIVE_INFINITY;
   readonly reader: RespReader = new RespReader({
     limits: () => LIMITS,
     onRequest: (request: RespRequest) => {
-      if (this.room-- <= 0) return false;
+      if (this.capacity-- <= 0) return false;
       const { count } = request;
       this.commands.push(
         Array.from({ length: count }, (_, at) => Buffer.from(request.argument(at)).toString('latin1')),
@@ -41,7 +41,7 @@ const COMMANDS = [
 
 test('RESP requests are parsed however the input is split into chunks', (t) => {
   for (let size = 1; size <= STREAM.length; size++) {
-    const heard = new Heard();
+    const heard = new RequestRecorder();
     for (let at = 0; at < STREAM.length; at += size) heard.push(STREAM.slice(at, at + size));
     t.deepEqual(heard.commands, COMMANDS, `pieces of ${size} bytes`);
     t.is(heard.reader.waiting, 0);
@@ -49,13 +49,13 @@ test('RESP requests are parsed however the input is split into chunks', (t) => {
 });
 
 test('a deferred request is delivered again before any later request', (t) => {
-  const heard = new Heard();
-  heard.room = 2;
+  const heard = new RequestRecorder();
+  heard.capacity = 2;
   heard.push(STREAM.slice(0, 60));
   heard.push(STREAM.slice(60));
   t.deepEqual(heard.commands, COMMANDS.slice(0, 2));
   for (let at = 2; at < COMMANDS.length; at++) {
-    heard.room = 1;
+    heard.capacity = 1;
     heard.reader.resume();
     t.deepEqual(heard.commands, COMMANDS.slice(0, at + 1));
   }
@@ -75,11 +75,11 @@ test('malformed RESP input is refused before memory is allocated for it', (t) =>
     ["get 'k\\'\r\n", 'unbalanced quotes in request'],
     ['x'.repeat(70_000), 'too big inline request'],
   ];
-  for (const [text, message] of wrong) t.throws(() => new Heard().push(text), { message }, text.slice(0, 20));
+  for (const [text, message] of wrong) t.throws(() => new RequestRecorder().push(text), { message }, text.slice(0, 20));
 });
 
 test('an inline command supports the quotes and escapes of redis-cli', (t) => {
-  const heard = new Heard();
+  const heard = new RequestRecorder();
   heard.push(`${String.raw`set  "a\nb\xc3\q" "{\"a\":1}" 'it\'s \n' "" k="v w" a\n`}\r\n*1\r\n$4\r\nping\r\n`);
   t.deepEqual(heard.commands, [['set', 'a\nb\xc3q', '{"a":1}', "it's \\n", '', 'k=v w', 'a\\n'], ['ping']]);
 });

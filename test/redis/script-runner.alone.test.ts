@@ -136,7 +136,7 @@ test.serial('the watchdog gives a script limited extra time for its commands', a
     let seconds = 0;
     for (; !isOver && seconds < 10; seconds++) {
       const ping = { words: [Buffer.from('ping')], isReadOnly: false, version: 2 };
-      for (let left = commandsEachSecond; left > 0; left--) thread?.onQuestion(ping);
+      for (let left = commandsEachSecond; left > 0; left--) thread?.onQuery(ping);
       modify();
       await setImmediate();
     }

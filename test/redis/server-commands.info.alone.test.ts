@@ -2,20 +2,20 @@ import { setTimeout } from 'node:timers/promises';
 import test, { type ExecutionContext } from 'ava';
 import { TcpTransport } from '../../src/platform/network/tcp-transport.js';
 import { RealNode, type RealNodeOptions } from '../harness/support/real-node.js';
-import { type Door, httpDoor, portDoor } from './support/entry-points.js';
+import { type EntryPoint, httpEntryPoint, portEntryPoint } from './support/entry-points.js';
 import { clientAt, nativeClientAt, startCluster } from './support/node-client.js';
 
 async function started(t: ExecutionContext, options: RealNodeOptions = {}) {
   const node = await RealNode.start({}, new TcpTransport(), options);
   t.teardown(() => node.stop());
-  return { node, ask: lines(await portDoor(t, node)) };
+  return { node, ask: lines(await portEntryPoint(t, node)) };
 }
 
 /** Runs commands that are separated by commas, and returns the last reply. */
-function lines(door: Door) {
+function lines(entryPoint: EntryPoint) {
   return async (text: string): Promise<unknown> => {
     let reply: unknown;
-    for (const line of text.split(', ')) reply = await door(line.split(' '));
+    for (const line of text.split(', ')) reply = await entryPoint(line.split(' '));
     return reply;
   };
 }
@@ -46,7 +46,7 @@ test.serial('INFO and CONFIG GET report the effective limits and eviction policy
     ...['proto-max-bulk-len', '1048576', 'appendonly', 'no'],
   ]);
   t.deepEqual(
-    await lines(await httpDoor(t, node))('CONFIG GET maxmem* appendonly'),
+    await lines(await httpEntryPoint(t, node))('CONFIG GET maxmem* appendonly'),
     [],
     'a manager does not know them',
   );
@@ -65,7 +65,7 @@ test.serial(
   'INFO and DBSIZE count the values of each database, and no deleted or expired keys or counters',
   async (t) => {
     const [node] = await startCluster(t, 3);
-    const ask = lines(await portDoor(t, node));
+    const ask = lines(await portEntryPoint(t, node));
     await (await nativeClientAt(t, node)).counter('counter').add(1n);
     await ask('MSET a 1 b 1 gone 1, DEL gone, SET b 1 EX 100, INCR serial, EXPIRE serial 300, SETNX c 1, GETDEL c');
     await ask('SET brief 1 PX 1, SELECT 15, SET a 1, SELECT 2, SET brief 1 PX 1');
@@ -79,7 +79,7 @@ test.serial(
 
 test.serial('DBSIZE stays accurate when there are too many keys to count with a scan', async (t) => {
   const { node, ask } = await started(t);
-  const overHttp = lines(await httpDoor(t, node));
+  const overHttp = lines(await httpEntryPoint(t, node));
   const client = await clientAt(t, node.redisPort);
   await client.send(Array.from({ length: 11_000 }, (_, at) => ['SET', `brief${at}`, 'v', 'PX', '1']));
   while ((await ask('EXISTS brief10999')) === 1) await setTimeout(1);
@@ -91,7 +91,7 @@ test.serial('DBSIZE stays accurate when there are too many keys to count with a 
 
 test.serial('CLIENT INFO has the fields that clients parse, and CLIENT LIST applies its filters', async (t) => {
   const { node, ask } = await started(t);
-  const [subscriber, queuing] = [lines(await portDoor(t, node)), lines(await portDoor(t, node))];
+  const [subscriber, queuing] = [lines(await portEntryPoint(t, node)), lines(await portEntryPoint(t, node))];
   const ids = [await ask('CLIENT ID'), await subscriber('CLIENT ID'), await queuing('CLIENT ID')].map(String);
   await subscriber('GET a, PSUBSCRIBE __keyspace@0__:*');
   await queuing('SELECT 4, MULTI, GET a, GET b');

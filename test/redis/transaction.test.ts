@@ -7,7 +7,7 @@ const ABORTED = 'EXECABORT Transaction discarded because of previous errors.';
 const NO_NUMBER = 'ERR value is not an integer or out of range';
 
 /** Command sequences of one connection, each with its last reply. Unless noted, Redis 7.0.15 replies the same. */
-const TALKS: readonly (readonly [lines: string, last: unknown])[] = [
+const SEQUENCES: readonly (readonly [lines: string, last: unknown])[] = [
   ['SET a 1, MULTI, INCR a, GET a, EXEC', [2, '2']],
   ['MULTI, EXEC', []],
   ['MULTI, PING, TIME, EXEC, ECHO ok', 'ok'],
@@ -56,7 +56,7 @@ const TALKS: readonly (readonly [lines: string, last: unknown])[] = [
 
 test('MULTI, EXEC, WATCH and DISCARD behave as in Redis', async (t) => {
   const url = await startNode(t);
-  for (const [lines, last] of TALKS) {
+  for (const [lines, last] of SEQUENCES) {
     const redis = new Redis(url);
     let reply: unknown;
     for (const line of lines.split(', ')) {

@@ -1,6 +1,11 @@
 import test from 'ava';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
-import { equalTables, repaired, runUntilQuiet, smuggle } from '../harness/simulator/world/sim-anti-entropy.js';
+import {
+  equalTables,
+  repaired,
+  runUntilQuiet,
+  storeOnOneReplica,
+} from '../harness/simulator/world/sim-anti-entropy.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -21,7 +26,7 @@ test('anti-entropy spreads versions that only one replica holds and no stream ca
   for (let index = 0; index < 100; index++) session.set('n1', `key-${index}`, `old-${index}`);
   for (let index = 0; index < 150; index++) {
     const name = cluster.names[index % 3];
-    smuggle(cluster, name, `key-${index}`, index % 5 === 0 ? undefined : `new-${index}`, 1_000_000 + index);
+    storeOnOneReplica(cluster, name, `key-${index}`, index % 5 === 0 ? undefined : `new-${index}`, 1_000_000 + index);
   }
   t.false(equalTables(cluster));
   t.true(runUntilQuiet(world, () => equalTables(cluster), REPAIRED_WITHIN_MS));
@@ -37,8 +42,8 @@ test('anti-entropy spreads versions that only one replica holds and no stream ca
 test('a repair never replaces a newer version with an older one', (t) => {
   const { cluster, session, world } = running(2);
   for (let index = 0; index < 50; index++) {
-    smuggle(cluster, 'n1', `key-${index}`, 'older', 1000 + index);
-    smuggle(cluster, 'n2', `key-${index}`, 'newer', 2000 + index);
+    storeOnOneReplica(cluster, 'n1', `key-${index}`, 'older', 1000 + index);
+    storeOnOneReplica(cluster, 'n2', `key-${index}`, 'newer', 2000 + index);
   }
   t.true(runUntilQuiet(world, () => equalTables(cluster), REPAIRED_WITHIN_MS));
   for (let index = 0; index < 50; index++) {
@@ -56,7 +61,7 @@ test('a replica repairs missing versions during writes, and fetches few that are
       client.set(`busy-${index % 500}`, `${index}`, LEVEL.quorum, () => answered++);
     });
   }
-  for (let index = 0; index < 60; index++) smuggle(cluster, 'n2', `missing-${index}`, 'x', 1_000_000 + index);
+  for (let index = 0; index < 60; index++) storeOnOneReplica(cluster, 'n2', `missing-${index}`, 'x', 1_000_000 + index);
   const has = (): boolean => {
     for (const name of cluster.names) {
       for (let index = 0; index < 60; index++) {
@@ -91,7 +96,7 @@ test('a node gets back a version that it coordinated and lost, and streams it to
   // n3 had sent it to n1 and crashed before its own sync: only n1 holds it. n1 and n2 cannot run anti-entropy.
   world.cut('n1', 'n2');
   const counter = (cluster.node('n3').lamport?.current ?? 0) + 1;
-  smuggle(cluster, 'n1', 'mine', 'x', counter, cluster.node('n3').number);
+  storeOnOneReplica(cluster, 'n1', 'mine', 'x', counter, cluster.node('n3').number);
   const at = (name: string): boolean => session.get(name, 'mine', LEVEL.one).value === 'x';
   t.true(world.runUntil(() => repaired(cluster) > 0, world.nowMs + REPAIRED_WITHIN_MS));
   world.run(world.nowMs + 100);

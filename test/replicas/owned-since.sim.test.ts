@@ -1,6 +1,6 @@
 import { keyHash, partitionOfHash } from '@memdb/protocol';
 import test from 'ava';
-import { rowOf } from '../../src/cluster/epochs/epoch-roles.js';
+import { preferenceListOf } from '../../src/cluster/epochs/epoch-roles.js';
 import type { Node } from '../../src/node/node.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
@@ -18,7 +18,7 @@ function writesFor(replica: number, { store, topology, number }: Node): { readon
     if (cursor.node !== number || cursor.counter === 0) continue;
     const hash = keyHash(cursor.segment.bytes, cursor.segment.view, cursor.keyStart, cursor.keyLength, hashSeed);
     const partition = partitionOfHash(hash, partitions);
-    const isFor = rowOf(pending.owners, pending.replicas, partition).includes(replica);
+    const isFor = preferenceListOf(pending.owners, pending.replicas, partition).includes(replica);
     if (isFor) writes.push({ partition, lsn: cursor.lsn });
   }
   return writes;
@@ -35,14 +35,14 @@ test('a restarted coordinator sends a new replica the writes that were in flight
   for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
   cluster.start(['n4']);
   world.run(world.nowMs + 1500);
-  const change = new SimReconfiguration(cluster);
-  const join = change.joinOf('n4');
+  const reconfiguration = new SimReconfiguration(cluster);
+  const join = reconfiguration.joinOf('n4');
   world.cut('n1', 'n3');
   world.cut('n1', 'n4');
   const client = new SimSession(cluster).to('n1');
   for (let index = 0; index < 40; index++) client.set(`key-${index}`, 'v', LEVEL.all, () => {});
   world.run(world.nowMs + 20);
-  change.begin('n2', [join], initialMembers);
+  reconfiguration.begin('n2', [join], initialMembers);
 
   const isOwed = (): boolean[] => {
     const node = cluster.node('n1');

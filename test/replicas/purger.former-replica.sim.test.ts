@@ -1,6 +1,6 @@
 import { encodeTopology, frameOpcode, Opcode } from '@memdb/protocol';
 import test from 'ava';
-import { rowOf } from '../../src/cluster/epochs/epoch-roles.js';
+import { preferenceListOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { commitReconfiguration } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
@@ -14,7 +14,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 test('a former replica does not purge a partition on an anti-entropy result from the previous epoch', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
-  const change = new SimReconfiguration(cluster);
+  const reconfiguration = new SimReconfiguration(cluster);
   const session = new SimSession(cluster);
   const initialMembers = ['n1', 'n2', 'n3'];
   cluster.start(initialMembers);
@@ -22,8 +22,8 @@ test('a former replica does not purge a partition on an anti-entropy result from
   for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
   cluster.start(['n4']);
   for (let key = 0; key < 50; key++) session.set('n1', `key-${key}`, 'v');
-  change.begin('n1', [change.joinOf('n4'), change.leaveOf('n2')], cluster.names);
-  change.awaitComplete(cluster.names);
+  reconfiguration.begin('n1', [reconfiguration.joinOf('n4'), reconfiguration.leaveOf('n2')], cluster.names);
+  reconfiguration.awaitComplete(cluster.names);
   for (let key = 0; key < 50; key++) session.delete('n1', `key-${key}`);
   world.run(world.nowMs + 3000);
   const node = cluster.node('n2');
@@ -33,7 +33,7 @@ test('a former replica does not purge a partition on an anti-entropy result from
   const purge = store.partitionVersions.purge.bind(store.partitionVersions);
   store.partitionVersions.purge = (partition, ...rest) => {
     const { owners = new Uint16Array(0), replicas = 0 } = node.topology ?? {};
-    if (!rowOf(owners, replicas, partition).includes(node.number)) purged.push(partition);
+    if (!preferenceListOf(owners, replicas, partition).includes(node.number)) purged.push(partition);
     return purge(partition, ...rest);
   };
   const committed = encodeTopology(commitReconfiguration(epochs.current));
@@ -53,7 +53,7 @@ test('a former replica does not purge a partition on an anti-entropy result from
   for (const name of ['n1', 'n3', 'n4']) world.resume(name);
   const isIn = (): boolean => cluster.names.every((name) => cluster.node(name).topology?.pending === undefined);
   t.true(world.runUntil(isIn, world.nowMs + 20_000));
-  change.awaitDrained('n2');
+  reconfiguration.awaitDrained('n2');
   t.true(answers > 0);
   t.true(world.isRunning('n2'));
   t.deepEqual(purged, []);

@@ -14,7 +14,7 @@ const BREAKS: readonly (readonly [string, Partial<PurgeRules>])[] = [
   ['a digest check against only one other replica', { compared: 1 }],
   ['a digest check from before the deletion', { isAfterHeld: false }],
   ['a digest check of records that are not durable', { isDurable: false }],
-  ['a replica that drops its data below the watermark of a peer', { isCopyKept: false }],
+  ['a replica that drops its data below the watermark of a peer', { isDataKept: false }],
   ['a stamp below what its coordinator holds', { isStampAboveHeld: false }],
 ];
 for (const [what, rules] of BREAKS) {

@@ -5,8 +5,8 @@ import {
   metricSum,
   partitionOf,
   runUntilQuiet,
-  smuggle,
   storeOf,
+  storeOnOneReplica,
   tombstones,
 } from '../harness/simulator/world/sim-anti-entropy.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
@@ -190,7 +190,8 @@ test('the purge watermark never passes an acknowledged write that one replica la
     trial.session.delete('n1', 'd', LEVEL.all);
     t.true(trial.world.runUntil(() => watermarkAt(trial, replicas[0], 'd') > 0, world.nowMs + PURGED_WITHIN_MS));
     world.run(trial.world.nowMs - 50);
-    for (const name of replicas) if (name !== replicas[lacking]) smuggle(cluster, name, key, 'r', deletion.counter - 1);
+    for (const name of replicas)
+      if (name !== replicas[lacking]) storeOnOneReplica(cluster, name, key, 'r', deletion.counter - 1);
     t.true(runUntilQuiet(world, () => tombstones(cluster) === 0, PURGED_WITHIN_MS));
     for (const name of replicas) t.is(session.get(name, key, LEVEL.one).value, 'r', name);
   }

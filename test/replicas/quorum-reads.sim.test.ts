@@ -21,15 +21,15 @@ test('reads in flight when a reconfiguration is aborted are answered by the rema
   for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
   const joiners = ['n4', 'n5', 'n6'];
   cluster.start(joiners);
-  const change = new SimReconfiguration(cluster);
+  const reconfiguration = new SimReconfiguration(cluster);
   const session = new SimSession(cluster);
   for (let key = 0; key < KEYS; key++) session.set('n1', `key-${key}`, 'value');
-  change.begin(
+  reconfiguration.begin(
     'n1',
-    joiners.map((name) => change.joinOf(name)),
+    joiners.map((name) => reconfiguration.joinOf(name)),
     cluster.names,
   );
-  change.awaitComplete(cluster.names);
+  reconfiguration.awaitComplete(cluster.names);
   const clients = initialMembers.map((name) => session.to(name));
   const replies: BareReply[] = [];
   let asked = 0;
@@ -39,7 +39,7 @@ test('reads in flight when a reconfiguration is aborted are answered by the rema
     world.at(world.nowMs + READ_EVERY_MS, ask);
   };
   ask();
-  change.abort('n1', initialMembers);
+  reconfiguration.abort('n1', initialMembers);
   clients.length = 0;
   t.true(world.runUntil(() => replies.length === asked, world.nowMs + 5000));
   t.deepEqual(

@@ -2,7 +2,7 @@ import test from 'ava';
 import { QuorumRequest, QuorumRequests, type QuorumRequestsOptions } from '../../src/replicas/quorum-requests.js';
 
 class Table extends QuorumRequests<QuorumRequest> {
-  protected override lose(): void {}
+  protected override onReplicaFailed(): void {}
 }
 
 test('a correlation id finds its quorum request, however many are in flight and however long one waits', (t) => {
@@ -20,11 +20,11 @@ test('a correlation id finds its quorum request, however many are in flight and 
     }
     for (const request of requests) t.is(table.find(request.id), request);
   }
-  t.is(table.asking, 200);
+  t.is(table.inFlightCount, 200);
   const [{ id }] = requests;
   table.forget(requests[0]);
   table.forget(requests[0]);
-  t.is(table.asking, 199);
+  t.is(table.inFlightCount, 199);
   t.is(table.find(id), undefined);
   t.is(table.find(0), undefined);
 });

@@ -41,7 +41,7 @@ interface Call {
  * For three seconds some clients send `perMs` long writes a millisecond without waiting, while another client writes a
  * few bytes every 20 ms.
  */
-async function askTooMuch(
+async function overload(
   cluster: SimCluster,
   clients: number,
   perMs: number,
@@ -78,7 +78,7 @@ async function askTooMuch(
 }
 
 test('clients that send three times the capacity get the full throughput, and hardly slow down a light client', async (t) => {
-  const { much, little } = await askTooMuch(busyCluster(), 5, 2.4);
+  const { much, little } = await overload(busyCluster(), 5, 2.4);
   const done = much.filter(({ error, atMs, tookMs }) => error === undefined && atMs + tookMs > 1000);
   t.true(done.length > 1200, `${done.length} writes in the last two seconds`);
   const failed = much.filter(({ error }) => error !== undefined);
@@ -102,7 +102,7 @@ test('a short write waits only a few turns of the event loop on CPU-bound nodes,
   world.run(world.nowMs + 1000);
   // Each node can write 1,000 of the long values a second, and has no time for anything else.
   for (const name of cluster.names) world.disk(name).behaviour.writeMsPerMib = 50;
-  const { much, little } = await askTooMuch(cluster, 10, 3);
+  const { much, little } = await overload(cluster, 10, 3);
   const done = much.filter(({ error, atMs, tookMs }) => error === undefined && atMs + tookMs > 1000);
   t.true(done.length > 1600, `${done.length} writes in the last two seconds`);
   t.true(little.every(({ error }) => error === undefined));

@@ -5,29 +5,29 @@ import { WriteLoad } from '../../src/replicas/write-load.js';
 const MIB = 1024 * 1024;
 
 /** Runs punctual sweeps while the write with LSN 1 keeps waiting. */
-function sweepInVain(load: WriteLoad, times: number): void {
+function sweepWhileStuck(load: WriteLoad, times: number): void {
   for (let sweep = 1; sweep <= times; sweep++) load.sweep(1, 100, sweep * SWEEP_INTERVAL_MS);
 }
 
 test('writes are refused when many are pending and the oldest is late, or when very many are pending', (t) => {
   const load = new WriteLoad();
   load.add(2 * MIB);
-  sweepInVain(load, 3);
+  sweepWhileStuck(load, 3);
   t.is(load.refusal(5, 100), undefined);
-  sweepInVain(load, 1);
+  sweepWhileStuck(load, 1);
   t.like(load.refusal(5, 100), { code: 'overloaded', outcome: 'not-applied' });
   load.sweep(101, 200, 2 * SWEEP_INTERVAL_MS);
   t.is(load.refusal(5, 100), undefined);
   load.add(3 * MIB);
   t.like(load.refusal(5, 100), { code: 'overloaded' });
-  load.take(5 * MIB);
+  load.remove(5 * MIB);
   t.is(load.refusal(5, 100), undefined);
 });
 
 test('a short write is always admitted if it is the only request of its connection', (t) => {
   const load = new WriteLoad();
   load.add(5 * MIB);
-  sweepInVain(load, 4);
+  sweepWhileStuck(load, 4);
   t.like(load.refusal(1, 200_000), { code: 'overloaded' });
   t.is(load.refusal(1, 100), undefined);
 });
@@ -46,14 +46,14 @@ test('a long write that is the only request of its connection is refused only be
 test('one long value that waits for distant replicas keeps no other client waiting', (t) => {
   const load = new WriteLoad();
   load.add(MIB + 100);
-  sweepInVain(load, 100);
+  sweepWhileStuck(load, 100);
   t.is(load.refusal(1, 10_000), undefined);
 });
 
 test('a few slow writes, waiting for a disk or a distant replica, cause no refusals', (t) => {
   const load = new WriteLoad();
   load.add(MIB / 2);
-  sweepInVain(load, 100);
+  sweepWhileStuck(load, 100);
   t.is(load.refusal(1000, 8 * MIB), undefined);
 });
 
@@ -73,7 +73,7 @@ test('the limit on long writes shrinks while the event loop is late, and grows a
   t.like(load.refusal(5, 20_000), { code: 'overloaded', outcome: 'not-applied' });
   t.is(load.refusal(5, 100), undefined);
   sweep(100, 50);
-  load.take(MIB / 2);
+  load.remove(MIB / 2);
   t.is(load.refusal(5, 20_000), undefined);
   load.add(MIB / 2);
   sweep(50, 1);

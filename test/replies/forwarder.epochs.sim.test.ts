@@ -1,6 +1,6 @@
 import { keyHash, partitionOfHash } from '@memdb/protocol';
 import test from 'ava';
-import { rowOf } from '../../src/cluster/epochs/epoch-roles.js';
+import { preferenceListOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
@@ -19,9 +19,9 @@ test('a write at a new replica does not overtake an earlier write that the node 
   cluster.awaitReady(initialMembers);
   for (const name of initialMembers) cluster.node(name).reconfigurer?.stop();
   cluster.start(['n4']);
-  const change = new SimReconfiguration(cluster);
-  change.begin('n2', [change.joinOf('n4')], cluster.names);
-  change.awaitComplete(cluster.names);
+  const reconfiguration = new SimReconfiguration(cluster);
+  reconfiguration.begin('n2', [reconfiguration.joinOf('n4')], cluster.names);
+  reconfiguration.awaitComplete(cluster.names);
   const key = movingKey(cluster);
   const client = new SimSession(cluster).to('n4');
   // The write is forwarded to n1, and stays in flight.
@@ -31,7 +31,7 @@ test('a write at a new replica does not overtake an earlier write that the node 
     first = reply;
   });
   world.run(world.nowMs + 5);
-  change.commit('n2', ['n2', 'n3', 'n4']);
+  reconfiguration.commit('n2', ['n2', 'n3', 'n4']);
   t.is(first, undefined);
   let second: BareReply | undefined;
   client.set(key, 'second', LEVEL.one, (reply) => {
@@ -57,8 +57,9 @@ function movingKey(cluster: SimCluster): string {
     const bytes = new Uint8Array(Buffer.from(`key-${index}`));
     const hash = keyHash(bytes, new DataView(bytes.buffer), 0, bytes.length, topology.hashSeed);
     const partition = partitionOfHash(hash, topology.partitions);
-    const isFirst = rowOf(topology.owners, topology.replicas, partition)[0] === first;
-    if (isFirst && rowOf(pending.owners, pending.replicas, partition).includes(joiner)) return `key-${index}`;
+    const isFirst = preferenceListOf(topology.owners, topology.replicas, partition)[0] === first;
+    if (isFirst && preferenceListOf(pending.owners, pending.replicas, partition).includes(joiner))
+      return `key-${index}`;
   }
   throw new Error('no such key');
 }

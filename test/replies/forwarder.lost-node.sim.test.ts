@@ -20,7 +20,7 @@ for (const [where, nodes] of [
     cluster.awaitReady();
     const key = keyAt(cluster, nodes === 3);
     const session = new SimSession(cluster);
-    const line = session.to('n1');
+    const connection = session.to('n1');
     // The first write makes n2 the key's proposer.
     const fields = {
       namespace: Namespace.key,
@@ -35,9 +35,13 @@ for (const [where, nodes] of [
     world.cut('n1', 'n2');
     const answers: string[] = [];
     for (let count = 1; count <= 5; count++) {
-      line.counter++;
-      const request = { ...fields, id: clientOperationId(line.counter, 1, 2), value: Buffer.from(`value-${count}`) };
-      line.serial(Opcode.set, request, ({ error }) => answers.push(`${count} ${error?.code ?? 'done'}`), 20_000);
+      connection.counter++;
+      const request = {
+        ...fields,
+        id: clientOperationId(connection.counter, 1, 2),
+        value: Buffer.from(`value-${count}`),
+      };
+      connection.serial(Opcode.set, request, ({ error }) => answers.push(`${count} ${error?.code ?? 'done'}`), 20_000);
     }
     world.run(world.nowMs + 100);
     t.deepEqual(answers, []);

@@ -16,7 +16,7 @@ test('a write is not forwarded past an earlier one of its connection that waits 
   cluster.awaitReady();
   const session = new SimSession(cluster);
   const [key, ...replicas] = keyOfOthers(cluster, 'n1');
-  const line = session.to('n1');
+  const connection = session.to('n1');
   const other = session.to('n2');
   session.set('n1', key, 'before');
   world.cut('n1', replicas[0]);
@@ -26,10 +26,10 @@ test('a write is not forwarded past an earlier one of its connection that waits 
     ({ error, counter }: { error?: { outcome: string }; counter: number }): void => {
       answers.push({ what, outcome: error?.outcome ?? 'acknowledged', counter });
     };
-  line.set(key, 'first', LEVEL.quorum, note('first'), 20_000);
+  connection.set(key, 'first', LEVEL.quorum, note('first'), 20_000);
   const suspected = (): boolean => cluster.node('n1').membership?.reachable(numberOf(cluster, replicas[0])) === false;
   t.true(world.runUntil(suspected, world.nowMs + 10_000));
-  line.set(key, 'second', LEVEL.quorum, note('second'), 20_000);
+  connection.set(key, 'second', LEVEL.quorum, note('second'), 20_000);
   world.run(world.nowMs + 100);
   t.deepEqual(answers, []);
   // Other connections, and other keys, have nothing to wait for.

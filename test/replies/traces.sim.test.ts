@@ -9,7 +9,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 /** One operation in this many is traced. */
 const SAMPLED = 64;
 
-interface Followed {
+interface Traced {
   readonly world: SimWorld;
   readonly cluster: SimCluster;
   readonly session: SimSession;
@@ -17,7 +17,7 @@ interface Followed {
   readonly lines: (name: string) => RecordedLine[];
 }
 
-function running(nodes: number, seed = 1): Followed {
+function running(nodes: number, seed = 1): Traced {
   const world = new SimWorld(seed);
   const cluster = new SimCluster(world, { nodes });
   cluster.start();
@@ -28,7 +28,7 @@ function running(nodes: number, seed = 1): Followed {
 }
 
 /** The log lines of all nodes about the one operation that `n1` traced. */
-function told({ world, cluster, lines }: Followed): { own: RecordedLine; others: RecordedLine[] } {
+function tracedLines({ world, cluster, lines }: Traced): { own: RecordedLine; others: RecordedLine[] } {
   world.run(world.nowMs + 1000);
   const [own, ...more] = lines('n1').filter(({ fields }) => fields.path !== 'replica');
   if (own === undefined || more.length !== 0) throw new Error(`n1 logged ${more.length} operations\n${cluster.log()}`);
@@ -37,9 +37,9 @@ function told({ world, cluster, lines }: Followed): { own: RecordedLine; others:
 }
 
 test('a traced write logs its stages, and each replica logs its part under the same id', (t) => {
-  const followed = running(3);
-  for (let at = 0; at < SAMPLED; at++) followed.session.set('n1', `key-${at}`, 'value', LEVEL.all);
-  const { own, others } = told(followed);
+  const traced = running(3);
+  for (let at = 0; at < SAMPLED; at++) traced.session.set('n1', `key-${at}`, 'value', LEVEL.all);
+  const { own, others } = tracedLines(traced);
   t.regex(String(own.fields.requestId), /^0001[0-9a-f]{12}$/);
   t.deepEqual([own.fields.operation, own.fields.consistency, own.fields.path], ['set', 'all', 'coordinated']);
   for (const stage of [/log \d+/, /node 2 \d+/, /node 3 \d+/]) t.regex(String(own.fields.stages), stage);
@@ -52,7 +52,7 @@ test('a traced write logs its stages, and each replica logs its part under the s
 test('reads and the Paxos rounds of serial keys are traced too', (t) => {
   const reads = running(3, 2);
   for (let at = 0; at < SAMPLED; at++) reads.session.get('n1', `key-${at}`);
-  const read = told(reads);
+  const read = tracedLines(reads);
   t.regex(String(read.own.fields.stages), /node [23] \d+.*quorum \d+/);
   t.is(read.others.length, 1);
 
@@ -72,13 +72,16 @@ test('reads and the Paxos rounds of serial keys are traced too', (t) => {
     });
     rounds.world.runUntil(() => isDone, rounds.world.nowMs + 5000);
   }
-  const { own, others } = told(rounds);
+  const { own, others } = tracedLines(rounds);
   t.is(own.fields.consistency, 'serial');
   t.true(others.length >= 1);
 });
 
 /** Sends `SAMPLED` requests one after another; the last is traced. */
-function askOften({ world, session }: Followed, ask: (client: BareClient, at: number, done: () => void) => void): void {
+function sendUntilSampled(
+  { world, session }: Traced,
+  ask: (client: BareClient, at: number, done: () => void) => void,
+): void {
   for (let at = 0; at < SAMPLED; at++) {
     let isDone = false;
     const client = session.to('n1');
@@ -91,26 +94,26 @@ function askOften({ world, session }: Followed, ask: (client: BareClient, at: nu
 
 test('counter adds and reads are counted, timed and traced, by kind and consistency', (t) => {
   const adds = running(3, 6);
-  askOften(adds, (client, at, done) =>
+  sendUntilSampled(adds, (client, at, done) =>
     client.counterAdd(`counter-${at}`, LEVEL.all, 1n, ({ error }) => {
       t.is(error, undefined);
       done();
     }),
   );
-  const add = told(adds);
+  const add = tracedLines(adds);
   t.deepEqual([add.own.fields.operation, add.own.fields.path], ['counterAdd', 'coordinated']);
   for (const stage of [/log \d+/, /node 2 \d+/, /node 3 \d+/]) t.regex(String(add.own.fields.stages), stage);
   t.is(add.others.length, 2);
 
   const reads = running(3, 7);
-  askOften(reads, (client, at, done) => client.counterGet(`counter-${at}`, LEVEL.quorum, done));
-  const read = told(reads);
+  sendUntilSampled(reads, (client, at, done) => client.counterGet(`counter-${at}`, LEVEL.quorum, done));
+  const read = tracedLines(reads);
   t.is(read.own.fields.operation, 'counterGet');
   t.regex(String(read.own.fields.stages), /node [23] \d+.*quorum \d+/);
   t.is(read.others.length, 1);
 
   const rounds = running(3, 8);
-  askOften(rounds, (client, at, done) => {
+  sendUntilSampled(rounds, (client, at, done) => {
     const name = Buffer.from(`counter-${at}`);
     const id = clientOperationId(++client.counter, 1, 2);
     client.serialAdd({ name, amount: 1n, id, isRepeated: false }, (reply) => {
@@ -118,28 +121,28 @@ test('counter adds and reads are counted, timed and traced, by kind and consiste
       done();
     });
   });
-  const round = told(rounds);
+  const round = tracedLines(rounds);
   t.deepEqual([round.own.fields.consistency, round.own.fields.path], ['serial', 'serial']);
   t.true(round.others.length >= 1);
   // Another node may have been the proposer.
   const stages = [round.own, ...round.others].map(({ fields }) => fields.stages).join('; ');
   t.regex(stages, /preparing \d+.*accepting \d+/);
 
-  for (const [followed, operation, consistency] of [
+  for (const [traced, operation, consistency] of [
     [adds, 'counterAdd', 'all'],
     [reads, 'counterGet', 'quorum'],
     [rounds, 'counterAdd', 'serial'],
   ] as const) {
-    const { telemetry } = followed.cluster.ports('n1');
+    const { telemetry } = traced.cluster.ports('n1');
     t.is(telemetry.metric('operation_seconds', { operation, consistency }), 1);
     t.is(telemetry.metric('operations_total', { operation, consistency }), SAMPLED);
   }
 });
 
 test('a forwarded request keeps its trace id at the node that executes it', (t) => {
-  const followed = running(6, 4);
-  for (let at = 0; at < 12 * SAMPLED; at++) followed.session.set('n1', `key-${at}`, 'value');
-  const { world, cluster, lines } = followed;
+  const traced = running(6, 4);
+  for (let at = 0; at < 12 * SAMPLED; at++) traced.session.set('n1', `key-${at}`, 'value');
+  const { world, cluster, lines } = traced;
   world.run(world.nowMs + 1000);
   const forwarded = lines('n1').filter(({ fields }) => fields.path === 'forwarded');
   t.true(forwarded.length > 0);
@@ -153,11 +156,11 @@ test('a forwarded request keeps its trace id at the node that executes it', (t) 
 });
 
 test('a slow replica shows in its own log, and in the trace stages of the coordinator', (t) => {
-  const followed = running(3, 5);
-  for (let at = 0; at < SAMPLED - 1; at++) followed.session.set('n1', `key-${at}`, 'value', LEVEL.all);
-  Object.assign(followed.world.disk('n3').behaviour, { slowChance: 1, slowMs: 300 });
-  followed.session.set('n1', 'slow', 'value', LEVEL.all);
-  const { own, others } = told(followed);
+  const traced = running(3, 5);
+  for (let at = 0; at < SAMPLED - 1; at++) traced.session.set('n1', `key-${at}`, 'value', LEVEL.all);
+  Object.assign(traced.world.disk('n3').behaviour, { slowChance: 1, slowMs: 300 });
+  traced.session.set('n1', 'slow', 'value', LEVEL.all);
+  const { own, others } = tracedLines(traced);
   t.is(own.event, 'slow-operation');
   t.regex(String(own.fields.stages), /node 2 \d{1,2}, node 3 3\d\d/);
   t.deepEqual(others.map(({ event }) => event).sort(), ['operation', 'slow-operation']);

@@ -1,7 +1,7 @@
 import test from 'ava';
 import fc from 'fast-check';
 import { fairShares, movement, place, type RingNode } from 'hash-ring-ts';
-import { fewestCopies } from './support/ring-fewest-copies.js';
+import { fewestTransfers } from './support/ring-fewest-transfers.js';
 import {
   arbitraryNodes,
   arbitraryReplicas,
@@ -21,7 +21,7 @@ function fairlyNecessary(before: readonly RingNode[], after: readonly RingNode[]
   }, 0);
 }
 
-function change(before: readonly RingNode[], after: readonly RingNode[], partitions: number, replicas: number) {
+function reconfigure(before: readonly RingNode[], after: readonly RingNode[], partitions: number, replicas: number) {
   const placement = place({ nodes: before, partitions, replicas });
   const next = place({ nodes: after, partitions, replicas, previous: { ids: idsOf(before), placement } });
   return { placement, next, ...movement(placement, idsOf(before), next, idsOf(after)) };
@@ -53,7 +53,7 @@ test('a join moves at most 1.1 times the necessary share, whatever the weights',
     fc.property(separateNodes(8, 16), (nodes) => {
       const before = nodes.slice(1);
       fc.pre(noneIsInMost(before) && noneIsInMost(nodes));
-      return change(before, nodes, 256, 3).moved <= 1.1 * fairlyNecessary(before, nodes, 256) + 1;
+      return reconfigure(before, nodes, 256, 3).moved <= 1.1 * fairlyNecessary(before, nodes, 256) + 1;
     }),
   );
   t.pass();
@@ -64,7 +64,7 @@ test('a leave moves at most 1.1 times what the node held, whatever the weights',
     fc.property(separateNodes(8, 16), (nodes) => {
       const after = nodes.slice(1);
       fc.pre(noneIsInMost(nodes) && noneIsInMost(after));
-      const { moved, placement } = change(nodes, after, 256, 3);
+      const { moved, placement } = reconfigure(nodes, after, 256, 3);
       const held = placement.owners.reduce((sum, owner) => sum + (owner === 0 ? 1 : 0), 0);
       return moved <= 1.1 * held + 1;
     }),
@@ -76,8 +76,8 @@ test('with any hosts, zones and weights a join or leave copies the fewest slots 
   fc.assert(
     fc.property(arbitraryNodes(crowded, 3), arbitraryReplicas, fc.boolean(), (nodes, replicas, join) => {
       const [before, after] = join ? [nodes.slice(1), nodes] : [nodes, nodes.slice(1)];
-      const { placement, next, moved } = change(before, after, 32, replicas);
-      return moved === fewestCopies(placement, before, next, after);
+      const { placement, next, moved } = reconfigure(before, after, 32, replicas);
+      return moved === fewestTransfers(placement, before, next, after);
     }),
     { numRuns: 200 },
   );
@@ -88,8 +88,8 @@ test('many joins and leaves at once copy the fewest slots that any table could',
   fc.assert(
     fc.property(arbitraryNodes(crowded), arbitraryNodes(crowded), arbitraryReplicas, (before, fresh, replicas) => {
       const after = changedNodes(before, fresh);
-      const { placement, next, moved } = change(before, after, 32, replicas);
-      return moved === fewestCopies(placement, before, next, after);
+      const { placement, next, moved } = reconfigure(before, after, 32, replicas);
+      return moved === fewestTransfers(placement, before, next, after);
     }),
   );
   t.pass();
@@ -98,7 +98,7 @@ test('many joins and leaves at once copy the fewest slots that any table could',
 test('no table moves fewer slots than the loads demand', (t) => {
   fc.assert(
     fc.property(arbitraryNodes(crowded), arbitraryNodes(crowded), arbitraryReplicas, (before, after, replicas) => {
-      const { moved, necessary } = change(before, after, 64, replicas);
+      const { moved, necessary } = reconfigure(before, after, 64, replicas);
       return necessary <= moved && moved <= 64 * Math.min(replicas, after.length);
     }),
   );

@@ -13,28 +13,28 @@ import {
 } from './support/ring-topologies.js';
 
 /** The smallest per-zone cap with which all replicas can be placed on machines. */
-function zoneCap(nodes: readonly RingNode[], copies: number): number {
+function zoneCap(nodes: readonly RingNode[], replicationFactor: number): number {
   const machinesOf = new Map<string, Set<string>>();
   for (const node of nodes) {
     machinesOf.set(node.zone, (machinesOf.get(node.zone) ?? new Set()).add(machineOf(node)));
   }
-  for (let cap = 1; cap < copies; cap++) {
-    const room = [...machinesOf.values()].reduce((sum, machines) => sum + Math.min(cap, machines.size), 0);
-    if (room >= copies) return cap;
+  for (let cap = 1; cap < replicationFactor; cap++) {
+    const capacity = [...machinesOf.values()].reduce((sum, machines) => sum + Math.min(cap, machines.size), 0);
+    if (capacity >= replicationFactor) return cap;
   }
-  return copies;
+  return replicationFactor;
 }
 
 function checkSpread(nodes: readonly RingNode[], replicas: number, rows: readonly RingNode[][]): boolean {
-  const copies = Math.min(replicas, nodes.length);
+  const replicationFactor = Math.min(replicas, nodes.length);
   const machines = new Set(nodes.map(machineOf)).size;
-  const cap = zoneCap(nodes, copies);
+  const cap = zoneCap(nodes, replicationFactor);
   return rows.every((row) => {
     const perZone = row.map((node) => row.filter((other) => other.zone === node.zone).length);
     return (
-      new Set(row).size === copies &&
-      new Set(row.map(machineOf)).size === Math.min(machines, copies) &&
-      (machines < copies || Math.max(...perZone) <= cap)
+      new Set(row).size === replicationFactor &&
+      new Set(row.map(machineOf)).size === Math.min(machines, replicationFactor) &&
+      (machines < replicationFactor || Math.max(...perZone) <= cap)
     );
   });
 }

@@ -14,7 +14,7 @@ const kept: Ballot = { counter: 30, node: 1, generation: 1 };
 // without a Prepare. Unless the acceptor has promised 30, a round of ballot 25 could be decided in between and be lost.
 test('an Accept of an already relayed state still promises the next ballot of its proposer', (t) => {
   const world = new StorageWorld(1, { partitions: 1 });
-  world.untilRoom(4096);
+  world.untilAdmitted(4096);
   const hash = world.hashOf('k');
   const { hashSeed } = world.store.placement;
   const acceptor = new SerialAcceptor(
@@ -34,7 +34,7 @@ test('an Accept of an already relayed state still promises the next ballot of it
     stamp: { counter: chosen.counter, node: chosen.node },
     value: bytesOf('chosen'),
   };
-  world.takeState('k', proposal, 'copy');
+  world.takeState('k', proposal, 'relay');
   acceptor.accept(Namespace.key, hash, KEY, proposal, (answer) => said.push(answer));
   world.settle();
   t.deepEqual(said.pop(), { kind: 'accepted' });

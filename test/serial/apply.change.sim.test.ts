@@ -130,6 +130,6 @@ test('after a refused serial write to a key without a value, explain says that i
   world.run(world.nowMs + 100);
   const { agreed, isSerial, bytes, why } = await world.settle(db.explain('never'), world.nowMs + 5000);
   t.deepEqual([agreed, isSerial, bytes], [true, true, undefined]);
-  t.regex(why, /^That the key has no value is decided: .* 3 of the 3 owners/);
+  t.regex(why, /^That the key has no value is decided: .* 3 of the 3 replicas/);
   t.notRegex(why, /behind/);
 });

@@ -69,9 +69,9 @@ class Registers {
   resolve(node: string, { id }: SerialAdd): number | undefined {
     const client = this.session.to(node);
     client.counter = Math.max(client.counter, this.#sequence);
-    const question = { key: NAME, ttlMs: 0, id, isRepeated: false, expected: undefined, value: undefined };
+    const resolveRequest = { key: NAME, ttlMs: 0, id, isRepeated: false, expected: undefined, value: undefined };
     return this.#reply(node, (done) =>
-      client.serial(Opcode.resolve, { namespace: Namespace.counter, ...question }, done),
+      client.serial(Opcode.resolve, { namespace: Namespace.counter, ...resolveRequest }, done),
     ).resolved?.resolution;
   }
 

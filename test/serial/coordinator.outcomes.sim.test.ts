@@ -1,6 +1,6 @@
 import { clientOperationId, encodeTopology, Namespace, Opcode } from '@memdb/protocol';
 import test from 'ava';
-import { rowOf } from '../../src/cluster/epochs/epoch-roles.js';
+import { preferenceListOf } from '../../src/cluster/epochs/epoch-roles.js';
 import type { BareReply } from '../harness/simulator/actors/bare-client.js';
 import { type HashedKey, hashedKey } from '../harness/simulator/checks/hashed-key.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
@@ -74,7 +74,8 @@ function movingKey(cluster: SimCluster): HashedKey {
   if (topology === undefined) throw new Error('there is no topology');
   for (let index = 0; index < 1000; index++) {
     const hashed = hashedKey(`key-${index}`, topology);
-    if (rowOf(topology.owners, topology.replicas, hashed.partition)[0] === cluster.node('n1').number) return hashed;
+    if (preferenceListOf(topology.owners, topology.replicas, hashed.partition)[0] === cluster.node('n1').number)
+      return hashed;
   }
   throw new Error('no such key');
 }

@@ -1,16 +1,16 @@
 import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
 import test from 'ava';
-import { SERIAL_COPIES_MS, SERIAL_REMEMBERED, SERIAL_REMEMBERED_PER_WAITING } from '../../src/model/limits.js';
+import { SERIAL_REMEMBERED, SERIAL_REMEMBERED_PER_WAITING, SERIAL_RETRY_WINDOW_MS } from '../../src/model/limits.js';
 import { NODE_REMOVED } from '../../src/replies/write-errors.js';
 import { SerialCoordinator, type SerialCoordinatorOptions } from '../../src/serial/coordinator.js';
-import { Memory } from '../../src/serial/memory.js';
+import { IdRetention } from '../../src/serial/id-retention.js';
 import { operationOf } from '../harness/support/serial-rounds.js';
 
 const USUAL = SERIAL_REMEMBERED + SERIAL_REMEMBERED_PER_WAITING;
 
 test('keys remember more operations while retries are expected, within a budget shared by all rounds', (t) => {
-  const memory = new Memory(SERIAL_OPERATIONS_MAX);
-  const remembered = (held: number): number => memory.most(1, held);
+  const memory = new IdRetention(SERIAL_OPERATIONS_MAX);
+  const remembered = (held: number): number => memory.limitFor(1, held);
   t.is(remembered(SERIAL_OPERATIONS_MAX), USUAL, 'nothing is expected');
   memory.expectRetries(0);
   for (let round = 0; round < 1000; round++) t.is(remembered(USUAL), SERIAL_OPERATIONS_MAX, 'none carries more yet');
@@ -21,7 +21,7 @@ test('keys remember more operations while retries are expected, within a budget 
     t.is(rounds.at(-1), USUAL);
     memory.sweep(0, 1);
   }
-  memory.sweep(SERIAL_COPIES_MS, 1);
+  memory.sweep(SERIAL_RETRY_WINDOW_MS, 1);
   t.is(remembered(SERIAL_OPERATIONS_MAX), USUAL, 'all is over');
 });
 

@@ -25,12 +25,12 @@ test('a deleting compare-and-set with a time to live deletes the key, and crashe
   t.true(await world.settle(db.cas('lock', 'mine', undefined, { ttlMs: 5000 }), world.nowMs + 5000));
   t.true(await world.settle(db.cas('lock', undefined, 'again'), world.nowMs + 5000));
   // The protocol allows a time to live on a serial delete too.
-  const line = session.to('n2');
-  line.counter = db.session.token + 1;
-  const id = clientOperationId(line.counter, 1, 2);
+  const connection = session.to('n2');
+  connection.counter = db.session.token + 1;
+  const id = clientOperationId(connection.counter, 1, 2);
   const request = { namespace: Namespace.key, key: Buffer.from('lock'), ttlMs: 5000, id, isRepeated: false };
   let isAnswered = false;
-  line.serial(Opcode.delete, { ...request, expected: undefined, value: undefined }, ({ error }) => {
+  connection.serial(Opcode.delete, { ...request, expected: undefined, value: undefined }, ({ error }) => {
     isAnswered = error === undefined;
   });
   t.true(world.runUntil(() => isAnswered, world.nowMs + 5000));

@@ -16,7 +16,7 @@ const BREAKS: readonly (readonly [string, Partial<MixedRules>])[] = [
   ['a plain version that is adopted without its id', { isAdoptedNamed: false }],
   ['operations that are applied again with each retry', { isAppliedKnown: false }],
   ['a proposer that ignores what was accepted', { isAcceptedTaken: false }],
-  ['repair that ignores the promise', { isCopyFenced: false }],
+  ['repair that ignores the promise', { isRelayFenced: false }],
   ['a fast read of one acceptor', { fastReadVotes: 1 }],
 ];
 for (const [what, rules] of BREAKS) {
@@ -39,7 +39,7 @@ const OPERATION_BREAKS: readonly (readonly [string, Partial<OperationsRules>])[]
   ['a plain version that is adopted without its id', { isAdoptedNamed: false }],
   ['a state without the ids of what it has applied', { areIdsKept: false }],
   ['a state that does not record which ids it has forgotten', { isForgettingKept: false }],
-  ['retries that are not marked as retries', { areCopiesMarked: false }],
+  ['retries that are not marked as retries', { areRetriesMarked: false }],
   ['an operation that is resolved and not cancelled', { isResolvedKept: false }],
   ['an answer to the first attempt after a retry was sent', { isFirstAnswerDropped: false }],
   ['a purge that leaves no trace of the operations', { isPurgedKept: false }],

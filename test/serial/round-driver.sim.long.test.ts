@@ -154,8 +154,8 @@ test('a retry at any node is deduplicated, and an operation cancelled by resolve
   t.is(serial.session.get('n1', 'k').value, 'b');
 
   const late = serial.cas('b', 'c');
-  const question = { ...late, expected: undefined, value: undefined };
-  t.is(serial.ask('n3', Opcode.resolve, question).resolved?.resolution, Resolution.notApplied);
+  const resolveRequest = { ...late, expected: undefined, value: undefined };
+  t.is(serial.ask('n3', Opcode.resolve, resolveRequest).resolved?.resolution, Resolution.notApplied);
   t.like(serial.ask('n1', Opcode.cas, late).error, { outcome: 'not-applied' });
   t.is(serial.session.get('n2', 'k').value, 'b');
   t.is(
@@ -228,8 +228,8 @@ test('a first attempt delayed behind 63 writes is applied, unless a retry or res
 
   const [again, asked] = [serial.cas('far', 'again'), serial.cas('v', 'asked')];
   t.true(serial.ask('n1', Opcode.cas, { ...again, isRepeated: true }).cas?.applied);
-  const question = { ...asked, expected: undefined, value: undefined };
-  t.is(serial.ask('n2', Opcode.resolve, question).resolved?.resolution, Resolution.notApplied);
+  const resolveRequest = { ...asked, expected: undefined, value: undefined };
+  t.is(serial.ask('n2', Opcode.resolve, resolveRequest).resolved?.resolution, Resolution.notApplied);
   write63();
   for (const late of [again, asked]) {
     t.like(serial.ask('n3', Opcode.cas, late).error, { code: 'operation-forgotten', outcome: 'not-applied' });
@@ -273,8 +273,8 @@ test('a key remembers its last operations for as long as it has a value, and for
     t.true(serial.ask('n1', Opcode.cas, first).cas?.applied);
     if (isDeleted) t.true(serial.ask('n2', Opcode.cas, serial.cas('a', undefined)).cas?.applied);
     serial.world.run(serial.world.nowMs + waitMs);
-    const question = { ...first, expected: undefined, value: undefined };
-    t.is(serial.ask('n3', Opcode.resolve, question).resolved?.resolution, expected, `${isDeleted} ${waitMs}`);
+    const resolveRequest = { ...first, expected: undefined, value: undefined };
+    t.is(serial.ask('n3', Opcode.resolve, resolveRequest).resolved?.resolution, expected, `${isDeleted} ${waitMs}`);
   }
 });
 
@@ -305,8 +305,8 @@ test('a key that is reused during a purge of many deletions still remembers its 
   });
   world.run(world.nowMs + 10_000);
   for (const request of releases) {
-    const question = { ...request, expected: undefined, value: undefined };
-    t.is(serial.ask('n2', Opcode.resolve, question).resolved?.resolution, Resolution.applied);
+    const resolveRequest = { ...request, expected: undefined, value: undefined };
+    t.is(serial.ask('n2', Opcode.resolve, resolveRequest).resolved?.resolution, Resolution.applied);
   }
 });
 
@@ -362,8 +362,8 @@ test('a replica whose promise blocks the state that the others accepted catches 
     t.is(Buffer.from(first?.value ?? []).toString(), 'new');
     for (const state of rest) t.deepEqual(state?.accepted, first?.accepted, `all but ${node} had accepted`);
     t.true(serial.rounds() - before <= 4, `${serial.rounds() - before} questions`);
-    const question = { ...last, expected: undefined, value: undefined };
-    t.is(serial.ask(node, Opcode.resolve, question).resolved?.resolution, Resolution.applied);
+    const resolveRequest = { ...last, expected: undefined, value: undefined };
+    t.is(serial.ask(node, Opcode.resolve, resolveRequest).resolved?.resolution, Resolution.applied);
   }
 });
 

@@ -12,13 +12,13 @@ const SET = {
   selfIndex: 0,
   coordinates: true,
   currentMask: 0b111,
-  next: 0,
+  nextMask: 0,
   majority: 2,
   nextMajority: 0,
 };
 
 /** A key with three replicas, of which the first is the proposer. Its local acceptor promises at once. */
-class Driven {
+class DriverFixture {
   readonly asked: string[] = [];
   readonly failed: ReplyError[] = [];
   alive = 0b111;
@@ -44,12 +44,16 @@ class Driven {
         },
       },
       reachable: () => this.alive,
-      begin: (question: QuorumRequest) => {
-        question.clear();
-        question.id++;
+      begin: (quorumRequest: QuorumRequest) => {
+        quorumRequest.clear();
+        quorumRequest.id++;
       },
       forget: () => {},
-      proposer: { makeAtOnce: () => false, hasStamps: () => true, makePrepared: () => this.asked.push('proposal') },
+      proposer: {
+        makeWithoutPrepare: () => false,
+        hasStamps: () => true,
+        makePrepared: () => this.asked.push('proposal'),
+      },
       majorityOf: () => quorumOf(SET, Consistency.quorum),
       schedule: (driver: RoundDriver) => driver.step(),
       release: () => {},
@@ -75,29 +79,29 @@ class Driven {
   }
 
   /** Fires the backoff timers. */
-  goOn(): void {
+  fireTimers(): void {
     for (const then of this.#timers.splice(0)) then();
   }
 }
 
 test('a driver sends no Accept when less than a quorum is reachable', (t) => {
-  const driven = new Driven();
+  const driven = new DriverFixture();
   driven.write();
   t.deepEqual(driven.asked.splice(0), ['prepare 2', 'prepare 3']);
   driven.alive = 0b001;
   driven.answer(2, { kind: 'state', state: FRESH_SERIAL_STATE });
-  driven.goOn();
+  driven.fireTimers();
   t.deepEqual(driven.asked, []);
   t.like(driven.failed, [{ code: 'unavailable', outcome: 'not-applied' }]);
 });
 
 test('a round that can no longer reach a quorum restarts without waiting for a replica it did not contact', (t) => {
-  const driven = new Driven();
+  const driven = new DriverFixture();
   driven.alive = 0b011;
   driven.write();
   t.deepEqual(driven.asked.splice(0), ['prepare 2']);
   driven.alive = 0b111;
   driven.answer(2, { kind: 'refused', promised: { counter: 20, node: 3, generation: 1 } });
-  driven.goOn();
+  driven.fireTimers();
   t.deepEqual(driven.asked, ['prepare 2', 'prepare 3']);
 });

@@ -1,6 +1,6 @@
 import { clientOperationId, keyHash, Namespace, Opcode, partitionOfHash } from '@memdb/protocol';
 import test from 'ava';
-import { rowOf } from '../../src/cluster/epochs/epoch-roles.js';
+import { preferenceListOf } from '../../src/cluster/epochs/epoch-roles.js';
 import { type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
@@ -58,8 +58,8 @@ function inheritedKey(cluster: SimCluster): string {
     const bytes = new Uint8Array(Buffer.from(`key-${index}`));
     const hash = keyHash(bytes, new DataView(bytes.buffer), 0, bytes.length, topology.hashSeed);
     const partition = partitionOfHash(hash, topology.partitions);
-    const first = rowOf(topology.owners, topology.replicas, partition)[0];
-    const next = rowOf(pending.owners, pending.replicas, partition)[0];
+    const first = preferenceListOf(topology.owners, topology.replicas, partition)[0];
+    const next = preferenceListOf(pending.owners, pending.replicas, partition)[0];
     if (first === cluster.node('n3').number && next === cluster.node('n4').number) return `key-${index}`;
   }
   throw new Error('no key moves from n3 to n4');

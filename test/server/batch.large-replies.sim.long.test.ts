@@ -109,7 +109,7 @@ const ASKED: Readonly<Record<string, Ask>> = {
 for (const [name, ask] of Object.entries(ASKED)) {
   test(`${name}: a client that does not read is sent a bounded amount of local and forwarded values`, (t) => {
     const { cluster, world, session } = running(1, 4, 1);
-    const keys = cluster.names.map((owner) => keyOf(cluster, owner));
+    const keys = cluster.names.map((replica) => keyOf(cluster, replica));
     for (const key of keys) t.is(session.set('n1', key, 'x'.repeat(VALUE_BYTES)).error, undefined);
     const client = session.to('n1');
     const replies: BareReply[] = [];
@@ -171,11 +171,11 @@ for (const kind of ['get', 'quorumGet'] as const) {
 }
 
 /** A key whose only replica is the given node. */
-function keyOf(cluster: SimCluster, owner: string): string {
-  const { replication } = cluster.node(owner);
+function keyOf(cluster: SimCluster, replica: string): string {
+  const { replication } = cluster.node(replica);
   for (let index = 0; index < 1000; index++) {
     const key = `key-${index}`;
     if (replication?.sets.ofHash(hashOf(cluster, key)).coordinates === true) return key;
   }
-  throw new Error(`${owner} owns nothing`);
+  throw new Error(`${replica} owns nothing`);
 }

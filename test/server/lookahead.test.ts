@@ -39,9 +39,9 @@ test('the keys of pipelined requests are prefetched together, and values too if 
   const sets = Buffer.concat(names.map((name) => request(Opcode.set, name, 'value')));
   const lookahead = new Lookahead(() => warmed);
   const { bytes, view, start, end } = placed(sets);
-  t.is(lookahead.look(bytes, view, start, end), end);
+  t.is(lookahead.prefetch(bytes, view, start, end), end);
   const mixed = placed(Buffer.concat([sets, request(Opcode.get, 'a')]));
-  lookahead.look(mixed.bytes, mixed.view, mixed.start, mixed.end);
+  lookahead.prefetch(mixed.bytes, mixed.view, mixed.start, mixed.end);
   t.deepEqual(warmed.calls, [
     { hashes: names.map(hashOf), values: false },
     { hashes: [...names, 'a'].map(hashOf), values: true },
@@ -52,9 +52,9 @@ test('lookahead examines a bounded number of requests, and the next call continu
   const warmed = new Warmed();
   const lookahead = new Lookahead(() => warmed);
   const { bytes, view, start, end } = placed(gets(LOOKAHEAD_FRAMES_MAX + LOOKAHEAD_FRAMES_MIN));
-  const behind = lookahead.look(bytes, view, start, end);
+  const behind = lookahead.prefetch(bytes, view, start, end);
   t.is(behind, start + gets(LOOKAHEAD_FRAMES_MAX).length);
-  t.is(lookahead.look(bytes, view, behind, end), end);
+  t.is(lookahead.prefetch(bytes, view, behind, end), end);
   t.deepEqual(
     warmed.calls.map(({ hashes }) => hashes.length),
     [LOOKAHEAD_FRAMES_MAX, LOOKAHEAD_FRAMES_MIN],
@@ -64,12 +64,12 @@ test('lookahead examines a bounded number of requests, and the next call continu
 test('lookahead prefetches nothing for few requests, a small store or a node without a cluster', (t) => {
   const warmed = new Warmed();
   const { bytes, view, start, end } = placed(gets(LOOKAHEAD_FRAMES_MIN));
-  t.is(new Lookahead(() => undefined).look(bytes, view, start, end), end);
+  t.is(new Lookahead(() => undefined).prefetch(bytes, view, start, end), end);
   warmed.worthWarming = false;
-  t.is(new Lookahead(() => warmed).look(bytes, view, start, end), end);
+  t.is(new Lookahead(() => warmed).prefetch(bytes, view, start, end), end);
   warmed.worthWarming = true;
   const few = placed(gets(LOOKAHEAD_FRAMES_MIN - 1));
-  new Lookahead(() => warmed).look(few.bytes, few.view, few.start, few.end);
+  new Lookahead(() => warmed).prefetch(few.bytes, few.view, few.start, few.end);
   t.is(warmed.calls.length, 0);
 });
 
@@ -78,14 +78,14 @@ test('lookahead tolerates frames that are truncated or corrupted at any byte', (
   const whole = gets(6);
   for (let length = 0; length < whole.length; length++) {
     const { bytes, view, start, end } = placed(whole.subarray(0, length));
-    const behind = lookahead.look(bytes, view, start, end);
+    const behind = lookahead.prefetch(bytes, view, start, end);
     t.true(behind >= start && behind <= end);
   }
   for (let at = 0; at < whole.length; at++) {
     for (const value of [0, 1, 0x7f, 0xff]) {
       const { bytes, view, start, end } = placed(whole);
       bytes[start + at] = value;
-      const behind = lookahead.look(bytes, view, start, end);
+      const behind = lookahead.prefetch(bytes, view, start, end);
       t.true(behind > start && behind <= end);
     }
   }

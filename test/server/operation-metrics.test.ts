@@ -38,12 +38,12 @@ test('one operation in 64 is timed, and its reply is unaffected', (t) => {
   let nowMs = 0;
   const telemetry = new Kept();
   const metrics = following(() => nowMs, telemetry);
-  const due = Array.from({ length: 640 }, () => metrics.isDue()).filter((yes) => yes);
+  const due = Array.from({ length: 640 }, () => metrics.isSampleDue()).filter((yes) => yes);
   t.is(due.length, 10);
 
   const target = { inflight: 2, dirty: false, closed: false, saturation: undefined };
   const request = requestOf(Opcode.get, Consistency.quorum, target);
-  metrics.watch(request, 'coordinated', () => ID);
+  metrics.sample(request, 'coordinated', () => ID);
   request.target.dirty = true;
   nowMs = 3;
   request.target.inflight--;
@@ -58,7 +58,7 @@ test('slow sampled operations are logged, at a limited rate', (t) => {
   const metrics = following(() => nowMs, telemetry);
   for (let operation = 0; operation < 50; operation++) {
     const request = requestOf(Opcode.set, Consistency.all, { inflight: 1 });
-    metrics.watch(request, 'forwarded', () => ID);
+    metrics.sample(request, 'forwarded', () => ID);
     nowMs += 100;
     request.target.inflight--;
     nowMs -= 100;

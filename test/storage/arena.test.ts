@@ -28,7 +28,7 @@ test('pieces of an arena never overlap, and it is free again once all were given
       const give = (which: number): void => {
         const [piece] = inUse.splice(which % inUse.length, 1);
         if (piece === undefined) return;
-        arena.give(piece);
+        arena.release(piece);
         for (const page of pagesOf(piece)) pages[page] = undefined;
       };
       for (const { bytes, which } of plan) {
@@ -68,6 +68,6 @@ test('pieces of an arena never overlap, and it is free again once all were given
 test('an arena refuses a double free', (t) => {
   const arena = new Arena(ARENA_BYTES);
   const piece = arena.take(5000)?.memory ?? new Uint8Array(0);
-  arena.give(piece);
-  t.throws(() => arena.give(piece), { message: /twice/ });
+  arena.release(piece);
+  t.throws(() => arena.release(piece), { message: /twice/ });
 });

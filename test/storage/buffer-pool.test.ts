@@ -7,7 +7,7 @@ test('the buffer pool reuses the memory of a released segment', (t) => {
   const pool = new BufferPool();
   const first = pool.take(MIB);
   t.false(first.recycled);
-  pool.give(first.memory);
+  pool.release(first.memory);
   t.is(pool.bytes, MIB);
   const second = pool.take(MIB);
   t.true(second.recycled);
@@ -18,18 +18,18 @@ test('the buffer pool reuses the memory of a released segment', (t) => {
 test('a larger segment reuses the memory of released small ones', (t) => {
   const pool = new BufferPool();
   const small = Array.from({ length: 8 }, () => pool.take(4 * MIB).memory);
-  for (const memory of small.slice(2, 4)) pool.give(memory);
+  for (const memory of small.slice(2, 4)) pool.release(memory);
   const { memory, recycled } = pool.take(8 * MIB);
   t.is(memory.buffer, small[0]?.buffer, 'two small segments make room for a large one');
   t.true(recycled);
 });
 
-test('the pool\'s spare memory is bounded, and is released under memory pressure', (t) => {
+test("the pool's spare memory is bounded, and is released under memory pressure", (t) => {
   const pool = new BufferPool();
   const pieces = Array.from({ length: 40 }, () => pool.take(4 * MIB).memory);
-  for (const memory of pieces) pool.give(memory);
+  for (const memory of pieces) pool.release(memory);
   t.is(pool.bytes, 16 * MIB);
-  pool.pressed = true;
+  pool.underPressure = true;
   t.is(pool.bytes, 0);
 });
 
@@ -37,12 +37,12 @@ test('a segment of the largest size has memory of its own', (t) => {
   const pool = new BufferPool();
   const { memory } = pool.take(64 * MIB);
   t.is(memory.buffer.byteLength, 64 * MIB);
-  pool.give(memory);
+  pool.release(memory);
   t.is(pool.bytes, 64 * MIB);
 });
 
 test('the buffer pool ignores memory that it did not allocate', (t) => {
   const pool = new BufferPool();
-  pool.give(new Uint8Array(MIB));
+  pool.release(new Uint8Array(MIB));
   t.is(pool.bytes, 0);
 });

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { chooseSegments, hidesNothing } from '../../src/storage/compaction/choose-segments.js';
+import { chooseSegments, mayDropPurged } from '../../src/storage/compaction/choose-segments.js';
 import type { Segment } from '../../src/storage/log/segment.js';
 
 const BYTES = 1_000_000;
@@ -8,7 +8,12 @@ const BYTES = 1_000_000;
 function logOf(...fields: (Partial<Segment> & { purged?: number })[]): Segment[] {
   return fields.map(({ liveBytes = 0, purged = 0, ...rest }, at) => {
     const place = { firstLsn: 100 * at + 1, lastLsn: 100 * at + 100, tail: BYTES, cleanLsn: 0 };
-    const bytes = { liveBytes, keptBytes: liveBytes + purged, deadBytes: BYTES - liveBytes, mayHide: purged > 0 };
+    const bytes = {
+      liveBytes,
+      keptBytes: liveBytes + purged,
+      deadBytes: BYTES - liveBytes,
+      mayHideVersions: purged > 0,
+    };
     return { ...place, ...bytes, ...rest } as Segment;
   });
 }
@@ -24,12 +29,12 @@ const PURGED = { purged: BYTES };
 test('a nearly live segment is compacted once that lets enough purged records be dropped', (t) => {
   t.deepEqual(chosen(logOf(OLD, { liveBytes: 0.9 * BYTES, purged: 0.1 * BYTES })), []);
   t.deepEqual(chosen(logOf(OLD, PURGED)), [0]);
-  t.deepEqual(chosen(logOf(PURGED, { liveBytes: BYTES, late: true })), [1]);
+  t.deepEqual(chosen(logOf(PURGED, { liveBytes: BYTES, hasLateVersion: true })), [1]);
 });
 
 test('dead records in a compacted segment block only the dropping of purged records newer than it', (t) => {
   const log = logOf({ ...OLD, cleanLsn: 250 }, PURGED, PURGED);
-  t.deepEqual([hidesNothing(log, [log[1]]), hidesNothing(log, [log[1], log[2]])], [true, false]);
+  t.deepEqual([mayDropPurged(log, [log[1]]), mayDropPurged(log, [log[1], log[2]])], [true, false]);
   t.deepEqual(chosen(log), [1]);
   t.deepEqual(chosen(logOf({ ...OLD, cleanLsn: 350 }, OLD, PURGED, PURGED)), [1]);
 });

@@ -1,15 +1,15 @@
 import test from 'ava';
 import { type Disk, DiskError } from '../../src/ports/disk.js';
-import { COPY_ID_FIRST, segmentPath } from '../../src/storage/log/segment-header.js';
+import { COMPACTED_ID_FIRST, segmentPath } from '../../src/storage/log/segment-header.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
 const FILLER = 'x'.repeat(1000);
 
 /** The disk never has space for the first compacted segment, which is larger than the later ones. */
-function withoutFirstCopy(disk: Disk): Disk {
+function failingFirstOutput(disk: Disk): Disk {
   const replaceLater = disk.replaceLater.bind(disk);
   disk.replaceLater = (path, bytes, done) => {
-    if (path !== segmentPath(COPY_ID_FIRST)) replaceLater(path, bytes, done);
+    if (path !== segmentPath(COMPACTED_ID_FIRST)) replaceLater(path, bytes, done);
     else disk.readLater(path, 0, 0, () => done(new DiskError('full', path, 'no room')));
   };
   return disk;
@@ -22,7 +22,7 @@ function withoutFirstCopy(disk: Disk): Disk {
 test('a purged tombstone outlives the files of older segments, not only their memory', (t) => {
   const world = new StorageWorld(1, { partitions: 1 });
   world.close();
-  world.wrapDisk = withoutFirstCopy;
+  world.wrapDisk = failingFirstOutput;
   world.open();
   let counter = 1;
   const put = (prefix: string, count: number): void => {

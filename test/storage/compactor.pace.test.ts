@@ -1,5 +1,5 @@
 import test from 'ava';
-import { LOG_FILE_SHARE } from '../../src/model/limits.js';
+import { LOG_FILE_MIN_DIVISOR } from '../../src/model/limits.js';
 import { SMALL_SEGMENT_BYTES, StorageWorld } from '../harness/support/storage-world.js';
 
 const KEYS = 20_000;
@@ -30,11 +30,11 @@ test('a small, often overwritten data set takes less than twice its size once wr
   const segmentBytes = 16 * 1024 * 1024;
   const world = new StorageWorld(2, {
     segmentBytes,
-    fileBytesMin: segmentBytes / LOG_FILE_SHARE,
+    fileBytesMin: segmentBytes / LOG_FILE_MIN_DIVISOR,
   });
   const keys = 14_000;
   const value = 'x'.repeat(1000);
-  world.untilRoom();
+  world.untilAdmitted();
   for (let counter = 1; counter <= 8 * keys; counter++) {
     world.set(`key-${(Math.imul(counter, 0x9e3779b1) >>> 8) % keys}`, value, counter);
     if (counter % 250 === 0) world.settle();

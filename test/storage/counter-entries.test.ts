@@ -218,7 +218,7 @@ test('a scan lists a counter once even if its entries overflow the scan window, 
   for (let node = 1; node <= 2000; node++) list.push(node, 0, node, 0, 1, 0, 0);
   const name = bytesOf('hits');
   for (let index = 0; index < list.count; index++) {
-    store.world.untilRoom(store.world.store.entries.bytesOf(name.length), RecordKind.counterEntry);
+    store.world.untilAdmitted(store.world.store.entries.bytesOf(name.length), RecordKind.counterEntry);
     store.world.store.entries.merge(store.hashOf('hits'), name, 0, name.length, list, index);
   }
   const others = Array.from({ length: 20 }, (_, index) => `counter ${index}`);

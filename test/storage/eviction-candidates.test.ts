@@ -8,7 +8,7 @@ import { StorageWorld } from '../harness/support/storage-world.js';
 
 function tracked(): StorageWorld {
   const world = new StorageWorld(1, { eviction: 'lru', partitions: 1, durability: 'none' });
-  world.untilRoom();
+  world.untilAdmitted();
   return world;
 }
 
@@ -89,7 +89,7 @@ test('deleted keys are no eviction candidates, and there are none unless use is 
   pass(world);
   t.deepEqual(pass(world), ['b']);
   const plain = new StorageWorld(2, { partitions: 1, durability: 'none' });
-  plain.untilRoom();
+  plain.untilAdmitted();
   plain.set('a', 'v', 1);
   t.deepEqual([pass(plain), pass(plain)], [[], []]);
 });
@@ -97,7 +97,7 @@ test('deleted keys are no eviction candidates, and there are none unless use is 
 test('an eviction replaces exactly the value that it saw, in either arrival order and after a restart', (t) => {
   for (const order of ['value first', 'eviction first'] as const) {
     const world = new StorageWorld(3);
-    world.untilRoom();
+    world.untilAdmitted();
     if (order === 'eviction first') world.delete('k', 7, 2);
     world.set('k', 'seen', 7, 2);
     if (order === 'value first') world.delete('k', 7, 2);
@@ -137,7 +137,7 @@ test('versions are totally ordered, so replicas agree in whatever order they rec
       const shuffled = [...versions].sort((a, b) => shuffle(a) - shuffle(b));
       const held = [versions, shuffled].map((each) => {
         const world = new StorageWorld(4, { durability: 'none' });
-        world.untilRoom();
+        world.untilAdmitted();
         for (const { counter, node, kind } of each) {
           if (kind === RecordKind.value) world.set('k', `${counter}/${node}`, counter, node);
           else world.delete('k', counter, node);
@@ -154,7 +154,7 @@ test('versions are totally ordered, so replicas agree in whatever order they rec
 
 test('a late tombstone below the watermark is not purged until a survey has seen it, even by a restart', (t) => {
   const world = new StorageWorld(5, { partitions: 1 });
-  world.untilRoom();
+  world.untilAdmitted();
   const purge = (lsn: number): number | undefined =>
     world.store.partitionVersions.purge(0, { ...NO_WATERMARK, counter: 91 }, lsn);
   world.set('old', 'v', 1);
@@ -189,7 +189,7 @@ test('a purge survey distinguishes a replica with an eviction below the watermar
     return partitionVersions.survey(request, {
       wallMs: 0,
       cutoffMs: 0,
-      forgets: 0,
+      forgettableSequence: 0,
       keptLsn: lastLsn,
       pendingLsn: lastLsn,
     }).table;

@@ -13,7 +13,7 @@ import { StorageError } from '../../src/storage/log/storage-error.js';
 import { dumpSegment } from '../../src/storage/recovery/log-inspect.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
-const DEADLINE_MS = Date.UTC(2030, 0, 1) + 7;
+const EXPIRY_MS = Date.UTC(2030, 0, 1) + 7;
 
 /** The last record of a store, as a peer ships it, after `change` and with a checksum that fits. */
 function shipped(
@@ -43,11 +43,11 @@ function flagged(flags: number): (view: DataView) => void {
 
 test('a value keeps its expiry in memory, across a restart and when replicated', (t) => {
   const world = new StorageWorld(1);
-  world.untilRoom();
+  world.untilAdmitted();
   world.set('plain', 'value', 2 ** 40);
-  world.set('short-lived', 'value', 2 ** 40 + 1, 3, DEADLINE_MS);
+  world.set('short-lived', 'value', 2 ** 40 + 1, 3, EXPIRY_MS);
   const peer = new StorageWorld(2);
-  peer.untilRoom();
+  peer.untilAdmitted();
   t.true(
     ingest(
       peer,
@@ -60,10 +60,10 @@ test('a value keeps its expiry in memory, across a restart and when replicated',
   for (const reader of [world, peer]) {
     t.is(reader.get('short-lived'), 'value');
     const { found } = reader.store;
-    t.is(found.expiresAtMs, DEADLINE_MS);
+    t.is(found.expiresAtMs, EXPIRY_MS);
     t.deepEqual([found.counter, found.node], [2 ** 40 + 1, 3]);
-    t.false(isExpired(found.view, found.offset, DEADLINE_MS - 1));
-    t.true(isExpired(found.view, found.offset, DEADLINE_MS));
+    t.false(isExpired(found.view, found.offset, EXPIRY_MS - 1));
+    t.true(isExpired(found.view, found.offset, EXPIRY_MS));
   }
   t.is(world.get('plain'), 'value');
   t.is(world.store.found.expiresAtMs, 0);
@@ -72,20 +72,20 @@ test('a value keeps its expiry in memory, across a restart and when replicated',
 
 test('a value that expires may be empty, and overwriting it without an expiry clears the expiry', (t) => {
   const world = new StorageWorld(1);
-  world.untilRoom();
-  world.set('key', '', 1, 1, DEADLINE_MS);
+  world.untilAdmitted();
+  world.set('key', '', 1, 1, EXPIRY_MS);
   t.is(world.get('key'), '');
-  t.is(world.store.found.expiresAtMs, DEADLINE_MS);
+  t.is(world.store.found.expiresAtMs, EXPIRY_MS);
   world.set('key', 'stays', 2);
   t.is(world.get('key'), 'stays');
   t.is(world.store.found.expiresAtMs, 0);
 });
 
-test('a peer\'s records with unknown flags or an invalid expiry are refused', (t) => {
+test("a peer's records with unknown flags or an invalid expiry are refused", (t) => {
   const world = new StorageWorld(1);
   const peer = new StorageWorld(2);
-  world.untilRoom();
-  peer.untilRoom();
+  world.untilAdmitted();
+  peer.untilAdmitted();
   const refuses = (change: (view: DataView) => void, why: string): void => {
     const error = t.throws(() => ingest(peer, shipped(world, change)), { instanceOf: StorageError }, why);
     t.is(error?.code, 'bad-run', why);
@@ -104,7 +104,7 @@ test('a peer\'s records with unknown flags or an invalid expiry are refused', (t
 
 test('a log with an unknown flag is refused at start-up', (t) => {
   const world = new StorageWorld(1);
-  world.untilRoom();
+  world.untilAdmitted();
   world.set('key', 'value', 1);
   const { segment, offset, bytes } = world.store.appended;
   flagged(2)(new DataView(segment.bytes.buffer, offset));
@@ -121,7 +121,7 @@ test('a log with an unknown flag is refused at start-up', (t) => {
 test('a log dump shows the expiry of a value', (t) => {
   const world = new StorageWorld(1);
   world.set('a', 'plain', 1);
-  world.set('b', 'passing', 2, 1, DEADLINE_MS);
+  world.set('b', 'passing', 2, 1, EXPIRY_MS);
   world.settle();
   world.close();
   const records = [...dumpSegment(world.image.file('log/0000000000000001.seg')?.content() ?? new Uint8Array(0))];
@@ -130,7 +130,7 @@ test('a log dump shows the expiry of a value', (t) => {
     values.map(({ value, expiresAtMs }) => [Buffer.from(value).toString(), expiresAtMs]),
     [
       ['plain', undefined],
-      ['passing', DEADLINE_MS],
+      ['passing', EXPIRY_MS],
     ],
   );
 });

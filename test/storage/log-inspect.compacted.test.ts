@@ -1,5 +1,5 @@
 import test from 'ava';
-import { COPY_ID_FIRST } from '../../src/storage/log/segment-header.js';
+import { COMPACTED_ID_FIRST } from '../../src/storage/log/segment-header.js';
 import { verifySegment } from '../../src/storage/recovery/log-inspect.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
@@ -14,9 +14,9 @@ test('log verify accepts the LSN gaps in a compacted segment', (t) => {
   }
   world.run(60_000);
   const snapshot = world.store.snapshot();
-  const copies = snapshot?.segments.filter(({ segment }) => segment.id >= COPY_ID_FIRST) ?? [];
-  t.true(copies.length > 0, 'nothing was compacted');
-  for (const { segment, bytes } of copies) {
+  const compacted = snapshot?.segments.filter(({ segment }) => segment.id >= COMPACTED_ID_FIRST) ?? [];
+  t.true(compacted.length > 0, 'nothing was compacted');
+  for (const { segment, bytes } of compacted) {
     const report = verifySegment(segment.bytes.slice(0, bytes));
     t.is(report.problem, undefined);
     t.is(report.bytes, bytes);

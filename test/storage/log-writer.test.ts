@@ -51,7 +51,7 @@ test('after a failed sync and a restart, records from the page cache are made du
 
 test('a write error stops the store and acknowledges nothing', (t) => {
   const world = new StorageWorld(2);
-  world.untilRoom();
+  world.untilAdmitted();
   const lsn = world.set('a', 'x', 1);
   world.image.behaviour.failWrites = 1;
   world.store.commit();
@@ -70,14 +70,14 @@ test('a full disk refuses writes before anything is stored, reads continue, and 
     image.behaviour.capacityBytes = 3 * SMALL_SEGMENT_BYTES + 1000;
   });
   let count = 0;
-  let room = 'ok';
-  while (room !== 'disk-full') {
+  let admission = 'ok';
+  while (admission !== 'disk-full') {
     world.world.runUntil(
       () => ['ok', 'disk-full'].includes(world.store.admission(1100, RecordKind.value)),
       world.world.nowMs + 5000,
     );
-    room = world.store.admission(1100, RecordKind.value);
-    if (room === 'ok') world.set(`key ${count++}`, 'v'.repeat(1000), count);
+    admission = world.store.admission(1100, RecordKind.value);
+    if (admission === 'ok') world.set(`key ${count++}`, 'v'.repeat(1000), count);
     if (count % 5 === 0) world.settle();
   }
   world.settle();
@@ -86,11 +86,11 @@ test('a full disk refuses writes before anything is stored, reads continue, and 
   // Meta records have a reserve.
   world.store.putMeta('lease', new Uint8Array(100));
   world.settle();
-  const calls = world.roomCalls;
+  const calls = world.capacityCalls;
   world.run(5000);
   t.is(world.store.admission(1100, RecordKind.value), 'disk-full');
   world.image.behaviour.capacityBytes = Number.POSITIVE_INFINITY;
-  t.true(world.world.runUntil(() => world.roomCalls > calls, world.world.nowMs + 3000));
+  t.true(world.world.runUntil(() => world.capacityCalls > calls, world.world.nowMs + 3000));
   t.is(world.store.admission(1100, RecordKind.value), 'ok');
   world.set('after', 'x', count + 1);
   world.settle();
@@ -134,13 +134,13 @@ test('a store starts on a full disk after a crash: it gives up a prepared file',
 test('before the next segment is ready the store says busy, then calls back', (t) => {
   const world = new StorageWorld(6);
   t.is(world.store.admission(64, RecordKind.value), 'busy');
-  t.true(world.world.runUntil(() => world.roomCalls > 0, world.world.nowMs + 1000));
+  t.true(world.world.runUntil(() => world.capacityCalls > 0, world.world.nowMs + 1000));
   t.is(world.store.admission(64, RecordKind.value), 'ok');
 });
 
 test('old valid records in a reused file are not taken for new ones', (t) => {
   const first = new StorageWorld(7);
-  first.untilRoom();
+  first.untilAdmitted();
   for (let key = 0; key < 50; key++) first.set(`key ${key + 10}`, 'old'.repeat(10), key + 1);
   first.settle();
   first.crash({ powerLoss: false });
@@ -151,7 +151,7 @@ test('old valid records in a reused file are not taken for new ones', (t) => {
     image.set('log', 'directory');
     image.set(MANIFEST_PATH, new SimFile(encodeManifest({ ...EMPTY_MANIFEST, nextSegmentId: 2 })));
   });
-  second.untilRoom();
+  second.untilAdmitted();
   for (let key = 0; key < 5; key++) second.set(`key ${key + 10}`, 'new'.repeat(10), key + 1);
   second.settle();
   const { tail } = second.store.appended.segment;

@@ -56,11 +56,11 @@ test('a node with damaged memory exits, reports the location, and has all its da
 /** What n1 answers; undefined when its connection ends instead. */
 function answerOf(
   { world, session }: Running,
-  ask: (client: BareClient, done: (reply: BareReply) => void) => void,
+  request: (client: BareClient, done: (reply: BareReply) => void) => void,
 ): BareReply | undefined {
   let answer: BareReply | undefined;
   const client = session.to('n1');
-  ask(client, (reply) => {
+  request(client, (reply) => {
     answer = reply;
   });
   world.runUntil(() => answer !== undefined || client.closed, world.nowMs + 10_000);
@@ -68,14 +68,14 @@ function answerOf(
 }
 
 /** Offsets of bytes in a record where a flipped bit would change the result of a read. */
-const TELLING = [10, 12, 30];
+const SIGNIFICANT_BYTES = [10, 12, 30];
 
 for (const [name, level] of [
   ['a quorum read', LEVEL.quorum],
   ['a read at one', LEVEL.one],
 ] as const) {
   test(`${name} through a node whose memory is damaged answers nothing wrong, before any scrub`, (t) => {
-    for (const byte of TELLING) {
+    for (const byte of SIGNIFICANT_BYTES) {
       const run = running(byte);
       flip(run, 'n1', 'key-7', byte, 4);
       const read = answerOf(run, (client, done) => client.get('key-7', level, done));

@@ -17,7 +17,7 @@ const tombstone = (hash: number, counter: number): AuditVersion => ({
   kind: RecordKind.tombstone,
 });
 
-test('a peer\'s version counts as missing if it is newer or its key is absent here, but not if it is older', (t) => {
+test("a peer's version counts as missing if it is newer or its key is absent here, but not if it is older", (t) => {
   const own = [value(1, 10), value(2, 10), value(3, 10, 2)];
   const theirs = [value(1, 10), value(2, 11), value(3, 10, 1), value(4, 1)];
   t.deepEqual(missingVersions(own, theirs, NO_WATERMARK), [value(2, 11), value(4, 1)]);

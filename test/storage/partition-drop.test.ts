@@ -119,7 +119,7 @@ test('a dropped partition keeps later writes even with lower stamps, through cra
       world.run(500);
       for (let partition = 0; partition < PARTITIONS; partition++) {
         t.deepEqual(world.store.partitionVersions.rootOf(partition), { first: 0, second: 0 });
-        t.is(world.store.partitionVersions.mortalOf(partition), 0);
+        t.is(world.store.partitionVersions.purgeableKeysOf(partition), 0);
         t.is(world.store.partitionVersions.keysOf(partition), 0);
       }
     }),

@@ -57,7 +57,7 @@ test('a purged serial state, deleted or expired, still hides older versions afte
     ['expired', 4000],
   ] as const) {
     const world = compactedBehind(3, (store, counter) => {
-      store.takeState('k', { ...proposalOf({ counter, node: 1, generation: 1 }, value), expiresAtMs }, 'copy');
+      store.takeState('k', { ...proposalOf({ counter, node: 1, generation: 1 }, value), expiresAtMs }, 'relay');
     });
     t.false(world.find('k'));
     world.crash({ powerLoss: true });

@@ -57,12 +57,12 @@ function ingest(world: StorageWorld, run: Run): { stored: boolean; refused: Refu
 function pair(): { sender: StorageWorld; receiver: StorageWorld } {
   const sender = new StorageWorld(1);
   const receiver = new StorageWorld(2);
-  sender.untilRoom();
-  receiver.untilRoom();
+  sender.untilAdmitted();
+  receiver.untilAdmitted();
   return { sender, receiver };
 }
 
-test('a peer\'s run of records is stored as sent, without the batch headers and meta records of the sender', (t) => {
+test("a peer's run of records is stored as sent, without the batch headers and meta records of the sender", (t) => {
   const { sender, receiver } = pair();
   sender.set('a', 'first', 1);
   sender.store.putMeta('secret', new Uint8Array(8));
@@ -146,7 +146,7 @@ test('runs are stored across segment rollovers at sender and receiver', (t) => {
   const { sender, receiver } = pair();
   for (let key = 0; key < 300; key++) sender.set(`key ${key}`, `${key}`.repeat(200), key + 1);
   for (const run of runsOf(sender)) {
-    receiver.untilRoom(run.end - run.start);
+    receiver.untilAdmitted(run.end - run.start);
     t.true(ingest(receiver, run).stored);
   }
   t.true(receiver.store.stats().segments > 1);
@@ -159,9 +159,9 @@ test('runs are stored across segment rollovers at sender and receiver', (t) => {
 test('a run that is longer than a segment here is spread over several', (t) => {
   const sender = new StorageWorld(1, { segmentBytes: 4 * SMALL_SEGMENT_BYTES });
   const receiver = new StorageWorld(2);
-  receiver.untilRoom();
+  receiver.untilAdmitted();
   receiver.run();
-  sender.untilRoom();
+  sender.untilAdmitted();
   for (let key = 0; key < 250; key++) sender.set(`key ${key}`, `${key % 10}`.repeat(1000), key + 1);
   const runs = runsOf(sender);
   t.is(runs.length, 1);
@@ -188,8 +188,8 @@ test('a run is not stored at all if the log has no space for it', (t) => {
   t.false(ingest(receiver, run).stored);
   t.is(receiver.store.lastLsn, 0);
   receiver.image.behaviour.capacityBytes = Number.POSITIVE_INFINITY;
-  const calls = receiver.roomCalls;
-  t.true(receiver.world.runUntil(() => receiver.roomCalls > calls, receiver.world.nowMs + 5000));
+  const calls = receiver.capacityCalls;
+  t.true(receiver.world.runUntil(() => receiver.capacityCalls > calls, receiver.world.nowMs + 5000));
   t.true(ingest(receiver, run).stored);
 });
 

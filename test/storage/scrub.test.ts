@@ -75,7 +75,7 @@ for (const compression of [false, true]) {
   });
 }
 
-test('the scrub checks the active segment\'s file too, and the log rolls over if it is damaged', (t) => {
+test("the scrub checks the active segment's file too, and the log rolls over if it is damaged", (t) => {
   for (const isRestarted of [false, true]) {
     const world = new StorageWorld(1);
     for (let key = 0; key < 20; key++) world.set(`key ${key}`, textOf(key), key + 1);
@@ -97,7 +97,7 @@ test('the scrub checks the active segment\'s file too, and the log rolls over if
 });
 
 /** Reopens the store on a disk that calls `before` ahead of writing each compacted segment. */
-function openWithCopies(world: StorageWorld, before: (bytes: Uint8Array) => DiskErrorKind | undefined): void {
+function openWithOutputHook(world: StorageWorld, before: (bytes: Uint8Array) => DiskErrorKind | undefined): void {
   world.close();
   world.wrapDisk = (disk) =>
     new Proxy(disk, {
@@ -119,7 +119,7 @@ function openWithCopies(world: StorageWorld, before: (bytes: Uint8Array) => Disk
 test('a damaged file counts as repaired only once recovery no longer needs it', (t) => {
   const world = filled(2);
   let isFull = true;
-  openWithCopies(world, () => (isFull ? 'full' : undefined));
+  openWithOutputHook(world, () => (isFull ? 'full' : undefined));
   const place = places(world.store).find(({ segment }) => segment.sealed);
   if (place === undefined) return t.fail();
   flipInFile(world.image, place, 30, 1);
@@ -136,7 +136,7 @@ test('a damaged file counts as repaired only once recovery no longer needs it', 
 test('a bit that flips in a compacted segment before it is written loses no data', (t) => {
   for (const at of [20, 100, 5000, -100]) {
     const world = filled(2);
-    openWithCopies(world, (bytes) => {
+    openWithOutputHook(world, (bytes) => {
       bytes[at < 0 ? bytes.length + at : at] ^= 1;
       return undefined;
     });

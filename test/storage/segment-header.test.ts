@@ -25,7 +25,7 @@ function hexBlocks(): Uint8Array[] {
 
 test('the worked example of docs/log-format.md is what the code writes', (t) => {
   const world = new StorageWorld(1);
-  world.untilRoom();
+  world.untilAdmitted();
   world.store.putMeta('lease', new Uint8Array([0, 0, 0, 1]));
   world.set('user:1', 'Ada', 7, 1);
   world.settle();
@@ -42,7 +42,7 @@ test('the worked example of docs/log-format.md is what the code writes', (t) => 
 
 test('the worked example of a value that expires is what the code writes', (t) => {
   const world = new StorageWorld(1);
-  world.untilRoom();
+  world.untilAdmitted();
   world.set('k', 'v', 9, 1, Date.UTC(2030, 0, 1));
   const [, record] = hexBlocks();
   const { segment, offset } = world.store.appended;

@@ -18,7 +18,7 @@ function fileSizes(world: StorageWorld): number[] {
 
 test('segments are small while there is little data, and grow with it, in memory and on disk', (t) => {
   const world = new StorageWorld(1, { segmentBytes: LARGEST_SEGMENT_BYTES });
-  world.untilRoom();
+  world.untilAdmitted();
   t.true(fileSizes(world).every((bytes) => bytes === MIB / 2));
   t.true(world.store.stats().segmentBytes <= MIB);
   for (let key = 0; key < 700; key++) {
@@ -36,14 +36,14 @@ test('segments are small while there is little data, and grow with it, in memory
 test('log files have the configured minimum size, which a store without a disk ignores', (t) => {
   const options = { segmentBytes: LARGEST_SEGMENT_BYTES, fileBytesMin: 4 * MIB };
   const world = new StorageWorld(7, options);
-  world.untilRoom();
+  world.untilAdmitted();
   t.true(fileSizes(world).every((bytes) => bytes === 4 * MIB));
   t.is(new StorageWorld(7, { ...options, durability: 'none' }).store.stats().segmentBytes, MIB / 2);
 });
 
 test('the largest allowed value is admitted at once, however little data there is', (t) => {
   const world = new StorageWorld(2, { segmentBytes: LARGEST_SEGMENT_BYTES });
-  world.untilRoom();
+  world.untilAdmitted();
   world.run();
   t.true(fileSizes(world).every((bytes) => bytes === MIB / 2));
   world.set('small', 'x', 1);
@@ -62,7 +62,7 @@ test('the largest allowed value is admitted at once, however little data there i
 
 test('a large value for which the disk has no space is refused before it is stored, and small ones are not', (t) => {
   const world = new StorageWorld(6, { segmentBytes: LARGEST_SEGMENT_BYTES });
-  world.untilRoom();
+  world.untilAdmitted();
   world.run();
   world.image.behaviour.capacityBytes = world.image.usedBytes() + LARGE_VALUE_BYTES - 1;
   t.is(world.store.admission(RECORD_BYTES, RecordKind.value), 'disk-full');
@@ -115,7 +115,7 @@ test('a store that restarts with small files accepts a large value', (t) => {
     if (powerLoss) world.crash({ powerLoss });
     else world.close();
     world.open();
-    world.untilRoom(RECORD_BYTES);
+    world.untilAdmitted(RECORD_BYTES);
     world.set('large', new Uint8Array(LARGE_VALUE_BYTES), 2);
     world.settle();
     world.close();

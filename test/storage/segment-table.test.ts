@@ -23,7 +23,7 @@ test('a log that ran out of segment slots accepts deletions, and writes again on
   readLsn = Number.POSITIVE_INFINITY;
   world.run();
   t.is(world.store.admission(RECORD_BYTES, RecordKind.value), 'ok');
-  t.is(world.roomCalls, 1);
+  t.is(world.capacityCalls, 1);
   t.is(world.get('key 2'), VALUE);
   t.is(world.get('key 1'), undefined);
 });

@@ -20,12 +20,12 @@ const first: Ballot = { counter: 20, node: 1, generation: 4 };
 const second: Ballot = { counter: 30, node: 2, generation: 1 };
 
 /** Sends every record of one log to another store, as a peer does. */
-function ship(from: StorageWorld, to: StorageWorld, source: RecordRun['source'] = 'copy'): { serial: boolean }[] {
+function ship(from: StorageWorld, to: StorageWorld, source: RecordRun['source'] = 'relay'): { serial: boolean }[] {
   const refused: { serial: boolean }[] = [];
   const cursor = from.store.logCursor(0);
   while (cursor.next()) {
     const { segment, offset, bytes } = cursor;
-    to.untilRoom(4096);
+    to.untilAdmitted(4096);
     to.store.ingestRun(
       {
         bytes: segment.bytes,
@@ -77,7 +77,7 @@ test('a serial key refuses plain versions of any stamp, even if it has only a pr
   t.is(world.get('other'), 'plain');
 });
 
-test('a relayed state obeys the receiver\'s promise, and the sender\'s promise is not adopted', (t) => {
+test("a relayed state obeys the receiver's promise, and the sender's promise is not adopted", (t) => {
   const [from, to] = [new StorageWorld(4, ONE), new StorageWorld(5, ONE)];
   keepState(from, 'k', accept(readState(from, 'k'), proposalOf(first, 'old', { ...second, counter: 90 })));
   keepState(to, 'k', promise(readState(to, 'k'), second));
@@ -99,11 +99,11 @@ test('a key lags only while a promise blocks a relayed state that is newer than 
   t.deepEqual(others, []);
   t.like(key, { namespace: Namespace.key, hash: to.hashOf('k'), refused: { accepted: first } });
   t.is(Buffer.from(key.key).toString(), 'k');
-  t.true(lagging.take(key));
+  t.true(lagging.removeAndCheck(key));
   t.is(lagging.size, 0);
   ship(from, to);
   keepState(to, 'k', accept(readState(to, 'k'), proposalOf(second, 'decided', { ...second, counter: 70 })));
-  t.false(lagging.take([...lagging.all()][0]), 'a round has seen to it');
+  t.false(lagging.removeAndCheck([...lagging.all()][0]), 'a round has seen to it');
   ship(from, to);
   t.is(lagging.size, 0, 'what is older is no news');
 });
@@ -209,7 +209,7 @@ test('a purged serial key is plain again, after a restart too, and its old ballo
   keepState(world, 'k', proposalOf(second, undefined));
   t.is(world.purge(), 1);
   t.false(world.takeState('k', proposalOf(first, 'late'), 'stream'));
-  world.takeState('k', proposalOf(first, 'late'), 'copy');
+  world.takeState('k', proposalOf(first, 'late'), 'relay');
   t.false(world.find('k'));
   peer.set('k', 'plain', 40);
   t.deepEqual(ship(peer, world, 'stream'), []);
@@ -238,7 +238,7 @@ test('a never-written state is the same proposal whatever watermark it arrives w
   t.notThrows(() => keepState(world, 'k', { ...never, isVote: true, stamp: { counter: 9, node: 2 } }));
 });
 
-test('a serial key\'s operation ids and results survive a restart', (t) => {
+test("a serial key's operation ids and results survive a restart", (t) => {
   const world = new StorageWorld(14, ONE);
   const id = operationIdOfStamp({ counter: 9, node: 2 });
   const operations = packOperations([{ id, stamp: { counter: 9, node: 2 }, verdict: SerialVerdict.applied }]);
@@ -262,8 +262,8 @@ test('a serial deletion is kept while its operations may be retried, and then th
     );
     const top = 99 + count;
     keepState(world, 'k', { ...proposalOf({ ...first, counter: 1000 }, undefined), operations });
-    t.is(world.purge({ forgets: top - 1 }), 0, `${count} operations`);
-    t.is(world.purge({ forgets: top }), 1, `${count} operations`);
+    t.is(world.purge({ forgettableSequence: top - 1 }), 0, `${count} operations`);
+    t.is(world.purge({ forgettableSequence: top }), 1, `${count} operations`);
     t.is(world.store.serial.forgottenOf(world.hashOf('k')), top);
   }
 });

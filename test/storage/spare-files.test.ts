@@ -23,7 +23,7 @@ for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
       const writes = random.below(8);
       for (let write = 0; write < writes; write++) {
         const length = VALUE_BYTES[random.below(VALUE_BYTES.length)] ?? 0;
-        world.untilRoom(recordBytes(8, length), RecordKind.value);
+        world.untilAdmitted(recordBytes(8, length), RecordKind.value);
         const key = `key ${random.below(KEYS)}`;
         counter++;
         world.set(key, new Uint8Array(length).fill(counter), counter);
@@ -60,7 +60,7 @@ for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
   });
 }
 
-test('a peer\'s runs with records of all sizes are stored although files are small', (t) => {
+test("a peer's runs with records of all sizes are stored although files are small", (t) => {
   const settings = { segmentBytes: 16 * MIB };
   const sender = new StorageWorld(1, { ...settings, durability: 'none' });
   const receiver = new StorageWorld(2, settings);
@@ -78,7 +78,7 @@ test('a peer\'s runs with records of all sizes are stored although files are sma
       more = cursor.next();
     }
     const { bytes, view, generation } = segment;
-    receiver.untilRoom(LARGEST_BYTES);
+    receiver.untilAdmitted(LARGEST_BYTES);
     t.true(
       receiver.store.ingestRun(
         { bytes, view, start, end, generation, offset: start, source: 'stream', wallMs: 0 },

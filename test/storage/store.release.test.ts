@@ -23,7 +23,7 @@ function openStore(readLsn: () => number): Store {
     eviction: 'reject',
     readLsn,
     onDurable: () => {},
-    onRoom: () => {},
+    onCapacity: () => {},
     onFatal: (error) => {
       throw error;
     },

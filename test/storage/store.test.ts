@@ -286,7 +286,7 @@ test('a log is read back under another segment size', (t) => {
   world.settle();
   world.close();
   world.open({ segmentBytes: SMALL_SEGMENT_BYTES * 4 });
-  world.untilRoom();
+  world.untilAdmitted();
   for (let key = 300; key < 600; key++) world.set(`key ${key}`, 'v'.repeat(1000), key + 1);
   world.settle();
   world.crash({ powerLoss: true });

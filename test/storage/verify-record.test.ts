@@ -69,17 +69,17 @@ function small({ world }: CounterStore): Place[] {
 }
 
 /** Counts from now on how often records are read. */
-function looksAt({ world }: CounterStore): () => number {
-  let looks = 0;
+function countReads({ world }: CounterStore): () => number {
+  let reads = 0;
   for (const segment of new Set(places(world.store).map((place) => place.segment))) {
     const { view } = segment;
     const get = (): DataView => {
-      looks++;
+      reads++;
       return view;
     };
     Object.defineProperty(segment, 'view', { get });
   }
-  return () => looks;
+  return () => reads;
 }
 
 /** Flips each bit after the checksum in each of these records, calls `visit`, and flips it back. */
@@ -97,7 +97,7 @@ function eachFlip(store: CounterStore, visit: (what: string) => void): void {
 }
 
 /** Bits that change the kind, length, key length, stamp or flag of a record. */
-const TELLING = [
+const SIGNIFICANT_BITS = [
   [8, 6],
   [11, 4],
   [11, 5],
@@ -129,7 +129,7 @@ test('a flipped bit never marks a wrong key as lagging, which would start a Paxo
 test('a purge never erases a value that only looks deleted or expired because of a flipped bit', (t) => {
   const live = ['plain', 'expiring', 'serial'];
   for (const name of live) {
-    for (const [byte, bit] of [...TELLING, [22, 5], [31, 0], [31, 1], [37, 0]]) {
+    for (const [byte, bit] of [...SIGNIFICANT_BITS, [22, 5], [31, 0], [31, 1], [37, 0]]) {
       const store = filled({ partitions: 1 });
       const place = small(store).find(({ key }) => key === name);
       if (place === undefined) return t.fail();
@@ -184,14 +184,14 @@ test('a flipped bit never reaches the version lists of anti-entropy', (t) => {
   const versions = sound.flat();
   eachFlip(store, (what) => {
     const found = unlessEnded(() => {
-      for (let partition = 0; partition < PARTITIONS; partition++) partitionVersions.likeThose(partition, versions);
+      for (let partition = 0; partition < PARTITIONS; partition++) partitionVersions.ownVersionsOf(partition, versions);
       return filledOnes.map(list);
     });
     if (found !== 'ended') t.deepEqual(found, sound, what);
   });
 });
 
-test('a flipped bit in an acceptor\'s state never reaches its next state', (t) => {
+test("a flipped bit in an acceptor's state never reaches its next state", (t) => {
   const taken = (name: string, source: RecordRun['source'], flip: (place: Place) => void): SerialState => {
     const store = filled();
     const place = small(store).find(({ key }) => key === name);
@@ -202,12 +202,12 @@ test('a flipped bit in an acceptor\'s state never reaches its next state', (t) =
     const namespace = name === 'register' ? Namespace.counter : Namespace.key;
     const hash = namespace === Namespace.counter ? store.hashOf(name) : store.world.hashOf(name);
     store.clock = 1000;
-    const copy = { ...FRESH_SERIAL_STATE, ...accepted(store, new Uint8Array(8)) };
-    store.world.takeState(name, { ...copy, promised: copy.accepted }, source, namespace);
+    const received = { ...FRESH_SERIAL_STATE, ...accepted(store, new Uint8Array(8)) };
+    store.world.takeState(name, { ...received, promised: received.accepted }, source, namespace);
     return serial.read(namespace, hash, viewOf(key), 0, key.length);
   };
   for (const name of ['serial', 'deleted serial', 'promised', 'register']) {
-    for (const source of ['stream', 'copy', 'transfer'] as const) {
+    for (const source of ['stream', 'relay', 'transfer'] as const) {
       const expected = taken(name, source, () => {});
       t.is(expected.accepted.counter, 1001);
       for (let byte = 8; byte < 50; byte++) {
@@ -218,7 +218,7 @@ test('a flipped bit in an acceptor\'s state never reaches its next state', (t) =
   }
 });
 
-test('a flipped bit in a held stamp never makes a peer\'s version count as duplicate or superseded', (t) => {
+test("a flipped bit in a held stamp never makes a peer's version count as duplicate or superseded", (t) => {
   // The stamp of the version that is held becomes 47; both are newer than it was.
   for (const counter of [46, 47]) {
     const store = filled();
@@ -320,7 +320,7 @@ function listed(
   const source = new TransferSource({ self: 1, store: world.store, timers }, topology as unknown as WireTopology);
   return (buckets, position) => {
     const versions: TransferVersion[] = [];
-    const asked: PeerRequest = {
+    const peerRequest: PeerRequest = {
       opcode: Opcode.transferList,
       correlation: 1,
       answer: (body) => {
@@ -331,7 +331,7 @@ function listed(
     for (let partition = 0; partition < partitions; partition++) {
       const place = { partition, position, bucketsLow: buckets, bucketsHigh: buckets };
       const request = encodeTransferListRequest({ floor: NO_WATERMARK, ...place });
-      source.onRequest(asked, request, viewOf(request), 0, request.length);
+      source.onRequest(peerRequest, request, viewOf(request), 0, request.length);
       world.run(10);
     }
     return versions;
@@ -344,7 +344,7 @@ test('a flipped bit never reaches the version lists of a partition transfer', (t
   const sound = lists(0xffffffff, 0);
   t.is(sound.length, 23);
   for (const place of small(store)) {
-    for (const [byte, bit] of TELLING) {
+    for (const [byte, bit] of SIGNIFICANT_BITS) {
       flipInMemory(place, byte, bit);
       t.is(
         unlessEnded(() => lists(0xffffffff, 0)),
@@ -364,7 +364,7 @@ test('continuing a transfer list does not read the whole partition', (t) => {
   for (let index = 0; index < 2000; index++) store.world.set(`key ${index}`, 'value', ++store.clock);
   store.world.settle();
   const lists = listed(t, store);
-  const looks = looksAt(store);
+  const reads = countReads(store);
   t.true(lists(0xffffffff, 0xff000000).length > 0);
-  t.true(looks() < 1000, `${looks()}`);
+  t.true(reads() < 1000, `${reads()}`);
 });

@@ -256,9 +256,9 @@ test('a watch delivers all long values and long keys, in replies of bounded leng
 
 test('without a majority a watch waits, or times out and resumes afterwards', async (t) => {
   const { db, settle, cluster, pass } = running(13);
-  const [patient, limited] = [db.watch({ from: 'now' }), db.watch({ from: 'now', timeoutMs: 3000 })];
-  await settle(Promise.all([untilSynced(patient), untilSynced(limited)]));
-  const next = take(patient, 1);
+  const [unlimited, limited] = [db.watch({ from: 'now' }), db.watch({ from: 'now', timeoutMs: 3000 })];
+  await settle(Promise.all([untilSynced(unlimited), untilSynced(limited)]));
+  const next = take(unlimited, 1);
   const failing = take(limited, 1).catch((error: MemDbError) => error.code);
   t.is(await Promise.race([failing, pass(10_000)]), undefined, 'a quiet cluster is no failure');
   for (const name of ['n1', 'n2']) cluster.crash(name);

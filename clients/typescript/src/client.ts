@@ -15,7 +15,7 @@ import {
 import { Admin } from './calls/admin.js';
 import { prefixOf, problemOf, repliesOf } from './calls/arguments.js';
 import { Calls } from './calls/calls.js';
-import { type Change, type ChangeResult, changeAsk, readChange, wireChangeAsk } from './calls/change.js';
+import { type Change, type ChangeResult, changeOperation, readChange, wireChangeOperation } from './calls/change.js';
 import { Counter } from './calls/counter.js';
 import { explain, type KeyExplanation } from './calls/explain.js';
 import { KeyScan, SCAN_START } from './calls/key-scan.js';
@@ -47,7 +47,7 @@ import type {
 } from './options.js';
 import type { ClientPorts } from './ports.js';
 import type { ManyResult } from './request/batch.js';
-import { badArgument, closedError, connectFailedError, isLasting, resetError } from './request/failures.js';
+import { badArgument, closedError, connectFailedError, isPermanent, resetError } from './request/failures.js';
 import { KeyScratch } from './request/key-scratch.js';
 import { Form } from './request/operation.js';
 import { inspectRequest, readNothing, scanRequest } from './request/prepared-request.js';
@@ -159,7 +159,9 @@ export class Client {
     this.#connectTimer.start(settings.connectTimeoutMs, () => {
       const { lastError } = this.#connections;
       // A refusal is more informative than a seed that did not answer.
-      this.#opened(isLasting(lastError) ? lastError : connectFailedError(settings.connectTimeoutMs, seeds, lastError));
+      this.#opened(
+        isPermanent(lastError) ? lastError : connectFailedError(settings.connectTimeoutMs, seeds, lastError),
+      );
     });
     this.#connections.start();
   }
@@ -263,7 +265,7 @@ export class Client {
    * @example const { before } = await db.change('job', { then: 'delete' });
    */
   async change(key: Key, change: Change, options?: OperationOptions): Promise<ChangeResult> {
-    return this.#calls.serial(changeAsk(key, change), options, readChange(change));
+    return this.#calls.serial(changeOperation(key, change), options, readChange(change));
   }
 
   /**
@@ -271,7 +273,7 @@ export class Client {
    * `change` and is measured by the nodes' clocks.
    */
   async relayChange(key: Key, change: KeyChange, options?: CasOptions): Promise<ChangeReply> {
-    return this.#calls.serial(wireChangeAsk(key, change, expiryOf(options)), options, decodeChangeReply);
+    return this.#calls.serial(wireChangeOperation(key, change, expiryOf(options)), options, decodeChangeReply);
   }
 
   /**

@@ -1,7 +1,7 @@
 import type {
   addedSchema,
+  casResultSchema,
   clusterSchema,
-  comparisonSchema,
   conflictsSchema,
   counterSchema,
   eventSchema,
@@ -23,6 +23,6 @@ export type Sample = (typeof sampleSchema)['_output'];
 export type ClusterEvent = (typeof eventSchema)['_output'];
 export type Explanation = (typeof explanationSchema)['_output'];
 export type Conflicts = (typeof conflictsSchema)['_output'];
-export type Comparison = (typeof comparisonSchema)['_output'];
+export type Comparison = (typeof casResultSchema)['_output'];
 export type Added = (typeof addedSchema)['_output'];
 export type CounterDocument = (typeof counterSchema)['_output'];

@@ -40,23 +40,25 @@ export async function runAction(
       return failureAnswer(failed);
     }
   };
-  return answerOnce(context, idempotent, run);
+  return respondIdempotently(context, idempotent, run);
 }
 
 /** Responds with the result of `run`, or with the stored result if the `Idempotency-Key` was seen before. */
-export async function answerOnce(
+export async function respondIdempotently(
   context: Context<ApiEnvironment>,
   idempotent: IdempotentAnswers,
   run: () => Promise<Answer>,
 ): Promise<Response> {
   const key = context.req.header('Idempotency-Key');
   const { name } = context.get('actor');
-  const answer = await (key === undefined ? run() : idempotent.answer(name, key, await identityOf(context.req), run));
+  const answer = await (key === undefined
+    ? run()
+    : idempotent.answer(name, key, await requestFingerprint(context.req), run));
   return context.body(answer.body, answer.status as 200, { 'Content-Type': answer.contentType, ...answer.headers });
 }
 
 /** Identifies a request by a hash, since keys and values may be long and secret. */
-async function identityOf(request: Context<ApiEnvironment>['req']): Promise<string> {
+async function requestFingerprint(request: Context<ApiEnvironment>['req']): Promise<string> {
   const text = `${request.method} ${request.url}\n${await request.text()}`;
   return createHash('sha256').update(text).digest('base64');
 }

@@ -5,22 +5,22 @@ import type { ManagerContext } from '../context.js';
 import type { DataContext } from '../data/data-context.js';
 import { BODY_BYTES_MAX, VALUE_BODY_BYTES_MAX } from '../limits.js';
 import type { StaticFiles } from '../platform/static-files.js';
-import { JSON_FORMS } from '../requests/json-text.js';
+import { JSON_LIMITS } from '../requests/json-text.js';
 import { ApiError, problemOf } from '../requests/problem.js';
 import { answerProblem } from './answer-problem.js';
-import { takeJson } from './data/bodies.js';
-import { addCalls, addData } from './data/data-app.js';
+import { parseJsonBody } from './data/bodies.js';
+import { addDataRoutes, addGrpcWebRoutes } from './data/data-app.js';
 import { refuseConditions } from './data/versions.js';
 import type { Api } from './environment.js';
-import { authenticate, checkFaithful, limitBody } from './guards.js';
+import { authenticate, checkUnambiguous, limitBody } from './guards.js';
 import { newApi } from './route-parts.js';
-import { registerChanges } from './routes/changes.js';
 import { registerCluster } from './routes/cluster.js';
 import { registerCounters } from './routes/counters.js';
 import { registerKeys } from './routes/keys.js';
 import { registerLogin } from './routes/login.js';
 import { registerNodes } from './routes/nodes.js';
 import { registerOperations } from './routes/operations.js';
+import { registerReconfigurations } from './routes/reconfigurations.js';
 
 const PREFIX = '/api/v1';
 
@@ -34,14 +34,14 @@ export function createApp(context: ManagerContext, data: DataContext, files: Sta
     }
     return answerProblem(request, error);
   });
-  app.notFound((request) => answerProblem(request, nothingHere(request.req, app, files)));
+  app.notFound((request) => answerProblem(request, noRouteError(request.req, app, files)));
   countRequests(app, context);
   const origin = [...options.corsOrigins];
   // The data routes come before the security headers, since they serve no pages and set their own headers.
   const exposeHeaders = ['ETag', 'Location', 'Retry-After', ...connectCors.exposedHeaders];
   const before = origin.length === 0 ? [] : [cors({ origin, exposeHeaders })];
-  addData(app, data, before);
-  addCalls(app, data, before);
+  addDataRoutes(app, data, before);
+  addGrpcWebRoutes(app, data, before);
   app.use('*', async (request, next) => {
     await next();
     for (const [name, value] of SECURITY_HEADERS) request.res.headers.set(name, value);
@@ -64,7 +64,7 @@ export function createApp(context: ManagerContext, data: DataContext, files: Sta
   });
   app.get('*', (request) => {
     const file = files.find(request.req.path);
-    if (file === undefined) throw nothingHere(request.req, app, files);
+    if (file === undefined) throw noRouteError(request.req, app, files);
     if (request.req.header('If-None-Match') === file.headers.ETag) return request.body(null, 304, file.headers);
     return request.body(file.bytes, 200, file.headers);
   });
@@ -79,10 +79,10 @@ function createApi(context: ManagerContext): Api {
     const { method, path, raw } = request.req;
     request.header('Cache-Control', 'no-store');
     if (path !== `${PREFIX}/login`) authenticate(request, context, ['admin']);
-    checkFaithful(request);
+    checkUnambiguous(request);
     if (method !== 'GET' && method !== 'HEAD') refuseConditions(raw.headers);
     return (path.startsWith(`${PREFIX}/keys/`) ? limitValue : limitOther)(request, async () => {
-      if (/json/i.test(request.req.header('Content-Type') ?? '')) await takeJson(request, JSON_FORMS.fields);
+      if (/json/i.test(request.req.header('Content-Type') ?? '')) await parseJsonBody(request, JSON_LIMITS.fields);
       await next();
     });
   });
@@ -92,7 +92,7 @@ function createApi(context: ManagerContext): Api {
   registerKeys(api, context);
   registerCounters(api, context);
   registerOperations(api, context);
-  registerChanges(api, context);
+  registerReconfigurations(api, context);
   return api;
 }
 
@@ -143,7 +143,7 @@ export function describeOpenApi(app: Api, version: string): void {
 }
 
 /** The error for a request without a route: 404, or 405 with an `Allow` header if only the method is wrong. */
-export function nothingHere({ method, path }: HonoRequest, { routes }: Api, files: StaticFiles): ApiError {
+export function noRouteError({ method, path }: HonoRequest, { routes }: Api, files: StaticFiles): ApiError {
   const allowed = new Set(files.find(path) === undefined ? [] : ['GET']);
   for (const route of routes) if (isHandler(route) && pattern(route.path).test(path)) allowed.add(route.method);
   if (allowed.size === 0) return new ApiError(404, 'not-found', `There is nothing at ${path}.`);

@@ -19,10 +19,10 @@ export function authenticate(
 
 /** A path segment that URL parsers remove, along with the one before it in the case of two dots. */
 const DOT_SEGMENT = /\/(?:\.|%2e){1,2}(?:\/|$)/i;
-const NO_TEXT = 'Keys that are no text go into the path with encoding=base64url.';
+const BINARY_KEY_ADVICE = 'Keys that are no text go into the path with encoding=base64url.';
 
 /** Refuses a request whose key, options or body a route would silently misread. Throws ApiError. */
-export function checkFaithful({ req, env }: Context<ApiEnvironment>): void {
+export function checkUnambiguous({ req, env }: Context<ApiEnvironment>): void {
   // `req.url` has been normalized.
   const target = env?.incoming?.url ?? req.url;
   const [path = ''] = target.split('?', 1);
@@ -34,15 +34,15 @@ export function checkFaithful({ req, env }: Context<ApiEnvironment>): void {
   }
   if (target.includes('%')) {
     // The router would leave `%FF` undecoded, as three characters. In a query, a % without digits stands for itself.
-    if (!isDecodable(path)) throw badRequest(`The path must be UTF-8, percent-encoded. ${NO_TEXT}`);
+    if (!isDecodable(path)) throw badRequest(`The path must be UTF-8, percent-encoded. ${BINARY_KEY_ADVICE}`);
     const escapes = target.slice(path.length).match(/(?:%[\da-f]{2})+/gi) ?? [];
-    if (!escapes.every(isDecodable)) throw badRequest(`The query must be UTF-8, percent-encoded. ${NO_TEXT}`);
+    if (!escapes.every(isDecodable)) throw badRequest(`The query must be UTF-8, percent-encoded. ${BINARY_KEY_ADVICE}`);
   }
   if (target.includes('&')) {
     const [twice] = Object.entries(req.queries()).find(([, values]) => values.length > 1) ?? [];
     if (twice !== undefined) throw badRequest(`The option ${JSON.stringify(twice)} is given twice; keep one.`);
   }
-  if (req.method === 'PUT' || req.method === 'POST') checkWhole(req.raw.headers);
+  if (req.method === 'PUT' || req.method === 'POST') checkUnencodedFullBody(req.raw.headers);
 }
 
 function isDecodable(text: string): boolean {
@@ -55,7 +55,7 @@ function isDecodable(text: string): boolean {
 }
 
 /** Refuses a partial body (Content-Range) or an encoded one, such as gzip. */
-function checkWhole(headers: Headers): void {
+function checkUnencodedFullBody(headers: Headers): void {
   if (headers.has('Content-Range')) {
     throw badRequest('A value is stored whole, and an upload cannot be resumed: send it without Content-Range.');
   }

@@ -8,13 +8,13 @@ import type { Api, ApiEnvironment } from './environment.js';
 export function newApi(): Api {
   return new OpenAPIHono<ApiEnvironment>({
     defaultHook: (result) => {
-      if (!result.success) throw misfit(result.error);
+      if (!result.success) throw validationError(result.error);
     },
   });
 }
 
 /** A 400 that names the first validation error. */
-function misfit({ issues }: Pick<z.ZodError, 'issues'>): ApiError {
+function validationError({ issues }: Pick<z.ZodError, 'issues'>): ApiError {
   // Unknown fields come first, since a "missing" field is often just misspelt.
   const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? issues[0];
   const place = issue?.path.join('.') ?? '';
@@ -23,10 +23,10 @@ function misfit({ issues }: Pick<z.ZodError, 'issues'>): ApiError {
 }
 
 /** Validates by hand, for routes without the framework's middleware. Throws ApiError. */
-export function checked<Schema extends z.ZodType>(schema: Schema, given: unknown): z.infer<Schema> {
+export function validate<Schema extends z.ZodType>(schema: Schema, given: unknown): z.infer<Schema> {
   const result = schema.safeParse(given);
   if (result.success) return result.data;
-  throw misfit(result.error);
+  throw validationError(result.error);
 }
 
 /** Describes a route. Unless `config` says otherwise, it needs a bearer token and takes no options. */

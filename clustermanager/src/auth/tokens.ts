@@ -79,7 +79,7 @@ export class Tokens {
   /** Undefined if the token is missing, forged, damaged or expired. */
   verify(token: string | undefined, nowMs: number): Principal | undefined {
     if (token === undefined) return undefined;
-    const principal = this.#known.get(token) ?? this.#examine(token);
+    const principal = this.#known.get(token) ?? this.#verifySignature(token);
     if (principal === undefined || (principal.expiresAtMs ?? Number.POSITIVE_INFINITY) <= nowMs) return undefined;
     if (this.#known.size >= KNOWN_TOKENS_MAX) this.#known.clear();
     this.#known.set(token, principal);
@@ -87,7 +87,7 @@ export class Tokens {
   }
 
   /** Checks the signature, but not the expiry. */
-  #examine(token: string): Principal | undefined {
+  #verifySignature(token: string): Principal | undefined {
     const given = digest(token);
     const configured = this.#configured.find((one) => timingSafeEqual(given, one.digest));
     if (configured !== undefined) return { role: configured.role, name: 'configured-token', expiresAtMs: undefined };
@@ -119,8 +119,8 @@ function parseClaims(body: string): (Principal & { readonly expiresAtMs: number 
     const claims: unknown = JSON.parse(Buffer.from(body, 'base64url').toString());
     if (!Array.isArray(claims) || claims.length > 3) return undefined;
     const [name, expiresAtMs, role = 'admin'] = claims as unknown[];
-    const isSound = typeof name === 'string' && typeof expiresAtMs === 'number';
-    return isSound && (role === 'admin' || role === 'client') ? { role, name, expiresAtMs } : undefined;
+    const isWellFormed = typeof name === 'string' && typeof expiresAtMs === 'number';
+    return isWellFormed && (role === 'admin' || role === 'client') ? { role, name, expiresAtMs } : undefined;
   } catch {
     return undefined;
   }

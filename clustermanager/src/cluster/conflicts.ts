@@ -25,13 +25,13 @@ export async function listConflicts(client: Client, nodes: readonly NodeView[]):
       }
     }),
   );
-  const told = lists.filter((list) => list !== undefined);
-  const since = told.flatMap(({ sinceMs }) => (sinceMs === undefined ? [] : [sinceMs]));
-  const found = told.flatMap(({ number, conflicts }) => conflicts.map((conflict) => ({ conflict, number })));
+  const responses = lists.filter((list) => list !== undefined);
+  const since = responses.flatMap(({ sinceMs }) => (sinceMs === undefined ? [] : [sinceMs]));
+  const found = responses.flatMap(({ number, conflicts }) => conflicts.map((conflict) => ({ conflict, number })));
   found.sort((a, b) => b.conflict.atMs - a.conflict.atMs);
   return {
     sinceMs: since.length === 0 ? null : Math.max(...since),
-    toldBy: told.map(({ number }) => number),
+    toldBy: responses.map(({ number }) => number),
     total: serving.reduce((sum, { metrics }) => sum + (metrics?.counters.conflicts_total ?? 0), 0),
     conflicts: found.map(({ conflict, number }) => describe(conflict, number)),
   };

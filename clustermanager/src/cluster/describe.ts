@@ -2,10 +2,10 @@ import type { ClusterTopology } from '@memdb/client';
 import { formatOf, formatUuid, tightestLimit } from '@memdb/protocol';
 import type { z } from 'zod';
 import type { clusterSchema, nodeSchema, ringSchema } from '../requests/schemas.js';
-import { changeText } from './change-text.js';
 import { healthOf, isServing, limitsOf } from './health.js';
 import type { NodeStatus } from './node-report.js';
 import type { NodeView } from './node-view.js';
+import { reconfigurationText } from './reconfiguration-text.js';
 import type { Watcher } from './watcher.js';
 
 type Cluster = z.infer<typeof clusterSchema>;
@@ -31,7 +31,7 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
   // The shares of the live nodes give the average number of live replicas of a key.
   const shares = sharesOf(topology);
   const liveShare = live.reduce((total, { number }) => total + (shares.get(number) ?? 0), 0);
-  const copiesOfKey = liveShare * (topology?.replicas ?? 1);
+  const liveReplicasPerKey = liveShare * (topology?.replicas ?? 1);
   return {
     name,
     id: topology && formatUuid(topology.clusterId),
@@ -46,7 +46,7 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
     underReplicated,
     unavailable,
     nodes: { total: nodes.length, up: live.length },
-    keys: copiesOfKey === 0 ? 0 : Math.round(copies / copiesOfKey),
+    keys: liveReplicasPerKey === 0 ? 0 : Math.round(copies / liveReplicasPerKey),
     liveBytes: sum((node) => node.status?.storage?.liveBytes),
     residentBytes: sum((node) => node.status?.residentBytes),
     diskBytes: sum((node) => node.status?.storage?.logBytesOnDisk),
@@ -55,11 +55,13 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
     tightestLimit: tightestLimit(
       nodes.flatMap((node) => limitsOf(node).map((limit) => ({ ...limit, node: node.number }))),
     ),
-    conflicts: sum((node) => counted(node, 'conflicts_total')),
+    conflicts: sum((node) => counterTotal(node, 'conflicts_total')),
     repairs: {
-      byReads: sum((node) => counted(node, 'reads_written_back_total') + counted(node, 'counters_written_back_total')),
-      byAudit: sum((node) => counted(node, 'audit_repaired_total')),
-      ofDamage: sum((node) => counted(node, 'scrub_repaired_total')),
+      byReads: sum(
+        (node) => counterTotal(node, 'reads_written_back_total') + counterTotal(node, 'counters_written_back_total'),
+      ),
+      byAudit: sum((node) => counterTotal(node, 'audit_repaired_total')),
+      ofDamage: sum((node) => counterTotal(node, 'scrub_repaired_total')),
     },
     pending: describePending(watcher),
     atMs: nowMs,
@@ -67,7 +69,7 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
 }
 
 /** The sum of a node's counter over all its labels. */
-function counted({ metrics }: NodeView, name: string): number {
+function counterTotal({ metrics }: NodeView, name: string): number {
   const named = Object.entries(metrics?.counters ?? {}).filter(([key]) => key === name || key.startsWith(`${name}{`));
   return named.reduce((total, [, value]) => total + value, 0);
 }
@@ -80,7 +82,7 @@ function describePending({ topology, nodes }: Watcher): Cluster['pending'] {
   return {
     begunInEpoch: begun,
     isPaused,
-    changes: changes.map(changeText),
+    changes: changes.map(reconfigurationText),
     partitionsMoving: partitionsMoving(topology),
     copies: sum('partitions'),
     copiesDone: sum('filled'),

@@ -1,6 +1,6 @@
 import { type Client, MemDbError, type NodeEvent } from '@memdb/client';
 import type { z } from 'zod';
-import { NOTICE_MS, NOTICE_POLL_MS } from '../limits.js';
+import { KILL_DETECTION_POLL_MS, KILL_DETECTION_TIMEOUT_MS } from '../limits.js';
 import type { World } from '../platform/world.js';
 import type { killedSchema } from '../requests/schemas.js';
 import { statusSchema } from './node-report.js';
@@ -9,9 +9,9 @@ import type { NodeView } from './node-view.js';
 type Killed = z.infer<typeof killedSchema>;
 
 /** Long enough for a node on a busy machine, but short compared with the delays that are measured. */
-const ASK_TIMEOUT_MS = 400;
+const STATUS_QUERY_TIMEOUT_MS = 400;
 
-/** Ends a node's process. Then waits, up to `NOTICE_MS`, until it is down and all other nodes have noticed. */
+/** Ends a node's process. Then waits, up to `KILL_DETECTION_TIMEOUT_MS`, until it is down and all other nodes have noticed. */
 export async function killNode(
   client: Client,
   world: World,
@@ -33,29 +33,29 @@ export async function killNode(
     // A lost connection is no failure: the node ended before it could answer.
     if (!(error instanceof MemDbError) || error.code !== 'connection-lost') {
       client.off('node', onNode);
-      throw isAway(target) && error instanceof MemDbError ? cannotBeAsked(target, error) : error;
+      throw isUnresponsive(target) && error instanceof MemDbError ? unreachableNodeError(target, error) : error;
     }
   }
   let noticedAfterMs: number | null = null;
   let noticedBy: number[] = [];
-  while (elapsed() < NOTICE_MS) {
-    const missing = await Promise.all(others.map((other) => misses(client, other.number, target.number)));
+  while (elapsed() < KILL_DETECTION_TIMEOUT_MS) {
+    const missing = await Promise.all(others.map((other) => reportsUnreachable(client, other.number, target.number)));
     noticedBy = others.filter((_, index) => missing[index]).map(({ number }) => number);
     if (noticedBy.length > 0) noticedAfterMs ??= elapsed();
     if (endedAfterMs !== null && noticedBy.length === others.length) break;
-    await new Promise<void>((resolve) => void world.after(NOTICE_POLL_MS, resolve));
+    await new Promise<void>((resolve) => void world.after(KILL_DETECTION_POLL_MS, resolve));
   }
   client.off('node', onNode);
   const { number: node, id } = target;
   return { node, id, graceful, requestedAtMs, endedAfterMs, noticedAfterMs, noticedBy };
 }
 
-function isAway({ state }: NodeView): boolean {
+function isUnresponsive({ state }: NodeView): boolean {
   return state === 'dead' || state === 'unreachable' || state === 'suspect';
 }
 
 /** Replaces the client's error, which may be about any connection, with the reason why this node is unreachable. */
-function cannotBeAsked({ number, address, state, reason }: NodeView, cause: MemDbError): MemDbError {
+function unreachableNodeError({ number, address, state, reason }: NodeView, cause: MemDbError): MemDbError {
   const because = reason === undefined ? '' : ` ${reason}`;
   return new MemDbError(cause.code, `Node ${number} (${address}) is ${state}: it cannot be asked to end.${because}`, {
     outcome: cause.outcome,
@@ -66,9 +66,9 @@ function cannotBeAsked({ number, address, state, reason }: NodeView, cause: MemD
 }
 
 /** Whether node `asked` reports node `number` as unreachable. */
-async function misses(client: Client, asked: number, number: number): Promise<boolean> {
+async function reportsUnreachable(client: Client, asked: number, number: number): Promise<boolean> {
   try {
-    const { members } = statusSchema.parse(await client.admin.status(asked, { timeoutMs: ASK_TIMEOUT_MS }));
+    const { members } = statusSchema.parse(await client.admin.status(asked, { timeoutMs: STATUS_QUERY_TIMEOUT_MS }));
     return members.some((member) => member.number === number && !member.reachable);
   } catch {
     return false;

@@ -34,47 +34,47 @@ export interface NodeView {
 }
 
 /** A node's response to a poll, or why there is none. */
-export type Answer =
+export type PollResult =
   | { readonly kind: 'answered'; readonly status: NodeStatus; readonly metrics: NodeMetrics }
   | { readonly kind: 'silent'; readonly reason: string };
 
 /** The gossip state of a node, as reported by a node that answers. */
-interface Claim {
+interface GossipClaim {
   readonly state: string;
   readonly sinceMs: number;
   readonly why: string;
 }
 
 /** The peers' failure detector views of one node. */
-export interface Opinions {
+export interface PeerViews {
   readonly heardBy: readonly number[];
   readonly suspectedBy: readonly number[];
   readonly unheardBy: readonly number[];
   /** Includes the node's claim about itself. */
-  readonly claims: readonly Claim[];
+  readonly claims: readonly GossipClaim[];
 }
 
 /** The manager's conclusion about a node. */
-export interface Judgement {
+export interface NodeVerdict {
   readonly state: NodeState;
   readonly reason: string | undefined;
   /** When the state began according to gossip, in Unix milliseconds. */
-  readonly toldSinceMs?: number | undefined;
+  readonly reportedSinceMs?: number | undefined;
 }
 
 /** The gossip states that correspond to each state here. */
-const CLAIMED: Readonly<Partial<Record<NodeState, readonly string[]>>> = {
+const GOSSIP_STATES: Readonly<Partial<Record<NodeState, readonly string[]>>> = {
   up: ['alive'],
   suspect: ['suspect'],
   dead: ['dead', 'left'],
 };
 
 /** Collects the views of node `number` from the nodes that answered. */
-export function opinionsOf(number: number, answers: ReadonlyMap<number, Answer>): Opinions {
+export function peerViewsOf(number: number, answers: ReadonlyMap<number, PollResult>): PeerViews {
   const heardBy: number[] = [];
   const suspectedBy: number[] = [];
   const unheardBy: number[] = [];
-  const claims: Claim[] = [];
+  const claims: GossipClaim[] = [];
   for (const [other, answer] of answers) {
     if (answer.kind === 'silent') continue;
     const member = answer.status.members.find((candidate) => candidate.number === number);
@@ -95,23 +95,23 @@ export function opinionsOf(number: number, answers: ReadonlyMap<number, Answer>)
  * Whether all other nodes that answer no longer list a node. They are then in a newer epoch without it, which this
  * manager has not fetched yet. Until it has, the node keeps its state.
  */
-export function isForgotten(number: number, answers: ReadonlyMap<number, Answer>): boolean {
+export function isUnlistedByPeers(number: number, answers: ReadonlyMap<number, PollResult>): boolean {
   const others = [...answers].filter(([other, { kind }]) => other !== number && kind === 'answered');
   return others.length > 0 && others.every(([, answer]) => !knows(answer, number));
 }
 
-function knows(answer: Answer, number: number): boolean {
+function knows(answer: PollResult, number: number): boolean {
   return answer.kind === 'answered' && answer.status.members.some((member) => member.number === number);
 }
 
 /** Derives a node's state, its reason and its start from the node's own answer and the opinions of the others. */
-export function judge(answer: Answer, opinions: Opinions): Judgement {
+export function deriveNodeState(answer: PollResult, opinions: PeerViews): NodeVerdict {
   const { state, reason } = conclude(answer, opinions);
-  const claims = opinions.claims.filter((claim) => CLAIMED[state]?.includes(claim.state));
+  const claims = opinions.claims.filter((claim) => GOSSIP_STATES[state]?.includes(claim.state));
   const [first] = claims.sort((a, b) => a.sinceMs - b.sinceMs);
   if (first === undefined) return { state, reason };
   const isExplained = reason !== undefined && first.why !== '';
-  return { state, reason: isExplained ? `${reason} ${sentenceOf(first.why)}` : reason, toldSinceMs: first.sinceMs };
+  return { state, reason: isExplained ? `${reason} ${sentenceOf(first.why)}` : reason, reportedSinceMs: first.sinceMs };
 }
 
 /** Turns "it was stopped" into "It was stopped." */
@@ -119,7 +119,7 @@ export function sentenceOf(why: string): string {
   return `${why.slice(0, 1).toUpperCase()}${why.slice(1)}.`;
 }
 
-function conclude(answer: Answer, { heardBy, suspectedBy, unheardBy }: Opinions): Judgement {
+function conclude(answer: PollResult, { heardBy, suspectedBy, unheardBy }: PeerViews): NodeVerdict {
   if (answer.kind === 'answered') {
     const { phase, ready } = answer.status;
     if (phase === 'draining') return { state: 'draining', reason: 'it finishes what it accepted' };
@@ -140,7 +140,7 @@ function conclude(answer: Answer, { heardBy, suspectedBy, unheardBy }: Opinions)
 
 /** Determines when a node entered its current state. `before` is the previous view of the node. */
 export function sinceOf(
-  { state, toldSinceMs }: Judgement,
+  { state, reportedSinceMs }: NodeVerdict,
   before: NodeView | undefined,
   nowMs: number,
 ): Pick<NodeView, 'sinceMs' | 'isSinceKnown'> {
@@ -148,7 +148,8 @@ export function sinceOf(
   if (isSame && before.isSinceKnown) return { sinceMs: before.sinceMs, isSinceKnown: true };
   // Ignore a reported start from before the node's last answer in another state: it belongs to an earlier episode.
   const earliestMs = isSame ? 0 : (before?.heardAtMs ?? 0);
-  if (toldSinceMs !== undefined && toldSinceMs >= earliestMs) return { sinceMs: toldSinceMs, isSinceKnown: true };
+  if (reportedSinceMs !== undefined && reportedSinceMs >= earliestMs)
+    return { sinceMs: reportedSinceMs, isSinceKnown: true };
   if (isSame) return { sinceMs: before.sinceMs, isSinceKnown: false };
   // After `unreachable` the start is unknown, since the node may have been in the new state for long.
   return { sinceMs: nowMs, isSinceKnown: before !== undefined && before.state !== 'unreachable' };

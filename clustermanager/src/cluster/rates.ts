@@ -132,6 +132,6 @@ export function quantile(counts: readonly number[], bounds: readonly number[], s
 
 /** The counts between two readings; the later reading alone if the node's counters were reset. */
 export function difference(later: readonly number[], earlier: readonly number[] | undefined): number[] {
-  const isAnew = earlier === undefined || later.some((count, index) => count < (earlier[index] ?? 0));
-  return later.map((count, index) => (isAnew ? count : count - (earlier[index] ?? 0)));
+  const wasReset = earlier === undefined || later.some((count, index) => count < (earlier[index] ?? 0));
+  return later.map((count, index) => (wasReset ? count : count - (earlier[index] ?? 0)));
 }

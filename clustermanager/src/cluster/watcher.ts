@@ -2,12 +2,20 @@ import { type Client, type ClusterTopology, MemDbError, type NodeEvent } from '@
 import type { EventLog, Severity } from '../events/event-log.js';
 import { POLL_MS, STATUS_TIMEOUT_MS } from '../limits.js';
 import type { World } from '../platform/world.js';
-import { describeChange } from './change-text.js';
 import type { ClusterLink } from './cluster-link.js';
 import { limitEvents } from './health.js';
 import { metricsSchema, type NodeMetrics, statusSchema } from './node-report.js';
-import { type Answer, isForgotten, judge, type NodeState, type NodeView, opinionsOf, sinceOf } from './node-view.js';
+import {
+  deriveNodeState,
+  isUnlistedByPeers,
+  type NodeState,
+  type NodeView,
+  type PollResult,
+  peerViewsOf,
+  sinceOf,
+} from './node-view.js';
 import { Rates } from './rates.js';
+import { describeEpochTransition } from './reconfiguration-text.js';
 
 const SEVERITIES: Readonly<Record<NodeState, Severity>> = {
   up: 'good',
@@ -23,7 +31,7 @@ export interface WatcherOptions {
   readonly world: World;
   readonly events: EventLog;
   /** Called after each poll of all nodes. */
-  readonly onLook: () => void;
+  readonly onPoll: () => void;
 }
 
 /** Polls the status and metrics of every node once a second, and logs the changes as events. */
@@ -34,10 +42,10 @@ export class Watcher {
   #topology: ClusterTopology | undefined;
   #clusterId: string | undefined;
   /** Nodes to which there is no connection, each with the reason why the last one ended. */
-  readonly #cutOff: Map<number, string> = new Map();
+  readonly #disconnectReasons: Map<number, string> = new Map();
   #stopTimer: () => void = () => {};
   #isStopped = false;
-  #look: Promise<void> | undefined;
+  #currentPoll: Promise<void> | undefined;
 
   constructor(options: WatcherOptions) {
     this.#options = options;
@@ -60,13 +68,13 @@ export class Watcher {
 
   /** The manager's connection to a node came up or ended. */
   onConnection({ node, state, error }: NodeEvent): void {
-    if (state === 'up') this.#cutOff.delete(node);
-    else this.#cutOff.set(node, error?.message ?? 'The connection to it ended.');
-    void this.look();
+    if (state === 'up') this.#disconnectReasons.delete(node);
+    else this.#disconnectReasons.set(node, error?.message ?? 'The connection to it ended.');
+    void this.poll();
   }
 
   start(): void {
-    void this.#round();
+    void this.#pollLoop();
   }
 
   stop(): void {
@@ -75,30 +83,30 @@ export class Watcher {
   }
 
   /** Polls now, or joins the poll in progress. */
-  look(): Promise<void> {
-    this.#look ??= this.#lookOnce().finally(() => {
-      this.#look = undefined;
+  poll(): Promise<void> {
+    this.#currentPoll ??= this.#pollOnce().finally(() => {
+      this.#currentPoll = undefined;
     });
-    return this.#look;
+    return this.#currentPoll;
   }
 
-  async #round(): Promise<void> {
+  async #pollLoop(): Promise<void> {
     const { world } = this.#options;
     const startedMs = world.monotonicMs();
-    await this.look();
+    await this.poll();
     if (this.#isStopped) return;
     const restMs = Math.max(0, POLL_MS - (world.monotonicMs() - startedMs));
-    this.#stopTimer = world.after(restMs, () => void this.#round());
+    this.#stopTimer = world.after(restMs, () => void this.#pollLoop());
   }
 
-  async #lookOnce(): Promise<void> {
-    const { link, world, onLook } = this.#options;
+  async #pollOnce(): Promise<void> {
+    const { link, world, onPoll } = this.#options;
     const { client } = link;
     if (client !== undefined) {
       await this.#refreshTopology(client);
       const numbers = this.#topology?.nodes.map(({ number }) => number) ?? [];
       const answers = new Map(
-        await Promise.all(numbers.map(async (number) => [number, await this.#ask(client, number)] as const)),
+        await Promise.all(numbers.map(async (number) => [number, await this.#pollNode(client, number)] as const)),
       );
       if (this.#isStopped) return;
       this.#updateNodeViews(answers);
@@ -109,12 +117,12 @@ export class Watcher {
       const reason = `This manager cannot connect to it: ${link.lastError}.`;
       this.#updateNodeViews(new Map(this.nodes.map(({ number }) => [number, { kind: 'silent', reason }])));
     }
-    onLook();
+    onPoll();
   }
 
   async #refreshTopology(client: Client): Promise<void> {
     if (client.topology === undefined) return;
-    this.#noteCluster(client.topology.clusterId);
+    this.#detectClusterReset(client.topology.clusterId);
     if (client.topology.epoch === this.#topology?.epoch) return;
     try {
       const topology = await client.admin.topology(undefined, { timeoutMs: STATUS_TIMEOUT_MS });
@@ -122,7 +130,7 @@ export class Watcher {
       if (before !== undefined && topology.epoch <= before.epoch) return;
       this.#topology = topology;
       if (before === undefined) return;
-      const { kind, severity, message } = describeChange(before, topology);
+      const { kind, severity, message } = describeEpochTransition(before, topology);
       this.#options.events.add(kind, severity, message);
     } catch {
       // No node answered. The known topology stays, and the next poll asks again.
@@ -130,7 +138,7 @@ export class Watcher {
   }
 
   /** Forgets topology and nodes if the cluster was bootstrapped anew, since epochs and node numbers restart. */
-  #noteCluster(clusterId: string): void {
+  #detectClusterReset(clusterId: string): void {
     if (this.#clusterId !== undefined && this.#clusterId !== clusterId) {
       this.#topology = undefined;
       this.#nodes = new Map();
@@ -139,16 +147,16 @@ export class Watcher {
     this.#clusterId = clusterId;
   }
 
-  #updateNodeViews(answers: ReadonlyMap<number, Answer>): void {
+  #updateNodeViews(answers: ReadonlyMap<number, PollResult>): void {
     const { world, events } = this.#options;
     const nowMs = world.wallMs();
     const next = new Map<number, NodeView>();
     for (const node of this.#topology?.nodes ?? []) {
       const before = this.#nodes.get(node.number);
       const answer = answers.get(node.number) ?? { kind: 'silent', reason: 'It was not asked.' };
-      const opinions = opinionsOf(node.number, answers);
-      const isNoNews = answer.kind === 'silent' && before !== undefined && isForgotten(node.number, answers);
-      const judgement = isNoNews ? { state: before.state, reason: before.reason } : judge(answer, opinions);
+      const opinions = peerViewsOf(node.number, answers);
+      const isNoNews = answer.kind === 'silent' && before !== undefined && isUnlistedByPeers(node.number, answers);
+      const judgement = isNoNews ? { state: before.state, reason: before.reason } : deriveNodeState(answer, opinions);
       const { state, reason } = judgement;
       const { number, uuid, address, http, zone, host, weight, standing } = node;
       const answered = answer.kind === 'answered';
@@ -161,13 +169,13 @@ export class Watcher {
         unheardBy: opinions.unheardBy,
       };
       next.set(number, view);
-      this.#tellNode(before, view);
+      this.#emitNodeEvent(before, view);
       for (const [kind, severity, text] of limitEvents(before, view)) events.add(kind, severity, text, number);
     }
     this.#nodes = next;
   }
 
-  #tellNode(before: NodeView | undefined, after: NodeView): void {
+  #emitNodeEvent(before: NodeView | undefined, after: NodeView): void {
     const { events } = this.#options;
     const name = `Node ${after.number} (${after.address})`;
     const isRestart = before?.status !== undefined && before.status.generation !== after.status?.generation;
@@ -179,8 +187,8 @@ export class Watcher {
     }
   }
 
-  async #ask(client: Client, number: number): Promise<Answer> {
-    const reason = this.#cutOff.get(number);
+  async #pollNode(client: Client, number: number): Promise<PollResult> {
+    const reason = this.#disconnectReasons.get(number);
     if (reason !== undefined) return { kind: 'silent', reason };
     try {
       const options = { timeoutMs: STATUS_TIMEOUT_MS };

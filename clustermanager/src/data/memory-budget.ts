@@ -1,8 +1,8 @@
-import { BUDGET_BYTES_MAX, BUDGET_HELD_MS_MAX, LONG_BYTES_MIN } from '../limits.js';
+import { BUDGET_BYTES_MAX, BUDGET_HELD_MS_MAX, RESERVATION_BYTES_MIN } from '../limits.js';
 import type { Exchange } from '../platform/exchange.js';
 import { ApiError } from '../requests/problem.js';
 
-interface Held {
+interface Reservation {
   bytes: number;
   readonly sinceMs: number;
 }
@@ -15,7 +15,7 @@ interface Held {
 export class MemoryBudget {
   readonly #nowMs: () => number;
   /** The oldest first. */
-  readonly #holders: Map<Exchange, Held> = new Map();
+  readonly #holders: Map<Exchange, Reservation> = new Map();
   #bytes = 0;
 
   /** `nowMs` is monotonic. */
@@ -23,25 +23,25 @@ export class MemoryBudget {
     this.#nowMs = nowMs;
   }
 
-  /** Like `hold`, but small values are free, since the limit on connections bounds them. */
-  take(exchange: Exchange | undefined, bytes: number): void {
-    if (bytes >= LONG_BYTES_MIN) this.hold(exchange, bytes);
+  /** Like `reserve`, but small values are free, since the limit on connections bounds them. */
+  reserveIfLarge(exchange: Exchange | undefined, bytes: number): void {
+    if (bytes >= RESERVATION_BYTES_MIN) this.reserve(exchange, bytes);
   }
 
   /** Reserves memory, however little: a gRPC connection has many requests at once. Throws ApiError `overloaded`. */
-  hold(exchange: Exchange | undefined, bytes: number): void {
+  reserve(exchange: Exchange | undefined, bytes: number): void {
     if (exchange === undefined) return;
-    this.makeWay(exchange, bytes);
-    this.owe(exchange, bytes);
+    this.evictToFit(exchange, bytes);
+    this.forceReserve(exchange, bytes);
   }
 
   /** Evicts holders until `bytes` more would fit, without reserving them. Throws ApiError `overloaded` if it cannot. */
-  makeWay(exchange: Exchange | undefined, bytes: number): void {
-    while (this.#bytes + bytes > BUDGET_BYTES_MAX) this.#endOldest(exchange);
+  evictToFit(exchange: Exchange | undefined, bytes: number): void {
+    while (this.#bytes + bytes > BUDGET_BYTES_MAX) this.#evictOldest(exchange);
   }
 
   /** Reserves memory even beyond the budget. For the reply to a write that has already been applied. */
-  owe(exchange: Exchange | undefined, bytes: number): void {
+  forceReserve(exchange: Exchange | undefined, bytes: number): void {
     // If the client has already left, no `close` event would release the reservation.
     if (exchange === undefined || exchange.destroyed === true || exchange.stream?.destroyed === true) return;
     this.#bytes += bytes;
@@ -54,10 +54,10 @@ export class MemoryBudget {
     exchange.once('close', () => this.release(exchange));
   }
 
-  #endOldest(newcomer: Exchange | undefined): void {
+  #evictOldest(newcomer: Exchange | undefined): void {
     const [oldest] = this.#holders;
     if (oldest === undefined || oldest[0] === newcomer || this.#nowMs() - oldest[1].sinceMs < BUDGET_HELD_MS_MAX) {
-      const advice = 'Too many long values are on their way through this manager; try again in a moment.';
+      const advice = 'Too many large values are in transit through this manager; try again in a moment.';
       throw new ApiError(503, 'overloaded', advice);
     }
     this.release(oldest[0]);

@@ -10,7 +10,7 @@ const COPIES = 3;
 const EVENTS_AT_ONCE = 100;
 
 /** The HTTP or gRPC client that reads a watch. */
-export interface Follower {
+export interface WatchReader {
   readonly exchange: Exchange | undefined;
   /** Its bearer token. */
   readonly token: string | undefined;
@@ -23,12 +23,12 @@ export interface Follower {
 export async function* feedOf(
   context: DataContext,
   watch: KeyWatch,
-  { exchange, token }: Follower,
+  { exchange, token }: WatchReader,
 ): AsyncGenerator<readonly WatchEvent[], void, undefined> {
   const { budget, turns, watchChecks } = context;
   let ending: ApiError | undefined;
   const check = (): void => {
-    ending ??= endingOf(context, token);
+    ending ??= terminationErrorOf(context, token);
     if (ending !== undefined) void watch.return();
   };
   let release = (): void => {};
@@ -54,7 +54,7 @@ export async function* feedOf(
         (sum, { keyBytes, bytes }) => sum + (keyBytes?.length ?? 0) + (bytes?.length ?? 0),
         0,
       );
-      budget.take(holder(), events.length * EVENT_BYTES + COPIES * bytes);
+      budget.reserveIfLarge(holder(), events.length * EVENT_BYTES + COPIES * bytes);
       if (events.length > EVENTS_AT_ONCE) await turns.next();
       yield events;
       release();
@@ -66,7 +66,7 @@ export async function* feedOf(
 }
 
 /** The error that must end a watch; undefined while it may continue. */
-function endingOf({ stopping, tokens, world }: DataContext, token: string | undefined): ApiError | undefined {
+function terminationErrorOf({ stopping, tokens, world }: DataContext, token: string | undefined): ApiError | undefined {
   if (stopping.aborted) return watchStopped();
   if (tokens.verify(token, world.wallMs()) !== undefined) return undefined;
   return new ApiError(401, 'not-authenticated', 'The bearer token has expired or was revoked; go on with a new one.');

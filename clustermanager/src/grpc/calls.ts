@@ -9,7 +9,7 @@ import type { UniversalHandler } from '@connectrpc/connect/protocol';
 import { bearerToken } from '../auth/tokens.js';
 import { checkLength, checkRunning, principalOf } from '../data/admission.js';
 import type { DataContext } from '../data/data-context.js';
-import { BODY_BYTES_MAX, GRPC_OPEN_STREAMS_MAX, LONG_BYTES_MIN } from '../limits.js';
+import { BODY_BYTES_MAX, GRPC_OPEN_STREAMS_MAX, RESERVATION_BYTES_MIN } from '../limits.js';
 import type { Call } from '../platform/exchange.js';
 import { problemOf } from '../requests/problem.js';
 import { type Caller, callerKey } from './caller.js';
@@ -48,7 +48,7 @@ export function createCalls(
   open.service(Health, healthService(context)).service(ServerReflection, reflectionService);
   const count = { streams: 0 };
   for (const handler of open.handlers) {
-    const call = handler.method.methodKind === 'unary' ? handler : counted(handler, count);
+    const call = handler.method.methodKind === 'unary' ? handler : limitOpenStreams(handler, count);
     add(handler, call);
     // Older tools ask for reflection under its former name, with the same messages.
     if (handler.service === ServerReflection) add(handler, call, handler.requestPath.replace('.v1.', '.v1alpha.'));
@@ -57,7 +57,7 @@ export function createCalls(
 }
 
 /** Bounds the streams that anybody can open without a token. */
-function counted(handler: UniversalHandler, count: { streams: number }): Call {
+function limitOpenStreams(handler: UniversalHandler, count: { streams: number }): Call {
   return async (request, exchange) => {
     // Clients of all three protocols report this status as `UNAVAILABLE`.
     if (count.streams >= GRPC_OPEN_STREAMS_MAX) return { status: 503 };
@@ -72,7 +72,7 @@ function guarded(handler: UniversalHandler, context: DataContext): Call {
   const bytesMax = 2 * context.options.valueBytesMax + BODY_BYTES_MAX;
   const { input } = handler.method;
   const isBatch = input.fields.some(({ fieldKind }) => fieldKind === 'list');
-  const isLasting = handler.method.methodKind === 'server_streaming';
+  const isServerStream = handler.method.methodKind === 'server_streaming';
   return (request, exchange) => {
     const authorization = request.header.get('Authorization') ?? undefined;
     const caller: Caller = { name: '', token: bearerToken(authorization), exchange };
@@ -88,7 +88,7 @@ function guarded(handler: UniversalHandler, context: DataContext): Call {
         for (let next = await source.next(); next.done !== true; next = await source.next()) {
           bytes += next.value.length;
           checkLength(bytes, bytesMax);
-          context.budget.hold(exchange, next.value.length);
+          context.budget.reserve(exchange, next.value.length);
           if (isBatch) pieces.push(next.value);
           else yield next.value;
         }
@@ -98,7 +98,7 @@ function guarded(handler: UniversalHandler, context: DataContext): Call {
           yield whole;
         }
         // A watch lives long. If it kept the few bytes of its request, it would be the oldest holder and evicted first.
-        if (isLasting && bytes < LONG_BYTES_MIN && exchange !== undefined) context.budget.release(exchange);
+        if (isServerStream && bytes < RESERVATION_BYTES_MIN && exchange !== undefined) context.budget.release(exchange);
       } catch (error) {
         throw callError(error);
       }

@@ -33,9 +33,9 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
     consistency: Consistency,
     call: HandlerContext,
   ): Promise<MessageInitShape<typeof GetResponseSchema>> => {
-    const options = { consistency: levelOf(consistency), ...limitOf(call) };
+    const options = { consistency: levelOf(consistency), ...timeoutOf(call) };
     const { bytes, stamp, expiresAt } = await (await openData(context)).getVersion(key, options);
-    context.budget.hold(call.values.get(callerKey).exchange, bytes?.length ?? 0);
+    context.budget.reserve(call.values.get(callerKey).exchange, bytes?.length ?? 0);
     return {
       ...(bytes === undefined ? {} : { value: bytes }),
       stamp: stampOf(stamp),
@@ -45,7 +45,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
   const set = async ({ key, value, ttl, expiresAt, consistency }: SetRequest, call: HandlerContext): Promise<void> => {
     if (ttl !== undefined && expiresAt !== undefined) throw badRequest('Give ttl or expires_at, not both.');
     const asked = { ttlMs: ttl && ttlMsOf(ttl), expiresAt: expiresAt && expiresAtOf(expiresAt) };
-    const options = { consistency: levelOf(consistency), ...limitOf(call), ...lifetimeOf(asked, context.world) };
+    const options = { consistency: levelOf(consistency), ...timeoutOf(call), ...lifetimeOf(asked, context.world) };
     await (await openData(context)).set(key, value, options);
   };
   return {
@@ -55,7 +55,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
       return {};
     },
     delete: async ({ key, consistency }, call) => {
-      await (await openData(context)).delete(key, { consistency: levelOf(consistency), ...limitOf(call) });
+      await (await openData(context)).delete(key, { consistency: levelOf(consistency), ...timeoutOf(call) });
       return {};
     },
     change: async (request, call) => {
@@ -63,9 +63,9 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
       const { applied, beforeBytes, stamp } = await db.change(
         request.key,
         changeOf(request, context.world.wallMs()),
-        limitOf(call),
+        timeoutOf(call),
       );
-      context.budget.owe(call.values.get(callerKey).exchange, beforeBytes?.length ?? 0);
+      context.budget.forceReserve(call.values.get(callerKey).exchange, beforeBytes?.length ?? 0);
       return { applied, stamp: stampOf(stamp), ...(beforeBytes === undefined ? {} : { before: beforeBytes }) };
     },
     getMany: async ({ keys, consistency }, call) => {
@@ -103,7 +103,7 @@ async function add(
   call: HandlerContext,
 ): Promise<{ readonly sum: bigint }> {
   const isExact = idempotencyKey !== '';
-  const run = () => addToValue(context, key, amount, isExact ? { timeoutMs: ADD_TIMEOUT_MS } : limitOf(call));
+  const run = () => addToValue(context, key, amount, isExact ? { timeoutMs: ADD_TIMEOUT_MS } : timeoutOf(call));
   const request = createHash('sha256').update(`Add ${amount} `).update(key).digest('base64');
   const { name } = call.values.get(callerKey);
   const { problem, body } = await (isExact ? context.idempotent.answer(name, idempotencyKey, request, run) : run());
@@ -112,7 +112,7 @@ async function add(
 }
 
 /** The caller's deadline, as a timeout for the operation. */
-function limitOf(call: HandlerContext): OperationOptions {
+function timeoutOf(call: HandlerContext): OperationOptions {
   const leftMs = call.timeoutMs();
   return leftMs === undefined ? {} : { timeoutMs: Math.max(1, Math.min(Math.ceil(leftMs), CALL_TIMEOUT_MS_MAX)) };
 }

@@ -1,7 +1,7 @@
 import type { DescMessage } from '@bufbuild/protobuf';
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { BATCH_OPERATIONS_MAX } from '../limits.js';
-import { JSON_FORMS, readJson } from '../requests/json-text.js';
+import { JSON_LIMITS, readJson } from '../requests/json-text.js';
 import { badRequest } from '../requests/problem.js';
 import { callError } from './failures.js';
 import { timeInJson } from './times.js';
@@ -15,8 +15,8 @@ const ENVELOPE_BYTES = 5;
 export const jsonDecoder = {
   decode(bytes: Uint8Array): string {
     try {
-      const { text, parsed } = readJson(bytes, JSON_FORMS.fields);
-      return respellTimes(parsed) ? JSON.stringify(parsed) : text;
+      const { text, parsed } = readJson(bytes, JSON_LIMITS.fields);
+      return normalizeTimes(parsed) ? JSON.stringify(parsed) : text;
     } catch (error) {
       throw callError(error);
     }
@@ -24,13 +24,13 @@ export const jsonDecoder = {
 };
 
 /** Rewrites time fields in place into protobuf's JSON format. Returns whether any changed. */
-function respellTimes(json: unknown): boolean {
+function normalizeTimes(json: unknown): boolean {
   if (typeof json !== 'object' || json === null) return false;
   let isChanged = false;
   for (const [name, value] of Object.entries(json)) {
     const time = typeof value === 'string' ? timeInJson(name, value) : undefined;
     if (time !== undefined) Object.assign(json, { [name]: time });
-    if (respellTimes(value) || (time !== undefined && time !== value)) isChanged = true;
+    if (normalizeTimes(value) || (time !== undefined && time !== value)) isChanged = true;
   }
   return isChanged;
 }

@@ -20,10 +20,10 @@ import {
   REQUEST_TIMEOUT_MS,
 } from '../limits.js';
 import type { ManagerOptions } from '../options.js';
-import { ArrivalWatch } from './arrival-watch.js';
 import type { Call } from './exchange.js';
 import { bind } from './http-listener.js';
 import { ServerDrain } from './server-drain.js';
+import { UploadWatchdog } from './upload-watchdog.js';
 
 /** Node.js refuses calls above this. It is high so that `MemoryBudget` runs out first. */
 const SESSION_MEGABYTES_MAX = 1000;
@@ -41,7 +41,7 @@ export interface GrpcListenerOptions {
 export class GrpcListener {
   readonly #calls: ReadonlyMap<string, Call>;
   readonly #server: Http2Server | Http2SecureServer;
-  readonly #arrivals: ArrivalWatch = new ArrivalWatch();
+  readonly #uploadWatchdog: UploadWatchdog = new UploadWatchdog();
   readonly #sessions: Set<ServerHttp2Session> = new Set();
   readonly #drain: ServerDrain;
   #address: Address | undefined;
@@ -99,12 +99,12 @@ export class GrpcListener {
     const drained = this.#drain.close();
     for (const session of this.#sessions) session.close();
     await drained;
-    this.#arrivals.stop();
+    this.#uploadWatchdog.stop();
   }
 
   async #answer(request: Http2ServerRequest, response: Http2ServerResponse): Promise<void> {
-    if (request.httpVersionMajor === 1) this.#arrivals.begin(request as never);
-    else boundSilence(request, response);
+    if (request.httpVersionMajor === 1) this.#uploadWatchdog.begin(request as never);
+    else closeWhenStalled(request, response);
     const call = this.#calls.get(request.url);
     try {
       if (call === undefined) {
@@ -122,7 +122,7 @@ export class GrpcListener {
 }
 
 /** Ends a call whose request has stalled, or whose response is not being read. */
-function boundSilence(request: Http2ServerRequest, { stream }: Http2ServerResponse): void {
+function closeWhenStalled(request: Http2ServerRequest, { stream }: Http2ServerResponse): void {
   stream.setTimeout(REQUEST_TIMEOUT_MS, () => {
     if (!request.complete || stream.writableLength > 0) stream.close(constants.NGHTTP2_CANCEL);
   });

@@ -10,12 +10,12 @@ import {
   CONNECTIONS_MAX,
   HEADER_BYTES_MAX,
   KEEP_ALIVE_MS,
+  REQUEST_IDLE_TIMEOUT_MS,
   REQUEST_TIMEOUT_MS,
-  SILENCE_MS,
 } from '../limits.js';
 import type { ManagerOptions } from '../options.js';
-import { ArrivalWatch } from './arrival-watch.js';
 import { ServerDrain } from './server-drain.js';
+import { UploadWatchdog } from './upload-watchdog.js';
 
 /** An HTTP request that wants to become a WebSocket, and its connection. */
 export type UpgradeRequest = IncomingMessage;
@@ -58,7 +58,7 @@ class Incoming extends IncomingMessage {
 /** HTTP/1.1, with or without TLS, with a bound on everything that a peer can make large or slow. */
 export class HttpListener {
   readonly #server: Server | TlsServer;
-  readonly #arrivals: ArrivalWatch = new ArrivalWatch();
+  readonly #uploadWatchdog: UploadWatchdog = new UploadWatchdog();
   readonly #drain: ServerDrain;
   /** The last response of each connection. Earlier ones are sent before it. */
   readonly #responses: Map<Socket, ServerResponse> = new Map();
@@ -67,7 +67,7 @@ export class HttpListener {
     const limits = {
       IncomingMessage: Incoming,
       maxHeaderSize: HEADER_BYTES_MAX,
-      // A long value may take any time; `ArrivalWatch` ends bodies that stall.
+      // A long value may take any time; `UploadWatchdog` ends bodies that stall.
       requestTimeout: 0,
       headersTimeout: REQUEST_TIMEOUT_MS,
       keepAliveTimeout: KEEP_ALIVE_MS,
@@ -79,7 +79,7 @@ export class HttpListener {
       if (!this.#responses.has(socket)) socket.once('close', () => this.#responses.delete(socket));
       this.#responses.set(socket, response);
       if (!this.#server.listening) response.shouldKeepAlive = false;
-      this.#arrivals.begin(request);
+      this.#uploadWatchdog.begin(request);
       // Escape backslashes: a key may contain them, and a URL parser would turn them into slashes.
       request.url = request.url?.replaceAll('\\', '%5C');
       void listener(request, response);
@@ -90,7 +90,7 @@ export class HttpListener {
         : createTlsServer({ ...limits, handshakeTimeout: REQUEST_TIMEOUT_MS, ...tls }, handle);
     this.#drain = new ServerDrain(this.#server);
     this.#server.maxConnections = CONNECTIONS_MAX;
-    this.#server.setTimeout(SILENCE_MS);
+    this.#server.setTimeout(REQUEST_IDLE_TIMEOUT_MS);
     this.#server.on('upgrade', onUpgrade);
     this.#server.on('checkContinue', (request, response) => {
       (request as Incoming).awaitsContinue = response;
@@ -114,7 +114,7 @@ export class HttpListener {
     await this.#drain.close(() =>
       Promise.all([...this.#responses].map(([socket, response]) => sent(socket, response))),
     );
-    this.#arrivals.stop();
+    this.#uploadWatchdog.stop();
   }
 }
 

@@ -1,5 +1,5 @@
 import { Server, type Socket } from 'node:net';
-import { STOP_READ_MS, STOP_WORK_MS } from '../limits.js';
+import { DRAIN_REQUESTS_MS, DRAIN_RESPONSES_MS } from '../limits.js';
 import { realWorld, waitFor } from './world.js';
 
 const STEP_MS = 100;
@@ -39,10 +39,10 @@ export class ServerDrain {
     const idle = new Promise<void>((resolve) => {
       this.#onIdle = resolve;
     });
-    if (this.#inFlight > 0) await waitFor(realWorld(), idle, STOP_WORK_MS);
+    if (this.#inFlight > 0) await waitFor(realWorld(), idle, DRAIN_REQUESTS_MS);
     const done = delivered?.() ?? closed;
     // In steps, so that a pause of this process does not use up the time in which it should send.
-    for (let ms = 0; ms < STOP_READ_MS; ms += STEP_MS) await waitFor(realWorld(), done, STEP_MS);
+    for (let ms = 0; ms < DRAIN_RESPONSES_MS; ms += STEP_MS) await waitFor(realWorld(), done, STEP_MS);
     for (const socket of this.#sockets) socket.destroy();
     // This stops the timers of an HTTP server.
     this.#server.close();

@@ -3,13 +3,13 @@ import { type Lifetime, lifetimeFor } from '@memdb/protocol';
 import type { World } from '../platform/world.js';
 
 /** The expiry that a request gives a value: a time to live, an absolute time, or neither. */
-export interface AskedExpiry {
+export interface RequestedExpiry {
   readonly ttlMs?: number | undefined;
   readonly expiresAt?: Date | undefined;
 }
 
 /** The expiry as options of a `set` or `cas`; undefined for a value that never expires. */
-export function lifetimeOf({ ttlMs, expiresAt }: AskedExpiry, world: World): Lifetime | undefined {
+export function lifetimeOf({ ttlMs, expiresAt }: RequestedExpiry, world: World): Lifetime | undefined {
   return ttlMs === undefined ? expiresAt && { expiresAt } : lifetimeFor(ttlMs, world.wallMs());
 }
 

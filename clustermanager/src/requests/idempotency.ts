@@ -7,7 +7,7 @@ import {
 } from '../limits.js';
 import { ApiError, badRequest, type Problem, type problemOf } from './problem.js';
 
-interface Kept {
+interface CacheEntry {
   readonly request: string;
   readonly answer: Promise<Answer>;
   readonly untilMs: number;
@@ -35,7 +35,7 @@ export class IdempotentAnswers {
   readonly #nowMs: () => number;
   readonly #answersMax: number;
   /** The oldest first. */
-  readonly #kept: Map<string, Kept> = new Map();
+  readonly #cache: Map<string, CacheEntry> = new Map();
   #bytes = 0;
 
   /** `nowMs` is monotonic. */
@@ -55,8 +55,8 @@ export class IdempotentAnswers {
     }
     this.#forgetOld();
     const name = createHash('sha256').update(`${who}\n${key}`).digest('base64');
-    const kept = this.#kept.get(name);
-    if (kept === undefined) return this.#first(name, request, act);
+    const kept = this.#cache.get(name);
+    if (kept === undefined) return this.#runAndCache(name, request, act);
     if (kept.request === request) return kept.answer;
     throw new ApiError(
       422,
@@ -65,11 +65,11 @@ export class IdempotentAnswers {
     );
   }
 
-  #first(name: string, request: string, act: () => Promise<Answer>): Promise<Answer> {
+  #runAndCache(name: string, request: string, act: () => Promise<Answer>): Promise<Answer> {
     const answer = act();
-    const kept: Kept = { request, answer, untilMs: this.#nowMs() + IDEMPOTENT_ANSWER_MS, bytes: 0 };
-    this.#kept.set(name, kept);
-    const isKept = (): boolean => this.#kept.get(name) === kept;
+    const kept: CacheEntry = { request, answer, untilMs: this.#nowMs() + IDEMPOTENT_ANSWER_MS, bytes: 0 };
+    this.#cache.set(name, kept);
+    const isKept = (): boolean => this.#cache.get(name) === kept;
     answer.then(
       ({ body, mayRetry }) => {
         if (!isKept()) return;
@@ -89,16 +89,16 @@ export class IdempotentAnswers {
 
   #forgetOld(): void {
     const nowMs = this.#nowMs();
-    for (const [name, kept] of this.#kept) {
-      const hasRoom = this.#kept.size <= this.#answersMax && this.#bytes <= IDEMPOTENT_BYTES_MAX;
-      if (kept.untilMs > nowMs && hasRoom) break;
+    for (const [name, kept] of this.#cache) {
+      const isWithinLimits = this.#cache.size <= this.#answersMax && this.#bytes <= IDEMPOTENT_BYTES_MAX;
+      if (kept.untilMs > nowMs && isWithinLimits) break;
       // Never evict an action in flight, or a retry would run it again.
       if (kept.bytes > 0) this.#forget(name, kept);
     }
   }
 
-  #forget(name: string, { bytes }: Kept): void {
-    this.#kept.delete(name);
+  #forget(name: string, { bytes }: CacheEntry): void {
+    this.#cache.delete(name);
     this.#bytes -= bytes;
   }
 }

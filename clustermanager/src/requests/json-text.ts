@@ -3,7 +3,7 @@ import { BATCH_OPERATIONS_MAX, JSON_COMMAND_ITEMS_MAX, JSON_FIELD_ITEMS_MAX, JSO
 import { type ApiError, badRequest } from './problem.js';
 
 /** The limits that a route puts on its JSON body, checked before schema validation. */
-export interface JsonForm {
+export interface JsonLimits {
   /** Most items of arrays and members of objects, on all levels together. */
   readonly itemsMax: number;
   /** Most items or members at the top level. */
@@ -16,25 +16,25 @@ export interface JsonForm {
   readonly advice: string;
 }
 
-const OF_BATCH = `A batch has at most ${BATCH_OPERATIONS_MAX} operations.`;
-const OF_COMMANDS = { itemsMax: JSON_COMMAND_ITEMS_MAX, exact: 'none' } as const;
+const BATCH_ADVICE = `A batch has at most ${BATCH_OPERATIONS_MAX} operations.`;
+const COMMAND_LIMITS = { itemsMax: JSON_COMMAND_ITEMS_MAX, exact: 'none' } as const;
 
-export const JSON_FORMS = {
-  fields: { itemsMax: JSON_FIELD_ITEMS_MAX, outerItemsMax: BATCH_OPERATIONS_MAX, exact: 'all', advice: OF_BATCH },
+export const JSON_LIMITS = {
+  fields: { itemsMax: JSON_FIELD_ITEMS_MAX, outerItemsMax: BATCH_OPERATIONS_MAX, exact: 'all', advice: BATCH_ADVICE },
   value: {
     ...{ itemsMax: JSON_VALUE_ITEMS_MAX, outerItemsMax: BATCH_OPERATIONS_MAX, exact: 'outer' },
     advice: 'Send a larger value as the body of PUT /v1/kv/{key}.',
   },
-  command: { ...OF_COMMANDS, outerItemsMax: JSON_COMMAND_ITEMS_MAX, advice: 'Split the command.' },
-  commands: { ...OF_COMMANDS, outerItemsMax: BATCH_OPERATIONS_MAX, advice: 'Send fewer commands at once.' },
-} as const satisfies Record<string, JsonForm>;
+  command: { ...COMMAND_LIMITS, outerItemsMax: JSON_COMMAND_ITEMS_MAX, advice: 'Split the command.' },
+  commands: { ...COMMAND_LIMITS, outerItemsMax: BATCH_OPERATIONS_MAX, advice: 'Send fewer commands at once.' },
+} as const satisfies Record<string, JsonLimits>;
 
 /** No request nests its fields deeper. It bounds the work of `checkExact`. */
 const FIELD_DEPTH_MAX = 5;
 const BYTE_ORDER_MARK = '\ufeff';
 
 /** Parses a body. Throws ApiError if that would alter it, or take too much memory. */
-export function readJson(bytes: Uint8Array, form: JsonForm): { readonly text: string; readonly parsed: unknown } {
+export function readJson(bytes: Uint8Array, form: JsonLimits): { readonly text: string; readonly parsed: unknown } {
   const decoded = textOfUtf8(bytes);
   if (decoded === undefined) {
     throw badRequest('JSON must be UTF-8. Send other bytes in base64, or as the body of PUT /v1/kv/{key}.');
@@ -52,7 +52,7 @@ export function readJson(bytes: Uint8Array, form: JsonForm): { readonly text: st
 }
 
 /** Counts the items by their commas and opening brackets, in text that may be malformed. */
-function checkSize(text: string, { itemsMax, outerItemsMax, advice }: JsonForm): void {
+function checkSize(text: string, { itemsMax, outerItemsMax, advice }: JsonLimits): void {
   let items = 0;
   let outerItems = 0;
   let depth = 0;

@@ -30,7 +30,7 @@ export const pendingSchema = z
     isPaused: z.boolean(),
     changes: z.array(z.string()).describe('in words'),
     partitionsMoving: z.number().int().describe('partitions that get another owner'),
-    copies: z.number().int().describe('copies that these partitions have in the end; 0: no node has told it yet'),
+    copies: z.number().int().describe('copies that these partitions have in the end; 0: no node has reported it yet'),
     copiesDone: z.number().int().describe('those that are complete; when all are, the new owners take over'),
     bytesTaken: z.number().describe('by the new owners so far'),
   })
@@ -52,7 +52,7 @@ export const clusterSchema = z
   .object({
     name: z.string(),
     id: z.string().optional(),
-    epoch: z.number().int().describe('0: no node has told it yet'),
+    epoch: z.number().int().describe('0: no node has reported it yet'),
     format: z.number().int().optional().describe('of the messages and logs of the nodes; it rises after an upgrade'),
     health: z.enum(['ok', 'degraded', 'critical', 'unknown']),
     reasons: z.array(z.string()).describe('why it is not ok, worst first'),
@@ -79,7 +79,7 @@ export const clusterSchema = z
     repairs: z
       .object({
         byReads: z.number().describe('reads that gave stale replicas what they lacked'),
-        byAudit: z.number().describe('versions that a comparison of replicas found missing and fetched'),
+        byAudit: z.number().describe('versions that anti-entropy found missing and fetched'),
         ofDamage: z.number().describe('damaged records that were put right'),
       })
       .describe('since each node started'),
@@ -113,7 +113,7 @@ export const nodeSchema = z
     unheardBy: z.array(z.number().int()).describe('nodes that do not hear it'),
     heardAtMs: time.optional().describe('Unix milliseconds of its last answer; what follows is from then'),
     version: z.string().optional(),
-    generation: z.number().int().optional().describe('how often its directory was started'),
+    generation: z.number().int().optional().describe('the restart count of the node'),
     pid: z.number().int().optional(),
     uptimeMs: z.number().optional(),
     epoch: z.number().int().optional(),
@@ -317,7 +317,7 @@ export const casSchema = exact({
   ...expiryShape,
 }).refine(hasOneExpiry, ONE_EXPIRY);
 
-export const comparisonSchema = z
+export const casResultSchema = z
   .object({
     ...shownKeyShape,
     applied: z.boolean().describe('false: the comparison failed, which is no error'),
@@ -367,7 +367,9 @@ export const resolveSchema = exact({
 export const settlementSchema = z
   .object({
     operationId: z.string(),
-    settlement: z.enum(['applied', 'not-applied', 'unknown']).describe('unknown: so much followed that nobody knows'),
+    settlement: z
+      .enum(['applied', 'not-applied', 'unknown'])
+      .describe('unknown: too many later operations have displaced its record'),
   })
   .openapi('Settlement');
 
@@ -409,7 +411,7 @@ export const idempotencyHeader = z.object({
     .describe('a repeat with the same key gets the answer of the first and does nothing'),
 });
 
-export const askedSchema = z
+export const reconfigurationAcceptedSchema = z
   .object({
     asked: z.string(),
     epoch: z.number().int().describe('when it was asked; a later one shows what became of it'),
@@ -431,7 +433,7 @@ export const conflictsSchema = z
     sinceMs: time
       .nullable()
       .describe(
-        'Unix milliseconds: since then none of the nodes in toldBy has forgotten any; null: none of them tells',
+        'Unix milliseconds: since then none of the nodes in toldBy has forgotten any; null: none of them reports it',
       ),
     toldBy: z.array(z.number().int()).describe('nodes that were asked and answered; others may remember more'),
     conflicts: z.array(

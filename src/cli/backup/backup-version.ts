@@ -1,10 +1,10 @@
 import { NO_BALLOT, SerialContent, viewOf } from '@memdb/protocol';
-import { type Holding, isFirmState, outranks } from '../../model/acceptor-rules.js';
+import { isFirmState, outranks, type VersionIdentity } from '../../model/acceptor-rules.js';
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
 import type { LogPurges } from './log-purges.js';
 
 /** A plain version or serial state. An opening (first proposal, without Prepare) keeps only the stamp of its base. */
-export interface BackupVersion extends Holding {
+export interface BackupVersion extends VersionIdentity {
   /** Number of the file, and the offset in it. */
   readonly file: number;
   readonly offset: number;
@@ -13,7 +13,7 @@ export interface BackupVersion extends Holding {
   /** Its node may have purged serial keys before it logged this record. */
   readonly followsPurge: boolean;
   /** This accepted state is below the purge watermark, so every replica has stored it or a later one. */
-  readonly isBelowFloor: boolean;
+  readonly isBelowWatermark: boolean;
 }
 
 export function versionOf(record: DescribedRecord, file: number, purges: LogPurges): BackupVersion {
@@ -28,7 +28,7 @@ export function versionOf(record: DescribedRecord, file: number, purges: LogPurg
     offset,
     isSerial: serial !== undefined,
     followsPurge: lsn > purges.fromLsn,
-    isBelowFloor: accepted.counter !== 0 && Math.max(accepted.counter, counter) < purges.watermarkOf(key),
+    isBelowWatermark: accepted.counter !== 0 && Math.max(accepted.counter, counter) < purges.watermarkOf(key),
   };
 }
 
@@ -51,7 +51,7 @@ export function winsAmongLogs(one: BackupVersion, other: BackupVersion): boolean
 }
 
 function isPurgedBefore(state: BackupVersion, next: BackupVersion): boolean {
-  if (!state.isBelowFloor || !isFirmState(state) || isFirmState(next) || !next.followsPurge) return false;
+  if (!state.isBelowWatermark || !isFirmState(state) || isFirmState(next) || !next.followsPurge) return false;
   return next.stamp.counter > Math.max(state.accepted.counter, state.stamp.counter);
 }
 
@@ -90,7 +90,7 @@ export class VersionList {
       offset: view.getUint32(at + 24),
       isSerial: (flags & SERIAL) !== 0,
       followsPurge: (flags & FOLLOWS_PURGE) !== 0,
-      isBelowFloor: (flags & BELOW_WATERMARK) !== 0,
+      isBelowWatermark: (flags & BELOW_WATERMARK) !== 0,
     };
   }
 
@@ -103,7 +103,7 @@ export class VersionList {
       this.#view = viewOf(bytes);
     }
     const view = this.#view;
-    const { accepted, stamp, content, base, file, offset, isSerial, followsPurge, isBelowFloor } = version;
+    const { accepted, stamp, content, base, file, offset, isSerial, followsPurge, isBelowWatermark } = version;
     view.setFloat64(at, accepted.counter);
     view.setFloat64(at + 8, stamp.counter);
     view.setUint16(at + 16, accepted.node);
@@ -111,7 +111,8 @@ export class VersionList {
     view.setUint32(at + 20, file);
     view.setUint32(at + 24, offset);
     const opening = base === undefined ? 0 : OPENING | (base.content << BASE_SHIFT);
-    const facts = (isSerial ? SERIAL : 0) | (followsPurge ? FOLLOWS_PURGE : 0) | (isBelowFloor ? BELOW_WATERMARK : 0);
+    const facts =
+      (isSerial ? SERIAL : 0) | (followsPurge ? FOLLOWS_PURGE : 0) | (isBelowWatermark ? BELOW_WATERMARK : 0);
     view.setUint16(at + 28, PRESENT | content | opening | facts);
   }
 }

@@ -62,7 +62,7 @@ interface LogFile {
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoreResult> {
   const { client, existing, indexBytesMax, timeoutMs, nowMs } = options;
-  const files = await survey(options);
+  const files = await checkBeforeRestore(options);
   const counts = { counters: 0, countersWritten: 0, countersKept: 0 };
   const result = { keys: 0, written: 0, kept: 0, deleted: 0, expired: 0, passes: 0 };
   const writer = client && new BulkWriter({ client, keepsExisting: existing === 'merge', timeoutMs, nowMs });
@@ -108,7 +108,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
  * Reads the whole backup before the first write. It verifies every file, collects the meta records and, with
  * `refuse`, checks that the cluster has no keys and none of the backup's counters.
  */
-async function survey(options: RestoreOptions): Promise<LogFile[]> {
+async function checkBeforeRestore(options: RestoreOptions): Promise<LogFile[]> {
   const { client, existing, manifest, indexBytesMax, timeoutMs } = options;
   const refusing = existing === 'refuse' ? client : undefined;
   if (refusing !== undefined) await requireEmpty(refusing, timeoutMs);

@@ -1,6 +1,6 @@
 import type { Client } from '@memdb/client';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { bringCounter, counterValue } from '../exchange/bring-counter.js';
+import { counterValue, setCounter } from '../exchange/set-counter.js';
 import type { CounterTotals } from './counter-totals.js';
 
 /** How many counters are restored concurrently. */
@@ -31,7 +31,7 @@ export async function restoreCounters(
     into.counters++;
     if (client === undefined) return;
     if (existing === 'refuse' && (await counterValue(client, name, timeoutMs)) !== 0n) refuse(name);
-    const outcome = await bringCounter(client, name, value, existing === 'merge', timeoutMs);
+    const outcome = await setCounter(client, name, value, existing === 'merge', timeoutMs);
     if (outcome === 'written') into.countersWritten++;
     else into.countersKept++;
   });

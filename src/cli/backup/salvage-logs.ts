@@ -8,7 +8,7 @@ import {
   readManifest as readLogManifest,
 } from '../../storage/log/manifest.js';
 import {
-  COPY_ID_FIRST,
+  COMPACTED_ID_FIRST,
   compressedIdOf,
   compressedPath,
   LOG_DIRECTORY,
@@ -70,7 +70,7 @@ export function salvageLogs(options: SalvageOptions): SalvageResult {
   }
   markIncomplete(disk, nowMs);
   const salvage = new Salvage(options);
-  const nodes = sources.map((source) => salvage.take(source));
+  const nodes = sources.map((source) => salvage.copyLog(source));
   const { topology } = salvage;
   if (topology === undefined) {
     const message = 'none of these nodes ever belonged to a cluster: there is nothing to save';
@@ -84,7 +84,7 @@ export function salvageLogs(options: SalvageOptions): SalvageResult {
     begun: new Date(nowMs).toISOString(),
     nodes: numbered,
     salvaged: {
-      ...whatIsLeft(topology, new Set(numbered.map(({ number }) => number))),
+      ...countLosses(topology, new Set(numbered.map(({ number }) => number))),
       damaged: salvage.damage.length,
     },
   };
@@ -104,7 +104,7 @@ class Salvage {
     this.#options = options;
   }
 
-  take({ directory, disk }: SalvageSource): Omit<BackupNode, 'number'> {
+  copyLog({ directory, disk }: SalvageSource): Omit<BackupNode, 'number'> {
     const identity = readIdentity(disk);
     if (identity === undefined) {
       const message = `${directory} is not the data directory of a node: identity.json is missing there`;
@@ -116,12 +116,12 @@ class Salvage {
     const taken: { readonly firstLsn: number; readonly segment: BackupSegment }[] = [];
     let lastLsn = 0;
     const noteDamage = (path: string, what: string): void => void this.damage.push(`${directory}/${path}: ${what}`);
-    for (const { path, content, isCut } of contentsOf(disk, noteDamage)) {
-      const { header } = verifySegment(content, isCut);
+    for (const { path, content, isTrimmed } of contentsOf(disk, noteDamage)) {
+      const { header } = verifySegment(content, isTrimmed);
       for (const { offset, records } of header === undefined ? [] : bridgeDamage(content, header)) {
         noteDamage(path, `${records} records at byte ${offset} are lost`);
       }
-      const report = verifySegment(content, isCut);
+      const report = verifySegment(content, isTrimmed);
       if (report.problem?.kind === 'damage') {
         noteDamage(path, `all from byte ${report.problem.offset} on is lost: ${report.problem.reason}`);
       }
@@ -165,7 +165,7 @@ interface SegmentContent {
   readonly path: string;
   readonly content: Uint8Array;
   /** The content ends at its last record, not at the capacity in its header. */
-  readonly isCut: boolean;
+  readonly isTrimmed: boolean;
 }
 
 /** The segments of a log, in order, one in memory at a time, as far as they can be read. */
@@ -183,7 +183,7 @@ function* contentsOf(disk: Disk, noteDamage: NoteDamage): Generator<SegmentConte
     // A recycled file that is not in use yet still has the header of its old segment.
     const header = readSegmentHeader(viewOf(content));
     if (typeof header !== 'object' || header.id === id)
-      yield { path, content, isCut: compressed || Number.isFinite(end) };
+      yield { path, content, isTrimmed: compressed || Number.isFinite(end) };
   }
 }
 
@@ -194,7 +194,7 @@ function segmentsOf(disk: Disk, noteDamage: NoteDamage): Pick<ManifestSegment, '
   const whole = { end: Number.POSITIVE_INFINITY, compressed: false };
   try {
     const { segments, nextSegmentId } = readLogManifest(disk) ?? EMPTY_MANIFEST;
-    const last = Math.max(0, ...plain.filter((id) => id < COPY_ID_FIRST));
+    const last = Math.max(0, ...plain.filter((id) => id < COMPACTED_ID_FIRST));
     const following = Array.from(
       { length: Math.max(0, last + 1 - nextSegmentId) },
       (_, index) => nextSegmentId + index,
@@ -213,7 +213,7 @@ function numberOf({ nodes, removed }: WireTopology, uuid: string): number {
 }
 
 /** Counts the partitions of which the `taken` nodes hold no replica, or no majority of the replicas. */
-function whatIsLeft(topology: WireTopology, taken: ReadonlySet<number>): Omit<Salvaged, 'damaged'> {
+function countLosses(topology: WireTopology, taken: ReadonlySet<number>): Omit<Salvaged, 'damaged'> {
   const { partitions, replicas, owners, nodes } = topology;
   let behind = 0;
   let lost = 0;

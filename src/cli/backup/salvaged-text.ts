@@ -7,19 +7,19 @@ export function missingText({ missing, partitions, behind, lost, damaged }: Salv
   const lines: string[] = [];
   if (damaged > 0) {
     const places = damaged === 1 ? '1 place' : `${damaged} places`;
-    lines.push(`Logs were damaged in ${places}: what stood there is missing, unless another of these nodes had it.`);
+    lines.push(`Logs were damaged in ${places}: the data there is missing, unless another of these nodes had it.`);
   }
   if (behind + lost === 0) return lines;
   const names = missing.map(({ number, address }) => `node ${number} (${address})`).join(', ');
   lines.push(`What only ${names} had is missing:`);
   if (lost > 0) {
     lines.push(
-      `  ${lost} of ${partitions} partitions had no copy elsewhere: about ${percent(lost, partitions)} of all keys are lost`,
+      `  ${lost} of ${partitions} partitions had no replica elsewhere: about ${percent(lost, partitions)} of all keys are lost`,
     );
   }
   if (behind > 0) {
     lines.push(
-      `  ${behind} of ${partitions} partitions are there, without a majority of their copies: the last writes may be missing, and keys that were deleted last may be back`,
+      `  ${behind} of ${partitions} partitions are there, without a majority of their replicas: the last writes may be missing, and keys that were deleted last may be back`,
     );
   }
   return lines;

@@ -8,7 +8,7 @@ import { type BackupSegment, segmentChecksum, segmentFile } from './backup-manif
 /** Chunks of 256 KiB in flight: 1 MiB for each node, enough to keep a fast link busy. */
 const CHUNKS_IN_FLIGHT = 4;
 
-export interface TakenSegment {
+export interface DownloadedSegment {
   readonly segment: BackupSegment;
   /** Bytes that were read from the node. */
   readonly fresh: number;
@@ -18,17 +18,17 @@ export interface TakenSegment {
  * Completes the file of one segment. Bytes from an earlier or interrupted backup are verified and kept; the rest is
  * read from the node, synced and verified.
  */
-export async function takeSegment(
+export async function downloadSegment(
   disk: Disk,
   directory: string,
   snapshot: NodeSnapshot,
   wanted: SnapshotSegment,
   held: BackupSegment | undefined,
-): Promise<TakenSegment> {
+): Promise<DownloadedSegment> {
   const { id, generation, bytes, capacity } = wanted;
   const path = segmentFile(snapshot.node, id, generation);
   if (held?.bytes === bytes) return { segment: held, fresh: 0 };
-  const have = held === undefined ? keptOf(disk, path, wanted) : checkHeld(disk, directory, held);
+  const have = held === undefined ? reusableBytes(disk, path, wanted) : verifyExisting(disk, directory, held);
   if (!disk.exists(path)) disk.replace(path, new Uint8Array(0));
   const file = disk.open(path);
   try {
@@ -50,7 +50,7 @@ export async function takeSegment(
 }
 
 /** How many bytes to keep of a file from an interrupted backup: up to its last valid record. */
-function keptOf(disk: Disk, path: string, { id, generation, bytes }: SnapshotSegment): number {
+function reusableBytes(disk: Disk, path: string, { id, generation, bytes }: SnapshotSegment): number {
   if (!disk.exists(path)) return 0;
   const content = disk.read(path);
   if (content.length === 0) return 0;
@@ -60,7 +60,7 @@ function keptOf(disk: Disk, path: string, { id, generation, bytes }: SnapshotSeg
 }
 
 /** Verifies the file of an earlier backup, so that nothing is appended to a damaged one. Returns its length. */
-function checkHeld(disk: Disk, directory: string, held: BackupSegment): number {
+function verifyExisting(disk: Disk, directory: string, held: BackupSegment): number {
   const content = disk.exists(held.file) ? disk.read(held.file).subarray(0, held.bytes) : undefined;
   if (content !== undefined && segmentChecksum(content) === held.checksum) return held.bytes;
   const message = `${directory}/${held.file} of the backup before is damaged (\`memdb log verify ${shellWord(directory)}\` tells where); take another backup into an empty directory`;

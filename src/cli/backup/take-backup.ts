@@ -11,7 +11,7 @@ import {
   readManifest,
   writeManifest,
 } from './backup-manifest.js';
-import { type TakenSegment, takeSegment } from './segment-writer.js';
+import { type DownloadedSegment, downloadSegment } from './segment-writer.js';
 
 /** A node that could not be read, by its number. */
 export interface MissingNode {
@@ -68,17 +68,17 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
     const bytes = snapshots.flatMap(({ segments }) => segments).reduce((sum, segment) => sum + segment.bytes, 0);
     let doneBytes = 0;
     let freshBytes = 0;
-    const onTaken = ({ segment, fresh }: TakenSegment): void => {
+    const onTaken = ({ segment, fresh }: DownloadedSegment): void => {
       doneBytes += segment.bytes;
       freshBytes += fresh;
       options.onProgress(doneBytes, bytes);
     };
-    const nodes = await Promise.all(snapshots.map((snapshot) => takeNode(options, snapshot, before, onTaken)));
+    const nodes = await Promise.all(snapshots.map((snapshot) => downloadLog(options, snapshot, before, onTaken)));
     const begun = new Date(nowMs).toISOString();
     const manifest: BackupManifest = { format: 1, cluster: topology.clusterId, epoch: topology.epoch, begun, nodes };
     for (const { node } of nodes) disk.syncDirectory(nodeDirectory(node));
     writeManifest(disk, manifest);
-    removeOthers(disk, manifest, before);
+    removeUnusedFiles(disk, manifest, before);
     disk.syncDirectory('.');
     const segments = nodes.reduce((sum, node) => sum + node.segments.length, 0);
     return { manifest, incremental: before !== undefined, segments, bytes, freshBytes, missing };
@@ -87,11 +87,11 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
   }
 }
 
-async function takeNode(
+async function downloadLog(
   { disk, directory }: BackupOptions,
   snapshot: NodeSnapshot,
   before: BackupManifest | undefined,
-  onTaken: (taken: TakenSegment) => void,
+  onTaken: (taken: DownloadedSegment) => void,
 ): Promise<BackupNode> {
   const { node, number, lastLsn } = snapshot;
   disk.makeDirectory(nodeDirectory(node));
@@ -103,7 +103,7 @@ async function takeNode(
   for (const wanted of known) await snapshot.letGo(wanted);
   const segments: BackupSegment[] = [];
   for (const wanted of snapshot.segments) {
-    const taken = await takeSegment(disk, directory, snapshot, wanted, heldOf(wanted));
+    const taken = await downloadSegment(disk, directory, snapshot, wanted, heldOf(wanted));
     if (!known.has(wanted)) await snapshot.letGo(wanted);
     segments.push(taken.segment);
     onTaken(taken);
@@ -113,12 +113,12 @@ async function takeNode(
 
 function topologyOf(client: Client): TopologyDescription {
   const { topology } = client;
-  if (topology === undefined) throw new MemDbError('not-founded', 'The cluster has not told who belongs to it yet.');
+  if (topology === undefined) throw new MemDbError('not-founded', 'The cluster has not reported its members yet.');
   return topology;
 }
 
 /** The snapshots of all nodes that could be reached. */
-interface Opened {
+interface OpenedSnapshots {
   readonly snapshots: readonly NodeSnapshot[];
   readonly missing: readonly MissingNode[];
 }
@@ -130,7 +130,7 @@ interface Opened {
 async function openInOneEpoch(
   client: Client,
   timeoutMs: number,
-): Promise<Opened & { readonly topology: TopologyDescription }> {
+): Promise<OpenedSnapshots & { readonly topology: TopologyDescription }> {
   for (let tries = 0; tries < OPEN_TRIES; tries++) {
     const topology = topologyOf(client);
     const opened = await openAll(client, topology, timeoutMs);
@@ -138,7 +138,7 @@ async function openInOneEpoch(
     await closeAll(opened.snapshots);
   }
   const message =
-    'who owns what changed each time that the logs of the nodes were about to be read. Nothing was taken; run the command again once `memdb status` shows that the change is done';
+    'the replica placement changed each time the logs were about to be read. Nothing was taken; run the command again once `memdb status` shows that the change is done';
   throw new CliError('owners-changed', ExitCode.failed, message);
 }
 
@@ -147,7 +147,7 @@ async function closeAll(snapshots: readonly NodeSnapshot[]): Promise<void> {
   await Promise.allSettled(snapshots.map((snapshot) => snapshot.close()));
 }
 
-async function openAll(client: Client, topology: TopologyDescription, timeoutMs: number): Promise<Opened> {
+async function openAll(client: Client, topology: TopologyDescription, timeoutMs: number): Promise<OpenedSnapshots> {
   const snapshots: NodeSnapshot[] = [];
   const missing: MissingNode[] = [];
   await Promise.all(
@@ -163,19 +163,19 @@ async function openAll(client: Client, topology: TopologyDescription, timeoutMs:
 }
 
 /** Requires a majority of the replicas of every partition, so that it overlaps with every write quorum. */
-function checkMajorities(topology: TopologyDescription, { snapshots, missing }: Opened): void {
+function checkMajorities(topology: TopologyDescription, { snapshots, missing }: OpenedSnapshots): void {
   const taken = new Set(snapshots.map(({ number }) => number));
   const short = topology.owners.some(
     (replicas) => replicas.filter((replica) => taken.has(replica)).length * 2 <= replicas.length,
   );
   if (!short) return;
   const reasons = missing.map(({ node, error }) => `node ${node}: ${error.message.replace(/\.$/, '')}`).join('; ');
-  const message = `too few nodes can be read for a backup that holds every acknowledged write: a majority of the owners of each key is needed. ${reasons}. Bring them back; if they are gone for good, stop the others and save what is left: memdb salvage --from DATA_DIR --to DIR`;
+  const message = `too few nodes can be read for a backup that holds every acknowledged write: a majority of the replicas of each key is needed. ${reasons}. Bring them back; if they are gone for good, stop the others and save what is left: memdb salvage --from DATA_DIR --to DIR`;
   throw new CliError('nodes-missing', ExitCode.unreachable, message);
 }
 
 /** Removes the files that this backup no longer needs. After a crash, the next backup removes them. */
-function removeOthers(disk: Disk, manifest: BackupManifest, before: BackupManifest | undefined): void {
+function removeUnusedFiles(disk: Disk, manifest: BackupManifest, before: BackupManifest | undefined): void {
   const named = new Set(manifest.nodes.flatMap(({ segments }) => segments.map(({ file }) => file)));
   const nodes = new Set([...manifest.nodes, ...(before?.nodes ?? [])].map(({ node }) => node));
   for (const node of nodes) {

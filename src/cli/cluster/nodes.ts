@@ -35,27 +35,27 @@ export type Reports = ReadonlyMap<number, NodeReport | undefined>;
 export const NODE_HELP = 'its number, address, or the beginning of its id';
 
 /** Queries the status of every node of a topology; undefined for one that does not answer. */
-export async function askNodes(
+export async function fetchNodeReports(
   client: Client,
   topology: ClusterTopology,
   timeoutMs: number = STATUS_TIMEOUT_MS,
 ): Promise<Reports> {
-  const asked = topology.nodes.map(async ({ number }): Promise<[number, NodeReport | undefined]> => {
+  const requests = topology.nodes.map(async ({ number }): Promise<[number, NodeReport | undefined]> => {
     try {
       return [number, reportOf(await client.admin.status(number, { timeoutMs }))];
     } catch {
       return [number, undefined];
     }
   });
-  return new Map(await Promise.all(asked));
+  return new Map(await Promise.all(requests));
 }
 
 /** The nodes that do not answer, or that most of the answering nodes cannot reach. */
-export function awayNodes({ nodes }: ClusterTopology, reports: Reports): ClusterTopology['nodes'] {
-  const told = [...reports.values()].filter((report) => report !== undefined);
+export function unreachableNodes({ nodes }: ClusterTopology, reports: Reports): ClusterTopology['nodes'] {
+  const answered = [...reports.values()].filter((report) => report !== undefined);
   return nodes.filter(({ number }) => {
-    const missedBy = told.filter(({ missing }) => missing.includes(number)).length;
-    return reports.get(number) === undefined || missedBy > told.length / 2;
+    const missedBy = answered.filter(({ missing }) => missing.includes(number)).length;
+    return reports.get(number) === undefined || missedBy > answered.length / 2;
   });
 }
 
@@ -116,7 +116,7 @@ export function findNode(name: string, topology: TopologyDescription | undefined
 }
 
 /** The numbers of all nodes on the same server as `node`, in the order of their processes. */
-export function serverWith({ nodes }: ClusterTopology, node: number): number[] {
+export function nodesOfSameServer({ nodes }: ClusterTopology, node: number): number[] {
   return siblingsOf(nodes, nodes.find(({ number }) => number === node)?.uuid ?? '').map(({ number }) => number);
 }
 

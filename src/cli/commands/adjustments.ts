@@ -4,9 +4,9 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { findNode, NODE_HELP } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import {
-  type AskedReconfiguration,
   addReconfigurationOptions,
   type ReconfigurationOptions,
+  type ReconfigurationPlan,
   runReconfiguration,
 } from '../reconfiguration/run-reconfiguration.js';
 
@@ -18,7 +18,7 @@ export function registerWeigh(program: Command, context: CliContext): void {
     .argument('<node>', NODE_HELP)
     .argument('<weight>', 'relative to the others: 2 takes twice as much as 1', parseWeight);
   addReconfigurationOptions(command).action((name: string, weight: number, options: ReconfigurationOptions) =>
-    runReconfiguration(context, options, (client): AskedReconfiguration => {
+    runReconfiguration(context, options, (client): ReconfigurationPlan => {
       const { number } = findNode(name, client.topology);
       return {
         request: { kind: 'weigh', node: number, weight },
@@ -40,12 +40,12 @@ interface PlaceOptions extends ReconfigurationOptions {
 export function registerMove(program: Command, context: CliContext): void {
   const command = program
     .command('move')
-    .description('say that a node stands in another zone, or on another host (needs the admin key)')
+    .description('assign a node to another zone or host (needs the admin key)')
     .argument('<node>', NODE_HELP)
     .option('--zone <name>', 'its zone from now on; as it was unless given')
     .option('--host <name>', 'its host from now on; as it was unless given');
   addReconfigurationOptions(command).action((name: string, options: PlaceOptions) =>
-    runReconfiguration(context, options, (client, topology): AskedReconfiguration => {
+    runReconfiguration(context, options, (client, topology): ReconfigurationPlan => {
       const node = findNode(name, client.topology);
       const { zone = node.zone, host = node.host } = options;
       const refusal = placeRefusal(topology, zone, host);
@@ -66,8 +66,8 @@ export function registerMove(program: Command, context: CliContext): void {
 export function registerReplicate(program: Command, context: CliContext): void {
   const command = program
     .command('replicate')
-    .description('keep so many copies of each key (needs the admin key)')
-    .argument('<copies>', 'the replication factor', parseCopies);
+    .description('set the replication factor (needs the admin key)')
+    .argument('<copies>', 'the replication factor', parseReplicationFactor);
   addReconfigurationOptions(command).action((replicationFactor: number, options: ReconfigurationOptions) =>
     runReconfiguration(context, options, () => ({
       request: { kind: 'replicate', replicationFactor },
@@ -88,7 +88,7 @@ function parseWeight(text: string): number {
   return weight;
 }
 
-function parseCopies(text: string): number {
+function parseReplicationFactor(text: string): number {
   if (!/^[1-7]$/.test(text)) throw new InvalidArgumentError('Give a whole number from 1 to 7.');
   return Number(text);
 }

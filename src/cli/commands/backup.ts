@@ -16,7 +16,7 @@ const TIMEOUT_MS = 10_000;
 export function registerBackup(program: Command, context: CliContext): void {
   const command = program
     .command('backup')
-    .description('copy what the cluster holds into a directory; again into the same one takes only what is new')
+    .description('copy what the cluster holds into a directory; repeating it with the same directory is incremental')
     .requiredOption('--to <dir>', 'a directory, which is made when there is none');
   addDataOptions(command).action(async ({ to: directory, ...options }: BackupOptions) => {
     await withClient(context, options, async (client) => {
@@ -35,7 +35,7 @@ export function registerBackup(program: Command, context: CliContext): void {
           onProgress: (done, all) => showProgress(`${showBytes(done)} of ${showBytes(all)}`),
         });
         for (const { node, error } of result.missing) {
-          report.note(`memdb: node ${node} is not in it (a majority of the owners of each key is): ${error.message}`);
+          report.note(`memdb: node ${node} is not in it (a majority of the replicas of each key is): ${error.message}`);
         }
         report.result(asDocument(directory, result), asText(directory, result));
       } finally {

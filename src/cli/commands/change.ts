@@ -3,16 +3,16 @@ import { isTakenUp } from '@memdb/protocol';
 import { type Command, InvalidArgumentError } from 'commander';
 import type { ReconfigurationPreview } from '../../cluster/reconfiguration/preview.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { roundBytes, textTable } from '../../terminal/text-table.js';
+import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import { findNode } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import type { JsonValue } from '../context/report.js';
-import { forgetWaiting } from '../reconfiguration/queued-requests.js';
+import { cancelQueued } from '../reconfiguration/queued-requests.js';
 import {
-  type AskedReconfiguration,
   addReconfigurationOptions,
   type ReconfigurationOptions,
+  type ReconfigurationPlan,
   runReconfiguration,
 } from '../reconfiguration/run-reconfiguration.js';
 
@@ -26,12 +26,12 @@ interface PreviewOptions extends DataOptions {
 export function registerChange(program: Command, context: CliContext): void {
   const change = program
     .command('change')
-    .description('preview a change of the cluster; pause, resume or abort the one under way (needs the admin key)');
+    .description('preview a reconfiguration; pause, resume or abort the one in progress (needs the admin key)');
   const preview = change
     .command('preview')
     .description('what would move: join | leave NODE | remove NODE | replace NODE | weigh NODE W | replicate N')
     .argument('<kind>')
-    .argument('[node]', 'for replicate: the number of copies')
+    .argument('[node]', 'for replicate: the replication factor')
     .argument('[weight]', 'for weigh')
     .option('--weight <weight>', 'join: of the new node', Number, 1)
     .option('--zone <name>', 'join: of the new node; move: of the node', '')
@@ -49,8 +49,8 @@ export function registerChange(program: Command, context: CliContext): void {
   for (const kind of ['pause', 'resume', 'abort'] as const) {
     const command = change.command(kind).description(`${kind} the change that is under way`);
     addReconfigurationOptions(command).action(async (options: ReconfigurationOptions) => {
-      if (kind === 'abort' && (await forgetsWaiting(context, options))) return;
-      await runReconfiguration(context, options, (_client, { pending }): AskedReconfiguration => {
+      if (kind === 'abort' && (await tryCancelQueued(context, options))) return;
+      await runReconfiguration(context, options, (_client, { pending }): ReconfigurationPlan => {
         if (pending === undefined) throw new CliError('no-change', ExitCode.failed, 'no change is under way');
         const said = { pause: 'paused', resume: 'resumed', abort: 'aborted' }[kind];
         return {
@@ -73,11 +73,11 @@ export function registerChange(program: Command, context: CliContext): void {
 }
 
 /** With no reconfiguration in progress, `abort` cancels the queued ones. Returns false if it cancelled none. */
-function forgetsWaiting(context: CliContext, options: ReconfigurationOptions): Promise<boolean> {
+function tryCancelQueued(context: CliContext, options: ReconfigurationOptions): Promise<boolean> {
   return withAdmin(context, options, async (client) => {
     const topology = await client.admin.topology();
     if (topology.pending !== undefined) return false;
-    const forgotten = await forgetWaiting(context, client, topology, options.yes === true);
+    const forgotten = await cancelQueued(context, client, topology, options.yes === true);
     if (forgotten === '') return false;
     context.report.result({ change: 'abort', epoch: topology.epoch, done: true }, `forgotten: ${forgotten}\n`);
     return true;
@@ -138,17 +138,17 @@ function previewText(preview: ReconfigurationPreview): string {
     String(node.node),
     node.address,
     `${node.partitionsBefore} → ${node.partitionsAfter}`,
-    node.taken === 0 ? '-' : `${node.taken} partitions, ${roundBytes(node.bytesTaken)}`,
+    node.taken === 0 ? '-' : `${node.taken} partitions, ${formatBytesCompact(node.bytesTaken)}`,
   ]);
   const notes = [
-    `${copies} copies of partitions would move, about ${roundBytes(bytes)}`,
+    `${copies} partition replicas would move, about ${formatBytesCompact(bytes)}`,
     ...(waits ? ['another change is under way: this one begins when that is done'] : []),
     ...(replicas < replicationFactor
       ? [`each key would have ${replicas} copies, fewer than the ${replicationFactor} wanted`]
       : []),
     withoutQuorum.count === 0
       ? 'every partition keeps its quorum'
-      : `${withoutQuorum.count} partitions would be without a quorum: too many of their owners cannot be reached`,
+      : `${withoutQuorum.count} partitions would be without a quorum: too many of their replicas cannot be reached`,
   ];
   return `${textTable([['node', 'address', 'partitions', 'takes'], ...rows])}\n${notes.join('\n')}\n`;
 }

@@ -25,14 +25,14 @@ export function registerConflicts(program: Command, context: CliContext): void {
           }
         }),
       );
-      const told = lists.filter((list) => list !== undefined);
-      const since = told.flatMap(({ sinceMs }) => (sinceMs === undefined ? [] : [sinceMs]));
+      const answered = lists.filter((list) => list !== undefined);
+      const since = answered.flatMap(({ sinceMs }) => (sinceMs === undefined ? [] : [sinceMs]));
       const sinceMs = since.length === 0 ? undefined : Math.max(...since);
-      const conflicts = told.flatMap((list) => list.conflicts).sort((a, b) => b.atMs - a.atMs);
+      const conflicts = answered.flatMap((list) => list.conflicts).sort((a, b) => b.atMs - a.atMs);
       const text = conflicts.map(conflictText).join('');
       const document = {
         sinceMs,
-        toldBy: told.map(({ number }) => number),
+        toldBy: answered.map(({ number }) => number),
         conflicts: conflicts.map(conflictDocument),
       };
       const reach = sinceMs === undefined ? '' : `nothing is missing since ${new Date(sinceMs).toISOString()}\n`;

@@ -2,12 +2,12 @@ import type { ClusterTopology } from '@memdb/client';
 import type { Command } from 'commander';
 import { lostMajorityText } from '../../model/away-text.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { askNodes, findNode, NODE_HELP, serverWith } from '../cluster/nodes.js';
+import { fetchNodeReports, findNode, NODE_HELP, nodesOfSameServer } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import {
-  type AskedReconfiguration,
   addReconfigurationOptions,
   type ReconfigurationOptions,
+  type ReconfigurationPlan,
   runReconfiguration,
 } from '../reconfiguration/run-reconfiguration.js';
 
@@ -18,9 +18,9 @@ export function registerLeave(program: Command, context: CliContext): void {
     .description('let a node hand over all it has and exit (needs the admin key)')
     .argument('<node>', NODE_HELP);
   addReconfigurationOptions(command).action((name: string, options: ReconfigurationOptions) =>
-    runReconfiguration(context, options, async (client, topology): Promise<AskedReconfiguration> => {
+    runReconfiguration(context, options, async (client, topology): Promise<ReconfigurationPlan> => {
       const { number, address } = findNode(name, client.topology);
-      const reports = await askNodes(client, topology, options.timeout);
+      const reports = await fetchNodeReports(client, topology, options.timeout);
       if (reports.get(number) === undefined) {
         const lost = lostMajorityText(topology.nodes, (node) => reports.get(node) === undefined);
         const isJoining = topology.nodes.some((node) => node.number === number && node.standing === 'joining');
@@ -29,7 +29,7 @@ export function registerLeave(program: Command, context: CliContext): void {
         const message = `node ${number} (${address}) does not answer, and cannot hand over what it has; ${advice}`;
         throw new CliError('node-away', ExitCode.failed, message);
       }
-      const server = serverWith(topology, number);
+      const server = nodesOfSameServer(topology, number);
       const going = server[0] === number ? server : [number];
       const others = going.length > 1 ? `, with all ${going.length} processes of its server` : '';
       return {
@@ -51,7 +51,7 @@ export function registerRemove(program: Command, context: CliContext): void {
     .description('forget a dead node for good; the other replicas make up for it (needs the admin key)')
     .argument('<node>', NODE_HELP);
   addReconfigurationOptions(command).action((name: string, options: ReconfigurationOptions) =>
-    runReconfiguration(context, options, (client): AskedReconfiguration => {
+    runReconfiguration(context, options, (client): ReconfigurationPlan => {
       const { number, address } = findNode(name, client.topology);
       return {
         request: { kind: 'remove', node: number },
@@ -72,7 +72,7 @@ export function registerReplace(program: Command, context: CliContext): void {
     .description('give the place of a dead node to the next node that joins (needs the admin key)')
     .argument('<node>', NODE_HELP);
   addReconfigurationOptions(command).action((name: string, options: ReconfigurationOptions) =>
-    runReconfiguration(context, options, (client): AskedReconfiguration => {
+    runReconfiguration(context, options, (client): ReconfigurationPlan => {
       const { number, address } = findNode(name, client.topology);
       return {
         request: { kind: 'replace', node: number },

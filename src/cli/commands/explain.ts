@@ -11,7 +11,7 @@ import type { JsonValue } from '../context/report.js';
 export function registerExplain(program: Command, context: CliContext): void {
   const command = program
     .command('explain')
-    .description('print where a key is, which version each owner holds, and why one of them wins')
+    .description('print where a key is, which version each replica holds, and why one of them wins')
     .argument('<key>');
   addDataOptions(command).action(async (key: string, options: DataOptions) => {
     await withClient(context, options, async (client) => {

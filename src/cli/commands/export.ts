@@ -5,9 +5,9 @@ import { showValue } from '../../terminal/value-text.js';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
 import { attempt } from '../exchange/attempt.js';
-import { counterValue } from '../exchange/bring-counter.js';
 import type { Entry } from '../exchange/entry.js';
 import { jsonOf } from '../exchange/json-lines.js';
+import { counterValue } from '../exchange/set-counter.js';
 
 interface ExportOptions extends DataOptions {
   readonly prefix?: string;
@@ -21,7 +21,7 @@ const TIMEOUT_MS = 10_000;
 /** Concurrent reads: the maximum, and the number at first, while the size of values is unknown. */
 const READS_IN_FLIGHT = 32;
 const READS_AT_FIRST = 4;
-const HELD_BYTES: number = 32 * 1024 * 1024;
+const IN_FLIGHT_BYTES_MAX: number = 32 * 1024 * 1024;
 
 /** `memdb export > FILE`: prints a line of JSON for each key and counter, in the format of `memdb import`. */
 export function registerExport(program: Command, context: CliContext): void {
@@ -31,7 +31,7 @@ export function registerExport(program: Command, context: CliContext): void {
       'print keys and counters with their values as JSON Lines, for `memdb import`; to a file: memdb export > keys.jsonl',
     )
     .option('--prefix <text>', 'only keys and counters that begin so')
-    .option('--counter <name...>', 'of the counters these alone, whatever the prefix is');
+    .option('--counter <name...>', 'export only these counters, regardless of --prefix');
   addDataOptions(command).action(async (options: ExportOptions) => {
     const { io, report } = context;
     await withClient(context, options, async (client) => {
@@ -107,7 +107,7 @@ async function* countersOf(
 }
 
 /**
- * Runs reads concurrently and yields their results in order. As many run as fit into `HELD_BYTES` if each value is as
+ * Runs reads concurrently and yields their results in order. As many run as fit into `IN_FLIGHT_BYTES_MAX` if each value is as
  * long as the longest so far.
  */
 async function* inOrder(work: AsyncIterable<Read>): AsyncGenerator<Entry | undefined, void, undefined> {
@@ -128,5 +128,5 @@ async function* inOrder(work: AsyncIterable<Read>): AsyncGenerator<Entry | undef
 }
 
 function readsAtOnce(longest: number | undefined): number {
-  return longest === undefined ? READS_AT_FIRST : Math.max(1, Math.min(READS_IN_FLIGHT, HELD_BYTES / longest));
+  return longest === undefined ? READS_AT_FIRST : Math.max(1, Math.min(READS_IN_FLIGHT, IN_FLIGHT_BYTES_MAX / longest));
 }

@@ -15,7 +15,7 @@ interface ImportOptions extends DataOptions {
 /** Longer than the default, because writes at full speed wait for the disks of the cluster. */
 const TIMEOUT_MS = 10_000;
 /** This many refusals are listed; the rest are only counted. */
-const REFUSALS_TOLD = 100;
+const REFUSALS_LISTED_MAX = 100;
 
 /** `memdb import FILE`, `memdb import -`, `memdb import --from redis://HOST`. */
 export function registerImport(program: Command, context: CliContext): void {
@@ -23,9 +23,12 @@ export function registerImport(program: Command, context: CliContext): void {
     .command('import')
     .description('store the keys of a file (JSON Lines or CSV), or of a running Redis or Valkey')
     .argument('[file]', 'JSON Lines as `memdb export` writes them, or CSV with a header; - reads standard input')
-    .option('--from <url>', 'read a running server instead: redis://HOST:6379; its password may stand in REDISCLI_AUTH')
+    .option(
+      '--from <url>',
+      'read a running server instead: redis://HOST:6379; its password may be given in REDISCLI_AUTH',
+    )
     .option('--if-absent', 'keys and counters that have a value stay as they are')
-    .option('--skip-other-types', 'lists, hashes and the like of a Redis are no reason to end with 1')
+    .option('--skip-other-types', 'do not exit with 1 because of Redis lists, hashes and other types')
     .option('--encoding <name>', 'of a file that is not UTF-8, such as windows-1252');
   addDataOptions(command).action(async (file: string | undefined, options: ImportOptions) => {
     if ((file === undefined) === (options.from === undefined)) {
@@ -36,7 +39,7 @@ export function registerImport(program: Command, context: CliContext): void {
     const refused: { place: string; reason: string }[] = [];
     let refusals = 0;
     const onRefused = (place: string, reason: string): void => {
-      if (++refusals > REFUSALS_TOLD) return;
+      if (++refusals > REFUSALS_LISTED_MAX) return;
       refused.push({ place, reason });
       if (!report.json) report.note(`memdb: ${place}: ${reason}`);
     };

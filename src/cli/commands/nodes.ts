@@ -1,21 +1,21 @@
 import type { ClusterTopology } from '@memdb/client';
 import { formatOf, processOf, serversOf, type WireNode } from '@memdb/protocol';
 import type { Command } from 'commander';
-import { roundBytes, textTable } from '../../terminal/text-table.js';
+import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { askNodes, type NodeReport, type Reports } from '../cluster/nodes.js';
+import { fetchNodeReports, type NodeReport, type Reports } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 
 /** `memdb nodes`: lists the nodes of the cluster and their state. */
 export function registerNodes(program: Command, context: CliContext): void {
   const command = program
     .command('nodes')
-    .description('the nodes of the cluster, and how they are')
+    .description('list the nodes of the cluster and their state')
     .option('--processes', 'a line for each process of a server that runs several');
   addDataOptions(command).action((options: DataOptions & { readonly processes?: boolean }) =>
     withClient(context, options, async (client) => {
       const topology = await client.admin.topology();
-      const reports = await askNodes(client, topology, options.timeout);
+      const reports = await fetchNodeReports(client, topology, options.timeout);
       const servers = serversOf(topology.nodes);
       const nodes = topology.nodes.map((node) => {
         const report = reports.get(node.number);
@@ -31,7 +31,7 @@ export function registerNodes(program: Command, context: CliContext): void {
           weight: node.weight,
           standing: node.standing,
           reachable: report !== undefined,
-          partitions: ownedBy(topology, node.number),
+          partitions: partitionCountOf(topology, node.number),
           ready: report?.ready ?? false,
           release: report?.release ?? null,
           keys: report?.keys ?? null,
@@ -63,9 +63,9 @@ export function registerNodes(program: Command, context: CliContext): void {
 /** One table row for the nodes of one server, labelled with the number of the first. */
 function rowOf(nodes: readonly WireNode[], topology: ClusterTopology, reports: Reports): string[] {
   const [first] = nodes;
-  const told = nodes.flatMap(({ number }) => reports.get(number) ?? []);
+  const answered = nodes.flatMap(({ number }) => reports.get(number) ?? []);
   const sumText = (of: (report: NodeReport) => number, show: (sum: number) => string): string =>
-    told.length < nodes.length ? '?' : show(told.reduce((sum, report) => sum + of(report), 0));
+    answered.length < nodes.length ? '?' : show(answered.reduce((sum, report) => sum + of(report), 0));
   const lastPort = nodes.length === 1 ? '' : `-${nodes[nodes.length - 1].address.split(':').at(-1)}`;
   return [
     String(first.number),
@@ -74,11 +74,11 @@ function rowOf(nodes: readonly WireNode[], topology: ClusterTopology, reports: R
     first.host,
     String(first.weight),
     statesText(nodes.map(({ number, standing }) => stateText(standing, reports.get(number)))),
-    String(nodes.reduce((sum, { number }) => sum + ownedBy(topology, number), 0)),
+    String(nodes.reduce((sum, { number }) => sum + partitionCountOf(topology, number), 0)),
     sumText(({ keys }) => keys, String),
-    sumText(({ accountedBytes }) => accountedBytes, roundBytes),
+    sumText(({ accountedBytes }) => accountedBytes, formatBytesCompact),
     first.uuid.slice(0, 8),
-    [...new Set(told.map(({ release }) => release ?? '?'))].join(',') || '?',
+    [...new Set(answered.map(({ release }) => release ?? '?'))].join(',') || '?',
     String(formatOf(topology)),
   ];
 }
@@ -94,6 +94,6 @@ function stateText(standing: string, report: NodeReport | undefined): string {
   return standing === 'member' && report.ready === true ? 'up' : standing;
 }
 
-function ownedBy({ owners }: ClusterTopology, node: number): number {
-  return owners.reduce((count, owner) => count + (owner === node ? 1 : 0), 0);
+function partitionCountOf({ owners }: ClusterTopology, node: number): number {
+  return owners.reduce((count, replica) => count + (replica === node ? 1 : 0), 0);
 }

@@ -40,9 +40,9 @@ export function registerRestore(program: Command, context: CliContext): void {
     const showProgress = progressNotes(context);
     const existing: ExistingKeys = options.overwrite ? 'overwrite' : options.merge ? 'merge' : 'refuse';
     const dryRun = options.dryRun === true;
-    const goesOn = existing === 'overwrite' ? 'the same command' : '--merge';
+    const resumeWith = existing === 'overwrite' ? 'the same command' : '--merge';
     const restore = async (client: Client | undefined): Promise<void> => {
-      if (!dryRun) context.partlyDone = `some keys may be restored already; go on with ${goesOn}`;
+      if (!dryRun) context.partlyDone = `some keys may be restored already; go on with ${resumeWith}`;
       const result = await restoreBackup({
         client,
         disk,

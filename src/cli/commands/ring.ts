@@ -6,9 +6,7 @@ import type { CliContext } from '../context/cli-context.js';
 
 /** `memdb ring`: the replicas of each partition. */
 export function registerRing(program: Command, context: CliContext): void {
-  const command = program
-    .command('ring')
-    .description('the owners of each partition, in the order in which they are asked');
+  const command = program.command('ring').description('the replicas of each partition, in preference order');
   addDataOptions(command).action((options: DataOptions) =>
     withClient(context, options, async (client) => {
       const topology = await client.admin.topology();

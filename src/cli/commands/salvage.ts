@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { furtherParts, partOf } from '../../platform/disk/data-parts.js';
 import { systemErrorCode } from '../../platform/disk/disk-error.js';
+import { extraProcessNumbers, processDirectory } from '../../platform/disk/process-directories.js';
 import { DiskError } from '../../ports/disk.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { shellWord, showBytes } from '../../terminal/text-table.js';
@@ -28,8 +28,10 @@ export function registerSalvage(program: Command, context: CliContext): void {
       const disk = io.openDirectory(to);
       disk.lock();
       try {
-        const parts = from.flatMap((each) => [1, ...furtherParts(each)].map((process) => partOf(each, process)));
-        for (const directory of new Set(parts)) sources.push(opened(directory, context));
+        const parts = from.flatMap((each) =>
+          [1, ...extraProcessNumbers(each)].map((process) => processDirectory(each, process)),
+        );
+        for (const directory of new Set(parts)) sources.push(openSource(directory, context));
         const onProgress = (bytes: number): void => showProgress(`${showBytes(bytes)} saved`);
         const result = salvageLogs({ sources, disk, directory: to, nowMs: io.nowMs(), onProgress });
         for (const place of result.damage) report.note(`memdb: damaged: ${place}`);
@@ -41,7 +43,7 @@ export function registerSalvage(program: Command, context: CliContext): void {
     });
 }
 
-function opened(directory: string, { io }: CliContext): SalvageSource {
+function openSource(directory: string, { io }: CliContext): SalvageSource {
   // Locking would create a missing directory.
   if (!io.isDirectory(directory)) {
     throw new CliError('no-data-directory', ExitCode.usage, `there is no directory ${directory}`);

@@ -6,9 +6,9 @@ import { textTable } from '../../terminal/text-table.js';
 import { withAdmin } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
 import {
-  type AskedReconfiguration,
   addReconfigurationOptions,
   type ReconfigurationOptions,
+  type ReconfigurationPlan,
   runReconfiguration,
 } from '../reconfiguration/run-reconfiguration.js';
 
@@ -23,7 +23,7 @@ export function registerSetting(program: Command, context: CliContext): void {
     .description('show or change a setting of the whole cluster, at once and without restarts (needs the admin key)')
     .argument('[name]')
     .argument('[value]')
-    .option('--unset', 'take it away: the configuration of each node counts again');
+    .option('--unset', 'remove the setting, so that each node uses its own configuration');
   addReconfigurationOptions(command).action(
     async (name: string | undefined, value: string | undefined, options: SettingOptions) => {
       if (name === undefined) return await showAll(context, options);
@@ -31,12 +31,15 @@ export function registerSetting(program: Command, context: CliContext): void {
       const refusal = clusterSettingRefusal(name, wanted);
       if (refusal !== undefined) throw new CliError('setting-refused', ExitCode.usage, refusal);
       if (value === undefined && options.unset !== true) await showOne(name, context, options);
-      else await runReconfiguration(context, options, () => changeOf(name, wanted && clusterSettingText(name, wanted)));
+      else
+        await runReconfiguration(context, options, () =>
+          reconfigurationOf(name, wanted && clusterSettingText(name, wanted)),
+        );
     },
   );
 }
 
-function changeOf(name: string, value: string | undefined): AskedReconfiguration {
+function reconfigurationOf(name: string, value: string | undefined): ReconfigurationPlan {
   const text =
     value === undefined
       ? `${name} is set no more: each node goes by its configuration, or the default`

@@ -3,11 +3,11 @@ import { type ClusterHealth, clusterHealth, formatOf, type NodeHealth } from '@m
 import { FORMAT_SETTING } from '@memdb/protocol/internal';
 import type { Command } from 'commander';
 import { lostMajorityText } from '../../model/away-text.js';
-import { roundBytes, textTable } from '../../terminal/text-table.js';
+import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { askNodes, type Reports, totalTransfer } from '../cluster/nodes.js';
+import { fetchNodeReports, type Reports, totalTransfer } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import { reconfigurationName, waitingChanges } from '../reconfiguration/queued-requests.js';
+import { queuedReconfigurations, reconfigurationName } from '../reconfiguration/queued-requests.js';
 
 const HEALTH = { ok: 'healthy', degraded: 'degraded', critical: 'unavailable' } as const;
 /** A node that has just started has connected to all others within this time. */
@@ -19,10 +19,10 @@ export function registerStatus(program: Command, context: CliContext): void {
   addDataOptions(command).action((options: DataOptions) =>
     withClient(context, options, async (client) => {
       const topology = await client.admin.topology();
-      let reports = await askNodes(client, topology, options.timeout);
+      let reports = await fetchNodeReports(client, topology, options.timeout);
       if ([...reports.values()].some((report) => report?.missing.some((node) => reports.get(node) !== undefined))) {
         await context.io.pause(CONNECTING_MS);
-        reports = await askNodes(client, topology, options.timeout);
+        reports = await fetchNodeReports(client, topology, options.timeout);
       }
       const status = statusOf(topology, reports);
       const advice = lostMajorityText(topology.nodes, (node) => status.unreachable.includes(node));
@@ -61,7 +61,7 @@ function statusOf(topology: ClusterTopology, reports: Reports) {
     partitionsRefusingWrites: health.unwritable,
     limits: [...reports].flatMap(([node, report]) => (report?.limits ?? []).map((limit) => ({ node, ...limit }))),
     pending: pendingOf(topology, reports),
-    waiting: waitingChanges(reports).map(reconfigurationName),
+    waiting: queuedReconfigurations(reports).map(reconfigurationName),
     departing: topology.nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number),
     settings: Object.fromEntries(settings.map(({ name, value }) => [name, value])),
   };
@@ -89,7 +89,7 @@ function statusText(status: Status): string {
   const change =
     pending === null
       ? 'none'
-      : `${pending.changes.join(', ')}: ${pending.filled} of ${pending.copies} copies of partitions, ${roundBytes(pending.bytesTaken)} moved${pending.paused ? '; paused' : ''}`;
+      : `${pending.changes.join(', ')}: ${pending.filled} of ${pending.copies} copies of partitions, ${formatBytesCompact(pending.bytesTaken)} moved${pending.paused ? '; paused' : ''}`;
   const rows = [
     ['health', healthText(status)],
     ...status.problems.map((text) => ['problem', text]),
@@ -107,8 +107,8 @@ function statusText(status: Status): string {
 
 function waitingText(waiting: readonly string[]): string {
   // An abort does not drop joins: a joining node repeats its request until it is stopped.
-  const isOperators = waiting.some((name) => !name.startsWith('join '));
-  return `${waiting.join(', ')}${isOperators ? ' (memdb change abort forgets what was asked for)' : ''}`;
+  const isByOperator = waiting.some((name) => !name.startsWith('join '));
+  return `${waiting.join(', ')}${isByOperator ? ' (memdb change abort forgets what was asked for)' : ''}`;
 }
 
 function healthText(status: Status): string {
@@ -119,7 +119,7 @@ function healthText(status: Status): string {
   if (status.partitionsWithoutQuorum > 0) return some(status.partitionsWithoutQuorum, 'have no quorum');
   if (status.partitionsRefusingWrites > 0) return some(status.partitionsRefusingWrites, 'refuse writes; reads work');
   if (status.partitionsWithoutAllOwners > 0) {
-    return some(status.partitionsWithoutAllOwners, 'lack an owner; all have a quorum');
+    return some(status.partitionsWithoutAllOwners, 'lack a replica; all have a quorum');
   }
   if (lost === 0) return `${health}: some requests may fail; all partitions have a quorum`;
   return `${health}: each key has ${replicas} of the ${replicas + lost} copies that it had; start another node, or settle for that: memdb replicate ${replicas}`;

@@ -15,11 +15,9 @@ interface WatchOptions extends DataOptions {
 export function registerWatch(program: Command, context: CliContext): void {
   const command = program
     .command('watch')
-    .description(
-      'print the keys that there are, and then each change, until Ctrl-C; with --json a line of JSON for each',
-    )
+    .description('print the existing keys, and then each change, until Ctrl-C; with --json a line of JSON for each')
     .option('--prefix <text>', 'only keys that begin so')
-    .option('--from <token>', 'go on behind the event with this token; "now" leaves out the keys that there are')
+    .option('--from <token>', 'resume after the event with this token; "now" skips the existing keys')
     .option('--counters', 'counters in the place of keys');
   addDataOptions(command).action(async (options: WatchOptions) => {
     const { report, io } = context;

@@ -89,17 +89,17 @@ function failureText(failure: Failure): string {
 }
 
 /** Characters that control a terminal or reverse the direction of text. */
-const acting = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
-const actingExceptLayout = /(?!\r?\n|\t)[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
+const controlCharacters = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
+const controlCharactersExceptLayout = /(?!\r?\n|\t)[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 
 /** Escapes control characters as in `\u001b`, except line ends and tabs. JSON keeps its meaning. */
 export function visibleText(text: string): string {
-  return text.replace(actingExceptLayout, escaped);
+  return text.replace(controlCharactersExceptLayout, escaped);
 }
 
 /** Like `visibleText`, but escapes line ends and tabs too. */
 function visibleLine(text: string): string {
-  return text.replace(acting, escaped);
+  return text.replace(controlCharacters, escaped);
 }
 
 function escaped(character: string): string {

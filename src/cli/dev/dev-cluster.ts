@@ -2,7 +2,7 @@ import { formatAddress } from '../../config/address.js';
 import type { KeyRing } from '../../config/key-ring.js';
 import { SystemRandom } from '../../platform/process/system-random.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
-import { RestartPause } from '../../terminal/restart-pause.js';
+import { RestartBackoff } from '../../terminal/restart-backoff.js';
 import type { ClusterFile } from '../cluster/cluster-file.js';
 import type { CliContext } from '../context/cli-context.js';
 import type { DevFiles } from './dev-files.js';
@@ -42,7 +42,7 @@ export class DevCluster {
   async start(): Promise<ClusterFile> {
     const { context, files, plans, keys } = this.#options;
     for (const plan of plans) files.writeNodeConfig(plan, plans);
-    this.#nodes = plans.map((plan) => this.#launch(plan, new RestartPause()));
+    this.#nodes = plans.map((plan) => this.#launch(plan, new RestartBackoff()));
     const manager = this.#startManager();
     // If a node fails first, the manager's failure must not become an unhandled rejection.
     manager.catch(() => {});
@@ -69,7 +69,7 @@ export class DevCluster {
     await Promise.all([...this.#nodes.map((node) => node.stop(now)), this.#manager?.stop(now)]);
   }
 
-  #launch(plan: DevNodePlan, pause: RestartPause): DevNode {
+  #launch(plan: DevNodePlan, pause: RestartBackoff): DevNode {
     const { context, files } = this.#options;
     return new DevNode({
       plan,
@@ -86,7 +86,7 @@ export class DevCluster {
     });
   }
 
-  async #restart(plan: DevNodePlan, pause: RestartPause): Promise<void> {
+  async #restart(plan: DevNodePlan, pause: RestartBackoff): Promise<void> {
     const { context, files, directory } = this.#options;
     await pause.wait((pauseMs) => context.report.note(restartText(plan, pauseMs, directory)));
     if (this.#isStopping) return;

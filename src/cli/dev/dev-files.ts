@@ -1,8 +1,8 @@
 import { join, resolve } from 'node:path';
 import { formatKey, generateKey, type KeyRing, parseKeys } from '../../config/key-ring.js';
-import { takeTurn } from '../../platform/disk/directory-turn.js';
 import { namesIn, removeInside } from '../../platform/disk/file-calls.js';
 import { FileDisk } from '../../platform/disk/file-disk.js';
+import { withDirectoryLock } from '../../platform/disk/with-directory-lock.js';
 import { DiskError } from '../../ports/disk.js';
 import type { Random } from '../../ports/random.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -25,7 +25,7 @@ import {
 } from './dev-plan.js';
 
 /** The lock that `memdb dev`, `memdb dev start` and `memdb dev add` take to change `cluster.json`. */
-const turnName = 'cluster.turn';
+const clusterLockName = 'cluster.turn';
 const nodeName = /^node([1-9]\d*)$/;
 /** The files that a development cluster creates. `--fresh` removes nothing else. */
 const ownName =
@@ -144,7 +144,7 @@ export class DevFiles {
 
   /** Updates `cluster.json` under its lock. Undefined means that the file is absent, so no cluster runs. */
   #changeCluster(change: (cluster: ClusterFile | undefined) => ClusterFile | undefined): void {
-    takeTurn(join(this.directory, turnName), () => {
+    withDirectoryLock(join(this.directory, clusterLockName), () => {
       const cluster = change(this.readCluster());
       if (cluster === undefined) this.#disk.remove(clusterFileName);
       else this.#disk.replace(clusterFileName, Buffer.from(formatClusterFile(cluster)));

@@ -8,7 +8,7 @@ import { DevProcess, type DevProcessOptions } from './dev-process.js';
 /** Startup fails when the node reports no progress for this long. Recovering much data can cause that. */
 const servingTimeoutMs = 60_000;
 /** `onWaiting` is called when the node has waited this long for the same reason. */
-const waitingToldMs = 3_000;
+const waitingNoticeMs = 3_000;
 
 export interface ServingNode {
   readonly id: string;
@@ -72,6 +72,6 @@ export class DevNode extends DevProcess<ServingNode | undefined> {
     const { onWaiting } = this.#options;
     const fail = (): void => this.failStart(`does not serve after ${servingTimeoutMs / 1000} s: ${reason}`);
     if (onWaiting === undefined) this.whenSlow(servingTimeoutMs, fail);
-    else this.whenSlow(waitingToldMs, () => onWaiting(reason));
+    else this.whenSlow(waitingNoticeMs, () => onWaiting(reason));
   }
 }

@@ -14,7 +14,7 @@ const redisPortDistance = 200;
 export const portMax = 65_535;
 
 /** The options of `memdb dev` that decide the layout. */
-export interface DevChoice {
+export interface DevLayoutOptions {
   readonly nodes: number;
   /** The data port of node 1. */
   readonly port: number;
@@ -80,13 +80,13 @@ data_token_file = ${JSON.stringify(join(directory, dataTokenName))}
 }
 
 /** Node i listens on port + i − 1, for http 100 above that and for Redis 200 above. Its files are in `DIR/node<i>`. */
-export function planNodes(choice: DevChoice): DevNodePlan[] {
+export function planNodes(choice: DevLayoutOptions): DevNodePlan[] {
   const lastPort = choice.port + httpPortDistance + choice.nodes - 1;
   if (lastPort > portMax) {
     throw new CliError(
       'usage',
       ExitCode.usage,
-      `--port ${choice.port} leaves no room: the last port would be ${lastPort}`,
+      `--port ${choice.port} is too high: the last port would be ${lastPort}`,
     );
   }
   return Array.from({ length: choice.nodes }, (_, offset) => {

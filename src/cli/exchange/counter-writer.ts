@@ -1,7 +1,7 @@
 import { MemDbError } from '@memdb/client';
 import { latin1 } from '../../terminal/value-text.js';
-import { bringCounter } from './bring-counter.js';
 import type { BulkWriterOptions } from './bulk-writer.js';
+import { setCounter } from './set-counter.js';
 
 /** How many counters are set concurrently. */
 const IN_FLIGHT = 64;
@@ -26,7 +26,7 @@ export class CounterWriter {
     await this.#inFlight.get(id);
     while (this.#inFlight.size >= IN_FLIGHT) await Promise.race(this.#inFlight.values());
     if (this.#failure !== undefined) throw this.#failure;
-    const work = this.#bring(name, value, place)
+    const work = this.#set(name, value, place)
       .catch((error: unknown) => {
         this.#failure ??= error;
       })
@@ -39,10 +39,10 @@ export class CounterWriter {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  async #bring(name: Uint8Array, value: bigint, place: string): Promise<void> {
+  async #set(name: Uint8Array, value: bigint, place: string): Promise<void> {
     const { client, keepsExisting, timeoutMs, onRefused } = this.#options;
     try {
-      if ((await bringCounter(client, name, value, keepsExisting, timeoutMs)) === 'kept') this.kept++;
+      if ((await setCounter(client, name, value, keepsExisting, timeoutMs)) === 'kept') this.kept++;
       else this.written++;
     } catch (error) {
       if (onRefused === undefined || !(error instanceof MemDbError) || !COUNTER_ERRORS.includes(error.code))

@@ -37,7 +37,7 @@ interface Row {
   /** The row has only white space, and none of it in quotes. */
   readonly isBlank: boolean;
   /** The row is quoted correctly. */
-  readonly isSound: boolean;
+  readonly isWellQuoted: boolean;
 }
 
 /** Reads the entries of a CSV file with a header, as spreadsheets save it. */
@@ -67,12 +67,12 @@ export async function* readCsv(
     on_record: ({ record, raw }) => {
       const line = nextLine;
       const lineEnds = record.reduce((sum, cell) => sum + (cell.match(LINE_END)?.length ?? 0), 0);
-      const isSound = hasSoundQuotes(record, raw);
+      const isWellQuoted = hasValidQuotes(record, raw);
       // With broken quotes across lines, it is unclear where the next row begins.
-      if (!isSound && lineEnds > 0) throw openQuote(file, line);
+      if (!isWellQuoted && lineEnds > 0) throw unclosedQuoteError(file, line);
       nextLine += lineEnds + 1;
       const isBlank = record.every((cell) => cell === '' || (cell.trim() === '' && !raw.includes(`"${cell}"`)));
-      return { cells: record, line, isBlank, isSound };
+      return { cells: record, line, isBlank, isWellQuoted };
     },
   };
   // The types of `parse` know only rows that are lists of cells.
@@ -81,33 +81,33 @@ export async function* readCsv(
   pipeline(textFrom(header.start), parser, () => {});
   let names: string[] | undefined;
   try {
-    for await (const { cells, line, isBlank, isSound } of parser as AsyncIterable<Row>) {
+    for await (const { cells, line, isBlank, isWellQuoted } of parser as AsyncIterable<Row>) {
       if (isBlank) continue;
       if (names === undefined) {
         names = namesOf(cells, file);
         continue;
       }
       const place = `line ${line}`;
-      const entry = isSound
+      const entry = isWellQuoted
         ? rowOf(names, cells, header.separator, nowMs())
         : `it has text behind a closing quote: ${QUOTES_ADVICE}`;
       yield typeof entry === 'string' ? { place, reason: entry } : { place, entry };
     }
   } catch (error) {
     if (!(error instanceof CsvError)) throw error;
-    if (error.code === 'CSV_QUOTE_NOT_CLOSED') throw openQuote(file, nextLine);
+    if (error.code === 'CSV_QUOTE_NOT_CLOSED') throw unclosedQuoteError(file, nextLine);
     const message = `${file} is not valid CSV in the row of line ${nextLine}: ${error.message}. Is a quote missing there?`;
     throw new CliError('bad-csv', ExitCode.failed, message, error);
   }
 }
 
-function openQuote(file: string, line: number): CliError {
+function unclosedQuoteError(file: string, line: number): CliError {
   const message = `${file} is not valid CSV: the row in line ${line} opens a quote and does not close it at the end of a cell. Mend it and import again: ${QUOTES_ADVICE}`;
   return new CliError('bad-csv', ExitCode.failed, message);
 }
 
 /** Whether each cell that begins with a quote also ends with one, and has only doubled quotes between them. */
-function hasSoundQuotes(cells: readonly string[], raw: string): boolean {
+function hasValidQuotes(cells: readonly string[], raw: string): boolean {
   let at = 0;
   for (const cell of cells) {
     const written = raw[at] === '"' ? `"${cell.replaceAll('"', '""')}"` : cell;

@@ -83,8 +83,8 @@ function expiryOf(fields: ReadonlyMap<string, string>, nowMs: number): number | 
   const text = fields.get(given[0] ?? '')?.trim() ?? '';
   if (text === '') return undefined;
   if (given[0] === 'expiresat') {
-    const deadlineMs = parseExpiresAtMs(text);
-    return typeof deadlineMs === 'string' ? `expiresAt "${text}" ${deadlineMs}` : deadlineMs;
+    const expiresAtMs = parseExpiresAtMs(text);
+    return typeof expiresAtMs === 'string' ? `expiresAt "${text}" ${expiresAtMs}` : expiresAtMs;
   }
   const isInMs = given[0] === 'ttlms';
   const ms = parseDurationMs(isInMs ? `${text}ms` : text);

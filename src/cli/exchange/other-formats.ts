@@ -18,7 +18,7 @@ export async function* refuseOtherFormats(
   chunks: AsyncIterable<Uint8Array>,
   path: string,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  if (basename(path) === 'appendonlydir') refuse(path, served(path, 'appendonlydir', '--appendonly yes'));
+  if (basename(path) === 'appendonlydir') refuse(path, redisImportAdvice(path, 'appendonlydir', '--appendonly yes'));
   let start: Uint8Array | undefined = new Uint8Array(0);
   for await (const chunk of chunks) {
     if (start === undefined) yield chunk;
@@ -46,12 +46,12 @@ function adviceFor(start: string, path: string): string | undefined {
   const isLog = /^(#TS:\d+\r\n)?\*\d+\r\n\$\d/.test(start);
   const [, whole] = AOF_PART.exec(basename(path)) ?? [];
   if (whole !== undefined && (isSnapshot || isLog || start.startsWith('file '))) {
-    return served(dirname(path), 'appendonlydir', `--appendonly yes --appendfilename ${quoted(whole)}`);
+    return redisImportAdvice(dirname(path), 'appendonlydir', `--appendonly yes --appendfilename ${quoted(whole)}`);
   }
   // An append-only file may begin with a snapshot. Loaded as a snapshot, it would lack its later writes.
   if (isLog || (isSnapshot && /\.aof\b/.test(basename(path))))
-    return served(path, 'appendonly.aof', '--appendonly yes');
-  if (isSnapshot) return served(path, 'dump.rdb', '--appendonly no');
+    return redisImportAdvice(path, 'appendonly.aof', '--appendonly yes');
+  if (isSnapshot) return redisImportAdvice(path, 'dump.rdb', '--appendonly no');
   if (start.startsWith('\x1f\x8b')) return `is compressed. Import it with\n  gzip -dc ${quoted(path)} | memdb import -`;
   if (start.startsWith('PK\x03\x04') || start.startsWith('\xd0\xcf\x11\xe0')) {
     return 'is a workbook or a ZIP archive. Save the sheet as CSV ("CSV UTF-8" in Excel), or unpack the archive';
@@ -60,7 +60,7 @@ function adviceFor(start: string, path: string): string | undefined {
 }
 
 /** Advice to import Redis data files through a temporary Redis. It gets a copy, since it moves and rewrites them. */
-function served(path: string, name: string, options: string): string {
+function redisImportAdvice(path: string, name: string, options: string): string {
   return [
     'is data of Redis, which import reads from a running server. Serve a copy of it with redis-server or valkey-server:',
     `  copy=$(mktemp -d) && cp -R ${quoted(path)} "$copy/${name}" && redis-server --dir "$copy" --bind 127.0.0.1 --port ${PORT} ${options}`,

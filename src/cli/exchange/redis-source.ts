@@ -72,7 +72,7 @@ async function* readServers(
         yield* readNode(master, options);
       });
     }
-    if ((await slotsOf(masters)) !== slots) throw moving();
+    if ((await slotsOf(masters)) !== slots) throw reshardingError();
     return;
   }
   requireInSync(info, first);
@@ -172,15 +172,15 @@ async function* readValues(
   // The clock is read once, because the reader of the entries may pause between them.
   const readAtMs = nowMs();
   const far = keys.filter((_, index) => Number(times[index]) > TTL_MS_MAX);
-  const deadlines = await deadlinesOf(redis, far);
+  const expiries = await expiriesOf(redis, far);
   for (const [index, key] of keys.entries()) {
     const value = values[index];
     const leftMs = Number(times[index]);
     // The key may have changed its type or been deleted meanwhile.
     if (value instanceof Error) onOtherType(await redis.type(key));
     else if (value !== null && leftMs !== -2) {
-      const expiresAtMs = leftMs < 0 ? undefined : (deadlines.get(key) ?? readAtMs + leftMs);
-      const isRelative = leftMs >= 0 && !deadlines.has(key);
+      const expiresAtMs = leftMs < 0 ? undefined : (expiries.get(key) ?? readAtMs + leftMs);
+      const isRelative = leftMs >= 0 && !expiries.has(key);
       const entry = {
         kind: 'key',
         key,
@@ -197,10 +197,10 @@ async function* readValues(
  * The absolute expiry times of keys, available from Redis 7 on. They suit distant expiries. For near ones the TTL is
  * better, since it does not depend on the clock of Redis.
  */
-async function deadlinesOf(redis: Redis, keys: readonly Buffer[]): Promise<ReadonlyMap<Buffer, number>> {
+async function expiriesOf(redis: Redis, keys: readonly Buffer[]): Promise<ReadonlyMap<Buffer, number>> {
   try {
-    const deadlines = await pipelined(redis, keys, 'pexpiretime');
-    return new Map(keys.map((key, index) => [key, Number(deadlines[index])] as const).filter(([, ms]) => ms > 0));
+    const expiries = await pipelined(redis, keys, 'pexpiretime');
+    return new Map(keys.map((key, index) => [key, Number(expiries[index])] as const).filter(([, ms]) => ms > 0));
   } catch (error) {
     if (isUnavailable(error)) return new Map();
     throw error;
@@ -230,13 +230,13 @@ function placeOf(key: Buffer): string {
 /** An entry of CLUSTER SLOTS. */
 type SlotRange = [from: number, to: number, master: [host: string | null, port: number], ...replicas: unknown[]];
 
-async function mastersOf(redis: Redis, asked: RedisAddress): Promise<readonly RedisAddress[]> {
+async function mastersOf(redis: Redis, queried: RedisAddress): Promise<readonly RedisAddress[]> {
   const ranges = (await redis.cluster('SLOTS')) as unknown as SlotRange[];
   const masters = new Map<string, RedisAddress>();
   for (const [, , [name, port]] of ranges) {
     // A node that does not know its own address leaves it out: it is the node that was queried.
-    const host = name === null || name === '' ? asked.host : name;
-    masters.set(`${host}:${port}`, { ...asked, host, port });
+    const host = name === null || name === '' ? queried.host : name;
+    masters.set(`${host}:${port}`, { ...queried, host, port });
   }
   return [...masters.values()];
 }
@@ -252,7 +252,7 @@ async function slotsOf(masters: readonly RedisAddress[]): Promise<string> {
   }
   const ranges = owned.flat();
   // Both masters of a slot that moves show it so: [slot->-node] and [slot-<-node].
-  if (ranges.some((range) => range.startsWith('['))) throw moving();
+  if (ranges.some((range) => range.startsWith('['))) throw reshardingError();
   const covered = ranges.reduce((sum, range) => {
     const [from, to = from] = range.split('-').map(Number);
     return sum + to - from + 1;
@@ -272,7 +272,7 @@ async function* ownSlots(master: Redis): AsyncGenerator<string[], void, undefine
   yield own?.slice(SLOTS_FIELD) ?? [];
 }
 
-function moving(): CliError {
+function reshardingError(): CliError {
   const message = 'this Redis Cluster moves slots, so that keys could be missed: import again when it is done';
   return new CliError('source-incomplete', ExitCode.failed, message);
 }

@@ -1,55 +1,55 @@
 import type { Client, ClusterChange, ClusterTopology } from '@memdb/client';
 import { MemDbError } from '@memdb/protocol';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { askNodes, type Reports } from '../cluster/nodes.js';
+import { fetchNodeReports, type Reports } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
 
 /** Time between polls, and their number. A request that one node forwarded to another expires after five seconds. */
-const LOOK_MS = 500;
-const LOOKS_MAX = 20;
+const POLL_MS = 500;
+const POLLS_MAX = 20;
 
 /** The queued reconfigurations, including joins, without duplicates. */
-export function waitingChanges(reports: Reports): ClusterChange[] {
+export function queuedReconfigurations(reports: Reports): ClusterChange[] {
   const waiting = [...reports.values()].flatMap((report) => report?.waiting ?? []);
   return [...new Map(waiting.map((change) => [reconfigurationName(change), change])).values()];
 }
 
 /** After confirmation, cancels the queued reconfigurations on all nodes. Returns their names, or '' for none. */
-export async function forgetWaiting(
+export async function cancelQueued(
   context: CliContext,
   client: Client,
   topology: ClusterTopology,
   yes: boolean,
 ): Promise<string> {
   let names = '';
-  for (let looks = 0; looks < LOOKS_MAX; looks++) {
-    const reports = await askNodes(client, topology);
-    const waiting = waitingChanges(reports).filter(isOperators);
+  for (let polls = 0; polls < POLLS_MAX; polls++) {
+    const reports = await fetchNodeReports(client, topology);
+    const waiting = queuedReconfigurations(reports).filter(isByOperator);
     if (waiting.length === 0) return names;
     if (names === '') {
       names = waiting.map(reconfigurationName).join(', ');
       await confirm(`Forget what waits to begin (${names})?`, yes, context);
     }
     for (const [node, report] of reports) {
-      if (report?.waiting.some(isOperators) === true) await askNode(client, node, { kind: 'abort' });
+      if (report?.waiting.some(isByOperator) === true) await sendToNode(client, node, { kind: 'abort' });
     }
-    await context.io.pause(LOOK_MS);
+    await context.io.pause(POLL_MS);
   }
   throw new CliError('change-waits', ExitCode.failed, `${names} still waits: another client keeps requesting it`);
 }
 
 /** Sends `change` to each node that holds a conflicting queued request, so that the latest request wins. */
-export async function overrule(client: Client, topology: ClusterTopology, change: ClusterChange): Promise<void> {
-  for (const [node, report] of await askNodes(client, topology)) {
+export async function supersedeQueued(client: Client, topology: ClusterTopology, change: ClusterChange): Promise<void> {
+  for (const [node, report] of await fetchNodeReports(client, topology)) {
     const isOverruled = report?.waiting.some(
       (other) => subjectOf(other) === subjectOf(change) && reconfigurationName(other) !== reconfigurationName(change),
     );
-    if (isOverruled === true) await askNode(client, node, change);
+    if (isOverruled === true) await sendToNode(client, node, change);
   }
 }
 
 /** Errors are ignored: a node that refuses the request, or has exited, holds no request to replace. */
-async function askNode(client: Client, node: number, change: ClusterChange): Promise<void> {
+async function sendToNode(client: Client, node: number, change: ClusterChange): Promise<void> {
   try {
     await client.admin.change(change, { node });
   } catch (error) {
@@ -57,7 +57,7 @@ async function askNode(client: Client, node: number, change: ClusterChange): Pro
   }
 }
 
-function isOperators({ kind }: ClusterChange): boolean {
+function isByOperator({ kind }: ClusterChange): boolean {
   return kind !== 'join';
 }
 

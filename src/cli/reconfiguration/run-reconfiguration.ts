@@ -1,13 +1,19 @@
 import type { Client, ClusterChange, ClusterTopology } from '@memdb/client';
 import { isTakenUp, MemDbError, serversOf, unwrapText } from '@memdb/protocol';
 import type { Command } from 'commander';
-import { hindranceText } from '../../model/away-text.js';
+import { blockingNodesText } from '../../model/away-text.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { roundBytes } from '../../terminal/text-table.js';
+import { formatBytesCompact } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
-import { askNodes, awayNodes, type Reports, serverWith, totalTransfer } from '../cluster/nodes.js';
+import {
+  fetchNodeReports,
+  nodesOfSameServer,
+  type Reports,
+  totalTransfer,
+  unreachableNodes,
+} from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
-import { overrule, waitingChanges } from './queued-requests.js';
+import { queuedReconfigurations, supersedeQueued } from './queued-requests.js';
 
 export interface ReconfigurationOptions extends DataOptions {
   readonly yes?: boolean;
@@ -15,7 +21,7 @@ export interface ReconfigurationOptions extends DataOptions {
 }
 
 /** A reconfiguration that the user requests. */
-export interface AskedReconfiguration {
+export interface ReconfigurationPlan {
   readonly request: ClusterChange;
   /** The confirmation prompt; undefined if none is needed. */
   readonly question: string | undefined;
@@ -31,7 +37,7 @@ export interface AskedReconfiguration {
 }
 
 /** Time between polls. Each poll repeats the request until the topology shows the reconfiguration. */
-const LOOK_MS = 500;
+const POLL_MS = 500;
 
 /** Adds the options of all commands that reconfigure the cluster. */
 export function addReconfigurationOptions(command: Command): Command {
@@ -44,7 +50,7 @@ export function addReconfigurationOptions(command: Command): Command {
 export async function runReconfiguration(
   context: CliContext,
   options: ReconfigurationOptions,
-  plan: (client: Client, topology: ClusterTopology) => AskedReconfiguration | Promise<AskedReconfiguration>,
+  plan: (client: Client, topology: ClusterTopology) => ReconfigurationPlan | Promise<ReconfigurationPlan>,
 ): Promise<void> {
   await withAdmin(context, options, async (client) => {
     const topology = await client.admin.topology();
@@ -52,7 +58,7 @@ export async function runReconfiguration(
     const { question } = asked;
     if (question !== undefined) await confirm(question, options.yes === true, context);
     context.mayWrite = true;
-    if (!isAboutPending(asked.request)) await overrule(client, topology, asked.request);
+    if (!isAboutPending(asked.request)) await supersedeQueued(client, topology, asked.request);
     const last = await new ReconfigurationFollower(context, client, asked).follow(options.wait);
     // Only a URL that the user gave needs advice, not the one from the file of a development cluster.
     const url = options.url ?? context.io.environment.MEMDB_URL ?? '';
@@ -66,21 +72,21 @@ export async function runReconfiguration(
 class ReconfigurationFollower {
   readonly #context: CliContext;
   readonly #client: Client;
-  readonly #asked: AskedReconfiguration;
-  #said = '';
+  readonly #plan: ReconfigurationPlan;
+  #lastPrinted = '';
 
-  constructor(context: CliContext, client: Client, asked: AskedReconfiguration) {
+  constructor(context: CliContext, client: Client, asked: ReconfigurationPlan) {
     this.#context = context;
     this.#client = client;
-    this.#asked = asked;
+    this.#plan = asked;
   }
 
   /** Returns the topology in which the reconfiguration is complete or, without `waits`, in which it has begun. */
   async follow(waits: boolean): Promise<ClusterTopology> {
-    const { request, isDone, done, begun } = this.#asked;
+    const { request, isDone, done, begun } = this.#plan;
     const { report } = this.#context;
-    const taken = await this.#untilTakenUp();
-    const late = this.#asked.tooLate?.(taken);
+    const taken = await this.#requestUntilBegun();
+    const late = this.#plan.tooLate?.(taken);
     if (late !== undefined) throw new CliError('no-change', ExitCode.failed, late);
     let topology = taken;
     while (waits && !isDone(topology)) {
@@ -88,8 +94,8 @@ class ReconfigurationFollower {
       if (isAborted(taken, topology, request)) {
         throw new CliError('change-aborted', ExitCode.failed, abortedText(topology, request));
       }
-      await this.#sayProgress(topology);
-      await this.#context.io.pause(LOOK_MS);
+      await this.#printProgress(topology);
+      await this.#context.io.pause(POLL_MS);
       topology = await this.#topology(topology);
     }
     const isOver = isDone(topology);
@@ -97,46 +103,46 @@ class ReconfigurationFollower {
     return topology;
   }
 
-  async #untilTakenUp(): Promise<ClusterTopology> {
-    const { request } = this.#asked;
-    let isKept = false;
+  async #requestUntilBegun(): Promise<ClusterTopology> {
+    const { request } = this.#plan;
+    let isAccepted = false;
     for (;;) {
       const topology = await this.#client.admin.topology();
       if (isTakenUp(topology, request)) return topology;
       try {
         await this.#client.admin.change(request);
-        isKept = true;
+        isAccepted = true;
         this.#context.partlyDone = 'the cluster has accepted the change; `memdb status` shows what became of it';
       } catch (error) {
-        if (!(error instanceof MemDbError) || !isKept) throw error;
+        if (!(error instanceof MemDbError) || !isAccepted) throw error;
         // A repeated request is refused if the reconfiguration has begun meanwhile, or has become impossible.
         const now = await this.#client.admin.topology();
         if (isTakenUp(now, request)) return now;
         if (!error.retryable) throw error;
       }
-      await this.#sayWhyItWaits(topology);
-      await this.#context.io.pause(LOOK_MS);
+      await this.#printWaitReason(topology);
+      await this.#context.io.pause(POLL_MS);
     }
   }
 
   /** Prints why the requested reconfiguration has not begun. */
-  async #sayWhyItWaits(topology: ClusterTopology): Promise<void> {
-    const { request } = this.#asked;
+  async #printWaitReason(topology: ClusterTopology): Promise<void> {
+    const { request } = this.#plan;
     if (isAboutPending(request) || request.kind === 'set') return;
     const { owners, pending } = topology;
     // A reconfiguration does not wait for the node that it takes out. An earlier one does, except after `remove`.
     const letsGo = request.kind === 'remove' || (pending === undefined && /^(leave|replace)$/.test(request.kind));
-    const reports = await askNodes(this.#client, topology);
-    const going = waitingChanges(reports).flatMap((other) => (other.kind === 'remove' ? [other.node] : []));
+    const reports = await fetchNodeReports(this.#client, topology);
+    const going = queuedReconfigurations(reports).flatMap((other) => (other.kind === 'remove' ? [other.node] : []));
     if (letsGo && 'node' in request) {
-      const server = serverWith(topology, request.node);
+      const server = nodesOfSameServer(topology, request.node);
       const isAway = server.every((node) => reports.get(node) === undefined);
       going.push(...(isAway ? server : [request.node]));
     }
-    const awaited = (pending?.owners ?? owners).filter((owner) => !going.includes(owner));
-    if (this.#sayAway(topology, reports, awaited)) return;
-    if (pending !== undefined) this.#say('another change is pending; waiting');
-    else if (request.kind === 'replace') this.#say('waiting for a new node: start one with an empty data directory');
+    const awaited = (pending?.owners ?? owners).filter((replica) => !going.includes(replica));
+    if (this.#printUnreachable(topology, reports, awaited)) return;
+    if (pending !== undefined) this.#print('another change is pending; waiting');
+    else if (request.kind === 'replace') this.#print('waiting for a new node: start one with an empty data directory');
   }
 
   /** The newer of `last` and the topology that a node reports now. Nodes may be briefly unreachable meanwhile. */
@@ -150,39 +156,39 @@ class ReconfigurationFollower {
     }
   }
 
-  async #sayProgress(topology: ClusterTopology): Promise<void> {
+  async #printProgress(topology: ClusterTopology): Promise<void> {
     if (topology.pending?.isPaused === true) {
-      this.#say('the change is paused; memdb change resume lets it go on');
+      this.#print('the change is paused; memdb change resume lets it go on');
       return;
     }
-    const reports = await askNodes(this.#client, topology);
+    const reports = await fetchNodeReports(this.#client, topology);
     const leaving = topology.nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number);
-    if (this.#sayAway(topology, reports, topology.pending?.owners ?? leaving)) return;
+    if (this.#printUnreachable(topology, reports, topology.pending?.owners ?? leaving)) return;
     const { filled, partitions, bytesTaken } = totalTransfer(reports);
     if (topology.pending !== undefined) {
-      this.#say(
-        `${filled} of ${partitions} copies of partitions are where they belong, ${roundBytes(bytesTaken)} moved`,
+      this.#print(
+        `${filled} of ${partitions} partition replicas are transferred, ${formatBytesCompact(bytesTaken)} moved`,
       );
-    } else this.#say('the new owners own everything; what is left is handed over');
+    } else this.#print('the new replicas serve all partitions; the remaining data is being handed over');
   }
 
   /** Prints which of the awaited nodes are unreachable. Returns false if none is. */
-  #sayAway(topology: ClusterTopology, reports: Reports, awaited: Iterable<number>): boolean {
+  #printUnreachable(topology: ClusterTopology, reports: Reports, awaited: Iterable<number>): boolean {
     const numbers = new Set(awaited);
-    const away = new Set(awayNodes(topology, reports).map(({ number }) => number));
-    const text = hindranceText({
+    const away = new Set(unreachableNodes(topology, reports).map(({ number }) => number));
+    const text = blockingNodesText({
       nodes: topology.nodes,
       isAway: (node) => away.has(node),
       isAwaited: (node) => numbers.has(node),
       isPending: topology.pending !== undefined,
     });
-    if (text !== undefined) this.#say(`the change waits: ${text}`);
+    if (text !== undefined) this.#print(`the change waits: ${text}`);
     return text !== undefined;
   }
 
-  #say(text: string): void {
-    if (text === this.#said) return;
-    this.#said = text;
+  #print(text: string): void {
+    if (text === this.#lastPrinted) return;
+    this.#lastPrinted = text;
     this.#context.report.note(text);
   }
 }

@@ -2,7 +2,7 @@ import { BodyReader, BodyWriter, viewOf, type WireNodeRecord } from '@memdb/prot
 
 /**
  * An initial member's durable, one-time promise to bootstrap with one set of members under one leader
- * (docs/design/membership.md#founding).
+ * (docs/design/membership.md#bootstrap).
  */
 export interface Pledge {
   /** UUID of the first initial member, which composes epoch 1. */

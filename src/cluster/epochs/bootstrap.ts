@@ -32,7 +32,7 @@ import {
 import { EPOCH_META, readEpoch } from './epoch-roles.js';
 import { composeFirstEpoch } from './first-epoch.js';
 import { commonFormat, formatRefusal, withFormat } from './formats.js';
-import type { Placing } from './place-nodes.js';
+import type { PlacementSettings } from './place-nodes.js';
 
 export interface BootstrapOptions {
   readonly self: NodeRecord;
@@ -41,7 +41,7 @@ export interface BootstrapOptions {
   readonly initialMembers: number;
   /** `cluster.name`. A diskless cluster embeds it in its id, so that clients recognise the cluster after a restart. */
   readonly name: string;
-  readonly placing: Placing;
+  readonly placing: PlacementSettings;
   /** The highest format that this node offers. */
   readonly format: number;
   readonly store: Store;
@@ -65,8 +65,8 @@ type BootstrapState =
   | { readonly kind: 'composed' }
   /** An initial member other than the leader, or a node that is waiting to discover a cluster. */
   | { readonly kind: 'following' }
-  /** Requesting to join. `shown` is the newest epoch seen; `hindrance` is the last reported obstacle, or empty. */
-  | { readonly kind: 'joining'; readonly shown: WireTopology; readonly hindrance: string }
+  /** Requesting to join. `newestEpoch` is the newest epoch seen; `waitReason` is the last reported obstacle, or empty. */
+  | { readonly kind: 'joining'; readonly newestEpoch: WireTopology; readonly waitReason: string }
   | { readonly kind: 'founded' };
 
 const PLEDGE_META = 'pledge';
@@ -77,12 +77,12 @@ const RETRY_MS = 300;
 /** How often a join request is repeated. The cluster drops a request that is not repeated. */
 const JOIN_AGAIN_MS = 1000;
 /** How long a sole initial member waits for the other seeds, which may already be in a cluster. */
-const INQUIRE_MS = 1500;
+const SEED_QUERY_TIMEOUT_MS = 1500;
 /** Most members that a joining node contacts in addition to the seeds, which may die before it is admitted. */
 const CONTACTS_MAX = 8;
 
 /**
- * Forms the first epoch exactly once (docs/design/membership.md#founding). The initial members are the first seeds.
+ * Forms the first epoch exactly once (docs/design/membership.md#bootstrap). The initial members are the first seeds.
  * Each pledges once, durably, to that set and its leader; when all have pledged, the leader composes epoch 1.
  *
  * Any other node, and one whose seeds are already in a cluster, asks to join that cluster.
@@ -95,7 +95,7 @@ export class Bootstrap {
   readonly #links: PeerLink[] = [];
   #state: BootstrapState = { kind: 'idle' };
   #timer: Timer | undefined;
-  #complained = '';
+  #lastWarning = '';
 
   constructor(options: BootstrapOptions) {
     this.#options = options;
@@ -106,8 +106,8 @@ export class Bootstrap {
     const state = this.#state;
     if (state.kind === 'composed') return 'waiting for the disk';
     if (state.kind === 'joining') {
-      const why = state.hindrance === '' ? '' : `; ${state.hindrance}`;
-      return `waiting to be admitted to the cluster of ${state.shown.nodes.length} nodes${why}`;
+      const why = state.waitReason === '' ? '' : `; ${state.waitReason}`;
+      return `waiting to be admitted to the cluster of ${state.newestEpoch.nodes.length} nodes${why}`;
     }
     const unformed = 'the cluster is not formed yet: waiting for';
     if (state.kind !== 'leading')
@@ -122,14 +122,14 @@ export class Bootstrap {
     const known = store.meta(EPOCH_META);
     if (known !== undefined) {
       const topology = readEpoch(known);
-      if (this.#endsAtFormat(topology)) return;
+      if (this.#exitIfFormatUnsupported(topology)) return;
       if (topology.nodes.some((node) => node.uuid === self.uuid)) this.#adopt(topology);
       else this.#options.onRemoved(topology);
       return;
     }
     const names = seeds.length === 0 ? [self.address] : seeds.slice(0, initialMembers).map(formatAddress);
     if (names[0] !== self.address || store.meta(JOINING_META) !== undefined) this.#follow();
-    else if (names.length === 1 && seeds.length > 1 && store.meta(PLEDGE_META) === undefined) this.#inquire(names);
+    else if (names.length === 1 && seeds.length > 1 && store.meta(PLEDGE_META) === undefined) this.#querySeeds(names);
     else this.#lead(names);
   }
 
@@ -167,18 +167,18 @@ export class Bootstrap {
 
   /** Handles an epoch that a peer announces before this node is in a cluster. */
   onAnnounced(request: PeerRequest, body: Uint8Array): void {
-    const refusal = this.#consider(body);
+    const refusal = this.#adoptOrJoin(body);
     if (refusal === undefined) request.answer(new Uint8Array(0));
     else request.refuse('wrong-cluster', refusal);
   }
 
   /** Queries the other seeds for an existing cluster before bootstrapping alone. Silent seeds only delay that. */
-  #inquire(names: readonly string[]): void {
+  #querySeeds(names: readonly string[]): void {
     const unanswered = new Set<PeerLink>();
     this.#state = { kind: 'inquiring', unanswered };
     this.#contactSeeds();
     for (const link of this.#links) unanswered.add(link);
-    this.#timer = this.#options.timers.start(INQUIRE_MS, () => this.#lead(names));
+    this.#timer = this.#options.timers.start(SEED_QUERY_TIMEOUT_MS, () => this.#lead(names));
   }
 
   #lead(names: readonly string[]): void {
@@ -216,7 +216,7 @@ export class Bootstrap {
     const againMs = this.#state.kind === 'joining' ? JOIN_AGAIN_MS : RETRY_MS;
     this.#timer = this.#options.timers.start(againMs, () => {
       if (this.#state.kind === 'founded') return;
-      this.#ask();
+      this.#sendRequests();
       this.#retry();
     });
   }
@@ -226,18 +226,18 @@ export class Bootstrap {
   }
 
   /** Sends the contacts the requests that the current state needs. */
-  #ask(): void {
+  #sendRequests(): void {
     switch (this.#state.kind) {
       case 'leading':
-        this.#askPledge();
-        this.#askTopology();
+        this.#requestPledges();
+        this.#requestTopology();
         return;
       case 'inquiring':
       case 'following':
-        this.#askTopology();
+        this.#requestTopology();
         return;
       case 'joining':
-        this.#askToJoin();
+        this.#requestJoin();
         return;
       case 'idle':
       case 'composed':
@@ -251,7 +251,7 @@ export class Bootstrap {
     const isKnown = this.#links.some((link) => formatAddress(link.address) === name);
     if (isKnown || name === this.#options.self.address) return;
     const link = new PeerLink(0, () => address, this.#options.link, {
-      onUp: () => this.#ask(),
+      onUp: () => this.#sendRequests(),
       onDown: () => {},
       onFrame: (from, bytes, view, start, end) => this.#onReply(from, bytes, view, start, end),
     });
@@ -259,7 +259,7 @@ export class Bootstrap {
     link.open();
   }
 
-  #askPledge(): void {
+  #requestPledges(): void {
     if (this.#state.kind !== 'leading') return;
     const { pledge, pledged } = this.#state;
     const body = encodePledge(pledge);
@@ -269,18 +269,18 @@ export class Bootstrap {
     }
   }
 
-  #askTopology(): void {
+  #requestTopology(): void {
     for (const link of this.#links) link.send(Opcode.topology);
   }
 
   /** Sends the join request to one contact, and pings the others to learn whether there is a newer epoch. */
-  #askToJoin(): void {
+  #requestJoin(): void {
     const up = this.#links.filter((link) => link.isUp);
     if (up.length === 0) return;
     const { self, link } = this.#options;
     const contact = up[link.random.uint32() % up.length];
     if (processesOf(self.uuid) > 1 && (contact.features & Feature.servers) === 0) {
-      this.#complain(
+      this.#warnOnce(
         `${formatAddress(contact.address)} runs a release without node.processes: upgrade all nodes first`,
       );
       return;
@@ -293,20 +293,20 @@ export class Bootstrap {
     const opcode = frameOpcode(view, start);
     const body = start + FRAME_HEADER_BYTES;
     if (this.#state.kind === 'joining' && opcode !== Opcode.topology) {
-      if (frameEpoch(view, start) > this.#state.shown.epoch) link.send(Opcode.topology);
+      if (frameEpoch(view, start) > this.#state.newestEpoch.epoch) link.send(Opcode.topology);
     }
     if ((frameFlags(view, start) & Flag.error) !== 0) {
       const error = decodeErrorBody(bytes, view, body, end);
-      if (error.code !== 'not-founded') this.#complain(error.message);
+      if (error.code !== 'not-founded') this.#warnOnce(error.message);
       else this.#onNotBootstrapped(link);
       return;
     }
     if (opcode === Opcode.epochChange && this.#state.kind === 'joining') {
-      this.#state = { ...this.#state, hindrance: Buffer.from(bytes.subarray(body, end)).toString() };
+      this.#state = { ...this.#state, waitReason: Buffer.from(bytes.subarray(body, end)).toString() };
     } else if (opcode === Opcode.pledge) this.#onPledged(link, bytes.slice(body, end));
     else if (opcode === Opcode.topology) {
-      const refusal = this.#consider(bytes.slice(body, end));
-      if (refusal !== undefined) this.#complain(refusal);
+      const refusal = this.#adoptOrJoin(bytes.slice(body, end));
+      if (refusal !== undefined) this.#warnOnce(refusal);
     }
   }
 
@@ -321,7 +321,7 @@ export class Bootstrap {
     const initialMember = decodeInitialMember(body);
     const name = formatAddress(link.address);
     if (initialMember.address !== name) {
-      this.#complain(
+      this.#warnOnce(
         `the founder at ${name} advertises itself as ${initialMember.address}; use one address for it everywhere`,
       );
       return;
@@ -350,7 +350,7 @@ export class Bootstrap {
   }
 
   /** Adopts a peer's epoch if it names this node, and otherwise asks to join. Returns the reason if it does neither. */
-  #consider(encoded: Uint8Array): string | undefined {
+  #adoptOrJoin(encoded: Uint8Array): string | undefined {
     const state = this.#state;
     if (state.kind === 'founded' || state.kind === 'composed') return undefined;
     const { store, self, onRemoved } = this.#options;
@@ -366,7 +366,7 @@ export class Bootstrap {
     if (wanted !== undefined && Buffer.compare(wanted, topology.clusterId) !== 0) {
       return `${self.address} asked another cluster to join than the one its seeds are in; empty its data directory to start over`;
     }
-    if (this.#endsAtFormat(topology)) return undefined;
+    if (this.#exitIfFormatUnsupported(topology)) return undefined;
     if (topology.removed.some(({ uuid }) => uuid === self.uuid)) {
       this.stop();
       onRemoved(topology);
@@ -378,7 +378,7 @@ export class Bootstrap {
   }
 
   /** Ends the process if the epoch has a higher format than this node offers. Returns whether it did. */
-  #endsAtFormat(topology: WireTopology): boolean {
+  #exitIfFormatUnsupported(topology: WireTopology): boolean {
     const refusal = formatRefusal(topology, this.#options.format);
     if (refusal !== undefined) this.#options.onRefused(new MemDbError('unsupported-version', refusal));
     return refusal !== undefined;
@@ -389,17 +389,17 @@ export class Bootstrap {
     const { store, link } = this.#options;
     const state = this.#state;
     if (state.kind === 'joining') {
-      if (topology.epoch > state.shown.epoch) this.#state = { ...state, shown: topology };
+      if (topology.epoch > state.newestEpoch.epoch) this.#state = { ...state, newestEpoch: topology };
       return;
     }
     this.#stopTimer();
-    this.#state = { kind: 'joining', shown: topology, hindrance: '' };
+    this.#state = { kind: 'joining', newestEpoch: topology, waitReason: '' };
     store.putMeta(JOINING_META, topology.clusterId);
     store.syncNow(() => {
       if (this.#state.kind !== 'joining') return;
       link.telemetry.log('info', 'joining', { epoch: topology.epoch, members: topology.nodes.length });
       for (const { address } of topology.nodes.slice(0, CONTACTS_MAX)) this.#contact(parseAddress(address));
-      this.#ask();
+      this.#sendRequests();
       this.#retry();
     });
   }
@@ -413,9 +413,9 @@ export class Bootstrap {
   }
 
   /** Logs a problem, unless it is the one logged last. */
-  #complain(message: string): void {
-    if (this.#complained === message) return;
-    this.#complained = message;
+  #warnOnce(message: string): void {
+    if (this.#lastWarning === message) return;
+    this.#lastWarning = message;
     this.#options.link.telemetry.log('warn', 'founding-waits', { message });
   }
 }

@@ -25,10 +25,10 @@ export interface EpochProposerOptions {
 
 type ProposerState =
   | { readonly kind: 'idle' }
-  | { readonly kind: 'trying'; readonly wanted: Wanted; readonly round: Round<Uint8Array>; readonly timer: Timer }
-  | { readonly kind: 'pausing'; readonly wanted: Wanted; readonly timer: Timer };
+  | { readonly kind: 'trying'; readonly wanted: Proposal; readonly round: Round<Uint8Array>; readonly timer: Timer }
+  | { readonly kind: 'pausing'; readonly wanted: Proposal; readonly timer: Timer };
 
-interface Wanted {
+interface Proposal {
   readonly epoch: number;
   readonly compose: Compose;
   readonly voters: readonly number[];
@@ -73,7 +73,7 @@ export class EpochProposer {
   propose(current: WireTopology, compose: Compose): void {
     if (this.#state.kind !== 'idle') return;
     this.#tries = 0;
-    this.#try({ epoch: current.epoch + 1, compose, voters: votersOf(current) });
+    this.#startAttempt({ epoch: current.epoch + 1, compose, voters: votersOf(current) });
   }
 
   /** Stops proposing if the proposed epoch, or a later one, has come into force. */
@@ -95,19 +95,19 @@ export class EpochProposer {
   onPromise(voter: number, attempt: number, answer: EpochAnswer, accepted: EpochAccepted | undefined): void {
     const state = this.#state;
     if (state.kind !== 'trying' || !this.isTrying(attempt)) return;
-    if (answer.isRefused) this.#take(state, onRefused(state.round, answer.promised));
-    else this.#take(state, onPromise(state.round, voter, accepted));
+    if (answer.isRefused) this.#onRoundUpdated(state, onRefused(state.round, answer.promised));
+    else this.#onRoundUpdated(state, onPromise(state.round, voter, accepted));
   }
 
   /** Handles a voter's answer to the accept of that attempt. */
   onAcceptance(voter: number, attempt: number, answer: EpochAnswer): void {
     const state = this.#state;
     if (state.kind !== 'trying' || !this.isTrying(attempt)) return;
-    if (answer.isRefused) this.#take(state, onRefused(state.round, answer.promised));
-    else this.#take(state, onAccepted(state.round, voter));
+    if (answer.isRefused) this.#onRoundUpdated(state, onRefused(state.round, answer.promised));
+    else this.#onRoundUpdated(state, onAccepted(state.round, voter));
   }
 
-  #try(wanted: Wanted): void {
+  #startAttempt(wanted: Proposal): void {
     const { self, generation, timers, sendPrepare } = this.#options;
     this.#attempt = (this.#attempt + 1) >>> 0;
     this.#tries++;
@@ -123,16 +123,16 @@ export class EpochProposer {
     }
   }
 
-  #pause(wanted: Wanted): void {
+  #pause(wanted: Proposal): void {
     const { timers, random } = this.#options;
     if (this.#state.kind !== 'idle') timers.stop(this.#state.timer);
     const longestMs = PAUSE_MS * Math.min(this.#tries, PAUSES_MAX);
     const pauseMs = longestMs * (0.5 + random.uint32() / 2 ** 33);
-    this.#state = { kind: 'pausing', wanted, timer: timers.start(pauseMs, () => this.#try(wanted)) };
+    this.#state = { kind: 'pausing', wanted, timer: timers.start(pauseMs, () => this.#startAttempt(wanted)) };
   }
 
   /** Acts on the new state of the round. */
-  #take(state: ProposerState & { readonly kind: 'trying' }, round: Round<Uint8Array>): void {
+  #onRoundUpdated(state: ProposerState & { readonly kind: 'trying' }, round: Round<Uint8Array>): void {
     const { wanted } = state;
     switch (round.kind) {
       case 'preparing':
@@ -170,7 +170,7 @@ export class EpochProposer {
   }
 }
 
-function encodedOf({ epoch, compose }: Wanted): Uint8Array | undefined {
+function encodedOf({ epoch, compose }: Proposal): Uint8Array | undefined {
   const next = compose();
   if (next === undefined) return undefined;
   if (next.epoch !== epoch) throw new Error(`epoch ${next.epoch} was composed where ${epoch} is proposed`);

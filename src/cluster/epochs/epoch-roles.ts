@@ -19,7 +19,7 @@ export function nodeOf(topology: WireTopology, number: number): WireNode | undef
 }
 
 /** A partition's preference list. */
-export function rowOf(owners: Uint16Array, replicas: number, partition: number): Uint16Array {
+export function preferenceListOf(owners: Uint16Array, replicas: number, partition: number): Uint16Array {
   return owners.subarray(partition * replicas, (partition + 1) * replicas);
 }
 

@@ -45,13 +45,13 @@ export class EpochVote {
 
   /** Handles a prepare. `current` is this node's current epoch, in which it is a voter. */
   onPrepare(current: WireTopology, { epoch, ballot }: EpochProposal, done: OnVote): void {
-    this.#turnTo(current, epoch);
+    this.#switchToEpoch(current, epoch);
     const promised = prepare(this.#state, ballot);
     if (promised === undefined) {
       done({ isRefused: true, promised: this.#state.promised }, undefined);
       return;
     }
-    this.#keep(promised, () => done({ isRefused: false, promised: ballot }, promised.accepted));
+    this.#persist(promised, () => done({ isRefused: false, promised: ballot }, promised.accepted));
   }
 
   /** Handles an accept. Throws when the value is not a valid next epoch. */
@@ -60,7 +60,7 @@ export class EpochVote {
     if (topology.epoch !== epoch || Buffer.compare(topology.clusterId, current.clusterId) !== 0) {
       throw new Error(`epoch ${topology.epoch} of another cluster was proposed as epoch ${epoch}`);
     }
-    this.#turnTo(current, epoch);
+    this.#switchToEpoch(current, epoch);
     const { accepted } = this.#state;
     const isSameBallot = accepted !== undefined && compareBallots(accepted.ballot, ballot) === 0;
     if (isSameBallot && Buffer.compare(accepted.value, value) !== 0) throw new Error('one ballot proposes two epochs');
@@ -69,17 +69,17 @@ export class EpochVote {
       done({ isRefused: true, promised: this.#state.promised }, undefined);
       return;
     }
-    this.#keep(next, () => done({ isRefused: false, promised: ballot }, undefined));
+    this.#persist(next, () => done({ isRefused: false, promised: ballot }, undefined));
   }
 
-  #turnTo(current: WireTopology, epoch: number): void {
+  #switchToEpoch(current: WireTopology, epoch: number): void {
     if (epoch !== current.epoch + 1) throw new Error(`epoch ${epoch} is voted on in epoch ${current.epoch}`);
     if (epoch === this.#epoch) return;
     this.#epoch = epoch;
     this.#state = FRESH_ACCEPTOR;
   }
 
-  #keep(state: AcceptorState<Uint8Array>, done: () => void): void {
+  #persist(state: AcceptorState<Uint8Array>, done: () => void): void {
     if (compareBallots(state.promised, this.#state.promised) < 0) throw new Error('the promised ballot would decrease');
     const value = state.accepted?.value ?? new Uint8Array(0);
     if (this.#store.admission(recordBytes(META.length, HEADER_BYTES + value.length), RecordKind.tombstone) !== 'ok')

@@ -34,7 +34,7 @@ import { EpochVote } from './epoch-vote.js';
 import { formatRefusal } from './formats.js';
 
 /** Minimum interval between sending or requesting the epoch, per peer. Stale frames arrive by the thousand. */
-const TELL_AGAIN_MS = 200;
+const RESEND_INTERVAL_MS = 200;
 
 export interface EpochsOptions {
   readonly self: number;
@@ -64,9 +64,9 @@ export interface EpochsOptions {
 }
 
 /** In clusters up to this size, every node that enters an epoch announces it to all others. */
-const TELL_ALL_MAX = 32;
+const BROADCAST_NODES_MAX = 32;
 
-interface Told {
+interface Announcement {
   readonly epoch: number;
   readonly atMs: number;
 }
@@ -89,8 +89,8 @@ export class Epochs {
   /** The last epoch that was decided with this node as the proposer. */
   #decided = 0;
   /** By member: the epoch last sent to it, and when its epoch was last requested. */
-  readonly #told: Map<number, Told> = new Map();
-  readonly #askedMs: Map<number, number> = new Map();
+  readonly #announced: Map<number, Announcement> = new Map();
+  readonly #requestedMs: Map<number, number> = new Map();
 
   constructor(options: EpochsOptions) {
     this.#options = options;
@@ -205,14 +205,14 @@ export class Epochs {
   }
 
   /** Handles the epoch number in a member's frame. The side that is behind gets the newer epoch. */
-  onShown(member: number, epoch: number): void {
-    if (epoch > this.#current.epoch) this.#ask(member);
-    else if (epoch < this.#current.epoch) this.#tell(member, false);
+  onPeerEpoch(member: number, epoch: number): void {
+    if (epoch > this.#current.epoch) this.#requestEpoch(member);
+    else if (epoch < this.#current.epoch) this.#announce(member, false);
   }
 
   onUp(link: PeerLink): void {
-    this.#told.delete(link.number);
-    this.#askedMs.delete(link.number);
+    this.#announced.delete(link.number);
+    this.#requestedMs.delete(link.number);
   }
 
   /** Handles a peer's epochPrepare, epochAccept or announceEpoch. Throws `ProtocolError` when it is malformed. */
@@ -295,9 +295,9 @@ export class Epochs {
     this.#proposer.onEpoch(topology.epoch);
     // A node that is not in the new epoch stops at once. It announces first, since no other node may know the epoch.
     const stays = nodeOf(topology, this.#options.self) !== undefined;
-    if (!stays) this.#tellAll(topology);
+    if (!stays) this.#announceToAll(topology);
     this.#options.onEpoch(topology);
-    if (stays) this.#tellAll(topology);
+    if (stays) this.#announceToAll(topology);
     this.#options.turn.wake();
   }
 
@@ -305,27 +305,27 @@ export class Epochs {
    * In a small cluster every node announces the epoch to all others, which costs n² × 2 KB. In a large one, where an
    * epoch has 100 KB, only the proposer does. A node that it misses learns the number by gossip and fetches the epoch.
    */
-  #tellAll({ epoch, nodes }: WireTopology): void {
-    if (nodes.length > TELL_ALL_MAX && this.#decided !== epoch) return;
-    for (const link of this.#options.links) if (link !== undefined) this.#tell(link.number, true);
+  #announceToAll({ epoch, nodes }: WireTopology): void {
+    if (nodes.length > BROADCAST_NODES_MAX && this.#decided !== epoch) return;
+    for (const link of this.#options.links) if (link !== undefined) this.#announce(link.number, true);
   }
 
   /** Sends a member the current epoch, unless it was just sent. */
-  #tell(member: number, isNew: boolean): void {
+  #announce(member: number, isNew: boolean): void {
     const { turn, links } = this.#options;
-    const told = this.#told.get(member);
+    const announcement = this.#announced.get(member);
     const epoch = this.#current.epoch;
-    if (!isNew && told?.epoch === epoch && turn.nowMs - told.atMs < TELL_AGAIN_MS) return;
-    this.#told.set(member, { epoch, atMs: turn.nowMs });
+    if (!isNew && announcement?.epoch === epoch && turn.nowMs - announcement.atMs < RESEND_INTERVAL_MS) return;
+    this.#announced.set(member, { epoch, atMs: turn.nowMs });
     links[member]?.send(Opcode.announceEpoch, this.#encoded);
   }
 
   /** Requests a member's current epoch. */
-  #ask(member: number): void {
+  #requestEpoch(member: number): void {
     const { turn, links } = this.#options;
     const { nowMs } = turn;
-    if (nowMs - (this.#askedMs.get(member) ?? Number.NEGATIVE_INFINITY) < TELL_AGAIN_MS) return;
-    this.#askedMs.set(member, nowMs);
+    if (nowMs - (this.#requestedMs.get(member) ?? Number.NEGATIVE_INFINITY) < RESEND_INTERVAL_MS) return;
+    this.#requestedMs.set(member, nowMs);
     if (links[member]?.isUp === true) links[member].send(Opcode.topology);
     else {
       // This node may not know that member yet. Any other node that is ahead can send the epoch too.

@@ -1,12 +1,12 @@
 import type { WireNode, WireTopology } from '@memdb/protocol';
 import type { NodeRecord } from './bootstrap-messages.js';
-import { type Placing, placeNodes } from './place-nodes.js';
+import { type PlacementSettings, placeNodes } from './place-nodes.js';
 
 /** Epoch 1: the initial members in the order of the seeds, numbered from 1. */
 export function composeFirstEpoch(
   clusterId: Uint8Array,
   initialMembers: readonly NodeRecord[],
-  placing: Placing,
+  placing: PlacementSettings,
   hashSeed: number,
 ): WireTopology {
   const nodes = initialMembers.map(

@@ -1,15 +1,15 @@
 import { serverOf, serversOf, type WireNode, type WireTopology } from '@memdb/protocol';
 import { type NamedPlacement, place } from 'hash-ring-ts';
-import { rowOf } from './epoch-roles.js';
+import { preferenceListOf } from './epoch-roles.js';
 
 /** The cluster's settings that placement depends on. */
-export interface Placing {
+export interface PlacementSettings {
   readonly partitions: number;
   readonly replicationFactor: number;
 }
 
 /** The current placement, which the new one changes as little as possible. */
-export interface PlacedBefore {
+export interface PreviousPlacement {
   readonly topology: WireTopology;
   /** By the number of a node that is replaced: the UUID of the node that takes its place. */
   readonly replaced: ReadonlyMap<number, string | undefined>;
@@ -24,8 +24,8 @@ export interface PlacedBefore {
  */
 export function placeNodes(
   nodes: readonly WireNode[],
-  { partitions, replicationFactor }: Placing,
-  before?: PlacedBefore,
+  { partitions, replicationFactor }: PlacementSettings,
+  before?: PreviousPlacement,
 ): Pick<WireTopology, 'replicas' | 'owners'> {
   const servers = serversOf(nodes);
   const placement = place({
@@ -35,20 +35,23 @@ export function placeNodes(
     ...(before === undefined ? {} : { previous: serversBefore(before, servers) }),
   });
   const { replicas } = placement;
-  const copies = servers.map((): ReplicaSlot[] => []);
+  const slots = servers.map((): ReplicaSlot[] => []);
   for (const [at, server] of placement.owners.entries()) {
     const partition = Math.floor(at / replicas);
-    const holders = before === undefined ? NOBODY : rowOf(before.topology.owners, before.topology.replicas, partition);
-    copies[server].push({ at, rank: at % replicas, holders });
+    const holders =
+      before === undefined
+        ? NO_REPLICAS
+        : preferenceListOf(before.topology.owners, before.topology.replicas, partition);
+    slots[server].push({ at, rank: at % replicas, holders });
   }
   const owners = new Uint16Array(placement.owners.length);
   for (const [index, server] of servers.entries()) {
-    for (const { node, held } of shareOut(copies[index], server)) for (const { at } of held) owners[at] = node;
+    for (const { node, held } of divideSlots(slots[index], server)) for (const { at } of held) owners[at] = node;
   }
   return { replicas, owners };
 }
 
-const NOBODY: Uint16Array = new Uint16Array(0);
+const NO_REPLICAS: Uint16Array = new Uint16Array(0);
 
 /** One entry of the table of replicas. */
 interface ReplicaSlot {
@@ -67,38 +70,38 @@ interface Share {
 }
 
 /** Divides a server's replicas evenly among its nodes, moving as few as possible. */
-function shareOut(copies: readonly ReplicaSlot[], server: readonly WireNode[]): Share[] {
+function divideSlots(slots: readonly ReplicaSlot[], server: readonly WireNode[]): Share[] {
   const kept = server.map(({ number }) => ({ node: number, held: [] as ReplicaSlot[] }));
   const free: ReplicaSlot[] = [];
-  for (const copy of copies) (kept.find(({ node }) => copy.holders.includes(node))?.held ?? free).push(copy);
+  for (const slot of slots) (kept.find(({ node }) => slot.holders.includes(node))?.held ?? free).push(slot);
   const shares = kept
     .sort((a, b) => b.held.length - a.held.length)
-    .map((share, index): Share => ({ ...share, quota: Math.ceil((copies.length - index) / server.length) }));
+    .map((share, index): Share => ({ ...share, quota: Math.ceil((slots.length - index) / server.length) }));
   for (const { held, quota } of shares) {
     while (held.length > quota) free.push(...held.splice(lastOfCommonestRank(held), 1));
   }
-  for (const copy of free.sort((a, b) => a.rank - b.rank)) {
+  for (const slot of free.sort((a, b) => a.rank - b.rank)) {
     const open = shares.filter(({ held, quota }) => held.length < quota);
-    const counts = open.length === 1 ? [0] : open.map(({ held }) => countsByRank(held)[copy.rank] ?? 0);
-    open[counts.indexOf(Math.min(...counts))].held.push(copy);
+    const counts = open.length === 1 ? [0] : open.map(({ held }) => countsByRank(held)[slot.rank] ?? 0);
+    open[counts.indexOf(Math.min(...counts))].held.push(slot);
   }
   return shares;
 }
 
-function lastOfCommonestRank(copies: readonly ReplicaSlot[]): number {
-  const counts = Array.from(countsByRank(copies), (count = 0) => count);
+function lastOfCommonestRank(slots: readonly ReplicaSlot[]): number {
+  const counts = Array.from(countsByRank(slots), (count = 0) => count);
   const commonest = counts.indexOf(Math.max(...counts));
-  return copies.findLastIndex(({ rank }) => rank === commonest);
+  return slots.findLastIndex(({ rank }) => rank === commonest);
 }
 
-function countsByRank(copies: readonly ReplicaSlot[]): (number | undefined)[] {
+function countsByRank(slots: readonly ReplicaSlot[]): (number | undefined)[] {
   const counts: (number | undefined)[] = [];
-  for (const { rank } of copies) counts[rank] = (counts[rank] ?? 0) + 1;
+  for (const { rank } of slots) counts[rank] = (counts[rank] ?? 0) + 1;
   return counts;
 }
 
 /** The current replica table by server instead of by node. A replaced server already has its successor's id. */
-function serversBefore({ topology, replaced }: PlacedBefore, next: readonly WireNode[][]): NamedPlacement {
+function serversBefore({ topology, replaced }: PreviousPlacement, next: readonly WireNode[][]): NamedPlacement {
   const { nodes, partitions, replicas } = topology;
   const servers = serversOf(nodes);
   const unclaimed = new Map(next.map(([{ uuid }]) => [serverOf(uuid), uuid]));
@@ -107,10 +110,10 @@ function serversBefore({ topology, replaced }: PlacedBefore, next: readonly Wire
     unclaimed.delete(serverOf(uuid ?? ''));
     return id;
   };
-  const heirOf = (server: readonly WireNode[]): string | undefined =>
+  const successorOf = (server: readonly WireNode[]): string | undefined =>
     server.map(({ number }) => replaced.get(number)).find((uuid) => uuid !== undefined);
   const staying = servers.map(([{ uuid }]) => claim(uuid));
-  const ids = servers.map((server, index) => staying[index] ?? claim(heirOf(server)) ?? server[0].uuid);
+  const ids = servers.map((server, index) => staying[index] ?? claim(successorOf(server)) ?? server[0].uuid);
   const indexes = new Map(servers.flatMap((server, index) => server.map(({ number }) => [number, index] as const)));
   const owners = topology.owners.map((number) => indexes.get(number) ?? 0);
   return { ids, placement: { partitions, replicas, owners } };

@@ -3,7 +3,7 @@ import type { ReplicaSet } from './replica-sets.js';
 
 /** How many of the current replicas an operation waits for and, during a reconfiguration, how many of the next. */
 export interface Quorum {
-  readonly replicas: number;
+  readonly current: number;
   readonly next: number;
 }
 
@@ -13,9 +13,9 @@ export function quorumOf(set: ReplicaSet, level: number): Quorum {
     case Consistency.one:
       return ONE;
     case Consistency.all:
-      return { replicas: bitCount(set.currentMask), next: bitCount(set.next) };
+      return { current: bitCount(set.currentMask), next: bitCount(set.nextMask) };
     default:
-      return { replicas: set.majority, next: set.nextMajority };
+      return { current: set.majority, next: set.nextMajority };
   }
 }
 
@@ -26,17 +26,17 @@ export function quorumOf(set: ReplicaSet, level: number): Quorum {
 export function quorumOfReplies(set: ReplicaSet, replies: number): Quorum {
   if (replies === 0) return quorumOf(set, Consistency.quorum);
   if (replies === REPLIES_ALL) return quorumOf(set, Consistency.all);
-  const replicas = Math.min(replies, bitCount(set.currentMask));
-  return { replicas, next: replicas >= set.majority ? set.nextMajority : 0 };
+  const current = Math.min(replies, bitCount(set.currentMask));
+  return { current, next: current >= set.majority ? set.nextMajority : 0 };
 }
 
 /** Whether `members`, a bit mask of positions in the set, make up the quorum. Hot. */
-export function isEnough(set: ReplicaSet, members: number, quorum: Quorum): boolean {
-  return bitCount(members & set.currentMask) >= quorum.replicas && bitCount(members & set.next) >= quorum.next;
+export function isQuorum(set: ReplicaSet, members: number, quorum: Quorum): boolean {
+  return bitCount(members & set.currentMask) >= quorum.current && bitCount(members & set.nextMask) >= quorum.next;
 }
 
 const REPLIES_ALL = 255;
-const ONE: Quorum = { replicas: 1, next: 0 };
+const ONE: Quorum = { current: 1, next: 0 };
 
 /** How many bits are set. Sets of replicas are kept as bits. */
 export function bitCount(bits: number): number {

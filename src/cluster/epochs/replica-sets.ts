@@ -1,11 +1,11 @@
 import type { WireTopology } from '@memdb/protocol';
 import { formatOf, partitionOfHash } from '@memdb/protocol';
 import { FORMAT_FIRST } from '../../model/cluster-format.js';
-import { rowOf } from './epoch-roles.js';
+import { preferenceListOf } from './epoch-roles.js';
 
 /**
  * A set of replicas; many partitions share one. During a reconfiguration it holds both the current and the next
- * replicas, and a quorum needs a majority of each (docs/design/membership.md#a-change-has-two-epochs).
+ * replicas, and a quorum needs a majority of each (docs/design/membership.md#a-reconfiguration-has-two-epochs).
  */
 export interface ReplicaSet {
   readonly index: number;
@@ -15,9 +15,9 @@ export interface ReplicaSet {
   readonly selfIndex: number;
   /** Whether this node may coordinate: it is a current replica, not just a next one. */
   readonly coordinates: boolean;
-  /** Bit masks of the current and the next replicas' positions. `next` is 0 unless these replicas are changing. */
+  /** Bit masks of the current and the next replicas' positions. `nextMask` is 0 unless these replicas are changing. */
   readonly currentMask: number;
-  readonly next: number;
+  readonly nextMask: number;
   /** floor(replicas / 2) + 1, and likewise of the next replicas; 0 when there are none. */
   readonly majority: number;
   readonly nextMajority: number;
@@ -35,7 +35,7 @@ export class ReplicaSets {
   replicationFactor = 0;
   sets: readonly ReplicaSet[] = [];
   #setOfPartition: Uint16Array = new Uint16Array(0);
-  #currentMask: Uint16Array = new Uint16Array(0);
+  #preferenceLists: Uint16Array = new Uint16Array(0);
   readonly #self: number;
 
   constructor(topology: WireTopology, self: number) {
@@ -50,13 +50,14 @@ export class ReplicaSets {
     this.format = formatOf(topology);
     this.partitions = partitions;
     this.replicationFactor = replicas;
-    this.#currentMask = owners;
+    this.#preferenceLists = owners;
     this.#setOfPartition = new Uint16Array(partitions);
     const sets: ReplicaSet[] = [];
     const known = new Map<string, number>();
     for (let partition = 0; partition < partitions; partition++) {
       const now = ascending(this.preference(partition));
-      const then = pending === undefined ? now : ascending(rowOf(pending.owners, pending.replicas, partition));
+      const then =
+        pending === undefined ? now : ascending(preferenceListOf(pending.owners, pending.replicas, partition));
       const name = `${now} ${then}`;
       let index = known.get(name);
       if (index === undefined) {
@@ -84,7 +85,7 @@ export class ReplicaSets {
   }
 
   preference(partition: number): Uint16Array {
-    return rowOf(this.#currentMask, this.replicationFactor, partition);
+    return preferenceListOf(this.#preferenceLists, this.replicationFactor, partition);
   }
 }
 
@@ -99,7 +100,7 @@ function replicaSet(index: number, now: readonly number[], then: readonly number
     selfIndex: members.indexOf(self),
     coordinates: now.includes(self),
     currentMask: bitsOf(now),
-    next: isMoving ? bitsOf(then) : 0,
+    nextMask: isMoving ? bitsOf(then) : 0,
     majority: Math.floor(now.length / 2) + 1,
     nextMajority: isMoving ? Math.floor(then.length / 2) + 1 : 0,
   };

@@ -39,12 +39,12 @@ const OPCODES = { ping: Opcode.gossipPing, relay: Opcode.gossipRelay, exchange: 
 type SwimRequest = SwimMessage & { readonly kind: keyof typeof OPCODES };
 
 /** Metric names for the counters of `Swim`. */
-const COUNTED: Readonly<Record<keyof SwimCounts, readonly [name: string, help: string]>> = {
-  probes: ['gossip_probes_total', 'Members that were asked for a sign of life.'],
-  probesFailed: ['gossip_probes_failed_total', 'Probes that nobody answered, the member itself or through others.'],
-  relaysAsked: ['gossip_relays_asked_total', 'Members that were asked to try one that did not answer.'],
+const COUNTER_METRICS: Readonly<Record<keyof SwimCounts, readonly [name: string, help: string]>> = {
+  probes: ['gossip_probes_total', 'Gossip probes sent.'],
+  probesFailed: ['gossip_probes_failed_total', 'Probes that got no direct or indirect answer.'],
+  relaysAsked: ['gossip_relays_asked_total', 'Requests for an indirect probe.'],
   suspicions: ['gossip_suspicions_total', 'Members that this node was the first to suspect.'],
-  refutations: ['gossip_refutations_total', 'Times that this node was suspected and said that it lives.'],
+  refutations: ['gossip_refutations_total', 'Suspicions of this node that it refuted.'],
   deaths: ['gossip_deaths_total', 'Members that this node declared dead.'],
   exchanges: ['gossip_exchanges_total', 'Full exchanges that this node began.'],
 };
@@ -56,10 +56,10 @@ const COUNTED: Readonly<Record<keyof SwimCounts, readonly [name: string, help: s
 export class Gossip {
   readonly swim: Swim;
   /** False until this node is admitted. */
-  speaks = false;
+  isActive = false;
   readonly #options: GossipOptions;
   /** The request that the running `onRequest` call is answering. */
-  #asked: PeerRequest | undefined;
+  #currentRequest: PeerRequest | undefined;
   /** Open requests to probe for another member, by that member's UUID and sequence number. */
   readonly #relays: Map<string, PeerRequest> = new Map();
   readonly #counters: (readonly [name: keyof SwimCounts, counter: Counter])[];
@@ -72,15 +72,15 @@ export class Gossip {
     this.#options = options;
     const { self, random, isKept, telemetry } = options;
     this.swim = new Swim({ self, random, isKept });
-    this.#counters = (Object.keys(COUNTED) as (keyof SwimCounts)[]).map((name) => {
-      return [name, telemetry.counter(...COUNTED[name])] as const;
+    this.#counters = (Object.keys(COUNTER_METRICS) as (keyof SwimCounts)[]).map((name) => {
+      return [name, telemetry.counter(...COUNTER_METRICS[name])] as const;
     });
-    const help = 'of gossip, questions and answers alike';
+    const help = 'of gossip, requests and replies';
     this.#sentBytes = telemetry.counter('gossip_sent_bytes_total', `Bytes ${help}.`);
     this.#sentMessages = telemetry.counter('gossip_sent_total', `Messages ${help}.`);
     this.#receivedBytes = telemetry.counter('gossip_received_bytes_total', `Bytes ${help}.`);
     this.#receivedMessages = telemetry.counter('gossip_received_total', `Messages ${help}.`);
-    telemetry.gauge('gossip_health', 'How much this node doubts itself: 0 all is well, to 8.', () => {
+    telemetry.gauge('gossip_health', 'Local health score of this node, from 0 (healthy) to 8.', () => {
       return this.swim.health.score;
     });
     for (const state of MEMBER_STATES) {
@@ -91,35 +91,35 @@ export class Gossip {
 
   /** Called every `TICK_MS`, or later when this node cannot keep up. */
   tick(monotonicMs: number, wallMs: number): void {
-    if (!this.speaks) return;
+    if (!this.isActive) return;
     this.swim.tick(monotonicMs, wallMs);
-    this.#act();
+    this.#performActions();
     for (const [name, counter] of this.#counters) counter.value = this.swim.counts[name];
   }
 
   /** Merges members learned outside gossip: from the log, or from the reply to an `introduce` request. */
-  hear(members: readonly Member[]): void {
-    this.swim.hear(members);
-    this.#act();
+  merge(members: readonly Member[]): void {
+    this.swim.merge(members);
+    this.#performActions();
   }
 
   /** Notes that other traffic has arrived from a member. */
-  heard(uuid: string): void {
-    if (!this.speaks) return;
+  onTraffic(uuid: string): void {
+    if (!this.isActive) return;
     this.swim.heard(uuid);
-    this.#act();
+    this.#performActions();
   }
 
   /** Sends a member this node's own entry and the current rumors, if the link is up. */
   greet(link: PeerLink): void {
-    if (this.speaks && link.peer !== undefined) {
-      this.#write(link, { kind: 'ping', sequence: 0, members: this.swim.newsFor(link.peer.identity) });
+    if (this.isActive && link.peer !== undefined) {
+      this.#write(link, { kind: 'ping', sequence: 0, members: this.swim.entriesFor(link.peer.identity) });
     }
   }
 
   exchangeWith(uuid: string): void {
     this.swim.exchangeWith(uuid);
-    this.#act();
+    this.#performActions();
   }
 
   /** Announces on these links that this node is stopping, so that no member has to suspect it. */
@@ -129,7 +129,7 @@ export class Gossip {
   }
 
   /** All known members, this node included, encoded. */
-  everything(): Uint8Array {
+  encodeAllMembers(): Uint8Array {
     return encodeMembers(this.#allMembers());
   }
 
@@ -138,7 +138,7 @@ export class Gossip {
     this.#countReceived(end - start + FRAME_HEADER_BYTES);
     const message = readRequest(request, bytes, view, start, end);
     if (message.kind !== 'relay') checkSender(from, message.members, start);
-    if (!this.speaks) {
+    if (!this.isActive) {
       request.refuse('not-founded', 'this node waits to be admitted to its cluster');
       return;
     }
@@ -151,10 +151,10 @@ export class Gossip {
       }
       this.#relays.set(name, request);
     }
-    this.#asked = request;
+    this.#currentRequest = request;
     this.swim.receive(from, message);
-    this.#act();
-    this.#asked = undefined;
+    this.#performActions();
+    this.#currentRequest = undefined;
   }
 
   /** Handles a peer's reply; false if it is not gossip. Throws `ProtocolError` when it is malformed. */
@@ -163,7 +163,7 @@ export class Gossip {
     if (opcode !== Opcode.gossipPing && opcode !== Opcode.gossipExchange && opcode !== Opcode.gossipRelay) return false;
     this.#countReceived(end - start);
     const from = link.peer?.identity;
-    if ((frameFlags(view, start) & Flag.error) !== 0 || from === undefined || !this.speaks) return true;
+    if ((frameFlags(view, start) & Flag.error) !== 0 || from === undefined || !this.isActive) return true;
     const sequence = frameCorrelation(view, start);
     const body = start + FRAME_HEADER_BYTES;
     if (opcode === Opcode.gossipRelay) {
@@ -175,11 +175,11 @@ export class Gossip {
       if (opcode === Opcode.gossipPing) this.swim.receive(from, { kind: 'ack', sequence, members });
       else this.swim.receive(from, { kind: 'exchanged', members });
     }
-    this.#act();
+    this.#performActions();
     return true;
   }
 
-  #act(): void {
+  #performActions(): void {
     for (const action of this.swim.takeActions()) {
       if (action.kind === 'changed') this.#options.onChanged(action.member, action.before);
       else if (action.kind === 'superseded') this.#options.onSuperseded(action.by);
@@ -188,17 +188,17 @@ export class Gossip {
   }
 
   #send(to: string, message: SwimMessage): void {
-    if (!this.speaks) return;
+    if (!this.isActive) return;
     switch (message.kind) {
       case 'ack':
       case 'exchanged':
-        this.#answer(this.#asked, encodeMembers(message.members));
+        this.#answer(this.#currentRequest, encodeMembers(message.members));
         return;
       case 'relayed': {
         const name = `${to} ${message.sequence}`;
-        const asked = this.#relays.get(name);
+        const request = this.#relays.get(name);
         this.#relays.delete(name);
-        this.#answer(asked, encodeRelayed(message.reached, message.members));
+        this.#answer(request, encodeRelayed(message.reached, message.members));
         return;
       }
       case 'ping':

@@ -14,11 +14,11 @@ export class LocalHealth {
     return this.score + 1;
   }
 
-  worse(by = 1): void {
+  worsen(by = 1): void {
     this.score = Math.min(HEALTH_SCORE_MAX, this.score + by);
   }
 
-  better(): void {
+  improve(): void {
     this.score = Math.max(0, this.score - 1);
   }
 }

@@ -2,11 +2,11 @@ import type { ClientHandshakeResult, MemDbError } from '@memdb/protocol';
 import { formatAddress, parseAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
 import { LinkWatch } from '../links/link-watch.js';
-import { compareStarts, type Member } from '../links/member.js';
+import { compareRuns, type Member } from '../links/member.js';
 import { PeerLink, type PeerLinkContext, type PeerLinkEvents } from '../links/peer-link.js';
 
 /** A member of the topology. */
-export interface Place {
+export interface TopologyMember {
   readonly number: number;
   readonly uuid: string;
   /** Its "host:port" as recorded in the epoch. */
@@ -38,7 +38,7 @@ export class MemberLinks {
   readonly links: (PeerLink | undefined)[] = [];
   readonly #options: MemberLinksOptions;
   readonly #watch: LinkWatch = new LinkWatch();
-  readonly #places: Map<number, Place> = new Map();
+  readonly #members: Map<number, TopologyMember> = new Map();
   readonly #numbers: Map<string, number> = new Map();
   readonly #reachable: boolean[] = [];
   /** By UUID: the address that a restarted member gave in its handshake, until gossip knows of the restart. */
@@ -52,8 +52,8 @@ export class MemberLinks {
   }
 
   /** Members of the topology, in the order of the epoch. */
-  get places(): Iterable<Place> {
-    return this.#places.values();
+  get members(): Iterable<TopologyMember> {
+    return this.#members.values();
   }
 
   /** Number of the member with that UUID; 0 for a non-member. */
@@ -72,27 +72,27 @@ export class MemberLinks {
   }
 
   /** Whether a member answers at that address. */
-  isTaken(address: string): boolean {
+  isAddressConnected(address: string): boolean {
     return this.links.some((link) => link?.isUp === true && formatAddress(link.address) === address);
   }
 
-  /** Sets the members and dials the new ones. `letGo` must be called afterwards. */
-  setPlaces(places: readonly Place[]): void {
-    this.#places.clear();
+  /** Sets the members and dials the new ones. `closeRemoved` must be called afterwards. */
+  setMembers(members: readonly TopologyMember[]): void {
+    this.#members.clear();
     this.#numbers.clear();
-    for (const place of places) {
-      this.#places.set(place.number, place);
-      this.#numbers.set(place.uuid, place.number);
+    for (const member of members) {
+      this.#members.set(member.number, member);
+      this.#numbers.set(member.uuid, member.number);
     }
-    for (const { number } of places) {
-      if (number !== this.#options.self && this.links[number] === undefined) this.#reach(number);
+    for (const { number } of members) {
+      if (number !== this.#options.self && this.links[number] === undefined) this.#createLink(number);
     }
   }
 
   /** Closes the links to nodes that are no longer members. */
-  letGo(): void {
+  closeRemoved(): void {
     for (const [number, link] of this.links.entries()) {
-      if (link === undefined || this.#places.has(number)) continue;
+      if (link === undefined || this.#members.has(number)) continue;
       link.close();
       this.links[number] = undefined;
     }
@@ -106,32 +106,32 @@ export class MemberLinks {
   /** Notes an address that a member gave in its handshake and gossip does not know yet. */
   onHint(uuid: string, address: string): void {
     this.#hints.set(uuid, address);
-    this.#dialAnew(this.numberOf(uuid));
+    this.#redialNow(this.numberOf(uuid));
   }
 
   /** Called when gossip's entry for a member has changed. */
   onChanged(member: Member, before: Member | undefined): void {
     const { uuid, claim, profile } = member;
     const number = this.numberOf(uuid);
-    const isOtherStart = before === undefined || compareStarts(member, before) !== 0;
-    if (isOtherStart) this.#hints.delete(uuid);
+    const isOtherRun = before === undefined || compareRuns(member, before) !== 0;
+    if (isOtherRun) this.#hints.delete(uuid);
     const link = this.links[number];
-    if (isOtherStart || profile.address !== before.profile.address) this.#dialAnew(number);
+    if (isOtherRun || profile.address !== before.profile.address) this.#redialNow(number);
     else if (claim !== before.claim) {
-      if (claim.state === 'alive') link?.hurry();
+      if (claim.state === 'alive') link?.redialNow();
       // Another member reports it as not answering, so check now.
-      else if (link?.isUp === true) link.question();
+      else if (link?.isUp === true) link.ping();
     }
-    this.settle(number);
+    this.updateUsability(number);
   }
 
   /** Marks a member's link as usable if it qualifies. Called whenever the link or the member's entry changes. */
-  settle(number: number): void {
+  updateUsability(number: number): void {
     const link = this.links[number];
     const peer = link?.peer;
     const held = peer === undefined ? undefined : this.#options.memberOf(peer.identity);
     if (link === undefined || peer === undefined || held === undefined) return;
-    if (link.generation !== 0 || compareStarts(held, peer) !== 0) return;
+    if (link.generation !== 0 || compareRuns(held, peer) !== 0) return;
     link.generation = peer.generation;
     this.#options.events.onUp(link, peer);
     this.#setReachable(number, !this.#watch.isSilent(link));
@@ -142,9 +142,9 @@ export class MemberLinks {
     this.#watch.tick(nowMs, this.links, (link) => this.#onSilence(link, nowMs));
   }
 
-  #reach(number: number): void {
+  #createLink(number: number): void {
     const { context, events, onLinked, onRefused, onLost } = this.#options;
-    const link = new PeerLink(number, () => this.#whereIs(number), context, {
+    const link = new PeerLink(number, () => this.#nextAddress(number), context, {
       onUp: (link, peer) => {
         if (this.numberOf(peer.identity) !== number) {
           link.reset(`another node (${peer.identity}) answers at ${formatAddress(link.address)}`);
@@ -152,7 +152,7 @@ export class MemberLinks {
         }
         this.#dials.delete(number);
         onLinked(link);
-        this.settle(number);
+        this.updateUsability(number);
       },
       onDown: (link, reason) => {
         this.#watch.forget(link);
@@ -161,7 +161,7 @@ export class MemberLinks {
           events.onDown(link, reason);
           this.#setReachable(number, false);
         }
-        onLost(link, this.#places.get(number)?.uuid);
+        onLost(link, this.#members.get(number)?.uuid);
       },
       onRefused,
       onFrame: events.onFrame,
@@ -171,20 +171,20 @@ export class MemberLinks {
   }
 
   /** The address to dial next. Attempts rotate through the hint, gossip's address and the epoch's. */
-  #whereIs(number: number): Address {
-    const place = this.#places.get(number);
-    if (place === undefined) throw new Error(`there is no member ${number} to dial`);
-    const heard = this.#options.memberOf(place.uuid)?.profile.address;
-    const hint = this.#hints.get(place.uuid);
-    const candidates = [...new Set([hint, heard, place.address].filter((address) => address !== undefined))];
-    const turn = this.#dials.get(number) ?? 0;
-    this.#dials.set(number, turn + 1);
-    return parseAddress(candidates[turn % candidates.length]);
+  #nextAddress(number: number): Address {
+    const member = this.#members.get(number);
+    if (member === undefined) throw new Error(`there is no member ${number} to dial`);
+    const heard = this.#options.memberOf(member.uuid)?.profile.address;
+    const hint = this.#hints.get(member.uuid);
+    const candidates = [...new Set([hint, heard, member.address].filter((address) => address !== undefined))];
+    const attempt = this.#dials.get(number) ?? 0;
+    this.#dials.set(number, attempt + 1);
+    return parseAddress(candidates[attempt % candidates.length]);
   }
 
-  #dialAnew(number: number): void {
+  #redialNow(number: number): void {
     this.#dials.delete(number);
-    this.links[number]?.hurry();
+    this.links[number]?.redialNow();
   }
 
   #onSilence(link: PeerLink, nowMs: number): void {

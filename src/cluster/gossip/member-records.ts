@@ -35,9 +35,9 @@ export class MemberRecords {
   }
 
   /** Saves a member's entry, if it has changed in a way that matters after a restart. */
-  note(member: Member): void {
+  saveIfChanged(member: Member): void {
     const saved = this.#saved.get(member.uuid);
-    if (saved !== undefined && !this.#isWorthIt(member, saved)) return;
+    if (saved !== undefined && !this.#needsSaving(member, saved)) return;
     if (this.#put(member.uuid, [member])) this.#saved.set(member.uuid, member);
   }
 
@@ -57,7 +57,7 @@ export class MemberRecords {
     return true;
   }
 
-  #isWorthIt({ generation, bootNonce, claim, profile }: Member, saved: Member): boolean {
+  #needsSaving({ generation, bootNonce, claim, profile }: Member, saved: Member): boolean {
     if (generation !== saved.generation || bootNonce !== saved.bootNonce) return true;
     if (claim.state !== saved.claim.state || profile.address !== saved.profile.address) return true;
     const grownMin = GROWTH_PER_MEMBER * this.#saved.size + GROWTH_MIN;

@@ -4,16 +4,16 @@ import { formatAddress, parseAddress } from '../../ports/address.js';
 import type { Timer } from '../../ports/timers.js';
 import type { Address } from '../../ports/transport.js';
 import { AdmissionClient } from '../links/admission-client.js';
-import { AdmissionServer, type Start } from '../links/admission-server.js';
+import { AdmissionServer, type NodeRun } from '../links/admission-server.js';
 import { ClockWatch } from '../links/clock-watch.js';
 import { Contacts } from '../links/contacts.js';
 import type { MajorityClock } from '../links/majority-clock.js';
-import { compareStarts, type Member, type Profile } from '../links/member.js';
+import { compareRuns, type Member, type Profile } from '../links/member.js';
 import type { PeerLink, PeerLinkContext, PeerLinkEvents } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
 import { TICK_MS } from '../links/timing.js';
 import { Gossip } from './gossip.js';
-import { MemberLinks, type Place } from './member-links.js';
+import { MemberLinks, type TopologyMember } from './member-links.js';
 import { type MemberView, viewOfMember } from './member-view.js';
 import type { Swim } from './swim.js';
 
@@ -33,7 +33,7 @@ export interface MembershipOptions {
     /** A link went down, usable or not. Follows `onDown`. */
     onUnlinked(link: PeerLink): void;
   };
-  readonly self: Start & { readonly number: number };
+  readonly self: NodeRun & { readonly number: number };
   readonly describe: () => SelfDescription;
   /** Contacted while a member is unreachable at its last known address. */
   readonly seeds: readonly Address[];
@@ -42,11 +42,11 @@ export interface MembershipOptions {
   /** UUIDs of the nodes that vote on the next epoch. */
   readonly voters: () => readonly string[];
   /** Called when a member's entry has changed. The caller saves it and checks its epoch. */
-  readonly onKnown: (member: Member, number: number) => void;
+  readonly onMemberUpdated: (member: Member, number: number) => void;
   /**
    * Called when gossip learns of a new run of a node. The callee closes the connections that `refusalOf` now refuses.
    */
-  readonly onOtherStart: () => void;
+  readonly onNewRun: () => void;
   /** A peer became reachable or unreachable. */
   readonly onLiveness: (number: number, reachable: boolean) => void;
   /** This node is admitted, and may answer requests from now on. */
@@ -75,12 +75,12 @@ export class Membership {
   readonly #members: MemberLinks;
   readonly #clocks: ClockWatch;
   /** Addresses that turned out to lead to this process itself. */
-  readonly #own: Set<string> = new Set();
+  readonly #ownAddresses: Set<string> = new Set();
   /** Seeds that were tried. */
-  readonly #tried: Set<string> = new Set();
-  #said: SelfDescription;
+  readonly #triedSeeds: Set<string> = new Set();
+  #lastDescription: SelfDescription;
   #lastTickMs = 0;
-  #seedTurn = 0;
+  #nextSeed = 0;
   #seedMs = 0;
   #timer: Timer | undefined;
 
@@ -89,14 +89,14 @@ export class Membership {
     const { self, context, voters, describe } = options;
     const { random, telemetry } = context;
     const { uuid, generation, bootNonce } = self;
-    this.#said = describe();
+    this.#lastDescription = describe();
     this.#gossip = new Gossip({
       self: {
         uuid,
         generation,
         bootNonce,
         claim: { incarnation: 0, state: 'alive', by: '', sinceMs: context.turn.wallMs },
-        profile: { ...this.#said, version: 0, health: 0 },
+        profile: { ...this.#lastDescription, version: 0, health: 0 },
       },
       random,
       telemetry,
@@ -111,12 +111,12 @@ export class Membership {
       isAdmitted: () => this.admitted,
       memberOf: (member) => this.swim.others.get(member),
       members: () => this.swim.others.values(),
-      linkTo: (member) => this.links[this.#members.numberOf(member)] ?? this.#contacts.to(member),
+      linkTo: (member) => this.links[this.#members.numberOf(member)] ?? this.#contacts.linkTo(member),
     });
     this.#admissionClient = new AdmissionClient({
       self: () => this.swim.self,
       voters,
-      onTold: (members) => this.#gossip.hear(members),
+      onMemberList: (members) => this.#gossip.merge(members),
       onAdmitted: () => this.#onAdmitted(),
       onRefused: (error) => options.onRefused(error),
     });
@@ -134,7 +134,7 @@ export class Membership {
       onLost: (link, member) => {
         this.#admissionClient.onDown(link);
         options.events.onUnlinked(link);
-        if (member !== undefined) this.swim.lost(member);
+        if (member !== undefined) this.swim.onConnectionLost(member);
       },
       onRefused,
       onLiveness: options.onLiveness,
@@ -161,11 +161,11 @@ export class Membership {
   }
 
   /** Starts gossip's timer and dials the members of an epoch. */
-  start(places: readonly Place[]): void {
-    this.setMembers(places);
-    this.#gossip.hear(this.#options.known);
+  start(members: readonly TopologyMember[]): void {
+    this.setMembers(members);
+    this.#gossip.merge(this.#options.known);
     this.#tick();
-    this.#admissionClient.review();
+    this.#admissionClient.admitIfMajority();
   }
 
   /**
@@ -173,11 +173,11 @@ export class Membership {
    * operations to the new members first, because they would fail when a link that they wait on is closed
    * (test/replicas/quorum-reads.sim.test.ts).
    */
-  setMembers(places: readonly Place[], onReached: () => void = () => {}): void {
-    this.#members.setPlaces(places);
+  setMembers(members: readonly TopologyMember[], onReached: () => void = () => {}): void {
+    this.#members.setMembers(members);
     onReached();
-    this.#members.letGo();
-    this.#admissionClient.review();
+    this.#members.closeRemoved();
+    this.#admissionClient.admitIfMajority();
   }
 
   /** Announces that this node is leaving, and closes all links. */
@@ -194,12 +194,12 @@ export class Membership {
   }
 
   /** The current "host:port" of a member, which may differ from the one in the epoch. */
-  addressOf({ uuid, address }: Pick<Place, 'uuid' | 'address'>): string {
+  addressOf({ uuid, address }: Pick<TopologyMember, 'uuid' | 'address'>): string {
     return this.#entryOf(uuid)?.profile.address || address;
   }
 
   /** The topology with current addresses, for clients to dial. It must not be logged or compared with the epoch. */
-  locate(topology: WireTopology): WireTopology {
+  withCurrentAddresses(topology: WireTopology): WireTopology {
     return { ...topology, nodes: topology.nodes.map((node) => ({ ...node, address: this.addressOf(node) })) };
   }
 
@@ -209,7 +209,7 @@ export class Membership {
       const number = this.#members.numberOf(uuid);
       return number === 0 ? uuid : `node ${number}`;
     };
-    const members = [...this.#members.places].map((place): MemberView => {
+    const members = [...this.#members.members].map((place): MemberView => {
       const { uuid, number, address } = place;
       const member = this.#entryOf(uuid);
       if (member !== undefined) return viewOfMember(member, number, this.reachable(number), nameOf);
@@ -220,12 +220,12 @@ export class Membership {
   }
 
   /** The message with which an authenticated node is refused; undefined if it is accepted. */
-  refusalOf(start: Start): string | undefined {
+  refusalOf(start: NodeRun): string | undefined {
     return this.#admissionServer.refusalOf(start);
   }
 
   /** A peer authenticated on an incoming connection. Its advertised address is a hint until gossip catches up. */
-  onPeer(start: Start & { readonly advertisedAddress: string }): void {
+  onPeer(start: NodeRun & { readonly advertisedAddress: string }): void {
     const { uuid, generation, advertisedAddress } = start;
     if (this.#members.numberOf(uuid) === 0 || advertisedAddress === '') return;
     const held = this.swim.others.get(uuid);
@@ -234,7 +234,7 @@ export class Membership {
   }
 
   /** Handles a gossip or `introduce` request. Throws `ProtocolError` when it is malformed. */
-  onRequest(from: Start, request: PeerRequest, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  onRequest(from: NodeRun, request: PeerRequest, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (request.opcode !== Opcode.introduce) {
       this.#gossip.onRequest(from.uuid, request, bytes, view, start, end);
       return;
@@ -247,7 +247,7 @@ export class Membership {
       if (refusal !== undefined) {
         this.#options.context.telemetry.log('warn', 'member-refused', { node: self.uuid, message: refusal });
         request.refuse('duplicate-node', refusal);
-      } else request.answer(wantsMembers ? this.#gossip.everything() : NO_MEMBERS);
+      } else request.answer(wantsMembers ? this.#gossip.encodeAllMembers() : NO_MEMBERS);
     });
   }
 
@@ -273,9 +273,9 @@ export class Membership {
   /** A link came up, to a member or a contact. */
   #onLinked(link: PeerLink): void {
     const { turn } = this.#options.context;
-    link.question();
-    this.#clocks.hear();
-    this.#admissionClient.ask(link, turn.nowMs);
+    link.ping();
+    this.#clocks.updateClock();
+    this.#admissionClient.requestAdmission(link, turn.nowMs);
     this.#gossip.greet(link);
     const uuid = link.peer?.identity;
     if (uuid !== undefined && link.number === 0 && this.admitted) this.#gossip.exchangeWith(uuid);
@@ -290,40 +290,40 @@ export class Membership {
 
   #contactTo(uuid: string): PeerLink | undefined {
     const { turn } = this.#options.context;
-    const open = this.#contacts.to(uuid);
+    const open = this.#contacts.linkTo(uuid);
     const address = open === undefined ? this.swim.others.get(uuid)?.profile.address : formatAddress(open.address);
     // A node that used to have this node's address cannot be there now.
     if (address === undefined || address === '' || this.#isOwn(address)) return undefined;
-    return this.#contacts.at(parseAddress(address), turn.nowMs);
+    return this.#contacts.dial(parseAddress(address), turn.nowMs);
   }
 
   #isOwn(address: string): boolean {
-    return address === this.#said.address || this.#own.has(address);
+    return address === this.#lastDescription.address || this.#ownAddresses.has(address);
   }
 
   #onAdmitted(): void {
     this.admitted = true;
-    this.#gossip.speaks = true;
+    this.#gossip.isActive = true;
     this.#options.context.telemetry.log('info', 'admitted', { node: this.#options.self.uuid });
     this.#options.onAdmitted();
     for (const link of this.links) if (link?.isUp === true) this.#gossip.greet(link);
-    for (const { number } of this.#members.places) this.#members.settle(number);
+    for (const { number } of this.#members.members) this.#members.updateUsability(number);
   }
 
   #onChanged(member: Member, before: Member | undefined): void {
     const { telemetry } = this.#options.context;
     const { uuid, claim, profile } = member;
     const number = this.#members.numberOf(uuid);
-    const isOtherStart = before === undefined || compareStarts(member, before) !== 0;
-    if (isOtherStart || claim.state !== before.claim.state) {
+    const isOtherRun = before === undefined || compareRuns(member, before) !== 0;
+    if (isOtherRun || claim.state !== before.claim.state) {
       const level = claim.state === 'suspect' || claim.state === 'dead' ? 'warn' : 'info';
       telemetry.log(level, `member-${claim.state}`, { member: number, node: uuid, address: profile.address });
     }
     if (before !== undefined && profile.address !== before.profile.address) {
       telemetry.log('info', 'member-moved', { member: number, address: profile.address });
     }
-    if (isOtherStart) this.#options.onOtherStart();
-    this.#options.onKnown(member, number);
+    if (isOtherRun) this.#options.onNewRun();
+    this.#options.onMemberUpdated(member, number);
     this.#members.onChanged(member, before);
   }
 
@@ -334,7 +334,7 @@ export class Membership {
 
   /** Only an authenticated node of this cluster can stop this process. Once it is admitted, a copy of it cannot. */
   #onHandshakeRefused(link: PeerLink, error: MemDbError, peer: string | undefined): void {
-    if (error.code === 'same-node') this.#own.add(formatAddress(link.address));
+    if (error.code === 'same-node') this.#ownAddresses.add(formatAddress(link.address));
     if (error.code !== 'duplicate-node' || peer === undefined) return;
     if (peer === this.#options.self.uuid && this.admitted) return;
     this.#options.onRefused(error);
@@ -349,23 +349,25 @@ export class Membership {
     const { isComplete } = this.#members;
     const seeds = this.#options.seeds.filter((seed) => {
       const name = formatAddress(seed);
-      return !this.#members.isTaken(name) && !this.#isOwn(name) && !(isComplete && this.#tried.has(name));
+      return (
+        !this.#members.isAddressConnected(name) && !this.#isOwn(name) && !(isComplete && this.#triedSeeds.has(name))
+      );
     });
     if (seeds.length === 0) return;
     this.#seedMs = nowMs;
-    const seed = seeds[this.#seedTurn++ % seeds.length];
-    this.#tried.add(formatAddress(seed));
-    this.#contacts.at(seed, nowMs);
+    const seed = seeds[this.#nextSeed++ % seeds.length];
+    this.#triedSeeds.add(formatAddress(seed));
+    this.#contacts.dial(seed, nowMs);
   }
 
-  #describe(): void {
-    const said = this.#said;
+  #refreshProfile(): void {
+    const previous = this.#lastDescription;
     const now = this.#options.describe();
     const names = Object.keys(now) as (keyof SelfDescription)[];
-    const changed = names.filter((name) => now[name] !== said[name]);
+    const changed = names.filter((name) => now[name] !== previous[name]);
     if (changed.length === 0) return;
-    this.#said = now;
-    this.swim.describe(
+    this.#lastDescription = now;
+    this.swim.updateProfile(
       now,
       changed.some((name) => name !== 'load' && name !== 'logEnd'),
     );
@@ -374,13 +376,13 @@ export class Membership {
   readonly #tick = (): void => {
     const { turn, timers } = this.#options.context;
     const { nowMs } = turn;
-    this.#describe();
+    this.#refreshProfile();
     for (const link of this.links) {
       if (link?.isUp !== true) continue;
-      if (link.heardMs > this.#lastTickMs && link.peer !== undefined) this.#gossip.heard(link.peer.identity);
-      this.#admissionClient.ask(link, nowMs);
+      if (link.heardMs > this.#lastTickMs && link.peer !== undefined) this.#gossip.onTraffic(link.peer.identity);
+      this.#admissionClient.requestAdmission(link, nowMs);
     }
-    for (const link of this.#contacts.links) this.#admissionClient.ask(link, nowMs);
+    for (const link of this.#contacts.links) this.#admissionClient.requestAdmission(link, nowMs);
     this.#lastTickMs = nowMs;
     this.#clocks.tick(nowMs);
     this.#gossip.tick(nowMs, turn.wallMs);

@@ -8,7 +8,7 @@ export class ProbeOrder {
   readonly #random: Random;
   readonly #order: string[] = [];
   /** A member to probe next, ahead of the regular order. */
-  #soon: string | undefined;
+  #urgent: string | undefined;
   #next = 0;
 
   constructor(random: Random) {
@@ -21,7 +21,7 @@ export class ProbeOrder {
 
   add(uuid: string): void {
     if (this.#order.includes(uuid)) return;
-    const at = below(this.#random, this.#order.length + 1);
+    const at = randomBelow(this.#random, this.#order.length + 1);
     this.#order.splice(at, 0, uuid);
     if (at < this.#next) this.#next++;
   }
@@ -34,14 +34,14 @@ export class ProbeOrder {
   }
 
   /** Probes this member next, once, ahead of the regular order. A later call replaces an earlier one. */
-  soon(uuid: string): void {
-    this.#soon = uuid;
+  probeNext(uuid: string): void {
+    this.#urgent = uuid;
   }
 
   next(): string | undefined {
-    const soon = this.#soon;
-    this.#soon = undefined;
-    if (soon !== undefined && this.#order.includes(soon)) return soon;
+    const probeNext = this.#urgent;
+    this.#urgent = undefined;
+    if (probeNext !== undefined && this.#order.includes(probeNext)) return probeNext;
     if (this.#next >= this.#order.length) {
       shuffle(this.#random, this.#order);
       this.#next = 0;
@@ -58,13 +58,13 @@ export class ProbeOrder {
 }
 
 /** A whole number in [0, bound). */
-export function below(random: Random, bound: number): number {
+export function randomBelow(random: Random, bound: number): number {
   return Math.floor((random.uint32() / 2 ** 32) * bound);
 }
 
 function shuffle(random: Random, list: string[]): void {
   for (let index = list.length - 1; index > 0; index--) {
-    const other = below(random, index + 1);
+    const other = randomBelow(random, index + 1);
     [list[index], list[other]] = [list[other], list[index]];
   }
 }

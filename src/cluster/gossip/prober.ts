@@ -18,7 +18,7 @@ type Probe =
 /** A probe on behalf of another member. */
 interface RelayedProbe {
   readonly replyTo: string;
-  readonly askerSequence: number;
+  readonly requesterSequence: number;
   readonly target: string;
   readonly untilMs: number;
 }
@@ -36,7 +36,7 @@ export interface ProberOptions {
   /** Picks the members to ask for an indirect probe. */
   readonly relays: (count: number, target: string) => string[];
   readonly ping: (target: string, sequence: number) => void;
-  readonly askRelay: (relay: string, sequence: number, target: string) => void;
+  readonly requestRelay: (relay: string, sequence: number, target: string) => void;
   readonly answerRelay: (replyTo: string, sequence: number, reached: boolean) => void;
   /** Neither the target nor any relay answered within the round. */
   readonly failed: (target: string) => void;
@@ -61,22 +61,22 @@ export class Prober {
   }
 
   tick(nowMs: number): void {
-    this.#giveUpRelayed(nowMs);
+    this.#expireRelayed(nowMs);
     if (nowMs >= this.#roundEndsMs) this.#nextRound(nowMs);
-    else if (this.#probe.kind === 'direct' && nowMs >= this.#probe.relaysAtMs) this.#askRelays(this.#probe);
+    else if (this.#probe.kind === 'direct' && nowMs >= this.#probe.relaysAtMs) this.#requestRelays(this.#probe);
   }
 
   /** A member answered a ping or, without `sequence`, sent other traffic. */
   answered(from: string, sequence?: number): void {
     if (from === this.target) {
       this.#probe = { kind: 'answered' };
-      this.#options.health.better();
+      this.#options.health.improve();
     }
     if (sequence === undefined) return;
     const relayed = this.#relayed.get(sequence);
     if (relayed?.target !== from) return;
     this.#relayed.delete(sequence);
-    this.#options.answerRelay(relayed.replyTo, relayed.askerSequence, true);
+    this.#options.answerRelay(relayed.replyTo, relayed.requesterSequence, true);
   }
 
   /** Handles a relay's report of whether it reached the target. */
@@ -88,13 +88,13 @@ export class Prober {
   }
 
   /** Probes a target on behalf of another member. */
-  probeFor(replyTo: string, askerSequence: number, target: string, nowMs: number): void {
+  probeFor(replyTo: string, requesterSequence: number, target: string, nowMs: number): void {
     if (this.#relayed.size === RELAYED_MAX) {
-      this.#options.answerRelay(replyTo, askerSequence, false);
+      this.#options.answerRelay(replyTo, requesterSequence, false);
       return;
     }
     const sequence = this.#options.nextSequence();
-    this.#relayed.set(sequence, { replyTo, askerSequence, target, untilMs: nowMs + RELAY_MS });
+    this.#relayed.set(sequence, { replyTo, requesterSequence, target, untilMs: nowMs + RELAY_MS });
     this.#options.ping(target, sequence);
   }
 
@@ -104,7 +104,7 @@ export class Prober {
     if (probe.kind === 'direct' || probe.kind === 'relayed') {
       // A healthy relay answers within the round, so silent relays suggest that this node has trouble receiving.
       const silent = probe.kind === 'relayed' ? probe.relays - probe.refusals : 0;
-      health.worse(probe.kind === 'relayed' && probe.relays > 0 ? silent : 1);
+      health.worsen(probe.kind === 'relayed' && probe.relays > 0 ? silent : 1);
       failed(probe.target);
     }
     this.#roundEndsMs = nowMs + ROUND_MS * health.multiplier;
@@ -118,17 +118,17 @@ export class Prober {
     ping(target, sequence);
   }
 
-  #askRelays({ target, sequence }: { readonly target: string; readonly sequence: number }): void {
+  #requestRelays({ target, sequence }: { readonly target: string; readonly sequence: number }): void {
     const relays = this.#options.relays(RELAYS, target);
     this.#probe = { kind: 'relayed', target, sequence, relays: relays.length, refusals: 0 };
-    for (const relay of relays) this.#options.askRelay(relay, sequence, target);
+    for (const relay of relays) this.#options.requestRelay(relay, sequence, target);
   }
 
-  #giveUpRelayed(nowMs: number): void {
-    for (const [sequence, { replyTo, askerSequence, untilMs }] of this.#relayed) {
+  #expireRelayed(nowMs: number): void {
+    for (const [sequence, { replyTo, requesterSequence, untilMs }] of this.#relayed) {
       if (nowMs < untilMs) continue;
       this.#relayed.delete(sequence);
-      this.#options.answerRelay(replyTo, askerSequence, false);
+      this.#options.answerRelay(replyTo, requesterSequence, false);
     }
   }
 }

@@ -1,10 +1,10 @@
 import type { Member } from '../links/member.js';
-import { tellings } from '../links/timing.js';
+import { retransmitLimit } from '../links/timing.js';
 
 interface Rumor {
   readonly member: Member;
   /** How many messages have carried it. */
-  told: number;
+  sentCount: number;
   readonly number: number;
 }
 
@@ -16,7 +16,7 @@ interface Rumor {
 export class Rumors {
   /** By member UUID, then by the UUID of the accuser. */
   readonly #rumors: Map<string, Map<string, Rumor>> = new Map();
-  #made = 0;
+  #nextNumber = 0;
 
   /** Adds a rumor in place of all earlier ones about that member. */
   replace(member: Member): void {
@@ -31,16 +31,16 @@ export class Rumors {
       byAccuser = new Map();
       this.#rumors.set(member.uuid, byAccuser);
     }
-    byAccuser.set(member.claim.by, { member, told: 0, number: this.#made++ });
+    byAccuser.set(member.claim.by, { member, sentCount: 0, number: this.#nextNumber++ });
   }
 
   /** Up to `count` rumors for one message. `present` is the number of live members. */
-  tell(count: number, present: number): Member[] {
+  takeForMessage(count: number, present: number): Member[] {
     if (this.#rumors.size === 0) return [];
-    const limit = tellings(present);
+    const limit = retransmitLimit(present);
     const all = [...this.#rumors.values()].flatMap((byAccuser) => [...byAccuser.values()]);
-    const chosen = all.sort((a, b) => a.told - b.told || b.number - a.number).slice(0, count);
-    for (const rumor of chosen) if (++rumor.told >= limit) this.#forget(rumor.member);
+    const chosen = all.sort((a, b) => a.sentCount - b.sentCount || b.number - a.number).slice(0, count);
+    for (const rumor of chosen) if (++rumor.sentCount >= limit) this.#forget(rumor.member);
     return chosen.map(({ member }) => member);
   }
 

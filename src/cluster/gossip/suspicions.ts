@@ -9,7 +9,7 @@ interface Suspicion {
   readonly minMs: number;
   readonly maxMs: number;
   /** Number of further accusers that bring the timeout down to `minMs`. */
-  readonly wanted: number;
+  readonly confirmationsNeeded: number;
   readonly accusers: Set<string>;
   /** When traffic from the suspect last arrived. */
   heardMs: number;
@@ -20,12 +20,12 @@ interface Suspicion {
  * accuser, which may itself be the faulty node. It shrinks with each independent accuser.
  */
 export class Suspicions {
-  readonly #of: Map<string, Suspicion> = new Map();
+  readonly #byMember: Map<string, Suspicion> = new Map();
 
   /** Records the accusation by `suspect.claim.by`. True if it is new and should be passed on. */
   accuse(suspect: Member, present: number, nowMs: number): boolean {
     const { uuid, generation, bootNonce, claim } = suspect;
-    const known = this.#of.get(uuid);
+    const known = this.#byMember.get(uuid);
     if (
       known === undefined ||
       known.generation !== generation ||
@@ -33,7 +33,7 @@ export class Suspicions {
       known.incarnation !== claim.incarnation
     ) {
       const { min, max } = suspicionMs(present, suspect.profile.health);
-      this.#of.set(uuid, {
+      this.#byMember.set(uuid, {
         generation,
         bootNonce,
         incarnation: claim.incarnation,
@@ -41,38 +41,38 @@ export class Suspicions {
         minMs: min,
         maxMs: max,
         // Neither the suspect nor the first accuser can confirm.
-        wanted: Math.max(0, Math.min(CONFIRMATIONS, present - 2)),
+        confirmationsNeeded: Math.max(0, Math.min(CONFIRMATIONS, present - 2)),
         accusers: new Set([claim.by]),
         heardMs: Number.NEGATIVE_INFINITY,
       });
       return true;
     }
-    if (known.accusers.has(claim.by) || known.accusers.size > known.wanted) return false;
+    if (known.accusers.has(claim.by) || known.accusers.size > known.confirmationsNeeded) return false;
     known.accusers.add(claim.by);
     return true;
   }
 
   /** The suspect sent something, so it is only slow. It gets at least `minMs` from now, within `maxMs` in all. */
-  heard(uuid: string, nowMs: number): void {
-    const suspicion = this.#of.get(uuid);
+  onTraffic(uuid: string, nowMs: number): void {
+    const suspicion = this.#byMember.get(uuid);
     if (suspicion !== undefined) suspicion.heardMs = nowMs;
   }
 
   /** Ends a suspicion, because it was refuted or the member is gone. */
   end(uuid: string): void {
-    this.#of.delete(uuid);
+    this.#byMember.delete(uuid);
   }
 
   /** UUIDs of the members that did not refute their suspicion in time. */
   due(nowMs: number): string[] {
     const due: string[] = [];
-    for (const [uuid, suspicion] of this.#of) if (nowMs >= deadlineMs(suspicion)) due.push(uuid);
+    for (const [uuid, suspicion] of this.#byMember) if (nowMs >= timeoutAtMs(suspicion)) due.push(uuid);
     return due;
   }
 }
 
-function deadlineMs({ startedMs, minMs, maxMs, wanted, accusers, heardMs }: Suspicion): number {
-  const confirmed = wanted === 0 ? 1 : Math.log(accusers.size) / Math.log(wanted + 1);
+function timeoutAtMs({ startedMs, minMs, maxMs, confirmationsNeeded, accusers, heardMs }: Suspicion): number {
+  const confirmed = confirmationsNeeded === 0 ? 1 : Math.log(accusers.size) / Math.log(confirmationsNeeded + 1);
   const sharedMs = startedMs + Math.max(minMs, maxMs - (maxMs - minMs) * confirmed);
   return Math.min(startedMs + maxMs, Math.max(sharedMs, heardMs + minMs));
 }

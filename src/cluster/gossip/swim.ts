@@ -1,11 +1,19 @@
-import { MEMBERS_MAX, RUMORS_TOLD_MAX } from '../../model/limits.js';
+import { MEMBERS_MAX, RUMORS_PER_MESSAGE_MAX } from '../../model/limits.js';
 import type { Random } from '../../ports/random.js';
-import { compareStarts, isPresent, type Member, mergeMembers, type Profile } from '../links/member.js';
-import { CONFIRMATIONS, exchangeMs, FORGET_MS, KNOCK_MS, PROBES_AT_ONCE, ROUND_MS, TICK_MS } from '../links/timing.js';
-import { AttentiveClock } from './attentive-clock.js';
+import { compareRuns, isAliveOrSuspect, type Member, mergeMembers, type Profile } from '../links/member.js';
+import {
+  CONFIRMATIONS,
+  CONTACT_DEAD_MS,
+  exchangeMs,
+  FORGET_MS,
+  PROBES_AT_ONCE,
+  ROUND_MS,
+  TICK_MS,
+} from '../links/timing.js';
 import { LocalHealth } from './local-health.js';
 import type { SwimAction, SwimMessage } from './message.js';
-import { below, ProbeOrder } from './probe-order.js';
+import { PauseAwareClock } from './pause-aware-clock.js';
+import { ProbeOrder, randomBelow } from './probe-order.js';
 import { Prober } from './prober.js';
 import { Rumors } from './rumors.js';
 import { Suspicions } from './suspicions.js';
@@ -19,7 +27,7 @@ export interface SwimOptions {
 }
 
 /** Average number of members that probe a suspect at once when they hear the accusation. */
-const SECOND_OPINIONS = 2 * CONFIRMATIONS;
+const CONFIRMING_PROBERS = 2 * CONFIRMATIONS;
 
 /** Event counts since the start, for metrics. */
 export interface SwimCounts {
@@ -54,7 +62,7 @@ export class Swim {
     exchanges: 0,
   };
   readonly #options: SwimOptions;
-  readonly #clock: AttentiveClock = new AttentiveClock(TICK_MS);
+  readonly #clock: PauseAwareClock = new PauseAwareClock(TICK_MS);
   readonly #others: Map<string, Member> = new Map();
   readonly #order: ProbeOrder;
   readonly #probers: readonly Prober[];
@@ -64,7 +72,7 @@ export class Swim {
   #wallMs = 0;
   #sequence = 0;
   #exchangeAtMs: number;
-  #knockAtMs = KNOCK_MS;
+  #contactDeadAtMs = CONTACT_DEAD_MS;
   #actions: SwimAction[] = [];
 
   constructor(options: SwimOptions) {
@@ -72,9 +80,9 @@ export class Swim {
     this.#options = options;
     this.#self = self;
     this.#order = new ProbeOrder(random);
-    this.#exchangeAtMs = below(random, exchangeMs(1));
+    this.#exchangeAtMs = randomBelow(random, exchangeMs(1));
     // Nodes that start together do not probe together.
-    const firstRoundMs = below(random, ROUND_MS);
+    const firstRoundMs = randomBelow(random, ROUND_MS);
     this.#probers = Array.from({ length: PROBES_AT_ONCE }, (_, index) =>
       this.#makeProber(firstRoundMs + (index * ROUND_MS) / PROBES_AT_ONCE),
     );
@@ -95,7 +103,7 @@ export class Swim {
   }
 
   /** Number of alive or suspected members, this node included. */
-  get present(): number {
+  get liveCount(): number {
     return this.#order.size + 1;
   }
 
@@ -111,31 +119,31 @@ export class Swim {
   /** Called every `TICK_MS`. A late call worsens this node's health, which lengthens its timeouts. */
   tick(monotonicMs: number, wallMs: number): void {
     this.#wallMs = wallMs;
-    if (this.#clock.tick(monotonicMs) > 0) this.health.worse();
+    if (this.#clock.tick(monotonicMs) > 0) this.health.worsen();
     const { nowMs } = this.#clock;
     for (const prober of this.#probers) prober.tick(nowMs);
     for (const uuid of this.#suspicions.due(nowMs)) this.#declareDead(uuid);
     if (nowMs >= this.#exchangeAtMs) {
-      this.#exchangeAtMs = nowMs + exchangeMs(this.present);
+      this.#exchangeAtMs = nowMs + exchangeMs(this.liveCount);
       const [partner] = this.#order.pick(1, (uuid) => this.#isAlive(uuid));
       if (partner !== undefined) this.exchangeWith(partner);
       this.#forget();
     }
-    if (nowMs >= this.#knockAtMs) {
-      this.#knockAtMs = nowMs + KNOCK_MS;
-      this.#knock();
+    if (nowMs >= this.#contactDeadAtMs) {
+      this.#contactDeadAtMs = nowMs + CONTACT_DEAD_MS;
+      this.#contactDeadMember();
     }
   }
 
   /** Handles a message. `from` is the UUID that the connection was authenticated with. */
   receive(from: string, message: SwimMessage): void {
     const isExchange = message.kind === 'exchange' || message.kind === 'exchanged';
-    this.hear(isExchange ? message.members.map((member) => this.#unlessHeardFrom(member)) : message.members);
-    this.#suspicions.heard(from, this.#clock.nowMs);
+    this.merge(isExchange ? message.members.map((member) => this.#softenDeathClaim(member)) : message.members);
+    this.#suspicions.onTraffic(from, this.#clock.nowMs);
     this.#answered(from, message.kind === 'ack' ? message.sequence : undefined);
     switch (message.kind) {
       case 'ping':
-        this.#send(from, { kind: 'ack', sequence: message.sequence, members: this.newsFor(from) });
+        this.#send(from, { kind: 'ack', sequence: message.sequence, members: this.entriesFor(from) });
         return;
       case 'ack':
         return;
@@ -146,7 +154,7 @@ export class Swim {
         for (const prober of this.#probers) prober.relayAnswered(message.sequence, message.reached);
         return;
       case 'exchange':
-        this.#send(from, { kind: 'exchanged', members: this.#everything() });
+        this.#send(from, { kind: 'exchanged', members: this.#allEntries() });
         return;
       case 'exchanged':
         return;
@@ -155,36 +163,36 @@ export class Swim {
 
   /** Notes that other traffic has arrived from a member. */
   heard(uuid: string): void {
-    this.#suspicions.heard(uuid, this.#clock.nowMs);
+    this.#suspicions.onTraffic(uuid, this.#clock.nowMs);
     this.#answered(uuid);
   }
 
   /** Probes a member next, because the connection to it was lost. */
-  lost(uuid: string): void {
-    this.#order.soon(uuid);
+  onConnectionLost(uuid: string): void {
+    this.#order.probeNext(uuid);
   }
 
   /** Merges member entries from any source. */
-  hear(members: readonly Member[]): void {
+  merge(members: readonly Member[]): void {
     for (const member of members) {
-      if (member.uuid === this.#self.uuid) this.#hearOfSelf(member);
-      else this.#hearOf(member);
+      if (member.uuid === this.#self.uuid) this.#mergeSelf(member);
+      else this.#mergeOther(member);
     }
   }
 
   /** Starts an exchange of all entries with a member. */
   exchangeWith(uuid: string): void {
     this.counts.exchanges++;
-    this.#send(uuid, { kind: 'exchange', members: this.#everything() });
+    this.#send(uuid, { kind: 'exchange', members: this.#allEntries() });
   }
 
   /** The entries that a message to this member carries. */
-  newsFor(uuid: string): Member[] {
-    return this.#news(this.#others.get(uuid));
+  entriesFor(uuid: string): Member[] {
+    return this.#messageEntries(this.#others.get(uuid));
   }
 
   /** Updates this node's profile. With `spread` it becomes a rumor; without, only this node's messages carry it. */
-  describe(profile: Omit<Profile, 'version' | 'health'>, spread: boolean): void {
+  updateProfile(profile: Omit<Profile, 'version' | 'health'>, spread: boolean): void {
     const { version, health } = this.#self.profile;
     this.#self = { ...this.#self, profile: { ...profile, health, version: version + 1 } };
     if (spread) this.#rumors.replace(this.#self);
@@ -207,14 +215,19 @@ export class Swim {
       relays: (count, target) => this.#order.pick(count, (uuid) => uuid !== target && this.#isAlive(uuid)),
       ping: (target, sequence) => {
         this.counts.probes++;
-        this.#send(target, { kind: 'ping', sequence, members: this.newsFor(target) });
+        this.#send(target, { kind: 'ping', sequence, members: this.entriesFor(target) });
       },
-      askRelay: (relay, sequence, target) => {
+      requestRelay: (relay, sequence, target) => {
         this.counts.relaysAsked++;
-        this.#send(relay, { kind: 'relay', sequence, target, members: this.#news(this.#others.get(target), true) });
+        this.#send(relay, {
+          kind: 'relay',
+          sequence,
+          target,
+          members: this.#messageEntries(this.#others.get(target), true),
+        });
       },
       answerRelay: (replyTo, sequence, reached) =>
-        this.#send(replyTo, { kind: 'relayed', sequence, reached, members: this.#news() }),
+        this.#send(replyTo, { kind: 'relayed', sequence, reached, members: this.#messageEntries() }),
       failed: (target) => this.#accuse(target),
     });
   }
@@ -223,14 +236,14 @@ export class Swim {
     for (const prober of this.#probers) prober.answered(from, sequence);
   }
 
-  #hearOfSelf(heard: Member): void {
-    const later = compareStarts(heard, this.#self);
+  #mergeSelf(heard: Member): void {
+    const later = compareRuns(heard, this.#self);
     if (later > 0) this.#actions.push({ kind: 'superseded', by: heard });
     if (later !== 0 || this.#self.claim.state === 'left') return;
     const { incarnation, state } = heard.claim;
     if (state === 'alive' || incarnation < this.#self.claim.incarnation) return;
     this.counts.refutations++;
-    this.health.worse();
+    this.health.worsen();
     this.#claimSelf(incarnation + 1, 'alive');
   }
 
@@ -238,9 +251,9 @@ export class Swim {
    * Turns `dead` into `suspect` for a member that is alive or suspect here. After a network partition the other side
    * believes that all nodes on this side are dead, and they must get the chance to refute that.
    */
-  #unlessHeardFrom(heard: Member): Member {
+  #softenDeathClaim(heard: Member): Member {
     const held = this.#others.get(heard.uuid);
-    if (heard.claim.state !== 'dead' || held === undefined || !isPresent(held)) return heard;
+    if (heard.claim.state !== 'dead' || held === undefined || !isAliveOrSuspect(held)) return heard;
     return { ...heard, claim: { ...heard.claim, state: 'suspect' } };
   }
 
@@ -249,19 +262,19 @@ export class Swim {
     this.#rumors.replace(this.#self);
   }
 
-  #hearOf(heard: Member): void {
+  #mergeOther(heard: Member): void {
     const held = this.#others.get(heard.uuid);
     if (held === undefined) {
       if (this.#isForgotten(heard)) return;
-      if (this.#others.size >= MEMBERS_MAX && !this.#makeRoom()) return;
+      if (this.#others.size >= MEMBERS_MAX && !this.#evictOldestDead()) return;
     }
     const merged = held === undefined ? heard : mergeMembers(held, heard);
-    if (merged !== held) this.#hold(merged, held);
+    if (merged !== held) this.#storeEntry(merged, held);
     // Each accuser counts and is passed on, although the entry keeps only the first one's claim.
-    if (this.#isSuspectIn(merged, heard) && this.#suspicions.accuse(heard, this.present, this.#clock.nowMs)) {
+    if (this.#isSuspectIn(merged, heard) && this.#suspicions.accuse(heard, this.liveCount, this.#clock.nowMs)) {
       this.#rumors.add({ ...merged, claim: heard.claim });
       // A few members probe the suspect at once, because their confirmations shorten its time to refute.
-      if (below(this.#options.random, this.present) < SECOND_OPINIONS) this.#order.soon(heard.uuid);
+      if (randomBelow(this.#options.random, this.liveCount) < CONFIRMING_PROBERS) this.#order.probeNext(heard.uuid);
     }
   }
 
@@ -271,17 +284,17 @@ export class Swim {
       held.claim.state === 'suspect' &&
       heard.claim.state === 'suspect' &&
       held.claim.incarnation === heard.claim.incarnation &&
-      compareStarts(held, heard) === 0
+      compareRuns(held, heard) === 0
     );
   }
 
-  #hold(member: Member, before: Member | undefined): void {
+  #storeEntry(member: Member, before: Member | undefined): void {
     const { uuid, claim } = member;
     this.#others.set(uuid, member);
-    if (isPresent(member)) this.#order.add(uuid);
+    if (isAliveOrSuspect(member)) this.#order.add(uuid);
     else this.#order.remove(uuid);
     if (claim.state !== 'suspect') this.#suspicions.end(uuid);
-    if (claim.state !== 'suspect' && isNews(member, before)) this.#rumors.replace(member);
+    if (claim.state !== 'suspect' && needsRumor(member, before)) this.#rumors.replace(member);
     this.#actions.push({ kind: 'changed', member, before });
   }
 
@@ -289,11 +302,11 @@ export class Swim {
   #accuse(uuid: string): void {
     this.counts.probesFailed++;
     const held = this.#others.get(uuid);
-    if (held === undefined || !isPresent(held)) return;
+    if (held === undefined || !isAliveOrSuspect(held)) return;
     if (held.claim.state === 'alive') this.counts.suspicions++;
     const { incarnation } = held.claim;
     const claim = { incarnation, state: 'suspect', by: this.#self.uuid, sinceMs: this.#wallMs } as const;
-    this.#hearOf({ ...held, claim });
+    this.#mergeOther({ ...held, claim });
   }
 
   #declareDead(uuid: string): void {
@@ -303,7 +316,7 @@ export class Swim {
     this.counts.deaths++;
     const { incarnation } = held.claim;
     const claim = { incarnation, state: 'dead', by: this.#self.uuid, sinceMs: this.#wallMs } as const;
-    this.#hold({ ...held, claim }, held);
+    this.#storeEntry({ ...held, claim }, held);
   }
 
   #send(to: string, message: SwimMessage): void {
@@ -314,14 +327,14 @@ export class Swim {
    * The entries for a message: this node's own, then `about` unless it is alive (so a suspect learns at once what to
    * refute), then rumors.
    */
-  #news(about?: Member, always = false): Member[] {
+  #messageEntries(about?: Member, always = false): Member[] {
     const news = [this.self];
     if (about !== undefined && (always || about.claim.state !== 'alive')) news.push(about);
-    news.push(...this.#rumors.tell(RUMORS_TOLD_MAX, this.present));
+    news.push(...this.#rumors.takeForMessage(RUMORS_PER_MESSAGE_MAX, this.liveCount));
     return news;
   }
 
-  #everything(): Member[] {
+  #allEntries(): Member[] {
     return [this.self, ...this.#others.values()];
   }
 
@@ -330,9 +343,9 @@ export class Swim {
   }
 
   /** Contacts a random dead member. It may be alive behind a healed network partition, and can then refute. */
-  #knock(): void {
+  #contactDeadMember(): void {
     const dead = [...this.#others.values()].filter(({ claim }) => claim.state === 'dead');
-    if (dead.length > 0) this.exchangeWith(dead[below(this.#options.random, dead.length)].uuid);
+    if (dead.length > 0) this.exchangeWith(dead[randomBelow(this.#options.random, dead.length)].uuid);
   }
 
   #forget(): void {
@@ -340,14 +353,16 @@ export class Swim {
   }
 
   #isForgotten(member: Member): boolean {
-    return !isPresent(member) && this.#wallMs - member.claim.sinceMs > FORGET_MS && !this.#options.isKept(member.uuid);
+    return (
+      !isAliveOrSuspect(member) && this.#wallMs - member.claim.sinceMs > FORGET_MS && !this.#options.isKept(member.uuid)
+    );
   }
 
   /** Forgets the member that has been gone longest. False if there is none that may be forgotten. */
-  #makeRoom(): boolean {
+  #evictOldestDead(): boolean {
     let gone: Member | undefined;
     for (const member of this.#others.values()) {
-      if (isPresent(member) || this.#options.isKept(member.uuid)) continue;
+      if (isAliveOrSuspect(member) || this.#options.isKept(member.uuid)) continue;
       if (gone === undefined || member.claim.sinceMs < gone.claim.sinceMs) gone = member;
     }
     if (gone !== undefined) this.#drop(gone.uuid);
@@ -362,8 +377,8 @@ export class Swim {
 }
 
 /** Whether an update needs a rumor. Load and health change constantly, and travel with the member's own messages. */
-function isNews(member: Member, before: Member | undefined): boolean {
-  if (before === undefined || compareStarts(member, before) !== 0 || member.claim !== before.claim) return true;
+function needsRumor(member: Member, before: Member | undefined): boolean {
+  if (before === undefined || compareRuns(member, before) !== 0 || member.claim !== before.claim) return true;
   const a = member.profile;
   const b = before.profile;
   return !(

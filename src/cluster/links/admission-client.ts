@@ -12,7 +12,7 @@ import type { Member } from './member.js';
 import type { PeerLink } from './peer-link.js';
 
 /** A member that has not answered is asked again after this time. */
-const ASK_AGAIN_MS = 1500;
+const REQUEST_TIMEOUT_MS = 1500;
 /** A member that answered that it is not ready is asked again after this time. */
 const RETRY_MS = 300;
 /** How many members are asked for their member list. With several, one stale list does no harm. */
@@ -23,7 +23,7 @@ export interface AdmissionClientOptions {
   /** UUIDs of the nodes that vote on the next epoch. */
   readonly voters: () => readonly string[];
   /** Called with the member list of a peer that accepted this node. */
-  readonly onTold: (members: readonly Member[]) => void;
+  readonly onMemberList: (members: readonly Member[]) => void;
   /** Called once, when a majority of the voters has accepted this run. */
   readonly onAdmitted: () => void;
   /** Called when a member refuses this run. The process must end. */
@@ -41,9 +41,9 @@ export interface AdmissionClientOptions {
 export class AdmissionClient {
   admitted = false;
   readonly #options: AdmissionClientOptions;
-  readonly #welcomedBy: Set<string> = new Set();
+  readonly #acceptedBy: Set<string> = new Set();
   /** When a member that has not accepted this node may be asked again. */
-  readonly #againMs: WeakMap<PeerLink, number> = new WeakMap();
+  readonly #retryAtMs: WeakMap<PeerLink, number> = new WeakMap();
   #lists = 0;
 
   constructor(options: AdmissionClientOptions) {
@@ -58,23 +58,23 @@ export class AdmissionClient {
   }
 
   /** Admits this node if enough voters have accepted it. Also called at startup and when the voters change. */
-  review(): void {
+  admitIfMajority(): void {
     if (this.admitted || this.#votes() < majorityOf(this.#options.voters().length)) return;
     this.admitted = true;
     this.#options.onAdmitted();
   }
 
   /** Sends the peer an `introduce` request, unless it has accepted this node or was asked recently. */
-  ask(link: PeerLink, nowMs: number): void {
-    if (link.peer === undefined || this.#welcomedBy.has(link.peer.identity)) return;
-    if (nowMs < (this.#againMs.get(link) ?? 0)) return;
-    this.#againMs.set(link, nowMs + ASK_AGAIN_MS);
+  requestAdmission(link: PeerLink, nowMs: number): void {
+    if (link.peer === undefined || this.#acceptedBy.has(link.peer.identity)) return;
+    if (nowMs < (this.#retryAtMs.get(link) ?? 0)) return;
+    this.#retryAtMs.set(link, nowMs + REQUEST_TIMEOUT_MS);
     link.send(Opcode.introduce, encodeIntroduction(this.#options.self(), this.#lists < LISTS_WANTED));
   }
 
   /** Clears the retry delay, so that the request is sent as soon as the link reconnects. */
   onDown(link: PeerLink): void {
-    this.#againMs.delete(link);
+    this.#retryAtMs.delete(link);
   }
 
   /** Handles a member's reply to `introduce`. Throws `ProtocolError` when it is malformed. */
@@ -85,19 +85,19 @@ export class AdmissionClient {
     if ((frameFlags(view, start) & Flag.error) !== 0) {
       const { code, message } = decodeErrorBody(bytes, view, body, end);
       if (code === 'duplicate-node') this.#options.onRefused(new MemDbError(code, message));
-      else this.#againMs.set(link, nowMs + RETRY_MS);
+      else this.#retryAtMs.set(link, nowMs + RETRY_MS);
       return;
     }
     const members = decodeMembers(bytes, view, body, end);
     if (members.length > 0) this.#lists++;
-    this.#welcomedBy.add(uuid);
-    this.#options.onTold(members);
-    this.review();
+    this.#acceptedBy.add(uuid);
+    this.#options.onMemberList(members);
+    this.admitIfMajority();
   }
 
   #votes(): number {
     const self = this.#options.self().uuid;
-    return this.#options.voters().filter((uuid) => uuid === self || this.#welcomedBy.has(uuid)).length;
+    return this.#options.voters().filter((uuid) => uuid === self || this.#acceptedBy.has(uuid)).length;
   }
 }
 

@@ -1,4 +1,4 @@
-import { isPresent, type Member, type StartCount } from './member.js';
+import { isAliveOrSuspect, type Member, type RunId } from './member.js';
 import type { PeerLink } from './peer-link.js';
 
 /** Time that a possibly conflicting process (`Rival`) has to answer a ping. */
@@ -9,7 +9,7 @@ const ADMITTED_WITHIN_MS = 5000;
 const WAITING_MAX = 64;
 
 /** One run of a node, as identified in a handshake. */
-export interface Start extends StartCount {
+export interface NodeRun extends RunId {
   readonly uuid: string;
 }
 
@@ -32,11 +32,11 @@ interface Rival {
   readonly link: PeerLink;
   readonly refusal: string;
   /** Number of the first ping sent to it; 0 while none could be sent. */
-  question: number;
+  pingNumber: number;
 }
 
 /** An admission request whose answer waits until the rivals have answered or timed out. */
-interface Waiting {
+interface PendingAdmission {
   readonly self: Member;
   readonly rivals: readonly Rival[];
   readonly untilMs: number;
@@ -50,21 +50,21 @@ interface Waiting {
  */
 export class AdmissionServer {
   readonly #options: AdmissionServerOptions;
-  #waiting: Waiting[] = [];
+  #waiting: PendingAdmission[] = [];
 
   constructor(options: AdmissionServerOptions) {
     this.#options = options;
   }
 
   /** A message that says why this run is stale or a copy; undefined if it is neither. */
-  refusalOf({ uuid, generation, bootNonce }: Start): string | undefined {
+  refusalOf({ uuid, generation, bootNonce }: NodeRun): string | undefined {
     const held = this.#options.memberOf(uuid);
     if (held === undefined || generation > held.generation) return undefined;
     if (generation < held.generation) {
-      return `Node ${uuid} has been started ${held.generation} times, and this is start ${generation}: its data directory is a copy, or an older state. ${WHAT_TO_DO}`;
+      return `Node ${uuid} has been started ${held.generation} times, and this is start ${generation}: its data directory is a copy, or an older state. ${REMEDY}`;
     }
     if (bootNonce === held.bootNonce) return undefined;
-    return `Another process was started as start ${generation} of node ${uuid}: one of their data directories is a copy of the other. ${WHAT_TO_DO}`;
+    return `Another process was started as start ${generation} of node ${uuid}: one of their data directories is a copy of the other. ${REMEDY}`;
   }
 
   /** Calls `decide` with a refusal, or with undefined to accept: at once, or within a few seconds. */
@@ -83,7 +83,7 @@ export class AdmissionServer {
       decide(undefined);
       return;
     }
-    askAll(rivals);
+    pingRivals(rivals);
     this.#waiting.push({ self, rivals, untilMs: nowMs + ALIVE_WITHIN_MS, decide });
   }
 
@@ -96,9 +96,11 @@ export class AdmissionServer {
         decide(taken);
         return false;
       }
-      const possible = rivals.filter(({ uuid, link }) => mayBe(uuid, link, self));
-      const alive = possible.find(({ link, question }) => link.isUp && question !== 0 && link.answered >= question);
-      askAll(possible);
+      const possible = rivals.filter(({ uuid, link }) => mayReachOtherRun(uuid, link, self));
+      const alive = possible.find(
+        ({ link, pingNumber }) => link.isUp && pingNumber !== 0 && link.lastAnsweredPing >= pingNumber,
+      );
+      pingRivals(possible);
       if (alive === undefined && possible.length > 0 && nowMs < untilMs) return true;
       decide(alive?.refusal);
       return false;
@@ -108,7 +110,7 @@ export class AdmissionServer {
   #logRefusal({ uuid, generation, profile }: Member): string | undefined {
     const held = this.#options.memberOf(uuid);
     if (held === undefined || generation === held.generation || profile.logEnd >= held.profile.logEnd) return undefined;
-    return `The log of node ${uuid} ends at LSN ${profile.logEnd}, and it had LSN ${held.profile.logEnd} on its disk before: its data directory was restored from a copy, and what it answered for since is lost. ${WHAT_TO_DO}`;
+    return `The log of node ${uuid} ends at LSN ${profile.logEnd}, and it had LSN ${held.profile.logEnd} on its disk before: its data directory was restored from a copy, and what it answered for since is lost. ${REMEDY}`;
   }
 
   #addressRefusal({ profile }: Member): string | undefined {
@@ -121,15 +123,15 @@ export class AdmissionServer {
     const rivals: Rival[] = [];
     const add = (uuid: string, refusal: string): void => {
       const link = this.#options.linkTo(uuid);
-      if (link !== undefined && mayBe(uuid, link, self)) rivals.push({ uuid, link, refusal, question: 0 });
+      if (link !== undefined && mayReachOtherRun(uuid, link, self)) rivals.push({ uuid, link, refusal, pingNumber: 0 });
     };
     const { uuid, profile } = self;
     const held = this.#options.memberOf(uuid);
     if (held !== undefined && held.bootNonce !== self.bootNonce) {
-      add(uuid, `Another process runs as node ${uuid}, at ${held.profile.address}. ${WHAT_TO_DO}`);
+      add(uuid, `Another process runs as node ${uuid}, at ${held.profile.address}. ${REMEDY}`);
     }
     for (const other of this.#options.members()) {
-      if (other.uuid === uuid || other.profile.address !== profile.address || !isPresent(other)) continue;
+      if (other.uuid === uuid || other.profile.address !== profile.address || !isAliveOrSuspect(other)) continue;
       add(other.uuid, addressTaken(other));
     }
     return rivals;
@@ -140,11 +142,11 @@ export class AdmissionServer {
  * Pings the connected rivals, on every tick because a link may have reconnected. Only an answer to a ping proves life:
  * other bytes may arrive after their sender has died.
  */
-function askAll(rivals: readonly Rival[]): void {
+function pingRivals(rivals: readonly Rival[]): void {
   for (const rival of rivals) {
     if (!rival.link.isUp) continue;
-    const question = rival.link.question();
-    if (rival.question === 0) rival.question = question;
+    const pingNumber = rival.link.ping();
+    if (rival.pingNumber === 0) rival.pingNumber = pingNumber;
   }
 }
 
@@ -152,11 +154,11 @@ function addressTaken({ uuid, profile }: Member): string {
   return `Node ${uuid} has the address ${profile.address}, and is alive. Give this node an address of its own: node.advertise.`;
 }
 
-const WHAT_TO_DO =
+const REMEDY =
   'Stop the other process if it is the wrong one and start this one again; or empty the data directory of this node: it joins as a new one.';
 
 /** Whether the link may lead to a process of node `uuid` other than the newcomer `self`. */
-function mayBe(uuid: string, { state }: PeerLink, self: Member): boolean {
+function mayReachOtherRun(uuid: string, { state }: PeerLink, self: Member): boolean {
   switch (state.kind) {
     case 'up':
       return state.peer.identity === uuid && state.peer.bootNonce !== self.bootNonce;

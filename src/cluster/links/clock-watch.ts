@@ -35,24 +35,24 @@ export class ClockWatch {
   /** Handles a member's answer to a `ping`, which carries its clock. */
   onAnswer(link: PeerLink, view: DataView, start: number, end: number): void {
     const wasRecent = link.clock?.isRecent === true;
-    link.onAnswer(
+    link.onPingReply(
       frameCorrelation(view, start),
       view,
       start + FRAME_HEADER_BYTES,
       end,
       this.#options.clock.monotonicMs(),
     );
-    if (!wasRecent || this.#hasPaused) this.hear();
+    if (!wasRecent || this.#hasPaused) this.updateClock();
   }
 
   /** Called every `TICK_MS`. After a pause all readings are stale, so it waits for the next answers. */
   tick(nowMs: number): void {
     this.#hasPaused = nowMs - this.#lastTickMs > PAUSE_MS;
     this.#lastTickMs = nowMs;
-    if (!this.#hasPaused) this.hear();
+    if (!this.#hasPaused) this.updateClock();
   }
 
-  hear(): void {
+  updateClock(): void {
     const { self, clock, context, links, reachable } = this.#options;
     // The nodes of a server share one clock, which counts once.
     const clocks = new Map<string, ReportedClock>();
@@ -62,7 +62,7 @@ export class ClockWatch {
       if (server === serverOf(self) || clocks.get(server)?.isRecent === true) continue;
       clocks.set(server, { ...link.clock, isRecent: link.clock.isRecent && reachable(link.number) });
     }
-    clock.hear([...clocks.values()], context.turn.nowMs);
+    clock.update([...clocks.values()], context.turn.nowMs);
     const { aheadMs } = clock;
     if ((aheadMs !== 0) === this.#isWrong) return;
     this.#isWrong = aheadMs !== 0;

@@ -7,7 +7,7 @@ const CONTACTS_MAX = 8;
 /** An unused contact is closed after this time. */
 const IDLE_MS = 10_000;
 /** A contact that does not connect is closed after this time, to free its slot. */
-const FRUITLESS_MS = 3000;
+const CONNECT_TIMEOUT_MS = 3000;
 
 interface Contact {
   readonly link: PeerLink;
@@ -27,7 +27,7 @@ export class Contacts {
   }
 
   /** The contact at that address, dialed now if it is new; undefined if there are too many contacts. */
-  at(address: Address, nowMs: number): PeerLink | undefined {
+  dial(address: Address, nowMs: number): PeerLink | undefined {
     const name = formatAddress(address);
     const known = this.#contacts.get(name);
     if (known !== undefined) {
@@ -42,7 +42,7 @@ export class Contacts {
   }
 
   /** The open link to that node, at whatever address. */
-  to(uuid: string): PeerLink | undefined {
+  linkTo(uuid: string): PeerLink | undefined {
     for (const { link } of this.#contacts.values()) if (link.peer?.identity === uuid) return link;
     return undefined;
   }
@@ -54,8 +54,8 @@ export class Contacts {
   /** Closes contacts that did not connect or are idle. */
   tick(nowMs: number): void {
     for (const [name, { link, sinceMs, usedMs }] of this.#contacts) {
-      const isFruitless = !link.isUp && nowMs - sinceMs > FRUITLESS_MS;
-      if (!isFruitless && nowMs - usedMs <= IDLE_MS) continue;
+      const hasTimedOut = !link.isUp && nowMs - sinceMs > CONNECT_TIMEOUT_MS;
+      if (!hasTimedOut && nowMs - usedMs <= IDLE_MS) continue;
       this.#contacts.delete(name);
       link.close();
     }

@@ -17,7 +17,7 @@ const GIVE_UP_MS = 4500;
  * Most pings per tick: 250 a second, 36 bytes each way. With up to 100 members each link is pinged as soon as it is
  * quiet; a thousand take four seconds.
  */
-const ASKED_PER_TICK_MAX = 50;
+const PINGS_PER_TICK_MAX = 50;
 /** A longer gap between ticks means that this process was paused. That time does not count against any peer. */
 const LATE_MS = 3 * TICK_MS;
 
@@ -25,7 +25,7 @@ const LATE_MS = 3 * TICK_MS;
 export class LinkWatch {
   readonly #silent: Set<PeerLink> = new Set();
   #lastMs = 0;
-  #turn = 0;
+  #nextLink = 0;
 
   isSilent(link: PeerLink): boolean {
     return this.#silent.has(link);
@@ -41,28 +41,28 @@ export class LinkWatch {
     this.#lastMs = nowMs;
     for (const link of links) {
       if (link?.isUp !== true) continue;
-      if (isLate && link.askedMs !== 0) link.askedMs = nowMs;
-      const owedMs = link.askedMs === 0 ? 0 : nowMs - link.askedMs;
-      const isSilent = owedMs >= SILENT_MS;
+      if (isLate && link.pingedMs !== 0) link.pingedMs = nowMs;
+      const unansweredMs = link.pingedMs === 0 ? 0 : nowMs - link.pingedMs;
+      const isSilent = unansweredMs >= SILENT_MS;
       if (isSilent !== this.#silent.has(link)) {
         if (isSilent) this.#silent.add(link);
         else this.#silent.delete(link);
         onChanged(link);
       }
-      if (owedMs >= GIVE_UP_MS) link.reset(`silent for ${Math.round(nowMs - link.heardMs)} ms`);
+      if (unansweredMs >= GIVE_UP_MS) link.reset(`silent for ${Math.round(nowMs - link.heardMs)} ms`);
     }
-    this.#askQuiet(nowMs, links);
+    this.#pingQuietLinks(nowMs, links);
   }
 
-  #askQuiet(nowMs: number, links: readonly (PeerLink | undefined)[]): void {
-    let asked = 0;
-    for (let step = 0; step < links.length && asked < ASKED_PER_TICK_MAX; step++) {
-      this.#turn = (this.#turn + 1) % links.length;
-      const link = links[this.#turn];
-      if (link?.isUp !== true || link.askedMs !== 0) continue;
-      if (nowMs - link.heardMs < QUIET_MS && !link.asksClock(nowMs)) continue;
-      link.question();
-      asked++;
+  #pingQuietLinks(nowMs: number, links: readonly (PeerLink | undefined)[]): void {
+    let pinged = 0;
+    for (let step = 0; step < links.length && pinged < PINGS_PER_TICK_MAX; step++) {
+      this.#nextLink = (this.#nextLink + 1) % links.length;
+      const link = links[this.#nextLink];
+      if (link?.isUp !== true || link.pingedMs !== 0) continue;
+      if (nowMs - link.heardMs < QUIET_MS && !link.isClockPollDue(nowMs)) continue;
+      link.ping();
+      pinged++;
     }
   }
 }

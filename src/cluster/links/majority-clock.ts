@@ -5,7 +5,7 @@ export interface ReportedClock {
   /** Unix milliseconds; 0 from a release that does not report its clock. */
   readonly wallMs: number;
   /** The member read its clock between these two times of this node's monotonic clock. */
-  readonly askedMs: number;
+  readonly requestedMs: number;
   readonly heardMs: number;
   /** True while the member answers, so that the reading is only a moment old. */
   readonly isRecent: boolean;
@@ -33,9 +33,9 @@ const ROUND_TRIP_MS_MAX = 5000;
 export class MajorityClock {
   readonly #own: Clock;
   /** The correction for `wallMs`, in Unix milliseconds. */
-  #over: Correction = NONE;
+  #expiryCorrection: Correction = NONE;
   /** The correction for `beginMs`, as offsets from the local monotonic clock. */
-  #begun: Correction = NONE;
+  #ttlStartCorrection: Correction = NONE;
 
   constructor(own: Clock) {
     this.#own = own;
@@ -43,13 +43,13 @@ export class MajorityClock {
 
   /** The agreed time. Values whose expiry is at or before it have expired. */
   wallMs(): number {
-    return corrected(this.#over, this.#own.wallMs());
+    return corrected(this.#expiryCorrection, this.#own.wallMs());
   }
 
   /** The start, in Unix milliseconds, of a time to live that begins now. */
   beginMs(): number {
     const nowMs = this.#own.monotonicMs();
-    return nowMs + corrected(this.#begun, this.#own.wallMs() - nowMs);
+    return nowMs + corrected(this.#ttlStartCorrection, this.#own.wallMs() - nowMs);
   }
 
   /** Reads the local monotonic clock. The time cached for the turn may be from before a pause of the process. */
@@ -60,30 +60,31 @@ export class MajorityClock {
   /** How far the local clock is ahead of the majority's; negative if behind, 0 if they agree. */
   get aheadMs(): number {
     const ownMs = this.#own.wallMs();
-    const { fromMs, toMs } = this.#over;
+    const { fromMs, toMs } = this.#expiryCorrection;
     if (ownMs > toMs) return ownMs - toMs + CLOCKS_AGREE_MS;
     return ownMs < fromMs - CLOCKS_AGREE_MS ? ownMs - fromMs : 0;
   }
 
   /** Recomputes the bounds from the readings of the connected members. `nowMs` is monotonic. */
-  hear(clocks: readonly ReportedClock[], nowMs: number): void {
-    const told = clocks.filter(({ wallMs }) => wallMs !== 0);
-    const majority = Math.floor((told.length + 1) / 2) + 1;
-    const roundTripMs = ({ askedMs, heardMs }: ReportedClock): number => Math.min(heardMs - askedMs, ROUND_TRIP_MS_MAX);
+  update(clocks: readonly ReportedClock[], nowMs: number): void {
+    const readings = clocks.filter(({ wallMs }) => wallMs !== 0);
+    const majority = Math.floor((readings.length + 1) / 2) + 1;
+    const roundTripMs = ({ requestedMs, heardMs }: ReportedClock): number =>
+      Math.min(heardMs - requestedMs, ROUND_TRIP_MS_MAX);
     // A recent reading is not extrapolated to now, because the local monotonic clock may jump.
     const shownMs = ({ wallMs, heardMs, isRecent }: ReportedClock): number => wallMs + (isRecent ? 0 : nowMs - heardMs);
-    const earliest = told.map(shownMs).sort((a, b) => b - a);
-    const latest = told.map((clock) => shownMs(clock) + roundTripMs(clock)).sort((a, b) => b - a);
-    this.#over = {
+    const earliest = readings.map(shownMs).sort((a, b) => b - a);
+    const latest = readings.map((clock) => shownMs(clock) + roundTripMs(clock)).sort((a, b) => b - a);
+    this.#expiryCorrection = {
       fromMs: earliest[majority - 1] ?? NONE.fromMs,
       belowMs: earliest[majority - 1] ?? NONE.fromMs,
       toMs: (latest[majority - 2] ?? NONE.toMs) + CLOCKS_AGREE_MS,
       aboveMs: (earliest[majority - 2] ?? NONE.toMs) + CLOCKS_AGREE_MS,
     };
-    const least = told.map(({ wallMs, heardMs }) => wallMs - heardMs).sort((a, b) => a - b);
+    const least = readings.map(({ wallMs, heardMs }) => wallMs - heardMs).sort((a, b) => a - b);
     // A reading is rounded down to a millisecond.
-    const most = told.map(({ wallMs, askedMs }) => wallMs + 1 - askedMs).sort((a, b) => a - b);
-    this.#begun = {
+    const most = readings.map(({ wallMs, requestedMs }) => wallMs + 1 - requestedMs).sort((a, b) => a - b);
+    this.#ttlStartCorrection = {
       fromMs: (least[majority - 2] ?? NONE.fromMs) - CLOCKS_AGREE_MS,
       belowMs: (most[majority - 2] ?? NONE.fromMs) - CLOCKS_AGREE_MS,
       toMs: most[majority - 1] ?? NONE.toMs,

@@ -46,7 +46,7 @@ export interface Profile {
 }
 
 /** Identifies one run of a node. */
-export interface StartCount {
+export interface RunId {
   /** Restart count of its data directory. */
   readonly generation: number;
   /** Random for each run, 16 hexadecimal digits. Distinguishes two runs with the same restart count. */
@@ -54,14 +54,14 @@ export interface StartCount {
 }
 
 /** Gossip's entry for one run of a node. */
-export interface Member extends StartCount {
+export interface Member extends RunId {
   readonly uuid: string;
   readonly claim: Claim;
   readonly profile: Profile;
 }
 
 /** Positive when `a` is the later run of a node. */
-export function compareStarts(a: StartCount, b: StartCount): number {
+export function compareRuns(a: RunId, b: RunId): number {
   return a.generation - b.generation || compareTexts(a.bootNonce, b.bootNonce);
 }
 
@@ -83,7 +83,7 @@ export function compareClaims(a: Claim, b: Claim): number {
  * entries arrive. Returns `held` itself when `heard` adds nothing.
  */
 export function mergeMembers(held: Member, heard: Member): Member {
-  const later = compareStarts(held, heard);
+  const later = compareRuns(held, heard);
   // A later run supersedes everything known about an earlier one, including its death.
   if (later !== 0) return later > 0 ? held : heard;
   const claim = compareClaims(held.claim, heard.claim) >= 0 ? held.claim : heard.claim;
@@ -92,7 +92,7 @@ export function mergeMembers(held: Member, heard: Member): Member {
 }
 
 /** Whether the member is alive or suspect. Such members are probed, and counted when timeouts are computed. */
-export function isPresent({ claim }: Member): boolean {
+export function isAliveOrSuspect({ claim }: Member): boolean {
   return claim.state === 'alive' || claim.state === 'suspect';
 }
 

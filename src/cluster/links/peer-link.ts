@@ -64,7 +64,7 @@ const REDIAL_MS_MAX = 1000;
 /** A dial or handshake that takes longer is given up. */
 const ESTABLISH_TIMEOUT_MS = 3000;
 /** The peer is pinged for its clock at this interval, even when the link is busy. */
-const CLOCK_ASKED_MS = 1000;
+const CLOCK_POLL_MS = 1000;
 /** Body size of a `ping` between nodes. The request has zeros, and the answer has the peer's clock. */
 const PING_BYTES = 8;
 const NO_BODY: Uint8Array = new Uint8Array(0);
@@ -75,28 +75,28 @@ export class PeerLink implements ConnectionHandler {
   /** When bytes last arrived, in monotonic milliseconds. */
   heardMs = 0;
   /** Number of the last ping that was answered; 0 for none. */
-  answered = 0;
+  lastAnsweredPing = 0;
   /** The last reading of the peer's clock; kept while the link is down. */
   clock: ReportedClock | undefined;
-  #questions = 0;
+  #pings = 0;
   /** The outstanding ping whose answer will be the next clock reading. */
-  #clockAsked: { readonly question: number; readonly atMs: number } | undefined;
+  #clockPing: { readonly ping: number; readonly atMs: number } | undefined;
   /** Monotonic milliseconds of the first ping since bytes last arrived; 0 if there was none. */
-  askedMs = 0;
+  pingedMs = 0;
   /** Number of the member at the other end; 0 while it is only an address. */
   readonly number: number;
   /**
    * The restart count of the member at the other end while the link is usable for data, and otherwise 0. While it is
    * not 0, all replies on this link come from that run, and the member's earlier runs are fenced for good: none of
-   * their frames is handled any more, on any connection (docs/design/membership.md#fencing-earlier-starts).
+   * their frames is handled any more, on any connection (docs/design/membership.md#fencing-earlier-processes).
    */
   generation = 0;
   /** The options that this node used in the last handshake. */
   dialledWith: ClientHandshakeOptions | undefined;
   #state: LinkState = { kind: 'closed' };
-  readonly #whereIs: () => Address;
+  readonly #resolveAddress: () => Address;
   #address: Address | undefined;
-  #complained = '';
+  #lastFailure = '';
   #connection: Connection | undefined;
   #reader: FrameReader | undefined;
   #handshake: ClientHandshake | undefined;
@@ -108,7 +108,7 @@ export class PeerLink implements ConnectionHandler {
 
   constructor(number: number, address: () => Address, context: PeerLinkContext, events: PeerLinkEvents) {
     this.number = number;
-    this.#whereIs = address;
+    this.#resolveAddress = address;
     this.#context = context;
     this.#events = events;
   }
@@ -128,7 +128,7 @@ export class PeerLink implements ConnectionHandler {
 
   /** Where the peer was dialed last. */
   get address(): Address {
-    this.#address ??= this.#whereIs();
+    this.#address ??= this.#resolveAddress();
     return this.#address;
   }
 
@@ -145,7 +145,7 @@ export class PeerLink implements ConnectionHandler {
   }
 
   /** Skips the wait before the next dial. Called on news that the peer is alive or has moved. */
-  hurry(): void {
+  redialNow(): void {
     if (this.#state.kind !== 'waiting') return;
     this.#context.timers.stop(this.#state.timer);
     this.#redialMs = REDIAL_MS_MIN;
@@ -223,32 +223,34 @@ export class PeerLink implements ConnectionHandler {
   }
 
   /** Whether the next reading of the peer's clock is due. */
-  asksClock(nowMs: number): boolean {
-    return this.#clockAsked === undefined && nowMs - (this.clock?.askedMs ?? Number.NEGATIVE_INFINITY) > CLOCK_ASKED_MS;
+  isClockPollDue(nowMs: number): boolean {
+    return (
+      this.#clockPing === undefined && nowMs - (this.clock?.requestedMs ?? Number.NEGATIVE_INFINITY) > CLOCK_POLL_MS
+    );
   }
 
   /**
-   * Sends a ping and returns its number; `answered` reaches that number when the answer comes. Only that proves that
+   * Sends a ping and returns its number; `lastAnsweredPing` reaches that number when the answer comes. Only that proves that
    * the peer is alive now, since other bytes may arrive after its process has died. Only while the link is up.
    */
-  question(): number {
+  ping(): number {
     const { nowMs } = this.#context.turn;
-    const question = ++this.#questions;
-    const at = this.begin(Opcode.ping, 0, question, 0, PING_BYTES);
+    const ping = ++this.#pings;
+    const at = this.begin(Opcode.ping, 0, ping, 0, PING_BYTES);
     writeCounter(this.out.view, at, 0);
-    if (this.askedMs === 0) this.askedMs = nowMs;
-    this.#clockAsked ??= { question, atMs: nowMs };
-    return question;
+    if (this.pingedMs === 0) this.pingedMs = nowMs;
+    this.#clockPing ??= { ping, atMs: nowMs };
+    return ping;
   }
 
   /** Handles the answer to a ping, received by `heardMs`. An older release echoes the zeros in place of its clock. */
-  onAnswer(question: number, view: DataView, start: number, end: number, heardMs: number): void {
-    this.answered = Math.max(this.answered, question);
-    const asked = this.#clockAsked;
-    if (asked?.question !== question) return;
-    this.#clockAsked = undefined;
+  onPingReply(ping: number, view: DataView, start: number, end: number, heardMs: number): void {
+    this.lastAnsweredPing = Math.max(this.lastAnsweredPing, ping);
+    const asked = this.#clockPing;
+    if (asked?.ping !== ping) return;
+    this.#clockPing = undefined;
     const wallMs = end - start === PING_BYTES ? readCounter(view, start) : 0;
-    this.clock = { wallMs, askedMs: asked.atMs, heardMs, isRecent: true };
+    this.clock = { wallMs, requestedMs: asked.atMs, heardMs, isRecent: true };
   }
 
   /** Sends all buffered frames in one write. Called at the end of the turn. */
@@ -282,7 +284,7 @@ export class PeerLink implements ConnectionHandler {
 
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     this.heardMs = this.#context.turn.nowMs;
-    this.askedMs = 0;
+    this.pingedMs = 0;
     try {
       this.#reader?.push(bytes, view, start, end);
     } catch (error) {
@@ -293,7 +295,7 @@ export class PeerLink implements ConnectionHandler {
 
   onClose(error?: Error): void {
     this.#stopEstablishTimer();
-    this.#clockAsked = undefined;
+    this.#clockPing = undefined;
     if (this.clock !== undefined) this.clock = { ...this.clock, isRecent: false };
     this.#connection = undefined;
     this.#reader = undefined;
@@ -301,7 +303,7 @@ export class PeerLink implements ConnectionHandler {
     const previous = this.#state;
     if (previous.kind === 'closed') return;
     const refused = previous.kind === 'dialing' ? tlsFailure(formatAddress(this.address), error) : undefined;
-    if (refused !== undefined) this.#complain(refused);
+    if (refused !== undefined) this.#logFailureOnce(refused);
     const waitMs = this.#redialMs * (0.5 + this.#context.random.uint32() / 2 ** 33);
     this.#redialMs = Math.min(this.#redialMs * 2, REDIAL_MS_MAX);
     this.#state = { kind: 'waiting', timer: this.#context.timers.start(waitMs, () => this.#dial()) };
@@ -310,8 +312,8 @@ export class PeerLink implements ConnectionHandler {
 
   #dial(): void {
     this.#state = { kind: 'dialing' };
-    this.askedMs = 0;
-    this.#address = this.#whereIs();
+    this.pingedMs = 0;
+    this.#address = this.#resolveAddress();
     this.#establishTimer = this.#context.timers.start(ESTABLISH_TIMEOUT_MS, () => this.#connection?.destroy());
     this.#connection = this.#context.transport.connect(this.#address, this);
   }
@@ -338,7 +340,7 @@ export class PeerLink implements ConnectionHandler {
     }
     this.#stopEstablishTimer();
     this.#redialMs = REDIAL_MS_MIN;
-    this.#complained = '';
+    this.#lastFailure = '';
     this.#handshake = undefined;
     this.#reader?.setMaxFrameBytes(PEER_REPLY_BYTES_MAX);
     this.#context.lamport.observe(frameCounter(view, start));
@@ -347,16 +349,16 @@ export class PeerLink implements ConnectionHandler {
   }
 
   #failHandshake(error: MemDbError): void {
-    this.#complain(error);
+    this.#logFailureOnce(error);
     this.#redialMs = REDIAL_MS_MAX;
     this.#reader?.stop();
     this.#connection?.destroy();
   }
 
   /** Logs a handshake failure, unless it is the one logged last: the link keeps dialing. */
-  #complain({ message, code }: MemDbError): void {
-    if (this.#complained === message) return;
-    this.#complained = message;
+  #logFailureOnce({ message, code }: MemDbError): void {
+    if (this.#lastFailure === message) return;
+    this.#lastFailure = message;
     const address = formatAddress(this.address);
     const level = code === 'same-node' ? 'debug' : 'error';
     this.#context.telemetry.log(level, 'peer-handshake-failed', { peer: this.number, address, code, message });

@@ -25,34 +25,34 @@ export const RELAYS = 3;
  */
 const SUSPICION_ROUNDS = 4.5;
 /** Factor on that time while no other member confirms the suspicion (Lifeguard, LHA-Suspicion). */
-const SUSPICION_SPREAD = 6;
+const UNCONFIRMED_SUSPICION_FACTOR = 6;
 /** Number of further independent accusers that bring the suspicion timeout down to its minimum. */
 export const CONFIRMATIONS = 3;
 
 /** A rumor is retransmitted this many times for each doubling of the cluster size. */
-const TELLINGS = 3;
+const RETRANSMIT_MULTIPLIER = 3;
 
 /** Interval of full state exchanges in clusters of up to 32. Longer in larger ones, where each costs more. */
 const EXCHANGE_MS = 20_000;
 
 /** How often one dead member is contacted. After a network partition each side believes the other dead. */
-export const KNOCK_MS: number = 5 * ROUND_MS;
+export const CONTACT_DEAD_MS: number = 5 * ROUND_MS;
 
 /** How long dead and departed nodes are remembered. Members of the topology are never forgotten. */
 export const FORGET_MS: number = 24 * 3600 * 1000;
 
 /**
- * Shortest and longest time that a suspect has to refute, with `present` live members. `doubt` is the health score that
+ * Shortest and longest time that a suspect has to refute, with `present` live members. `healthScore` is the health score that
  * it last reported; the worst score makes the shortest time five times as long.
  */
-export function suspicionMs(present: number, doubt: number): { readonly min: number; readonly max: number } {
+export function suspicionMs(present: number, healthScore: number): { readonly min: number; readonly max: number } {
   const min = (SUSPICION_ROUNDS + Math.log10(present)) * ROUND_MS;
-  return { min: min * (1 + doubt / 2), max: min * SUSPICION_SPREAD };
+  return { min: min * (1 + healthScore / 2), max: min * UNCONFIRMED_SUSPICION_FACTOR };
 }
 
 /** How many times each node passes a rumor on. */
-export function tellings(present: number): number {
-  return TELLINGS * Math.ceil(Math.log2(present + 1));
+export function retransmitLimit(present: number): number {
+  return RETRANSMIT_MULTIPLIER * Math.ceil(Math.log2(present + 1));
 }
 
 /** Interval at which a node starts a full state exchange. */

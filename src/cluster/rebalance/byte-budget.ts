@@ -1,5 +1,5 @@
 /** Size of the bucket, as a fraction of one second's bytes. */
-const SAVED_PART = 0.25;
+const BURST_SECONDS = 0.25;
 
 /** A token bucket for transferred bytes. An answer may overdraw it, and the next request then waits. */
 export class ByteBudget {
@@ -15,7 +15,7 @@ export class ByteBudget {
   allows(nowMs: number): boolean {
     const passedMs = Math.max(0, nowMs - this.#filledMs);
     this.#filledMs = nowMs;
-    const saved = this.bytesPerSecond * SAVED_PART;
+    const saved = this.bytesPerSecond * BURST_SECONDS;
     this.#left = Math.min(saved, this.#left + (passedMs / 1000) * this.bytesPerSecond);
     return this.#left > 0;
   }

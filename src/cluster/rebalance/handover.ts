@@ -24,11 +24,11 @@ import { missingVersions } from '../../storage/index/missing-versions.js';
 import { ANTI_ENTROPY_TABLE_WORDS } from '../../storage/index/partition-digests.js';
 import type { Segment } from '../../storage/log/segment.js';
 import type { Store } from '../../storage/store.js';
-import type { PeerAnswer, PeerAsks } from './peer-asks.js';
+import type { OutgoingRequests, PeerAnswer } from './outgoing-requests.js';
 
 export interface HandoverOptions {
   readonly store: Store;
-  readonly asks: PeerAsks;
+  readonly requests: OutgoingRequests;
   /** LSN in this node's log up to which a member has acknowledged the write stream. */
   readonly cursorOf: (member: number) => number;
   /** Whether this node still coordinates an unanswered write to the partition. */
@@ -57,7 +57,7 @@ export class Handover {
   readonly #replicas: number[];
   #step: Step = { kind: 'stream' };
   /** The log's end at the time when this node had no more pending writes to the partition; 0 until then. */
-  #mark = 0;
+  #streamTargetLsn = 0;
   #inFlight = 0;
   #failed = false;
   /** No request is sent before this time. */
@@ -73,18 +73,18 @@ export class Handover {
     return this.#replicas.length === 0;
   }
 
-  get isAsking(): boolean {
+  get isAwaitingReply(): boolean {
     return this.#inFlight > 0;
   }
 
   /** Takes steps until it has to wait for an answer or for `#dueMs`. */
   advance(nowMs: number): void {
     const { store, isPending } = this.#options;
-    if (this.#mark === 0) {
+    if (this.#streamTargetLsn === 0) {
       if (isPending(this.partition)) return;
-      this.#mark = store.lastLsn;
+      this.#streamTargetLsn = store.lastLsn;
     }
-    while (!this.isDone && !this.isAsking && nowMs >= this.#dueMs) this.#advance(this.#replicas[0], nowMs);
+    while (!this.isDone && !this.isAwaitingReply && nowMs >= this.#dueMs) this.#advance(this.#replicas[0], nowMs);
   }
 
   #advance(replica: number, nowMs: number): void {
@@ -93,20 +93,24 @@ export class Handover {
     const watermark = store.partitionVersions.watermarkOf(partition);
     switch (this.#step.kind) {
       case 'stream':
-        if (cursorOf(replica) >= this.#mark) this.#step = { kind: 'compare' };
+        if (cursorOf(replica) >= this.#streamTargetLsn) this.#step = { kind: 'compare' };
         else this.#failed = true;
         break;
       case 'compare':
-        this.#ask(replica, Opcode.auditTable, encodeAuditTableRequest(partition, watermark), nowMs, (answer) =>
+        this.#request(replica, Opcode.auditTable, encodeAuditTableRequest(partition, watermark), nowMs, (answer) =>
           this.#onTable(answer),
         );
         break;
       case 'list': {
         const [bucket, ...buckets] = this.#step.buckets;
-        if (bucket === undefined) this.#onHeld();
+        if (bucket === undefined) this.#onReplicaComplete();
         else {
-          this.#ask(replica, Opcode.auditList, encodeAuditListRequest(partition, watermark, bucket), nowMs, (answer) =>
-            this.#onList(answer, bucket, buckets),
+          this.#request(
+            replica,
+            Opcode.auditList,
+            encodeAuditListRequest(partition, watermark, bucket),
+            nowMs,
+            (answer) => this.#onList(answer, bucket, buckets),
           );
         }
         break;
@@ -114,21 +118,21 @@ export class Handover {
       case 'send':
         this.#send(replica, this.#step.lacking, this.#step.buckets, nowMs);
     }
-    this.#settle(nowMs);
+    this.#rotateIfFailed(nowMs);
   }
 
-  #settle(nowMs: number): void {
+  #rotateIfFailed(nowMs: number): void {
     if (this.#failed && this.#inFlight === 0) this.#rotate(nowMs);
   }
 
-  #ask(replica: number, opcode: number, body: Uint8Array, nowMs: number, done: (answer: PeerAnswer) => void): void {
-    const asked = this.#options.asks.ask(replica, opcode, body, nowMs, (answer) => {
+  #request(replica: number, opcode: number, body: Uint8Array, nowMs: number, done: (answer: PeerAnswer) => void): void {
+    const isSent = this.#options.requests.request(replica, opcode, body, nowMs, (answer) => {
       this.#inFlight--;
       if (answer === undefined) this.#failed = true;
       else done(answer);
-      this.#settle(nowMs);
+      this.#rotateIfFailed(nowMs);
     });
-    if (asked) this.#inFlight++;
+    if (isSent) this.#inFlight++;
     else this.#failed = true;
   }
 
@@ -167,13 +171,13 @@ export class Handover {
       this.partition,
       lacking.slice(0, HANDOVER_REPAIRS_MAX),
       (segment, offset) => {
-        this.#ask(replica, Opcode.repair, repairOf(segment, offset), nowMs, () => {});
+        this.#request(replica, Opcode.repair, repairOf(segment, offset), nowMs, () => {});
         return true;
       },
     );
   }
 
-  #onHeld(): void {
+  #onReplicaComplete(): void {
     this.#replicas.shift();
     this.#step = { kind: 'stream' };
   }

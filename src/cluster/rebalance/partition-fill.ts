@@ -14,8 +14,8 @@ import {
 } from '@memdb/protocol';
 import {
   ANTI_ENTROPY_FETCH_MAX,
-  TRANSFER_LOOKS_MAX,
   TRANSFER_PAGE_BYTES,
+  TRANSFER_POLLS_MAX,
   TRANSFER_WAIT_MS,
 } from '../../model/limits.js';
 import { missingVersions } from '../../storage/index/missing-versions.js';
@@ -23,14 +23,14 @@ import { ANTI_ENTROPY_TABLE_WORDS, differingBuckets, hasNoBucket } from '../../s
 import { NO_WATERMARK } from '../../storage/index/watermarks.js';
 import { ingestRecords } from '../../storage/ingest-records.js';
 import type { Store } from '../../storage/store.js';
-import type { PeerAnswer, PeerAsks } from './peer-asks.js';
+import type { OutgoingRequests, PeerAnswer } from './outgoing-requests.js';
 import type { FillPlan } from './transfer-plan.js';
 
 export interface FillOptions {
   readonly store: Store;
-  readonly asks: PeerAsks;
+  readonly requests: OutgoingRequests;
   /** Called with each batch of records that was stored. */
-  readonly onTaken: (view: DataView, start: number, end: number) => void;
+  readonly onRecordsStored: (view: DataView, start: number, end: number) => void;
 }
 
 /** The next request to the current source. */
@@ -62,13 +62,13 @@ export class PartitionFill {
   readonly #options: FillOptions;
   readonly #failedMs: Map<number, number> = new Map();
   /** Where the next page begins; undefined once no more pages are needed. */
-  #bulk: TransferPlace | undefined;
+  #nextPage: TransferPlace | undefined;
   #source = 0;
   #step: Step = { kind: 'compare' };
   /** The purge watermark that the source sent with its digests. */
   #sourceWatermark: WireFloor = NO_WATERMARK;
-  #isAsking = false;
-  #looks = 0;
+  #isAwaitingReply = false;
+  #polls = 0;
   /** The partition's `droppedLsn` at the first request of this epoch. */
   #droppedLsn: number | undefined;
 
@@ -76,22 +76,22 @@ export class PartitionFill {
   constructor(plan: FillPlan, isEmpty: boolean, options: FillOptions) {
     this.plan = plan;
     this.#options = options;
-    if (isEmpty) this.#bulk = firstPlace(plan);
+    if (isEmpty) this.#nextPage = firstPlace(plan);
   }
 
   /** Whether this node holds the data of enough replicas. If it is a current replica, it counts itself. */
-  get isTaken(): boolean {
+  get hasEnoughSources(): boolean {
     const own = this.plan.isReplica ? 1 : 0;
     return this.verified.size + own >= this.plan.needed;
   }
 
-  get isAsking(): boolean {
-    return this.#isAsking;
+  get isAwaitingReply(): boolean {
+    return this.#isAwaitingReply;
   }
 
   /** Called for a new epoch of the same reconfiguration. Open requests were dropped; the copied data still counts. */
   onEpoch(): void {
-    this.#isAsking = false;
+    this.#isAwaitingReply = false;
     this.#droppedLsn = undefined;
     this.#restart();
   }
@@ -99,26 +99,26 @@ export class PartitionFill {
   /** Sends the next request to a source. False if no source can be asked now. */
   advance(nowMs: number, reachable: (member: number) => boolean): boolean {
     if (this.#source === 0 || !reachable(this.#source)) {
-      this.#source = this.#choose(nowMs, reachable);
+      this.#source = this.#chooseSource(nowMs, reachable);
       this.#restart();
     }
     if (this.#source === 0) return false;
-    this.#ask(this.#step, nowMs);
+    this.#runStep(this.#step, nowMs);
     return true;
   }
 
-  #choose(nowMs: number, reachable: (member: number) => boolean): number {
+  #chooseSource(nowMs: number, reachable: (member: number) => boolean): number {
     const { sources, partition } = this.plan;
-    for (let turn = 0; turn < sources.length; turn++) {
+    for (let offset = 0; offset < sources.length; offset++) {
       // Different partitions begin with different replicas.
-      const source = sources[(partition + turn) % sources.length];
+      const source = sources[(partition + offset) % sources.length];
       const failedMs = this.#failedMs.get(source) ?? Number.NEGATIVE_INFINITY;
       if (!this.verified.has(source) && reachable(source) && nowMs - failedMs >= TRANSFER_WAIT_MS) return source;
     }
     return 0;
   }
 
-  #ask(step: Step, nowMs: number): void {
+  #runStep(step: Step, nowMs: number): void {
     const { store } = this.#options;
     const { partition } = this.plan;
     const watermark = store.partitionVersions.watermarkOf(partition);
@@ -129,9 +129,9 @@ export class PartitionFill {
         );
         return;
       case 'page':
-        if (this.#bulk === undefined) this.#restart();
+        if (this.#nextPage === undefined) this.#restart();
         else {
-          this.#send(Opcode.transferPage, encodeTransferPageRequest(this.#bulk), nowMs, (answer) =>
+          this.#send(Opcode.transferPage, encodeTransferPageRequest(this.#nextPage), nowMs, (answer) =>
             this.#onPage(answer, nowMs),
           );
         }
@@ -145,7 +145,7 @@ export class PartitionFill {
         return;
       }
       case 'fetch': {
-        const wanted = firstOf(step.lacking);
+        const wanted = firstBatchOf(step.lacking);
         this.#send(Opcode.auditFetch, encodeAuditFetch(partition, wanted), nowMs, (answer) =>
           this.#onFetched(answer, step.lacking, wanted, step.then, nowMs),
         );
@@ -153,17 +153,20 @@ export class PartitionFill {
       }
       case 'promises': {
         // An older release cannot send promises alone, but its whole records have them too.
-        const request = { ...step.place, isPromises: this.#options.asks.has(this.#source, Feature.promises) };
+        const request = {
+          ...step.place,
+          isPromises: this.#options.requests.hasFeature(this.#source, Feature.promises),
+        };
         this.#send(Opcode.transferPage, encodeTransferPageRequest(request), nowMs, (answer) =>
           this.#onPromises(answer, nowMs),
         );
         return;
       }
       case 'wait': {
-        const lacking = this.#lackingOf(step.lacking);
-        if (lacking.length === 0) this.#goOn(step.then);
+        const lacking = this.#missingOf(step.lacking);
+        if (lacking.length === 0) this.#continueWith(step.then);
         // The source may have replaced it by a version that never arrives here, so compare again.
-        else if (++this.#looks > TRANSFER_LOOKS_MAX) this.#restart();
+        else if (++this.#polls > TRANSFER_POLLS_MAX) this.#restart();
         else this.dueMs = nowMs + TRANSFER_WAIT_MS;
       }
     }
@@ -173,14 +176,14 @@ export class PartitionFill {
     const source = this.#source;
     const droppedLsn = (): number => this.#options.store.droppedLsn(this.plan.partition);
     this.#droppedLsn ??= droppedLsn();
-    this.#isAsking = this.#options.asks.ask(source, opcode, body, nowMs, (answer) => {
-      this.#isAsking = false;
+    this.#isAwaitingReply = this.#options.requests.request(source, opcode, body, nowMs, (answer) => {
+      this.#isAwaitingReply = false;
       // A node drops the partition before it enters an epoch that aborts the reconfiguration. It must not adopt a purge
       // watermark after that.
       if (answer !== undefined && droppedLsn() === this.#droppedLsn) done(answer);
       else this.#fail(source, nowMs);
     });
-    if (!this.#isAsking) this.#fail(source, nowMs);
+    if (!this.#isAwaitingReply) this.#fail(source, nowMs);
   }
 
   /** Gives up on this source for a while. */
@@ -192,7 +195,7 @@ export class PartitionFill {
 
   #restart(): void {
     this.#step = { kind: 'compare' };
-    this.#looks = 0;
+    this.#polls = 0;
   }
 
   #onTable({ view, start, end }: PeerAnswer, nowMs: number): void {
@@ -207,23 +210,23 @@ export class PartitionFill {
       return;
     }
     const buckets = differingBuckets([partitionVersions.tableOf(partition, theirs.floor), theirs.table]);
-    if (hasNoBucket(buckets)) this.#goOn(undefined);
-    else if (this.#bulk !== undefined) this.#step = { kind: 'page' };
+    if (hasNoBucket(buckets)) this.#continueWith(undefined);
+    else if (this.#nextPage !== undefined) this.#step = { kind: 'page' };
     else this.#step = { kind: 'list', ...buckets, position: 0 };
   }
 
   #onPage({ bytes, view, start, end }: PeerAnswer, nowMs: number): void {
     const page = decodeTransferPage(bytes, view, start, end);
     if (!this.#ingest(bytes, view, page.recordsStart, end, nowMs)) return;
-    this.#bulk = page.next;
+    this.#nextPage = page.next;
     if (page.next === undefined) this.#restart();
   }
 
   #onList({ bytes, view, start, end }: PeerAnswer, low: number, high: number): void {
     const { versions, next } = decodeTransferList(bytes, view, start, end);
     const then: Step | undefined = next === undefined ? undefined : { kind: 'list', low, high, position: next };
-    const lacking = this.#lackingOf(versions);
-    if (lacking.length === 0) this.#goOn(then);
+    const lacking = this.#missingOf(versions);
+    if (lacking.length === 0) this.#continueWith(then);
     else this.#step = { kind: 'fetch', lacking, then };
   }
 
@@ -235,27 +238,27 @@ export class PartitionFill {
     nowMs: number,
   ): void {
     if (!this.#ingest(bytes, view, start, end, nowMs)) return;
-    const rest = [...this.#lackingOf(wanted), ...lacking.slice(wanted.length)];
+    const rest = [...this.#missingOf(wanted), ...lacking.slice(wanted.length)];
     const came = end > start;
-    if (rest.length === 0) this.#goOn(then);
+    if (rest.length === 0) this.#continueWith(then);
     else if (came) this.#step = { kind: 'fetch', lacking: rest, then };
     else this.#step = { kind: 'wait', lacking: rest, then };
   }
 
   /** Continues the list if it has more, and otherwise moves on to the promises. */
-  #goOn(then: Step | undefined): void {
+  #continueWith(then: Step | undefined): void {
     this.#step = then ?? { kind: 'promises', place: firstPlace(this.plan) };
   }
 
   #onPromises({ bytes, view, start, end }: PeerAnswer, nowMs: number): void {
     const { recordsStart, next } = decodeTransferPage(bytes, view, start, end);
     if (!this.#ingest(bytes, view, recordsStart, end, nowMs)) return;
-    if (next === undefined) this.#onHeld(nowMs);
+    if (next === undefined) this.#markSourceVerified(nowMs);
     else this.#step = { kind: 'promises', place: next };
   }
 
   /** Marks the source as verified. A new replica first adopts the source's purge watermark. */
-  #onHeld(nowMs: number): void {
+  #markSourceVerified(nowMs: number): void {
     const { isReplica, partition } = this.plan;
     if (isReplica || this.#options.store.partitionVersions.adoptWatermark(partition, this.#sourceWatermark)) {
       this.verified.add(this.#source);
@@ -270,15 +273,15 @@ export class PartitionFill {
       this.dueMs = nowMs + TRANSFER_WAIT_MS;
       return false;
     }
-    this.#options.onTaken(view, start, end);
+    this.#options.onRecordsStored(view, start, end);
     return true;
   }
 
   /** Which of these versions are neither held here nor superseded. */
-  #lackingOf(versions: readonly TransferVersion[]): TransferVersion[] {
+  #missingOf(versions: readonly TransferVersion[]): TransferVersion[] {
     const { partitionVersions } = this.#options.store;
     const { partition } = this.plan;
-    const own = partitionVersions.likeThose(partition, versions);
+    const own = partitionVersions.ownVersionsOf(partition, versions);
     return missingVersions(own, versions, partitionVersions.watermarkOf(partition));
   }
 }
@@ -288,7 +291,7 @@ function firstPlace({ partition }: FillPlan): TransferPlace {
 }
 
 /** As many of the missing versions as fit into one answer. */
-function firstOf(lacking: readonly TransferVersion[]): readonly TransferVersion[] {
+function firstBatchOf(lacking: readonly TransferVersion[]): readonly TransferVersion[] {
   let bytes = 0;
   let count = 0;
   while (count < lacking.length && count < ANTI_ENTROPY_FETCH_MAX && bytes < TRANSFER_PAGE_BYTES)

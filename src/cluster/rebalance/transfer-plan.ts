@@ -1,5 +1,5 @@
 import type { WireTopology } from '@memdb/protocol';
-import { isSameSet, nodeOf, rowOf } from '../epochs/epoch-roles.js';
+import { isSameSet, nodeOf, preferenceListOf } from '../epochs/epoch-roles.js';
 
 /** A partition whose replicas are changing, as one of the next replicas sees it. */
 export interface FillPlan {
@@ -22,8 +22,8 @@ export function fillPlans(topology: WireTopology, self: number): FillPlan[] {
   if (pending === undefined) return [];
   const plans: FillPlan[] = [];
   for (let partition = 0; partition < partitions; partition++) {
-    const now = rowOf(owners, replicas, partition);
-    const then = rowOf(pending.owners, pending.replicas, partition);
+    const now = preferenceListOf(owners, replicas, partition);
+    const then = preferenceListOf(pending.owners, pending.replicas, partition);
     if (!then.includes(self) || isSameSet(now, then)) continue;
     plans.push({
       partition,
@@ -58,8 +58,8 @@ export function leftoversBefore(topology: WireTopology, self: number, filling: n
   const former = new Set(topology.former.flatMap(({ partition, node }) => (node === self ? [partition] : [])));
   const leftovers: number[] = [];
   for (let partition = 0; partition < partitions; partition++) {
-    if (rowOf(owners, replicas, partition).includes(self) || former.has(partition)) continue;
-    const joins = pending !== undefined && rowOf(pending.owners, pending.replicas, partition).includes(self);
+    if (preferenceListOf(owners, replicas, partition).includes(self) || former.has(partition)) continue;
+    const joins = pending !== undefined && preferenceListOf(pending.owners, pending.replicas, partition).includes(self);
     if (!joins || !isFilled) leftovers.push(partition);
   }
   return leftovers;
@@ -67,6 +67,6 @@ export function leftoversBefore(topology: WireTopology, self: number, filling: n
 
 /** Whether a node is a replica of a partition, now or after the pending reconfiguration. */
 export function isReplicaOf({ owners, replicas, pending }: WireTopology, node: number, partition: number): boolean {
-  if (rowOf(owners, replicas, partition).includes(node)) return true;
-  return pending !== undefined && rowOf(pending.owners, pending.replicas, partition).includes(node);
+  if (preferenceListOf(owners, replicas, partition).includes(node)) return true;
+  return pending !== undefined && preferenceListOf(pending.owners, pending.replicas, partition).includes(node);
 }

@@ -15,8 +15,8 @@ import { recordHash } from '../../model/counter-entry.js';
 import {
   TRANSFER_ANSWERS_MAX,
   TRANSFER_LIST_SLICES,
+  TRANSFER_LIST_VERSIONS,
   TRANSFER_PAGE_BYTES,
-  TRANSFER_VERSIONS_REACHED,
 } from '../../model/limits.js';
 import {
   kindOf,
@@ -30,11 +30,11 @@ import type { Timer, Timers } from '../../ports/timers.js';
 import type { ScanWindow } from '../../storage/index/ordered-scan.js';
 import { type Buckets, bucketOfHash, hasBucket } from '../../storage/index/partition-digests.js';
 import { NO_WATERMARK, type Watermark } from '../../storage/index/watermarks.js';
-import { appendMoved, appendPromise } from '../../storage/log/moved-record.js';
+import { appendPromise, appendToRun } from '../../storage/log/moved-record.js';
 import type { Segment } from '../../storage/log/segment.js';
 import { isPurgedState, listedVersion } from '../../storage/partition-versions.js';
 import type { Store } from '../../storage/store.js';
-import { rowOf } from '../epochs/epoch-roles.js';
+import { preferenceListOf } from '../epochs/epoch-roles.js';
 import type { PeerRequest } from '../links/peer-request.js';
 
 export interface TransferSourceOptions {
@@ -74,7 +74,7 @@ export class TransferSource {
   readonly #jobs: Job[] = [];
   #timer: Timer | undefined;
   /** Number of answers that are being built or wait for a sync. */
-  #held = 0;
+  #openAnswers = 0;
 
   constructor(options: TransferSourceOptions, topology: WireTopology) {
     this.#options = options;
@@ -101,12 +101,12 @@ export class TransferSource {
     if (place.partition >= this.#topology.partitions) {
       throw new ProtocolError('bad-request', start, `there is no partition ${place.partition}`);
     }
-    if (!this.#speaksOf(place.partition)) {
+    if (!this.#isSourceOf(place.partition)) {
       request.refuse('not-replica', `partition ${place.partition} does not move from here`);
-    } else if (this.#held >= TRANSFER_ANSWERS_MAX) {
+    } else if (this.#openAnswers >= TRANSFER_ANSWERS_MAX) {
       request.refuse('overloaded', 'too many partitions are copied from this node at once');
     } else {
-      this.#held++;
+      this.#openAnswers++;
       this.#jobs.push({
         request,
         epoch: this.#topology.epoch,
@@ -123,9 +123,9 @@ export class TransferSource {
   }
 
   /** Whether a reconfiguration is pending and this node is a current replica of the partition. */
-  #speaksOf(partition: number): boolean {
+  #isSourceOf(partition: number): boolean {
     const { pending, owners, replicas } = this.#topology;
-    return pending !== undefined && rowOf(owners, replicas, partition).includes(this.#options.self);
+    return pending !== undefined && preferenceListOf(owners, replicas, partition).includes(this.#options.self);
   }
 
   readonly #run = (): void => {
@@ -153,11 +153,11 @@ export class TransferSource {
       const offset = window.offsetOf(at);
       window.verify(at);
       if (job.isPromises) appendPromise(job.records, segment, offset);
-      else appendMoved(job.records, segment, offset, segment.sizeAt(offset));
+      else appendToRun(job.records, segment, offset, segment.sizeAt(offset));
       const isLast = job.records.end >= TRANSFER_PAGE_BYTES || (window.truncated && at === window.count - 1);
       if (isLast) return this.#finish(job, placeOf(partition, window.positionOf(at), segment, offset));
     }
-    return this.#goOn(job, window.end);
+    return this.#advanceTo(job, window.end);
   }
 
   /**
@@ -170,7 +170,7 @@ export class TransferSource {
     for (let at = 0; at < window.count; at++) {
       // A list cannot resume between keys with the same hash.
       const isPlace = at > 0 && window.positionOf(at) !== window.positionOf(at - 1);
-      if (isPlace && read >= TRANSFER_PAGE_BYTES) return this.#goOn(job, window.positionOf(at));
+      if (isPlace && read >= TRANSFER_PAGE_BYTES) return this.#advanceTo(job, window.positionOf(at));
       const segment = window.segmentOf(at);
       const offset = window.offsetOf(at);
       const { bytes, view } = segment;
@@ -184,15 +184,15 @@ export class TransferSource {
       versions.push({ ...listedVersion(segment, offset, hash, this.#topology.hashSeed, true), bytes: size });
       read += size;
     }
-    return this.#goOn(job, window.end);
+    return this.#advanceTo(job, window.end);
   }
 
   /** Advances the job to `position`. Finishes it, and returns true, if the answer is complete or long enough. */
-  #goOn(job: Job, position: number): boolean {
+  #advanceTo(job: Job, position: number): boolean {
     if (position === TWO_32) return this.#finish(job, undefined);
     job.place = { partition: job.place.partition, position, after: NO_BYTES };
     job.slices++;
-    const isLong = job.versions.length >= TRANSFER_VERSIONS_REACHED || job.slices === TRANSFER_LIST_SLICES;
+    const isLong = job.versions.length >= TRANSFER_LIST_VERSIONS || job.slices === TRANSFER_LIST_SLICES;
     return isLong && this.#finish(job, job.place);
   }
 
@@ -206,14 +206,14 @@ export class TransferSource {
         ? encodeTransferList({ partition, floor: watermark, next: next?.position, versions })
         : encodeTransferPage(partition, watermark, next, records.bytes.subarray(0, records.end));
     store.whenSynced(() => {
-      this.#held--;
+      this.#openAnswers--;
       request.answer(body);
     });
     return true;
   }
 
   #refuse({ request }: Job, code: 'unavailable' | 'wrong-epoch', message: string): true {
-    this.#held--;
+    this.#openAnswers--;
     request.refuse(code, message);
     return true;
   }

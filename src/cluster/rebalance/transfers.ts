@@ -15,9 +15,9 @@ import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
-import { GivingAway } from './give-away.js';
-import { PeerAsks } from './peer-asks.js';
-import { Receiving } from './receive.js';
+import { OutgoingRequests } from './outgoing-requests.js';
+import { PartitionReceiver } from './partition-receiver.js';
+import { PartitionReleaser } from './partition-releaser.js';
 import { TransferSource } from './transfer-source.js';
 
 export interface TransfersOptions {
@@ -37,7 +37,7 @@ export interface TransfersOptions {
   /** Whether this node still coordinates an unanswered write to the partition. */
   readonly isPending: (partition: number) => boolean;
   /** Called when fetched records include writes that this node coordinated and then lost in a crash. */
-  readonly onReturned: () => void;
+  readonly onOwnWritesRecovered: () => void;
   /** Called when a former replica has dropped a partition, so that purging need not wait for that node. */
   readonly onReleased: (partition: number, node: number) => void;
 }
@@ -49,10 +49,10 @@ export interface TransfersOptions {
  */
 export class Transfers {
   readonly #options: TransfersOptions;
-  readonly #asks: PeerAsks;
+  readonly #requests: OutgoingRequests;
   readonly #source: TransferSource;
-  readonly #receiving: Receiving;
-  readonly #givingAway: GivingAway;
+  readonly #receiver: PartitionReceiver;
+  readonly #releaser: PartitionReleaser;
   /**
    * By former replica: the partitions that it still holds, by its last report in this epoch. Until it has released a
    * partition it may hold a write that no other node has, so the partition is not purged and epochs keep listing it.
@@ -60,81 +60,81 @@ export class Transfers {
   readonly #reported: Map<number, ReadonlySet<number>> = new Map();
   #topology: WireTopology;
   #timer: Timer | undefined;
-  #toldMs = Number.NEGATIVE_INFINITY;
+  #lastReportMs = Number.NEGATIVE_INFINITY;
   /** The holdings that were last reported in this epoch. */
-  #told: string | undefined;
+  #lastReport: string | undefined;
 
   constructor(options: TransfersOptions) {
     this.#options = options;
     const { topology } = options;
     this.#topology = topology;
-    this.#asks = new PeerAsks(options.links, () => this.#topology.epoch);
+    this.#requests = new OutgoingRequests(options.links, () => this.#topology.epoch);
     this.#source = new TransferSource(options, topology);
-    this.#receiving = new Receiving({ ...options, asks: this.#asks }, topology);
-    this.#givingAway = new GivingAway({ ...options, asks: this.#asks }, topology, this.#receiving.begun);
+    this.#receiver = new PartitionReceiver({ ...options, requests: this.#requests }, topology);
+    this.#releaser = new PartitionReleaser({ ...options, requests: this.#requests }, topology, this.#receiver.begun);
     this.#tick();
   }
 
   /** This node's progress with filling and with handing over. */
   progress(): TransferProgress {
-    const { partitions, filled, bytesTaken } = this.#receiving;
+    const { partitions, filled, bytesTaken } = this.#receiver;
     return { partitions, filled, bytesTaken, isDrained: this.isDrained };
   }
 
   /** Whether this node is ready for the pending reconfiguration to be committed. */
   get isComplete(): boolean {
-    return this.#receiving.filled === this.#receiving.partitions;
+    return this.#receiver.filled === this.#receiver.partitions;
   }
 
   /** Whether a partition that this node fills for the pending reconfiguration is complete. */
   isFull(partition: number): boolean {
-    return this.#receiving.isFull(partition);
+    return this.#receiver.isFull(partition);
   }
 
   /** Partitions that this node owned, and has not handed over yet. */
   get holdings(): readonly number[] {
-    return this.#givingAway.holdings;
+    return this.#releaser.holdings;
   }
 
   /** Whether this node has handed over every partition that it used to own. */
   get isDrained(): boolean {
-    return this.#givingAway.holdings.length === 0;
+    return this.#releaser.holdings.length === 0;
   }
 
   /** Whether a former replica has reported in the current epoch that it no longer holds the partition. */
   isReleased({ partition, node }: WireFormerOwner): boolean {
-    if (node === this.#options.self) return !this.#givingAway.holdings.includes(partition);
+    if (node === this.#options.self) return !this.#releaser.holdings.includes(partition);
     return this.#reported.get(node)?.has(partition) === false;
   }
 
   /** Sets the rate limit for incoming transfers. */
   set bytesPerSecond(value: number) {
-    this.#receiving.budget.bytesPerSecond = value;
+    this.#receiver.budget.bytesPerSecond = value;
   }
 
   /** Whether the node may enter that epoch now; if not, `onPrepared` is called when it may. */
   isPrepared(next: WireTopology, onPrepared: () => void): boolean {
-    return this.#givingAway.isPrepared(next, this.#receiving.begun, onPrepared);
+    return this.#releaser.isPrepared(next, this.#receiver.begun, onPrepared);
   }
 
   onEpoch(topology: WireTopology): void {
     this.#topology = topology;
-    this.#asks.forget();
+    this.#requests.forget();
     this.#reported.clear();
     this.#source.onEpoch(topology);
-    this.#receiving.onEpoch(topology);
-    this.#givingAway.onEpoch(topology, this.#receiving.begun);
-    this.#told = undefined;
+    this.#receiver.onEpoch(topology);
+    this.#releaser.onEpoch(topology, this.#receiver.begun);
+    this.#lastReport = undefined;
     this.#options.turn.wake();
   }
 
   onDown(link: PeerLink): void {
-    this.#asks.onDown(link.number);
+    this.#requests.onDown(link.number);
   }
 
   /** Handles a peer's reply; false if it is not about transfers. Throws `ProtocolError` when it is malformed. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
-    if (!this.#asks.onReply(link, bytes, view, start, end)) return false;
+    if (!this.#requests.onReply(link, bytes, view, start, end)) return false;
     this.#step();
     return true;
   }
@@ -156,33 +156,33 @@ export class Transfers {
 
   stop(): void {
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
-    this.#asks.forget();
+    this.#requests.forget();
     this.#source.stop();
   }
 
   #step(): void {
     const { nowMs } = this.#options.turn;
-    this.#receiving.step(nowMs);
-    this.#givingAway.step(nowMs);
+    this.#receiver.step(nowMs);
+    this.#releaser.step(nowMs);
   }
 
   readonly #tick = (): void => {
     const { timers, turn } = this.#options;
-    this.#asks.expire(turn.nowMs);
+    this.#requests.expire(turn.nowMs);
     this.#step();
-    this.#tell(turn.nowMs);
+    this.#reportHoldings(turn.nowMs);
     this.#timer = timers.start(TRANSFER_TICK_MS, this.#tick);
   };
 
   /** Reports the partitions still to be handed over to all members, whenever they change and at intervals. */
-  #tell(nowMs: number): void {
+  #reportHoldings(nowMs: number): void {
     const { self, links } = this.#options;
     if (!this.#topology.former.some(({ node }) => node === self)) return;
-    const { holdings } = this.#givingAway;
-    const told = holdings.join(' ');
-    if (told === this.#told && nowMs - this.#toldMs < HOLDINGS_INTERVAL_MS) return;
-    this.#told = told;
-    this.#toldMs = nowMs;
+    const { holdings } = this.#releaser;
+    const report = holdings.join(' ');
+    if (report === this.#lastReport && nowMs - this.#lastReportMs < HOLDINGS_INTERVAL_MS) return;
+    this.#lastReport = report;
+    this.#lastReportMs = nowMs;
     const body = encodeHoldings(holdings);
     for (const link of links) link?.send(Opcode.holdings, body);
   }

@@ -1,7 +1,7 @@
 import type { WireChange, WireFormerOwner, WireNode, WireRequest, WireTopology } from '@memdb/protocol';
 import { NODES_MAX, REPLICAS_MAX, serverOf, serversOf, siblingsOf, withCopiesNoted } from '@memdb/protocol';
 import type { NodeRecord } from '../epochs/bootstrap-messages.js';
-import { isSameSet, nodeOf, rowOf, votersOf } from '../epochs/epoch-roles.js';
+import { isSameSet, nodeOf, preferenceListOf, votersOf } from '../epochs/epoch-roles.js';
 import { placeNodes } from '../epochs/place-nodes.js';
 
 /** A request that changes partition ownership. It comes from an operator, or from a node about itself. */
@@ -78,16 +78,16 @@ function proposeReconfiguration(
   const joiners = joinersOf(topology, requests);
   const going = new Set(requests.flatMap((request) => (request.kind === 'remove' ? [request.node] : [])));
   // A node that was leaving and is now removed no longer hands anything over.
-  const kept = before.filter((change) => change.kind !== 'leave' || !going.has(change.node));
-  const changes = [...kept, ...changesOf(requests, joiners)];
+  const kept = before.filter((step) => step.kind !== 'leave' || !going.has(step.node));
+  const steps = [...kept, ...stepsOf(requests, joiners)];
   const begun: WireTopology = {
     ...topology,
     epoch: topology.epoch + 1,
     nodes: [...topology.nodes, ...joiners],
     highestNumber: topology.highestNumber + joiners.length,
   };
-  const replicationFactor = replicationFactorOf(topology, changes);
-  const next = nextNodes(begun, changes);
+  const replicationFactor = replicationFactorOf(topology, steps);
+  const next = nextNodes(begun, steps);
   if (next.length === 0) throw new RangeError('no node would be left');
   const replaced = new Map(
     requests
@@ -95,9 +95,9 @@ function proposeReconfiguration(
       .map((node, index) => [node, joiners[index]?.uuid]),
   );
   const table = placeNodes(next, { partitions: topology.partitions, replicationFactor }, { topology, replaced });
-  const pending = { begun: begun.epoch, isPaused: false, changes, ...table };
-  const changed = { ...begun, pending };
-  return movesNothing(topology, table) ? committed(changed) : changed;
+  const pending = { begun: begun.epoch, isPaused: false, changes: steps, ...table };
+  const reconfigured = { ...begun, pending };
+  return movesNothing(topology, table) ? applyPending(reconfigured) : reconfigured;
 }
 
 /**
@@ -118,7 +118,7 @@ export function amendReconfiguration(
 
 /** The epoch that commits the pending reconfiguration. The caller has checked that every new replica is complete. */
 export function commitReconfiguration(topology: WireTopology): WireTopology {
-  return committed({ ...topology, epoch: topology.epoch + 1 });
+  return applyPending({ ...topology, epoch: topology.epoch + 1 });
 }
 
 /** The epoch that restores the state before the pending reconfiguration. Joining nodes are removed for good. */
@@ -154,17 +154,17 @@ export function withSetting(topology: WireTopology, name: string, value: string 
   return { ...topology, epoch: topology.epoch + 1, settings };
 }
 
-function committed(topology: WireTopology): WireTopology {
+function applyPending(topology: WireTopology): WireTopology {
   const { pending } = topology;
   if (pending === undefined) throw new RangeError('no change is pending');
   const { changes, owners, replicas } = pending;
-  const left = new Set(changes.flatMap((change) => (change.kind === 'leave' ? [change.node] : [])));
+  const left = new Set(changes.flatMap((step) => (step.kind === 'leave' ? [step.node] : [])));
   const removed = topology.nodes.filter(({ number }) =>
-    changes.some((change) => change.kind === 'remove' && change.node === number),
+    changes.some((step) => step.kind === 'remove' && step.node === number),
   );
   const nodes = topology.nodes.map((node): WireNode => {
     const standing = left.has(node.number) ? 'departing' : node.standing === 'joining' ? 'member' : node.standing;
-    return { ...changedNode(topology, node, changes), standing };
+    return { ...reconfiguredNode(topology, node, changes), standing };
   });
   const next: WireTopology = {
     ...topology,
@@ -190,7 +190,8 @@ function withoutNodes(topology: WireTopology, gone: readonly WireNode[]): WireTo
 
 /** The list of former replicas once `owners` is committed. */
 function formerAfter(topology: WireTopology, owners: Uint16Array, replicas: number): WireFormerOwner[] {
-  const owns = (partition: number, node: number): boolean => rowOf(owners, replicas, partition).includes(node);
+  const owns = (partition: number, node: number): boolean =>
+    preferenceListOf(owners, replicas, partition).includes(node);
   const former = topology.former.filter(({ partition, node }) => !owns(partition, node));
   const known = new Set(former.map(({ partition, node }) => partition * 65_536 + node));
   for (let at = 0; at < topology.owners.length; at++) {
@@ -215,8 +216,8 @@ function joinersOf(topology: WireTopology, requests: readonly ReconfigurationReq
   });
 }
 
-function changesOf(requests: readonly ReconfigurationRequest[], joiners: readonly WireNode[]): WireChange[] {
-  const changes: WireChange[] = joiners.map(({ number }) => ({ kind: 'join', node: number }));
+function stepsOf(requests: readonly ReconfigurationRequest[], joiners: readonly WireNode[]): WireChange[] {
+  const steps: WireChange[] = joiners.map(({ number }) => ({ kind: 'join', node: number }));
   const going = new Set<number>();
   for (const request of requests) {
     switch (request.kind) {
@@ -228,43 +229,41 @@ function changesOf(requests: readonly ReconfigurationRequest[], joiners: readonl
         // If a node is named twice, the first request counts.
         if (going.has(request.node)) break;
         going.add(request.node);
-        changes.push({ kind: request.kind === 'leave' ? 'leave' : 'remove', node: request.node });
+        steps.push({ kind: request.kind === 'leave' ? 'leave' : 'remove', node: request.node });
         break;
       case 'weigh':
       case 'move':
       case 'replicate':
-        changes.push(request);
+        steps.push(request);
         break;
     }
   }
-  return changes;
+  return steps;
 }
 
 /** The nodes that own partitions after a reconfiguration, with their new weights, zones and hosts. */
-function nextNodes(topology: WireTopology, changes: readonly WireChange[]): WireNode[] {
-  const going = new Set(
-    changes.flatMap((change) => (change.kind === 'leave' || change.kind === 'remove' ? [change.node] : [])),
-  );
+function nextNodes(topology: WireTopology, steps: readonly WireChange[]): WireNode[] {
+  const going = new Set(steps.flatMap((step) => (step.kind === 'leave' || step.kind === 'remove' ? [step.node] : [])));
   return topology.nodes
     .filter(({ number, standing }) => standing !== 'departing' && !going.has(number))
-    .map((node) => changedNode(topology, node, changes));
+    .map((node) => reconfiguredNode(topology, node, steps));
 }
 
 /** Weight, zone and host belong to the server, so changing them for one of its nodes changes them for all. */
-function changedNode(topology: WireTopology, node: WireNode, changes: readonly WireChange[]): WireNode {
+function reconfiguredNode(topology: WireTopology, node: WireNode, steps: readonly WireChange[]): WireNode {
   let { weight, zone, host } = node;
   const isSibling = (number: number): boolean => serverOf(nodeOf(topology, number)?.uuid ?? '') === serverOf(node.uuid);
-  for (const change of changes) {
-    if (change.kind === 'weigh' && isSibling(change.node)) weight = change.weight;
-    else if (change.kind === 'move' && isSibling(change.node)) ({ zone, host } = change);
+  for (const step of steps) {
+    if (step.kind === 'weigh' && isSibling(step.node)) weight = step.weight;
+    else if (step.kind === 'move' && isSibling(step.node)) ({ zone, host } = step);
   }
   return { ...node, weight, zone, host };
 }
 
 /** The replication factor after these reconfiguration steps. */
-export function replicationFactorOf(topology: WireTopology, changes: readonly WireChange[]): number {
-  return changes.reduce(
-    (factor, change) => (change.kind === 'replicate' ? change.replicationFactor : factor),
+export function replicationFactorOf(topology: WireTopology, steps: readonly WireChange[]): number {
+  return steps.reduce(
+    (factor, step) => (step.kind === 'replicate' ? step.replicationFactor : factor),
     topology.replicationFactor,
   );
 }
@@ -272,8 +271,8 @@ export function replicationFactorOf(topology: WireTopology, changes: readonly Wi
 /** Whether every partition keeps the same replicas, in whatever order. */
 function movesNothing(topology: WireTopology, next: Pick<WireTopology, 'owners' | 'replicas'>): boolean {
   for (let partition = 0; partition < topology.partitions; partition++) {
-    const now = rowOf(topology.owners, topology.replicas, partition);
-    if (!isSameSet(rowOf(next.owners, next.replicas, partition), now)) return false;
+    const now = preferenceListOf(topology.owners, topology.replicas, partition);
+    if (!isSameSet(preferenceListOf(next.owners, next.replicas, partition), now)) return false;
   }
   return true;
 }

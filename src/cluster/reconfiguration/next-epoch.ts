@@ -29,7 +29,7 @@ export interface NextEpochFacts {
    */
   readonly reachable: (node: number) => boolean;
   /** True with `durability = "none"`: a restarted node is a new node, and the old one never comes back. */
-  readonly forgets: boolean;
+  readonly isDiskless: boolean;
   /** The highest format that every node of the epoch offers now. */
   readonly format: number;
 }
@@ -42,16 +42,16 @@ export interface NextEpochFacts {
 export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTopology | undefined {
   if (facts.format > formatOf(topology)) return withFormat({ ...topology, epoch: topology.epoch + 1 }, facts.format);
   const open = facts.requests.filter((request) => !isTakenUp(topology, request));
-  const requests = facts.forgets ? [...open, ...successions(topology, open, facts)] : open;
-  const asked = (kind: WireRequest['kind']): boolean => requests.some((request) => request.kind === kind);
+  const requests = facts.isDiskless ? [...open, ...implicitReplacements(topology, open, facts)] : open;
+  const isRequested = (kind: WireRequest['kind']): boolean => requests.some((request) => request.kind === kind);
   const { pending } = topology;
   if (pending !== undefined) {
-    if (asked('abort')) return abortReconfiguration(topology);
-    if (asked('pause')) return pauseReconfiguration(topology, true);
-    if (asked('resume')) return pauseReconfiguration(topology, false);
-    const kept = pending.changes.filter((change) => change.kind !== 'remove' || !isBack(topology, change.node, facts));
+    if (isRequested('abort')) return abortReconfiguration(topology);
+    if (isRequested('pause')) return pauseReconfiguration(topology, true);
+    if (isRequested('resume')) return pauseReconfiguration(topology, false);
+    const kept = pending.changes.filter((step) => step.kind !== 'remove' || !isBack(topology, step.node, facts));
     if (kept.length < pending.changes.length) return amendReconfiguration(topology, kept, []);
-    const amended = amendedBy(topology, requests, facts);
+    const amended = amendForRemovals(topology, requests, facts);
     if (amended !== undefined) return amended;
     if (facts.isComplete && !pending.isPaused) return commitReconfiguration(topology);
   }
@@ -65,12 +65,16 @@ export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTo
   const setting = requests.find((request) => request.kind === 'set');
   if (setting?.kind === 'set') return withSetting(topology, setting.name, setting.value);
   if (pending !== undefined) return undefined;
-  const next = begun(topology, withoutUnpaired(requests.filter(isReconfiguration)), facts);
-  return next === undefined || awaited(topology, next, facts).length > 0 ? undefined : next;
+  const next = beginFromRequests(topology, withoutUnpaired(requests.filter(isReconfiguration)), facts);
+  return next === undefined || blockingNodes(topology, next, facts).length > 0 ? undefined : next;
 }
 
 /** A node that asks to join at the address of an unreachable node replaces that node. */
-function successions(topology: WireTopology, requests: readonly WireRequest[], facts: NextEpochFacts): WireRequest[] {
+function implicitReplacements(
+  topology: WireTopology,
+  requests: readonly WireRequest[],
+  facts: NextEpochFacts,
+): WireRequest[] {
   const addresses = new Set(requests.flatMap((request) => (request.kind === 'join' ? [request.record.address] : [])));
   const gone = topology.nodes.filter(({ number, address }) => addresses.has(address) && !facts.reachable(number));
   return gone.map(({ number, standing }): WireRequest => {
@@ -81,7 +85,7 @@ function successions(topology: WireTopology, requests: readonly WireRequest[], f
 }
 
 /** Unreachable nodes that `next` would wait for. Joining nodes count as reachable: they have just sent a request. */
-function awaited(topology: WireTopology, next: WireTopology, { reachable }: NextEpochFacts): number[] {
+function blockingNodes(topology: WireTopology, next: WireTopology, { reachable }: NextEpochFacts): number[] {
   return newReplicasOf(next).filter((node) => nodeOf(topology, node) !== undefined && !reachable(node));
 }
 
@@ -91,7 +95,7 @@ function isBack(topology: WireTopology, node: number, { reachable }: NextEpochFa
 }
 
 /** The pending reconfiguration without the dead replicas that an operator removes, which would block it for ever. */
-function amendedBy(
+function amendForRemovals(
   topology: WireTopology,
   requests: readonly WireRequest[],
   { reachable }: NextEpochFacts,
@@ -100,7 +104,7 @@ function amendedBy(
   const removals = requests
     .filter(isReconfiguration)
     .filter((request) => request.kind === 'remove' && replicas.includes(request.node));
-  return composed(
+  return tryCompose(
     removals.filter((request) => refusalOf(topology, request) === undefined),
     (valid) =>
       amendReconfiguration(topology, topology.pending?.changes ?? [], withSiblings(topology, valid, reachable)),
@@ -118,7 +122,7 @@ function withoutUnpaired(requests: readonly ReconfigurationRequest[]): Reconfigu
 }
 
 /** Begins one reconfiguration for all requests, leaving out those that conflict with earlier ones. */
-function begun(
+function beginFromRequests(
   topology: WireTopology,
   requests: readonly ReconfigurationRequest[],
   { reachable }: NextEpochFacts,
@@ -127,21 +131,21 @@ function begun(
   const begin = (chosen: readonly ReconfigurationRequest[]): WireTopology =>
     beginReconfiguration(topology, withSiblings(topology, chosen, reachable));
   return (
-    composed(valid, begin) ??
+    tryCompose(valid, begin) ??
     // If both nodes of a two-node cluster ask to leave, only the first may.
-    composed(withoutUnpaired(together(valid, begin)), begin)
+    tryCompose(withoutUnpaired(compatibleRequests(valid, begin)), begin)
   );
 }
 
 type Compose = (requests: readonly ReconfigurationRequest[]) => WireTopology;
 
-function together(requests: readonly ReconfigurationRequest[], compose: Compose): ReconfigurationRequest[] {
+function compatibleRequests(requests: readonly ReconfigurationRequest[], compose: Compose): ReconfigurationRequest[] {
   const chosen: ReconfigurationRequest[] = [];
-  for (const request of requests) if (composed([...chosen, request], compose) !== undefined) chosen.push(request);
+  for (const request of requests) if (tryCompose([...chosen, request], compose) !== undefined) chosen.push(request);
   return chosen;
 }
 
-function composed(requests: readonly ReconfigurationRequest[], compose: Compose): WireTopology | undefined {
+function tryCompose(requests: readonly ReconfigurationRequest[], compose: Compose): WireTopology | undefined {
   if (requests.length === 0) return undefined;
   try {
     return compose(requests);

@@ -1,5 +1,5 @@
 import type { WireNode, WireRequest, WireTopology } from '@memdb/protocol';
-import { nodeOf, rowOf } from '../epochs/epoch-roles.js';
+import { nodeOf, preferenceListOf } from '../epochs/epoch-roles.js';
 import {
   beginReconfiguration,
   commitReconfiguration,
@@ -55,15 +55,15 @@ export function previewReconfiguration(
 ): ReconfigurationPreview {
   const waits = topology.pending !== undefined && isReconfiguration(request);
   const before = waits ? commitReconfiguration(topology) : topology;
-  const after = isReconfiguration(request) ? changed(before, request, facts) : pendingOf(before, request);
+  const after = isReconfiguration(request) ? reconfigured(before, request, facts) : pendingOf(before, request);
   const { pending } = after;
   const next = pending ?? after;
   const rows = Array.from({ length: before.partitions }, (_, partition) => ({
-    now: [...rowOf(before.owners, before.replicas, partition)],
-    next: [...rowOf(next.owners, next.replicas, partition)],
+    now: [...preferenceListOf(before.owners, before.replicas, partition)],
+    next: [...preferenceListOf(next.owners, next.replicas, partition)],
     bytes: facts.bytesOf(partition),
   }));
-  const nodes = after.nodes.map((node) => ofNode(node, rows));
+  const nodes = after.nodes.map((node) => previewOfNode(node, rows));
   const isNew = new Set(after.nodes.filter(({ standing }) => standing === 'joining').map(({ number }) => number));
   const isAlive = (node: number): boolean => isNew.has(node) || facts.reachable(node);
   const lacks = (row: readonly number[]): boolean => row.filter(isAlive).length < Math.floor(row.length / 2) + 1;
@@ -81,7 +81,7 @@ export function previewReconfiguration(
 }
 
 /** The topology with the reconfiguration pending, or committed if nothing has to move. */
-function changed(
+function reconfigured(
   topology: WireTopology,
   request: ReconfigurationRequest,
   { freshUuid, reachable }: PreviewFacts,
@@ -105,7 +105,7 @@ interface Row {
   readonly bytes: number;
 }
 
-function ofNode({ number, address }: WireNode, rows: readonly Row[]): PreviewOfNode {
+function previewOfNode({ number, address }: WireNode, rows: readonly Row[]): PreviewOfNode {
   const taken = rows.filter(({ now, next }) => next.includes(number) && !now.includes(number));
   return {
     node: number,

@@ -1,14 +1,14 @@
 import type { TransferProgress, WireTopology } from '@memdb/protocol';
 
-/** Polls are `ASK_AGAIN_MS` apart, or `ASK_EACH_MS` per polled node if that is longer: 2 s for 1000 nodes. */
-const ASK_AGAIN_MS = 250;
-const ASK_EACH_MS = 2;
+/** Polls are `POLL_INTERVAL_MS` apart, or `POLL_MS_PER_NODE` per polled node if that is longer: 2 s for 1000 nodes. */
+const POLL_INTERVAL_MS = 250;
+const POLL_MS_PER_NODE = 2;
 
 export interface ProgressPollOptions {
   readonly self: number;
   readonly own: () => TransferProgress;
   /** Sends a progress request to a node, if it is reachable. The answer arrives at `onProgress`. */
-  readonly ask: (node: number) => void;
+  readonly requestProgress: (node: number) => void;
 }
 
 /**
@@ -18,7 +18,7 @@ export interface ProgressPollOptions {
 export class ProgressPoll {
   readonly #options: ProgressPollOptions;
   #epoch = 0;
-  #askedMs: number = Number.NEGATIVE_INFINITY;
+  #polledMs: number = Number.NEGATIVE_INFINITY;
   readonly #progress: Map<number, TransferProgress> = new Map();
 
   constructor(options: ProgressPollOptions) {
@@ -27,7 +27,7 @@ export class ProgressPoll {
 
   onEpoch(epoch: number): void {
     this.#epoch = epoch;
-    this.#askedMs = Number.NEGATIVE_INFINITY;
+    this.#polledMs = Number.NEGATIVE_INFINITY;
     this.#progress.clear();
   }
 
@@ -39,11 +39,11 @@ export class ProgressPoll {
   /** Polls the nodes that have not yet reported that they are done. Limits its own rate. */
   step(topology: WireTopology, nowMs: number): void {
     const open = [...newReplicasOf(topology).filter((node) => !this.#isFilled(node)), ...this.#notDrained(topology)];
-    if (nowMs - this.#askedMs < Math.max(ASK_AGAIN_MS, open.length * ASK_EACH_MS)) return;
-    this.#askedMs = nowMs;
+    if (nowMs - this.#polledMs < Math.max(POLL_INTERVAL_MS, open.length * POLL_MS_PER_NODE)) return;
+    this.#polledMs = nowMs;
     for (const node of open) {
       if (node === this.#options.self) this.onProgress(node, topology.epoch, this.#options.own());
-      else this.#options.ask(node);
+      else this.#options.requestProgress(node);
     }
   }
 

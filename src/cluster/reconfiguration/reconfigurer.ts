@@ -16,7 +16,7 @@ import {
   type WireTopology,
 } from '@memdb/protocol';
 import { formatOfFeatures } from '@memdb/protocol/internal';
-import { hindranceText } from '../../model/away-text.js';
+import { blockingNodesText } from '../../model/away-text.js';
 import { placeRefusal } from '../../model/place-name.js';
 import type { Random } from '../../ports/random.js';
 import type { Telemetry } from '../../ports/telemetry.js';
@@ -29,7 +29,7 @@ import type { PeerLink } from '../links/peer-link.js';
 import { refusalOf, withoutReleased } from './epoch-transitions.js';
 import { isReconfiguration, nextEpoch } from './next-epoch.js';
 import { departingOf, newReplicasOf, ProgressPoll } from './progress-poll.js';
-import { isAboutPending, type QueuedRequest, RequestQueue } from './request-queue.js';
+import { controlsPending, type QueuedRequest, RequestQueue } from './request-queue.js';
 import { lacksSiblings, olderMemberRefusal } from './whole-servers.js';
 
 /** Interval between steps while this node has work to do for the next epoch. No timer runs while it is idle. */
@@ -39,13 +39,13 @@ const COLLECT_MS = 250;
 /** Longest wait of a joining process for the other processes of its server, since one of them may never ask. */
 const SIBLINGS_MS = 30_000;
 /** Interval at which waiting requests are forwarded to the driver, until an epoch reflects them. */
-const PASS_ON_MS = 500;
+const FORWARD_INTERVAL_MS = 500;
 /**
- * A voter that is not the driver acts as one for `STEP_IN_FOR_MS`, once in `STEP_IN_EVERY_MS` × the number of voters.
+ * A voter that is not the driver acts as one for `TAKEOVER_DURATION_MS`, once in `TAKEOVER_INTERVAL_MS` × the number of voters.
  * So a stuck driver delays a reconfiguration by seconds only, and the other voters together send few requests.
  */
-const STEP_IN_EVERY_MS = 5000;
-const STEP_IN_FOR_MS = 1500;
+const TAKEOVER_INTERVAL_MS = 5000;
+const TAKEOVER_DURATION_MS = 1500;
 /** When a dead node returns, the removal of other dead nodes waits this long: an operator restarts them one by one. */
 const RETURN_MS = 10_000;
 /** A voter re-proposes a value that it accepted if no decision arrives within this time. Decisions are sent at once. */
@@ -68,9 +68,9 @@ export interface ReconfigurerOptions {
   /** This node's progress with the pending reconfiguration. */
   readonly progress: () => TransferProgress;
   /** True if this node is a surplus process of its server. It then keeps asking to leave. */
-  readonly leaves: boolean;
+  readonly isSurplus: boolean;
   /** See `NextEpochFacts`. */
-  readonly forgets: boolean;
+  readonly isDiskless: boolean;
   /** Whether a former replica has handed the partition over. */
   readonly isReleased: (entry: WireFormerOwner) => boolean;
   /** Why a setting cannot have that value, as a sentence; undefined when it can. */
@@ -87,12 +87,12 @@ export class Reconfigurer {
   readonly #queue: RequestQueue = new RequestQueue();
   readonly #poll: ProgressPoll;
   #timer: Timer | undefined;
-  #passedOnMs: number = Number.NEGATIVE_INFINITY;
+  #forwardedMs: number = Number.NEGATIVE_INFINITY;
   /** Tracked while requests wait: the unreachable nodes, and the last time that one of them returned. */
-  readonly #away: Set<number> = new Set();
+  readonly #unreachable: Set<number> = new Set();
   #returnedMs: number = Number.NEGATIVE_INFINITY;
   /** When this node next proposes although it is not the driver. */
-  #stepInMs: number = Number.POSITIVE_INFINITY;
+  #takeoverAtMs: number = Number.POSITIVE_INFINITY;
   /** When this node accepted a value for the next epoch, or found it in its log. */
   #acceptedMs: number;
   #stopped = false;
@@ -103,7 +103,7 @@ export class Reconfigurer {
     this.#poll = new ProgressPoll({
       self: options.self,
       own: options.progress,
-      ask: (node) => options.links[node]?.send(Opcode.transferProgress),
+      requestProgress: (node) => options.links[node]?.send(Opcode.transferProgress),
     });
     this.onEpoch();
   }
@@ -114,11 +114,11 @@ export class Reconfigurer {
   }
 
   /** A message that names the unreachable replicas which block the pending or next reconfiguration, if any. */
-  get hindrance(): string | undefined {
+  get blockedReason(): string | undefined {
     const { epochs, reachable } = this.#options;
     const { nodes, owners, pending } = epochs.current;
     const awaited = new Set(pending?.owners ?? owners);
-    return hindranceText({
+    return blockingNodesText({
       nodes,
       isAway: (node) => !reachable(node),
       isAwaited: (node) => awaited.has(node),
@@ -128,21 +128,21 @@ export class Reconfigurer {
 
   /**
    * Queues a request until an epoch reflects it. Returns a sentence if it is refused; undefined if it is queued or
-   * already reflected. `isPassedOn`: the request was forwarded by another node, which keeps it queued too.
+   * already reflected. `isForwarded`: the request was forwarded by another node, which keeps it queued too.
    */
-  ask(request: WireRequest, isPassedOn: boolean): string | undefined {
+  submit(request: WireRequest, isForwarded: boolean): string | undefined {
     const { current } = this.#options.epochs;
     if (isTakenUp(current, request)) {
-      if (isAboutPending(request))
-        return this.#withdraws(request, isPassedOn) ? undefined : this.#noEffectRefusal(request);
+      if (controlsPending(request))
+        return this.#withdraws(request, isForwarded) ? undefined : this.#noEffectRefusal(request);
       // The operator asks for the current state, which cancels an older queued request to change it.
-      if (!isPassedOn) this.#queue.remove(request);
+      if (!isForwarded) this.#queue.remove(request);
       return undefined;
     }
-    const refusal = this.#refusalOf(request, isPassedOn);
+    const refusal = this.#refusalOf(request, isForwarded);
     if (refusal !== undefined) return refusal;
-    if (!this.#queue.add(current, request, isPassedOn, this.#options.turn.nowMs)) {
-      return 'too many changes wait to be taken up; ask again when some of them are';
+    if (!this.#queue.add(current, request, isForwarded, this.#options.turn.nowMs)) {
+      return 'too many reconfiguration requests are queued; try again later';
     }
     this.#wake();
     return undefined;
@@ -169,8 +169,8 @@ export class Reconfigurer {
     const { current } = this.#options.epochs;
     this.#poll.onEpoch(current.epoch);
     this.#sweep(current, this.#options.turn.nowMs);
-    this.#passedOnMs = Number.NEGATIVE_INFINITY;
-    this.#stepInLater();
+    this.#forwardedMs = Number.NEGATIVE_INFINITY;
+    this.#scheduleTakeover();
     this.#wake();
   }
 
@@ -192,15 +192,15 @@ export class Reconfigurer {
     this.#timer = undefined;
   }
 
-  #refusalOf(request: WireRequest, isPassedOn: boolean): string | undefined {
+  #refusalOf(request: WireRequest, isForwarded: boolean): string | undefined {
     const { epochs, settingRefusal, reachable, addressOf } = this.#options;
     const { current } = epochs;
     if (request.kind === 'set') return settingRefusal(request.name, request.value);
-    if (isAboutPending(request)) return current.pending === undefined ? 'no change is pending' : undefined;
+    if (controlsPending(request)) return current.pending === undefined ? 'no change is pending' : undefined;
     const refusal = isReconfiguration(request) ? refusalOf(current, request) : undefined;
-    if (refusal !== undefined || isPassedOn) return refusal;
+    if (refusal !== undefined || isForwarded) return refusal;
     if (request.kind === 'move') return placeRefusal(current, request.zone, request.host);
-    if (isForTheDead(request) && reachable(request.node)) {
+    if (targetsDeadNode(request) && reachable(request.node)) {
       return `node ${request.node} is alive: it can leave, and hand over what it has; only a dead node is removed or replaced`;
     }
     if (request.kind !== 'join') return undefined;
@@ -214,8 +214,8 @@ export class Reconfigurer {
   /**
    * With no reconfiguration pending, an abort withdraws the queued requests. A forwarded abort is stale, and does not.
    */
-  #withdraws({ kind }: WireRequest, isPassedOn: boolean): boolean {
-    if (kind !== 'abort' || isPassedOn) return false;
+  #withdraws({ kind }: WireRequest, isForwarded: boolean): boolean {
+    if (kind !== 'abort' || isForwarded) return false;
     const count = this.#queue.withdraw();
     if (count > 0) this.#options.telemetry.log('info', 'changes-withdrawn', { count });
     return count > 0;
@@ -226,7 +226,7 @@ export class Reconfigurer {
     this.#queue.sweep(topology, nowMs);
     this.#watchReturns(topology, nowMs);
     for (const { request } of this.#queue.all) {
-      if (!isForTheDead(request) || !this.#options.reachable(request.node)) continue;
+      if (!targetsDeadNode(request) || !this.#options.reachable(request.node)) continue;
       this.#queue.remove(request);
       this.#options.telemetry.log('warn', 'change-dropped', {
         message: `node ${request.node} is alive again, and is not ${request.kind === 'remove' ? 'removed' : 'replaced'}`,
@@ -235,11 +235,11 @@ export class Reconfigurer {
   }
 
   #watchReturns({ nodes }: WireTopology, nowMs: number): void {
-    if (this.#queue.size === 0) this.#away.clear();
+    if (this.#queue.size === 0) this.#unreachable.clear();
     else {
       for (const { number } of nodes) {
-        if (!this.#options.reachable(number)) this.#away.add(number);
-        else if (this.#away.delete(number)) this.#returnedMs = nowMs;
+        if (!this.#options.reachable(number)) this.#unreachable.add(number);
+        else if (this.#unreachable.delete(number)) this.#returnedMs = nowMs;
       }
     }
   }
@@ -247,7 +247,7 @@ export class Reconfigurer {
   /** The queued requests that may go into an epoch now. */
   #due(nowMs: number): QueuedRequest[] {
     const areReturning = nowMs - this.#returnedMs < RETURN_MS;
-    return this.#queue.all.filter(({ request }) => !areReturning || !isForTheDead(request));
+    return this.#queue.all.filter(({ request }) => !areReturning || !targetsDeadNode(request));
   }
 
   /**
@@ -270,16 +270,16 @@ export class Reconfigurer {
     const { current } = epochs;
     const { nowMs } = turn;
     this.#sweep(current, nowMs);
-    if (this.#options.leaves && this.#queue.size === 0) this.ask({ kind: 'leave', node: self }, false);
+    if (this.#options.isSurplus && this.#queue.size === 0) this.submit({ kind: 'leave', node: self }, false);
     if (this.#isIdle(current)) {
-      this.#stepInLater();
+      this.#scheduleTakeover();
       return;
     }
     this.#wake();
     const driver = this.#driver(current);
-    if (driver !== self) this.#passOn(driver, nowMs);
+    if (driver !== self) this.#forwardToDriver(driver, nowMs);
     if (!epochs.isVoter || epochs.proposing !== 0) return;
-    if (driver !== self && !this.#stepsIn(nowMs)) return;
+    if (driver !== self && !this.#isTakingOver(nowMs)) return;
     this.#poll.step(current, nowMs);
     this.#propose(nowMs);
   };
@@ -312,31 +312,31 @@ export class Reconfigurer {
     return votersOf(topology).find((voter) => reachable(voter)) ?? 0;
   }
 
-  #passOn(driver: number, nowMs: number): void {
-    if (driver === 0 || nowMs - this.#passedOnMs < PASS_ON_MS) return;
-    this.#passedOnMs = nowMs;
+  #forwardToDriver(driver: number, nowMs: number): void {
+    if (driver === 0 || nowMs - this.#forwardedMs < FORWARD_INTERVAL_MS) return;
+    this.#forwardedMs = nowMs;
     const link = this.#options.links[driver];
     for (const { request } of this.#due(nowMs)) link?.send(Opcode.epochChange, encodeRequest(request));
   }
 
-  #stepsIn(nowMs: number): boolean {
-    if (nowMs < this.#stepInMs) return false;
-    if (nowMs > this.#stepInMs + STEP_IN_FOR_MS) {
-      this.#stepInLater();
+  #isTakingOver(nowMs: number): boolean {
+    if (nowMs < this.#takeoverAtMs) return false;
+    if (nowMs > this.#takeoverAtMs + TAKEOVER_DURATION_MS) {
+      this.#scheduleTakeover();
       return false;
     }
     return true;
   }
 
-  #stepInLater(): void {
+  #scheduleTakeover(): void {
     const { epochs, random, turn } = this.#options;
-    const everyMs = STEP_IN_EVERY_MS * votersOf(epochs.current).length;
-    this.#stepInMs = turn.nowMs + everyMs * (0.5 + random.uint32() / 2 ** 32);
+    const everyMs = TAKEOVER_INTERVAL_MS * votersOf(epochs.current).length;
+    this.#takeoverAtMs = turn.nowMs + everyMs * (0.5 + random.uint32() / 2 ** 32);
   }
 
   /** Computes the next epoch from the current requests and progress; undefined if there is nothing to change. */
   readonly #compose = (): WireTopology | undefined => {
-    const { epochs, forgets, isReleased, reachable, turn } = this.#options;
+    const { epochs, isDiskless, isReleased, reachable, turn } = this.#options;
     const { current } = epochs;
     const { nowMs } = turn;
     this.#sweep(current, nowMs);
@@ -351,7 +351,7 @@ export class Reconfigurer {
       isComplete: current.pending !== undefined && this.#poll.isComplete(current),
       drained: this.#poll.drained(current),
       reachable,
-      forgets,
+      isDiskless,
       format: this.#commonFormat(),
     });
   };
@@ -373,6 +373,6 @@ export class Reconfigurer {
   }
 }
 
-function isForTheDead(request: WireRequest): request is WireRequest & { readonly kind: 'remove' | 'replace' } {
+function targetsDeadNode(request: WireRequest): request is WireRequest & { readonly kind: 'remove' | 'replace' } {
   return request.kind === 'remove' || request.kind === 'replace';
 }

@@ -6,9 +6,9 @@ export const QUEUED_REQUESTS_MAX = 256;
 /** Lifetime of a join request. A joining node repeats it every second; one that stops is gone and must not join. */
 const JOIN_KEPT_MS = 5000;
 /** Lifetime of a forwarded request. The other node repeats it twice a second while it is wanted. */
-const PASSED_ON_KEPT_MS = 5000;
+const FORWARDED_KEPT_MS = 5000;
 /** Lifetime of a request that the very next epoch can reflect. Applied later, it might undo a newer request. */
-const AT_ONCE_KEPT_MS = 15_000;
+const IMMEDIATE_KEPT_MS = 15_000;
 /** Lifetime of an operator's reconfiguration request. It counts from the end of the pending one, if any. */
 const OPERATOR_KEPT_MS = 600_000;
 
@@ -22,7 +22,7 @@ export interface QueuedRequest {
   /** The cluster's format at arrival. */
   readonly format: number;
   /** A reconfiguration request that came directly from an operator, who need not repeat it. */
-  readonly isOperators: boolean;
+  readonly isFromOperator: boolean;
 }
 
 /**
@@ -45,13 +45,13 @@ export class RequestQueue {
     return [...this.#requests.values()];
   }
 
-  /** Queues a request; false when the queue is full. `isPassedOn`: forwarded by a node that keeps it too. */
-  add(topology: WireTopology, request: WireRequest, isPassedOn: boolean, nowMs: number): boolean {
+  /** Queues a request; false when the queue is full. `isForwarded`: forwarded by a node that keeps it too. */
+  add(topology: WireTopology, request: WireRequest, isForwarded: boolean, nowMs: number): boolean {
     const subject = subjectOf(request);
     const known = this.#requests.get(subject);
     if (known === undefined && this.#requests.size >= QUEUED_REQUESTS_MAX) return false;
-    const isOperators = !isPassedOn && isForReplicas(request);
-    const untilMs = nowMs + keptMs(request, isPassedOn);
+    const isFromOperator = !isForwarded && isOperatorReconfiguration(request);
+    const untilMs = nowMs + keptMs(request, isForwarded);
     const isSame = known?.request.kind === request.kind;
     this.#requests.set(subject, {
       request,
@@ -59,7 +59,7 @@ export class RequestQueue {
       untilMs: isSame ? Math.max(untilMs, known.untilMs) : untilMs,
       begun: isSame ? known.begun : (topology.pending?.begun ?? 0),
       format: formatOf(topology),
-      isOperators: isOperators || (isSame && known.isOperators),
+      isFromOperator: isFromOperator || (isSame && known.isFromOperator),
     });
     return true;
   }
@@ -78,23 +78,25 @@ export class RequestQueue {
   /** Drops requests that the current epoch reflects, that no longer apply, or that have expired. */
   sweep(topology: WireTopology, nowMs: number): void {
     if (topology.pending !== undefined) this.#pendingMs = nowMs;
-    for (const [subject, { request, untilMs, begun, format, isOperators }] of this.#requests) {
+    for (const [subject, { request, untilMs, begun, format, isFromOperator }] of this.#requests) {
       // The joining node may lack the new format. If it supports it, it repeats its request.
       const isStale = request.kind === 'join' && format !== formatOf(topology);
-      const isOver = isAboutPending(request) ? begun !== (topology.pending?.begun ?? 0) : isNodeGone(topology, request);
-      const keptUntilMs = isOperators ? Math.max(untilMs, this.#pendingMs + OPERATOR_KEPT_MS) : untilMs;
+      const isOver = controlsPending(request)
+        ? begun !== (topology.pending?.begun ?? 0)
+        : isNodeGone(topology, request);
+      const keptUntilMs = isFromOperator ? Math.max(untilMs, this.#pendingMs + OPERATOR_KEPT_MS) : untilMs;
       if (isOver || isStale || nowMs > keptUntilMs || isTakenUp(topology, request)) this.#requests.delete(subject);
     }
   }
 }
 
-export function isAboutPending({ kind }: WireRequest): boolean {
+export function controlsPending({ kind }: WireRequest): boolean {
   return kind === 'pause' || kind === 'resume' || kind === 'abort';
 }
 
 /** Whether this is an operator's request to change replicas, which has to wait for the pending reconfiguration. */
-function isForReplicas(request: WireRequest): boolean {
-  return request.kind !== 'join' && request.kind !== 'set' && !isAboutPending(request);
+function isOperatorReconfiguration(request: WireRequest): boolean {
+  return request.kind !== 'join' && request.kind !== 'set' && !controlsPending(request);
 }
 
 /** Whether the request names a node that is no longer in the topology. */
@@ -102,10 +104,10 @@ function isNodeGone({ nodes }: WireTopology, request: WireRequest): boolean {
   return 'node' in request && nodes.every(({ number }) => number !== request.node);
 }
 
-function keptMs(request: WireRequest, isPassedOn: boolean): number {
+function keptMs(request: WireRequest, isForwarded: boolean): number {
   if (request.kind === 'join') return JOIN_KEPT_MS;
-  if (isPassedOn) return PASSED_ON_KEPT_MS;
-  return isForReplicas(request) ? OPERATOR_KEPT_MS : AT_ONCE_KEPT_MS;
+  if (isForwarded) return FORWARDED_KEPT_MS;
+  return isOperatorReconfiguration(request) ? OPERATOR_KEPT_MS : IMMEDIATE_KEPT_MS;
 }
 
 function subjectOf(request: WireRequest): string {

@@ -36,12 +36,12 @@ export function withSiblings(
 export function lacksSiblings(
   topology: WireTopology,
   request: WireRequest,
-  asked: readonly WireRequest[],
+  queued: readonly WireRequest[],
   reachable: (node: number) => boolean,
 ): boolean {
   if (request.kind !== 'join' || processesOf(request.record.uuid) === 1) return false;
   const { uuid } = request.record;
-  const joining = asked.filter((other) => other.kind === 'join' && serverOf(other.record.uuid) === serverOf(uuid));
+  const joining = queued.filter((other) => other.kind === 'join' && serverOf(other.record.uuid) === serverOf(uuid));
   const there = siblingsOf(topology.nodes, uuid).filter(({ number }) => reachable(number));
   return joining.length + there.length < processesOf(uuid);
 }

@@ -4,7 +4,7 @@ import { joinMetrics } from '../../platform/telemetry/join-metrics.js';
 import type { SupervisedProcess } from './supervised-process.js';
 
 /** A process that has not answered by then is stuck, or is reading its log. */
-const ANSWER_MS = 2000;
+const REPLY_TIMEOUT_MS = 2000;
 const NOT_RUNNING: Partial<Record<SupervisedProcess['phase'], string>> = {
   starting: 'it reads its log',
   ended: 'it has ended, and is started again',
@@ -27,7 +27,7 @@ export function serverHealth({ processes, reason, isFresh }: WatchedServer): Hea
     const at = reasons.findIndex((said) => said !== undefined);
     return at === -1 ? undefined : `process ${asked[at].number}: ${reasons[at]}`;
   };
-  const healthOf = (each: SupervisedProcess) => inTime(each.calls.call('health', undefined));
+  const healthOf = (each: SupervisedProcess) => withTimeout(each.calls.call('health', undefined));
   return {
     // A process that is starting or waits for its restart counts as live.
     live: () =>
@@ -45,7 +45,7 @@ export function serverHealth({ processes, reason, isFresh }: WatchedServer): Hea
       })),
     metrics: async () => {
       const texts = processes().map(async ({ number, phase, calls }) => {
-        const text = phase === 'starting' ? undefined : await inTime(calls.call('metrics', undefined));
+        const text = phase === 'starting' ? undefined : await withTimeout(calls.call('metrics', undefined));
         return { process: number, text };
       });
       return joinMetrics(await Promise.all(texts));
@@ -53,11 +53,11 @@ export function serverHealth({ processes, reason, isFresh }: WatchedServer): Hea
   };
 }
 
-/** Resolves with undefined if the answer takes longer than `ANSWER_MS`. */
-export function inTime<Result>(answer: Promise<Result>): Promise<Result | undefined> {
+/** Resolves with undefined if the answer takes longer than `REPLY_TIMEOUT_MS`. */
+export function withTimeout<Result>(answer: Promise<Result>): Promise<Result | undefined> {
   const timers = new SystemTimers();
   return new Promise((resolve) => {
-    const timer = timers.start(ANSWER_MS, () => resolve(undefined));
+    const timer = timers.start(REPLY_TIMEOUT_MS, () => resolve(undefined));
     void answer.then((result) => {
       timers.stop(timer);
       resolve(result);

@@ -27,7 +27,7 @@ export class SupervisedProcess {
   /** Set when the node is no longer part of the cluster. */
   departure: (NodeReport & { readonly kind: 'departed' }) | undefined;
   /** The process exited with 0, or SIGTERM ended it while it was still starting. */
-  hasEndedWell = false;
+  hasExitedCleanly = false;
 
   constructor(options: SupervisedProcessOptions) {
     this.number = options.number;
@@ -38,7 +38,7 @@ export class SupervisedProcess {
       onStarted = resolve;
     });
     this.ended = child.ended.then((how) => {
-      this.hasEndedWell = how === 'exit code 0' || (how === 'SIGTERM' && this.phase === 'starting');
+      this.hasExitedCleanly = how === 'exit code 0' || (how === 'SIGTERM' && this.phase === 'starting');
       if (this.phase === 'starting' && this.departure === undefined) {
         this.failure ??= { code: 'node-failed', message: `it ended before it had started (${how})` };
       }
@@ -56,6 +56,6 @@ export class SupervisedProcess {
       }
     };
     const { assignment, drain, shareScript } = options;
-    this.calls = new RemoteCalls(child.line, { assignment, report, drain, shareScript } satisfies SupervisorCalls);
+    this.calls = new RemoteCalls(child.channel, { assignment, report, drain, shareScript } satisfies SupervisorCalls);
   }
 }

@@ -2,17 +2,21 @@ import { newNodeUuid, UUID_BYTES } from '@memdb/protocol';
 import type { Address } from '../../config/address.js';
 import type { MemDbConfig } from '../../config/config.js';
 import type { LoadedConfig } from '../../config/load-config.js';
-import { furtherParts, partOf, removePart } from '../../platform/disk/data-parts.js';
+import {
+  extraProcessNumbers,
+  processDirectory,
+  removeProcessDirectory,
+} from '../../platform/disk/process-directories.js';
 import { TcpListener } from '../../platform/network/tcp-listener.js';
 import { onSignals } from '../../platform/process/own-process.js';
 import type { HandedSocket } from '../../platform/process/remote-calls.js';
 import { SystemRandom } from '../../platform/process/system-random.js';
-import { tellReady } from '../../platform/service-manager.js';
+import { notifyReady } from '../../platform/service-manager.js';
 import { JsonTelemetry } from '../../platform/telemetry/json-telemetry.js';
 import { readIdentity } from '../../storage/recovery/identity-file.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
-import { RestartPause } from '../../terminal/restart-pause.js';
+import { RestartBackoff } from '../../terminal/restart-backoff.js';
 import type { StopRequest } from '../../terminal/stop-request.js';
 import { loadNodeTls } from '../node-tls.js';
 import { planReload, tryReload } from '../reload.js';
@@ -20,12 +24,12 @@ import { onStopSignals, serveHealth } from '../server-controls.js';
 import { listenError } from '../start-error.js';
 import { followTls } from '../tls-files.js';
 import { type Assignment, configOfProcess } from './assignment.js';
-import { inTime, serverHealth } from './server-health.js';
+import { serverHealth, withTimeout } from './server-health.js';
 import { SupervisedProcess } from './supervised-process.js';
 
 /** True if several processes are configured, or if further ones from an earlier run have data to hand over. */
 export function needsSupervisor({ node, storage }: MemDbConfig): boolean {
-  return node.processes > 1 || (storage.durability !== 'none' && furtherParts(node.dataDir).length > 0);
+  return node.processes > 1 || (storage.durability !== 'none' && extraProcessNumbers(node.dataDir).length > 0);
 }
 
 /**
@@ -45,7 +49,7 @@ export class Supervisor {
   /** The current run of each process, by its number. */
   readonly #processes: Map<number, SupervisedProcess> = new Map();
   /** One promise for each group of processes; it resolves when the group has ended for good. */
-  readonly #kept: Promise<void>[] = [];
+  readonly #supervisions: Promise<void>[] = [];
   #config: MemDbConfig;
   #phase: 'starting' | 'running' | 'stopping' = 'starting';
   #redis: TcpListener | undefined;
@@ -59,7 +63,7 @@ export class Supervisor {
     this.#config = loaded.config;
     this.#warnings = loaded.warnings;
     this.#telemetry = new JsonTelemetry({ level: log.level, format: log.format });
-    const parts = storage.durability === 'none' ? [] : [1, ...furtherParts(node.dataDir)];
+    const parts = storage.durability === 'none' ? [] : [1, ...extraProcessNumbers(node.dataDir)];
     const uuids = parts.map((number) => this.#uuidOf(number));
     this.#known = parts.filter((_, at) => uuids[at] !== undefined);
     this.#sibling = uuids.find((uuid) => uuid !== undefined) ?? freshUuid();
@@ -78,13 +82,13 @@ export class Supervisor {
       this.#stop.request();
       throw error;
     } finally {
-      await Promise.all(this.#kept);
+      await Promise.all(this.#supervisions);
       this.#telemetry.flush();
     }
     const ends = [...this.#processes.values()];
     // Processes that departed before a stop were logged then, and do not affect the exit code.
     const counted = this.#phase === 'stopping' ? ends.filter(({ departure }) => departure === undefined) : ends;
-    const isWell = counted.every(({ hasEndedWell }) => hasEndedWell);
+    const isWell = counted.every(({ hasExitedCleanly }) => hasExitedCleanly);
     this.#telemetry.log(isWell ? 'info' : 'error', 'stopped', { message: 'all processes have ended' });
     this.#telemetry.flush();
     return isWell ? ExitCode.done : ExitCode.failed;
@@ -96,41 +100,41 @@ export class Supervisor {
     const configured = Array.from({ length: node.processes }, (_, index) => index + 1);
     // Without a log, a process restarts as a new node. The others could not refill it, nor admit it without the first
     // process, so all restart together.
-    if (storage.durability === 'none') await this.#keep([configured]);
+    if (storage.durability === 'none') await this.#startGroups([configured]);
     else {
       // New nodes are created only after the existing ones have shown that the directory is not locked and that the
       // server is still part of the cluster.
-      await this.#keep([...new Set([1, ...this.#known])].map((number) => [number]));
+      await this.#startGroups([...new Set([1, ...this.#known])].map((number) => [number]));
       const added = configured.filter((number) => !this.#processes.has(number));
-      if (this.#processes.get(1)?.departure === undefined) await this.#keep(added.map((number) => [number]));
+      if (this.#processes.get(1)?.departure === undefined) await this.#startGroups(added.map((number) => [number]));
     }
     if (this.#phase !== 'starting') return;
     if (redis.listen !== undefined) await this.#listenRedis(redis.listen);
     if (this.#isStopping()) return;
     this.#phase = 'running';
-    tellReady();
+    notifyReady();
     this.#announceServing();
   }
 
   /** Starts groups of processes that die together, and keeps them running. Resolves when all have started. */
-  async #keep(groups: readonly (readonly number[])[]): Promise<void> {
+  async #startGroups(groups: readonly (readonly number[])[]): Promise<void> {
     if (this.#isStopping()) return;
     const first = groups.map((group) => group.map((number) => this.#launch(number)));
-    this.#kept.push(...first.map((group) => this.#keepRunning(group)));
+    this.#supervisions.push(...first.map((group) => this.#keepRunning(group)));
     const starts = first.flat().map(async (each) => {
       await each.started;
       const { failure, number } = each;
       if (failure === undefined || this.#isStopping()) return;
       // The process never requested to join. A leftover folder would start it even if `node.processes` is lowered.
       if (failure.code === 'cannot-listen' && !this.#known.includes(number)) this.#removePart(number);
-      const where = failure.code === 'log-damaged' ? ` (${partOf(this.#config.node.dataDir, number)})` : '';
+      const where = failure.code === 'log-damaged' ? ` (${processDirectory(this.#config.node.dataDir, number)})` : '';
       throw new CliError(failure.code, ExitCode.failed, `process ${number}${where}: ${failure.message}`);
     });
     await Promise.all(starts);
   }
 
   async #keepRunning(first: readonly SupervisedProcess[]): Promise<void> {
-    const pause = new RestartPause();
+    const pause = new RestartBackoff();
     for (let group = first; ; ) {
       const dead = await this.#endOf(group);
       if (dead === undefined || this.#isStopping() || (group === first && dead.failure !== undefined)) return;
@@ -151,7 +155,7 @@ export class Supervisor {
     let dead: SupervisedProcess | undefined;
     const ends = group.map(async (each) => {
       await each.ended;
-      if (each.departure !== undefined && !this.#makesWay(each)) this.#announceServing();
+      if (each.departure !== undefined && !this.#cleanUpDeparted(each)) this.#announceServing();
       else if (dead === undefined && !this.#isStopping()) {
         dead = each;
         for (const other of group) other.signal('SIGTERM');
@@ -172,7 +176,7 @@ export class Supervisor {
       },
       shareScript: async (source) => {
         const others = this.#running().filter((each) => each !== launched);
-        await Promise.all(others.map(({ calls }) => inTime(calls.call('addScript', source))));
+        await Promise.all(others.map(({ calls }) => withTimeout(calls.call('addScript', source))));
       },
       onLine: (line) => this.#telemetry.pass(line),
       onServing: () => this.#announceServing(),
@@ -191,7 +195,7 @@ export class Supervisor {
    * Removes the folder of a process that has left the cluster. Returns true if a new process must replace it, which
    * happens when `node.processes` was raised again while it was leaving.
    */
-  #makesWay({ number, departure }: SupervisedProcess): boolean {
+  #cleanUpDeparted({ number, departure }: SupervisedProcess): boolean {
     if (departure?.isEmpty !== true || !this.#removePart(number)) return false;
     return departure.isOrderly && departure.serverStays && number <= this.#config.node.processes;
   }
@@ -200,9 +204,9 @@ export class Supervisor {
   #removePart(process: number): boolean {
     const { node, storage } = this.#config;
     if (process === 1 || storage.durability === 'none') return false;
-    const directory = partOf(node.dataDir, process);
+    const directory = processDirectory(node.dataDir, process);
     try {
-      removePart(node.dataDir, process);
+      removeProcessDirectory(node.dataDir, process);
       this.#telemetry.log('info', 'part-removed', { process, directory });
       return true;
     } catch (error) {
@@ -236,7 +240,7 @@ export class Supervisor {
     if (cause !== 'internal') this.#telemetry.log('info', 'stopping', { message: `${cause}: ending all processes` });
     this.#redis?.close();
     // Processes forward Redis commands to each other, so none may end while another still waits for an answer.
-    const finished = this.#running().map(({ calls }) => inTime(calls.call('finishRedis', undefined)));
+    const finished = this.#running().map(({ calls }) => withTimeout(calls.call('finishRedis', undefined)));
     void Promise.all(finished).then(() => this.#signalAll('SIGTERM'));
   }
 
@@ -291,7 +295,7 @@ export class Supervisor {
   }
 
   #uuidOf(process: number): string | undefined {
-    const directory = partOf(this.#config.node.dataDir, process);
+    const directory = processDirectory(this.#config.node.dataDir, process);
     try {
       return readIdentity(this.#io.openDirectory(directory))?.uuid;
     } catch (error) {

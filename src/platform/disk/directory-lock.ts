@@ -49,10 +49,10 @@ export class DirectoryLock {
       for (;;) {
         const file = openSync(this.#path, constants.O_RDWR | constants.O_CREAT, 0o600);
         const unsure = this.#lock(file);
-        this.#succeed(parseHolder(readFileSync(file, 'utf8')), unsure === undefined);
+        this.#checkFormerHolder(parseHolder(readFileSync(file, 'utf8')), unsure === undefined);
         const text = writeHolder(file, unsure === undefined);
         // Without a kernel lock, the last of several starting processes to write its name wins.
-        if (unsure !== undefined && !staysAs(this.#path, text))
+        if (unsure !== undefined && !keepsContent(this.#path, text))
           throw this.#heldBy(parseHolder(textOrEmpty(this.#path)));
         // The previous holder, on another machine, may have removed the file after it was opened here.
         if (!this.#isInPlace(file)) continue;
@@ -79,7 +79,7 @@ export class DirectoryLock {
   }
 
   /** Throws if the process named in `LOCK` may still run. `isCertain`: this process has just got the kernel lock. */
-  #succeed(former: LockHolder | undefined, isCertain: boolean): void {
+  #checkFormerHolder(former: LockHolder | undefined, isCertain: boolean): void {
     if (former === undefined || (isCertain && former.kernelLock)) return;
     if (isRunning(former)) throw this.#heldBy(former);
     if (!isCertain) return;
@@ -132,7 +132,7 @@ function writeHolder(file: number, kernelLock: boolean): string {
   return text;
 }
 
-function staysAs(path: string, text: string): boolean {
+function keepsContent(path: string, text: string): boolean {
   blockFor(SETTLED_MS);
   return readFileSync(path, 'utf8') === text;
 }

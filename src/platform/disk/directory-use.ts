@@ -1,14 +1,14 @@
 import { readSync, statfsSync, statSync, utimesSync } from 'node:fs';
 import { basename } from 'node:path';
 import { blockFor } from '../process/system-time.js';
-import { ownFiles } from './data-parts.js';
 import { systemErrorCode } from './disk-error.js';
 import { withFile } from './file-calls.js';
 import { LOCK_NAME } from './lock-holder.js';
+import { ownFiles } from './process-directories.js';
 
 /** A running node's scrub reads a file at least every four seconds. */
 const WATCH_MS = 10_000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 /**
  * Whether any process, on any machine, uses the files below a directory, judging by their access times. Undefined if
@@ -31,12 +31,12 @@ function filesBelow(directory: string): string[] {
 function isAnyRead(files: readonly string[], watchMs: number): boolean | undefined {
   const [first] = files;
   if (first === undefined) return false;
-  forgetReads(first);
+  resetAccessTime(first);
   withFile(first, 'r', (file) => readSync(file, new Uint8Array(1), 0, 1, 0));
   if (!wasRead(first)) return undefined;
-  for (const path of files) forgetReads(path);
-  for (let waitedMs = 0; waitedMs < watchMs; waitedMs += LOOK_MS) {
-    blockFor(LOOK_MS);
+  for (const path of files) resetAccessTime(path);
+  for (let waitedMs = 0; waitedMs < watchMs; waitedMs += POLL_MS) {
+    blockFor(POLL_MS);
     if (files.some(wasRead)) return true;
   }
   return false;
@@ -53,7 +53,7 @@ export function isOnOwnDisk(directory: string): boolean {
 }
 
 /** Resets the access time. Most file systems update it only while it is older than the modification time. */
-function forgetReads(path: string): void {
+function resetAccessTime(path: string): void {
   utimesSync(path, 0, statSync(path).mtimeMs / 1000);
 }
 

@@ -23,7 +23,7 @@ export class DiskReserve {
   }
 
   /** Frees space for a file of `bytes`. Returns false when the reserve is used up. */
-  give(bytes: number): boolean {
+  release(bytes: number): boolean {
     const size = this.#bytes;
     if (size === 0) return false;
     withFile(this.#path, 'r+', (file) => {

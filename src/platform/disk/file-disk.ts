@@ -17,7 +17,6 @@ import { dirname, join, resolve } from 'node:path';
 import { callbackify, promisify } from 'node:util';
 import type { CompressedPlace, Disk, DiskError, DiskFile } from '../../ports/disk.js';
 import { DiskThread } from '../disk-thread.js';
-import { ownFiles } from './data-parts.js';
 import { DirectoryLock } from './directory-lock.js';
 import { DirectorySync } from './directory-sync.js';
 import { attempt, systemErrorCode, toDiskError } from './disk-error.js';
@@ -26,6 +25,7 @@ import { expandFile } from './expand-file.js';
 import { createFile, FILE_MODE, makeDirectories, TEMPORARY_SUFFIX, withFile } from './file-calls.js';
 import { FileDiskFile } from './file-disk-file.js';
 import { LOCK_NAME } from './lock-holder.js';
+import { ownFiles } from './process-directories.js';
 
 /** Only the user that runs the node may read its data. */
 const DIRECTORY_MODE = 0o700;
@@ -95,7 +95,7 @@ export class FileDisk implements Disk {
         return;
       } catch (error) {
         const failure = toDiskError(path, 'replace', error);
-        if (failure.kind !== 'full' || !this.#reserve.give(bytes.length)) throw failure;
+        if (failure.kind !== 'full' || !this.#reserve.release(bytes.length)) throw failure;
       }
     }
   }
@@ -115,7 +115,7 @@ export class FileDisk implements Disk {
     done: (error: DiskError | undefined, bytes: Uint8Array) => void,
   ): void {
     const request = { kind: 'read', name: path, path: this.#absolute(path), position, bytes: length } as const;
-    this.#thread.ask(request, (error, { content = new Uint8Array(0) }) => done(error, content));
+    this.#thread.send(request, (error, { content = new Uint8Array(0) }) => done(error, content));
   }
 
   compress(
@@ -131,7 +131,7 @@ export class FileDisk implements Disk {
       from: this.#absolute(from),
       bytes,
     } as const;
-    this.#thread.ask(request, (error, reply) => done(error, reply.bytes ?? 0));
+    this.#thread.send(request, (error, reply) => done(error, reply.bytes ?? 0));
   }
 
   readCompressed(path: string): Uint8Array {
@@ -145,7 +145,7 @@ export class FileDisk implements Disk {
     done: (error: DiskError | undefined, bytes: Uint8Array, next: CompressedPlace) => void,
   ): void {
     const request = { kind: 'expand', name: path, path: this.#absolute(path), place, bytes: length } as const;
-    this.#thread.ask(request, (error, { content = new Uint8Array(0), next = place }) => done(error, content, next));
+    this.#thread.send(request, (error, { content = new Uint8Array(0), next = place }) => done(error, content, next));
   }
 
   rename(from: string, to: string, done: (error?: DiskError) => void): void {
@@ -163,7 +163,7 @@ export class FileDisk implements Disk {
   }
 
   preallocate(path: string, bytes: number, done: (error?: DiskError) => void): void {
-    this.#thread.ask({ kind: 'preallocate', name: path, path: this.#absolute(path), bytes }, (error) => done(error));
+    this.#thread.send({ kind: 'preallocate', name: path, path: this.#absolute(path), bytes }, (error) => done(error));
   }
 
   remove(path: string): void {

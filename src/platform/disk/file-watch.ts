@@ -1,12 +1,12 @@
 import { statSync, unwatchFile, watchFile } from 'node:fs';
 
 /** Polling interval. Polling also notices a file replaced by rename, or a changed symbolic link. */
-const lookEveryMs = 1_000;
+const pollIntervalMs = 1_000;
 
 /** Calls `changed` some time after the content of `path` may have changed. Returns a function that stops watching. */
 export function watchForChange(path: string, changed: () => void): () => void {
   const listener = (): void => changed();
-  watchFile(path, { interval: lookEveryMs, persistent: false }, listener);
+  watchFile(path, { interval: pollIntervalMs, persistent: false }, listener);
   return () => unwatchFile(path, listener);
 }
 

@@ -70,12 +70,12 @@ export class SocketConnection implements Connection, ReceiveSink {
   }
 
   /** Hot: once per turn and connection. `bench -- node` watches it. */
-  write(bytes: Uint8Array, start: number, end: number, onLeft?: () => void): boolean {
+  write(bytes: Uint8Array, start: number, end: number, onSent?: () => void): boolean {
     const socket = this.#socket;
     if (socket === undefined || this.#ended || end === start) return true;
     const from = start + this.#writeDirectly(socket, bytes, start, end);
     if (from === end) return true;
-    socket.write(Buffer.from(bytes.buffer, bytes.byteOffset + from, end - from), onLeft);
+    socket.write(Buffer.from(bytes.buffer, bytes.byteOffset + from, end - from), onSent);
     // A stream that has nothing to write handed it all to the kernel before `write` returned.
     if (socket.writableLength === 0) return true;
     if (!this.#drainPending) this.#awaitDrain(socket);

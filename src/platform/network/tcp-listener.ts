@@ -7,7 +7,7 @@ const BACKLOG = 1024;
 /** Idle time after which the kernel sends TCP keep-alive probes. */
 export const KEEP_ALIVE_DELAY_MS = 30_000;
 /** Accept failures are reported at most once in this time, since refused clients keep retrying. */
-const FAILURES_TOLD_MS = 10_000;
+const FAILURE_REPORT_INTERVAL_MS = 10_000;
 
 export interface TcpListenerEvents {
   /** A connection, paused: nothing was read from it. */
@@ -49,14 +49,14 @@ export class HandedConnections {
 export class TcpListener implements Listener {
   readonly #server: Server;
   #closed = false;
-  #toldMs = Number.NEGATIVE_INFINITY;
+  #reportedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(address: Address, { accepted, acceptFailed, ready }: TcpListenerEvents) {
     const server = createServer({ pauseOnConnect: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_DELAY_MS });
     this.#server = server;
     const failed = (error: Error): void => {
-      if (performance.now() - this.#toldMs < FAILURES_TOLD_MS) return;
-      this.#toldMs = performance.now();
+      if (performance.now() - this.#reportedAtMs < FAILURE_REPORT_INTERVAL_MS) return;
+      this.#reportedAtMs = performance.now();
       acceptFailed(error);
     };
     server.on('connection', (socket) => {
@@ -85,7 +85,7 @@ export class TcpListener implements Listener {
   }
 }
 
-export function boundAddress(server: Server, asked: Address): Address {
+export function boundAddress(server: Server, requested: Address): Address {
   const bound = server.address();
-  return typeof bound === 'object' && bound !== null ? { host: asked.host, port: bound.port } : asked;
+  return typeof bound === 'object' && bound !== null ? { host: requested.host, port: bound.port } : requested;
 }

@@ -27,7 +27,7 @@ export class TlsTextError extends Error {
   }
 }
 
-interface Understood {
+interface ParsedCredentials {
   readonly server: ServerCredentials;
   readonly dialing: SecureContext;
   readonly expiresMs: number;
@@ -35,17 +35,17 @@ interface Understood {
 
 /** Certificate, key and authorities in use. They can be replaced at any time: open connections are unaffected. */
 export class TlsCredentials {
-  #current: Understood;
+  #current: ParsedCredentials;
   readonly #followers: ((credentials: ServerCredentials) => void)[] = [];
 
   /** Throws `TlsTextError` when a text is no PEM, or the key is not that of the certificate. */
   constructor(texts: TlsTexts) {
-    this.#current = understand(texts);
+    this.#current = parseCredentials(texts);
   }
 
   /** Replaces the credentials for new connections. Throws like the constructor, and then changes nothing. */
   replace(texts: TlsTexts): void {
-    this.#current = understand(texts);
+    this.#current = parseCredentials(texts);
     for (const follow of this.#followers) follow(this.#current.server);
   }
 
@@ -69,7 +69,7 @@ export class TlsCredentials {
   }
 }
 
-function understand({ cert, key, ca }: TlsTexts): Understood {
+function parseCredentials({ cert, key, ca }: TlsTexts): ParsedCredentials {
   const certificate = readCertificate('cert', cert);
   if (!certificate.checkPrivateKey(readKey(key))) {
     throw new TlsTextError('key', 'is not the private key of the first certificate in the file of certificates');

@@ -25,36 +25,36 @@ type Message =
   | { readonly id: number; readonly name?: undefined; readonly result: unknown };
 
 /** Remote calls in both directions between a parent and a child process, over their IPC channel. */
-export class RemoteCalls<There extends Served<There>> {
-  readonly #line: IpcChannel;
+export class RemoteCalls<Remote extends Served<Remote>> {
+  readonly #channel: IpcChannel;
   readonly #waiting: Map<number, (result: never) => void> = new Map();
   #lastId = 0;
 
-  /** A function of `here` that throws ends this process, as any other bug does. */
-  constructor(line: IpcChannel, here: object) {
-    this.#line = line;
-    line.on('message', async (received, socket) => {
+  /** A function of `handlers` that throws ends this process, as any other bug does. */
+  constructor(channel: IpcChannel, handlers: object) {
+    this.#channel = channel;
+    channel.on('message', async (received, socket) => {
       const message = received as Message;
       if (message.name === undefined) {
         this.#settle(message.id, message.result);
         return;
       }
-      const served = here as Record<string, (argument: unknown, socket: unknown) => unknown>;
+      const served = handlers as Record<string, (argument: unknown, socket: unknown) => unknown>;
       this.#send({ id: message.id, result: await served[message.name](message.argument, socket) });
     });
     const onGone = (): void => {
       for (const id of this.#waiting.keys()) this.#settle(id, undefined);
     };
-    line.once('disconnect', onGone);
-    line.once('close', onGone);
+    channel.once('disconnect', onGone);
+    channel.once('close', onGone);
   }
 
   /** Resolves with the result, or undefined if the other process is gone. That process takes over `socket`. */
-  call<Name extends keyof There & string>(
+  call<Name extends keyof Remote & string>(
     name: Name,
-    argument: Parameters<There[Name]>[0],
+    argument: Parameters<Remote[Name]>[0],
     socket?: Socket,
-  ): Promise<Awaited<ReturnType<There[Name]>> | undefined> {
+  ): Promise<Awaited<ReturnType<Remote[Name]>> | undefined> {
     const id = ++this.#lastId;
     return new Promise((resolve) => {
       this.#waiting.set(id, (result) => {
@@ -67,8 +67,8 @@ export class RemoteCalls<There extends Served<There>> {
   }
 
   #send(message: Message, socket?: Socket, failed: () => void = () => {}): void {
-    if (!this.#line.connected) failed();
-    else this.#line.send?.(message, socket, { keepOpen: true }, (error) => error && failed());
+    if (!this.#channel.connected) failed();
+    else this.#channel.send?.(message, socket, { keepOpen: true }, (error) => error && failed());
   }
 
   #settle(id: number, result: unknown): void {

@@ -4,9 +4,11 @@ const UP = 'memdb_process_up';
  * Merges the Prometheus texts of several processes, keeping the samples of each metric together as the format requires.
  * Each sample gets the label `process`. `text` is undefined for a process that did not answer.
  */
-export function joinMetrics(told: readonly { readonly process: number; readonly text: string | undefined }[]): string {
+export function joinMetrics(
+  reports: readonly { readonly process: number; readonly text: string | undefined }[],
+): string {
   const families = new Map([[UP, [`# HELP ${UP} Whether a process of this server answers.`, `# TYPE ${UP} gauge`]]]);
-  for (const { process, text } of told) {
+  for (const { process, text } of reports) {
     families.get(UP)?.push(`${UP}{process="${process}"} ${text === undefined ? 0 : 1}`);
     let family: string[] = [];
     for (const line of (text ?? '').split('\n')) {

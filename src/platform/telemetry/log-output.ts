@@ -44,7 +44,7 @@ export class LogOutput {
   flush(): void {
     // A running write is finished by its thread, which an ending process waits for.
     if (this.#isWriting) this.#piece = new Uint8Array(0);
-    for (let waitedMs = 0; this.#take() && waitedMs < FLUSH_MS_MAX; ) {
+    for (let waitedMs = 0; this.#refillPiece() && waitedMs < FLUSH_MS_MAX; ) {
       try {
         this.#piece = this.#piece.subarray(writeSync(this.#descriptor, this.#piece));
       } catch (error) {
@@ -56,7 +56,7 @@ export class LogOutput {
   }
 
   #writeNext(): void {
-    this.#isBusy = this.#take();
+    this.#isBusy = this.#refillPiece();
     if (!this.#isBusy) return;
     this.#isWriting = true;
     const piece = this.#piece;
@@ -71,7 +71,7 @@ export class LogOutput {
   }
 
   /** Refills `#piece` from the waiting lines if it is empty. False when there is nothing to write. */
-  #take(): boolean {
+  #refillPiece(): boolean {
     if (this.#piece.length === 0 && this.#waiting.length > 0) {
       const lines = this.#waiting.splice(0, LINES_PER_WRITE).join('');
       this.#waitingBytes -= lines.length;

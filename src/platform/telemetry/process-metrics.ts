@@ -38,7 +38,7 @@ const SAMPLE_MS = 10;
 /** The longest window that callers ask for. */
 const KEPT_MS = 15_000;
 
-interface Look {
+interface DelayReading {
   readonly atMs: number;
   /** The longest wait since the previous reading. */
   readonly seconds: number;
@@ -47,7 +47,7 @@ interface Look {
 /** How long the event loop keeps events waiting: one sampler for all metrics that need it. */
 export class EventLoopDelay {
   readonly #sampler: IntervalHistogram = monitorEventLoopDelay({ resolution: SAMPLE_MS });
-  readonly #looks: Look[] = [];
+  readonly #readings: DelayReading[] = [];
 
   constructor() {
     this.#sampler.enable();
@@ -59,10 +59,10 @@ export class EventLoopDelay {
     // The sampler reports the time between its ticks; 0 before it has ticked.
     const sinceLast = Math.max(0, this.#sampler.max / NANOSECONDS - SAMPLE_MS / 1000);
     this.#sampler.reset();
-    this.#looks.push({ atMs: nowMs, seconds: sinceLast });
-    while ((this.#looks[0]?.atMs ?? nowMs) < nowMs - KEPT_MS) this.#looks.shift();
+    this.#readings.push({ atMs: nowMs, seconds: sinceLast });
+    while ((this.#readings[0]?.atMs ?? nowMs) < nowMs - KEPT_MS) this.#readings.shift();
     let longest = sinceLast;
-    for (const { atMs, seconds } of this.#looks) if (atMs > nowMs - windowMs) longest = Math.max(longest, seconds);
+    for (const { atMs, seconds } of this.#readings) if (atMs > nowMs - windowMs) longest = Math.max(longest, seconds);
     return longest;
   }
 }

@@ -26,14 +26,14 @@ function add(registry: Registry, family: MetricFamily): void {
       break;
     }
     case 'gauge': {
-      const told = [...family.cells.values()].flatMap(({ labels, cell }) => {
+      const series = [...family.cells.values()].flatMap(({ labels, cell }) => {
         const value = cell();
         return value === undefined ? [] : [{ labels, value }];
       });
       // Skipped, because prom-client would report 0 for a gauge without labels.
-      if (told.length === 0) break;
+      if (series.length === 0) break;
       const gauge = new Gauge(options);
-      for (const { labels, value } of told) gauge.set(labels, value);
+      for (const { labels, value } of series) gauge.set(labels, value);
       break;
     }
     case 'histogram':

@@ -19,17 +19,17 @@ const LISTED_KEY_BYTES = 128;
 const COUNTED_KEYS_MAX = 10_000;
 const COUNTED_VERSIONS_MAX = 100_000;
 
-function onAllKeys(name: string, arity: number, flag: string, run: ServerCommand['run']): Command {
+function allKeysCommand(name: string, arity: number, flag: string, run: ServerCommand['run']): Command {
   return { kind: 'server', name, arity, flags: [flag], keys: [0, 0, 0], isAboutAllKeys: true, run };
 }
 
 /** The commands that list, count or delete all keys. */
 export const ALL_KEYS_COMMANDS: readonly Command[] = [
-  onAllKeys('dbsize', 1, 'readonly', countKeys),
-  onAllKeys('scan', -2, 'readonly', scan),
-  onAllKeys('keys', 2, 'readonly', listKeys),
-  onAllKeys('flushdb', -1, 'write', (given, context) => flush('FLUSHDB', given, context)),
-  onAllKeys('flushall', -1, 'write', (given, context) => flush('FLUSHALL', given, context)),
+  allKeysCommand('dbsize', 1, 'readonly', countKeys),
+  allKeysCommand('scan', -2, 'readonly', scan),
+  allKeysCommand('keys', 2, 'readonly', listKeys),
+  allKeysCommand('flushdb', -1, 'write', (given, context) => flush('FLUSHDB', given, context)),
+  allKeysCommand('flushall', -1, 'write', (given, context) => flush('FLUSHALL', given, context)),
 ];
 
 async function scan(given: Arguments, { database }: ServerContext): Promise<Reply> {
@@ -39,7 +39,7 @@ async function scan(given: Arguments, { database }: ServerContext): Promise<Repl
   let pattern: Uint8Array | undefined;
   let count = SCAN_COUNT;
   let hasType = true;
-  while (!options.isOver) {
+  while (!options.isExhausted) {
     const option = options.option();
     if (option === 'MATCH') pattern = checkedPattern(options.value());
     else if (option === 'COUNT') {

@@ -17,11 +17,11 @@ export function optionOf(argument: Uint8Array): string {
   return byteText(argument).toUpperCase();
 }
 
-const SHOWN_BYTES = 128;
+const PRINTED_BYTES_MAX = 128;
 
 /** An argument as an error message quotes it: shortened, and on one line. */
-export function shownOf(argument: Uint8Array): string {
-  const text = Buffer.from(argument.subarray(0, SHOWN_BYTES)).toString('utf8');
+export function printableArgument(argument: Uint8Array): string {
+  const text = Buffer.from(argument.subarray(0, PRINTED_BYTES_MAX)).toString('utf8');
   return text.replaceAll(/\p{Cc}/gu, ' ');
 }
 
@@ -47,7 +47,7 @@ export class OptionReader {
     this.#at = at;
   }
 
-  get isOver(): boolean {
+  get isExhausted(): boolean {
     return this.left === 0;
   }
 

@@ -44,14 +44,14 @@ export abstract class ClusterDatabase implements Database {
     }
     // The next page repeats the keys at its start position: only this page's last key, unless hashes collide.
     if (next !== undefined && Buffer.compare(stored.at(-1) ?? NO_BYTES, next.after) === 0) stored.pop();
-    return { keys: this.#ownKeys(stored), next: next === undefined ? 0 : cursorOf(next) };
+    return { keys: this.#stripDatabasePrefix(stored), next: next === undefined ? 0 : cursorOf(next) };
   }
 
   async *pages(prefix: Uint8Array): AsyncGenerator<readonly Uint8Array[]> {
     let next: ScanPlace | undefined = { partition: 0, position: 0, after: NO_BYTES };
     while (next !== undefined) {
       const page: ScanReply = await this.#page(next, prefix);
-      yield this.#ownKeys(page.keys);
+      yield this.#stripDatabasePrefix(page.keys);
       next = page.next;
     }
   }
@@ -72,7 +72,7 @@ export abstract class ClusterDatabase implements Database {
   }
 
   /** Strips the database prefix. Database 0 has none, so its scan must filter out the keys of other databases. */
-  #ownKeys(stored: readonly Uint8Array[]): readonly Uint8Array[] {
+  #stripDatabasePrefix(stored: readonly Uint8Array[]): readonly Uint8Array[] {
     const { prefix } = this;
     if (prefix === undefined) return stored;
     if (prefix.length === 0) return stored.filter((key) => databaseOfKey(key).database === 0);

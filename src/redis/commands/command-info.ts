@@ -5,7 +5,7 @@ import { nameMatcher } from './glob.js';
 import { type Reply, Status } from './reply.js';
 
 /** The commands in each of Redis's ACL categories. Any other command on a key is in `string`. */
-const SUBJECTS: Readonly<Record<string, string>> = {
+const ACL_CATEGORIES: Readonly<Record<string, string>> = {
   keyspace:
     'del unlink exists touch type ttl pttl expiretime pexpiretime expire pexpire expireat pexpireat persist scan keys dbsize flushdb flushall',
   connection: 'auth hello quit reset select client readonly readwrite ping echo wait command',
@@ -57,7 +57,7 @@ function filterOf(given: Arguments): (command: Command) => boolean {
 }
 
 function categoriesOf({ name, kind, flags, keys }: Command): string[] {
-  const subjects = Object.keys(SUBJECTS).filter((subject) => SUBJECTS[subject].split(' ').includes(name));
+  const subjects = Object.keys(ACL_CATEGORIES).filter((subject) => ACL_CATEGORIES[subject].split(' ').includes(name));
   if (subjects.length === 0 && keys[0] === 1) subjects.push('string');
   if (flags.includes('readonly') && kind !== 'script') subjects.push('read');
   if (flags.includes('write')) subjects.push('write');

@@ -1,4 +1,4 @@
-import { type Arguments, optionOf, shownOf, wrongArity } from './arguments.js';
+import { type Arguments, optionOf, printableArgument, wrongArity } from './arguments.js';
 import type { Database } from './database.js';
 import type { Plan } from './plan.js';
 import { RedisError, type Reply } from './reply.js';
@@ -22,7 +22,7 @@ export interface ServerContext extends ScriptContext {
   /** Called before FLUSHDB or FLUSHALL deletes anything, to log which client sent it. */
   readonly onFlush: (command: 'FLUSHDB' | 'FLUSHALL') => void;
   readonly estimateKeys: () => KeyEstimate | Promise<KeyEstimate>;
-  readonly facts: () => Facts;
+  readonly facts: () => InfoSections;
   /** The CONFIG GET settings that depend on the node's configuration. */
   readonly settings: () => Fields;
 }
@@ -37,9 +37,9 @@ export interface KeyEstimate {
 export type Fields = Readonly<Record<string, string | number>>;
 
 /** The sections of INFO. Each is computed only on request. */
-export type Facts = Readonly<Record<string, () => Fields>>;
+export type InfoSections = Readonly<Record<string, () => Fields>>;
 
-interface CommandHead {
+interface CommandMetadata {
   readonly name: string;
   /** The number of arguments, the name included. A negative number is a minimum: -2 means two or more. */
   readonly arity: number;
@@ -50,19 +50,19 @@ interface CommandHead {
 }
 
 /** A command on keys. It only makes plans, which a connection, a transaction or a script then runs. */
-export interface KeyCommand extends CommandHead {
+export interface KeyCommand extends CommandMetadata {
   readonly kind: 'keys';
   readonly step: (given: Arguments, context: CommandContext) => Step;
 }
 
 /** A command that runs a script on a key, or on none. */
-export interface ScriptCommand extends CommandHead {
+export interface ScriptCommand extends CommandMetadata {
   readonly kind: 'script';
   readonly step: (given: Arguments, context: ScriptContext) => ScriptStep;
 }
 
 /** A command about the server. */
-export interface ServerCommand extends CommandHead {
+export interface ServerCommand extends CommandMetadata {
   readonly kind: 'server';
   /** If true, it waits for all earlier commands of its connection, and later ones wait for it. */
   readonly isAboutAllKeys: boolean;
@@ -70,7 +70,7 @@ export interface ServerCommand extends CommandHead {
 }
 
 /** A command about the connection itself, such as AUTH or MULTI. `CommandRunner` implements these. */
-export interface SessionCommand extends CommandHead {
+export interface SessionCommand extends CommandMetadata {
   readonly kind: 'session';
 }
 
@@ -80,7 +80,7 @@ const READS = ['readonly', 'fast'];
 const WRITES = ['write', 'denyoom', 'fast'];
 
 /** A command whose first argument is its only key. */
-export function onKey(
+export function singleKeyCommand(
   name: string,
   arity: number,
   writes: boolean,
@@ -94,7 +94,7 @@ export function onKey(
 }
 
 /** A command whose arguments are all keys. */
-export function onKeys(
+export function multiKeyCommand(
   name: string,
   writes: boolean,
   plan: () => Plan,
@@ -105,7 +105,7 @@ export function onKeys(
 }
 
 /** A command that needs no key, such as PING. It is allowed in transactions and scripts. */
-export function onNoKey(
+export function keylessCommand(
   name: string,
   arity: number,
   answer: (given: Arguments, context: CommandContext) => Reply,
@@ -115,7 +115,7 @@ export function onNoKey(
 }
 
 /** Throws RedisError if a command has too few arguments, or too many. */
-export function checkArity({ name, arity }: Pick<CommandHead, 'name' | 'arity'>, given: Arguments): void {
+export function checkArity({ name, arity }: Pick<CommandMetadata, 'name' | 'arity'>, given: Arguments): void {
   const count = given.length + 1;
   if (arity >= 0 ? count !== arity : count < -arity) throw wrongArity(name);
 }
@@ -131,7 +131,7 @@ export function subcommandOf(command: string, arities: Readonly<Record<string, n
     throw new RedisError(`ERR ${command.toUpperCase()} has no help text in MemDB. Its subcommands: ${known}`);
   }
   if (!Object.hasOwn(arities, name)) {
-    throw new RedisError(`ERR unknown subcommand '${shownOf(given[0])}'. Try ${command.toUpperCase()} HELP.`);
+    throw new RedisError(`ERR unknown subcommand '${printableArgument(given[0])}'. Try ${command.toUpperCase()} HELP.`);
   }
   checkArity({ name: `${command}|${name.toLowerCase()}`, arity: arities[name] }, given);
   return name;
@@ -140,7 +140,9 @@ export function subcommandOf(command: string, arities: Readonly<Record<string, n
 export function unknownCommand(name: Uint8Array, given: Arguments): RedisError {
   const shown = given
     .slice(0, 64)
-    .map((argument) => `'${shownOf(argument)}' `)
+    .map((argument) => `'${printableArgument(argument)}' `)
     .join('');
-  return new RedisError(`ERR unknown command '${shownOf(name)}', with args beginning with: ${shown.slice(0, 128)}`);
+  return new RedisError(
+    `ERR unknown command '${printableArgument(name)}', with args beginning with: ${shown.slice(0, 128)}`,
+  );
 }

@@ -1,15 +1,15 @@
 import { viewOf } from '@memdb/protocol';
-import { DATABASE_MARK_BYTES, DATABASES, databaseAt, databaseMark } from '../../model/database-mark.js';
+import { DATABASE_PREFIX_BYTES, DATABASES, databaseAt, databaseKeyPrefix } from '../../model/database-prefix.js';
 import { RedisError } from './reply.js';
 
 /** The key prefix of a database. Throws RedisError if there is no such database. */
 export function prefixOfDatabase(number: bigint): Uint8Array {
   if (number < 0n || number >= DATABASES) throw new RedisError('ERR DB index is out of range');
-  return databaseMark(Number(number));
+  return databaseKeyPrefix(Number(number));
 }
 
 /** Splits a stored key into its database number and the key within that database. */
 export function databaseOfKey(key: Uint8Array): { readonly database: number; readonly key: Uint8Array } {
   const database = databaseAt(viewOf(key), 0, key.length);
-  return { database, key: database === 0 ? key : key.subarray(DATABASE_MARK_BYTES) };
+  return { database, key: database === 0 ? key : key.subarray(DATABASE_PREFIX_BYTES) };
 }

@@ -8,7 +8,7 @@ export function execute(
   { key, plan }: KeyPlan<Plan | ScriptPlan>,
   mayBeStale = false,
 ): Promise<Reply> {
-  if (plan.kind === 'modify' || plan.kind === 'script') return database.step(key, (view) => view.runLater(plan));
+  if (plan.kind === 'modify' || plan.kind === 'script') return database.step(key, (view) => view.runPlanOrScript(plan));
   return executeDirectly(database, key, plan, mayBeStale);
 }
 

@@ -6,24 +6,24 @@ import {
   integerOf,
   type OptionReader,
   optionOf,
-  shownOf,
+  printableArgument,
   syntaxError,
 } from './arguments.js';
 import { DELETED, type Modified, oneIfApplied, type Plan, planChange } from './plan.js';
 import { RedisError, type Reply } from './reply.js';
 
 /** The format of an expiry argument: seconds or milliseconds, relative to now or as Unix time. */
-export interface DeadlineForm {
+export interface ExpiryFormat {
   readonly unitMs: bigint;
   readonly isAbsolute: boolean;
 }
 
-export const SECONDS: DeadlineForm = { unitMs: 1000n, isAbsolute: false };
-export const MILLISECONDS: DeadlineForm = { unitMs: 1n, isAbsolute: false };
-export const SECONDS_AT: DeadlineForm = { unitMs: 1000n, isAbsolute: true };
-export const MILLISECONDS_AT: DeadlineForm = { unitMs: 1n, isAbsolute: true };
+export const SECONDS: ExpiryFormat = { unitMs: 1000n, isAbsolute: false };
+export const MILLISECONDS: ExpiryFormat = { unitMs: 1n, isAbsolute: false };
+export const SECONDS_AT: ExpiryFormat = { unitMs: 1000n, isAbsolute: true };
+export const MILLISECONDS_AT: ExpiryFormat = { unitMs: 1n, isAbsolute: true };
 
-const FORMS: ReadonlyMap<string, DeadlineForm> = new Map([
+const FORMS: ReadonlyMap<string, ExpiryFormat> = new Map([
   ['EX', SECONDS],
   ['PX', MILLISECONDS],
   ['EXAT', SECONDS_AT],
@@ -44,7 +44,7 @@ export class ExpiryOption {
   }
 
   /** Consumes an expiry option; false for any other option. Throws RedisError if two contradict each other. */
-  take(option: string, options: OptionReader): boolean {
+  consume(option: string, options: OptionReader): boolean {
     const form = FORMS.get(option);
     if (form === undefined && option !== this.#other) return false;
     if (this.#option !== undefined && this.#option !== option) syntaxError();
@@ -58,15 +58,15 @@ export class ExpiryOption {
     if (this.#option === undefined) return undefined;
     const form = FORMS.get(this.#option);
     if (form === undefined) return { kind: this.#option === 'KEEPTTL' ? 'keep' : 'never' };
-    const ms = lifetimeOf(this.#argument, form, nowMs, this.#command);
+    const ms = parsePositiveExpiryMs(this.#argument, form, nowMs, this.#command);
     return { kind: 'at', ms, unlessSet: false, isAbsolute: form.isAbsolute };
   }
 }
 
 /** Parses an expiry argument into Unix milliseconds, which may be in the past. Throws RedisError. */
-function deadlineOf(
+function parseExpiryMs(
   argument: Uint8Array | undefined,
-  { unitMs, isAbsolute }: DeadlineForm,
+  { unitMs, isAbsolute }: ExpiryFormat,
   nowMs: number,
   command: string,
 ): number {
@@ -77,15 +77,15 @@ function deadlineOf(
   return Math.min(Number(ms + base), EXPIRES_AT_MS_MAX);
 }
 
-/** Like `deadlineOf`, but the argument must be positive, as SET and SETEX demand. */
-export function lifetimeOf(
+/** Like `parseExpiryMs`, but the argument must be positive, as SET and SETEX demand. */
+export function parsePositiveExpiryMs(
   argument: Uint8Array | undefined,
-  form: DeadlineForm,
+  form: ExpiryFormat,
   nowMs: number,
   command: string,
 ): number {
   if (integerOf(argument) <= 0n) throw invalidExpiry(command);
-  return deadlineOf(argument, form, nowMs, command);
+  return parseExpiryMs(argument, form, nowMs, command);
 }
 
 function invalidExpiry(command: string): RedisError {
@@ -93,14 +93,14 @@ function invalidExpiry(command: string): RedisError {
 }
 
 /** EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT. */
-export function planExpire(given: Arguments, form: DeadlineForm, nowMs: number, command: string): Plan {
+export function planExpire(given: Arguments, form: ExpiryFormat, nowMs: number, command: string): Plan {
   const conditions = conditionsOf(given);
-  const atMs = deadlineOf(given[1], form, nowMs, command);
-  const isOver = atMs <= nowMs;
+  const atMs = parseExpiryMs(given[1], form, nowMs, command);
+  const isExpired = atMs <= nowMs;
   const { isAbsolute } = form;
   if (conditions.size === 0) {
-    const effect = { kind: isOver ? 'remove' : 'keep' } as const;
-    const expiry: ChangeExpiry = isOver ? { kind: 'keep' } : { kind: 'at', ms: atMs, unlessSet: false, isAbsolute };
+    const effect = { kind: isExpired ? 'remove' : 'keep' } as const;
+    const expiry: ChangeExpiry = isExpired ? { kind: 'keep' } : { kind: 'at', ms: atMs, unlessSet: false, isAbsolute };
     return planChange({ condition: { kind: 'present' }, effect, expiry }, oneIfApplied);
   }
   return {
@@ -108,14 +108,14 @@ export function planExpire(given: Arguments, form: DeadlineForm, nowMs: number, 
     modify: ({ value, expiresAtMs }): Modified => {
       if (value === undefined) return { reply: 0 };
       // No expiry counts as the latest possible one.
-      const heldMs = expiresAtMs === 0 ? Number.POSITIVE_INFINITY : expiresAtMs;
+      const currentExpiryMs = expiresAtMs === 0 ? Number.POSITIVE_INFINITY : expiresAtMs;
       const isRefused =
         (conditions.has('NX') && expiresAtMs !== 0) ||
         (conditions.has('XX') && expiresAtMs === 0) ||
-        (conditions.has('GT') && atMs <= heldMs) ||
-        (conditions.has('LT') && atMs >= heldMs);
+        (conditions.has('GT') && atMs <= currentExpiryMs) ||
+        (conditions.has('LT') && atMs >= currentExpiryMs);
       if (isRefused) return { reply: 0 };
-      return { reply: 1, next: isOver ? DELETED : { value, expiresAtMs: atMs, isAbsolute } };
+      return { reply: 1, next: isExpired ? DELETED : { value, expiresAtMs: atMs, isAbsolute } };
     },
   };
 }
@@ -124,7 +124,8 @@ function conditionsOf(given: Arguments): ReadonlySet<string> {
   const conditions = new Set<string>();
   for (const argument of given.slice(2)) {
     const option = optionOf(argument);
-    if (!['NX', 'XX', 'GT', 'LT'].includes(option)) throw new RedisError(`ERR Unsupported option ${shownOf(argument)}`);
+    if (!['NX', 'XX', 'GT', 'LT'].includes(option))
+      throw new RedisError(`ERR Unsupported option ${printableArgument(argument)}`);
     conditions.add(option);
   }
   if (conditions.has('NX') && conditions.size > 1) {
@@ -137,19 +138,19 @@ function conditionsOf(given: Arguments): ReadonlySet<string> {
 }
 
 /** PERSIST and GETEX PERSIST. A value without an expiry is not rewritten, since that would abort a WATCH on it. */
-export function planPersist(replyOf: (value: Uint8Array | undefined, isTakenOff: boolean) => Reply): Plan {
+export function planPersist(replyOf: (value: Uint8Array | undefined, isExpiryRemoved: boolean) => Reply): Plan {
   return {
     kind: 'modify',
     modify: ({ value, expiresAtMs }): Modified => {
-      const isTakenOff = value !== undefined && expiresAtMs !== 0;
-      const reply = replyOf(value, isTakenOff);
-      return isTakenOff ? { reply, next: { value, expiresAtMs: 0 } } : { reply };
+      const isExpiryRemoved = value !== undefined && expiresAtMs !== 0;
+      const reply = replyOf(value, isExpiryRemoved);
+      return isExpiryRemoved ? { reply, next: { value, expiresAtMs: 0 } } : { reply };
     },
   };
 }
 
 /** TTL, PTTL, EXPIRETIME and PEXPIRETIME: -2 for an absent key, -1 for a value that never expires. */
-export function planTimeLeft({ unitMs, isAbsolute }: DeadlineForm, nowMs: number): Plan {
+export function planTimeLeft({ unitMs, isAbsolute }: ExpiryFormat, nowMs: number): Plan {
   return {
     kind: 'read',
     reply: ({ value, expiresAtMs }) => {

@@ -10,12 +10,14 @@ export function literalPrefix(pattern: Uint8Array): Uint8Array {
 }
 
 /** Limit for a pattern after its literal prefix. Matching can cost that length times the length of the key. */
-const WILD_BYTES_MAX = 4096;
+const WILDCARD_PART_BYTES_MAX = 4096;
 
 /** Throws RedisError for a pattern whose matching could block the node. */
 export function checkedPattern(pattern: Uint8Array): Uint8Array {
-  if (pattern.length - literalPrefix(pattern).length <= WILD_BYTES_MAX) return pattern;
-  throw new RedisError(`ERR a pattern has at most ${WILD_BYTES_MAX} bytes from its first special character on`);
+  if (pattern.length - literalPrefix(pattern).length <= WILDCARD_PART_BYTES_MAX) return pattern;
+  throw new RedisError(
+    `ERR a pattern has at most ${WILDCARD_PART_BYTES_MAX} bytes from its first special character on`,
+  );
 }
 
 /** Returns a case-insensitive matcher for lower-case names, such as those of commands and settings. */

@@ -4,7 +4,7 @@ import type { Database } from './database.js';
 import { type KeyStep, KeyView } from './key-view.js';
 import type { NextContent } from './plan.js';
 
-interface Waiting {
+interface QueuedStep {
   readonly step: KeyStep<unknown>;
   readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
@@ -25,7 +25,7 @@ const TOO_BUSY = 'others change this key all the time; nothing was done, try aga
 export class KeySteps {
   readonly #database: Pick<Database, 'get' | 'change'>;
   /** The waiting steps of each key that has steps in flight. */
-  readonly #waiting: Map<string, Waiting[]> = new Map();
+  readonly #waiting: Map<string, QueuedStep[]> = new Map();
 
   constructor(database: Pick<Database, 'get' | 'change'>) {
     this.#database = database;
@@ -49,7 +49,7 @@ export class KeySteps {
   }
 
   /** Runs the steps in order, stores their combined result, answers them, and begins the next group. */
-  async #runGroup(name: string, key: Uint8Array, group: readonly Waiting[], guess?: KeyContent): Promise<void> {
+  async #runGroup(name: string, key: Uint8Array, group: readonly QueuedStep[], guess?: KeyContent): Promise<void> {
     try {
       let content = guess ?? (await this.#database.get(key));
       for (let tries = 0, isValid = false; !isValid; tries++) {
@@ -67,23 +67,23 @@ export class KeySteps {
         }
         const { next, isWatched } = view;
         if (next === undefined) isValid = tries > 0 || guess === undefined;
-        else isValid = (await this.#database.change(key, replacing(content, next, isWatched))).applied;
+        else isValid = (await this.#database.change(key, compareAndSetOf(content, next, isWatched))).applied;
         if (isValid) break;
         content = await this.#database.get(key);
-        isValid = next === undefined && view.isAsAt(content);
+        isValid = next === undefined && view.isUnchangedSince(content);
       }
       for (const { hasFailed, outcome, resolve, reject } of group) (hasFailed ? reject : resolve)(outcome as never);
     } catch (error) {
       for (const { reject } of group) reject(error);
     }
-    const waiting = this.#waiting.get(name) as Waiting[];
+    const waiting = this.#waiting.get(name) as QueuedStep[];
     if (waiting.length === 0) this.#waiting.delete(name);
     else void this.#runGroup(name, key, waiting.splice(0, GROUP_MAX));
   }
 }
 
 /** A compare-and-set from `content` to `next`. Absent keys compare by stamp only if `isWatched`. */
-function replacing(content: KeyContent, next: NextContent, isWatched: boolean): KeyChange {
+function compareAndSetOf(content: KeyContent, next: NextContent, isWatched: boolean): KeyChange {
   const { value, expiresAtMs, isAbsolute = false } = next;
   const expiry: ChangeExpiry =
     expiresAtMs === 0 ? { kind: 'never' } : { kind: 'at', ms: expiresAtMs, unlessSet: false, isAbsolute };

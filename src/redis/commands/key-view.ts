@@ -9,14 +9,14 @@ import { ValueEditor } from './value-editor.js';
 const NO_BYTES = new Uint8Array(0);
 
 export const CROSS_SLOT =
-  'CROSSSLOT Commands that read or compare work on one key in a transaction; several keys may be written, deleted and looked for';
+  'CROSSSLOT Commands that read or compare work on one key in a transaction; several keys may be written, deleted and checked for existence';
 
 /** A read-modify-write on one key. It runs again if another client has changed the key meanwhile. */
 export type KeyStep<Result> = (view: KeyView) => Result | Promise<Result>;
 
 /** A private copy of one key for a transaction or script. Writes change only the copy; the caller stores `next`. */
 export class KeyView {
-  /** Set by `isAsAt`, the check for WATCH: `next` may then only replace exactly this version. */
+  /** Set by `isUnchangedSince`, the check for WATCH: `next` may then only replace exactly this version. */
   isWatched = false;
   readonly #editor: ValueEditor = new ValueEditor();
   #content: KeyContent | undefined;
@@ -28,7 +28,7 @@ export class KeyView {
   }
 
   /** Whether the key is still the version `then`, and was not written through this view. */
-  isAsAt(then: KeyContent): boolean {
+  isUnchangedSince(then: KeyContent): boolean {
     const now = this.#content;
     this.isWatched = true;
     if (this.#next !== undefined || now === undefined) return false;
@@ -77,20 +77,20 @@ export class KeyView {
       }
       case 'change': {
         const { change, reply } = plan;
-        const changed = applyChange(content, this.#withoutAppend(change, content), STRING_BYTES_MAX);
+        const changed = applyChange(content, this.#appendAsPut(change, content), STRING_BYTES_MAX);
         if (changed.kind === 'no-number') throw new RedisError(NOT_AN_INTEGER);
         if (changed.kind === 'too-long') throw new RedisError(STRING_TOO_LONG);
         const applied = changed.kind === 'applied';
         if (applied) this.#put({ ...changed, isAbsolute: change.expiry.kind === 'at' && change.expiry.isAbsolute });
-        const told = change.tells === 'after' ? this.#content : content;
-        const { value, expiresAtMs = 0 } = change.tells === 'nothing' ? {} : (told ?? {});
+        const returned = change.tells === 'after' ? this.#content : content;
+        const { value, expiresAtMs = 0 } = change.tells === 'nothing' ? {} : (returned ?? {});
         return reply({ applied, stamp: content.stamp, expiresAtMs, value });
       }
     }
   }
 
   /** Like `run`, but also accepts scripts, which may be asynchronous. Throws, or rejects with, a RedisError. */
-  runLater(plan: Plan | ScriptPlan): Reply | Promise<Reply> {
+  runPlanOrScript(plan: Plan | ScriptPlan): Reply | Promise<Reply> {
     if (plan.kind !== 'script') return this.run(plan);
     if (this.#content === undefined) throw new RedisError(CROSS_SLOT);
     this.#editor.release();
@@ -107,7 +107,7 @@ export class KeyView {
   }
 
   /** Turns an append into a put of the value edited in place, which avoids a copy. APPEND has no condition. */
-  #withoutAppend(change: KeyChange, { value = NO_BYTES }: KeyContent): KeyChange {
+  #appendAsPut(change: KeyChange, { value = NO_BYTES }: KeyContent): KeyChange {
     if (change.effect.kind !== 'append') return change;
     return { ...change, effect: { kind: 'put', value: this.#editor.write(value, value.length, change.effect.value) } };
   }

@@ -1,14 +1,14 @@
 import { MemDbError } from '@memdb/protocol';
 
 /** Maximum number of operations in flight for one command, transaction or HTTP request. */
-export const KEYS_AT_ONCE = 256;
+export const KEYS_IN_FLIGHT_MAX = 256;
 
 /** Errors that affect only one key. */
-const OF_ONE_KEY: ReadonlySet<string> = new Set(['key-empty', 'key-too-large', 'value-too-large']);
+const SINGLE_KEY_ERRORS: ReadonlySet<string> = new Set(['key-empty', 'key-too-large', 'value-too-large']);
 
-/** Runs an operation for each of many keys, `KEYS_AT_ONCE` at a time. Concurrent calls of `map` share that limit. */
+/** Runs an operation for each of many keys, `KEYS_IN_FLIGHT_MAX` at a time. Concurrent calls of `map` share that limit. */
 export class KeyWindow {
-  #free: number = KEYS_AT_ONCE;
+  #free: number = KEYS_IN_FLIGHT_MAX;
   readonly #waiting: (() => void)[] = [];
 
   /**
@@ -26,7 +26,7 @@ export class KeyWindow {
           results[at] = await run(items[at]);
         } catch (error) {
           if (errors.length === 0) errors.push(error);
-          if (!(error instanceof MemDbError && OF_ONE_KEY.has(error.code))) next = items.length;
+          if (!(error instanceof MemDbError && SINGLE_KEY_ERRORS.has(error.code))) next = items.length;
         }
       }
       this.#release();

@@ -11,10 +11,10 @@ import {
 import { add, type Decimal, decimalOf, decimalText, isLess, subtract } from './decimal.js';
 import { ExpiryOption } from './expiry.js';
 import { type Modified, type Plan, planChange } from './plan.js';
-import { Fraction, RedisError } from './reply.js';
+import { DoubleReply, RedisError } from './reply.js';
 
 /** As in Redis. A longer value is refused without parsing, since a transaction may parse it thousands of times. */
-const FRACTION_BYTES_MAX: number = 5 * 1024;
+const FLOAT_BYTES_MAX: number = 5 * 1024;
 
 export const WOULD_OVERFLOW = 'ERR increment or decrement would overflow';
 
@@ -38,31 +38,31 @@ function numberIn(value: Uint8Array | undefined): bigint {
 }
 
 /** INCRBYFLOAT. */
-export function planAddFraction([, amount]: Arguments): Plan {
-  const by = fractionOf(amount);
+export function planAddFloat([, amount]: Arguments): Plan {
+  const by = parseFloatArgument(amount);
   return {
     kind: 'modify',
     modify: ({ value, expiresAtMs }): Modified => {
-      const sum = decimalText(add(fractionIn(value), by));
+      const sum = decimalText(add(floatIn(value), by));
       return { reply: sum, next: { value: Buffer.from(sum), expiresAtMs } };
     },
   };
 }
 
 /** Parses a decimal number. Throws RedisError. */
-function fractionOf(argument: Uint8Array, problem: string = NOT_A_FLOAT): Decimal {
-  const number = argument.length > FRACTION_BYTES_MAX ? undefined : decimalOf(byteText(argument));
+function parseFloatArgument(argument: Uint8Array, problem: string = NOT_A_FLOAT): Decimal {
+  const number = argument.length > FLOAT_BYTES_MAX ? undefined : decimalOf(byteText(argument));
   if (number === undefined) throw new RedisError(problem);
   return number;
 }
 
-function fractionIn(value: Uint8Array | undefined): Decimal {
-  return value === undefined ? { digits: 0n, places: 0 } : fractionOf(value);
+function floatIn(value: Uint8Array | undefined): Decimal {
+  return value === undefined ? { digits: 0n, places: 0 } : parseFloatArgument(value);
 }
 
 /** The options of INCREX. Numbers stay unparsed, since a later BYFLOAT decides their type. */
 interface BoundedAdd {
-  readonly isFraction: boolean;
+  readonly isFloat: boolean;
   readonly amount: Uint8Array | undefined;
   readonly least: Uint8Array | undefined;
   readonly most: Uint8Array | undefined;
@@ -75,8 +75,8 @@ const LEAST_ABOVE_MOST = "ERR LBOUND can't be greater than UBOUND";
 
 /** INCREX: adds within bounds and sets the expiry atomically, as rate limiters need. */
 export function planBoundedAdd(given: Arguments, nowMs: number): Plan {
-  const asked = boundedAdd(given);
-  return asked.isFraction ? planBoundedFraction(asked, nowMs) : planBoundedInteger(asked, nowMs);
+  const request = boundedAdd(given);
+  return request.isFloat ? planBoundedFloat(request, nowMs) : planBoundedInteger(request, nowMs);
 }
 
 function boundedAdd(given: Arguments): BoundedAdd {
@@ -84,7 +84,7 @@ function boundedAdd(given: Arguments): BoundedAdd {
   const lifetime = new ExpiryOption('increx', 'PERSIST');
   const values = new Map<string, Uint8Array>();
   const flags = new Set<string>();
-  while (!options.isOver) {
+  while (!options.isExhausted) {
     const option = options.option();
     if (['BYINT', 'BYFLOAT', 'LBOUND', 'UBOUND'].includes(option)) {
       if (values.has(option)) syntaxError();
@@ -92,12 +92,12 @@ function boundedAdd(given: Arguments): BoundedAdd {
     } else if (option === 'SATURATE' || option === 'ENX') {
       if (flags.has(option)) syntaxError();
       flags.add(option);
-    } else if (!lifetime.take(option, options)) syntaxError();
+    } else if (!lifetime.consume(option, options)) syntaxError();
   }
-  const isFraction = values.has('BYFLOAT');
-  if (isFraction && values.has('BYINT')) syntaxError();
+  const isFloat = values.has('BYFLOAT');
+  if (isFloat && values.has('BYINT')) syntaxError();
   return {
-    isFraction,
+    isFloat,
     amount: values.get('BYINT') ?? values.get('BYFLOAT'),
     least: values.get('LBOUND'),
     most: values.get('UBOUND'),
@@ -114,15 +114,15 @@ function expiryOf({ lifetime, unlessSet }: BoundedAdd, nowMs: number): ChangeExp
   return expiry;
 }
 
-function planBoundedInteger(asked: BoundedAdd, nowMs: number): Plan {
+function planBoundedInteger(request: BoundedAdd, nowMs: number): Plan {
   const numberOf = (argument: Uint8Array | undefined, name: string, other: bigint): bigint =>
     argument === undefined ? other : integerOf(argument, `ERR ${name} is not an integer or out of range`);
-  const amount = numberOf(asked.amount, 'Increment', 1n);
-  const least = numberOf(asked.least, 'LBOUND', INTEGER_MIN);
-  const most = numberOf(asked.most, 'UBOUND', INTEGER_MAX);
+  const amount = numberOf(request.amount, 'Increment', 1n);
+  const least = numberOf(request.least, 'LBOUND', INTEGER_MIN);
+  const most = numberOf(request.most, 'UBOUND', INTEGER_MAX);
   if (least > most) throw new RedisError(LEAST_ABOVE_MOST);
-  const effect = { kind: 'add', amount, least, most, saturates: asked.saturates } as const;
-  return planChange({ effect, expiry: expiryOf(asked, nowMs), tells: 'before' }, ({ applied, value }) => {
+  const effect = { kind: 'add', amount, least, most, saturates: request.saturates } as const;
+  return planChange({ effect, expiry: expiryOf(request, nowMs), tells: 'before' }, ({ applied, value }) => {
     const before = numberIn(value);
     const sum = before + amount;
     const after = !applied ? before : sum < least ? least : sum > most ? most : sum;
@@ -130,27 +130,27 @@ function planBoundedInteger(asked: BoundedAdd, nowMs: number): Plan {
   });
 }
 
-function planBoundedFraction(asked: BoundedAdd, nowMs: number): Plan {
+function planBoundedFloat(request: BoundedAdd, nowMs: number): Plan {
   const numberOf = (argument: Uint8Array | undefined, name: string): Decimal | undefined =>
-    argument === undefined ? undefined : fractionOf(argument, `ERR ${name} is not a valid float`);
-  const by = numberOf(asked.amount, 'Increment') ?? { digits: 1n, places: 0 };
-  const least = numberOf(asked.least, 'LBOUND');
-  const most = numberOf(asked.most, 'UBOUND');
+    argument === undefined ? undefined : parseFloatArgument(argument, `ERR ${name} is not a valid float`);
+  const by = numberOf(request.amount, 'Increment') ?? { digits: 1n, places: 0 };
+  const least = numberOf(request.least, 'LBOUND');
+  const most = numberOf(request.most, 'UBOUND');
   if (least !== undefined && most !== undefined && isLess(most, least)) throw new RedisError(LEAST_ABOVE_MOST);
-  const expiry = expiryOf(asked, nowMs);
+  const expiry = expiryOf(request, nowMs);
   return {
     kind: 'modify',
     modify: ({ value, expiresAtMs }): Modified => {
-      const before = fractionIn(value);
+      const before = floatIn(value);
       const sum = add(before, by);
       const isBelow = least !== undefined && isLess(sum, least);
       const isAbove = most !== undefined && isLess(most, sum);
-      const isRefused = (isBelow || isAbove) && !asked.saturates;
+      const isRefused = (isBelow || isAbove) && !request.saturates;
       const after = isRefused ? before : isBelow ? least : isAbove ? most : sum;
-      const reply = [after, subtract(after, before)].map((number) => new Fraction(decimalText(number)));
+      const reply = [after, subtract(after, before)].map((number) => new DoubleReply(decimalText(number)));
       if (isRefused) return { reply };
-      const heldMs = expiry.kind === 'never' ? 0 : expiresAtMs;
-      const atMs = expiry.kind === 'at' && !(expiry.unlessSet && heldMs !== 0) ? expiry.ms : heldMs;
+      const currentExpiryMs = expiry.kind === 'never' ? 0 : expiresAtMs;
+      const atMs = expiry.kind === 'at' && !(expiry.unlessSet && currentExpiryMs !== 0) ? expiry.ms : currentExpiryMs;
       const isAbsolute = expiry.kind === 'at' && expiry.isAbsolute;
       return { reply, next: { value: Buffer.from(decimalText(after)), expiresAtMs: atMs, isAbsolute } };
     },

@@ -19,9 +19,9 @@ export class Status extends TextReply {
   }
 }
 /** Text for people, such as the reply to INFO: a verbatim string in RESP3, a bulk string in RESP2. */
-export class Report extends TextReply {}
+export class VerbatimReply extends TextReply {}
 /** A decimal number: a double in RESP3, a bulk string in RESP2. */
-export class Fraction extends TextReply {}
+export class DoubleReply extends TextReply {}
 
 /** The types of RESP3 that only scripts return. RESP2 and HTTP send `plain` instead. */
 export type Resp3<List> =
@@ -61,19 +61,19 @@ export class ErrorAfterWrite extends RedisError {
 }
 
 /** The null array. RESP2 encodes it differently from the null bulk string. */
-export const NO_LIST: unique symbol = Symbol('no list');
+export const NULL_ARRAY: unique symbol = Symbol('no list');
 
 /** The reply of a command, independent of the protocol version. Text and bytes are bulk strings, null is nil. */
 export type Reply =
   | null
-  | typeof NO_LIST
+  | typeof NULL_ARRAY
   | number
   | bigint
   | string
   | Uint8Array
   | Status
-  | Report
-  | Fraction
+  | VerbatimReply
+  | DoubleReply
   | Resp3Reply
   | Pushes
   | RedisError

@@ -17,7 +17,7 @@ const SEVERAL_KEYS =
 const [DIGIT_0, DIGIT_1] = Buffer.from('01');
 
 /** EVAL, EVALSHA and their read-only forms. */
-function evaluation(
+function evalCommand(
   name: string,
   isReadOnly: boolean,
   scriptOf: (first: Uint8Array, scripts: Scripts) => Script,
@@ -62,7 +62,7 @@ function bySha(sha: Uint8Array, scripts: Scripts): Script {
   return script;
 }
 
-async function manage(given: Arguments, { scripts }: ServerContext): Promise<Reply> {
+async function runScriptSubcommand(given: Arguments, { scripts }: ServerContext): Promise<Reply> {
   const subcommand = subcommandOf('script', { LOAD: 3, EXISTS: -3, FLUSH: -2 }, given);
   const [, first, ...more] = given;
   switch (subcommand) {
@@ -96,10 +96,10 @@ export function scriptCommands(all: () => ReadonlyMap<string, Command>): readonl
     return command;
   };
   return [
-    evaluation('eval', false, bySource, find),
-    evaluation('evalsha', false, bySha, find),
-    evaluation('eval_ro', true, bySource, find),
-    evaluation('evalsha_ro', true, bySha, find),
-    serverCommand('script', -2, manage, 'noscript'),
+    evalCommand('eval', false, bySource, find),
+    evalCommand('evalsha', false, bySha, find),
+    evalCommand('eval_ro', true, bySource, find),
+    evalCommand('evalsha_ro', true, bySha, find),
+    serverCommand('script', -2, runScriptSubcommand, 'noscript'),
   ];
 }

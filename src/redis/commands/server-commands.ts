@@ -1,11 +1,18 @@
 import { byteText } from '@memdb/protocol';
-import { DATABASES } from '../../model/database-mark.js';
+import { DATABASES } from '../../model/database-prefix.js';
 import { ALL_KEYS_COMMANDS } from './all-keys.js';
 import { type Arguments, integerOf, optionOf, wrongArity } from './arguments.js';
-import { type Command, type Fields, onNoKey, type ServerCommand, type ServerContext, subcommandOf } from './command.js';
+import {
+  type Command,
+  type Fields,
+  keylessCommand,
+  type ServerCommand,
+  type ServerContext,
+  subcommandOf,
+} from './command.js';
 import { describeCommands } from './command-info.js';
 import { nameMatcher } from './glob.js';
-import { OK, RedisError, type Reply, Report, Status } from './reply.js';
+import { OK, RedisError, type Reply, Status, VerbatimReply } from './reply.js';
 
 export function serverCommand(name: string, arity: number, run: ServerCommand['run'], flag = 'fast'): Command {
   return { kind: 'server', name, arity, flags: [flag], keys: [0, 0, 0], isAboutAllKeys: false, run };
@@ -14,24 +21,24 @@ export function serverCommand(name: string, arity: number, run: ServerCommand['r
 /** Commands that take no key. `commands` is the whole table. */
 export function serverCommands(commands: () => ReadonlyMap<string, Command>): readonly Command[] {
   return [
-    onNoKey('ping', -1, ([text, ...more]) => {
+    keylessCommand('ping', -1, ([text, ...more]) => {
       if (more.length > 0) throw wrongArity('ping');
       return text ?? new Status('PONG');
     }),
-    onNoKey('echo', 2, ([text]) => text),
-    onNoKey('time', 1, (_given, { nowMs }) => {
+    keylessCommand('echo', 2, ([text]) => text),
+    keylessCommand('time', 1, (_given, { nowMs }) => {
       const microseconds = Math.round((nowMs % 1000) * 1000);
       return [`${Math.floor(nowMs / 1000)}`, `${microseconds}`];
     }),
     ...ALL_KEYS_COMMANDS,
-    serverCommand('wait', 3, ([copies, timeout]) => {
-      integerOf(copies);
+    serverCommand('wait', 3, ([replicas, timeout]) => {
+      integerOf(replicas);
       if (integerOf(timeout, 'ERR timeout is not an integer or out of range') < 0n)
         throw new RedisError('ERR timeout is negative');
       // An acknowledged write is on a majority already; further replicas are not counted.
       return 0;
     }),
-    serverCommand('info', -1, (given, context) => new Report(infoText(given, context))),
+    serverCommand('info', -1, (given, context) => new VerbatimReply(infoText(given, context))),
     serverCommand('config', -2, config, 'admin'),
     serverCommand('command', -1, (given) => describeCommands(given, commands())),
   ];
@@ -68,8 +75,8 @@ function config(given: Arguments, { settings }: ServerContext): Reply {
     throw new RedisError('ERR MemDB is configured in /etc/memdb, and settings of the cluster by memdb setting');
   }
   const matchers = patterns.map(nameMatcher);
-  const asked = Object.entries({ ...FIXED_SETTINGS, ...settings() }).filter(([name]) =>
+  const matching = Object.entries({ ...FIXED_SETTINGS, ...settings() }).filter(([name]) =>
     matchers.some((one) => one(name)),
   );
-  return new Map(asked.map(([name, value]) => [name, `${value}`]));
+  return new Map(matching.map(([name, value]) => [name, `${value}`]));
 }

@@ -1,7 +1,7 @@
 import { type ChangeCondition, type ChangeExpiry, VALUE_BYTES_HARD_MAX } from '@memdb/protocol';
 import { recordBytes } from '../../model/record.js';
 import { type Arguments, integerOf, OptionReader, optionOf, syntaxError, wrongArity } from './arguments.js';
-import { type DeadlineForm, ExpiryOption, lifetimeOf, planPersist } from './expiry.js';
+import { type ExpiryFormat, ExpiryOption, parsePositiveExpiryMs, planPersist } from './expiry.js';
 import { DELETED, type Modified, type NextContent, oneIfApplied, type Plan, planChange } from './plan.js';
 import { OK, RedisError, type Reply, Status } from './reply.js';
 
@@ -20,52 +20,52 @@ export function planGet(): Plan {
 
 /** Writing a value that has already expired deletes the key. */
 function nextOf(value: Uint8Array, expiresAtMs: number, nowMs: number, isAbsolute = false): NextContent {
-  const isOver = expiresAtMs !== 0 && expiresAtMs <= nowMs;
-  return isOver ? DELETED : { value, expiresAtMs, isAbsolute };
+  const isExpired = expiresAtMs !== 0 && expiresAtMs <= nowMs;
+  return isExpired ? DELETED : { value, expiresAtMs, isAbsolute };
 }
 
 /** SET with all its options. It is a plain write unless it has a condition, GET or KEEPTTL. */
 export function planSet(given: Arguments, nowMs: number): Plan {
   const [, value] = given;
-  const { condition, expiry, tellsBefore } = setOptions(given, nowMs);
+  const { condition, expiry, returnsOldValue } = setOptions(given, nowMs);
   const atMs = expiry.kind === 'at' ? expiry.ms : 0;
-  if (condition === undefined && !tellsBefore && expiry.kind !== 'keep') {
+  if (condition === undefined && !returnsOldValue && expiry.kind !== 'keep') {
     return { kind: 'write', next: nextOf(value, atMs, nowMs, expiry.kind === 'at' && expiry.isAbsolute), reply: OK };
   }
-  const isOver = atMs !== 0 && atMs <= nowMs;
+  const isExpired = atMs !== 0 && atMs <= nowMs;
   return {
     kind: 'change',
     change: {
       condition: condition ?? { kind: 'none' },
-      effect: isOver ? { kind: 'remove' } : { kind: 'put', value },
-      expiry: isOver ? { kind: 'keep' } : expiry,
-      tells: tellsBefore ? 'before' : 'nothing',
+      effect: isExpired ? { kind: 'remove' } : { kind: 'put', value },
+      expiry: isExpired ? { kind: 'keep' } : expiry,
+      tells: returnsOldValue ? 'before' : 'nothing',
     },
-    reply: ({ applied, value: before }) => (tellsBefore ? (before ?? null) : applied ? OK : null),
+    reply: ({ applied, value: before }) => (returnsOldValue ? (before ?? null) : applied ? OK : null),
   };
 }
 
 interface SetOptions {
   readonly condition: ChangeCondition | undefined;
   readonly expiry: ChangeExpiry;
-  readonly tellsBefore: boolean;
+  readonly returnsOldValue: boolean;
 }
 
 function setOptions(given: Arguments, nowMs: number): SetOptions {
   const options = new OptionReader(given, 2);
   const lifetime = new ExpiryOption('set', 'KEEPTTL');
   let condition: ChangeCondition | undefined;
-  let tellsBefore = false;
-  while (!options.isOver) {
+  let returnsOldValue = false;
+  while (!options.isExhausted) {
     const option = options.option();
-    if (option === 'GET') tellsBefore = true;
-    else if (!lifetime.take(option, options)) {
+    if (option === 'GET') returnsOldValue = true;
+    else if (!lifetime.consume(option, options)) {
       const next = conditionOf(option, options);
       if (condition !== undefined && condition.kind !== next.kind) syntaxError();
       condition = next;
     }
   }
-  return { condition, expiry: lifetime.expiry(nowMs) ?? { kind: 'never' }, tellsBefore };
+  return { condition, expiry: lifetime.expiry(nowMs) ?? { kind: 'never' }, returnsOldValue };
 }
 
 function conditionOf(option: string, options: OptionReader): ChangeCondition {
@@ -84,19 +84,23 @@ function conditionOf(option: string, options: OptionReader): ChangeCondition {
 }
 
 /** SETEX and PSETEX. */
-export function planSetFor(given: Arguments, form: DeadlineForm, nowMs: number, command: string): Plan {
+export function planSetWithTtl(given: Arguments, form: ExpiryFormat, nowMs: number, command: string): Plan {
   const [, lifetime, value] = given;
-  return { kind: 'write', next: nextOf(value, lifetimeOf(lifetime, form, nowMs, command), nowMs), reply: OK };
+  return {
+    kind: 'write',
+    next: nextOf(value, parsePositiveExpiryMs(lifetime, form, nowMs, command), nowMs),
+    reply: OK,
+  };
 }
 
 /** SETNX. */
-export function planSetNew([, value]: Arguments): Plan {
+export function planSetIfAbsent([, value]: Arguments): Plan {
   const effect = { kind: 'put', value } as const;
   return planChange({ condition: { kind: 'absent' }, effect, expiry: { kind: 'never' } }, oneIfApplied);
 }
 
 /** GETSET. */
-export function planSwap([, value]: Arguments): Plan {
+export function planGetSet([, value]: Arguments): Plan {
   return planChange({ effect: { kind: 'put', value }, expiry: { kind: 'never' }, tells: 'before' }, valueOrNil);
 }
 
@@ -108,13 +112,13 @@ export function planGetAndDelete(): Plan {
 /** GETEX: a plain read, unless it has an expiry option. */
 export function planGetAndExpire(given: Arguments, nowMs: number): Plan {
   const options = new OptionReader(given, 1);
-  if (options.isOver) return planGet();
+  if (options.isExhausted) return planGet();
   const lifetime = new ExpiryOption('getex', 'PERSIST');
-  while (!options.isOver) if (!lifetime.take(options.option(), options)) syntaxError();
+  while (!options.isExhausted) if (!lifetime.consume(options.option(), options)) syntaxError();
   const expiry = lifetime.expiry(nowMs) ?? { kind: 'keep' };
   if (expiry.kind === 'never') return planPersist((value) => value ?? null);
-  const isOver = expiry.kind === 'at' && expiry.ms <= nowMs;
-  const effect = { kind: isOver ? 'remove' : 'keep' } as const;
+  const isExpired = expiry.kind === 'at' && expiry.ms <= nowMs;
+  const effect = { kind: isExpired ? 'remove' : 'keep' } as const;
   return planChange({ condition: { kind: 'present' }, effect, expiry, tells: 'before' }, valueOrNil);
 }
 
@@ -178,7 +182,7 @@ export function deleteIf(condition: ChangeCondition): Plan {
 /** MEMORY USAGE: the bytes that the key's record takes on each replica. */
 export function planMemoryUsage(key: Uint8Array, given: Arguments): Plan {
   const options = new OptionReader(given, 0);
-  while (!options.isOver) {
+  while (!options.isExhausted) {
     if (options.option() !== 'SAMPLES') syntaxError();
     if (integerOf(options.value()) < 0n) syntaxError();
   }

@@ -1,9 +1,16 @@
 import { byteText } from '@memdb/protocol';
 import { integerOf, wrongArity } from './arguments.js';
-import { type Command, type KeyCommand, onKey, onKeys, type SessionCommand, subcommandOf } from './command.js';
+import {
+  type Command,
+  type KeyCommand,
+  multiKeyCommand,
+  type SessionCommand,
+  singleKeyCommand,
+  subcommandOf,
+} from './command.js';
 import { MILLISECONDS, MILLISECONDS_AT, planExpire, planPersist, planTimeLeft, SECONDS, SECONDS_AT } from './expiry.js';
 import { CROSS_SLOT } from './key-view.js';
-import { planAdd, planAddFraction, planBoundedAdd, planSubtract } from './numbers.js';
+import { planAdd, planAddFloat, planBoundedAdd, planSubtract } from './numbers.js';
 import type { KeyPlan } from './plan.js';
 import { OK, RedisError, type Reply } from './reply.js';
 import { scriptCommands } from './script-commands.js';
@@ -16,13 +23,13 @@ import {
   planGetAndDelete,
   planGetAndExpire,
   planGetRange,
+  planGetSet,
   planLength,
   planMemoryUsage,
   planSet,
-  planSetFor,
-  planSetNew,
+  planSetIfAbsent,
   planSetRange,
-  planSwap,
+  planSetWithTtl,
   planType,
 } from './strings.js';
 import { lastOfEachKey, type Step } from './transaction.js';
@@ -36,7 +43,7 @@ function setMany(name: string, isNew: boolean): KeyCommand {
     const pairs = given.flatMap((key, at): KeyPlan[] => {
       if (at % 2 !== 0) return [];
       const value = given[at + 1];
-      if (isNew) return [{ key, plan: planSetNew([key, value]) }];
+      if (isNew) return [{ key, plan: planSetIfAbsent([key, value]) }];
       return [{ key, plan: { kind: 'write', next: { value, expiresAtMs: 0 }, reply: OK } }];
     });
     const plans = lastOfEachKey(pairs);
@@ -48,7 +55,7 @@ function setMany(name: string, isNew: boolean): KeyCommand {
 
 /** DEL and UNLINK. */
 function deleteMany(name: string): KeyCommand {
-  const command = onKeys(name, true, () => ({ kind: 'delete' }), sum);
+  const command = multiKeyCommand(name, true, () => ({ kind: 'delete' }), sum);
   return {
     ...command,
     step: (given, context) => {
@@ -73,40 +80,40 @@ const MEMORY: KeyCommand = {
 };
 
 const KEY_COMMANDS: readonly Command[] = [
-  onKey('get', 2, false, planGet),
-  onKey('set', -3, true, planSet),
-  onKey('setnx', 3, true, planSetNew),
-  onKey('setex', 4, true, (given, nowMs, name) => planSetFor(given, SECONDS, nowMs, name)),
-  onKey('psetex', 4, true, (given, nowMs, name) => planSetFor(given, MILLISECONDS, nowMs, name)),
-  onKey('getset', 3, true, planSwap),
-  onKey('getdel', 2, true, planGetAndDelete),
-  onKey('getex', -2, true, planGetAndExpire),
-  onKey('append', 3, true, planAppend),
-  onKey('strlen', 2, false, planLength),
-  onKey('getrange', 4, false, planGetRange),
-  onKey('substr', 4, false, planGetRange),
-  onKey('setrange', 4, true, planSetRange),
-  onKey('incr', 2, true, () => planAdd(1n)),
-  onKey('decr', 2, true, () => planAdd(-1n)),
-  onKey('incrby', 3, true, ([, amount]) => planAdd(integerOf(amount))),
-  onKey('decrby', 3, true, ([, amount]) => planSubtract(integerOf(amount))),
-  onKey('incrbyfloat', 3, true, planAddFraction),
-  onKey('increx', -2, true, planBoundedAdd),
-  onKey('delex', -2, true, planDeleteIf),
-  onKey('delifeq', 3, true, ([, value]) => deleteIf({ kind: 'value', value })),
-  onKey('type', 2, false, planType),
-  onKey('expire', -3, true, (given, nowMs, name) => planExpire(given, SECONDS, nowMs, name)),
-  onKey('pexpire', -3, true, (given, nowMs, name) => planExpire(given, MILLISECONDS, nowMs, name)),
-  onKey('expireat', -3, true, (given, nowMs, name) => planExpire(given, SECONDS_AT, nowMs, name)),
-  onKey('pexpireat', -3, true, (given, nowMs, name) => planExpire(given, MILLISECONDS_AT, nowMs, name)),
-  onKey('persist', 2, true, () => planPersist((_value, isTakenOff) => (isTakenOff ? 1 : 0))),
-  onKey('ttl', 2, false, (_given, nowMs) => planTimeLeft(SECONDS, nowMs)),
-  onKey('pttl', 2, false, (_given, nowMs) => planTimeLeft(MILLISECONDS, nowMs)),
-  onKey('expiretime', 2, false, (_given, nowMs) => planTimeLeft(SECONDS_AT, nowMs)),
-  onKey('pexpiretime', 2, false, (_given, nowMs) => planTimeLeft(MILLISECONDS_AT, nowMs)),
-  onKeys('mget', false, planGet, (replies) => replies),
-  onKeys('exists', false, () => ({ kind: 'exists' }), sum),
-  onKeys('touch', false, () => ({ kind: 'exists' }), sum),
+  singleKeyCommand('get', 2, false, planGet),
+  singleKeyCommand('set', -3, true, planSet),
+  singleKeyCommand('setnx', 3, true, planSetIfAbsent),
+  singleKeyCommand('setex', 4, true, (given, nowMs, name) => planSetWithTtl(given, SECONDS, nowMs, name)),
+  singleKeyCommand('psetex', 4, true, (given, nowMs, name) => planSetWithTtl(given, MILLISECONDS, nowMs, name)),
+  singleKeyCommand('getset', 3, true, planGetSet),
+  singleKeyCommand('getdel', 2, true, planGetAndDelete),
+  singleKeyCommand('getex', -2, true, planGetAndExpire),
+  singleKeyCommand('append', 3, true, planAppend),
+  singleKeyCommand('strlen', 2, false, planLength),
+  singleKeyCommand('getrange', 4, false, planGetRange),
+  singleKeyCommand('substr', 4, false, planGetRange),
+  singleKeyCommand('setrange', 4, true, planSetRange),
+  singleKeyCommand('incr', 2, true, () => planAdd(1n)),
+  singleKeyCommand('decr', 2, true, () => planAdd(-1n)),
+  singleKeyCommand('incrby', 3, true, ([, amount]) => planAdd(integerOf(amount))),
+  singleKeyCommand('decrby', 3, true, ([, amount]) => planSubtract(integerOf(amount))),
+  singleKeyCommand('incrbyfloat', 3, true, planAddFloat),
+  singleKeyCommand('increx', -2, true, planBoundedAdd),
+  singleKeyCommand('delex', -2, true, planDeleteIf),
+  singleKeyCommand('delifeq', 3, true, ([, value]) => deleteIf({ kind: 'value', value })),
+  singleKeyCommand('type', 2, false, planType),
+  singleKeyCommand('expire', -3, true, (given, nowMs, name) => planExpire(given, SECONDS, nowMs, name)),
+  singleKeyCommand('pexpire', -3, true, (given, nowMs, name) => planExpire(given, MILLISECONDS, nowMs, name)),
+  singleKeyCommand('expireat', -3, true, (given, nowMs, name) => planExpire(given, SECONDS_AT, nowMs, name)),
+  singleKeyCommand('pexpireat', -3, true, (given, nowMs, name) => planExpire(given, MILLISECONDS_AT, nowMs, name)),
+  singleKeyCommand('persist', 2, true, () => planPersist((_value, isExpiryRemoved) => (isExpiryRemoved ? 1 : 0))),
+  singleKeyCommand('ttl', 2, false, (_given, nowMs) => planTimeLeft(SECONDS, nowMs)),
+  singleKeyCommand('pttl', 2, false, (_given, nowMs) => planTimeLeft(MILLISECONDS, nowMs)),
+  singleKeyCommand('expiretime', 2, false, (_given, nowMs) => planTimeLeft(SECONDS_AT, nowMs)),
+  singleKeyCommand('pexpiretime', 2, false, (_given, nowMs) => planTimeLeft(MILLISECONDS_AT, nowMs)),
+  multiKeyCommand('mget', false, planGet, (replies) => replies),
+  multiKeyCommand('exists', false, () => ({ kind: 'exists' }), sum),
+  multiKeyCommand('touch', false, () => ({ kind: 'exists' }), sum),
   deleteMany('del'),
   deleteMany('unlink'),
   setMany('mset', false),

@@ -3,9 +3,9 @@ import type { KeyContent } from '../../model/apply-change.js';
 import type { Database } from './database.js';
 import { write } from './execute.js';
 import { CROSS_SLOT, KeyView } from './key-view.js';
-import { KEYS_AT_ONCE, KeyWindow } from './key-window.js';
+import { KEYS_IN_FLIGHT_MAX, KeyWindow } from './key-window.js';
 import type { KeyPlan, Modified, Plan, ScriptPlan } from './plan.js';
-import { NO_LIST, RedisError, type Reply } from './reply.js';
+import { NULL_ARRAY, RedisError, type Reply } from './reply.js';
 import { bytesIn, REPLY_BYTES_MAX } from './reply-size.js';
 
 /** A parsed command: a plan for each of its keys, and how to `join` their replies into one. */
@@ -28,7 +28,7 @@ interface Watched {
 
 /** A few milliseconds of CPU time, expressed as the number of bytes that could be copied in that time. */
 const WORK_BETWEEN_PAUSES: number = 8 * 1024 * 1024;
-const RUN_WORK: number = 16 * 1024;
+const WORK_PER_PLAN: number = 16 * 1024;
 const TOO_MUCH_COPIED = `ERR this transaction needs more than ${REPLY_BYTES_MAX / 2 ** 20} MiB for copies of values, and nothing was changed; split it, or read less in it`;
 
 const ABSENT: KeyContent = { value: undefined, expiresAtMs: 0, stamp: { counter: 0, node: 0 } };
@@ -62,23 +62,23 @@ export async function transact(
   database: Database,
   steps: readonly ScriptStep[],
   watched: Watched | undefined,
-): Promise<readonly Reply[] | typeof NO_LIST> {
+): Promise<readonly Reply[] | typeof NULL_ARRAY> {
   const keys = keysOf(steps, watched?.key);
   // Request deadlines count from the start of the event loop turn, and parsing a long transaction may take long.
-  if (steps.length > KEYS_AT_ONCE) await database.pause();
+  if (steps.length > KEYS_IN_FLIGHT_MAX) await database.pause();
   const written = watched === undefined ? await writeBlindly(database, steps, keys) : undefined;
   if (written !== undefined) return written;
   if (keys.length !== 1) throw new RedisError(CROSS_SLOT);
   const [key] = keys;
   return database.step(key, async (view) => {
-    if (watched !== undefined && !view.isAsAt(watched.content)) return NO_LIST;
+    if (watched !== undefined && !view.isUnchangedSince(watched.content)) return NULL_ARRAY;
     // Other clients' steps share `view`. A private view keeps the writes of an aborted transaction out of it.
     const modify = async (content: KeyContent): Promise<Modified> => {
       const own = new KeyView(content);
       const reply = await runSteps(database, steps, () => own);
       return { reply, ...(own.next && { next: own.next }) };
     };
-    return (await view.runLater({ kind: 'script', modify })) as readonly Reply[];
+    return (await view.runPlanOrScript({ kind: 'script', modify })) as readonly Reply[];
   });
 }
 
@@ -88,8 +88,8 @@ async function writeBlindly(
   steps: readonly ScriptStep[],
   keys: readonly Uint8Array[],
 ): Promise<readonly Reply[] | undefined> {
-  const counts = keys.length > 1 && countsOnly(steps);
-  if (!counts && readsFirst(steps)) return undefined;
+  const counts = keys.length > 1 && readsOnlyExistence(steps);
+  if (!counts && readsBeforeWriting(steps)) return undefined;
   const window = new KeyWindow();
   const contents = counts ? await window.map(keys, (key) => presenceOf(database, key)) : [];
   const views = new Map(keys.map((key, at) => [byteText(key), new KeyView(contents[at])]));
@@ -107,7 +107,7 @@ async function presenceOf(database: Database, key: Uint8Array): Promise<KeyConte
 }
 
 /** Whether a command needs the content of a key that no earlier command has written. */
-function readsFirst(steps: readonly ScriptStep[]): boolean {
+function readsBeforeWriting(steps: readonly ScriptStep[]): boolean {
   const written = new Set<string>();
   for (const { plans } of steps) {
     for (const { key, plan } of plans) {
@@ -119,7 +119,7 @@ function readsFirst(steps: readonly ScriptStep[]): boolean {
 }
 
 /** Whether the steps read, but only to learn which keys exist, as DEL and EXISTS do. */
-function countsOnly(steps: readonly ScriptStep[]): boolean {
+function readsOnlyExistence(steps: readonly ScriptStep[]): boolean {
   const kinds = new Set(steps.flatMap(({ plans }) => plans.map(({ plan }) => plan.kind)));
   kinds.delete('write');
   return kinds.size > 0 && [...kinds].every((kind) => kind === 'delete' || kind === 'exists');
@@ -136,7 +136,7 @@ async function runSteps(
   let runs = 0;
   let workAtPause = 0;
   const pace = async (): Promise<void> => {
-    const work = ++runs * RUN_WORK + copiedBytes;
+    const work = ++runs * WORK_PER_PLAN + copiedBytes;
     if (work - workAtPause < WORK_BETWEEN_PAUSES) return;
     workAtPause = work;
     await database.pause();
@@ -148,7 +148,7 @@ async function runSteps(
         await pace();
         const view = viewOf(key);
         const before = view.copiedBytes;
-        const part = await view.runLater(plan);
+        const part = await view.runPlanOrScript(plan);
         copiedBytes += plan.kind === 'script' ? bytesIn(part) : view.copiedBytes - before;
         parts.push(part);
       }

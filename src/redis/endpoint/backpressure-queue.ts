@@ -8,7 +8,7 @@ export interface QueuedCall {
   begin(): void;
 }
 
-const LOOK_AGAIN_MS = 2;
+const POLL_MS = 2;
 
 /**
  * Queues operations while the node is overloaded. MemDB's own client retries requests that a busy node refuses. Most
@@ -36,11 +36,11 @@ export class BackpressureQueue {
   add(call: QueuedCall): void {
     if (this.#calls.push(call) > 1) return;
     this.#untilMs = this.#deadline();
-    this.#lookLater();
+    this.#schedulePoll();
   }
 
-  #lookLater(): void {
-    this.#timers.start(LOOK_AGAIN_MS, () => {
+  #schedulePoll(): void {
+    this.#timers.start(POLL_MS, () => {
       this.#turn.wake();
       let begun = 0;
       for (const call of this.#calls) {
@@ -50,7 +50,7 @@ export class BackpressureQueue {
         begun++;
       }
       this.#calls.splice(0, begun);
-      if (!this.isEmpty) this.#lookLater();
+      if (!this.isEmpty) this.#schedulePoll();
     });
   }
 }

@@ -2,12 +2,12 @@ import { byteText } from '@memdb/protocol';
 import type { Plan, ScriptPlan } from '../commands/plan.js';
 
 /** A key and its plan. Without a plan, the key belongs to a whole transaction. */
-interface Use {
+interface KeyUse {
   readonly key: Uint8Array;
   readonly plan?: Plan | ScriptPlan;
 }
 
-interface Held {
+interface BusyKey {
   /** Commands in flight. */
   count: number;
   /** The commands use `Database.step`, which keeps their order, so another such command need not wait. */
@@ -16,14 +16,14 @@ interface Held {
 
 /** The keys on which one connection has a read-then-write command in flight. Later commands on them must wait. */
 export class BusyKeys {
-  readonly #held: Map<string, Held> = new Map();
+  readonly #held: Map<string, BusyKey> = new Map();
 
   get isEmpty(): boolean {
     return this.#held.size === 0;
   }
 
   /** Whether a command has to wait. */
-  blocks(uses: readonly Use[]): boolean {
+  blocks(uses: readonly KeyUse[]): boolean {
     if (this.#held.size === 0) return false;
     return uses.some((use) => {
       const held = this.#held.get(byteText(use.key));
@@ -32,7 +32,7 @@ export class BusyKeys {
   }
 
   /** Marks the keys that are read before they are written as busy, until `replies` settles. */
-  hold<Replies>(uses: readonly Use[], replies: Promise<Replies>): Promise<Replies> {
+  hold<Replies>(uses: readonly KeyUse[], replies: Promise<Replies>): Promise<Replies> {
     const names: string[] = [];
     for (const use of uses) {
       if (use.plan !== undefined && use.plan.kind !== 'delete' && !isStep(use)) continue;
@@ -43,7 +43,7 @@ export class BusyKeys {
       names.push(name);
     }
     const release = (): void => {
-      for (const name of names) if (--(this.#held.get(name) as Held).count === 0) this.#held.delete(name);
+      for (const name of names) if (--(this.#held.get(name) as BusyKey).count === 0) this.#held.delete(name);
     };
     if (names.length !== 0) replies.then(release, release);
     return replies;
@@ -51,6 +51,6 @@ export class BusyKeys {
 }
 
 /** Whether the plan runs through `Database.step`. */
-function isStep({ plan }: Use): boolean {
+function isStep({ plan }: KeyUse): boolean {
   return plan?.kind === 'modify' || plan?.kind === 'script';
 }

@@ -1,4 +1,4 @@
-import { type Arguments, integerOf, optionOf, shownOf, syntaxError } from '../commands/arguments.js';
+import { type Arguments, integerOf, optionOf, printableArgument, syntaxError } from '../commands/arguments.js';
 import { RedisError } from '../commands/reply.js';
 
 /** The settings of one client connection. */
@@ -15,7 +15,7 @@ interface ClientSettings {
 }
 
 /** What CLIENT LIST and CLIENT INFO report about a connection. */
-export interface ClientFacts {
+export interface ClientInfo {
   readonly state: ClientSettings;
   readonly ageMs: number;
   readonly idleMs: number;
@@ -30,11 +30,11 @@ export interface ClientFacts {
 }
 
 /** The reply to CLIENT LIST, whose `filter` is empty, `TYPE type` or `ID id...`. Throws RedisError. */
-export function clientList(clients: readonly ClientFacts[], filter: Arguments): string {
+export function clientList(clients: readonly ClientInfo[], filter: Arguments): string {
   return clients.filter(filterOf(filter)).map(clientLine).join('');
 }
 
-function filterOf([word, ...values]: Arguments): (client: ClientFacts) => boolean {
+function filterOf([word, ...values]: Arguments): (client: ClientInfo) => boolean {
   if (word === undefined) return () => true;
   if (optionOf(word) === 'ID' && values.length > 0) {
     const ids = new Set(values.map((id) => Number(integerOf(id, 'ERR Invalid client ID'))));
@@ -43,17 +43,17 @@ function filterOf([word, ...values]: Arguments): (client: ClientFacts) => boolea
   if (optionOf(word) !== 'TYPE' || values.length !== 1) syntaxError();
   const type = optionOf(values[0]);
   if (!['NORMAL', 'PUBSUB', 'MASTER', 'REPLICA', 'SLAVE'].includes(type)) {
-    throw new RedisError(`ERR Unknown client type '${shownOf(values[0])}'`);
+    throw new RedisError(`ERR Unknown client type '${printableArgument(values[0])}'`);
   }
   return (client) => type === (isSubscriber(client) ? 'PUBSUB' : 'NORMAL');
 }
 
-function isSubscriber({ channels, patterns }: ClientFacts): boolean {
+function isSubscriber({ channels, patterns }: ClientInfo): boolean {
   return channels + patterns > 0;
 }
 
 /** Clients expect most of these fields to exist, so buffers that MemDB does not have are listed as empty. */
-function clientLine(client: ClientFacts): string {
+function clientLine(client: ClientInfo): string {
   const { state, queued, inputBytes, outputBytes } = client;
   const flags = `${isSubscriber(client) ? 'P' : ''}${queued === undefined ? '' : 'x'}${state.isReadOnly ? 'r' : ''}`;
   const fields = {

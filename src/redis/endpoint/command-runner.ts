@@ -12,15 +12,15 @@ import {
   unknownCommand,
 } from '../commands/command.js';
 import { execute } from '../commands/execute.js';
-import { KEYS_AT_ONCE, KeyWindow } from '../commands/key-window.js';
+import { KEYS_IN_FLIGHT_MAX, KeyWindow } from '../commands/key-window.js';
 import { RedisError, type Reply } from '../commands/reply.js';
 import { bytesIn, REPLY_BYTES_MAX } from '../commands/reply-size.js';
 import { COMMANDS } from '../commands/table.js';
 import { keysOf, type ScriptStep } from '../commands/transaction.js';
 import { BusyKeys } from './busy-keys.js';
-import type { ClientFacts } from './client-list.js';
+import type { ClientInfo } from './client-list.js';
 import type { ConnectionState } from './connection-state.js';
-import type { Lookups } from './lookups.js';
+import type { KeyspaceStats } from './keyspace-stats.js';
 import { NodeDatabase, type NodeDatabaseOptions } from './node-database.js';
 import type { RespRequest } from './resp-reader.js';
 import { type Subscriber, Subscriptions } from './subscriptions.js';
@@ -28,7 +28,7 @@ import { TransactionQueue } from './transaction-queue.js';
 
 export interface RunnerContext extends NodeDatabaseOptions, Pick<ServerContext, 'scripts' | 'facts' | 'settings'> {
   readonly estimateKeys: (database: number) => KeyEstimate;
-  readonly lookups: Lookups;
+  readonly lookups: KeyspaceStats;
   readonly telemetry: Telemetry;
 }
 
@@ -36,11 +36,11 @@ export interface RunnerContext extends NodeDatabaseOptions, Pick<ServerContext, 
 export const LATER: unique symbol = Symbol('later');
 /** The line is part of an HTTP request. The connection must close, or a web page could send commands in the body. */
 export const HTTP: unique symbol = Symbol('http');
-export type Running = typeof LATER | typeof HTTP | Reply | Promise<Reply>;
+export type RunResult = typeof LATER | typeof HTTP | Reply | Promise<Reply>;
 
-const BEFORE_PASSWORD: ReadonlySet<string> = new Set(['auth', 'hello', 'quit']);
+const ALLOWED_BEFORE_AUTH: ReadonlySet<string> = new Set(['auth', 'hello', 'quit']);
 const HTTP_WORDS: ReadonlySet<string> = new Set(['post', 'host:']);
-const IN_TRANSACTION: ReadonlySet<string> = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset']);
+const NOT_QUEUED_BY_MULTI: ReadonlySet<string> = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset']);
 /** The only commands allowed while subscribed in RESP2, where a client cannot tell other replies from messages. */
 const WHILE_SUBSCRIBED: ReadonlySet<string> = new Set([
   'subscribe',
@@ -65,7 +65,7 @@ export class CommandRunner {
   readonly #subscriptions: Subscriptions;
   readonly #busy: BusyKeys = new BusyKeys();
   /** An exclusive command is in flight: one on all or very many keys, or a subscription. */
-  #isAlone = false;
+  #isExclusive = false;
   #gatheredBytes = 0;
   /** The name of the last recognized command. */
   lastCommand = 'NULL';
@@ -105,18 +105,18 @@ export class CommandRunner {
     return this.#gatheredBytes + this.#database.replyBytes;
   }
 
-  get facts(): Pick<ClientFacts, 'lastCommand' | 'channels' | 'patterns' | 'queued'> {
+  get facts(): Pick<ClientInfo, 'lastCommand' | 'channels' | 'patterns' | 'queued'> {
     const { channels, patterns } = this.#subscriptions;
     return { lastCommand: this.lastCommand, channels, patterns, queued: this.#queue.size };
   }
 
   /** `pending` is the number of earlier commands of the connection that are unanswered. */
-  run(name: Uint8Array, given: Arguments, pending: number): Running {
+  run(name: Uint8Array, given: Arguments, pending: number): RunResult {
     if (this.#mustWait()) return LATER;
     const word = byteText(name).toLowerCase();
     if (HTTP_WORDS.has(word)) return HTTP;
     try {
-      if (!this.#state.isAuthenticated && !BEFORE_PASSWORD.has(word))
+      if (!this.#state.isAuthenticated && !ALLOWED_BEFORE_AUTH.has(word))
         throw new RedisError('NOAUTH Authentication required.');
       const command = COMMANDS.get(word);
       if (command === undefined) throw unknownCommand(name, given);
@@ -126,7 +126,7 @@ export class CommandRunner {
         if (!WHILE_SUBSCRIBED.has(word)) throw notWhileSubscribed(word);
         if (word === 'ping' && given.length < 2) return ['pong', given[0] ?? ''];
       }
-      if (this.#queue.isOpen && !IN_TRANSACTION.has(word)) return this.#queue.add(command, given);
+      if (this.#queue.isOpen && !NOT_QUEUED_BY_MULTI.has(word)) return this.#queue.add(command, given);
       return this.#begin(command, given, pending);
     } catch (error) {
       if (!(error instanceof RedisError)) throw error;
@@ -137,7 +137,7 @@ export class CommandRunner {
 
   /** Hot. */
   #mustWait(): boolean {
-    return this.#isAlone || this.#database.isThrottled;
+    return this.#isExclusive || this.#database.isThrottled;
   }
 
   /** Hot. */
@@ -146,15 +146,15 @@ export class CommandRunner {
   }
 
   /** Runs a command and blocks all later ones until it is done. */
-  #alone(run: () => Reply | Promise<Reply>): Promise<Reply> {
+  #runExclusively(run: () => Reply | Promise<Reply>): Promise<Reply> {
     const running = Promise.resolve(run());
-    this.#isAlone = true;
+    this.#isExclusive = true;
     return running.finally(() => {
-      this.#isAlone = false;
+      this.#isExclusive = false;
     });
   }
 
-  #begin(command: Command, given: Arguments, pending: number): Running {
+  #begin(command: Command, given: Arguments, pending: number): RunResult {
     switch (command.kind) {
       case 'keys':
         return this.#runOnKeys(command, given);
@@ -163,14 +163,14 @@ export class CommandRunner {
         return pending > 0 && this.#context.scripts.isPaused ? LATER : this.#runOnKeys(command, given);
       case 'server': {
         if (!command.isAboutAllKeys) return command.run(given, this.#serverContext());
-        return pending > 0 ? LATER : this.#alone(() => command.run(given, this.#serverContext()));
+        return pending > 0 ? LATER : this.#runExclusively(() => command.run(given, this.#serverContext()));
       }
       case 'session':
         return this.#runOnSession(command.name, given, pending);
     }
   }
 
-  #runOnKeys(command: KeyCommand | ScriptCommand, given: Arguments): Running {
+  #runOnKeys(command: KeyCommand | ScriptCommand, given: Arguments): RunResult {
     const step = command.step(given, this.#serverContext());
     if (step.plans.length === 0) return step.join([]);
     if (this.#busy.blocks(step.plans)) return LATER;
@@ -181,8 +181,8 @@ export class CommandRunner {
         : execute(this.#database, plan);
     const { plans, join } = step;
     // Operations on some of the keys start late, and a later command must not overtake them.
-    if (plans.length > KEYS_AT_ONCE) {
-      return this.#alone(async () => {
+    if (plans.length > KEYS_IN_FLIGHT_MAX) {
+      return this.#runExclusively(async () => {
         // Request deadlines count from the start of the event loop turn, and parsing this command may take long.
         await this.#database.pause();
         return join(await this.#gather(plans, run));
@@ -207,7 +207,7 @@ export class CommandRunner {
     });
   }
 
-  #runOnSession(name: string, given: Arguments, pending: number): Running {
+  #runOnSession(name: string, given: Arguments, pending: number): RunResult {
     switch (name) {
       case 'multi':
         return this.#queue.open();
@@ -228,7 +228,9 @@ export class CommandRunner {
       }
       case 'subscribe':
       case 'psubscribe':
-        return pending > 0 ? LATER : this.#alone(() => this.#subscriptions.subscribe(given, name === 'psubscribe'));
+        return pending > 0
+          ? LATER
+          : this.#runExclusively(() => this.#subscriptions.subscribe(given, name === 'psubscribe'));
       case 'unsubscribe':
       case 'punsubscribe':
         return pending > 0 ? LATER : this.#subscriptions.unsubscribe(given, name === 'punsubscribe');

@@ -2,18 +2,25 @@ import { byteText } from '@memdb/protocol';
 import { RELEASE } from '../../model/release.js';
 import { formatAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
-import { type Arguments, integerOf, OptionReader, optionOf, shownOf, syntaxError } from '../commands/arguments.js';
+import {
+  type Arguments,
+  integerOf,
+  OptionReader,
+  optionOf,
+  printableArgument,
+  syntaxError,
+} from '../commands/arguments.js';
 import { subcommandOf } from '../commands/command.js';
 import { prefixOfDatabase } from '../commands/database-prefix.js';
 import { REDIS_VERSION } from '../commands/redis-version.js';
 import { OK, RedisError, type Reply, Status } from '../commands/reply.js';
-import { type ClientFacts, clientList } from './client-list.js';
+import { type ClientInfo, clientList } from './client-list.js';
 import { type ClientKey, keyOfPassword } from './password.js';
 
 export interface ConnectionContext {
   readonly clientKeys: () => readonly ClientKey[];
   /** The connection with this id; without one, all connections. */
-  readonly clients: (id?: number) => readonly ClientFacts[];
+  readonly clients: (id?: number) => readonly ClientInfo[];
   readonly onAuthenticationFailed: () => void;
 }
 
@@ -122,17 +129,17 @@ export class ConnectionState {
   #hello(given: Arguments): Reply {
     let { version } = this;
     const options = new OptionReader(given, 0);
-    if (!options.isOver) {
+    if (!options.isExhausted) {
       version = Number(integerOf(options.value(), 'ERR Protocol version is not an integer or out of range'));
       if (version !== 2 && version !== 3) throw new RedisError('NOPROTO unsupported protocol version');
     }
     let name = this.name;
-    while (!options.isOver) {
+    while (!options.isExhausted) {
       const given = options.value();
       const option = optionOf(given);
       if (option === 'AUTH' && options.left >= 2) this.#logIn(options.value(), options.value());
       else if (option === 'SETNAME' && options.left >= 1) name = checkedName(options.value(), 'Client names');
-      else throw new RedisError(`ERR Syntax error in HELLO option '${shownOf(given)}'`);
+      else throw new RedisError(`ERR Syntax error in HELLO option '${printableArgument(given)}'`);
     }
     if (!this.isAuthenticated) throw new RedisError(LOGIN_FIRST);
     this.name = name;
@@ -180,7 +187,7 @@ function checkedName(given: Uint8Array, what: string): string {
 }
 
 /** The fixed fields in the Server section of INFO. */
-export const SERVER_FACTS: Readonly<Record<string, string>> = {
+export const SERVER_INFO: Readonly<Record<string, string>> = {
   redis_version: REDIS_VERSION,
   redis_mode: 'standalone',
   memdb_version: RELEASE,

@@ -3,7 +3,7 @@ import { NOT_AN_INTEGER } from '../commands/arguments.js';
 import { STRING_TOO_LONG } from '../commands/strings.js';
 
 /** Clients retry automatically after some of these prefixes, so they are only for errors that had no effect. */
-const WORDS: Partial<Record<ErrorCodeName, string>> = {
+const ERROR_PREFIXES: Partial<Record<ErrorCodeName, string>> = {
   'not-founded': 'LOADING',
   'memory-full': 'OOM',
   'storage-full': 'OOM',
@@ -20,5 +20,5 @@ export function errorText(error: MemDbError, isWrite: boolean): string {
   if (code === 'no-number') return NOT_AN_INTEGER;
   if (code === 'value-too-large') return `${STRING_TOO_LONG}: ${message}`;
   if (code === 'unavailable' || code === 'timeout') return `${isWrite ? 'NOREPLICAS' : 'CLUSTERDOWN'} ${message}`;
-  return `${WORDS[code] ?? (retryable ? 'TRYAGAIN' : 'ERR')} ${message}`;
+  return `${ERROR_PREFIXES[code] ?? (retryable ? 'TRYAGAIN' : 'ERR')} ${message}`;
 }

@@ -15,7 +15,7 @@ import {
 import type { ReplyTarget } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
 import { SerialOperation } from '../../serial/operation.js';
-import { KEYS_AT_ONCE } from '../commands/key-window.js';
+import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
 import { WOULD_OVERFLOW } from '../commands/numbers.js';
 import { OK, RedisError, type Reply } from '../commands/reply.js';
 import type { CommandRunner, RunnerContext } from './command-runner.js';
@@ -84,7 +84,7 @@ export class FastPath {
     if (each === NOT_PLAIN || runner.isBusy) return false;
     const isSet = each === 2;
     const keys = (command.count - 1) / each;
-    if (keys > KEYS_AT_ONCE || (isSet && !this.#context.operations.takes(keys, bytes))) return false;
+    if (keys > KEYS_IN_FLIGHT_MAX || (isSet && !this.#context.operations.canAdmit(keys, bytes))) return false;
     runner.lastCommand = isSet ? 'mset' : 'mget';
     const first = this.gathered.begin(order.begin(), keys);
     for (let key = 0; key < keys; key++) this.#runPlain(command, 1 + key * each, isSet, 0, first + key);
@@ -143,11 +143,11 @@ export class FastPath {
     const opcode = frameOpcode(view, start);
     if (opcode === Opcode.get && (flags & Flag.error) === 0) this.#context.lookups.count((flags & Flag.absent) === 0);
     if (GatheredReplies.isPart(correlation)) {
-      this.gathered.take(correlation, replyOf(bytes, view, start, end));
+      this.gathered.addPart(correlation, replyOf(bytes, view, start, end));
       return;
     }
     const number = correlation & NUMBER_MASK;
-    const out = order.outOf(number);
+    const out = order.bufferFor(number);
     const body = start + FRAME_HEADER_BYTES;
     if ((flags & Flag.error) !== 0)
       writeError(out, errorText(decodeErrorBody(bytes, view, body, end), opcode !== Opcode.get));

@@ -15,13 +15,13 @@ interface Gathering {
 /** MGET and MSET run as one GET or SET for each key. This gathers their replies, which come in any order. */
 export class GatheredReplies {
   readonly #byPart: Map<number, Gathering> = new Map();
-  readonly #onWhole: (number: number, reply: Reply) => void;
+  readonly #onComplete: (number: number, reply: Reply) => void;
   #next = 0;
   /** Bytes of values that are buffered for incomplete replies. */
   bytes = 0;
 
-  constructor(onWhole: (number: number, reply: Reply) => void) {
-    this.#onWhole = onWhole;
+  constructor(onComplete: (number: number, reply: Reply) => void) {
+    this.#onComplete = onComplete;
   }
 
   static isPart(correlation: number): boolean {
@@ -38,7 +38,7 @@ export class GatheredReplies {
     return first;
   }
 
-  take(correlation: number, reply: Reply): void {
+  addPart(correlation: number, reply: Reply): void {
     const gathering = this.#byPart.get(correlation);
     if (gathering === undefined) return;
     this.#byPart.delete(correlation);
@@ -47,6 +47,6 @@ export class GatheredReplies {
     this.bytes += bytesIn(reply);
     if (--gathering.missing !== 0) return;
     this.bytes -= bytesIn(parts);
-    this.#onWhole(number, parts.find((part) => part instanceof RedisError) ?? (reply === OK ? OK : parts));
+    this.#onComplete(number, parts.find((part) => part instanceof RedisError) ?? (reply === OK ? OK : parts));
   }
 }

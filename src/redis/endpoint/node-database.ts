@@ -19,7 +19,7 @@ import type { Operations } from '../../server/operations.js';
 import { ClusterDatabase } from '../commands/cluster-database.js';
 import type { KeySteps } from '../commands/key-steps.js';
 import type { KeyStep } from '../commands/key-view.js';
-import { KEYS_AT_ONCE } from '../commands/key-window.js';
+import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
 import { BackpressureQueue } from './backpressure-queue.js';
 
 export interface NodeDatabaseOptions {
@@ -69,7 +69,7 @@ export class NodeDatabase extends ClusterDatabase {
   readonly #options: NodeDatabaseOptions;
   /** By key: the read that precedes a step, until it is answered. Later steps on the key wait for it too. */
   readonly #firstReads: Map<string, Promise<KeyContent>> = new Map();
-  readonly #held: BackpressureQueue;
+  readonly #backpressure: BackpressureQueue;
 
   constructor(options: NodeDatabaseOptions, session: LocalSession, selection: DatabaseSelection) {
     super();
@@ -77,12 +77,12 @@ export class NodeDatabase extends ClusterDatabase {
     this.#selection = selection;
     // Redis clients send no causal token, so assume that the client has seen every stamp that this node has.
     this.#client = new LocalClient(options.operations, session, () => options.lamport.current);
-    this.#held = new BackpressureQueue(options.timers, options.turn, () => options.operations.deadlineOf(0));
+    this.#backpressure = new BackpressureQueue(options.timers, options.turn, () => options.operations.deadlineOf(0));
   }
 
   /** Whether operations are queued because of backpressure. */
   get isThrottled(): boolean {
-    return !this.#held.isEmpty;
+    return !this.#backpressure.isEmpty;
   }
 
   /** Bytes of the replies that have arrived in this turn of the event loop. Hot. */
@@ -147,8 +147,8 @@ export class NodeDatabase extends ClusterDatabase {
   }
 
   /** Polls the change feed. Its keys have their database prefixes. */
-  watch(asked: WatchRequest): Promise<WatchReply> {
-    return new Promise((resolve, reject) => this.#client.watch(asked, { resolve, reject }));
+  watch(request: WatchRequest): Promise<WatchReply> {
+    return new Promise((resolve, reject) => this.#client.watch(request, { resolve, reject }));
   }
 
   protected get prefix(): Uint8Array | undefined {
@@ -165,14 +165,15 @@ export class NodeDatabase extends ClusterDatabase {
 
   /** Queues the call during backpressure, or behind earlier calls. `written`: bytes, or undefined for a read. */
   #begin(written: number | undefined, begin: () => void): void {
-    if (this.#held.isEmpty && !this.#mustWait(written)) begin();
-    else this.#held.add({ isThrottled: () => this.#mustWait(written), begin });
+    if (this.#backpressure.isEmpty && !this.#mustWait(written)) begin();
+    else this.#backpressure.add({ isThrottled: () => this.#mustWait(written), begin });
   }
 
   #mustWait(written: number | undefined): boolean {
     const { inflight } = this.#client;
     return (
-      inflight >= KEYS_AT_ONCE || (written !== undefined && this.#options.operations.isThrottled(inflight + 1, written))
+      inflight >= KEYS_IN_FLIGHT_MAX ||
+      (written !== undefined && this.#options.operations.isThrottled(inflight + 1, written))
     );
   }
 }

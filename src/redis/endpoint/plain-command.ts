@@ -17,7 +17,7 @@ export function plainTtlMs(request: RespRequest): number {
   if (count === 2 || count === 3) return 0;
   if (count !== 5) return NOT_PLAIN;
   const unitMs = unitMsAt(request, 3);
-  const time = positiveAt(request, 4);
+  const time = positiveIntegerAt(request, 4);
   return unitMs === NOT_PLAIN || time === NOT_PLAIN ? NOT_PLAIN : time * unitMs;
 }
 
@@ -42,7 +42,7 @@ export function unitMsAt(request: RespRequest, index: number): number {
 }
 
 /** The argument as a short number above 0 without a leading zero; otherwise `NOT_PLAIN`. Hot. */
-export function positiveAt({ bytes, starts, lengths }: RespRequest, index: number): number {
+export function positiveIntegerAt({ bytes, starts, lengths }: RespRequest, index: number): number {
   if (lengths[index] > DIGITS_MAX) return NOT_PLAIN;
   let number = 0;
   for (let at = 0; at < lengths[index]; at++) {

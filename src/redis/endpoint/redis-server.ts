@@ -6,7 +6,7 @@ import { KeySteps } from '../commands/key-steps.js';
 import type { Lua } from '../lua/script.js';
 import { ScriptLibrary } from '../lua/script-library.js';
 import type { RunnerContext } from './command-runner.js';
-import { Lookups } from './lookups.js';
+import { KeyspaceStats } from './keyspace-stats.js';
 import { type DatabaseSelection, NodeDatabase } from './node-database.js';
 import type { ClientKey } from './password.js';
 import { RedisSession, type RedisSessionContext } from './redis-session.js';
@@ -21,18 +21,18 @@ export interface RedisServerOptions extends Omit<RunnerContext, 'scripts' | 'ste
 }
 
 /** `KeySteps` serves all connections, so its operations must not belong to one that could close meanwhile. */
-const NODE: LocalSession & DatabaseSelection = {
+const NODE_SESSION: LocalSession & DatabaseSelection = {
   closed: false,
   saturation: undefined,
   prefix: new Uint8Array(0),
 };
 /** The time that a client has to authenticate. */
-const PASSWORD_MS = 10_000;
+const AUTH_TIMEOUT_MS = 10_000;
 const SWEEP_MS = 1000;
 
 /** Accepts connections that speak the Redis protocol. */
 export class RedisServer {
-  readonly lookups: Lookups = new Lookups();
+  readonly lookups: KeyspaceStats = new KeyspaceStats();
   /** The port that it listens on. */
   port = 0;
   readonly #options: RedisServerOptions;
@@ -45,7 +45,7 @@ export class RedisServer {
   #onFinished: (() => void) | undefined;
   #nextId = 1;
   /** Commands received by connections that have closed. */
-  #commandsBefore = 0;
+  #commandsOfClosedSessions = 0;
 
   constructor(options: RedisServerOptions) {
     this.#options = options;
@@ -55,7 +55,7 @@ export class RedisServer {
     const failures = telemetry.counter('redis_authentication_failures_total', 'Wrong passwords of Redis clients.');
     telemetry.gauge('redis_connections', 'Open connections that speak the Redis protocol.', () => this.#sessions.size);
     const shared = { ...options, steps: () => steps };
-    const steps = new KeySteps(new NodeDatabase(shared, NODE, NODE));
+    const steps = new KeySteps(new NodeDatabase(shared, NODE_SESSION, NODE_SESSION));
     this.#context = {
       ...shared,
       scripts: this.#scripts,
@@ -65,7 +65,7 @@ export class RedisServer {
         [...this.#sessions.keys()].filter((one) => id === undefined || one.id === id).map(({ facts }) => facts),
       onAuthenticationFailed: () => failures.value++,
       onClosed: (session) => {
-        if (this.#sessions.delete(session)) this.#commandsBefore += session.commands;
+        if (this.#sessions.delete(session)) this.#commandsOfClosedSessions += session.commands;
         if (this.#sessions.size === 0) this.#onFinished?.();
       },
     };
@@ -76,7 +76,7 @@ export class RedisServer {
   }
 
   /** Connections accepted since the start. */
-  get connectionsEver(): number {
+  get connectionsTotal(): number {
     return this.#nextId - 1;
   }
 
@@ -85,8 +85,8 @@ export class RedisServer {
   }
 
   /** Commands received since the start. */
-  get commandsEver(): number {
-    return [...this.#sessions.keys()].reduce((sum, { commands }) => sum + commands, this.#commandsBefore);
+  get commandsTotal(): number {
+    return [...this.#sessions.keys()].reduce((sum, { commands }) => sum + commands, this.#commandsOfClosedSessions);
   }
 
   /** Commands that were not answered yet. */
@@ -150,7 +150,7 @@ export class RedisServer {
     for (const [session, sinceMs] of this.#sessions) {
       // RESET logs a client out, which then gets the full time to authenticate again.
       if (session.isAuthenticated) this.#sessions.set(session, turn.nowMs);
-      else if (turn.nowMs - sinceMs > PASSWORD_MS) session.close('info', 'no password came');
+      else if (turn.nowMs - sinceMs > AUTH_TIMEOUT_MS) session.close('info', 'no password came');
       session.checkKey(keys);
     }
     if (this.#listener !== undefined) timers.start(SWEEP_MS, () => this.#sweep());

@@ -7,7 +7,7 @@ import type { Arguments } from '../commands/arguments.js';
 import { type Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { REPLY_BYTES_MAX } from '../commands/reply-size.js';
 import { isRead } from '../commands/table.js';
-import type { ClientFacts } from './client-list.js';
+import type { ClientInfo } from './client-list.js';
 import { CommandRunner, HTTP, LATER, type RunnerContext } from './command-runner.js';
 import { type ConnectionContext, ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
@@ -33,11 +33,11 @@ const UNAUTHENTICATED_LIMITS: RespLimits = { argumentsMax: 10, argumentBytesMax:
 const WINDOW_BYTES: number = 256 * 1024;
 const COMMAND_BYTES_MIN = 512;
 /**
- * While the node has this many serial operations in flight, each connection is limited to `OWN_COMMANDS`. With many
+ * While the node has this many serial operations in flight, each connection is limited to `OVERLOAD_PENDING_MAX`. With many
  * more, Paxos rounds would time out, and the replica of a hot key would refuse requests (`SERIAL_WAITING_MAX`).
  */
-const SERIAL_MAX = 1024;
-const OWN_COMMANDS = 2;
+const SERIAL_IN_FLIGHT_MAX = 1024;
+const OVERLOAD_PENDING_MAX = 2;
 /** Reading pauses while this many bytes wait behind a command that cannot begin. */
 const INPUT_PAUSE_BYTES: number = MiB;
 /** The same limit while the client reads no replies. It is high since redis-py writes a whole pipeline first. */
@@ -66,7 +66,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   readonly #fast: FastPath;
   readonly #acceptedMs: number;
   /** When the client last sent anything. */
-  #heardMs: number;
+  #lastInputMs: number;
   #isFlushDue = false;
   /** The client is not reading its replies. */
   #isPaused = false;
@@ -75,18 +75,18 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   #isReceiving = true;
   /** No more requests are accepted, and the connection closes once all replies are sent. */
   #isEnding = false;
-  #hasLostKey = false;
+  #isKeyRevoked = false;
   /** Why the client's side of the connection has ended; undefined while it is open. */
-  #whyNoMore: string | undefined;
+  #inputEndReason: string | undefined;
   /** Wakes the subscriptions that wait for the client to read their messages. */
-  readonly #pushing: (() => void)[] = [];
+  readonly #pushWaiters: (() => void)[] = [];
 
   constructor(id: number, connection: Connection, context: RedisSessionContext) {
     this.id = id;
     this.#connection = connection;
     this.#context = context;
     this.#acceptedMs = context.turn.nowMs;
-    this.#heardMs = this.#acceptedMs;
+    this.#lastInputMs = this.#acceptedMs;
     this.#state = new ConnectionState(context, id, connection.remote);
     this.#runner = new CommandRunner(context, this, this.#state);
     const reply = (number: number, whole: Reply): void => this.#reply(number, whole);
@@ -114,13 +114,13 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     return this.#state.isAuthenticated;
   }
 
-  get facts(): ClientFacts {
+  get facts(): ClientInfo {
     const { nowMs } = this.#context.turn;
     return {
       ...this.#runner.facts,
       state: this.#state,
       ageMs: nowMs - this.#acceptedMs,
-      idleMs: nowMs - this.#heardMs,
+      idleMs: nowMs - this.#lastInputMs,
       inputBytes: this.#reader.waiting,
       outputBytes: this.#waitingBytes,
     };
@@ -147,12 +147,12 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (this.closed) return;
     this.#context.turn.wake();
-    this.#heardMs = this.#context.turn.nowMs;
+    this.#lastInputMs = this.#context.turn.nowMs;
     this.#read(() => this.#reader.push(bytes, view, start, end));
   }
 
   onDrain(): void {
-    this.#goOn();
+    this.#resume();
   }
 
   onEnd(): void {
@@ -161,7 +161,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
 
   /** Commands that have already arrived still run, as in Redis. */
   onClose(error?: Error): void {
-    this.#whyNoMore ??= error?.message ?? 'closed by the client';
+    this.#inputEndReason ??= error?.message ?? 'closed by the client';
     this.#context.turn.wake();
     if (!this.closed) this.#flushSoon();
   }
@@ -170,7 +170,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   end(reason: string): void {
     if (this.closed) return;
     this.#send();
-    this.#ended('debug', reason);
+    this.#markClosed('debug', reason);
     this.#connection.end();
   }
 
@@ -178,7 +178,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     if (this.closed) return Promise.resolve();
     writeReply(this.#order.out, messages, this.#state.version);
     this.#flushSoon();
-    return new Promise((resolve) => this.#pushing.push(resolve));
+    return new Promise((resolve) => this.#pushWaiters.push(resolve));
   }
 
   /** Begins no more commands, and closes when those that have begun are answered. */
@@ -192,9 +192,9 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   /** Drains the connection if its authentication key is not among `keys`. The next call closes it if still open. */
   checkKey(keys: readonly ClientKey[]): void {
     const { key } = this.#state;
-    if (this.#hasLostKey) this.close('debug', 'its key was removed');
+    if (this.#isKeyRevoked) this.close('debug', 'its key was removed');
     else if (key !== undefined && !isAmong(key, keys)) {
-      this.#hasLostKey = true;
+      this.#isKeyRevoked = true;
       const fields = { session: this.id, remote: this.#state.remote, key: key.id, role: 'client', protocol: 'redis' };
       this.#context.telemetry.log('info', 'key-removed', fields);
       this.finish();
@@ -209,7 +209,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   /** Closes at once. */
   close(level: LogLevel, reason: string): void {
     if (this.closed) return;
-    this.#ended(level, reason);
+    this.#markClosed(level, reason);
     this.#connection.destroy();
   }
 
@@ -224,8 +224,9 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     if (!this.#isPaused && this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES) {
       this.#isPaused = true;
       this.#throttle();
-    } else this.#goOn();
-    if (this.#whyNoMore !== undefined && !this.#isWaiting && this.#order.pending === 0) this.end(this.#whyNoMore);
+    } else this.#resume();
+    if (this.#inputEndReason !== undefined && !this.#isWaiting && this.#order.pending === 0)
+      this.end(this.#inputEndReason);
   }
 
   /** Translates the reply frames of the fast path, and sends all replies that are next in order. */
@@ -238,10 +239,10 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     if (!this.closed) flushTo(this.#order.out, this.#connection);
   }
 
-  #goOn(): void {
+  #resume(): void {
     if (this.closed || this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES) return;
     this.#isPaused = false;
-    if (this.#pushing.length !== 0) for (const resolve of this.#pushing.splice(0)) resolve();
+    if (this.#pushWaiters.length !== 0) for (const resolve of this.#pushWaiters.splice(0)) resolve();
     if (this.#reader.waiting !== 0) this.#read(() => this.#reader.resume());
     else this.#throttle();
   }
@@ -280,7 +281,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     const bytes = starts[count - 1] + lengths[count - 1] - starts[0];
     if (pending * Math.max(bytes, COMMAND_BYTES_MIN) >= WINDOW_BYTES) return false;
     if (Math.max(pending, this.inflight) >= this.#context.inflightMax() || this.#isPaused) return false;
-    if (pending >= OWN_COMMANDS && this.#context.operations.serialInFlight >= SERIAL_MAX) return false;
+    if (pending >= OVERLOAD_PENDING_MAX && this.#context.operations.serialInFlight >= SERIAL_IN_FLIGHT_MAX)
+      return false;
     if (this.out.end + this.#order.earlyBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
     if (this.#fast.run(request, bytes)) return true;
     const words = request.words(this.#runner.isInTransaction);
@@ -302,13 +304,13 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     if (running instanceof Promise) {
       running.then(
         (reply) => this.#reply(number, reply),
-        (error) => this.#reply(number, this.#refusal(name, error)),
+        (error) => this.#reply(number, this.#errorReply(name, error)),
       );
     } else this.#reply(number, running);
     return true;
   }
 
-  #refusal(name: Uint8Array, error: unknown): RedisError {
+  #errorReply(name: Uint8Array, error: unknown): RedisError {
     if (error instanceof RedisError) return error;
     if (error instanceof MemDbError) return new RedisError(errorText(error, !isRead(name)));
     // A bug in MemDB. It is logged rather than thrown, so that one command cannot end the node.
@@ -319,7 +321,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
 
   #reply(number: number, reply: Reply): void {
     if (this.closed) return;
-    writeReply(this.#order.outOf(number), reply, this.#state.version);
+    writeReply(this.#order.bufferFor(number), reply, this.#state.version);
     this.#order.done(number);
     this.#flushSoon();
   }
@@ -333,9 +335,9 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     });
   }
 
-  #ended(level: LogLevel, reason: string): void {
+  #markClosed(level: LogLevel, reason: string): void {
     this.closed = true;
-    for (const resolve of this.#pushing.splice(0)) resolve();
+    for (const resolve of this.#pushWaiters.splice(0)) resolve();
     this.#reader.stop();
     this.#context.telemetry.log(level, 'redis-session-ended', { session: this.id, remote: this.#state.remote, reason });
     this.#context.onClosed(this);

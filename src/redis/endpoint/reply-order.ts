@@ -16,19 +16,19 @@ export class ReplyOrder {
   readonly out: OutgoingBuffer = new OutgoingBuffer();
   /** The early replies. `#places` holds the start and end of each, indexed by the low bits of its number. */
   readonly #early: OutgoingBuffer = new OutgoingBuffer();
-  #places: Int32Array = new Int32Array(0);
+  #earlyRanges: Int32Array = new Int32Array(0);
   #earlyCount = 0;
   /** The start offset of the early reply that is being written. */
   #start = 0;
   /** The number of the request whose reply is next. */
-  #due: number;
+  #nextToSend: number;
   #begun: number;
   #earlyBytes = 0;
 
   /** `begun` requests count as answered already, which lets a test start near the wrap-around. */
   constructor(begun = 0) {
     this.#begun = begun;
-    this.#due = begun & NUMBER_MASK;
+    this.#nextToSend = begun & NUMBER_MASK;
   }
 
   /** Requests received so far. */
@@ -38,7 +38,7 @@ export class ReplyOrder {
 
   /** The number of unanswered requests. */
   get pending(): number {
-    return (this.#begun - this.#due) & NUMBER_MASK;
+    return (this.#begun - this.#nextToSend) & NUMBER_MASK;
   }
 
   /** Bytes of replies that wait for earlier ones. */
@@ -52,59 +52,63 @@ export class ReplyOrder {
   }
 
   /** The buffer for this request's reply. Write the whole reply at once, then call `done`. Hot. */
-  outOf(number: number): OutgoingBuffer {
+  bufferFor(number: number): OutgoingBuffer {
     this.#start = this.#early.end;
-    return number === this.#due ? this.out : this.#early;
+    return number === this.#nextToSend ? this.out : this.#early;
   }
 
   /** Marks the reply as written, and releases the early replies that waited for it. Hot. */
   done(number: number): void {
-    if (number !== this.#due) {
-      this.#keep(number);
+    if (number !== this.#nextToSend) {
+      this.#recordEarly(number);
       return;
     }
-    this.#due = (number + 1) & NUMBER_MASK;
+    this.#nextToSend = (number + 1) & NUMBER_MASK;
     if (this.#earlyCount === 0) return;
-    const places = this.#places;
+    const places = this.#earlyRanges;
     const early = this.#early;
-    for (let at = this.#placeOf(this.#due); places[at] !== NONE; at = this.#placeOf(this.#due)) {
+    for (
+      let at = this.#rangeIndexOf(this.#nextToSend);
+      places[at] !== NONE;
+      at = this.#rangeIndexOf(this.#nextToSend)
+    ) {
       this.out.appendRange(early.bytes, early.view, places[at], places[at + 1] - places[at]);
       this.#earlyBytes -= places[at + 1] - places[at];
       this.#earlyCount--;
       places[at] = NONE;
-      this.#due = (this.#due + 1) & NUMBER_MASK;
+      this.#nextToSend = (this.#nextToSend + 1) & NUMBER_MASK;
     }
     if (this.#earlyCount === 0) early.clearAndShrink();
-    else if (early.end > 2 * this.#earlyBytes + WASTED_BYTES_MAX) this.#rearrange();
+    else if (early.end > 2 * this.#earlyBytes + WASTED_BYTES_MAX) this.#compact();
   }
 
-  #keep(number: number): void {
+  #recordEarly(number: number): void {
     const { end } = this.#early;
     const needed = 2 * this.pending;
-    if (needed > this.#places.length) this.#grow(2 ** Math.ceil(Math.log2(needed)));
-    const at = this.#placeOf(number);
-    this.#places[at] = this.#start;
-    this.#places[at + 1] = end;
+    if (needed > this.#earlyRanges.length) this.#grow(2 ** Math.ceil(Math.log2(needed)));
+    const at = this.#rangeIndexOf(number);
+    this.#earlyRanges[at] = this.#start;
+    this.#earlyRanges[at + 1] = end;
     this.#earlyBytes += end - this.#start;
     this.#earlyCount++;
   }
 
-  #placeOf(number: number): number {
-    return (2 * number) & (this.#places.length - 1);
+  #rangeIndexOf(number: number): number {
+    return (2 * number) & (this.#earlyRanges.length - 1);
   }
 
   #grow(length: number): void {
-    const before = this.#places;
-    this.#places = new Int32Array(length).fill(NONE);
-    for (let number = this.#due; number < this.#due + before.length / 2; number++) {
+    const before = this.#earlyRanges;
+    this.#earlyRanges = new Int32Array(length).fill(NONE);
+    for (let number = this.#nextToSend; number < this.#nextToSend + before.length / 2; number++) {
       const from = (2 * number) & (before.length - 1);
-      this.#places.set(before.subarray(from, from + 2), this.#placeOf(number));
+      this.#earlyRanges.set(before.subarray(from, from + 2), this.#rangeIndexOf(number));
     }
   }
 
   /** Moves the early replies to the front of their buffer. */
-  #rearrange(): void {
-    const places = this.#places;
+  #compact(): void {
+    const places = this.#earlyRanges;
     const early = this.#early;
     const before = early.bytes.slice(0, early.end);
     early.clearAndShrink();

@@ -62,7 +62,7 @@ const [ARRAY, BULK, CR, LF, MINUS, ZERO, SPACE] = Buffer.from('*$\r\n-0 ');
 const INLINE_BYTES_MAX = 65_536;
 /** Maximum number of digits in a length prefix. */
 const DIGITS_MAX = 10;
-const KEPT_BYTES_MIN = 4096;
+const BUFFER_BYTES_MIN = 4096;
 const INCOMPLETE = -1;
 
 /**
@@ -72,9 +72,9 @@ const INCOMPLETE = -1;
 export class RespReader {
   readonly #options: RespReaderOptions;
   readonly #request: RespRequest = new RespRequest();
-  #kept: Uint8Array = new Uint8Array(0);
-  #keptStart = 0;
-  #keptEnd = 0;
+  #buffer: Uint8Array = new Uint8Array(0);
+  #bufferStart = 0;
+  #bufferEnd = 0;
   /** The incomplete request has at least this many bytes. */
   #needed = 0;
   #isStopped = false;
@@ -86,7 +86,7 @@ export class RespReader {
 
   /** Buffered bytes: an incomplete request, or requests that were deferred. */
   get waiting(): number {
-    return this.#keptEnd - this.#keptStart;
+    return this.#bufferEnd - this.#bufferStart;
   }
 
   /** Parses newly received bytes. Throws RespError. */
@@ -94,45 +94,45 @@ export class RespReader {
     if (this.#isStopped) return;
     if (this.waiting === 0) {
       const at = this.#read(bytes, view, start, end);
-      this.#keep(bytes, at, end);
+      this.#append(bytes, at, end);
       return;
     }
-    this.#keep(bytes, start, end);
+    this.#append(bytes, start, end);
     this.resume();
   }
 
   /** Parses the buffered bytes. Throws RespError. */
   resume(): void {
     if (this.#isReading || this.waiting === 0 || this.waiting < this.#needed) return;
-    this.#keptStart = this.#read(this.#kept, viewOf(this.#kept), this.#keptStart, this.#keptEnd);
-    if (this.waiting === 0) this.#forget();
+    this.#bufferStart = this.#read(this.#buffer, viewOf(this.#buffer), this.#bufferStart, this.#bufferEnd);
+    if (this.waiting === 0) this.#clearBuffer();
   }
 
   /** Drops the buffered bytes and ignores all further input. */
   stop(): void {
     this.#isStopped = true;
-    this.#forget();
+    this.#clearBuffer();
   }
 
-  #forget(): void {
-    this.#keptStart = 0;
-    this.#keptEnd = 0;
-    if (this.#kept.length > KEPT_BYTES_MIN) this.#kept = new Uint8Array(0);
+  #clearBuffer(): void {
+    this.#bufferStart = 0;
+    this.#bufferEnd = 0;
+    if (this.#buffer.length > BUFFER_BYTES_MIN) this.#buffer = new Uint8Array(0);
   }
 
-  #keep(bytes: Uint8Array, start: number, end: number): void {
+  #append(bytes: Uint8Array, start: number, end: number): void {
     const length = end - start;
     if (length === 0 || this.#isStopped) return;
-    if (this.#keptEnd + length > this.#kept.length) {
+    if (this.#bufferEnd + length > this.#buffer.length) {
       const needed = this.waiting + length;
-      const larger = new Uint8Array(Math.max(KEPT_BYTES_MIN, 2 * needed, this.#needed));
-      larger.set(this.#kept.subarray(this.#keptStart, this.#keptEnd));
-      this.#keptEnd = this.waiting;
-      this.#keptStart = 0;
-      this.#kept = larger;
+      const larger = new Uint8Array(Math.max(BUFFER_BYTES_MIN, 2 * needed, this.#needed));
+      larger.set(this.#buffer.subarray(this.#bufferStart, this.#bufferEnd));
+      this.#bufferEnd = this.waiting;
+      this.#bufferStart = 0;
+      this.#buffer = larger;
     }
-    this.#kept.set(bytes.subarray(start, end), this.#keptEnd);
-    this.#keptEnd += length;
+    this.#buffer.set(bytes.subarray(start, end), this.#bufferEnd);
+    this.#bufferEnd += length;
   }
 
   /** Delivers the requests in `bytes[start, end)`. Returns the offset of the first one that was not consumed. */

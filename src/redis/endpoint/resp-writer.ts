@@ -1,35 +1,35 @@
 import type { OutgoingBuffer } from '@memdb/protocol';
 import {
-  Fraction,
-  NO_LIST,
+  DoubleReply,
+  NULL_ARRAY,
   oneLine,
   Pushes,
   RedisError,
   type Reply,
-  Report,
   Resp3Reply,
   Status,
+  VerbatimReply,
 } from '../commands/reply.js';
 
 const [CR, LF, ZERO, BULK, INTEGER] = Buffer.from('\r\n0$:');
 const LINE_END = '\r\n';
 const NIL_2 = '$-1\r\n';
-const NO_LIST_2 = '*-1\r\n';
+const NULL_ARRAY_2 = '*-1\r\n';
 const NIL_3 = '_\r\n';
 
 /** Writes one reply in version 2 or 3 of the protocol. */
 export function writeReply(out: OutgoingBuffer, reply: Reply, version: number): void {
   if (reply === null) writeNil(out, version);
-  else if (reply === NO_LIST) out.appendText(version === 3 ? NIL_3 : NO_LIST_2);
+  else if (reply === NULL_ARRAY) out.appendText(version === 3 ? NIL_3 : NULL_ARRAY_2);
   else if (typeof reply === 'number' || typeof reply === 'bigint') out.appendText(`:${reply}${LINE_END}`);
   else if (typeof reply === 'string') writeText(out, reply);
   else if (reply instanceof Uint8Array) writeBulk(out, reply);
   else if (reply instanceof Status) out.appendText(`+${reply.text}${LINE_END}`);
   else if (reply instanceof RedisError) writeError(out, reply.message);
-  else if (reply instanceof Fraction) {
+  else if (reply instanceof DoubleReply) {
     if (version === 3) out.appendText(`,${reply.text}${LINE_END}`);
     else writeText(out, reply.text);
-  } else if (reply instanceof Report) {
+  } else if (reply instanceof VerbatimReply) {
     if (version === 3) writeVerbatim(out, 'txt', Buffer.from(reply.text));
     else writeText(out, reply.text);
   } else if (reply instanceof Resp3Reply) {

@@ -1,6 +1,6 @@
 import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
 import { type Change, Condition, Effect, Expiry, Returns } from '../../model/change.js';
-import { isWord, NOT_PLAIN, positiveAt, unitMsAt } from './plain-command.js';
+import { isWord, NOT_PLAIN, positiveIntegerAt, unitMsAt } from './plain-command.js';
 import type { RespRequest } from './resp-reader.js';
 
 /** How the result of a `change` operation is translated into the command's Redis reply. */
@@ -26,12 +26,12 @@ const COMMANDS: readonly SerialCommand[] = [
   {
     name: 'incrby',
     form: sum,
-    fill: (change, request) => request.count === 3 && fillAdd(change, positiveAt(request, 2), 1),
+    fill: (change, request) => request.count === 3 && fillAdd(change, positiveIntegerAt(request, 2), 1),
   },
   {
     name: 'decrby',
     form: sum,
-    fill: (change, request) => request.count === 3 && fillAdd(change, positiveAt(request, 2), -1),
+    fill: (change, request) => request.count === 3 && fillAdd(change, positiveIntegerAt(request, 2), -1),
   },
   {
     name: 'setnx',
@@ -68,17 +68,17 @@ function fillSet(change: Change, request: RespRequest, nowMs: number): boolean {
   if (!isNew && !isWord(request, conditionAt, 'xx')) return false;
   fillPut(change, request, isNew ? Condition.absent : Condition.present);
   const unitAt = conditionAt === 5 ? 3 : 4;
-  return count === 4 || fillExpiry(change, nowMs, positiveAt(request, unitAt + 1), unitMsAt(request, unitAt));
+  return count === 4 || fillExpiry(change, nowMs, positiveIntegerAt(request, unitAt + 1), unitMsAt(request, unitAt));
 }
 
 function fillExpire(change: Change, request: RespRequest, nowMs: number, unitMs: number): boolean {
   change.reset(Condition.present, Effect.keep, Expiry.at, Returns.nothing);
-  return request.count === 3 && fillExpiry(change, nowMs, positiveAt(request, 2), unitMs);
+  return request.count === 3 && fillExpiry(change, nowMs, positiveIntegerAt(request, 2), unitMs);
 }
 
 function fillGetAndExpire(change: Change, request: RespRequest, nowMs: number): boolean {
   change.reset(Condition.present, Effect.keep, Expiry.at, Returns.before);
-  return request.count === 4 && fillExpiry(change, nowMs, positiveAt(request, 3), unitMsAt(request, 2));
+  return request.count === 4 && fillExpiry(change, nowMs, positiveIntegerAt(request, 3), unitMsAt(request, 2));
 }
 
 function fillExpiry(change: Change, nowMs: number, time: number, unitMs: number): boolean {

@@ -1,6 +1,6 @@
 import { byteText, MemDbError, Namespace, textBytes, type WatchNews, WatchState } from '@memdb/protocol';
 import type { Timers } from '../../ports/timers.js';
-import { type Arguments, shownOf } from '../commands/arguments.js';
+import { type Arguments, printableArgument } from '../commands/arguments.js';
 import { databaseOfKey, prefixOfDatabase } from '../commands/database-prefix.js';
 import { checkedPattern, literalPrefix, matchesGlob } from '../commands/glob.js';
 import { Pushes, RedisError, type Reply } from '../commands/reply.js';
@@ -74,7 +74,7 @@ export class Subscriptions {
     } catch (error) {
       throw error instanceof MemDbError ? new RedisError(errorText(error, false)) : error;
     }
-    const known = this.#known(isPattern);
+    const known = this.#subscriptionsOf(isPattern);
     const confirmations = wanted.map((subscription): Reply[] => {
       const text = byteText(subscription.name);
       if (!known.has(text)) {
@@ -88,7 +88,7 @@ export class Subscriptions {
 
   /** Without names, ends all channel subscriptions, or all pattern subscriptions. */
   unsubscribe(names: Arguments, isPattern: boolean): Reply {
-    const known = this.#known(isPattern);
+    const known = this.#subscriptionsOf(isPattern);
     const kind = isPattern ? 'punsubscribe' : 'unsubscribe';
     const ended = names.length === 0 ? [...known.values()].map(({ name }) => name) : names;
     if (ended.length === 0) return new Pushes([[kind, null, this.count]]);
@@ -105,18 +105,18 @@ export class Subscriptions {
     this.#patterns.clear();
   }
 
-  #known(isPattern: boolean): Map<string, Subscription> {
+  #subscriptionsOf(isPattern: boolean): Map<string, Subscription> {
     return isPattern ? this.#patterns : this.#channels;
   }
 
   async #follow(subscription: Subscription): Promise<void> {
     const { name, isPattern, watch } = subscription;
-    const goesOn = (): boolean =>
-      !this.#subscriber.closed && this.#known(isPattern).get(byteText(name)) === subscription;
-    while (goesOn()) {
+    const isActive = (): boolean =>
+      !this.#subscriber.closed && this.#subscriptionsOf(isPattern).get(byteText(name)) === subscription;
+    while (isActive()) {
       try {
         const reply = await this.#database.watch(watch.request());
-        if (!goesOn()) return;
+        if (!isActive()) return;
         // A closed connection is how Redis clients learn that messages were lost. They then subscribe again.
         if (reply.isGap) this.#subscriber.end('keyspace notifications may have been missed');
         else
@@ -140,7 +140,7 @@ function watchedPrefix(name: Uint8Array, isPattern: boolean): Uint8Array {
   if (isOpen && [KEYSPACE, KEYEVENT].some((start) => start.startsWith(literal) || literal.startsWith(start)))
     return textBytes('');
   throw new RedisError(
-    `ERR MemDB has no PUBLISH, so nothing comes on '${shownOf(name)}'; its channels are ${KEYSPACE}0__:KEY and ${KEYEVENT}0__:EVENT`,
+    `ERR MemDB has no PUBLISH, so nothing comes on '${printableArgument(name)}'; its channels are ${KEYSPACE}0__:KEY and ${KEYEVENT}0__:EVENT`,
   );
 }
 

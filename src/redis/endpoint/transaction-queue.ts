@@ -3,7 +3,7 @@ import { type Arguments, integerOf } from '../commands/arguments.js';
 import type { Command, ServerContext } from '../commands/command.js';
 import type { Database } from '../commands/database.js';
 import { CROSS_SLOT } from '../commands/key-view.js';
-import { NO_LIST, OK, QUEUED, RedisError, type Reply } from '../commands/reply.js';
+import { NULL_ARRAY, OK, QUEUED, RedisError, type Reply } from '../commands/reply.js';
 import { type ScriptStep, transact, watchedVersion } from '../commands/transaction.js';
 
 /** Parses a queued command at EXEC. Throws RedisError. */
@@ -46,7 +46,7 @@ export class TransactionQueue {
   }
 
   /** Whether SELECT has switched away from the watched key's database, so that its name now means another key. */
-  get #watchesElsewhere(): boolean {
+  get #watchesOtherDatabase(): boolean {
     return this.#watch !== undefined && this.#watchedDatabase !== this.#selected();
   }
 
@@ -92,7 +92,7 @@ export class TransactionQueue {
     if (this.isOpen) return new RedisError('ERR WATCH inside MULTI is not allowed');
     // The client got the error of the earlier WATCH and is retrying. Clients send no UNWATCH after an error.
     if (this.#watch?.hasFailed === true) this.unwatch();
-    if (this.#watchesElsewhere) throw new RedisError(CROSS_SLOT);
+    if (this.#watchesOtherDatabase) throw new RedisError(CROSS_SLOT);
     this.#watchedDatabase = this.#selected();
     const [key] = keys;
     const watched = this.#watch?.key ?? key;
@@ -117,7 +117,7 @@ export class TransactionQueue {
   /** Parses the queued commands. Throws RedisError, and closes the queue, if EXEC must not run them. */
   steps(context: ServerContext): readonly ScriptStep[] {
     if (this.#queued === undefined) throw new RedisError('ERR EXEC without MULTI');
-    if (this.#hasFailed || this.#watchesElsewhere) {
+    if (this.#hasFailed || this.#watchesOtherDatabase) {
       this.close();
       throw new RedisError(
         this.#hasFailed ? 'EXECABORT Transaction discarded because of previous errors.' : CROSS_SLOT,
@@ -132,7 +132,7 @@ export class TransactionQueue {
     if (watch === undefined) return transact(this.#database, steps, undefined);
     // If WATCH failed, the client already has its error. The key may have changed, so EXEC aborts.
     const content = await watch.content.catch(() => undefined);
-    return content === undefined ? NO_LIST : transact(this.#database, steps, { key: watch.key, content });
+    return content === undefined ? NULL_ARRAY : transact(this.#database, steps, { key: watch.key, content });
   }
 }
 

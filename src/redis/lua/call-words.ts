@@ -1,7 +1,7 @@
 import { RecentWords } from '../commands/recent-words.js';
 import { GLOBALS, LuaType } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
-import { STEPS } from './steps.js';
+import { STEP_COSTS } from './steps.js';
 
 /** The stack index of the first upvalue of a C function (lua.h). */
 const UPVALUE: number = GLOBALS - 1;
@@ -17,7 +17,7 @@ export class CallWords {
   read(stack: LuaStack): Uint8Array[] | { readonly err: string } {
     const { size } = stack;
     if (size === 0) return NO_WORDS;
-    stack.lua.spend(STEPS.command + size * STEPS.commandWord);
+    stack.lua.spend(STEP_COSTS.command + size * STEP_COSTS.commandWord);
     const words = new Array<Uint8Array>(size);
     for (let index = 1; index <= size; index++) {
       const type = stack.typeAt(index);

@@ -1,5 +1,5 @@
 import type { Meter } from '../../ports/lua.js';
-import { STEPS, STEPS_UNLIMITED } from './steps.js';
+import { STEP_COSTS, STEPS_UNLIMITED } from './steps.js';
 
 /** An address in Lua's WebAssembly memory. */
 export type Pointer = number;
@@ -143,7 +143,7 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
       throw LONG_JUMP;
     },
     invoke_vii: (index: number, first: number, second: number) => {
-      lua.spend(STEPS.crossing);
+      lua.spend(STEP_COSTS.crossing);
       const stack = lua.stackSave();
       // An error in the outermost call ends the script, so it need not be charged.
       const before = nesting++ === 0 ? undefined : lua.stepsLeft() + unwound;
@@ -158,7 +158,7 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
         lua.setThrew(1, 0);
         if (before === undefined) return;
         const steps = before - (lua.stepsLeft() + unwound);
-        const cost = STEPS.error + steps * STEPS.unwoundStep;
+        const cost = STEP_COSTS.error + steps * STEP_COSTS.unwoundStep;
         unwound += steps + cost;
         lua.spend(cost);
       } finally {
@@ -166,7 +166,7 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
       }
     },
     emscripten_memcpy_js: (to: Pointer, from: Pointer, bytes: number) => {
-      lua.spend(STEPS.crossing + (bytes >>> 0) * STEPS.copiedByte);
+      lua.spend(STEP_COSTS.crossing + (bytes >>> 0) * STEP_COSTS.copiedByte);
       lua.bytes.copyWithin(to, from, from + bytes);
     },
     emscripten_resize_heap: (bytes: number) => {

@@ -1,6 +1,6 @@
 import type { LuaProgram, Pointer } from './lua-program.js';
 import type { Snapshot } from './script.js';
-import { STEPS } from './steps.js';
+import { STEP_COSTS } from './steps.js';
 
 /**
  * Saves and restores Lua's state. Its memory has four parts: constants, variables, the C stack, and the heap. The stack
@@ -27,7 +27,7 @@ export class LuaSnapshots {
 
   take(): Snapshot {
     const { bytes, constantsEnd, spend } = this.#lua;
-    spend((this.#variablesEnd - constantsEnd + this.heapBytes) * STEPS.copiedByte);
+    spend((this.#variablesEnd - constantsEnd + this.heapBytes) * STEP_COSTS.copiedByte);
     return {
       variables: new Uint8Array(bytes.subarray(constantsEnd, this.#variablesEnd)),
       heap: new Uint8Array(bytes.subarray(this.#heapStart, this.#heapStart + this.heapBytes)),
@@ -37,7 +37,7 @@ export class LuaSnapshots {
   /** Also accepts a snapshot of another instance that was set up identically. */
   restore({ variables, heap }: Snapshot): void {
     const lua = this.#lua;
-    lua.spend((variables.length + heap.length) * STEPS.restoredByte);
+    lua.spend((variables.length + heap.length) * STEP_COSTS.restoredByte);
     lua.bytes.set(variables, lua.constantsEnd);
     lua.bytes.set(heap, this.#heapStart);
   }

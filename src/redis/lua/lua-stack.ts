@@ -1,10 +1,10 @@
 import type { RecentWords } from '../commands/recent-words.js';
 import { GLOBALS, type LuaProgram, LuaType, type Pointer } from './lua-program.js';
 import type { CallValue } from './script.js';
-import { STEPS } from './steps.js';
+import { STEP_COSTS } from './steps.js';
 
 /** Limit for all data copied out of Lua in one call: a table may refer to the same string a million times. */
-const TAKEN_BYTES_MAX: number = 64 * 1024 * 1024;
+const CHARGED_BYTES_MAX: number = 64 * 1024 * 1024;
 const SCRATCH_BYTES: number = 64 * 1024;
 /** Up to this length a loop copies faster than the runtime does, and the steps of Lua's own functions cover the copy. */
 const SHORT_BYTES = 64;
@@ -18,7 +18,7 @@ export class LuaStack {
   readonly lua: LuaProgram;
   readonly state: Pointer;
   readonly #scratch: Pointer;
-  #takenBytes = 0;
+  #chargedBytes = 0;
 
   /** `scratch` points to `SCRATCH_BYTES` that Lua does not use meanwhile, and is a multiple of 4. */
   constructor(lua: LuaProgram, state: Pointer, scratch: Pointer) {
@@ -32,7 +32,7 @@ export class LuaStack {
     return this.lua.lua_gettop(this.state);
   }
 
-  /** A function begins with 20 free stack slots. For more, call `makeRoom` first. */
+  /** A function begins with 20 free stack slots. For more, call `reserveSlots` first. */
   push(value: CallValue): void {
     const { lua, state } = this;
     if (value instanceof Uint8Array) this.#pushBytes(value);
@@ -42,7 +42,7 @@ export class LuaStack {
     else if (value === null) lua.lua_pushnil(state);
     else if (Array.isArray(value)) this.#pushList(value);
     else {
-      this.makeRoom();
+      this.reserveSlots();
       lua.lua_createtable(state, 0, 1);
       for (const name in value) {
         this.#pushText(name);
@@ -59,7 +59,7 @@ export class LuaStack {
   pushFunction(run: (stack: LuaStack) => number, upvalues = 0): void {
     const { lua } = this;
     const callback = lua.addCallback((state) => {
-      lua.spend(STEPS.crossing);
+      lua.spend(STEP_COSTS.crossing);
       return run(new LuaStack(lua, state, this.#scratch));
     });
     lua.lua_pushcclosure(this.state, callback, upvalues);
@@ -69,7 +69,7 @@ export class LuaStack {
   load(code: Uint8Array, name: Pointer): string | undefined {
     const { lua } = this;
     // Short code stays out of the heap, whose snapshot would keep the gap.
-    const isShort = this.#spendOn(code.length) <= SCRATCH_BYTES;
+    const isShort = this.#chargeCopySteps(code.length) <= SCRATCH_BYTES;
     const at = isShort ? this.#scratch : lua.malloc(code.length);
     if (at === 0) return 'not enough memory';
     lua.bytes.set(code, at);
@@ -109,7 +109,7 @@ export class LuaStack {
   }
 
   /** Makes sure that a few more values fit. */
-  makeRoom(): void {
+  reserveSlots(): void {
     // The detail of the error message is an empty string.
     this.lua.bytes[this.#scratch] = 0;
     this.lua.luaL_checkstack(this.state, 8, this.#scratch);
@@ -153,7 +153,7 @@ export class LuaStack {
     const at = this.lua.lua_tolstring(this.state, index, this.#scratch);
     const { bytes, words } = this.lua;
     const length = words[this.#scratch / 4];
-    this.take(length);
+    this.chargeBytes(length);
     // Only a bug in Lua leads here, but the copy would then expose memory of the node.
     if (at < 0 || at + length > bytes.length) throw new RangeError("a string lies outside of Lua's memory");
     const known = length <= SHORT_BYTES ? recent?.get(bytes, at, length) : undefined;
@@ -171,15 +171,15 @@ export class LuaStack {
   textAt(index: number, encoding: 'latin1' | 'utf8' = 'latin1'): string {
     const at = this.lua.lua_tolstring(this.state, index, this.#scratch);
     const length = this.lua.words[this.#scratch / 4];
-    this.take(length);
-    this.lua.spend(length * STEPS.textByte);
+    this.chargeBytes(length);
+    this.lua.spend(length * STEP_COSTS.textByte);
     return this.lua.bytes.toString(encoding, at, at + length);
   }
 
   /** Counts memory against the limit of this call, and against the steps of the script. */
-  take(bytes: number): void {
-    this.#takenBytes += this.#spendOn(bytes);
-    if (this.#takenBytes > TAKEN_BYTES_MAX) this.raise('ERR this value is too long');
+  chargeBytes(bytes: number): void {
+    this.#chargedBytes += this.#chargeCopySteps(bytes);
+    if (this.#chargedBytes > CHARGED_BYTES_MAX) this.raise('ERR this value is too long');
   }
 
   /** Raises a Lua error in the form of a command's error: `{err = ...}`. */
@@ -190,7 +190,7 @@ export class LuaStack {
 
   #pushList(items: readonly CallValue[]): void {
     const { lua, state } = this;
-    this.makeRoom();
+    this.reserveSlots();
     lua.lua_createtable(state, items.length, 0);
     for (let index = 0; index < items.length; index++) {
       this.push(items[index]);
@@ -211,15 +211,15 @@ export class LuaStack {
 
   #pushBytes(bytes: Uint8Array): void {
     const { lua, state } = this;
-    const isShort = this.#spendOn(bytes.length) <= SCRATCH_BYTES;
+    const isShort = this.#chargeCopySteps(bytes.length) <= SCRATCH_BYTES;
     const at = isShort ? this.#scratch : lua.lua_newuserdata(state, bytes.length);
     lua.bytes.set(bytes, at);
     lua.lua_pushlstring(state, at, bytes.length);
     if (!isShort) lua.lua_remove(state, -2);
   }
 
-  #spendOn(bytes: number): number {
-    if (bytes > SHORT_BYTES) this.lua.spend(STEPS.crossing + bytes * STEPS.copiedByte);
+  #chargeCopySteps(bytes: number): number {
+    if (bytes > SHORT_BYTES) this.lua.spend(STEP_COSTS.crossing + bytes * STEP_COSTS.copiedByte);
     return bytes;
   }
 }

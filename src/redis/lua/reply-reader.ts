@@ -2,7 +2,7 @@ import { toLong } from './c-integers.js';
 import { LuaType } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
 import type { ScriptValue } from './script.js';
-import { STEPS } from './steps.js';
+import { STEP_COSTS } from './steps.js';
 
 /**
  * Nesting limit for tables. Everything that handles a reply later is recursive: the copy between threads, the
@@ -25,8 +25,8 @@ export class ReplyReader {
 
   /** Pops and converts the top value. `depth` is the number of tables that enclose it. */
   pop(depth = 0): ScriptValue {
-    this.#stack.take(VALUE_BYTES);
-    if (depth > 0) this.#stack.lua.spend(STEPS.replyItem);
+    this.#stack.chargeBytes(VALUE_BYTES);
+    if (depth > 0) this.#stack.lua.spend(STEP_COSTS.replyItem);
     const value = this.#top(depth);
     this.#stack.pop();
     return value;
@@ -48,7 +48,7 @@ export class ReplyReader {
         return stack.bytesAt(-1);
       case LuaType.table:
         if (depth >= DEPTH_MAX) stack.raise(`ERR the reply has tables nested more than ${DEPTH_MAX} deep`);
-        stack.makeRoom();
+        stack.reserveSlots();
         return (this.#hasStringKey() ? this.#typed(depth + 1) : undefined) ?? this.#list(depth + 1);
       default:
         return null;
@@ -71,7 +71,7 @@ export class ReplyReader {
   /** A table with a field that names a type, such as `{ok = 'fine'}`. With several, the first in this order wins. */
   #typed(depth: number): ScriptValue | undefined {
     const stack = this.#stack;
-    stack.lua.spend(STEPS.typedReply);
+    stack.lua.spend(STEP_COSTS.typedReply);
     const text = (): string => stack.textAt(-1, 'utf8');
     return (
       this.#field('err', LuaType.string, () => ({ err: text() })) ??

@@ -9,7 +9,7 @@ import type { Attempt } from './script-queue.js';
 import { type RunnerOptions, ScriptRunner } from './script-runner.js';
 
 /** Limit for all cached scripts together: their source, and `ENTRY_BYTES` for each. */
-const KEPT_BYTES_MAX: number = 16 * 1024 * 1024;
+const CACHE_BYTES_MAX: number = 16 * 1024 * 1024;
 const ENTRY_BYTES = 256;
 /** Indexed by the level that a script passes to `redis.log`. */
 const LOG_LEVELS: readonly LogLevel[] = ['debug', 'debug', 'info', 'warn'];
@@ -26,14 +26,14 @@ export class ScriptLibrary implements Scripts {
   readonly #options: LibraryOptions;
   readonly #runner: ScriptRunner;
   /** In order of use, most recent last. */
-  readonly #kept: Map<string, Script> = new Map();
+  readonly #cache: Map<string, Script> = new Map();
   /** Fast lookup of recent scripts. Many clients resend the source, and hashing it takes as long as running it. */
   readonly #bySource: RecentWords<Script> = new RecentWords();
   readonly #bySha: RecentWords<Script> = new RecentWords();
   /** Caches whether each script compiles. */
   readonly #validity: WeakMap<Script, boolean> = new WeakMap();
   #lastUsed: Script | undefined;
-  #keptBytes = 0;
+  #cachedBytes = 0;
 
   constructor(options: LibraryOptions) {
     this.#options = options;
@@ -46,14 +46,14 @@ export class ScriptLibrary implements Scripts {
 
   add(source: Uint8Array): Script {
     const recent = this.#bySource.get(source);
-    if (recent !== undefined) return this.#used(recent);
+    if (recent !== undefined) return this.#markUsed(recent);
     const sha = createHash('sha1').update(source).digest('hex');
-    const known = this.#kept.get(sha);
-    const script = this.#used(known ?? { source: ownCopy(source, 0, source.length), sha });
-    if (known === undefined) this.#keptBytes += source.length + ENTRY_BYTES;
+    const known = this.#cache.get(sha);
+    const script = this.#markUsed(known ?? { source: ownCopy(source, 0, source.length), sha });
+    if (known === undefined) this.#cachedBytes += source.length + ENTRY_BYTES;
     this.#bySource.set(script.source, script);
-    for (const oldest of this.#kept.values()) {
-      if (this.#keptBytes <= KEPT_BYTES_MAX) break;
+    for (const oldest of this.#cache.values()) {
+      if (this.#cachedBytes <= CACHE_BYTES_MAX) break;
       this.#forget(oldest);
     }
     return script;
@@ -61,16 +61,16 @@ export class ScriptLibrary implements Scripts {
 
   find(sha: Uint8Array): Script | undefined {
     const recent = this.#bySha.get(sha);
-    if (recent !== undefined) return this.#used(recent);
-    const script = this.#kept.get(byteText(sha).toLowerCase());
+    if (recent !== undefined) return this.#markUsed(recent);
+    const script = this.#cache.get(byteText(sha).toLowerCase());
     if (script === undefined) return undefined;
     this.#bySha.set(ownCopy(sha, 0, sha.length), script);
-    return this.#used(script);
+    return this.#markUsed(script);
   }
 
   forgetAll(): void {
-    this.#kept.clear();
-    this.#keptBytes = 0;
+    this.#cache.clear();
+    this.#cachedBytes = 0;
     this.#forgetShortcuts();
     this.#runner.forgetAll();
   }
@@ -102,7 +102,7 @@ export class ScriptLibrary implements Scripts {
   }
 
   #outcomeOf<View>(script: Script, { result, view }: Attempt<View>): ScriptOutcome<View> {
-    this.#note(script, result);
+    this.#recordValidity(script, result);
     for (const { level, message } of result.logs) {
       this.#options.telemetry.log(LOG_LEVELS[level] ?? 'info', 'script', { script: script.sha, message });
     }
@@ -112,26 +112,26 @@ export class ScriptLibrary implements Scripts {
   async #compile(script: Script): Promise<ScriptResult> {
     const attempt = this.#runner.run(script, undefined, () => NO_VIEW);
     const { result } = attempt instanceof Promise ? await attempt : attempt;
-    this.#note(script, result);
+    this.#recordValidity(script, result);
     return result;
   }
 
-  #note(script: Script, { isValid }: ScriptResult): void {
+  #recordValidity(script: Script, { isValid }: ScriptResult): void {
     if (!this.#validity.has(script)) this.#validity.set(script, isValid);
     if (!isValid) this.#forget(script);
   }
 
-  #used(script: Script): Script {
+  #markUsed(script: Script): Script {
     if (script === this.#lastUsed) return script;
-    this.#kept.delete(script.sha);
-    this.#kept.set(script.sha, script);
+    this.#cache.delete(script.sha);
+    this.#cache.set(script.sha, script);
     this.#lastUsed = script;
     return script;
   }
 
   #forget({ sha, source }: Script): void {
-    if (!this.#kept.delete(sha)) return;
-    this.#keptBytes -= source.length + ENTRY_BYTES;
+    if (!this.#cache.delete(sha)) return;
+    this.#cachedBytes -= source.length + ENTRY_BYTES;
     this.#forgetShortcuts();
   }
 

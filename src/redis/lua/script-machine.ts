@@ -20,7 +20,7 @@ import type {
 } from './script.js';
 import { splitShebang } from './shebang.js';
 import { openLibraries } from './standard-library.js';
-import { STEPS } from './steps.js';
+import { STEP_COSTS } from './steps.js';
 
 /** LUA_ERRRUN (lua.h): a runtime error, which has passed through the error handler. */
 const ERROR_RUN = 2;
@@ -62,7 +62,7 @@ export class ScriptMachine {
   /** Scratch memory at the far end of the C stack, which is unused whenever Lua calls JavaScript. */
   readonly #scratch: Pointer;
   /** The initial snapshot: Lua with its libraries and the prelude. */
-  readonly #start: Snapshot;
+  readonly #initialSnapshot: Snapshot;
   readonly #random: Rand48 = new Rand48();
   readonly #words: CallWords = new CallWords();
   #running: Running | undefined;
@@ -86,7 +86,7 @@ export class ScriptMachine {
     this.#names = { keys: inMemory('KEYS'), arguments: inMemory('ARGV'), chunk: inMemory('@user_script') };
     this.#state = lua.luaL_newstate();
     this.#openPrelude(inMemory('=redis'));
-    this.#start = this.#snapshots.take();
+    this.#initialSnapshot = this.#snapshots.take();
   }
 
   /** The size of Lua's memory, which scripts can grow and which never shrinks. */
@@ -121,10 +121,10 @@ export class ScriptMachine {
 
   #run({ script, call, seed, wantsCompiled }: ScriptRequest, command: RunCommand): ScriptResult {
     const isCompiled = 'snapshot' in script;
-    this.#snapshots.restore(isCompiled ? script.snapshot : this.#start);
+    this.#snapshots.restore(isCompiled ? script.snapshot : this.#initialSnapshot);
     const loaded = isCompiled ? script : this.#compile(script);
     if ('err' in loaded) return { reply: loaded, logs: NO_LOGS, isValid: false, compiled: undefined };
-    const compiled = isCompiled || !wantsCompiled ? undefined : this.#saved(script.sha, loaded.writes);
+    const compiled = isCompiled || !wantsCompiled ? undefined : this.#snapshotCompiled(script.sha, loaded.writes);
     if (call !== undefined && loaded.writes === true && call.isReadOnly) this.#reply = { err: WRITES_IN_READ_ONLY };
     else if (call !== undefined) {
       this.#running = {
@@ -137,7 +137,7 @@ export class ScriptMachine {
       this.#random.start(seed);
       const status = this.#lua.lua_pcall(this.#state, 1, 0, HANDLER);
       // Other errors, such as lack of memory, bypass the handler and so lack the prefix.
-      if (status !== 0) this.#reply = { err: `${status === ERROR_RUN ? '' : 'ERR '}${this.#problem()}` };
+      if (status !== 0) this.#reply = { err: `${status === ERROR_RUN ? '' : 'ERR '}${this.#errorMessage()}` };
     }
     return { reply: this.#reply, logs: this.#logs, isValid: true, compiled };
   }
@@ -152,7 +152,7 @@ export class ScriptMachine {
     return problem === undefined ? parts : { err: `ERR Error compiling script (new function): ${problem}` };
   }
 
-  #saved(sha: string, writes: boolean | undefined): CompiledScript | undefined {
+  #snapshotCompiled(sha: string, writes: boolean | undefined): CompiledScript | undefined {
     if (this.#snapshots.heapBytes > COMPILED_BYTES_MAX) return undefined;
     // Otherwise each run might begin just before the same garbage collection.
     this.#lua.lua_gc(this.#state, COLLECT, 0);
@@ -160,7 +160,7 @@ export class ScriptMachine {
   }
 
   /** The running script. Only for callbacks, which run only while there is one. */
-  get #now(): Running {
+  get #current(): Running {
     return this.#running as Running;
   }
 
@@ -168,7 +168,7 @@ export class ScriptMachine {
     return new LuaStack(this.#lua, this.#state, this.#scratch);
   }
 
-  #problem(): string {
+  #errorMessage(): string {
     return this.#mainStack().textAt(-1, 'utf8');
   }
 
@@ -189,7 +189,7 @@ export class ScriptMachine {
       main.pushFunction((stack) => this.#call(stack, raises), 1);
     }
     for (const callback of [hash, this.#log, this.#setVersion, this.#pushSha]) main.pushFunction(callback);
-    if (lua.lua_pcall(main.state, main.size - 1, 1, 0) !== 0) throw new Error(this.#problem());
+    if (lua.lua_pcall(main.state, main.size - 1, 1, 0) !== 0) throw new Error(this.#errorMessage());
     main.pushFunction(this.#enter);
     lua.lua_gc(main.state, COLLECT, 0);
   }
@@ -197,49 +197,49 @@ export class ScriptMachine {
   /** Runs the compiled script, its argument. Everything that can raise a Lua error is here, within `lua_pcall`. */
   readonly #enter = (stack: LuaStack): number => {
     const { lua, state } = stack;
-    const { call } = this.#now;
+    const { call } = this.#current;
     stack.push(call.keys);
     lua.lua_setfield(state, GLOBALS, this.#names.keys);
     stack.push(call.arguments);
     lua.lua_setfield(state, GLOBALS, this.#names.arguments);
     lua.lua_call(state, 0, 1);
-    this.#reply = new ReplyReader(stack, this.#now.version).pop();
+    this.#reply = new ReplyReader(stack, this.#current.version).pop();
     return 0;
   };
 
   /** `redis.call` if it `raises` the errors of commands, otherwise `redis.pcall`. */
   #call(stack: LuaStack, raises: boolean): number {
-    const { isReadOnly, command, version } = this.#now;
+    const { isReadOnly, command, version } = this.#current;
     const words = this.#words.read(stack);
     const reply = Array.isArray(words) ? command({ words, isReadOnly, version }) : words;
     stack.push(reply);
     if (typeof reply !== 'object' || reply === null || !('err' in reply)) return 1;
-    stack.lua.spend(STEPS.failedCommand);
+    stack.lua.spend(STEP_COSTS.failedCommand);
     return raises ? stack.lua.lua_error(stack.state) : 1;
   }
 
   readonly #log = (stack: LuaStack): number => {
     if (this.#logs.length === LOG_LINES_MAX) return 0;
-    stack.lua.spend(STEPS.logLine);
+    stack.lua.spend(STEP_COSTS.logLine);
     const message = Buffer.from(stack.bytesAt(2).subarray(0, LOG_BYTES_MAX)).toString();
     this.#logs = [...this.#logs, { level: stack.numberAt(1), message }];
     return 0;
   };
 
   readonly #setVersion = (stack: LuaStack): number => {
-    this.#now.version = stack.numberAt(1);
+    this.#current.version = stack.numberAt(1);
     return 0;
   };
 
   readonly #pushSha = (stack: LuaStack): number => {
-    stack.push(this.#now.sha);
+    stack.push(this.#current.sha);
     return 1;
   };
 }
 
 function hash(stack: LuaStack): number {
   const bytes = stack.bytesAt(1);
-  stack.lua.spend(STEPS.hash + bytes.length * STEPS.hashedByte);
+  stack.lua.spend(STEP_COSTS.hash + bytes.length * STEP_COSTS.hashedByte);
   stack.push(createHash('sha1').update(bytes).digest('hex'));
   return 1;
 }

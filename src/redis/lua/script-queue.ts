@@ -8,14 +8,14 @@ import { STRING_BYTES_MAX } from '../commands/strings.js';
 import { type CallValue, type Lua, type RedisCall, type ScriptRequest, type ScriptResult, toScript } from './script.js';
 
 /** Interval of the watchdog. A script that is running at two consecutive checks has taken too long. */
-const LOOK_MS = 1000;
+const WATCHDOG_MS = 1000;
 /**
  * A `redis.call` waits while the main thread is busy, which is not the script's fault. So a script gets one more
- * watchdog interval per `COMMANDS_PER_LOOK` calls, up to a limit.
+ * watchdog interval per `COMMANDS_PER_CHECK` calls, up to a limit.
  */
-const [COMMANDS_PER_LOOK, MORE_LOOKS_MAX] = [100, 4];
+const [COMMANDS_PER_CHECK, EXTRA_CHECKS_MAX] = [100, 4];
 /** The thread ends after this many consecutive checks without a script. */
-const IDLE_LOOKS_MAX = 60;
+const IDLE_CHECKS_MAX = 60;
 /** Limit for the reply to one `redis.call`. Lua's memory could not hold much more. */
 const CALL_BYTES_MAX: number = 2 * STRING_BYTES_MAX;
 
@@ -25,7 +25,7 @@ export interface Attempt<View> {
   readonly view: View;
 }
 
-interface Waiting {
+interface QueuedScript {
   readonly request: ScriptRequest;
   readonly open: () => ScriptView;
   readonly resolve: (attempt: Attempt<never>) => void;
@@ -40,15 +40,15 @@ export class ScriptQueue {
   readonly #lua: Lua;
   readonly #timers: Timers;
   /** The first script is running. The thread runs one at a time, so all its commands belong to that script. */
-  #waiting: Waiting[] = [];
+  #waiting: QueuedScript[] = [];
   #view: ScriptView | undefined;
   #thread: Thread<ScriptRequest> | undefined;
   #isReady = false;
   #timer: Timer | undefined;
   /** How many watchdog checks have seen the current script, and how many commands it has run. */
-  #looks = 0;
+  #checks = 0;
   #commands = 0;
-  #idleLooks = 0;
+  #idleChecks = 0;
 
   constructor(lua: Lua, timers: Timers) {
     this.#lua = lua;
@@ -64,13 +64,13 @@ export class ScriptQueue {
   /** Ends the thread. Waiting scripts are never answered. */
   stop(): void {
     this.#waiting = [];
-    this.#end();
+    this.#stopThread();
   }
 
   #sendFirst(): void {
     const first = this.#waiting.at(0);
     this.#view = undefined;
-    this.#looks = 0;
+    this.#checks = 0;
     this.#commands = 0;
     if (first === undefined) return;
     try {
@@ -88,15 +88,15 @@ export class ScriptQueue {
       onReady: () => {
         this.#isReady = true;
       },
-      onQuestion: (command) => this.#answer(command),
+      onQuery: (command) => this.#answer(command),
       onReply: (result) => {
-        this.#idleLooks = 0;
+        this.#idleChecks = 0;
         this.#waiting.shift()?.resolve({ result, view: this.#view as never });
         this.#sendFirst();
       },
       onFailed: (error) => this.#fail(error),
     });
-    this.#lookLater();
+    this.#scheduleWatchdog();
     return thread;
   }
 
@@ -106,12 +106,12 @@ export class ScriptQueue {
     return bytesIn(reply) > CALL_BYTES_MAX ? { err: 'ERR this value is too long' } : toScript(compact(reply), version);
   }
 
-  #end(): void {
+  #stopThread(): void {
     if (this.#timer !== undefined) this.#timers.stop(this.#timer);
     this.#thread?.end();
     this.#thread = undefined;
     this.#isReady = false;
-    this.#idleLooks = 0;
+    this.#idleChecks = 0;
   }
 
   #fail({ message }: Error): void {
@@ -120,25 +120,25 @@ export class ScriptQueue {
 
   /** Fails the running script and replaces the thread. */
   #giveUp(message: string): void {
-    this.#end();
+    this.#stopThread();
     this.#waiting.shift()?.reject(new RedisError(message));
     this.#sendFirst();
   }
 
-  #lookLater(): void {
-    this.#timer = this.#timers.start(LOOK_MS, () => this.#modify());
+  #scheduleWatchdog(): void {
+    this.#timer = this.#timers.start(WATCHDOG_MS, () => this.#runWatchdog());
   }
 
-  #modify(): void {
+  #runWatchdog(): void {
     const [first] = this.#waiting;
-    const looksMax = 1 + Math.min(Math.floor(this.#commands / COMMANDS_PER_LOOK), MORE_LOOKS_MAX);
-    if (this.#isReady && first !== undefined && ++this.#looks > looksMax) {
+    const checksMax = 1 + Math.min(Math.floor(this.#commands / COMMANDS_PER_CHECK), EXTRA_CHECKS_MAX);
+    if (this.#isReady && first !== undefined && ++this.#checks > checksMax) {
       this.#giveUp('ERR the script took longer than a second, and nothing was changed');
       return;
     }
-    this.#idleLooks = first === undefined ? this.#idleLooks + 1 : 0;
-    if (this.#idleLooks === IDLE_LOOKS_MAX) this.#end();
-    else this.#lookLater();
+    this.#idleChecks = first === undefined ? this.#idleChecks + 1 : 0;
+    if (this.#idleChecks === IDLE_CHECKS_MAX) this.#stopThread();
+    else this.#scheduleWatchdog();
   }
 }
 

@@ -6,7 +6,7 @@ import { compileLua } from './lua-program.js';
 import { type CompiledScript, type Lua, type RedisCall, type ScriptRequest, toScript } from './script.js';
 import { ScriptMachine } from './script-machine.js';
 import { type Attempt, ScriptQueue } from './script-queue.js';
-import { STEPS, STEPS_AT_ONCE } from './steps.js';
+import { MAIN_THREAD_STEPS_MAX, STEP_COSTS } from './steps.js';
 
 /** Limit for all compiled scripts together. A short one takes 40 kB. */
 const COMPILED_BYTES_MAX: number = 16 * 1024 * 1024;
@@ -21,7 +21,7 @@ export interface RunnerOptions {
 }
 
 /** Backoff state of a script whose last attempt in the main thread was abandoned. */
-interface Slowness {
+interface Backoff {
   /** How many more calls go straight to the worker thread. */
   skipsLeft: number;
   /** The value of `skipsLeft` after the next abandoned attempt. */
@@ -47,7 +47,7 @@ export class ScriptRunner {
   /** By SHA-1, oldest first. */
   readonly #compiled: Map<string, CompiledScript> = new Map();
   readonly #called: WeakSet<Script> = new WeakSet();
-  readonly #slow: WeakMap<Script, Slowness> = new WeakMap();
+  readonly #slow: WeakMap<Script, Backoff> = new WeakMap();
   #compiledBytes = 0;
   /** The steps of all scripts since the last pause. */
   #steps = 0;
@@ -61,7 +61,7 @@ export class ScriptRunner {
   }
 
   get isPaused(): boolean {
-    return this.#steps >= STEPS_AT_ONCE;
+    return this.#steps >= MAIN_THREAD_STEPS_MAX;
   }
 
   /** Without a `call` the script is only compiled. */
@@ -80,7 +80,7 @@ export class ScriptRunner {
     const request = { script: compiled ?? script, call, seed, wantsCompiled };
     const slowness = this.#slow.get(script);
     if (slowness !== undefined && slowness.skipsLeft-- > 0) return this.#runInThread(request, open);
-    const attempt = this.#tryAtOnce(request, open());
+    const attempt = this.#tryInMainThread(request, open());
     if (attempt === undefined) {
       // One call with unusual data should not slow down the next.
       const skipsLeft = slowness?.skipsNext ?? 0;
@@ -88,7 +88,7 @@ export class ScriptRunner {
       return this.#runInThread(request, open);
     }
     if (slowness !== undefined) this.#slow.delete(script);
-    this.#keep(attempt.result.compiled);
+    this.#cacheCompiled(attempt.result.compiled);
     return attempt;
   }
 
@@ -103,24 +103,24 @@ export class ScriptRunner {
     this.#queue.stop();
   }
 
-  #tryAtOnce<View extends ScriptView>(request: ScriptRequest, view: View): Attempt<View> | undefined {
+  #tryInMainThread<View extends ScriptView>(request: ScriptRequest, view: View): Attempt<View> | undefined {
     const { lua } = this.#options;
-    const allowed = lua.stepsAtOnce ?? STEPS_AT_ONCE;
+    const allowed = lua.mainThreadSteps ?? MAIN_THREAD_STEPS_MAX;
     try {
       machine ??= new ScriptMachine(compileLua(lua.read()), refuseGrowth);
       const running = machine;
       const command = ({ words, isReadOnly, version }: RedisCall) => {
         const { work } = view;
         const reply = view.call(words, isReadOnly);
-        running.spend((view.work - work) * STEPS.copiedByte);
+        running.spend((view.work - work) * STEP_COSTS.copiedByte);
         return toScript(reply, version);
       };
       const result = running.run(request, command, allowed);
-      this.#count(allowed - running.stepsLeft);
+      this.#chargeSteps(allowed - running.stepsLeft);
       return { result, view };
     } catch {
       // If the cause is not the budget, the worker thread hits the same error and reports it.
-      this.#count(allowed);
+      this.#chargeSteps(allowed);
       return undefined;
     }
   }
@@ -128,14 +128,14 @@ export class ScriptRunner {
   async #runInThread<View extends ScriptView>(request: ScriptRequest, open: () => View): Promise<Attempt<View>> {
     this.#inThread.value++;
     const attempt = await this.#queue.run({ ...request, wantsCompiled: true }, open);
-    this.#keep(attempt.result.compiled);
+    this.#cacheCompiled(attempt.result.compiled);
     return attempt;
   }
 
   /** Charges steps to this turn's budget, so that many scripts in a row block the node no longer than one does. */
-  #count(steps: number): void {
+  #chargeSteps(steps: number): void {
     this.#steps += steps;
-    if (this.#steps >= STEPS_AT_ONCE) this.#options.timers.endOfTurn(this.#endPause);
+    if (this.#steps >= MAIN_THREAD_STEPS_MAX) this.#options.timers.endOfTurn(this.#endPause);
   }
 
   #afterPause<View extends ScriptView>(
@@ -151,11 +151,11 @@ export class ScriptRunner {
   readonly #endPause = (): void => {
     this.#steps = 0;
     let begun = 0;
-    while (begun < this.#paused.length && this.#steps < STEPS_AT_ONCE) this.#paused[begun++]();
+    while (begun < this.#paused.length && this.#steps < MAIN_THREAD_STEPS_MAX) this.#paused[begun++]();
     this.#paused.splice(0, begun);
   };
 
-  #keep(compiled: CompiledScript | undefined): void {
+  #cacheCompiled(compiled: CompiledScript | undefined): void {
     if (compiled === undefined || this.#compiled.has(compiled.sha)) return;
     this.#compiled.set(compiled.sha, compiled);
     this.#compiledBytes += bytesOf(compiled);

@@ -1,6 +1,6 @@
 import type { LuaPort } from '../../ports/lua.js';
 import type { Arguments } from '../commands/arguments.js';
-import { Fraction, oneLine, RedisError, type Reply, type Resp3, Resp3Reply, Status } from '../commands/reply.js';
+import { DoubleReply, oneLine, RedisError, type Reply, type Resp3, Resp3Reply, Status } from '../commands/reply.js';
 import type { Script, ScriptCall } from '../commands/scripts.js';
 
 /** What a script returns, in a form that passes between threads. */
@@ -28,8 +28,8 @@ export type CallValue =
 
 /** What the platform provides for scripts. */
 export interface Lua extends LuaPort<ScriptRequest, ScriptResult, RedisCall, CallValue> {
-  /** Overrides `STEPS_AT_ONCE`. */
-  readonly stepsAtOnce?: number;
+  /** Overrides `MAIN_THREAD_STEPS_MAX`. */
+  readonly mainThreadSteps?: number;
 }
 
 /** A snapshot of Lua's memory after compiling a script. Each run of the script begins with a copy, in any thread. */
@@ -86,7 +86,7 @@ export function toScript(reply: Reply, version: number): CallValue {
   if (reply === null) return version === 3 ? null : false;
   if (typeof reply === 'number' || typeof reply === 'bigint' || typeof reply === 'string') return reply;
   if (reply instanceof Uint8Array) return reply;
-  if (reply instanceof Fraction) return version === 3 ? { double: Number(reply.text) } : reply.text;
+  if (reply instanceof DoubleReply) return version === 3 ? { double: Number(reply.text) } : reply.text;
   if (reply instanceof RedisError) return { err: reply.message };
   if (reply instanceof Status) return { ok: reply.text };
   if (Array.isArray(reply)) return reply.map((item) => toScript(item, version));
@@ -98,7 +98,7 @@ export function fromScript(value: ScriptValue): Reply {
   if (value === null || typeof value !== 'object' || value instanceof Uint8Array) return value;
   if ('ok' in value) return new Status(value.ok);
   if ('err' in value) return new RedisError(value.err);
-  if ('double' in value) return new Fraction(doubleText(value.double));
+  if ('double' in value) return new DoubleReply(doubleText(value.double));
   if (!('type' in value)) return value.map(fromScript);
   switch (value.type) {
     case 'map':

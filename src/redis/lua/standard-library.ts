@@ -2,7 +2,7 @@ import { INTEGER_BASES, parseUnsigned, printInteger, toInt, toLong } from './c-i
 import type { LuaProgram } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
 import type { Rand48 } from './rand48.js';
-import { STEPS } from './steps.js';
+import { STEP_COSTS } from './steps.js';
 
 /**
  * Runs in place of a function of Lua's library. It may change the arguments before it calls `original`, and the results
@@ -34,7 +34,7 @@ export function openLibraries(lua: LuaProgram, main: LuaStack, random: Rand48): 
       return results;
     },
     'math.ldexp': ints(2),
-    'math.random': (stack, original) => draw(stack, original, random),
+    'math.random': (stack, original) => nextRandom(stack, original, random),
     'math.randomseed': (stack, original) => {
       const results = original();
       random.seed(toInt(stack.numberAt(1)));
@@ -100,7 +100,7 @@ function toNumber(stack: LuaStack, original: () => number): number {
   if (!stack.isNumberAt(-1) || (base === 10 && stack.numberAt(-1) !== 0)) return results;
   // Lua reads up to the first zero byte.
   const [text] = stack.textAt(1).split('\0', 1);
-  stack.lua.spend(base === 10 ? STEPS.wideInteger : STEPS.otherBase);
+  stack.lua.spend(base === 10 ? STEP_COSTS.wideInteger : STEP_COSTS.otherBase);
   if (base <= 16 && NO_DIGITS.test(text)) stack.push(null);
   else if (base !== 10) stack.push(parseUnsigned(text, base));
   return results;
@@ -117,7 +117,7 @@ function format(stack: LuaStack, original: () => number): number {
   const { size } = stack;
   let index = 1;
   const rewritten = stack.textAt(1).replace(DIRECTIVE, (directive, flags, width, precision, conversion) => {
-    stack.lua.spend(STEPS.wideInteger);
+    stack.lua.spend(STEP_COSTS.wideInteger);
     if (directive === '%%' || ++index > size) return directive;
     const isValid = flags.length <= FLAGS_MAX && width.length <= DIGITS_MAX && (precision ?? '').length <= DIGITS_MAX;
     if (!isValid || !INTEGER_BASES.has(conversion) || !stack.isNumberAt(index)) return directive;
@@ -134,8 +134,8 @@ function format(stack: LuaStack, original: () => number): number {
   return original();
 }
 
-function draw(stack: LuaStack, original: () => number, random: Rand48): number {
-  stack.lua.spend(STEPS.wideInteger);
+function nextRandom(stack: LuaStack, original: () => number, random: Rand48): number {
+  stack.lua.spend(STEP_COSTS.wideInteger);
   const fraction = random.fraction();
   const { size } = stack;
   for (const index of [1, 2]) narrow(stack, index, toInt);

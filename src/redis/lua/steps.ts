@@ -4,11 +4,11 @@
  */
 
 /** The step budget of one script in the main thread, including its compilation. */
-export const STEPS_AT_ONCE = 400_000;
+export const MAIN_THREAD_STEPS_MAX = 400_000;
 export const STEPS_UNLIMITED: number = Number.MAX_SAFE_INTEGER;
 
 /** The cost in steps of JavaScript's work for a script. `bench/micro/script-stalls.ts` shows whether it suffices. */
-export const STEPS = {
+export const STEP_COSTS = {
   /** A call between Lua and JavaScript. */
   crossing: 15,
   /** Priced for a copy into untouched memory, which is the slow case. */

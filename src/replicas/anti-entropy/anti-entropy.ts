@@ -20,7 +20,7 @@ export interface AntiEntropyOptions {
   /** By member number. */
   readonly links: readonly (PeerLink | undefined)[];
   /** Called when fetched versions include writes that this node coordinated and then lost in a crash. */
-  readonly onReturned: () => void;
+  readonly onOwnWritesRecovered: () => void;
 }
 
 /** Anti-entropy: keeps a `PeerAntiEntropy` for each other member. */
@@ -35,7 +35,7 @@ export class AntiEntropy {
     this.#options = options;
     const { topology, telemetry } = options;
     this.#counters = antiEntropyMetrics(telemetry);
-    telemetry.gauge('audit_differing_partitions', 'Partitions that differ from a peer and are being looked into.', () =>
+    telemetry.gauge('audit_differing_partitions', 'Partitions that differ from a peer and are being repaired.', () =>
       this.peers.reduce((sum, peer) => sum + (peer?.differing ?? 0), 0),
     );
     this.onEpoch(topology);
@@ -60,7 +60,7 @@ export class AntiEntropy {
         shared: shared.get(number) ?? [],
         self,
         onFetched: (returned) => {
-          if (returned) this.#options.onReturned();
+          if (returned) this.#options.onOwnWritesRecovered();
           turn.wake();
         },
       });

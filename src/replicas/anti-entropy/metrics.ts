@@ -8,10 +8,10 @@ export interface AntiEntropyMetrics {
 
 export function antiEntropyMetrics(telemetry: Telemetry): AntiEntropyMetrics {
   return {
-    cycles: telemetry.counter('audit_cycles_total', 'Comparisons of all partitions shared with one peer.'),
+    cycles: telemetry.counter('audit_cycles_total', 'Anti-entropy cycles over all partitions shared with one peer.'),
     differingBuckets: telemetry.counter(
       'audit_differing_buckets_total',
-      'Buckets that differed from a peer when looked at twice; writes on their way count too.',
+      'Buckets that differed from a peer when checked twice; writes in flight count too.',
     ),
     repaired: telemetry.counter('audit_repaired_total', 'Versions fetched from a peer because they were missing here.'),
   };

@@ -1,5 +1,5 @@
 import type { AuditVersion } from '@memdb/protocol';
-import { ANTI_ENTROPY_BUCKETS_LISTED_MAX, ANTI_ENTROPY_LOOKS_UNSTABLE } from '../../model/limits.js';
+import { ANTI_ENTROPY_BUCKETS_LISTED_MAX, ANTI_ENTROPY_UNSTABLE_CHECKS_MAX } from '../../model/limits.js';
 
 /** The state of the repair of one partition that differs from a peer's. */
 export class PartitionRepair {
@@ -8,16 +8,16 @@ export class PartitionRepair {
   dueMs: number;
   /** Correlation id of the request in flight; 0 for none. */
   correlation = 0;
-  askedMs = 0;
+  requestedMs = 0;
   /** Buckets still to be listed before the tables are compared again. */
   buckets: number[] = [];
   /** Versions still to be fetched. */
   missing: AuditVersion[] = [];
   /** Some of the requested versions were coordinated by this node. */
-  returning = false;
+  includesOwnWrites = false;
   /** A version was fetched since the tables were last compared. */
   fetched = false;
-  looks = 0;
+  checks = 0;
   /** XOR of the two tables at the last check, two words per bucket. */
   #difference: Int32Array | undefined;
 
@@ -29,15 +29,15 @@ export class PartitionRepair {
   /**
    * Compares the tables, chooses the buckets to list, and returns how many differ. It chooses those that differ exactly
    * as they did at the last check: writes in flight change the difference, a missing version does not. Busy keys can
-   * hide a missing version in their bucket, so after `ANTI_ENTROPY_LOOKS_UNSTABLE` checks any differing bucket is
+   * hide a missing version in their bucket, so after `ANTI_ENTROPY_UNSTABLE_CHECKS_MAX` checks any differing bucket is
    * chosen.
    */
   compare(own: Int32Array, theirs: Int32Array): number {
     const difference = own.map((word, index) => word ^ theirs[index]);
     const last = this.#difference;
     this.#difference = difference;
-    this.looks++;
-    const anyway = this.looks > ANTI_ENTROPY_LOOKS_UNSTABLE;
+    this.checks++;
+    const anyway = this.checks > ANTI_ENTROPY_UNSTABLE_CHECKS_MAX;
     let differing = 0;
     this.buckets = [];
     for (let at = 0; at < difference.length; at += 2) {

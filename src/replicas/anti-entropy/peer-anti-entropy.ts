@@ -19,14 +19,14 @@ import {
 } from '@memdb/protocol';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import {
-  ANTI_ENTROPY_ANSWER_MS,
+  ANTI_ENTROPY_CHECKS_MAX,
   ANTI_ENTROPY_CYCLE_MS,
   ANTI_ENTROPY_FETCH_MAX,
-  ANTI_ENTROPY_FOCUS_MAX,
-  ANTI_ENTROPY_LOOKS_MAX,
   ANTI_ENTROPY_RECHECK_MS,
+  ANTI_ENTROPY_REPAIRS_MAX,
   ANTI_ENTROPY_TABLES_PER_TICK,
   ANTI_ENTROPY_TICK_MS,
+  ANTI_ENTROPY_TIMEOUT_MS,
 } from '../../model/limits.js';
 import { missingVersions } from '../../storage/index/missing-versions.js';
 import { ANTI_ENTROPY_TABLE_WORDS } from '../../storage/index/partition-digests.js';
@@ -46,10 +46,10 @@ export interface PeerAntiEntropyOptions {
 }
 
 /** An open request to compare roots, the digests of whole partitions. */
-interface RootsAsked {
+interface RootsRequest {
   readonly correlation: number;
   readonly partitions: readonly number[];
-  readonly askedMs: number;
+  readonly requestedMs: number;
 }
 
 /**
@@ -66,7 +66,7 @@ export class PeerAntiEntropy {
   /** Partitions that differ and wait for their repair to begin, in order. */
   readonly #waiting: Set<number> = new Set();
   #link: PeerLink | undefined;
-  #roots: RootsAsked | undefined;
+  #roots: RootsRequest | undefined;
   #next = 0;
   #nextMs = 0;
 
@@ -95,13 +95,14 @@ export class PeerAntiEntropy {
   tick(nowMs: number): void {
     const link = this.#link;
     if (link === undefined || this.#options.shared.length === 0) return;
-    if (this.#roots !== undefined && nowMs - this.#roots.askedMs > ANTI_ENTROPY_ANSWER_MS) this.#roots = undefined;
-    if (this.#roots === undefined && nowMs >= this.#nextMs) this.#askRoots(link, nowMs);
+    if (this.#roots !== undefined && nowMs - this.#roots.requestedMs > ANTI_ENTROPY_TIMEOUT_MS) this.#roots = undefined;
+    if (this.#roots === undefined && nowMs >= this.#nextMs) this.#requestRoots(link, nowMs);
     let tables = 0;
     for (const repair of this.#repairs.values()) {
       if (repair.correlation !== 0) {
-        if (nowMs - repair.askedMs > ANTI_ENTROPY_ANSWER_MS) this.#repairs.delete(repair.partition);
-      } else if (nowMs >= repair.dueMs && tables++ < ANTI_ENTROPY_TABLES_PER_TICK) this.#askTable(link, repair, nowMs);
+        if (nowMs - repair.requestedMs > ANTI_ENTROPY_TIMEOUT_MS) this.#repairs.delete(repair.partition);
+      } else if (nowMs >= repair.dueMs && tables++ < ANTI_ENTROPY_TABLES_PER_TICK)
+        this.#requestTable(link, repair, nowMs);
     }
   }
 
@@ -136,7 +137,7 @@ export class PeerAntiEntropy {
     }
   }
 
-  #askRoots(link: PeerLink, nowMs: number): void {
+  #requestRoots(link: PeerLink, nowMs: number): void {
     const { shared, store, counters } = this.#options;
     const { partitionVersions } = store;
     const partitions = shared.slice(this.#next, this.#next + AUDIT_PARTITIONS_MAX);
@@ -151,10 +152,10 @@ export class PeerAntiEntropy {
       return { partition, floor: partitionVersions.watermarkOf(partition), ...partitionVersions.rootOf(partition) };
     });
     const correlation = this.#send(link, Opcode.auditRoots, encodeAuditRoots(roots));
-    this.#roots = { correlation, partitions, askedMs: nowMs };
+    this.#roots = { correlation, partitions, requestedMs: nowMs };
   }
 
-  #onRoots(roots: RootsAsked, differing: readonly number[], nowMs: number): void {
+  #onRoots(roots: RootsRequest, differing: readonly number[], nowMs: number): void {
     const different = new Set(differing);
     const equal = roots.partitions.filter((partition) => !different.has(partition));
     for (const partition of equal) this.#waiting.delete(partition);
@@ -162,15 +163,15 @@ export class PeerAntiEntropy {
       if (roots.partitions.includes(partition) && !this.#repairs.has(partition)) this.#waiting.add(partition);
     }
     for (const partition of this.#waiting) {
-      if (this.#repairs.size >= ANTI_ENTROPY_FOCUS_MAX) return;
+      if (this.#repairs.size >= ANTI_ENTROPY_REPAIRS_MAX) return;
       this.#waiting.delete(partition);
       this.#repairs.set(partition, new PartitionRepair(partition, nowMs + ANTI_ENTROPY_RECHECK_MS));
     }
   }
 
-  #askTable(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
+  #requestTable(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
     const watermark = this.#options.store.partitionVersions.watermarkOf(repair.partition);
-    repair.askedMs = nowMs;
+    repair.requestedMs = nowMs;
     repair.correlation = this.#send(link, Opcode.auditTable, encodeAuditTableRequest(repair.partition, watermark));
   }
 
@@ -185,20 +186,20 @@ export class PeerAntiEntropy {
     }
     counters.differingBuckets.value += differing;
     if (repair.buckets.length === 0) repair.dueMs = nowMs + ANTI_ENTROPY_RECHECK_MS;
-    else this.#askList(link, repair, nowMs);
+    else this.#requestList(link, repair, nowMs);
   }
 
-  #askList(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
+  #requestList(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
     const bucket = repair.buckets.pop();
     if (bucket === undefined) {
       // If nothing was fetched, it is the peer that lacks versions, and it fetches them itself.
-      if (repair.fetched && repair.looks < ANTI_ENTROPY_LOOKS_MAX) {
+      if (repair.fetched && repair.checks < ANTI_ENTROPY_CHECKS_MAX) {
         repair.dueMs = nowMs + ANTI_ENTROPY_TICK_MS;
         repair.fetched = false;
       } else this.#repairs.delete(repair.partition);
       return;
     }
-    repair.askedMs = nowMs;
+    repair.requestedMs = nowMs;
     const watermark = this.#options.store.partitionVersions.watermarkOf(repair.partition);
     repair.correlation = this.#send(
       link,
@@ -217,19 +218,19 @@ export class PeerAntiEntropy {
 
   #fetch(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
     const wanted: AuditVersion[] = repair.missing.splice(0, ANTI_ENTROPY_FETCH_MAX);
-    repair.returning = wanted.some(({ node }) => node === this.#options.self);
+    repair.includesOwnWrites = wanted.some(({ node }) => node === this.#options.self);
     if (wanted.length === 0) {
-      this.#askList(link, repair, nowMs);
+      this.#requestList(link, repair, nowMs);
       return;
     }
-    repair.askedMs = nowMs;
+    repair.requestedMs = nowMs;
     repair.correlation = this.#send(link, Opcode.auditFetch, encodeAuditFetch(repair.partition, wanted));
   }
 
   #onFetched(link: PeerLink, repair: PartitionRepair, isStored: boolean, records: number, nowMs: number): void {
     this.#options.counters.repaired.value += records;
     repair.fetched ||= records !== 0;
-    if (records !== 0) this.#options.onFetched(repair.returning);
+    if (records !== 0) this.#options.onFetched(repair.includesOwnWrites);
     // If the store is full the partition stays different, and the next cycle tries again.
     if (isStored) this.#fetch(link, repair, nowMs);
     else this.#repairs.delete(repair.partition);

@@ -14,11 +14,11 @@ import {
 import { ANTI_ENTROPY_ANSWERS_HELD_MAX, STREAM_RUN_BYTES_MAX } from '../../model/limits.js';
 import type { Replies, ReplyTarget } from '../../replies/replies.js';
 import { ANTI_ENTROPY_BUCKETS } from '../../storage/index/partition-digests.js';
-import { appendMoved } from '../../storage/log/moved-record.js';
+import { appendToRun } from '../../storage/log/moved-record.js';
 import type { Store } from '../../storage/store.js';
 
 /**
- * Answers peers' anti-entropy requests for roots, tables, lists and records (docs/design/replication.md#comparison).
+ * Answers peers' anti-entropy requests for roots, tables, lists and records (docs/design/replication.md#anti-entropy).
  *
  * Invariant: an answer is sent only after the log is synced, whatever `storage.durability` is, because partition
  * handover relies on it.
@@ -37,7 +37,7 @@ export class AntiEntropyResponder {
   /** Handles a request whose body is `[body, end)`. Throws `ProtocolError` when it is malformed. */
   onRequest(target: ReplyTarget, opcode: number, correlation: number, view: DataView, body: number, end: number): void {
     if (this.#held >= ANTI_ENTROPY_ANSWERS_HELD_MAX) {
-      const message = 'too many answers to comparisons wait for the disk of this node';
+      const message = 'too many anti-entropy replies wait for the disk of this node';
       this.#replies.error(target, opcode, correlation, { code: 'overloaded', outcome: 'not-applied', message });
       return;
     }
@@ -80,7 +80,7 @@ export class AntiEntropyResponder {
         this.#check(partition, body);
         const run = new OutgoingBuffer();
         partitionVersions.find(partition, versions, (segment, offset, bytes) => {
-          appendMoved(run, segment, offset, bytes);
+          appendToRun(run, segment, offset, bytes);
           return run.end < STREAM_RUN_BYTES_MAX;
         });
         return run.bytes.subarray(0, run.end);

@@ -18,7 +18,7 @@ export interface SurveyReply extends Survey {
   /** Its own watermark. */
   readonly watermark: Watermark;
   /** The sum of the restart counts of all replicas, as known to this one. */
-  readonly starts: number;
+  readonly restartSum: number;
   /** The survey covers its log up to here. */
   readonly lsn: number;
   /** The replica allows purging values whose expiry is at or before this time. */
@@ -58,7 +58,7 @@ export function decodeSurveyRequest(body: Body): SurveyRequest {
 
 export function encodeSurveyReply(reply: SurveyReply): Uint8Array {
   const body = writeWireWatermark(new BodyWriter(), reply.watermark)
-    .u64(reply.starts)
+    .u64(reply.restartSum)
     .u64(reply.lsn)
     .u64(reply.cutoffMs);
   body.u64(reply.limit).u64(reply.forgotten).u32(reply.erasable);
@@ -69,7 +69,7 @@ export function encodeSurveyReply(reply: SurveyReply): Uint8Array {
 export function decodeSurveyReply(body: Body): SurveyReply {
   return read('answer to purgeSurvey', body, (reader) => ({
     watermark: readWireWatermark(reader, body.view),
-    starts: reader.u64('starts'),
+    restartSum: reader.u64('starts'),
     lsn: reader.u64('LSN'),
     cutoffMs: reader.u64('cutoff'),
     limit: reader.u64('limit'),

@@ -52,9 +52,10 @@ export class PurgeReplica {
     const { sets, store, lamport, turn, purgePace, pendingLsn, closeBallots } = this.#options;
     const { partition, counter, watermark } = request;
     const set = sets.ofPartition(partition);
-    const starts = this.#startsOf(set);
+    const restartSum = this.#restartSumOf(set);
     lamport.observe(counter);
-    if (!set.coordinates || set.next !== 0 || starts === undefined || !lamport.hasStamps(0, 1)) return undefined;
+    if (!set.coordinates || set.nextMask !== 0 || restartSum === undefined || !lamport.hasStamps(0, 1))
+      return undefined;
     const { wallMs, nowMs } = turn;
     const cutoffMs = Math.max(0, Math.floor(wallMs - store.partitionVersions.expiredKeptMs));
     const oldest = closeBallots(partition, counter, Math.max(cutoffMs, watermark.cutoffMs));
@@ -62,7 +63,7 @@ export class PurgeReplica {
     const { table, limit, erasable, forgotten } = store.partitionVersions.survey(request, {
       wallMs,
       cutoffMs,
-      forgets: this.history.at(nowMs - remembersMs),
+      forgettableSequence: this.history.at(nowMs - remembersMs),
       keptLsn: store.partitionVersions.purgeableLsn,
       pendingLsn: pendingLsn(set),
     });
@@ -73,7 +74,7 @@ export class PurgeReplica {
       erasable,
       forgotten,
       watermark: own,
-      starts,
+      restartSum,
       lsn: store.lastLsn,
       cutoffMs,
     };
@@ -91,15 +92,15 @@ export class PurgeReplica {
    * still be in flight. A peer ignores them once it knows of the restart. So all replicas must know of the same
    * restarts.
    */
-  #startsOf({ members }: ReplicaSet): number | undefined {
+  #restartSumOf({ members }: ReplicaSet): number | undefined {
     const { self, generation, links } = this.#options;
-    let starts = generation;
+    let restartSum = generation;
     for (const member of members) {
       if (member === self) continue;
       const link = links[member];
       if (link?.isUp !== true) return undefined;
-      starts += link.generation;
+      restartSum += link.generation;
     }
-    return starts;
+    return restartSum;
   }
 }

@@ -11,7 +11,7 @@ import type { SurveyReply } from './messages.js';
 export class PurgeRound {
   readonly partition: number;
   /** Whether a survey is in flight. */
-  isAsking = false;
+  isAwaitingReplies = false;
   /** By replica: the LSN of its first answer. Later records were not compared in every bucket. */
   lsns: readonly number[] = [];
   readonly #counter: number;
@@ -37,9 +37,10 @@ export class PurgeRound {
   }
 
   /** Processes the answers of all replicas to `request`. They must always be in the same order. */
-  take(replies: readonly SurveyReply[]): 'agreed' | 'again' | 'over' {
+  onReplies(replies: readonly SurveyReply[]): 'agreed' | 'again' | 'over' {
     const [own, ...others] = replies;
-    if (++this.#attempts > PURGE_ATTEMPTS_MAX || others.some(({ starts }) => starts !== own.starts)) return 'over';
+    if (++this.#attempts > PURGE_ATTEMPTS_MAX || others.some(({ restartSum }) => restartSum !== own.restartSum))
+      return 'over';
     if (replies.some(({ watermark }) => risesAbove(watermark, this.#watermark))) {
       this.#watermark = replies.reduce(
         (highest, { watermark }) => higherWatermark(highest, watermark),

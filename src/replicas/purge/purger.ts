@@ -1,8 +1,8 @@
 import { Opcode, ProtocolError, type WireTopology } from '@memdb/protocol';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
-import { PeerAsks } from '../../cluster/rebalance/peer-asks.js';
+import { OutgoingRequests } from '../../cluster/rebalance/outgoing-requests.js';
 import { FORMAT_SERIAL_STREAMS } from '../../model/cluster-format.js';
-import { PURGE_KEYS_PER_MORTAL, PURGE_KEYS_PER_TICK, PURGE_ROUNDS_MAX } from '../../model/limits.js';
+import { PURGE_KEYS_PER_PURGEABLE_WRITE, PURGE_KEYS_PER_TICK, PURGE_ROUNDS_MAX } from '../../model/limits.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { type Replies, type ReplyTarget, refusal } from '../../replies/replies.js';
 import {
@@ -27,7 +27,7 @@ export interface PurgerOptions extends PurgeReplicaOptions {
 }
 
 /** A partition that this node owns. */
-interface Owned {
+interface OwnedPartition {
   readonly partition: number;
   /** The other replicas, and the former replicas that may still hold something. */
   readonly others: readonly number[];
@@ -39,7 +39,7 @@ interface Owned {
   isWanted: boolean;
 }
 
-const NOT_NOW = refusal('unavailable', 'this node cannot take part in a purge of the partition now');
+const CANNOT_PURGE_NOW = refusal('unavailable', 'this node cannot take part in a purge of the partition now');
 /** The other replicas request a purge when there has been none for this many intervals. */
 const WANTED_AFTER_INTERVALS = 3;
 const MS_PER_SECOND = 1000;
@@ -54,12 +54,12 @@ const MS_PER_SECOND = 1000;
 export class Purger {
   readonly #options: PurgerOptions;
   readonly #replica: PurgeReplica;
-  readonly #asks: PeerAsks;
+  readonly #requests: OutgoingRequests;
   /** In the order in which they are served. */
-  #owned: Map<number, Owned> = new Map();
+  #owned: Map<number, OwnedPartition> = new Map();
   readonly #rounds: Map<number, PurgeRound> = new Map();
   /** Members that have a gauge already. */
-  readonly #measured: Set<number> = new Set();
+  readonly #membersWithGauge: Set<number> = new Set();
   /** Rate limit: how many keys may still be surveyed in this tick. */
   #budget = 0;
   #mortalsAdded = 0;
@@ -69,7 +69,7 @@ export class Purger {
     this.#options = options;
     const { links, sets, telemetry, turn } = options;
     this.#replica = new PurgeReplica(options);
-    this.#asks = new PeerAsks(links, () => sets.epoch);
+    this.#requests = new OutgoingRequests(links, () => sets.epoch);
     telemetry.gauge('purge_oldest_seconds', 'How long the partition that waits longest has not been purged.', () => {
       const oldestMs = [...this.#owned.values()].reduce((oldest, { cleanMs }) => Math.min(oldest, cleanMs), turn.nowMs);
       return (turn.nowMs - oldestMs) / MS_PER_SECOND;
@@ -81,7 +81,7 @@ export class Purger {
   /** Another epoch is in force, which ends every round. There may be new replicas, which hold nothing yet. */
   onEpoch(topology: WireTopology): void {
     const { self, sets, turn, telemetry } = this.#options;
-    this.#asks.forget();
+    this.#requests.forget();
     this.#rounds.clear();
     this.#owned = new Map();
     const { nowMs } = turn;
@@ -96,9 +96,9 @@ export class Purger {
       if (owned !== undefined && node !== self && !owned.others.includes(node)) owned.former = [...owned.former, node];
     }
     for (const { number: member } of topology.nodes) {
-      if (member === self || this.#measured.has(member)) continue;
-      this.#measured.add(member);
-      const help = 'Partitions that cannot be purged for want of a comparison with this member.';
+      if (member === self || this.#membersWithGauge.has(member)) continue;
+      this.#membersWithGauge.add(member);
+      const help = 'Partitions that cannot be purged because they wait for this member.';
       telemetry.gauge('purge_blocked_partitions', help, () => this.blockedBy(member), { member });
     }
   }
@@ -112,9 +112,9 @@ export class Purger {
   /** The number of partitions with something to purge that wait for this member. */
   blockedBy(member: number): number {
     const isAway = this.#options.links[member]?.isUp !== true;
-    const waits = ({ others, former }: Owned): boolean =>
+    const waits = ({ others, former }: OwnedPartition): boolean =>
       former.includes(member) || (isAway && others.includes(member));
-    return [...this.#owned.values()].filter((owned) => waits(owned) && this.#hasGone(owned)).length;
+    return [...this.#owned.values()].filter((owned) => waits(owned) && this.#hasPurgeableKeys(owned)).length;
   }
 
   /** Whether some partition has deleted or expired keys that cannot be purged now. Renewed in each tick. */
@@ -122,16 +122,16 @@ export class Purger {
 
   stop(): void {
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
-    this.#asks.forget();
+    this.#requests.forget();
     this.#rounds.clear();
   }
 
   onDown(member: number): void {
-    this.#asks.onDown(member);
+    this.#requests.onDown(member);
   }
 
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    this.#asks.onReply(link, bytes, view, start, end);
+    this.#requests.onReply(link, bytes, view, start, end);
   }
 
   /** Handles a purgeSurvey of this epoch. Throws `ProtocolError` when it is malformed. */
@@ -141,7 +141,7 @@ export class Purger {
     const owned = this.#ownedOf(request.partition, body);
     const reply = owned && this.#replica.survey(request);
     if (owned === undefined || reply === undefined) {
-      replies.error(target, Opcode.purgeSurvey, correlation, NOT_NOW);
+      replies.error(target, Opcode.purgeSurvey, correlation, CANNOT_PURGE_NOW);
       return;
     }
     owned.surveyedMs = turn.nowMs;
@@ -158,7 +158,7 @@ export class Purger {
     this.#options.turn.wake();
   }
 
-  #ownedOf(partition: number, { start }: Body): Owned | undefined {
+  #ownedOf(partition: number, { start }: Body): OwnedPartition | undefined {
     if (partition < this.#options.sets.partitions) return this.#owned.get(partition);
     throw new ProtocolError('bad-request', start, `there is no partition ${partition}`);
   }
@@ -168,35 +168,36 @@ export class Purger {
     const { nowMs } = turn;
     this.#timer = timers.start(purgePace.tickMs, this.#tick);
     this.#replica.history.sample(nowMs, lamport.current);
-    this.#asks.expire(nowMs);
+    this.#requests.expire(nowMs);
     const earned =
-      PURGE_KEYS_PER_TICK + PURGE_KEYS_PER_MORTAL * (store.partitionVersions.mortalsAdded - this.#mortalsAdded);
-    this.#mortalsAdded = store.partitionVersions.mortalsAdded;
+      PURGE_KEYS_PER_TICK +
+      PURGE_KEYS_PER_PURGEABLE_WRITE * (store.partitionVersions.purgeablesAdded - this.#mortalsAdded);
+    this.#mortalsAdded = store.partitionVersions.purgeablesAdded;
     this.#budget = Math.min(this.#budget, 0) + earned;
-    for (const round of [...this.#rounds.values()]) if (!round.isAsking) this.#ask(round);
+    for (const round of [...this.#rounds.values()]) if (!round.isAwaitingReplies) this.#survey(round);
     const intervalMs = store.isShortOfMemory ? purgePace.intervalShortMs : purgePace.intervalMs;
     this.isBlocked = false;
     for (const owned of [...this.#owned.values()]) {
-      const hasGone = this.#hasGone(owned);
-      if (!hasGone) owned.cleanMs = nowMs;
-      if (!hasGone && !owned.isWanted) continue;
-      if (!this.#canAgree(owned)) this.isBlocked ||= hasGone;
-      else if (nowMs - owned.surveyedMs >= intervalMs) this.#serve(owned, nowMs);
+      const hasPurgeableKeys = this.#hasPurgeableKeys(owned);
+      if (!hasPurgeableKeys) owned.cleanMs = nowMs;
+      if (!hasPurgeableKeys && !owned.isWanted) continue;
+      if (!this.#canAgree(owned)) this.isBlocked ||= hasPurgeableKeys;
+      else if (nowMs - owned.surveyedMs >= intervalMs) this.#startOrRequestRound(owned, nowMs);
     }
   };
 
-  #hasGone({ partition }: Owned): boolean {
-    return this.#options.store.partitionVersions.hasGone(partition, this.#options.turn.wallMs);
+  #hasPurgeableKeys({ partition }: OwnedPartition): boolean {
+    return this.#options.store.partitionVersions.mayHaveDeletedOrExpired(partition, this.#options.turn.wallMs);
   }
 
-  #canAgree({ partition, others, former }: Owned): boolean {
+  #canAgree({ partition, others, former }: OwnedPartition): boolean {
     const { sets, links } = this.#options;
-    const isSettled = former.length === 0 && sets.ofPartition(partition).next === 0;
+    const isSettled = former.length === 0 && sets.ofPartition(partition).nextMask === 0;
     return isSettled && sets.format >= FORMAT_SERIAL_STREAMS && others.every((member) => links[member]?.isUp === true);
   }
 
   /** Begins a round, or asks the first replica for one. */
-  #serve(owned: Owned, nowMs: number): void {
+  #startOrRequestRound(owned: OwnedPartition, nowMs: number): void {
     const { self, sets, store, links, purgePace } = this.#options;
     const { partition } = owned;
     const [first] = sets.preference(partition);
@@ -215,10 +216,10 @@ export class Purger {
     const counter = this.#replica.history.at(nowMs - purgePace.ageMs) + 1;
     const round = new PurgeRound(partition, counter, store.partitionVersions.watermarkOf(partition));
     this.#rounds.set(partition, round);
-    this.#ask(round);
+    this.#survey(round);
   }
 
-  #ask(round: PurgeRound): void {
+  #survey(round: PurgeRound): void {
     const { request, partition } = round;
     const owned = this.#owned.get(partition);
     const own = this.#replica.survey(request);
@@ -229,21 +230,27 @@ export class Purger {
     }
     const replies: (SurveyReply | undefined)[] = [own];
     let awaited = owned.others.length;
-    round.isAsking = true;
+    round.isAwaitingReplies = true;
     for (const [at, member] of owned.others.entries()) {
-      this.#asks.ask(member, Opcode.purgeSurvey, encodeSurveyRequest(request), this.#options.turn.nowMs, (answer) => {
-        replies[at + 1] = answer && decodeSurveyReply(answer);
-        if (--awaited === 0) this.#onReplies(round, owned, replies);
-      });
+      this.#requests.request(
+        member,
+        Opcode.purgeSurvey,
+        encodeSurveyRequest(request),
+        this.#options.turn.nowMs,
+        (answer) => {
+          replies[at + 1] = answer && decodeSurveyReply(answer);
+          if (--awaited === 0) this.#onReplies(round, owned, replies);
+        },
+      );
     }
     if (owned.others.length === 0) this.#onReplies(round, owned, replies);
   }
 
-  #onReplies(round: PurgeRound, owned: Owned, replies: readonly (SurveyReply | undefined)[]): void {
+  #onReplies(round: PurgeRound, owned: OwnedPartition, replies: readonly (SurveyReply | undefined)[]): void {
     const { store, links, turn } = this.#options;
     const { partition } = round;
-    round.isAsking = false;
-    const outcome = replies.every((reply) => reply !== undefined) ? round.take(replies) : 'over';
+    round.isAwaitingReplies = false;
+    const outcome = replies.every((reply) => reply !== undefined) ? round.onReplies(replies) : 'over';
     if (outcome === 'again') return;
     owned.isWanted = false;
     this.#rounds.delete(partition);

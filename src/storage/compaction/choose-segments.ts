@@ -1,11 +1,11 @@
-import { COPY_OVERHEAD_BYTES } from '../log/copied-segment.js';
+import { COMPACTED_OVERHEAD_BYTES } from '../log/compacted-segment.js';
 import type { Segment } from '../log/segment.js';
 import { LSN_SPAN_MAX } from '../log/segment.js';
 
 /** A segment with a larger live share is never worth compacting: 9 bytes would move for each byte freed. */
-export const DEBT_LIVE_SHARE_MAX = 0.9;
+export const BUSY_LIVE_SHARE_MAX = 0.9;
 /** The same limit for an idle log: at most 3 bytes move for each byte freed. */
-export const REST_LIVE_SHARE_MAX = 0.75;
+export const IDLE_LIVE_SHARE_MAX = 0.75;
 
 /**
  * Chooses the segments to compact next: the one with the smallest live share, and its neighbours as long as their kept
@@ -28,7 +28,7 @@ export function chooseSegments(
   if (seed === -1 || shares[seed] >= shareMax) return smallNeighbours(ordered, atRest, smallBytes);
   let first = seed;
   let last = seed;
-  let bytes = COPY_OVERHEAD_BYTES + ordered[seed].keptBytes;
+  let bytes = COMPACTED_OVERHEAD_BYTES + ordered[seed].keptBytes;
   for (;;) {
     const before = shares[first - 1] ?? 1;
     const after = shares[last + 1] ?? 1;
@@ -53,11 +53,13 @@ function blockerOf(
   // While an output is not durable, each compaction would keep all purged records, and add another such output.
   if (ordered.some(({ awaitsFile }) => awaitsFile)) return undefined;
   const blockedFrom = blockedLsns(ordered);
-  const hasLate = ordered.some(({ late }) => late);
+  const hasLate = ordered.some(({ hasLateVersion }) => hasLateVersion);
   const isBlocked = (segment: Segment, index: number): boolean =>
-    atRest[index] && segment.mayHide && (hasLate || blockedFrom[index] <= segment.lastLsn);
+    atRest[index] && segment.mayHideVersions && (hasLate || blockedFrom[index] <= segment.lastLsn);
   const blockersOf = (blocked: number): Segment[] =>
-    ordered.filter((one, index) => one.late || (index < blocked && deadFromLsn(one) <= ordered[blocked].lastLsn));
+    ordered.filter(
+      (one, index) => one.hasLateVersion || (index < blocked && deadFromLsn(one) <= ordered[blocked].lastLsn),
+    );
   const first = ordered.findIndex(isBlocked);
   if (first === -1) return undefined;
   const [segment] = blockersOf(first);
@@ -100,12 +102,12 @@ function spanFits(first: Segment, last: Segment): boolean {
  * True if the purged tombstones in the group hide no version outside it, so compaction may drop them. A hidden
  * version is either a dead record in an older segment, or arrived late and was superseded at once.
  */
-export function hidesNothing(ordered: readonly Segment[], group: readonly Segment[]): boolean {
+export function mayDropPurged(ordered: readonly Segment[], group: readonly Segment[]): boolean {
   const first = ordered.indexOf(group[0]);
   const { lastLsn } = group[group.length - 1];
   return ordered.every((segment, index) => {
     if (group.includes(segment)) return true;
-    return !mayShow(segment) && (index > first || deadFromLsn(segment) > lastLsn);
+    return !mayRevealOlderVersion(segment) && (index > first || deadFromLsn(segment) > lastLsn);
   });
 }
 
@@ -113,21 +115,21 @@ export function hidesNothing(ordered: readonly Segment[], group: readonly Segmen
  * Whether recovery might find an older version after a newer one here. Until a compacted segment is durable, recovery
  * reads its sources, including the records that compaction dropped.
  */
-function mayShow(segment: Segment): boolean {
-  return segment.late || segment.awaitsFile;
+function mayRevealOlderVersion(segment: Segment): boolean {
+  return segment.hasLateVersion || segment.awaitsFile;
 }
 
 /** Fraction of each segment that compaction would keep; 1 for segments that cannot be compacted now. */
 function sharesOf(ordered: readonly Segment[], atRest: readonly boolean[]): number[] {
-  const lates = ordered.filter(mayShow).length;
+  const lates = ordered.filter(mayRevealOlderVersion).length;
   const blockedFrom = blockedLsns(ordered);
   return ordered.map((segment, index) => {
     if (!atRest[index]) return 1;
-    // The condition of `hidesNothing` for this segment alone.
-    const lateElsewhere = lates - (mayShow(segment) ? 1 : 0);
+    // The condition of `mayDropPurged` for this segment alone.
+    const lateElsewhere = lates - (mayRevealOlderVersion(segment) ? 1 : 0);
     const drops = lateElsewhere === 0 && blockedFrom[index] > segment.lastLsn;
     const kept = drops ? segment.liveBytes : segment.keptBytes;
-    const records = segment.tail - COPY_OVERHEAD_BYTES;
+    const records = segment.tail - COMPACTED_OVERHEAD_BYTES;
     return records <= 0 ? 0 : kept / records;
   });
 }

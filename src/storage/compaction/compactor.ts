@@ -4,14 +4,14 @@ import type { Timer, Timers } from '../../ports/timers.js';
 import type { KeyDirectory } from '../index/key-directory.js';
 import type { ActiveLog } from '../log/active-log.js';
 import type { BufferPool } from '../log/buffer-pool.js';
-import { sealCopy } from '../log/copied-segment.js';
+import { sealCompactedSegment } from '../log/compacted-segment.js';
 import type { SealedFiles } from '../log/sealed-files.js';
 import type { Segment } from '../log/segment.js';
-import { copyGeneration } from '../log/segment-header.js';
+import { compactedGeneration } from '../log/segment-header.js';
 import type { SegmentSizes } from '../log/segment-sizes.js';
-import { chooseSegments, DEBT_LIVE_SHARE_MAX, hidesNothing, REST_LIVE_SHARE_MAX } from './choose-segments.js';
+import { BUSY_LIVE_SHARE_MAX, chooseSegments, IDLE_LIVE_SHARE_MAX, mayDropPurged } from './choose-segments.js';
+import { CompactionJob, outputBytesMax, SLICE_UNITS } from './compaction-job.js';
 import { SegmentCompression } from './segment-compression.js';
-import { copyBytesMax, SegmentCopy, SLICE_UNITS } from './segment-copy.js';
 
 /** Longest duration of a slice. Other work runs between slices. */
 const SLICE_MS = 0.5;
@@ -25,25 +25,25 @@ const UNITS_PER_APPENDED = 6;
 /** Work per event-loop turn: two slices, 0.6 ms. The appends that trigger this much work take several times as long. */
 const WORK_PER_TURN_MAX: number = 2 * SLICE_UNITS;
 /** Less work than this is left to the timer. */
-const TURN_UNITS_MIN = 256;
+const WORK_PER_TURN_MIN = 256;
 /** Most bytes copied per byte appended. With the log 67 % live, chosen segments are 40 % live: 0.7 copied frees 1. */
 const COPIED_PER_APPENDED = 0.85;
 /** The unused copy budget accumulates up to this many segments. */
-const DEBT_SEGMENTS_MAX = 4;
+const BUDGET_SEGMENTS_MAX = 4;
 /** While more than this share of the log is live, appends do not trigger copying. */
 const LIVE_SHARE_GOAL = 0.61;
 /** Copy rate when nothing is appended. */
-const REST_BYTES_PER_SECOND: number = 8 * 1024 * 1024;
+const IDLE_BYTES_PER_SECOND: number = 8 * 1024 * 1024;
 /**
  * An output smaller than this fraction of a segment is allocated outside the pool, where odd sizes would leave holes
  * that no segment fits into.
  */
-const COPY_FILL_MIN = 0.75;
-const COPY_FILL_MIN_PRESSED = 0.97;
+const OUTPUT_FILL_MIN = 0.75;
+const OUTPUT_FILL_MIN_UNDER_PRESSURE = 0.97;
 /** Above this fraction of the memory bound, compaction runs as fast as it can. */
-const MEMORY_PRESSED_SHARE = 0.85;
+const MEMORY_PRESSURE_SHARE = 0.85;
 /** Segments below 1/4 of a full one are merged even if fully live. Restarts leave such segments behind. */
-const SMALL_PART = 4;
+const SMALL_SEGMENT_DIVISOR = 4;
 /** The segment table has plenty of slots until this fraction is in use. */
 const SLOTS_PLENTY_SHARE = 0.25;
 const MS_PER_SECOND = 1000;
@@ -58,7 +58,7 @@ export interface CompactorOptions {
   readonly telemetry: Telemetry;
   readonly pool: BufferPool;
   readonly sizes: SegmentSizes;
-  readonly nextCopyId: number;
+  readonly nextCompactedId: number;
   readonly bounds: { readonly memoryBytesMax: number };
   /** Whether to compress the files of segments that compaction leaves alone. */
   readonly compression?: boolean;
@@ -75,18 +75,18 @@ export interface CompactorOptions {
 export class Compactor {
   readonly #options: CompactorOptions;
   /** The compaction in progress. */
-  #job: SegmentCopy | undefined;
+  #job: CompactionJob | undefined;
   #stopped = false;
-  #nextCopyId: number;
+  #nextCompactedId: number;
   /** Bytes that may be copied; negative after a compaction that exceeded the budget. */
-  #debt = 0;
-  #restUntilMs = 0;
+  #budgetBytes = 0;
+  #idleUntilMs = 0;
   /** A segment was sealed since the last search for segments to compact. */
   #sealed = false;
   /** Number of outputs that are complete in memory and being written to disk. */
   #writing = 0;
-  /** Number of callers of `hold` that have not called `goOn` yet. */
-  #holds = 0;
+  /** Number of callers of `pause` that have not called `resume` yet. */
+  #pauses = 0;
   readonly #compression: SegmentCompression | undefined;
   #timer: Timer | undefined;
   readonly #copied: Counter;
@@ -96,15 +96,15 @@ export class Compactor {
 
   constructor(options: CompactorOptions) {
     this.#options = options;
-    this.#nextCopyId = options.nextCopyId;
+    this.#nextCompactedId = options.nextCompactedId;
     const { telemetry, log } = options;
     this.#copied = telemetry.counter('compaction_copied_bytes_total', 'Bytes of records copied to newer segments.');
     this.#freed = telemetry.counter('compaction_freed_bytes_total', 'Bytes of log left behind by compaction.');
     this.#groups = telemetry.counter('compaction_groups_total', 'Groups of segments that were compacted.');
     this.#sliceSeconds = telemetry.histogram('compaction_slice_seconds', 'Time that one slice held the event loop.');
     log.onSealed = (segment) => {
-      const max = DEBT_SEGMENTS_MAX * options.sizes.bytes;
-      this.#debt = Math.min(this.#debt + segment.tail * COPIED_PER_APPENDED, max);
+      const max = BUDGET_SEGMENTS_MAX * options.sizes.bytes;
+      this.#budgetBytes = Math.min(this.#budgetBytes + segment.tail * COPIED_PER_APPENDED, max);
       this.#sealed = true;
     };
     const { files, directory } = options;
@@ -121,8 +121,8 @@ export class Compactor {
   }
 
   /** Memory of the unfinished output, which the log does not count yet. */
-  get copyBytes(): number {
-    return this.#job?.copy.capacity ?? 0;
+  get outputBytes(): number {
+    return this.#job?.output.capacity ?? 0;
   }
 
   /**
@@ -133,24 +133,24 @@ export class Compactor {
     if (this.#sealed && this.#isIdle && this.#begin()) this.#schedule(SLICE_PAUSE_MS);
     if (this.#job === undefined) return;
     const units = Math.min(records * UNITS_PER_APPENDED, WORK_PER_TURN_MAX);
-    if (units >= TURN_UNITS_MIN) this.#slice(this.#job, units);
+    if (units >= WORK_PER_TURN_MIN) this.#slice(this.#job, units);
   }
 
-  /** Lets the current compaction finish but starts no other. Match each call with `goOn`. */
-  hold(): void {
-    this.#holds++;
+  /** Lets the current compaction finish but starts no other. Match each call with `resume`. */
+  pause(): void {
+    this.#pauses++;
   }
 
-  goOn(): void {
-    this.#holds--;
-    if (this.#holds === 0 && this.#isIdle) this.#schedule(SLICE_PAUSE_MS);
+  resume(): void {
+    this.#pauses--;
+    if (this.#pauses === 0 && this.#isIdle) this.#schedule(SLICE_PAUSE_MS);
   }
 
   /** Discards the unfinished output. The caller must rebuild the index, which points into it. */
   abandon(): void {
     if (this.#job === undefined) return;
-    this.#giveUp(this.#job);
-    for (const segment of this.#job.group) segment.leaving = false;
+    this.#releaseOutput(this.#job);
+    for (const segment of this.#job.group) segment.isCompacting = false;
     this.#job = undefined;
   }
 
@@ -179,39 +179,46 @@ export class Compactor {
 
   /** Starts a compaction. False when no segment is worth compacting now. */
   #begin(): boolean {
-    if (this.#holds > 0) return false;
+    if (this.#pauses > 0) return false;
     const { directory, log, pool, sizes, clock } = this.#options;
-    log.leaveDamaged();
+    log.rollIfDamaged();
     this.#sealed = false;
     if (!directory.segments.hasFreeSlot || this.#writing === WRITING_MAX) return false;
     const { ordered } = directory.segments;
     const nowMs = clock.monotonicMs();
-    const pressed = this.#isPressed();
-    pool.pressed = pressed;
-    const paced = pressed || (this.#debt > 0 && this.#liveShare() < LIVE_SHARE_GOAL);
+    const pressed = this.#isUnderMemoryPressure();
+    pool.underPressure = pressed;
+    const paced = pressed || (this.#budgetBytes > 0 && this.#liveShare() < LIVE_SHARE_GOAL);
     const isDamaged = ordered.some((segment) => segment.fileIsDamaged);
-    if (!paced && !isDamaged && nowMs < this.#restUntilMs) return false;
+    if (!paced && !isDamaged && nowMs < this.#idleUntilMs) return false;
     const { readLsn } = log;
-    const atRest = ordered.map((segment) => log.isAtRest(segment, readLsn));
-    const shareMax = paced ? DEBT_LIVE_SHARE_MAX : REST_LIVE_SHARE_MAX;
+    const atRest = ordered.map((segment) => log.isCompactable(segment, readLsn));
+    const shareMax = paced ? BUSY_LIVE_SHARE_MAX : IDLE_LIVE_SHARE_MAX;
     const damaged = ordered.find((segment, index) => segment.fileIsDamaged && atRest[index]);
     const group =
       damaged === undefined ? chooseSegments(ordered, atRest, shareMax, sizes.bytes, this.#smallBytes()) : [damaged];
     if (group.length === 0) return false;
-    const carries = (): boolean =>
-      group.some((segment) => segment.mayHide) && !hidesNothing(directory.segments.ordered, group);
-    const generation = copyGeneration(log.lastLsn);
-    const job = new SegmentCopy(directory, group, this.#nextCopyId++, generation, this.#memoryFor(group), carries);
-    job.copy.cleanLsn = log.lastLsn;
+    const keepsPurged = (): boolean =>
+      group.some((segment) => segment.mayHideVersions) && !mayDropPurged(directory.segments.ordered, group);
+    const generation = compactedGeneration(log.lastLsn);
+    const job = new CompactionJob(
+      directory,
+      group,
+      this.#nextCompactedId++,
+      generation,
+      this.#memoryFor(group),
+      keepsPurged,
+    );
+    job.output.cleanLsn = log.lastLsn;
     const bytes = group.reduce((sum, segment) => sum + segment.liveBytes, 0);
-    this.#debt -= bytes;
-    this.#restUntilMs = nowMs + (bytes / REST_BYTES_PER_SECOND) * MS_PER_SECOND;
-    for (const segment of group) segment.leaving = true;
+    this.#budgetBytes -= bytes;
+    this.#idleUntilMs = nowMs + (bytes / IDLE_BYTES_PER_SECOND) * MS_PER_SECOND;
+    for (const segment of group) segment.isCompacting = true;
     this.#job = job;
     return true;
   }
 
-  #slice(job: SegmentCopy, units: number): void {
+  #slice(job: CompactionJob, units: number): void {
     const { clock } = this.#options;
     const startedMs = clock.monotonicMs();
     const done = job.step(units, () => clock.monotonicMs() - startedMs >= SLICE_MS);
@@ -221,25 +228,25 @@ export class Compactor {
     if (!done && this.#timer === undefined) this.#schedule(SLICE_PAUSE_MS);
   }
 
-  #finish(job: SegmentCopy): void {
+  #finish(job: CompactionJob): void {
     const { log, files, onFreed } = this.#options;
-    const { group, copy } = job;
+    const { group, output } = job;
     const usedBytes = group.reduce((sum, segment) => sum + segment.tail, 0);
     this.#groups.value++;
     this.#job = undefined;
     if (job.isEmpty) {
-      this.#giveUp(job);
+      this.#releaseOutput(job);
       log.replace(group, undefined);
       files?.drop(group);
       this.#freed.value += usedBytes;
     } else {
-      sealCopy(copy);
-      log.replace(group, copy);
-      this.#copied.value += copy.tail;
-      this.#freed.value += usedBytes - copy.tail;
+      sealCompactedSegment(output);
+      log.replace(group, output);
+      this.#copied.value += output.tail;
+      this.#freed.value += usedBytes - output.tail;
       if (files !== undefined) {
         this.#writing++;
-        files.replace(group, copy, () => {
+        files.replace(group, output, () => {
           this.#writing--;
           onFreed();
           if (this.#isIdle) this.#schedule(SLICE_PAUSE_MS);
@@ -253,15 +260,15 @@ export class Compactor {
   /** Takes the output's memory from the pool, unless much of it would stay empty. */
   #memoryFor(group: readonly Segment[]): Uint8Array {
     const { pool, sizes } = this.#options;
-    const bytesMax = copyBytesMax(group);
+    const bytesMax = outputBytesMax(group);
     const { bytes } = sizes;
-    const fillMin = this.#isPressed() ? COPY_FILL_MIN_PRESSED : COPY_FILL_MIN;
+    const fillMin = this.#isUnderMemoryPressure() ? OUTPUT_FILL_MIN_UNDER_PRESSURE : OUTPUT_FILL_MIN;
     return bytesMax <= bytes && bytesMax >= bytes * fillMin ? pool.take(bytes).memory : new Uint8Array(bytesMax);
   }
 
-  #giveUp(job: SegmentCopy): void {
-    this.#options.directory.segments.release(job.copy);
-    this.#options.pool.give(job.copy.bytes);
+  #releaseOutput(job: CompactionJob): void {
+    this.#options.directory.segments.release(job.output);
+    this.#options.pool.release(job.output.bytes);
   }
 
   /**
@@ -271,7 +278,7 @@ export class Compactor {
   #smallBytes(): number {
     const { directory, sizes } = this.#options;
     const { ordered, slotsMax } = directory.segments;
-    return (ordered.length < slotsMax * SLOTS_PLENTY_SHARE ? sizes.bytesMin : sizes.bytes) / SMALL_PART;
+    return (ordered.length < slotsMax * SLOTS_PLENTY_SHARE ? sizes.bytesMin : sizes.bytes) / SMALL_SEGMENT_DIVISOR;
   }
 
   #liveShare(): number {
@@ -281,9 +288,9 @@ export class Compactor {
     return directory.segments.liveBytes / used;
   }
 
-  #isPressed(): boolean {
+  #isUnderMemoryPressure(): boolean {
     const { bounds, accountedBytes } = this.#options;
     const { memoryBytesMax } = bounds;
-    return memoryBytesMax > 0 && accountedBytes() > memoryBytesMax * MEMORY_PRESSED_SHARE;
+    return memoryBytesMax > 0 && accountedBytes() > memoryBytesMax * MEMORY_PRESSURE_SHARE;
   }
 }

@@ -4,14 +4,14 @@ import type { ActiveLog } from '../log/active-log.js';
 import type { SealedFiles } from '../log/sealed-files.js';
 import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
-import { REST_LIVE_SHARE_MAX } from './choose-segments.js';
+import { IDLE_LIVE_SHARE_MAX } from './choose-segments.js';
 
 /** How often to look for a segment to compress. */
 const POLL_MS = 1000;
 /** Pause after the disk was found full. */
 const RETRY_MS = 10_000;
 /** A file that does not shrink to this fraction stays uncompressed. */
-const WORTH_SHARE = 0.9;
+const COMPRESSED_SHARE_MAX = 0.9;
 
 export interface SegmentCompressionOptions {
   readonly segments: SegmentTable;
@@ -53,18 +53,18 @@ export class SegmentCompression {
     const { files, isBusy } = this.#options;
     const segment = isBusy() ? undefined : this.#candidate();
     if (segment === undefined) {
-      this.#again(POLL_MS);
+      this.#schedule(POLL_MS);
       return;
     }
     const before = segment.fileBytes;
-    files.compress(segment, segment.tail * WORTH_SHARE, (stored) => {
+    files.compress(segment, segment.tail * COMPRESSED_SHARE_MAX, (stored) => {
       if (stored === undefined) {
-        this.#again(RETRY_MS);
+        this.#schedule(RETRY_MS);
         return;
       }
       if (segment.compressed) this.#saved.value += before - stored;
       else this.#incompressible.add(segment);
-      this.#again(0);
+      this.#schedule(0);
     });
   };
 
@@ -73,12 +73,12 @@ export class SegmentCompression {
     const { readLsn } = log;
     return segments.ordered.find((segment) => {
       const live = segment.liveBytes / segment.tail;
-      if (segment.compressed || live < REST_LIVE_SHARE_MAX || this.#incompressible.has(segment)) return false;
-      return log.isAtRest(segment, readLsn);
+      if (segment.compressed || live < IDLE_LIVE_SHARE_MAX || this.#incompressible.has(segment)) return false;
+      return log.isCompactable(segment, readLsn);
     });
   }
 
-  #again(afterMs: number): void {
+  #schedule(afterMs: number): void {
     if (!this.#stopped) this.#timer = this.#options.timers.start(afterMs, this.#next);
   }
 }

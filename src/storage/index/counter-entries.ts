@@ -32,11 +32,11 @@ import type { AppendVersion } from './append-version.js';
 import type { KeyDirectory } from './key-directory.js';
 
 const PREFIX = 'counters/';
-/** Generations that a node may open between restarts. A generation is `starts * OPENED_MAX + opened`. */
-const OPENED_MAX: number = 2 ** 20;
+/** Generations that a node may open between restarts. A generation is `starts * GENERATIONS_PER_RESTART_MAX + opened`. */
+const GENERATIONS_PER_RESTART_MAX: number = 2 ** 20;
 
 /** The part of the store that `CounterEntries` appends through. */
-export interface EntryKeeper {
+export interface EntryAppender {
   putMeta(name: string, value: Uint8Array): number;
   readonly append: AppendVersion;
 }
@@ -50,7 +50,7 @@ export interface EntryKeeper {
  */
 export class CounterEntries {
   readonly #directory: KeyDirectory;
-  readonly #keeper: EntryKeeper;
+  readonly #appender: EntryAppender;
   /** Number of this node; 0 before it belongs to a cluster. */
   #self = 0;
   #starts = 0;
@@ -72,9 +72,9 @@ export class CounterEntries {
   registerHigh = 0;
   registerLow = 0;
 
-  constructor(directory: KeyDirectory, keeper: EntryKeeper) {
+  constructor(directory: KeyDirectory, appender: EntryAppender) {
     this.#directory = directory;
-    this.#keeper = keeper;
+    this.#appender = appender;
   }
 
   /** Call once this node is a member with number `self` and the placement is known. `starts` is its restart count. */
@@ -105,13 +105,14 @@ export class CounterEntries {
   open(partition: number): void {
     // A node outside a cluster has no entries.
     if (this.#self === 0) return;
-    if (++this.#opened >= OPENED_MAX) throw new Error('too many generations of counters were opened in one run');
-    const generation = this.#starts * OPENED_MAX + this.#opened;
+    if (++this.#opened >= GENERATIONS_PER_RESTART_MAX)
+      throw new Error('too many generations of counters were opened in one run');
+    const generation = this.#starts * GENERATIONS_PER_RESTART_MAX + this.#opened;
     if (generation <= this.#generations[partition]) throw new Error(`generation ${generation} was opened before`);
     this.#generations[partition] = generation;
     const value = new Uint8Array(8);
     writeCounter(viewOf(value), 0, generation);
-    this.#keeper.putMeta(`${PREFIX}${partition}`, value);
+    this.#appender.putMeta(`${PREFIX}${partition}`, value);
   }
 
   /**
@@ -192,7 +193,7 @@ export class CounterEntries {
     const keyLength = nameLength + ENTRY_ID_BYTES;
     this.#encode(bytes, nameStart, nameLength, list, index);
     const record = this.#record;
-    return this.#keeper.append(
+    return this.#appender.append(
       RecordKind.counterEntry,
       list.counter(index),
       list.node(index),
@@ -234,10 +235,22 @@ export class CounterEntries {
     counter: number,
     node: number,
   ): boolean {
-    if (!this.#judge(hash, view, keyStart, keyLength, counter, node)) return false;
+    if (!this.#checkIsNewer(hash, view, keyStart, keyLength, counter, node)) return false;
     const valueStart = keyStart + keyLength;
     const kind = RecordKind.counterEntry;
-    this.#keeper.append(kind, counter, node, hash, bytes, keyStart, keyLength, bytes, valueStart, ENTRY_VALUE_BYTES, 0);
+    this.#appender.append(
+      kind,
+      counter,
+      node,
+      hash,
+      bytes,
+      keyStart,
+      keyLength,
+      bytes,
+      valueStart,
+      ENTRY_VALUE_BYTES,
+      0,
+    );
     return true;
   }
 
@@ -258,7 +271,7 @@ export class CounterEntries {
   }
 
   /** Checks each counter entry of a verified run (a peer's records). Call before any of the run is stored. */
-  onArriving(bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  checkIncomingRun(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     let size = 0;
     for (let at = start; at < end; at += size) {
       const kindLength = recordKindLength(view, at);
@@ -266,12 +279,26 @@ export class CounterEntries {
       if (kindOf(kindLength) !== RecordKind.counterEntry) continue;
       const hash = this.#directory.hashAt({ bytes, view }, at);
       const keyLength = recordKeyLength(view, at);
-      this.#judge(hash, view, at + RECORD_HEADER_BYTES, keyLength, recordCounter(view, at), recordNode(view, at));
+      this.#checkIsNewer(
+        hash,
+        view,
+        at + RECORD_HEADER_BYTES,
+        keyLength,
+        recordCounter(view, at),
+        recordNode(view, at),
+      );
     }
   }
 
   /** Whether an entry from another node, its value following its key, is newer than the held one. */
-  #judge(hash: number, view: DataView, keyStart: number, keyLength: number, counter: number, node: number): boolean {
+  #checkIsNewer(
+    hash: number,
+    view: DataView,
+    keyStart: number,
+    keyLength: number,
+    counter: number,
+    node: number,
+  ): boolean {
     const { index, segments } = this.#directory;
     const held = index.find(hash, view, keyStart, keyLength, ENTRY_NAMESPACE);
     const sums = keyStart + keyLength;

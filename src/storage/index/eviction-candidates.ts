@@ -16,17 +16,17 @@ export class EvictionCandidates {
   hash = 0;
   offset = 0;
   /** Whether serial keys are evicted too. */
-  readonly takesSerial: boolean;
+  readonly includesSerial: boolean;
 
-  constructor(directory: KeyDirectory, takesSerial: boolean) {
+  constructor(directory: KeyDirectory, includesSerial: boolean) {
     this.#directory = directory;
-    this.takesSerial = takesSerial;
+    this.includesSerial = includesSerial;
   }
 
   /** The keys that may be evicted. */
   get keys(): number {
     const { keys, serialKeys, serialTombstones } = this.#directory;
-    return this.takesSerial ? keys : keys - (serialKeys - serialTombstones);
+    return this.includesSerial ? keys : keys - (serialKeys - serialTombstones);
   }
 
   /** Bytes that only eviction can free: live records and the index. */
@@ -64,9 +64,9 @@ export class EvictionCandidates {
       const kind = segment.kindAt(offset);
       if (
         kind !== RecordKind.value &&
-        !(this.takesSerial && kind === RecordKind.serial && recordHasValue(view, offset))
+        !(this.includesSerial && kind === RecordKind.serial && recordHasValue(view, offset))
       ) {
-        index.passOver(partition);
+        index.markNotEvictable(partition);
         continue;
       }
       this.segment = segment;

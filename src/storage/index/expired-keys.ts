@@ -1,5 +1,5 @@
 import { EXPIRED_LONG_BYTES } from '../../model/limits.js';
-import { goneAtMs } from '../../model/serial-record.js';
+import { absentFromMs } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { IndexWalk } from './index-walk.js';
 import type { KeyDirectory } from './key-directory.js';
@@ -11,7 +11,7 @@ export interface ExpiredRecord {
 }
 
 /** Decay factor of the moving sums: each step of the walk multiplies the earlier samples by it. */
-const EARLIER_WEIGHT = 0.6;
+const SAMPLE_DECAY = 0.6;
 
 /** Finds expired values, one slice of the index at a time. They already read as absent, but still take memory. */
 export class ExpiredKeys {
@@ -30,7 +30,7 @@ export class ExpiredKeys {
     this.#directory = directory;
     const { index, versions } = directory;
     this.#walk = new IndexWalk(index, (partition) => {
-      const hasNone = versions.mortal[partition] === 0 || versions.firstGoneMs[partition] > this.#nowMs;
+      const hasNone = versions.purgeableKeys[partition] === 0 || versions.firstGoneMs[partition] > this.#nowMs;
       if (hasNone) this.#keys += index.countOf(partition);
       return hasNone;
     });
@@ -51,13 +51,13 @@ export class ExpiredKeys {
     const { segments } = this.#directory;
     const found: ExpiredRecord[] = [];
     this.#nowMs = nowMs;
-    this.#keys *= EARLIER_WEIGHT;
-    this.#shortBytes *= EARLIER_WEIGHT;
-    this.#longBytes *= EARLIER_WEIGHT;
+    this.#keys *= SAMPLE_DECAY;
+    this.#shortBytes *= SAMPLE_DECAY;
+    this.#longBytes *= SAMPLE_DECAY;
     const isComplete = this.#walk.step(slots, (_mixed, location) => {
       const segment = segments.segmentAt(location);
       const offset = segments.offsetAt(location);
-      const goneMs = goneAtMs(segment.kindAt(offset), segment.view, offset);
+      const goneMs = absentFromMs(segment.kindAt(offset), segment.view, offset);
       this.#keys++;
       if (goneMs <= 0 || goneMs > nowMs) return;
       this.#counted++;

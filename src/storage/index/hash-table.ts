@@ -11,7 +11,7 @@ import { sameBytes } from '../../model/same-bytes.js';
 import type { SegmentTable } from '../log/segment-table.js';
 
 /** Slots of a new table, before jitter. 256 tables × 32 slots × 8 bytes = 64 KiB for an empty store. */
-const SLOTS_FIRST = 32;
+const INITIAL_SLOTS = 32;
 const LOAD_MAX = 0.8;
 const GROWTH = 1.25;
 const GOLDEN = 0.618033988749895;
@@ -64,7 +64,7 @@ export class KeyIndex {
   /** Bytes of all tables. */
   bytes = 0;
   /** After a `find` that missed: the location of a record with the same hash and another key, or 0. */
-  lookalike = 0;
+  collision = 0;
 
   constructor(segments: SegmentTable, partitions: number) {
     this.#segments = segments;
@@ -114,7 +114,7 @@ export class KeyIndex {
     const tracked = this.#uses !== undefined;
     this.#uses = undefined;
     this.bytes = 0;
-    const slots = Math.max(SLOTS_FIRST, this.#reserved / partitions / LOAD_MAX);
+    const slots = Math.max(INITIAL_SLOTS, this.#reserved / partitions / LOAD_MAX);
     for (let partition = 0; partition < partitions; partition++) {
       // Spread evenly over one growth step, on a logarithmic scale.
       const jitter = GROWTH ** ((partition * GOLDEN) % 1);
@@ -127,7 +127,7 @@ export class KeyIndex {
 
   /** Shrinks a partition's table if it is empty, or below a quarter of its maximum load. */
   shrink(partition: number): void {
-    const least = Math.round(SLOTS_FIRST * GROWTH ** ((partition * GOLDEN) % 1));
+    const least = Math.round(INITIAL_SLOTS * GROWTH ** ((partition * GOLDEN) % 1));
     const capacity = Math.max(least, Math.ceil((2 * this.#counts[partition]) / LOAD_MAX));
     if (capacity * (this.#counts[partition] === 0 ? 1 : 2) < this.slotsOf(partition)) this.#resize(partition, capacity);
   }
@@ -204,7 +204,7 @@ export class KeyIndex {
     const mixed = Math.imul(hash, MIX);
     const end = slots.length;
     let slot = homeOf(mixed, end >>> 1) * 2;
-    let lookalike = 0;
+    let collision = 0;
     this.#foundPartition = partition;
     for (;;) {
       const location = slots[slot + 1];
@@ -214,14 +214,14 @@ export class KeyIndex {
           this.#foundSlot = slot;
           return location;
         }
-        lookalike = location;
+        collision = location;
       }
       slot += 2;
       if (slot === end) slot = 0;
     }
     this.#foundSlot = slot;
     this.#foundMixed = mixed;
-    this.lookalike = lookalike;
+    this.collision = collision;
     return 0;
   }
 
@@ -406,7 +406,7 @@ export class KeyIndex {
   }
 
   /** Marks the key that `unusedFrom` found as not evictable: the hand skips its slot until it is written again. */
-  passOver(partition: number): void {
+  markNotEvictable(partition: number): void {
     if (this.#uses !== undefined) this.#uses[partition][this.#handSlot - 1] = USE.never;
   }
 

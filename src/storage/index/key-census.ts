@@ -1,4 +1,4 @@
-import { DATABASES, databaseAt } from '../../model/database-mark.js';
+import { DATABASES, databaseAt } from '../../model/database-prefix.js';
 import {
   kindOf,
   RECORD_HEADER_BYTES,
@@ -39,8 +39,8 @@ interface Sample {
 const SAMPLE_SLOTS = 16_384;
 const SAMPLE_PARTITIONS_MAX = 256;
 /** Above this many keys the sample is cached briefly, since many clients send INFO whenever they connect. */
-const SAMPLED_ANEW_KEYS_MAX = 2000;
-const SAMPLE_KEPT_MS = 250;
+const UNCACHED_KEYS_MAX = 2000;
+const SAMPLE_CACHE_MS = 250;
 
 /**
  * Counts the values of each Redis database. The counts are exact, except for values that have expired: they stay in the
@@ -48,37 +48,38 @@ const SAMPLE_KEPT_MS = 250;
  */
 export class KeyCensus {
   readonly #directory: Sampled;
-  readonly #lasting: Int32Array = new Int32Array(DATABASES);
-  readonly #withDeadline: Int32Array = new Int32Array(DATABASES);
-  #kept: { readonly atMs: number; readonly samples: readonly Sample[] } | undefined;
+  readonly #withoutExpiry: Int32Array = new Int32Array(DATABASES);
+  readonly #withExpiry: Int32Array = new Int32Array(DATABASES);
+  #cached: { readonly atMs: number; readonly samples: readonly Sample[] } | undefined;
 
   constructor(directory: Sampled) {
     this.#directory = directory;
   }
 
   reset(): void {
-    this.#kept = undefined;
-    this.#lasting.fill(0);
-    this.#withDeadline.fill(0);
+    this.#cached = undefined;
+    this.#withoutExpiry.fill(0);
+    this.#withExpiry.fill(0);
   }
 
   /** Counts a value that entered the index (`by` 1) or left it (-1). Hot. */
   count(isSerial: boolean, view: DataView, offset: number, by: number): void {
-    const hasDeadline = isSerial ? valueExpiresAtMs(view, offset) !== 0 : recordFlags(view, offset) !== 0;
-    (hasDeadline ? this.#withDeadline : this.#lasting)[databaseOf(view, offset)] += by;
+    const hasExpiry = isSerial ? valueExpiresAtMs(view, offset) !== 0 : recordFlags(view, offset) !== 0;
+    (hasExpiry ? this.#withExpiry : this.#withoutExpiry)[databaseOf(view, offset)] += by;
   }
 
   /** Returns the counts of each database; `nowMs` is the wall clock. */
   take(nowMs: number): DatabaseCount[] {
     return this.#samplesAt(nowMs).map(({ all, alive, ttlMs }, database) => {
-      const expiring = Math.round(this.#withDeadline[database] * (all === 0 ? 1 : alive / all));
+      const expiring = Math.round(this.#withExpiry[database] * (all === 0 ? 1 : alive / all));
       const averageTtlMs = alive === 0 ? 0 : Math.round(ttlMs / alive);
-      return { keys: this.#lasting[database] + expiring, expiring, averageTtlMs };
+      return { keys: this.#withoutExpiry[database] + expiring, expiring, averageTtlMs };
     });
   }
 
   #samplesAt(nowMs: number): readonly Sample[] {
-    if (this.#kept !== undefined && Math.abs(nowMs - this.#kept.atMs) < SAMPLE_KEPT_MS) return this.#kept.samples;
+    if (this.#cached !== undefined && Math.abs(nowMs - this.#cached.atMs) < SAMPLE_CACHE_MS)
+      return this.#cached.samples;
     const samples = Array.from({ length: DATABASES }, () => ({ all: 0, alive: 0, ttlMs: 0 }));
     this.#sample((database, expiresAtMs, weight) => {
       const sample = samples[database];
@@ -87,17 +88,17 @@ export class KeyCensus {
       sample.alive += weight;
       sample.ttlMs += weight * (expiresAtMs - nowMs);
     });
-    this.#kept = this.#directory.keys > SAMPLED_ANEW_KEYS_MAX ? { atMs: nowMs, samples } : undefined;
+    this.#cached = this.#directory.keys > UNCACHED_KEYS_MAX ? { atMs: nowMs, samples } : undefined;
     return samples;
   }
 
   /** Samples expiring values from many partitions, which are purged at different times. Each represents `weight`. */
   #sample(visit: (database: number, expiresAtMs: number, weight: number) => void): void {
-    if (this.#withDeadline.every((count) => count === 0)) return;
+    if (this.#withExpiry.every((count) => count === 0)) return;
     const { index, segments, versions } = this.#directory;
     const held: number[] = [];
     for (let partition = 0; partition < index.partitions; partition++) {
-      if (versions.mortal[partition] !== 0) held.push(partition);
+      if (versions.purgeableKeys[partition] !== 0) held.push(partition);
     }
     const stride = Math.ceil(held.length / SAMPLE_PARTITIONS_MAX);
     const slots = Math.ceil((SAMPLE_SLOTS * stride) / held.length);

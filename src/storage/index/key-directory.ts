@@ -1,6 +1,6 @@
 import { compareStamps, Namespace } from '@memdb/protocol';
 import { recordHash } from '../../model/counter-entry.js';
-import { isRecordErasedBy, isRecordPurgedBy } from '../../model/purge-rules.js';
+import { isRecordErasableBy, isRecordPurgedBy } from '../../model/purge-rules.js';
 import {
   isConsensus,
   isData,
@@ -16,7 +16,7 @@ import {
   recordKindLength,
   recordNode,
 } from '../../model/record.js';
-import { goneAtMs, headAt, LASTING, recordHasValue } from '../../model/serial-record.js';
+import { absentFromMs, headAt, NEVER_ABSENT, recordHasValue } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { headerIsPlausible, verifyRecord } from '../log/verify-record.js';
@@ -25,7 +25,7 @@ import { KeyCensus } from './key-census.js';
 import { MetaRecords } from './meta-records.js';
 import { VersionTable } from './partition-digests.js';
 import type { Placement } from './placement.js';
-import { type KeptWatermark, SERIAL_PURGES_META, Watermarks } from './watermarks.js';
+import { SERIAL_PURGES_META, type StoredWatermark, Watermarks } from './watermarks.js';
 
 /** How a record compares with the version that the index holds. */
 export const Verdict = { newest: 0, duplicate: 1, superseded: 2 } as const;
@@ -137,10 +137,10 @@ export class KeyDirectory {
       index.replaceFound(segments.locationOf(segment, offset));
       index.noteWritten(kind !== RecordKind.tombstone);
       this.#retire(segments.segmentAt(held), segments.offsetAt(held), partition, hash);
-      if (this.#isBelowWatermark(partition, view, offset)) this.versions.late[partition] = 1;
+      if (this.#isBelowWatermark(partition, view, offset)) this.versions.hasLateArrival[partition] = 1;
     }
     this.#enter(partition, hash, kind, view, offset);
-    segment.gainLive(offset, paddedRecordBytes(lengthOf(kindLength)));
+    segment.markLive(offset, paddedRecordBytes(lengthOf(kindLength)));
   }
 
   /**
@@ -166,16 +166,16 @@ export class KeyDirectory {
       index.noteWritten(kind !== RecordKind.tombstone);
       if (isLasting && kindOf(heldKindLength) === RecordKind.value && recordFlags(heldView, heldOffset) === 0) {
         versions.replace(partition, hash, heldView, heldOffset, view, offset);
-        heldSegment.loseLive(heldOffset, paddedRecordBytes(lengthOf(heldKindLength)));
+        heldSegment.markDead(heldOffset, paddedRecordBytes(lengthOf(heldKindLength)));
       } else {
         this.#retire(heldSegment, heldOffset, partition, hash);
         this.#enter(partition, hash, kind, view, offset);
       }
       if (counter <= this.watermarks.highestLamportCounter && this.#isBelowWatermark(partition, view, offset)) {
-        versions.late[partition] = 1;
+        versions.hasLateArrival[partition] = 1;
       }
     }
-    segment.gainLive(offset, bytes);
+    segment.markLive(offset, bytes);
   }
 
   /**
@@ -184,7 +184,7 @@ export class KeyDirectory {
    */
   locate(hash: number, view: DataView, keyStart: number, keyLength: number, namespace: number): number {
     const location = this.index.find(hash, view, keyStart, keyLength, namespace);
-    if (location === 0 && this.index.lookalike !== 0) this.#verifyHash(hash);
+    if (location === 0 && this.index.collision !== 0) this.#verifyHash(hash);
     return location;
   }
 
@@ -225,7 +225,7 @@ export class KeyDirectory {
     const hash = this.hashAt(segment, offset);
     if (this.index.findLocation(hash, this.segments.locationOf(segment, offset))) return Fate.move;
     // The common case, decided without reading the newer version.
-    if (goneAtMs(kind, view, offset) === LASTING) return Fate.drop;
+    if (absentFromMs(kind, view, offset) === NEVER_ABSENT) return Fate.drop;
     const keyStart = offset + RECORD_HEADER_BYTES;
     if (this.index.find(hash, view, keyStart, recordKeyLength(view, offset), Namespace.key) !== 0) return Fate.drop;
     // Recovery discards a dropped partition's records anyway, with all older versions.
@@ -259,8 +259,8 @@ export class KeyDirectory {
       this.index.replaceFound(this.segments.locationOf(to, toOffset));
     }
     const bytes = paddedRecordBytes(lengthOf(kindLength));
-    from.loseLive(fromOffset, bytes);
-    to.gainLive(toOffset, bytes);
+    from.markDead(fromOffset, bytes);
+    to.markLive(toOffset, bytes);
     return true;
   }
 
@@ -268,8 +268,8 @@ export class KeyDirectory {
   relocateFound(from: Segment, fromOffset: number, to: Segment, toOffset: number, bytes: number): void {
     const { segments } = this;
     this.index.moveFound(segments.locationOf(from, fromOffset), segments.locationOf(to, toOffset));
-    from.loseLive(fromOffset, bytes);
-    to.gainLive(toOffset, bytes);
+    from.markDead(fromOffset, bytes);
+    to.markLive(toOffset, bytes);
   }
 
   /** Removes the version at `location` from the index. Its record stays in the log until compaction may drop it. */
@@ -284,10 +284,10 @@ export class KeyDirectory {
    * Raises a partition's purge watermark and erases the versions that it covers, up to the watermark's LSN. Returns
    * their number. The caller writes the watermark's meta record.
    */
-  purge(partition: number, watermark: KeptWatermark): number {
+  purge(partition: number, watermark: StoredWatermark): number {
     this.watermarks.raise(partition, watermark);
-    this.versions.late[partition] = 0;
-    if (this.versions.mortal[partition] === 0) return 0;
+    this.versions.hasLateArrival[partition] = 0;
+    if (this.versions.purgeableKeys[partition] === 0) return 0;
     const { segments } = this;
     const hashes: number[] = [];
     const locations: number[] = [];
@@ -296,9 +296,9 @@ export class KeyDirectory {
       const segment = segments.segmentAt(location);
       const { view } = segment;
       const offset = segments.offsetAt(location);
-      const goneMs = goneAtMs(segment.kindAt(offset), view, offset);
-      if (goneMs === LASTING) return;
-      if (segment.lsnAt(offset) <= watermark.lsn && isRecordErasedBy(watermark, view, offset)) {
+      const goneMs = absentFromMs(segment.kindAt(offset), view, offset);
+      if (goneMs === NEVER_ABSENT) return;
+      if (segment.lsnAt(offset) <= watermark.lsn && isRecordErasableBy(watermark, view, offset)) {
         // A flipped bit may make a value look expired.
         verifyRecord(segment, offset);
         hashes.push(hash | 0);
@@ -306,7 +306,7 @@ export class KeyDirectory {
         return;
       }
       if (goneMs < firstGoneMs) firstGoneMs = goneMs;
-      if (isRecordPurgedBy(watermark, view, offset)) this.versions.late[partition] = 1;
+      if (isRecordPurgedBy(watermark, view, offset)) this.versions.hasLateArrival[partition] = 1;
     });
     for (let at = 0; at < hashes.length; at++) this.erase(hashes[at] >>> 0, locations[at]);
     this.versions.firstGoneMs[partition] = firstGoneMs;
@@ -374,7 +374,7 @@ export class KeyDirectory {
   /** Notes for compaction that the record was already superseded when it was appended. */
   #noteRefused(segment: Segment, offset: number): void {
     this.highestLamportCounter = Math.max(this.highestLamportCounter, recordCounter(segment.view, offset));
-    if (segment.kindAt(offset) !== RecordKind.tombstone) segment.late = true;
+    if (segment.kindAt(offset) !== RecordKind.tombstone) segment.hasLateVersion = true;
     this.#noteHiding(segment, offset, 1);
   }
 
@@ -386,7 +386,7 @@ export class KeyDirectory {
     if (kind === RecordKind.meta) return;
     const bytes = by * paddedRecordBytes(lengthOf(kindLength));
     if (kind === RecordKind.tombstone) segment.tombstoneBytes += bytes;
-    else if (goneAtMs(kind, view, offset) !== LASTING) segment.expiringBytes += bytes;
+    else if (absentFromMs(kind, view, offset) !== NEVER_ABSENT) segment.expiringBytes += bytes;
   }
 
   /** Accounts for a record that entered the index. */
@@ -402,7 +402,7 @@ export class KeyDirectory {
     this.versions.remove(partition, hash, kind, view, offset);
     this.#count(kind, view, offset, -1);
     this.#noteHiding(segment, offset, 1);
-    segment.loseLive(offset, paddedRecordBytes(lengthOf(recordKindLength(view, offset))));
+    segment.markDead(offset, paddedRecordBytes(lengthOf(recordKindLength(view, offset))));
   }
 
   /** Only for plain versions: an acceptor judges serial states, and counters are never deleted. */

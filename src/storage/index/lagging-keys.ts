@@ -1,5 +1,5 @@
 import { viewOf } from '@memdb/protocol';
-import { type Holding, isNewer } from '../../model/acceptor-rules.js';
+import { isNewer, type VersionIdentity } from '../../model/acceptor-rules.js';
 import { SERIAL_LAGGING_KEYS_MAX } from '../../model/limits.js';
 import type { SerialStates } from './serial-states.js';
 
@@ -10,13 +10,13 @@ export interface LaggingKey {
   readonly key: Uint8Array;
   readonly hash: number;
   /** The refused state. For a bare promise (nothing accepted), a placeholder for the Accept that never arrived. */
-  readonly refused: Holding;
+  readonly refused: VersionIdentity;
 }
 
 /**
  * Keys for which this acceptor's promise made it refuse a newer state (`relay`). While the proposer lives, that lasts
  * milliseconds. If it died, only a round above the promise can update this replica
- * (docs/design/serial-keys.md#owners-that-lag). Kept in memory only, since anti-entropy finds them again.
+ * (docs/design/serial-keys.md#replicas-that-lag). Kept in memory only, since anti-entropy finds them again.
  */
 export class LaggingKeys {
   readonly #states: SerialStates;
@@ -33,7 +33,7 @@ export class LaggingKeys {
   }
 
   /** Notes that a newer state was refused. Ignored when the list is full; anti-entropy notes it again. */
-  note(namespace: number, key: Uint8Array, hash: number, { accepted, stamp, content }: Holding): void {
+  note(namespace: number, key: Uint8Array, hash: number, { accepted, stamp, content }: VersionIdentity): void {
     const lagging = { namespace, key: key.slice(), hash, refused: { accepted, stamp, content } };
     const name = nameOf(lagging);
     if (!this.#keys.has(name) && this.#keys.size < SERIAL_LAGGING_KEYS_MAX) this.#keys.set(name, lagging);
@@ -45,7 +45,7 @@ export class LaggingKeys {
   }
 
   /** Removes a key, and returns whether it still lags. */
-  take(key: LaggingKey): boolean {
+  removeAndCheck(key: LaggingKey): boolean {
     this.#keys.delete(nameOf(key));
     const held = this.#states.read(key.namespace, key.hash, viewOf(key.key), 0, key.key.length);
     return isNewer(key.refused, held);

@@ -23,9 +23,9 @@ export class MetaRecords {
     const name = nameAt(segment, offset);
     const held = this.#entries.get(name);
     if (held !== undefined && held.lsn > lsn) return name;
-    held?.segment.loseLive(held.offset, held.segment.sizeAt(held.offset));
+    held?.segment.markDead(held.offset, held.segment.sizeAt(held.offset));
     this.#entries.set(name, { segment, offset, lsn });
-    segment.gainLive(offset, segment.sizeAt(offset));
+    segment.markLive(offset, segment.sizeAt(offset));
     return name;
   }
 

@@ -1,5 +1,5 @@
 import { RecordKind } from '../../model/record.js';
-import { goneAtMs, LASTING } from '../../model/serial-record.js';
+import { absentFromMs, NEVER_ABSENT } from '../../model/serial-record.js';
 
 /** Buckets of a partition: 512 bytes of tables each, 128 KiB for 256 partitions; 60 keys a bucket at a million keys. */
 export const ANTI_ENTROPY_BUCKETS = 64;
@@ -10,7 +10,7 @@ const COUNTER_HIGH_MASK: number = 2 ** 21 - 1;
 
 /**
  * Digests of a node's data. Each partition and hash bucket has 64 bits: the XOR of a mix of (key hash, stamp, kind)
- * over all newest versions (docs/design/replication.md#comparison). Replicas with equal tables hold the same versions.
+ * over all newest versions (docs/design/replication.md#anti-entropy). Replicas with equal tables hold the same versions.
  * Adding and removing a version are the same operation, in any order. Flags, such as expiry, are not included.
  *
  * Hot: `toggle` runs once for each version admitted and once for each it replaces, about 10 ns with its memory;
@@ -20,37 +20,37 @@ export class VersionTable {
   /** By partition × bucket × word. */
   words: Int32Array = new Int32Array(0);
   /** By partition: the number of deleted and expiring keys, which may eventually be purged. */
-  mortal: Int32Array = new Int32Array(0);
+  purgeableKeys: Int32Array = new Int32Array(0);
   /** By partition: a lower bound on their expiry in Unix milliseconds, 0 for a deletion. A survey refreshes it. */
   firstGoneMs: Float64Array = new Float64Array(0);
   /** How many deleted and expiring versions were indexed since start-up. */
-  mortalsAdded = 0;
+  purgeablesAdded = 0;
   /** By partition: serial keys. */
   serial: Int32Array = new Int32Array(0);
   /** By partition: counter entries, and counter registers. */
   entries: Int32Array = new Int32Array(0);
   registers: Int32Array = new Int32Array(0);
   /** By partition: 1 when a version at or below the watermark may have arrived after it was raised. */
-  late: Uint8Array = new Uint8Array(0);
+  hasLateArrival: Uint8Array = new Uint8Array(0);
 
   reset(partitions: number): void {
     this.words = new Int32Array(partitions * ANTI_ENTROPY_TABLE_WORDS);
-    this.mortal = new Int32Array(partitions);
+    this.purgeableKeys = new Int32Array(partitions);
     this.firstGoneMs = new Float64Array(partitions).fill(Number.POSITIVE_INFINITY);
     this.serial = new Int32Array(partitions);
     this.entries = new Int32Array(partitions);
     this.registers = new Int32Array(partitions);
-    this.late = new Uint8Array(partitions);
+    this.hasLateArrival = new Uint8Array(partitions);
   }
 
   /** Adds the version with its header at `view[offset]`, which became the newest of its key. */
   add(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
-    this.#change(partition, hash, kind, view, offset, 1);
+    this.#update(partition, hash, kind, view, offset, 1);
   }
 
   /** Removes a version that is no longer the newest of its key. */
   remove(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
-    this.#change(partition, hash, kind, view, offset, -1);
+    this.#update(partition, hash, kind, view, offset, -1);
   }
 
   /** `remove` and `add` for two values of one key that do not expire, so no count changes. */
@@ -67,12 +67,12 @@ export class VersionTable {
     toggle(this.words, base, hash, RecordKind.value, view, offset);
   }
 
-  #change(partition: number, hash: number, kind: number, view: DataView, offset: number, by: number): void {
+  #update(partition: number, hash: number, kind: number, view: DataView, offset: number, by: number): void {
     toggle(this.words, partition * ANTI_ENTROPY_TABLE_WORDS, hash, kind, view, offset);
-    const goneMs = goneAtMs(kind, view, offset);
-    if (goneMs !== LASTING) {
-      this.mortal[partition] += by;
-      if (by === 1) this.mortalsAdded++;
+    const goneMs = absentFromMs(kind, view, offset);
+    if (goneMs !== NEVER_ABSENT) {
+      this.purgeableKeys[partition] += by;
+      if (by === 1) this.purgeablesAdded++;
       if (by === 1 && goneMs < this.firstGoneMs[partition]) this.firstGoneMs[partition] = goneMs;
     }
     if (kind === RecordKind.serial) this.serial[partition] += by;

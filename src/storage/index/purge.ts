@@ -1,9 +1,9 @@
 import { SerialContent } from '@memdb/protocol';
 import { NO_BASE, SerialHead } from '@memdb/protocol/internal';
 import { kindOfContent } from '../../model/acceptor-rules.js';
-import { isRecordPurgedBy, retryBoundOf } from '../../model/purge-rules.js';
+import { highestKnownSequence, isRecordPurgedBy } from '../../model/purge-rules.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordCounter, writeRecordHeader } from '../../model/record.js';
-import { goneAtMs, LASTING, readHead } from '../../model/serial-record.js';
+import { absentFromMs, NEVER_ABSENT, readHead } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import type { KeyDirectory } from './key-directory.js';
 import {
@@ -35,7 +35,7 @@ export interface SurveyBounds {
   readonly wallMs: number;
   readonly cutoffMs: number;
   /** The ids of serial operations up to this sequence number are no longer needed to detect retries. */
-  readonly forgets: number;
+  readonly forgettableSequence: number;
   /** Deletions above this LSN are kept for watchers. */
   readonly keptLsn: number;
   /** The LSN of the oldest plain write that this node has yet to answer. */
@@ -80,11 +80,11 @@ export class PartitionSurvey implements Survey {
     if (kind > RecordKind.serial) return;
     const { counter, watermark } = this.#request;
     const bounds = this.#bounds;
-    const goneMs = goneAtMs(kind, view, offset);
-    const isMortal = goneMs !== LASTING;
-    if (isMortal && goneMs < this.#firstGoneMs) this.#firstGoneMs = goneMs;
+    const goneMs = absentFromMs(kind, view, offset);
+    const isPurgeable = goneMs !== NEVER_ABSENT;
+    if (isPurgeable && goneMs < this.#firstGoneMs) this.#firstGoneMs = goneMs;
     const lsn = segment.lsnAt(offset);
-    if (isMortal && isRecordPurgedBy(watermark, view, offset)) {
+    if (isPurgeable && isRecordPurgedBy(watermark, view, offset)) {
       if (lsn <= bounds.keptLsn) this.erasable++;
       return;
     }
@@ -95,17 +95,17 @@ export class PartitionSurvey implements Survey {
     else if (top < counter) toggle(this.table, 0, hash, kind, view, offset);
     if (top >= counter) return;
     // The cutoff never falls, so after a clock error it may cover a value that has not expired.
-    const isCovered = isMortal && goneMs <= Math.max(bounds.cutoffMs, watermark.cutoffMs);
+    const isCovered = isPurgeable && goneMs <= Math.max(bounds.cutoffMs, watermark.cutoffMs);
     const mustStay = isCovered && (goneMs > bounds.wallMs || lsn > bounds.keptLsn);
     // A pending write that this serial state replaced must not reach its quorum at a replica that purged the state.
     if (mustStay || (isSerial && lsn > bounds.pendingLsn)) {
       if (top >= (isSerial ? (watermark.serial?.counter ?? 0) : watermark.counter))
         this.limit = Math.min(this.limit, top);
-    } else if (isCovered) this.#count(isSerial ? retryBoundOf(HEAD, view, operationsAt) : 0);
+    } else if (isCovered) this.#count(isSerial ? highestKnownSequence(HEAD, view, operationsAt) : 0);
   }
 
   #count(retryBound: number): void {
-    if (retryBound > Math.max(this.#bounds.forgets, this.#request.watermark.serial?.forgotten ?? 0)) return;
+    if (retryBound > Math.max(this.#bounds.forgettableSequence, this.#request.watermark.serial?.forgotten ?? 0)) return;
     this.erasable++;
     this.forgotten = Math.max(this.forgotten, retryBound);
   }

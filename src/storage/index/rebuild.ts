@@ -9,7 +9,7 @@ import { decodeWatermark, partitionOfWatermarkMeta } from './watermarks.js';
 export function rebuild(directory: KeyDirectory): void {
   directory.metas.clear();
   for (const segment of directory.segments.ordered) {
-    segment.loseAllLive();
+    segment.markAllDead();
     segment.tombstoneBytes = 0;
     segment.expiringBytes = 0;
     admitAll(directory, segment);

@@ -3,13 +3,13 @@ import { NO_BASE, SerialHead } from '@memdb/protocol/internal';
 import {
   accept,
   acceptAgain,
+  acceptRelayed,
+  canAcceptOpening,
   hasAccepted,
   isNewer,
+  mergeTransferred,
   outranks,
-  relay,
   reportedAt,
-  takesOpening,
-  takeTransferred,
 } from '../../model/acceptor-rules.js';
 import { isStatePurgedBy } from '../../model/purge-rules.js';
 import {
@@ -36,7 +36,7 @@ export class SerialIntake {
   readonly #states: SerialStates;
   readonly #proposal: SerialHead = new SerialHead();
   readonly lagging: LaggingKeys;
-  /** After `takeProposal` returned false: the counter of the promised ballot. */
+  /** After `handleAccept` returned false: the counter of the promised ballot. */
   promisedCounter = 0;
 
   constructor(directory: KeyDirectory, states: SerialStates) {
@@ -46,10 +46,10 @@ export class SerialIntake {
   }
 
   /**
-   * Fast path of `takeProposal` for the two usual cases: the proposal at `at` is the first for an absent key, or has
+   * Fast path of `handleAccept` for the two usual cases: the proposal at `at` is the first for an absent key, or has
    * exactly the promised ballot. If true, the caller stores the record unchanged. Hot.
    */
-  isPlainlyAccepted(view: DataView, at: number, hash: number): boolean {
+  isAcceptedOnFastPath(view: DataView, at: number, hash: number): boolean {
     const { index, segments, watermarks } = this.#directory;
     const proposal = this.#proposal;
     readHead(proposal, view, at);
@@ -74,13 +74,13 @@ export class SerialIntake {
   }
 
   /** Handles the verified record at `at`, streamed by its proposer, as a Paxos Accept. False if it is refused. */
-  takeProposal(records: Records, at: number, hash: number, wallMs: number): boolean {
+  handleAccept(records: Records, at: number, hash: number, wallMs: number): boolean {
     const { namespace, key } = nameAt(records, at);
     const proposal = stateAt(records, at);
     const own = this.#own(namespace, hash, key);
     const watermark = this.#states.watermarkOf(namespace, hash).serial?.counter ?? 0;
     const isAgain = hasAccepted(own, proposal.accepted);
-    const isBarred = proposal.base !== undefined && !takesOpening(reportedAt(own, wallMs), proposal.base);
+    const isBarred = proposal.base !== undefined && !canAcceptOpening(reportedAt(own, wallMs), proposal.base);
     const next = isAgain ? acceptAgain(own, proposal) : isBarred ? undefined : accept(own, proposal, watermark);
     if (next !== undefined) this.#states.keep(namespace, hash, key, next, own);
     if (next !== undefined || isAgain) return true;
@@ -91,23 +91,23 @@ export class SerialIntake {
 
   /**
    * Stores another replica's verified record at `at`. It cannot simply be copied, because this acceptor must keep its
-   * own promise (docs/design/serial-keys.md#copies-obey-promises).
+   * own promise (docs/design/serial-keys.md#relayed-states-obey-promises).
    */
-  takeCopy(records: Records, at: number, hash: number, isTransfer: boolean): void {
+  storePeerState(records: Records, at: number, hash: number, isTransfer: boolean): void {
     const { namespace, key } = nameAt(records, at);
-    const copy = stateAt(records, at);
+    const received = stateAt(records, at);
     if (isTransfer) {
-      this.takeTransferred(namespace, hash, key, copy);
+      this.takeTransferred(namespace, hash, key, received);
       return;
     }
     const own = this.#own(namespace, hash, key);
-    if (copy.accepted.counter !== 0) {
-      const next = relay(own, copy, this.#states.watermarkOf(namespace, hash).serial?.counter);
+    if (received.accepted.counter !== 0) {
+      const next = acceptRelayed(own, received, this.#states.watermarkOf(namespace, hash).serial?.counter);
       if (next !== undefined) this.#states.keep(namespace, hash, key, next, own);
-      else this.#noteRefused(namespace, hash, key, own, copy);
-    } else if (own.promised.counter === 0 && isNewerCopy(copy, own)) {
+      else this.#noteRefused(namespace, hash, key, own, received);
+    } else if (own.promised.counter === 0 && replacesHeld(received, own)) {
       // The sender has accepted nothing, so only the plain version under its promise counts.
-      this.#states.keepPlain(hash, key, copy);
+      this.#states.keepPlain(hash, key, received);
     }
   }
 
@@ -117,11 +117,12 @@ export class SerialIntake {
     const unlessPurged = (state: SerialState): SerialState =>
       isStatePurgedBy(watermark, state) ? { ...FRESH_SERIAL_STATE, promised: state.promised } : state;
     const held = this.#own(namespace, hash, key);
-    const [own, copy] = [unlessPurged(held), unlessPurged(sent)];
+    const [own, received] = [unlessPurged(held), unlessPurged(sent)];
     // The watermark already rejects the ballots that such a promise would.
-    const isKept = copy.content === SerialContent.never && copy.promised.counter < (watermark.serial?.counter ?? 0);
-    if (isKept && copy.accepted.counter === 0 && held.promised.counter === 0) return;
-    const next = takeTransferred(own, copy, isNewerCopy(copy, own));
+    const isKept =
+      received.content === SerialContent.never && received.promised.counter < (watermark.serial?.counter ?? 0);
+    if (isKept && received.accepted.counter === 0 && held.promised.counter === 0) return;
+    const next = mergeTransferred(own, received, replacesHeld(received, own));
     if (next !== undefined) this.#states.keep(namespace, hash, key, next, held);
   }
 
@@ -138,9 +139,9 @@ export class SerialIntake {
     this.lagging.note(namespace, key, hash, { ...FRESH_SERIAL_STATE, accepted: stateAt(records, at).promised });
   }
 
-  #noteRefused(namespace: number, hash: number, key: Uint8Array, own: SerialState, copy: SerialState): void {
-    if (!isNewer(copy, own) || isStatePurgedBy(this.#states.watermarkOf(namespace, hash), copy)) return;
-    this.lagging.note(namespace, key, hash, copy);
+  #noteRefused(namespace: number, hash: number, key: Uint8Array, own: SerialState, received: SerialState): void {
+    if (!isNewer(received, own) || isStatePurgedBy(this.#states.watermarkOf(namespace, hash), received)) return;
+    this.lagging.note(namespace, key, hash, received);
   }
 
   #own(namespace: number, hash: number, key: Uint8Array): SerialState {
@@ -155,9 +156,9 @@ function nameAt({ bytes, view }: Records, at: number): { readonly namespace: num
 }
 
 /** Whether a received state replaces the held one. For an absent key, a plain version must be above the watermark. */
-function isNewerCopy(copy: SerialState, held: SerialState): boolean {
-  if (copy.accepted.counter === 0 && copy.content === SerialContent.never) return false;
-  if (held.accepted.counter !== 0 || held.content !== SerialContent.never) return outranks(copy, held);
-  if (copy.accepted.counter !== 0) return true;
-  return compareStamps(copy.stamp.counter, copy.stamp.node, held.stamp.counter, held.stamp.node) > 0;
+function replacesHeld(received: SerialState, held: SerialState): boolean {
+  if (received.accepted.counter === 0 && received.content === SerialContent.never) return false;
+  if (held.accepted.counter !== 0 || held.content !== SerialContent.never) return outranks(received, held);
+  if (received.accepted.counter !== 0) return true;
+  return compareStamps(received.stamp.counter, received.stamp.node, held.stamp.counter, held.stamp.node) > 0;
 }

@@ -74,9 +74,9 @@ export class SerialStates {
     return watermarks.forgotten[partitionOfHash(hash, index.partitions)];
   }
 
-  /** As `look`, but returns a copy that may be kept. */
+  /** As `peek`, but returns a copy that may be kept. */
   read(namespace: number, hash: number, view: DataView, keyStart: number, keyLength: number): SerialState {
-    return ownSerialState(this.look(namespace, hash, view, keyStart, keyLength));
+    return ownSerialState(this.peek(namespace, hash, view, keyStart, keyLength));
   }
 
   /**
@@ -84,7 +84,7 @@ export class SerialStates {
    * views of the log, which compaction moves. A plain key gives a state without a promise, with the plain version as
    * its content. An absent key has the watermark of its partition as the stamp.
    */
-  look(namespace: number, hash: number, view: DataView, keyStart: number, keyLength: number): SerialState {
+  peek(namespace: number, hash: number, view: DataView, keyStart: number, keyLength: number): SerialState {
     const { index, segments, watermarks } = this.#directory;
     const location = this.#directory.locate(hash, view, keyStart, keyLength, namespace);
     if (location === 0) {
@@ -103,13 +103,13 @@ export class SerialStates {
     return recordBytes(keyLength, serialStateBytes(state));
   }
 
-  /** Appends the next state and returns its LSN. A caller that has just called `look` passes the result as `held`. */
+  /** Appends the next state and returns its LSN. A caller that has just called `peek` passes the result as `held`. */
   keep(
     namespace: number,
     hash: number,
     key: Uint8Array,
     next: SerialState,
-    held: SerialState = this.look(namespace, hash, viewOf(key), 0, key.length),
+    held: SerialState = this.peek(namespace, hash, viewOf(key), 0, key.length),
   ): number {
     if (compareBallots(next.promised, held.promised) < 0) {
       throw new Error(`a promise of ballot ${next.promised.counter} replaces that of ${held.promised.counter}`);
@@ -121,7 +121,7 @@ export class SerialStates {
     if (held.accepted.counter !== 0 && compareBallots(next.accepted, held.accepted) === 0 && !isSame(next, held)) {
       throw new Error(`ballot ${next.accepted.counter}/${next.accepted.node} has two values`);
     }
-    const state = stampedItself(next);
+    const state = withoutWatermarkStamp(next);
     const body = this.#body;
     body.clearAndShrink();
     const length = serialStateBytes(state);
@@ -172,11 +172,11 @@ function viewAt({ bytes, view }: Pick<Segment, 'bytes' | 'view'>, offset: number
 /** Whether two states of one ballot are the same proposal, ignoring their promises. */
 function isSame(one: SerialState, other: SerialState): boolean {
   const strip = (state: SerialState): Uint8Array =>
-    encodeSerialState({ ...stampedItself(state), promised: state.accepted, isVote: true });
+    encodeSerialState({ ...withoutWatermarkStamp(state), promised: state.accepted, isVote: true });
   return Buffer.compare(strip(one), strip(other)) === 0;
 }
 
 /** A key that was never written is stored without a stamp. The stamp it arrives with is the sender's watermark. */
-function stampedItself(state: SerialState): SerialState {
+function withoutWatermarkStamp(state: SerialState): SerialState {
   return state.content === SerialContent.never ? { ...state, stamp: NO_BALLOT } : state;
 }

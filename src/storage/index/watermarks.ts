@@ -18,7 +18,7 @@ const PREFIX = 'floor/';
 export const SERIAL_PURGES_META = 'serial-purges';
 
 /** A purge watermark as it is stored in the log. */
-export interface KeptWatermark extends Watermark {
+export interface StoredWatermark extends Watermark {
   /**
    * Only records up to this LSN were purged. A tombstone with an older stamp may arrive later, as evictions do, and
    * some replica may not have it yet.
@@ -26,7 +26,7 @@ export interface KeptWatermark extends Watermark {
   readonly lsn: number;
 }
 
-const NEVER_PURGED: KeptWatermark = { ...NO_WATERMARK, lsn: 0 };
+const NEVER_PURGED: StoredWatermark = { ...NO_WATERMARK, lsn: 0 };
 
 /** The purge watermarks of all partitions. They only rise. */
 export class Watermarks {
@@ -36,7 +36,7 @@ export class Watermarks {
   /** `Watermark.serial`, or 0. */
   serialCounters: Float64Array = new Float64Array(0);
   forgotten: Float64Array = new Float64Array(0);
-  #watermarks: KeptWatermark[] = [];
+  #watermarks: StoredWatermark[] = [];
   /** The highest counter of any watermark. A stamp above it needs no check against its partition. */
   highestLamportCounter = 0;
   /** No purge has erased a record above this LSN. */
@@ -51,13 +51,13 @@ export class Watermarks {
     this.highestLamportCounter = 0;
   }
 
-  of(partition: number): KeptWatermark {
+  of(partition: number): StoredWatermark {
     return this.#watermarks[partition];
   }
 
   /** The caller writes the meta record. Throws if the watermark would fall. */
-  raise(partition: number, watermark: KeptWatermark): void {
-    if (risesAbove(this.of(partition), watermark)) throw new Error(`floor of partition ${partition} falls`);
+  raise(partition: number, watermark: StoredWatermark): void {
+    if (risesAbove(this.of(partition), watermark)) throw new Error(`purge watermark of partition ${partition} falls`);
     this.#set(partition, watermark);
     this.highestLamportCounter = Math.max(this.highestLamportCounter, watermark.counter);
     this.highestLsn = Math.max(this.highestLsn, watermark.lsn);
@@ -68,7 +68,7 @@ export class Watermarks {
     this.#set(partition, NEVER_PURGED);
   }
 
-  #set(partition: number, watermark: KeptWatermark): void {
+  #set(partition: number, watermark: StoredWatermark): void {
     this.#watermarks[partition] = watermark;
     this.counters[partition] = watermark.counter;
     this.nodes[partition] = watermark.node;
@@ -120,11 +120,11 @@ export function partitionOfWatermarkMeta(name: string): number | undefined {
 }
 
 /** Encodes the watermark in its wire format, followed by its LSN. */
-export function encodeWatermark(watermark: KeptWatermark): Uint8Array {
+export function encodeWatermark(watermark: StoredWatermark): Uint8Array {
   return writeWireWatermark(new BodyWriter(), watermark).u64(watermark.lsn).finish();
 }
 
-export function decodeWatermark(bytes: Uint8Array): KeptWatermark {
+export function decodeWatermark(bytes: Uint8Array): StoredWatermark {
   const view = viewOf(bytes);
   const body = new BodyReader('purge watermark', bytes, view, 0, bytes.length);
   const watermark = { ...readWireWatermark(body, view), lsn: body.u64('LSN') };

@@ -86,9 +86,10 @@ export class ActiveLog {
     }
     if (files.writer.full) return 'disk-full';
     if (active.file !== undefined) {
-      if (needed + META_RESERVE_BYTES <= active.capacity) return this.#roomBeyond(active.fileBytes, needed, bytes);
+      if (needed + META_RESERVE_BYTES <= active.capacity)
+        return this.#admissionForGrowth(active.fileBytes, needed, bytes);
       if (files.supply.count > 0 && this.#segments.mayGrow) {
-        return this.#roomBeyond(usableBytes(files.supply.nextBytes), bytes, bytes);
+        return this.#admissionForGrowth(usableBytes(files.supply.nextBytes), bytes, bytes);
       }
     }
     if (!this.#segments.mayGrow) return 'memory-full';
@@ -96,7 +97,7 @@ export class ActiveLog {
   }
 
   /** A record that ends beyond its file makes the file grow, and is refused while the disk has no space for that. */
-  #roomBeyond(fileBytes: number, end: number, bytes: number): Admission {
+  #admissionForGrowth(fileBytes: number, end: number, bytes: number): Admission {
     const files = this.#files;
     if (files === undefined || end <= fileBytes) return 'ok';
     return files.supply.hasSpaceFor(files.writer.growingBytes + bytes) ? 'ok' : 'disk-full';
@@ -106,7 +107,7 @@ export class ActiveLog {
    * Whether the preallocated space is down to the reserve for replication. A refused client just retries, but a refused
    * run of a peer's records delays the quorum of every write after it. Hot.
    */
-  get isScarce(): boolean {
+  get isDownToReserve(): boolean {
     if (this.#files === undefined) return false;
     const { supply, writer } = this.#files;
     return !supply.full && !writer.full && this.freeBytes + supply.count * supply.nextBytes < supply.reservedBytes;
@@ -117,7 +118,7 @@ export class ActiveLog {
     if (this.#files === undefined) return this.admission(largest);
     const { supply } = this.#files;
     if (bytes <= this.#usableBytes) return this.admission(bytes);
-    const free = (this.#mayLeaveOutgrown() ? 0 : this.freeBytes) + supply.count * (this.#usableBytes - largest);
+    const free = (this.#shouldRollOutgrown() ? 0 : this.freeBytes) + supply.count * (this.#usableBytes - largest);
     return bytes + largest <= free && this.#segments.mayGrow ? this.admission(largest) : 'busy';
   }
 
@@ -127,7 +128,7 @@ export class ActiveLog {
    */
   place(bytes: number, following: number = bytes): number {
     let segment = this.active;
-    if (bytes > this.freeBytes || (segment.tail > segment.fileBytes && this.#mayLeaveOutgrown())) {
+    if (bytes > this.freeBytes || (segment.tail > segment.fileBytes && this.#shouldRollOutgrown())) {
       segment = this.#roll(Math.max(bytes, Math.min(following, this.#usableBytes)));
     }
     this.#files?.writer.openBatch(segment);
@@ -156,18 +157,18 @@ export class ActiveLog {
    * Whether to roll over because the segment outgrew its preallocated file and another file is ready. Its own header
    * cannot record its new length, but the next segment's does, so recovery detects a truncated file.
    */
-  #mayLeaveOutgrown(): boolean {
+  #shouldRollOutgrown(): boolean {
     const { active } = this;
     return active.tail > active.fileBytes && active.openHeader === 0 && this.#isNextReady();
   }
 
-  /** Call before closing. Ends a segment that outgrew its file, for the reason given at `#mayLeaveOutgrown`. */
-  leaveOutgrown(): void {
+  /** Call before closing. Ends a segment that outgrew its file, for the reason given at `#shouldRollOutgrown`. */
+  rollIfOutgrown(): void {
     if (this.active.tail > this.active.fileBytes && this.#isNextReady()) this.#roll(0);
   }
 
   /** Rolls over if the active segment's file is damaged, so that compaction can rewrite the segment. */
-  leaveDamaged(): void {
+  rollIfDamaged(): void {
     if (this.#files === undefined || !this.active.fileIsDamaged || !this.#isNextReady()) return;
     this.#roll(0);
     // The new segment's batch proves where the damaged file ends.
@@ -197,7 +198,7 @@ export class ActiveLog {
   #roll(bytes: number): Segment {
     const sealed = this.active;
     if (!this.#isNextReady() || bytes > this.#usableBytes) {
-      throw new StorageError('full', segmentPath(sealed.id), sealed.tail, `no room in the log for ${bytes} bytes`);
+      throw new StorageError('full', segmentPath(sealed.id), sealed.tail, `no space in the log for ${bytes} bytes`);
     }
     // Write an empty batch in two cases. A leftover closing header must be overwritten, so that the file ends where the
     // next one says. And a segment too small for its first record must still appear in the chain.
@@ -216,8 +217,8 @@ export class ActiveLog {
   }
 
   /** Whether the segment has no writer and no reader by offset any more, so it can be compacted and released. */
-  isAtRest(segment: Segment, readLsn: number): boolean {
-    if (segment === this.active || segment.leaving || segment.pins > 0 || segment.lastLsn >= readLsn) return false;
+  isCompactable(segment: Segment, readLsn: number): boolean {
+    if (segment === this.active || segment.isCompacting || segment.pins > 0 || segment.lastLsn >= readLsn) return false;
     return this.#files === undefined || (segment.file === undefined && segment.durableOffset === segment.tail);
   }
 
@@ -226,13 +227,13 @@ export class ActiveLog {
   }
 
   /** Replaces consecutive segments by their compacted segment, which is complete in memory, or by nothing. */
-  replace(group: readonly Segment[], copy: Segment | undefined): void {
-    this.#segments.replace(group, copy);
+  replace(group: readonly Segment[], compacted: Segment | undefined): void {
+    this.#segments.replace(group, compacted);
     for (const segment of group) {
       this.#sealedBytes -= touchedBytes(segment);
-      this.#pool.give(segment.bytes);
+      this.#pool.release(segment.bytes);
     }
-    if (copy !== undefined) this.#sealedBytes += touchedBytes(copy);
+    if (compacted !== undefined) this.#sealedBytes += touchedBytes(compacted);
   }
 
   /**
@@ -248,7 +249,7 @@ export class ActiveLog {
         segment.keptBytes === 0 &&
         // The byte counts come from record lengths, where a bit may have flipped, so check the bitmap too.
         segment.nextLive(SEGMENT_HEADER_BYTES) === segment.tail &&
-        this.isAtRest(segment, readLsn),
+        this.isCompactable(segment, readLsn),
     );
     if (dead.length === 0) return;
     for (const segment of dead) this.replace([segment], undefined);

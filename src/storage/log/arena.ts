@@ -40,7 +40,7 @@ export class Arena {
   }
 
   /** Frees a piece. Throws if it is already free, since two segments would then overwrite each other. */
-  give(piece: Uint8Array): void {
+  release(piece: Uint8Array): void {
     const start = piece.byteOffset;
     const end = start + pageBytes(piece.byteLength);
     const found = this.#free.findIndex((range) => range.start >= start);

@@ -24,13 +24,13 @@ export class BufferPool {
   /** The oldest first: they are filled first, so that the youngest become free. */
   readonly #arenas: Map<ArrayBufferLike, Arena> = new Map();
   #spareBytesMax = 0;
-  #pressed = false;
+  #underPressure = false;
   /** Bytes of spare memory that occupy RAM. */
   bytes = 0;
 
   /** While memory is short, every free arena is released. */
-  set pressed(pressed: boolean) {
-    this.#pressed = pressed;
+  set underPressure(underPressure: boolean) {
+    this.#underPressure = underPressure;
     this.#trim();
   }
 
@@ -44,8 +44,8 @@ export class BufferPool {
   }
 
   /** Takes memory back. Ignores memory that did not come from the pool. */
-  give(memory: Uint8Array): void {
-    this.#arenas.get(memory.buffer)?.give(memory);
+  release(memory: Uint8Array): void {
+    this.#arenas.get(memory.buffer)?.release(memory);
     this.#trim();
   }
 
@@ -66,7 +66,7 @@ export class BufferPool {
   #trim(): void {
     let bytes = this.#spareBytes();
     for (const arena of [...this.#arenas.values()].reverse()) {
-      if (bytes <= (this.#pressed ? 0 : this.#spareBytesMax)) break;
+      if (bytes <= (this.#underPressure ? 0 : this.#spareBytesMax)) break;
       if (!arena.isFree) continue;
       bytes -= arena.spareBytes;
       this.#arenas.delete(arena.memory);

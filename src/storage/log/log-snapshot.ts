@@ -1,5 +1,5 @@
 import type { Segment } from './segment.js';
-import { COPY_ID_FIRST, SEGMENT_HEADER_BYTES } from './segment-header.js';
+import { COMPACTED_ID_FIRST, SEGMENT_HEADER_BYTES } from './segment-header.js';
 import type { SegmentTable } from './segment-table.js';
 
 /** The part of a segment that belongs to a snapshot. */
@@ -26,7 +26,7 @@ export class LogSnapshot {
   }
 
   /** Unpins one segment. Does nothing if it is not pinned by this snapshot. */
-  letGo(id: number, generation: number): void {
+  unpin(id: number, generation: number): void {
     this.segments = this.segments.filter(({ segment }) => {
       const isMeant = segment.id === id && segment.generation === generation;
       if (isMeant) segment.pins--;
@@ -53,7 +53,7 @@ export function takeSnapshot(table: SegmentTable, hasFiles: boolean): LogSnapsho
   for (const segment of table.ordered) {
     const bytes = hasFiles ? segment.durableOffset : segment.tail;
     const isWhole = bytes === segment.tail;
-    if (segment.leaving || (segment.id >= COPY_ID_FIRST && !isWhole)) return undefined;
+    if (segment.isCompacting || (segment.id >= COMPACTED_ID_FIRST && !isWhole)) return undefined;
     if (bytes > SEGMENT_HEADER_BYTES) segments.push({ segment, bytes });
     if (!isWhole) break;
   }

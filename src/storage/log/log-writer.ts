@@ -49,7 +49,7 @@ export class LogWriter {
   #syncStartedMs = 0;
   #proven: ProvenPoint;
   /** A sync was requested while one was running or nothing could be written. */
-  #wanted = false;
+  #syncRequested = false;
   #waiters: SyncWaiter[] = [];
   #intervalTimer: Timer | undefined;
   #retryTimer: Timer | undefined;
@@ -110,9 +110,9 @@ export class LogWriter {
   /** Writes what was appended and syncs it: now, or as soon as the sync that runs ends. */
   flush(): void {
     if (this.#stopped) return;
-    this.#wanted = true;
+    this.#syncRequested = true;
     if (this.#syncsRunning > 0 || !this.#write()) return;
-    this.#wanted = false;
+    this.#syncRequested = false;
     if (this.#unsynced.length > 0) this.#startSync();
   }
 
@@ -131,7 +131,7 @@ export class LogWriter {
 
   /** Call when the active segment has got its file. Writes what was waiting for it. */
   resume(): void {
-    if (this.#wanted) this.flush();
+    if (this.#syncRequested) this.flush();
     else this.commit();
   }
 
@@ -262,7 +262,7 @@ export class LogWriter {
     }
     if (this.#stopped || this.#syncsRunning > 0) return;
     if (this.#closing !== undefined) this.#closing();
-    else if (this.#wanted) this.flush();
+    else if (this.#syncRequested) this.flush();
   }
 
   #closeIfDone(segment: Segment): void {

@@ -26,7 +26,7 @@ import type { Segment } from './segment.js';
  * Appends a copy of the record `segment.bytes[offset, offset + bytes)` to a run for a peer, salted for its offset in
  * the run and generation 0. The checksum is adjusted, not recomputed, so damage stays detectable.
  */
-export function appendMoved(run: OutgoingBuffer, segment: Segment, offset: number, bytes: number): void {
+export function appendToRun(run: OutgoingBuffer, segment: Segment, offset: number, bytes: number): void {
   const at = run.reserve(bytes);
   run.bytes.set(segment.bytes.subarray(offset, offset + bytes), at);
   const lsnLow = recordLsnLow(segment.view, offset);
@@ -44,7 +44,7 @@ export function appendPromise(run: OutgoingBuffer, segment: Segment, offset: num
   const kind = segment.kindAt(offset);
   if (!isConsensus(kind)) return;
   if (headAt(view, offset).baseContent !== NO_BASE) {
-    appendMoved(run, segment, offset, segment.sizeAt(offset));
+    appendToRun(run, segment, offset, segment.sizeAt(offset));
     return;
   }
   const [counter, node] = [recordCounter(view, offset), recordNode(view, offset)];

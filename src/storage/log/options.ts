@@ -50,7 +50,7 @@ export interface StoreOptions {
    */
   readonly onDurable: (lsn: number) => void;
   /** Called when there may be free space again after `admission` refused a record. */
-  readonly onRoom: () => void;
+  readonly onCapacity: () => void;
   /** A sync failed or an invariant broke: nothing more may be acknowledged, and the node exits. */
   readonly onFatal: (error: Error) => void;
 }

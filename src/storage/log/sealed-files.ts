@@ -35,7 +35,7 @@ interface SealedFile {
   /** Size of the file, which may exceed that of its records. */
   readonly bytes: number;
   /** A compacted segment replaces its sources once the log is synced to here: these records supersede what it omits. */
-  readonly countsFromLsn: number;
+  readonly validFromLsn: number;
   /** The file can be removed once the log is synced up to here; infinity while it is needed. */
   droppedAtLsn: number;
 }
@@ -68,7 +68,7 @@ export class SealedFiles {
   #timers = new Set<Timer>();
   #running = 0;
   #removingBytes = 0;
-  #copyingBytes = 0;
+  #writingBytes = 0;
   #closed = false;
   #onIdle: (() => void) | undefined;
   readonly #manifests: Counter;
@@ -81,7 +81,7 @@ export class SealedFiles {
 
   /** Bytes on disk, including files that are being written or removed. */
   get bytes(): number {
-    return this.#files.reduce((sum, file) => sum + file.bytes, this.#removingBytes + this.#copyingBytes);
+    return this.#files.reduce((sum, file) => sum + file.bytes, this.#removingBytes + this.#writingBytes);
   }
 
   /** Files are about to become free. */
@@ -105,10 +105,10 @@ export class SealedFiles {
    * Writes a compacted segment, and calls `done` when it is durable and replaces the files of `group`. On a full
    * disk it retries, and the old files stay valid meanwhile.
    */
-  replace(group: readonly Segment[], copy: Segment, done: () => void): void {
-    this.#copyingBytes += copy.tail;
-    copy.awaitsFile = true;
-    this.#writeCopy(group, copy, this.#options.writer.lastLsn, RETRY_MS_MIN, done);
+  replace(group: readonly Segment[], compacted: Segment, done: () => void): void {
+    this.#writingBytes += compacted.tail;
+    compacted.awaitsFile = true;
+    this.#writeCompacted(group, compacted, this.#options.writer.lastLsn, RETRY_MS_MIN, done);
   }
 
   /**
@@ -118,9 +118,9 @@ export class SealedFiles {
   compress(segment: Segment, bytesMax: number, done: (bytes: number | undefined) => void): void {
     const { disk } = this.#options;
     const path = compressedPath(segment.id);
-    this.#begin();
+    this.#beginOperation();
     disk.compress(segmentPath(segment.id), path, segment.tail, (error, stored) => {
-      if (!this.#end()) return;
+      if (!this.#endOperation()) return;
       const index = this.#files.findIndex((file) => file.segment === segment && isNeeded(file));
       // The request queues behind other disk work, so compaction may have removed the file before it was read.
       const hasGone = index === -1 && error?.kind === 'missing';
@@ -129,18 +129,18 @@ export class SealedFiles {
         return;
       }
       if (error === undefined && (index === -1 || stored > bytesMax)) this.#remove(path, stored);
-      else if (error === undefined) this.#takeCompressed(index, stored);
+      else if (error === undefined) this.#switchToCompressed(index, stored);
       done(error === undefined ? stored : undefined);
     });
   }
 
-  #takeCompressed(index: number, stored: number): void {
+  #switchToCompressed(index: number, stored: number): void {
     const raw = this.#files[index];
     raw.segment.compressed = true;
     raw.segment.fileBytes = stored;
     // Both files hold the same records, so the next manifest can switch without waiting for a sync.
     raw.droppedAtLsn = 0;
-    this.#files.splice(index, 0, fileOf(raw.segment, raw.countsFromLsn));
+    this.#files.splice(index, 0, fileOf(raw.segment, raw.validFromLsn));
     this.#reclaim();
   }
 
@@ -156,24 +156,24 @@ export class SealedFiles {
     else this.#onIdle = done;
   }
 
-  #writeCopy(group: readonly Segment[], copy: Segment, lsn: number, retryMs: number, done: () => void): void {
+  #writeCompacted(group: readonly Segment[], compacted: Segment, lsn: number, retryMs: number, done: () => void): void {
     const { disk } = this.#options;
-    const path = segmentPath(copy.id);
-    this.#begin();
-    disk.replaceLater(path, copy.bytes.subarray(0, copy.tail), (error) => {
-      if (!this.#end()) return;
+    const path = segmentPath(compacted.id);
+    this.#beginOperation();
+    disk.replaceLater(path, compacted.bytes.subarray(0, compacted.tail), (error) => {
+      if (!this.#endOperation()) return;
       if (error?.kind === 'full') {
         const againMs = Math.min(retryMs * 2, RETRY_MS_MAX);
-        this.#later(error, retryMs, () => this.#writeCopy(group, copy, lsn, againMs, done));
+        this.#retryLater(error, retryMs, () => this.#writeCompacted(group, compacted, lsn, againMs, done));
         return;
       }
       if (error !== undefined) {
         this.#options.onFatal(error);
         return;
       }
-      if (typeof readSegmentHeader(copy.view) === 'string') throw damagedMemory(copy, 0);
-      this.#verifyCopy(copy, SEGMENT_HEADER_BYTES, () => {
-        this.#takeCopy(group, copy, lsn);
+      if (typeof readSegmentHeader(compacted.view) === 'string') throw damagedMemory(compacted, 0);
+      this.#verifyCompacted(compacted, SEGMENT_HEADER_BYTES, () => {
+        this.#switchToCompacted(group, compacted, lsn);
         done();
       });
     });
@@ -183,20 +183,20 @@ export class SealedFiles {
    * Verifies a compacted segment in memory after it was written, from `offset` on. A bit that flipped before the write
    * is in the file too. Then this throws, and recovery reads the old files, which the manifest still lists.
    */
-  #verifyCopy(copy: Segment, offset: number, done: () => void): void {
-    const next = verifyRecords(copy, offset, copy.tail, SCRUB_SLICE_BYTES_MAX);
-    if (next === copy.tail) done();
-    else this.#after(VERIFY_PAUSE_MS, () => this.#verifyCopy(copy, next, done));
+  #verifyCompacted(compacted: Segment, offset: number, done: () => void): void {
+    const next = verifyRecords(compacted, offset, compacted.tail, SCRUB_SLICE_BYTES_MAX);
+    if (next === compacted.tail) done();
+    else this.#after(VERIFY_PAUSE_MS, () => this.#verifyCompacted(compacted, next, done));
   }
 
-  #takeCopy(group: readonly Segment[], copy: Segment, lsn: number): void {
-    this.#copyingBytes -= copy.tail;
-    copy.writtenOffset = copy.tail;
-    copy.durableOffset = copy.tail;
+  #switchToCompacted(group: readonly Segment[], compacted: Segment, lsn: number): void {
+    this.#writingBytes -= compacted.tail;
+    compacted.writtenOffset = compacted.tail;
+    compacted.durableOffset = compacted.tail;
     const first = this.#files.findIndex((file) => file.segment === group[0]);
     this.#dropAll(group, lsn);
-    this.#files.splice(first, 0, fileOf(copy, lsn));
-    copy.awaitsFile = false;
+    this.#files.splice(first, 0, fileOf(compacted, lsn));
+    compacted.awaitsFile = false;
     this.#reclaim();
   }
 
@@ -215,17 +215,17 @@ export class SealedFiles {
     const manifest = this.#manifestAt(syncedLsn);
     // Exactly the files that this manifest omits. More may be dropped while it is being written.
     const gone = this.#files.filter((file) => file.droppedAtLsn <= syncedLsn);
-    this.#begin();
+    this.#beginOperation();
     disk.replaceLater(MANIFEST_PATH, encodeManifest(manifest), (error) => {
-      if (!this.#end()) return;
+      if (!this.#endOperation()) return;
       if (error?.kind === 'full') {
-        this.#later(error, retryMs, () => this.#replaceManifest(Math.min(retryMs * 2, RETRY_MS_MAX)));
+        this.#retryLater(error, retryMs, () => this.#replaceManifest(Math.min(retryMs * 2, RETRY_MS_MAX)));
       } else if (error !== undefined) {
         this.#options.onFatal(error);
       } else {
         this.#manifests.value++;
         this.#replacing = false;
-        this.#letGo(gone);
+        this.#recycleOrRemove(gone);
         this.#reclaim();
       }
     });
@@ -235,12 +235,12 @@ export class SealedFiles {
   #manifestAt(syncedLsn: number): Manifest {
     const segments: ManifestSegment[] = [];
     let first = this.#options.active();
-    for (const { segment, compressed, countsFromLsn, droppedAtLsn } of this.#files) {
+    for (const { segment, compressed, validFromLsn, droppedAtLsn } of this.#files) {
       if (segment.durableOffset !== segment.tail) {
         first = segment;
         break;
       }
-      if (countsFromLsn > syncedLsn || droppedAtLsn <= syncedLsn) continue;
+      if (validFromLsn > syncedLsn || droppedAtLsn <= syncedLsn) continue;
       const { id, generation, firstLsn, tail } = segment;
       segments.push({ id, generation, firstLsn, end: tail, compressed });
     }
@@ -254,7 +254,7 @@ export class SealedFiles {
   }
 
   /** Recycles or removes files that the manifest no longer lists. */
-  #letGo(gone: readonly SealedFile[]): void {
+  #recycleOrRemove(gone: readonly SealedFile[]): void {
     const { supply } = this.#options;
     this.#files = this.#files.filter((file) => !gone.includes(file));
     for (const { segment, compressed, bytes } of gone) {
@@ -269,14 +269,14 @@ export class SealedFiles {
 
   #remove(path: string, bytes: number): void {
     this.#removingBytes += bytes;
-    this.#begin();
+    this.#beginOperation();
     this.#options.disk.removeLater(path, (error) => {
       this.#removingBytes -= bytes;
-      if (this.#end() && error !== undefined) this.#options.onFatal(error);
+      if (this.#endOperation() && error !== undefined) this.#options.onFatal(error);
     });
   }
 
-  #later(error: DiskError, afterMs: number, call: () => void): void {
+  #retryLater(error: DiskError, afterMs: number, call: () => void): void {
     const message = `Compaction waits for space: ${error.message}`;
     this.#options.telemetry.log('warn', 'compaction-waits', { message });
     this.#after(afterMs, call);
@@ -290,12 +290,12 @@ export class SealedFiles {
     this.#timers.add(timer);
   }
 
-  #begin(): void {
+  #beginOperation(): void {
     this.#running++;
   }
 
   /** Notes the end of a disk operation. False after `close`, when its result must be ignored. */
-  #end(): boolean {
+  #endOperation(): boolean {
     this.#running--;
     if (!this.#closed) return true;
     if (this.#running === 0) this.#onIdle?.();
@@ -303,9 +303,9 @@ export class SealedFiles {
   }
 }
 
-function fileOf(segment: Segment, countsFromLsn: number): SealedFile {
+function fileOf(segment: Segment, validFromLsn: number): SealedFile {
   const { compressed, fileBytes } = segment;
-  return { segment, compressed, bytes: fileBytes, countsFromLsn, droppedAtLsn: Number.POSITIVE_INFINITY };
+  return { segment, compressed, bytes: fileBytes, validFromLsn, droppedAtLsn: Number.POSITIVE_INFINITY };
 }
 
 function isNeeded(file: SealedFile): boolean {

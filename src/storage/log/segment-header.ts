@@ -8,14 +8,14 @@ const LOG_FORMAT_VERSION = 1;
  * Ids from here on belong to compacted segments, which are part of the log only while the manifest lists them. All
  * other segments form the chain and have consecutive ids, so that a lost file is noticed.
  */
-export const COPY_ID_FIRST = 0x80000000;
+export const COMPACTED_ID_FIRST = 0x80000000;
 
 /**
  * The generation of a compacted segment begun when the log ends at `lastLsn`. A restart may reuse the ids of removed
  * ones, but the log has grown by then, so (id, generation) stays unique. No chain segment has such a generation.
  */
-export function copyGeneration(lastLsn: number): number {
-  return COPY_ID_FIRST + (lastLsn % COPY_ID_FIRST);
+export function compactedGeneration(lastLsn: number): number {
+  return COMPACTED_ID_FIRST + (lastLsn % COMPACTED_ID_FIRST);
 }
 
 const MAGIC_LOW = 0x444d454d; // "MEMD"

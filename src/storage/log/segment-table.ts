@@ -4,7 +4,7 @@ import type { Segment } from './segment.js';
 /** A location addresses one of 2^32 words of 4 bytes, so all segments together have at most 16 GiB. */
 const LOCATION_BITS = 32;
 /** One slot in 64, plus two, is reserved for compaction and recovery. Without one, nothing could be freed. */
-const SLOTS_PER_COPY = 64;
+const SLOTS_PER_RESERVED_SLOT = 64;
 
 /** How many segments there may be at once, where none exceeds `segmentBytesMax`, a power of two. */
 export function slotsFor(segmentBytesMax: number): number {
@@ -34,7 +34,7 @@ export class SegmentTable {
     this.shift = Math.log2(segmentBytesMax / 4) | 0;
     this.#mask = (2 ** this.shift - 1) | 0;
     this.slotsMax = slotsFor(segmentBytesMax);
-    this.#slotsToFill = this.slotsMax - 2 - Math.floor(this.slotsMax / SLOTS_PER_COPY);
+    this.#slotsToFill = this.slotsMax - 2 - Math.floor(this.slotsMax / SLOTS_PER_RESERVED_SLOT);
   }
 
   /** Whether another segment fits. */
@@ -65,7 +65,7 @@ export class SegmentTable {
 
   /** Gives the segment a slot, so that it can have locations. `replace` later puts it into `ordered`. */
   reserve(segment: Segment): void {
-    assert(this.hasFreeSlot, 'a location has room for this segment');
+    assert(this.hasFreeSlot, 'the segment table has a free slot');
     let slot = 0;
     while (this.#slots[slot] !== undefined) slot++;
     this.#slots[slot] = segment;
@@ -74,17 +74,17 @@ export class SegmentTable {
   }
 
   /** Replaces consecutive segments by their compacted segment, or by nothing. */
-  replace(group: readonly Segment[], copy: Segment | undefined): void {
+  replace(group: readonly Segment[], compacted: Segment | undefined): void {
     const first = this.ordered.indexOf(group[0]);
     const found = this.ordered.slice(first, first + group.length);
     assert(first >= 0 && found.every((segment, index) => segment === group[index]), 'the segments follow each other');
     const before = this.ordered[first - 1];
     const after = this.ordered[first + group.length];
-    if (copy !== undefined) {
-      assert(before === undefined || before.lastLsn < copy.firstLsn, 'segments in the order of LSNs');
-      assert(after === undefined || copy.lastLsn < after.firstLsn, 'segments in the order of LSNs');
+    if (compacted !== undefined) {
+      assert(before === undefined || before.lastLsn < compacted.firstLsn, 'segments in the order of LSNs');
+      assert(after === undefined || compacted.lastLsn < after.firstLsn, 'segments in the order of LSNs');
     }
-    this.ordered = this.ordered.toSpliced(first, group.length, ...(copy === undefined ? [] : [copy]));
+    this.ordered = this.ordered.toSpliced(first, group.length, ...(compacted === undefined ? [] : [compacted]));
     for (const segment of group) this.release(segment);
   }
 

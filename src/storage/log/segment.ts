@@ -47,7 +47,7 @@ export class Segment {
   tombstoneBytes = 0;
   expiringBytes = 0;
   /** Holds a value that was already superseded when it was appended. */
-  late = false;
+  hasLateVersion = false;
   /** For a compacted segment: the log's last LSN when it was begun. It holds no version superseded up to that LSN. */
   cleanLsn = 0;
   /** A compacted segment whose file is not durable yet. Until it is, recovery reads the files of its sources. */
@@ -55,7 +55,7 @@ export class Segment {
   /** The scrub found its file damaged, and the manifest still lists it. Compaction rewrites this segment next. */
   fileIsDamaged = false;
   /** The segment is being compacted. */
-  leaving = false;
+  isCompacting = false;
   /** Not part of the log any more: its memory may hold something else by now. */
   retired = false;
   /** Memory is in RAM up to here even if `tail` is lower, as in a recycled buffer or a file that was read whole. */
@@ -81,13 +81,13 @@ export class Segment {
   }
 
   /** Marks the record of `bytes` at `offset` as live: the index points to it. Hot. */
-  gainLive(offset: number, bytes: number): void {
+  markLive(offset: number, bytes: number): void {
     this.#live[offset >>> LIVE_WORD_SHIFT] |= 1 << (offset >>> LIVE_UNIT_SHIFT);
     this.liveBytes += bytes;
   }
 
   /** Marks it as dead. Hot. */
-  loseLive(offset: number, bytes: number): void {
+  markDead(offset: number, bytes: number): void {
     this.#live[offset >>> LIVE_WORD_SHIFT] &= ~(1 << (offset >>> LIVE_UNIT_SHIFT));
     this.liveBytes -= bytes;
   }
@@ -97,7 +97,7 @@ export class Segment {
     return this.#live[offset >>> LIVE_WORD_SHIFT];
   }
 
-  loseAllLive(): void {
+  markAllDead(): void {
     this.#live.fill(0);
     this.liveBytes = 0;
   }
@@ -118,7 +118,7 @@ export class Segment {
   }
 
   /** Whether compaction may have to keep records that are not in the index, because they hide older versions. */
-  get mayHide(): boolean {
+  get mayHideVersions(): boolean {
     return this.tombstoneBytes + this.expiringBytes > 0;
   }
 

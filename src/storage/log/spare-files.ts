@@ -165,7 +165,7 @@ export class SegmentSupply {
     const spare = this.#takeSpare(bytes);
     this.#running++;
     const prepared = (error?: DiskError): void => {
-      if (!this.#end()) return;
+      if (!this.#endOperation()) return;
       if (error === undefined) {
         (spare === undefined ? this.#made : this.#recycled).value++;
         this.#onMade(id, bytes);
@@ -187,7 +187,7 @@ export class SegmentSupply {
       if (spare.bytes === bytes) return spare;
       this.#running++;
       this.#options.disk.removeLater(segmentPath(spare.id), (error) => {
-        if (this.#end() && error !== undefined) this.#options.onFatal(error);
+        if (this.#endOperation() && error !== undefined) this.#options.onFatal(error);
       });
     }
     return undefined;
@@ -197,7 +197,7 @@ export class SegmentSupply {
     if (this.full) {
       this.full = false;
       this.#retryMs = RETRY_MS_MIN;
-      this.#options.telemetry.log('info', 'disk-space-back', { message: 'There is room for a log segment again.' });
+      this.#options.telemetry.log('info', 'disk-space-back', { message: 'There is space for a log segment again.' });
     }
     let file: DiskFile;
     try {
@@ -216,7 +216,7 @@ export class SegmentSupply {
 
   #retryLater(path: string, error: Error): void {
     const { disk, timers, telemetry } = this.#options;
-    if (!this.full) telemetry.log('warn', 'disk-full', { message: `No room for a log segment: ${error.message}` });
+    if (!this.full) telemetry.log('warn', 'disk-full', { message: `No space for a log segment: ${error.message}` });
     this.full = true;
     disk.remove(path);
     this.#retryTimer = timers.start(this.#retryMs, () => {
@@ -228,7 +228,7 @@ export class SegmentSupply {
   }
 
   /** Notes the end of a disk operation. False after `close`, when its result must be ignored. */
-  #end(): boolean {
+  #endOperation(): boolean {
     this.#running--;
     if (!this.#closed) return true;
     if (this.#running === 0) this.#onIdle?.();

@@ -1,7 +1,7 @@
 import { contentHash } from '../../model/content-hash.js';
 import {
   isData,
-  isUnderstood,
+  isSupportedRecord,
   kindOf,
   lengthOf,
   paddedRecordBytes,
@@ -17,7 +17,7 @@ import { decodePlacement, PLACEMENT_META } from '../index/placement.js';
 import { applyDrop } from '../index/rebuild.js';
 import { BATCH_HEADER_BYTES, provenOffsetOf, provenSegmentOf } from '../log/batch-header.js';
 import type { Segment } from '../log/segment.js';
-import { COPY_ID_FIRST, SEGMENT_HEADER_BYTES, segmentPath } from '../log/segment-header.js';
+import { COMPACTED_ID_FIRST, SEGMENT_HEADER_BYTES, segmentPath } from '../log/segment-header.js';
 import { StorageError } from '../log/storage-error.js';
 
 /** A few more than the cache misses that a CPU can have outstanding. */
@@ -64,7 +64,7 @@ export class ChainReader {
     const { view, generation } = segment;
     const directory = this.#directory;
     // A compacted segment has gaps in its LSNs where records were dropped. In a chain segment a gap is damage.
-    const mayHaveGaps = segment.id >= COPY_ID_FIRST;
+    const mayHaveGaps = segment.id >= COMPACTED_ID_FIRST;
     let offset = segment.tail;
     let lsn = this.nextLsn;
     const pieceEnd = offset + PIECE_BYTES;
@@ -82,7 +82,8 @@ export class ChainReader {
       if (view.getInt32(offset + 4, true) !== checksum) break;
       const kind = kindOf(kindLength);
       const keyLength = recordKeyLength(view, offset);
-      if (RECORD_HEADER_BYTES + keyLength > length || !isUnderstood(view, offset)) this.#unsupported(segment, offset);
+      if (RECORD_HEADER_BYTES + keyLength > length || !isSupportedRecord(view, offset))
+        this.#unsupported(segment, offset);
       if (isData(kind)) {
         this.#offsets[this.#waiting] = offset;
         this.#hashes[this.#waiting] = directory.hashAt(segment, offset);

@@ -3,7 +3,7 @@ import { type Disk, DiskError, type DiskFile } from '../../ports/disk.js';
 import type { BufferPool } from '../log/buffer-pool.js';
 import { CORRUPTION_VERDICT, type Manifest, type ManifestSegment } from '../log/manifest.js';
 import {
-  COPY_ID_FIRST,
+  COMPACTED_ID_FIRST,
   compressedIdOf,
   compressedPath,
   isRepairFile,
@@ -16,7 +16,7 @@ import {
 } from '../log/segment-header.js';
 import type { PreparedFile } from '../log/spare-files.js';
 import { StorageError } from '../log/storage-error.js';
-import type { StartReader } from './start-reader.js';
+import type { SegmentFileLoader } from './segment-file-loader.js';
 
 /** A file whose header says that it was in use. */
 export interface UsedFile {
@@ -38,7 +38,7 @@ export interface LogFilesFound {
   readonly leftovers: string[];
   /** The ids for the next file in the chain and for the next compacted segment. */
   readonly nextId: number;
-  readonly nextCopyId: number;
+  readonly nextCompactedId: number;
 }
 
 export function corrupt(file: string, offset: number, what: string): StorageError {
@@ -50,20 +50,20 @@ export function findLogFiles(disk: Disk, manifest: Manifest): LogFilesFound {
   const named = new Map(manifest.segments.map((segment) => [segment.id, segment.compressed] as const));
   const found = { used: [], unused: [], damaged: [], leftovers: [] as string[] };
   let nextId = manifest.nextSegmentId;
-  let nextCopyId = COPY_ID_FIRST;
+  let nextCompactedId = COMPACTED_ID_FIRST;
   const names = disk.list(LOG_DIRECTORY);
   const ids = names.map(segmentIdOf);
   found.leftovers.push(...names.filter(isRepairFile).map((name) => `${LOG_DIRECTORY}/${name}`));
   for (const id of names.map(compressedIdOf)) {
     if (id === undefined) continue;
-    if (id >= nextCopyId) nextCopyId = id + 1;
+    if (id >= nextCompactedId) nextCompactedId = id + 1;
     if (named.get(id) !== true) found.leftovers.push(compressedPath(id));
   }
   for (const id of ids.filter((known) => known !== undefined).sort((left, right) => left - right)) {
-    const isCopy = id >= COPY_ID_FIRST;
-    if (isCopy && id >= nextCopyId) nextCopyId = id + 1;
+    const isCompacted = id >= COMPACTED_ID_FIRST;
+    if (isCompacted && id >= nextCompactedId) nextCompactedId = id + 1;
     if (named.get(id) === false) continue;
-    if (isCopy || id < manifest.nextSegmentId) {
+    if (isCompacted || id < manifest.nextSegmentId) {
       found.leftovers.push(segmentPath(id));
     } else {
       if (id !== nextId)
@@ -72,7 +72,7 @@ export function findLogFiles(disk: Disk, manifest: Manifest): LogFilesFound {
       classify(disk, id, found);
     }
   }
-  return { ...found, nextId, nextCopyId };
+  return { ...found, nextId, nextCompactedId };
 }
 
 function classify(disk: Disk, id: number, found: Pick<LogFilesFound, 'used' | 'unused' | 'damaged'>): void {
@@ -110,14 +110,14 @@ function readHeader(file: DiskFile): SegmentHeader | 'unused' | 'damaged' {
  * Reads a segment that the manifest lists, up to its `end`. Throws `corrupt` if it is missing or incomplete, and
  * `no-codec` if it is compressed and no codec is installed.
  */
-export function readNamed(
+export function readManifestSegment(
   disk: Disk,
   segment: ManifestSegment,
-  reader: StartReader,
+  reader: SegmentFileLoader,
   pool: BufferPool,
 ): { readonly memory: Uint8Array; readonly fileBytes: number } {
   if (segment.compressed) return readCompressed(disk, segment);
-  const file = openNamed(disk, segment);
+  const file = openManifestSegment(disk, segment);
   try {
     const { memory, recycled } = pool.take(segment.end);
     reader.load(file, memory, !recycled);
@@ -152,7 +152,7 @@ function readCompressed(
 }
 
 /** Opens a segment that the manifest lists. Throws `corrupt` if it is missing or incomplete. */
-function openNamed(disk: Disk, segment: ManifestSegment): DiskFile {
+function openManifestSegment(disk: Disk, segment: ManifestSegment): DiskFile {
   const path = segmentPath(segment.id);
   let file: DiskFile;
   try {

@@ -2,7 +2,7 @@ import { type Ballot, type SerialBase, SerialContent, viewOf, viewSerialState, t
 import {
   expiryBytes,
   isConsensus,
-  isUnderstood,
+  isSupportedRecord,
   kindOf,
   lengthOf,
   paddedRecordBytes,
@@ -16,7 +16,12 @@ import {
   recordNode,
 } from '../../model/record.js';
 import { BATCH_HEADER_BYTES, provenOffsetOf, provenSegmentOf } from '../log/batch-header.js';
-import { COPY_ID_FIRST, readSegmentHeader, SEGMENT_HEADER_BYTES, type SegmentHeader } from '../log/segment-header.js';
+import {
+  COMPACTED_ID_FIRST,
+  readSegmentHeader,
+  SEGMENT_HEADER_BYTES,
+  type SegmentHeader,
+} from '../log/segment-header.js';
 import { isSoundAt } from '../log/verify-record.js';
 import { isAfter } from './chain-reader.js';
 import { endsCleanly, ProofScan } from './durable-proof.js';
@@ -159,7 +164,7 @@ function lsnAt(view: DataView, header: SegmentHeader, offset: number, lsn: numbe
   const lsnLow = recordLsnLow(view, offset);
   if (lsnLow === lsn >>> 0) return lsn;
   const own = header.firstLsn + ((lsnLow - header.firstLsn) >>> 0);
-  return header.id >= COPY_ID_FIRST && own > lsn ? own : undefined;
+  return header.id >= COMPACTED_ID_FIRST && own > lsn ? own : undefined;
 }
 
 function describe(
@@ -175,7 +180,7 @@ function describe(
   const length = lengthOf(kindLength);
   const kind = KIND_NAMES[kindOf(kindLength)];
   const keyEnd = offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset);
-  if (keyEnd > offset + length || kind === undefined || !isUnderstood(view, offset)) return undefined;
+  if (keyEnd > offset + length || kind === undefined || !isSupportedRecord(view, offset)) return undefined;
   const expiresAtMs = recordExpiresAtMs(view, offset);
   const described = {
     offset,
@@ -223,7 +228,7 @@ function problemAt(view: DataView, header: SegmentHeader, end: number, compresse
   if (size < header.capacity && !(compressed && end === size)) {
     return { kind: 'damage', offset: size, reason: `the file has ${size} bytes, its header says ${header.capacity}` };
   }
-  if (header.id >= COPY_ID_FIRST) {
+  if (header.id >= COMPACTED_ID_FIRST) {
     if (end === size) return undefined;
     return { kind: 'damage', offset: end, reason: 'a record does not verify, and this file was durable as a whole' };
   }

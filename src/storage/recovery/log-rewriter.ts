@@ -1,7 +1,12 @@
 import { copyBytes } from '@memdb/protocol';
 import { RecordKind } from '../../model/record.js';
 import type { KeyDirectory } from '../index/key-directory.js';
-import { addCopiedRecord, beginCopy, COPY_OVERHEAD_BYTES, sealCopy } from '../log/copied-segment.js';
+import {
+  addCopiedRecord,
+  beginCompactedSegment,
+  COMPACTED_OVERHEAD_BYTES,
+  sealCompactedSegment,
+} from '../log/compacted-segment.js';
 import type { Segment } from '../log/segment.js';
 import { SEGMENT_HEADER_BYTES } from '../log/segment-header.js';
 
@@ -39,7 +44,7 @@ class RecordSource {
 }
 
 /** Whether any record other than a batch header follows offset `from` of the first segment. */
-export function hasRecordsBehind(segments: readonly Segment[], from: number): boolean {
+export function hasRecordsAfter(segments: readonly Segment[], from: number): boolean {
   return new RecordSource(segments, from).next();
 }
 
@@ -56,12 +61,12 @@ export function copyRecords(
   takeId: () => number,
   generation: number,
 ): Segment[] {
-  const copies: Segment[] = [];
+  const outputs: Segment[] = [];
   const sizes = new RecordSource(segments, from);
   const records = new RecordSource(segments, from);
   let more = sizes.next();
   while (more) {
-    let bytes = COPY_OVERHEAD_BYTES;
+    let bytes = COMPACTED_OVERHEAD_BYTES;
     let count = 0;
     while (more && bytes + sizes.size <= segmentBytes) {
       bytes += sizes.size;
@@ -69,9 +74,9 @@ export function copyRecords(
       more = sizes.next();
     }
     if (count === 0) throw new Error(`a record of ${sizes.size} bytes does not fit into a segment of ${segmentBytes}`);
-    copies.push(copyInto(directory, records, count, bytes, takeId(), generation));
+    outputs.push(copyInto(directory, records, count, bytes, takeId(), generation));
   }
-  return copies;
+  return outputs;
 }
 
 function copyInto(
@@ -83,26 +88,26 @@ function copyInto(
   generation: number,
 ): Segment {
   records.next();
-  const copy = beginCopy(id, generation, new Uint8Array(bytes), records.segment.lsnAt(records.offset));
-  directory.segments.add(copy);
+  const output = beginCompactedSegment(id, generation, new Uint8Array(bytes), records.segment.lsnAt(records.offset));
+  directory.segments.add(output);
   for (let record = 0; record < count; record++) {
     if (record > 0) records.next();
-    appendCopy(directory, records, copy);
+    appendRecord(directory, records, output);
   }
-  sealCopy(copy);
-  copy.writtenOffset = copy.tail;
-  copy.durableOffset = copy.tail;
-  return copy;
+  sealCompactedSegment(output);
+  output.writtenOffset = output.tail;
+  output.durableOffset = output.tail;
+  return output;
 }
 
-function appendCopy(directory: KeyDirectory, records: RecordSource, copy: Segment): void {
+function appendRecord(directory: KeyDirectory, records: RecordSource, output: Segment): void {
   const { segment, offset, size } = records;
-  const to = copy.tail;
-  copyBytes(copy.bytes, copy.view, to, segment.bytes, segment.view, offset, size);
-  addCopiedRecord(copy, segment, offset, size);
-  if (!directory.relocate(segment, offset, copy, to)) {
-    directory.noteHiding(copy, to);
+  const to = output.tail;
+  copyBytes(output.bytes, output.view, to, segment.bytes, segment.view, offset, size);
+  addCopiedRecord(output, segment, offset, size);
+  if (!directory.relocate(segment, offset, output, to)) {
+    directory.noteHiding(output, to);
     directory.noteHidingGone(segment, offset);
   }
-  if (segment.late) copy.late = true;
+  if (segment.hasLateVersion) output.hasLateVersion = true;
 }

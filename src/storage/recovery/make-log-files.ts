@@ -30,7 +30,7 @@ export function closeLogFiles(files: LogFiles, active: Segment, done: (error?: E
     if (active.file !== undefined) return;
     writer.stop();
     const path = segmentPath(active.id);
-    finish(new StorageError('full', path, 0, `No room for ${path}: the last meta records were not kept.`));
+    finish(new StorageError('full', path, 0, `No space for ${path}: the last meta records were not kept.`));
   };
   if (active.file === undefined && supply.full) {
     giveUp();

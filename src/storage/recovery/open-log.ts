@@ -1,7 +1,7 @@
 import { KeyDirectory } from '../index/key-directory.js';
 import type { BufferPool } from '../log/buffer-pool.js';
 import type { StoreOptions } from '../log/options.js';
-import { COPY_ID_FIRST } from '../log/segment-header.js';
+import { COMPACTED_ID_FIRST } from '../log/segment-header.js';
 import { SEGMENT_OVERHEAD_BYTES } from '../log/segment-sizes.js';
 import { SegmentTable } from '../log/segment-table.js';
 import { refuseLostPromises } from './lost-promises.js';
@@ -49,7 +49,7 @@ function emptyLog(options: StoreOptions): RecoveredLog {
     proven: { segment: 0, offset: 0 },
     prepared: [],
     nextId: 1,
-    nextCopyId: COPY_ID_FIRST,
+    nextCompactedId: COMPACTED_ID_FIRST,
     rewrittenBytes: 0,
   };
 }

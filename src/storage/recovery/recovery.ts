@@ -15,7 +15,7 @@ import {
 } from '../log/manifest.js';
 import { LSN_SPAN_MAX, Segment } from '../log/segment.js';
 import {
-  copyGeneration,
+  compactedGeneration,
   LOG_DIRECTORY,
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
@@ -29,15 +29,15 @@ import type { PreparedFile } from '../log/spare-files.js';
 import { StorageError } from '../log/storage-error.js';
 import { ChainReader, isAfter } from './chain-reader.js';
 import { endsCleanly, ProofScan } from './durable-proof.js';
-import { corrupt, findLogFiles, type LogFilesFound, largestSegment, readNamed } from './find-segments.js';
-import { copyRecords, hasRecordsBehind } from './log-rewriter.js';
-import { StartReader } from './start-reader.js';
+import { corrupt, findLogFiles, type LogFilesFound, largestSegment, readManifestSegment } from './find-segments.js';
+import { copyRecords, hasRecordsAfter } from './log-rewriter.js';
+import { SegmentFileLoader } from './segment-file-loader.js';
 
 /**
  * Recovery merges small segments up to a quarter of a segment, so that many crashes do not leave many files. On a
  * nearly full disk it copies only what it must.
  */
-const FOLD_PART = 4;
+const MERGE_DIVISOR = 4;
 
 /** Cap on the hint of how many keys there are. 2^27 keys of at least 24 bytes already fill 3 GiB of log. */
 const KEYS_HINT_MAX: number = 2 ** 27;
@@ -60,7 +60,7 @@ export interface RecoveredLog {
   readonly proven: ProvenPoint;
   readonly prepared: PreparedFile[];
   readonly nextId: number;
-  readonly nextCopyId: number;
+  readonly nextCompactedId: number;
   /** Bytes that were copied to new files because nothing proved them durable. */
   readonly rewrittenBytes: number;
 }
@@ -79,7 +79,7 @@ export function recoverLog(options: RecoveryOptions): RecoveredLog {
   const manifest = prepareDirectory(disk);
   const files = findLogFiles(disk, manifest);
   const recovery = new Recovery(options, manifest, files);
-  recovery.readNamed();
+  recovery.readManifestSegments();
   recovery.readChain();
   return recovery.finish();
 }
@@ -101,13 +101,13 @@ class Recovery {
   readonly #manifest: Manifest;
   readonly #files: LogFilesFound;
   readonly #directory: KeyDirectory;
-  readonly #startReader: StartReader = new StartReader();
+  readonly #fileLoader: SegmentFileLoader = new SegmentFileLoader();
   readonly #reader: ChainReader;
   /** The linked segments that are newer than the manifest. */
   readonly #chain: Segment[] = [];
   #previous: { id: number; end: number } = { id: 0, end: 0 };
   #nextId: number;
-  #nextCopyId: number;
+  #nextCompactedId: number;
   /** Files that are removed once nothing needs them any more. */
   readonly #obsolete: string[];
   #prepared: PreparedFile[] = [];
@@ -118,7 +118,7 @@ class Recovery {
     this.#manifest = manifest;
     this.#files = files;
     this.#nextId = files.nextId;
-    this.#nextCopyId = files.nextCopyId;
+    this.#nextCompactedId = files.nextCompactedId;
     this.#obsolete = [...files.leftovers];
     const known = manifest.partitions !== 0;
     this.#directory = new KeyDirectory(
@@ -131,9 +131,14 @@ class Recovery {
   }
 
   /** Reads the segments that the manifest lists. They are fully durable, so an invalid record is damage. */
-  readNamed(): void {
+  readManifestSegments(): void {
     for (const named of this.#manifest.segments) {
-      const { memory, fileBytes } = readNamed(this.#options.disk, named, this.#startReader, this.#options.pool);
+      const { memory, fileBytes } = readManifestSegment(
+        this.#options.disk,
+        named,
+        this.#fileLoader,
+        this.#options.pool,
+      );
       const segment = this.#add(new Segment(named.id, named.generation, memory, named.firstLsn));
       segment.fileBytes = fileBytes;
       segment.compressed = named.compressed;
@@ -171,7 +176,7 @@ class Recovery {
     const clean = this.#examineRest();
     const last = this.#chain.at(-1);
     const { index, offset } = this.#provenPoint();
-    const unproven = hasRecordsBehind(this.#chain.slice(index), offset);
+    const unproven = hasRecordsAfter(this.#chain.slice(index), offset);
     let continued: Segment | undefined;
     let rewrittenBytes = 0;
     if (clean && !unproven && last !== undefined && index === this.#chain.length - 1) {
@@ -199,7 +204,7 @@ class Recovery {
       proven: continued === undefined ? { segment: 0, offset: 0 } : { segment: continued.id, offset },
       prepared: this.#prepared,
       nextId: this.#nextId,
-      nextCopyId: this.#nextCopyId,
+      nextCompactedId: this.#nextCompactedId,
       rewrittenBytes,
     };
   }
@@ -224,7 +229,7 @@ class Recovery {
     const strays: PreparedFile[] = [...this.#files.damaged];
     for (const { header, file, bytes } of this.#files.used) strays.push({ id: header.id, file, bytes });
     for (const unused of this.#files.unused) {
-      if (this.#startReader.isAllZero(unused.file)) this.#prepared.push(unused);
+      if (this.#fileLoader.isAllZero(unused.file)) this.#prepared.push(unused);
       else strays.push(unused);
     }
     strays.sort((left, right) => left.id - right.id);
@@ -248,10 +253,10 @@ class Recovery {
     return bytes >= least && bytes <= segmentBytes && Number.isInteger(Math.log2(bytes));
   }
 
-  /** Keeps the zeroed files after `behindId`, provided that all sizes are usable. False if any is discarded. */
-  #keepPrepared(behindId: number): boolean {
+  /** Keeps the zeroed files after `afterId`, provided that all sizes are usable. False if any is discarded. */
+  #keepPrepared(afterId: number): boolean {
     const possible = this.#prepared.every(({ bytes }) => this.#canBeWritten(bytes));
-    const kept = possible ? this.#prepared.filter((prepared) => prepared.id > behindId) : [];
+    const kept = possible ? this.#prepared.filter((prepared) => prepared.id > afterId) : [];
     for (const prepared of this.#prepared) if (!kept.includes(prepared)) this.#discard(prepared);
     const all = kept.length === this.#prepared.length;
     this.#prepared = kept;
@@ -290,7 +295,7 @@ class Recovery {
     const { segments } = this.#directory;
     const { segmentBytes, pool, disk } = this.#options;
     const before = segments.ordered;
-    const foldBytesMax = disk.freeBytes() < segmentBytes ? 0 : segmentBytes / FOLD_PART;
+    const foldBytesMax = disk.freeBytes() < segmentBytes ? 0 : segmentBytes / MERGE_DIVISOR;
     let first = before.length - this.#chain.length + chainIndex;
     let from = chainOffset;
     if (first < before.length && from - SEGMENT_HEADER_BYTES <= foldBytesMax) {
@@ -303,25 +308,32 @@ class Recovery {
       }
     }
     const sources = before.slice(first);
-    const generation = copyGeneration(this.#reader.nextLsn - 1);
-    const copies = copyRecords(this.#directory, sources, from, segmentBytes, () => this.#nextCopyId++, generation);
+    const generation = compactedGeneration(this.#reader.nextLsn - 1);
+    const outputs = copyRecords(
+      this.#directory,
+      sources,
+      from,
+      segmentBytes,
+      () => this.#nextCompactedId++,
+      generation,
+    );
     let rewrittenBytes = 0;
-    for (const copy of copies) {
-      this.#replace(segmentPath(copy.id), copy.bytes);
-      rewrittenBytes += copy.tail;
+    for (const output of outputs) {
+      this.#replace(segmentPath(output.id), output.bytes);
+      rewrittenBytes += output.tail;
     }
     for (const [index, source] of sources.entries()) {
       if (index === 0 && from > SEGMENT_HEADER_BYTES) {
         source.tail = from;
         // The number of headers cut off is unknown. Assuming none remain overstates dead bytes, which is harmless.
         source.headerBytes = 0;
-        source.lastLsn = (copies[0]?.firstLsn ?? this.#reader.nextLsn) - 1;
+        source.lastLsn = (outputs[0]?.firstLsn ?? this.#reader.nextLsn) - 1;
         continue;
       }
       segments.remove(source);
       source.file?.close();
       this.#obsolete.push(segmentFile(source));
-      pool.give(source.bytes);
+      pool.release(source.bytes);
     }
     const last = segments.ordered.at(-1);
     this.#previous = { id: last?.id ?? 0, end: last?.tail ?? 0 };
@@ -356,7 +368,7 @@ class Recovery {
         if (!(error instanceof DiskError) || error.kind !== 'full') throw error;
         const given = this.#prepared.pop();
         if (given === undefined) {
-          const message = `No room to write ${bytes.length} bytes to ${path}. Free space on this disk, then start again.`;
+          const message = `No space to write ${bytes.length} bytes to ${path}. Free space on this disk, then start again.`;
           throw new StorageError('full', path, 0, message, error);
         }
         given.file.close();
@@ -380,7 +392,7 @@ class Recovery {
   #load(file: DiskFile, header: SegmentHeader, capacity: number): Segment {
     const { memory, recycled } = this.#options.pool.take(capacity);
     const segment = new Segment(header.id, header.generation, memory, header.firstLsn);
-    const written = this.#startReader.load(file, segment.bytes, !recycled);
+    const written = this.#fileLoader.load(file, segment.bytes, !recycled);
     segment.touchedBytes = recycled ? capacity : written;
     return this.#add(segment);
   }

@@ -30,7 +30,7 @@ export class FileScrub {
   #place: CompressedPlace = COMPRESSED_START;
   #isCompressed = false;
   #isReading = false;
-  #allowed = 0;
+  #budgetBytes = 0;
   /** Segments whose damaged file was not replaced yet. */
   #damaged: Segment[] = [];
 
@@ -40,13 +40,13 @@ export class FileScrub {
 
   /** Adds `bytes` to the read budget, and reads the next piece once the budget covers it. */
   step(bytes: number): void {
-    this.#allowed = Math.min(this.#allowed + bytes, 2 * SCRUB_FILE_PIECE_BYTES);
+    this.#budgetBytes = Math.min(this.#budgetBytes + bytes, 2 * SCRUB_FILE_PIECE_BYTES);
     if (this.#damaged.length > 0) this.#noteReplaced();
     const segment = this.#isReading ? undefined : this.#current();
     if (segment === undefined) return;
     const length = Math.min(SCRUB_FILE_PIECE_BYTES, this.#end - this.#position);
-    if (this.#allowed < length) return;
-    this.#allowed -= length;
+    if (this.#budgetBytes < length) return;
+    this.#budgetBytes -= length;
     this.#isReading = true;
     this.#read(segment, length);
   }

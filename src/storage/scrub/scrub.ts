@@ -51,12 +51,15 @@ export class Scrub {
         },
         onDamaged: (file, offset, why) => {
           corrupt.file.value++;
-          const message = `${file} is damaged at byte ${offset}: ${why}. What counts in it is copied to another file.`;
+          const message = `${file} is damaged at byte ${offset}: ${why}. Its live records are copied to another file.`;
           telemetry.log('error', 'file-damaged', { file, offset, message });
         },
         onReplaced: (file) => {
           repaired.file.value++;
-          telemetry.log('warn', 'file-repaired', { file, message: `What counted in ${file} was copied to another.` });
+          telemetry.log('warn', 'file-repaired', {
+            file,
+            message: `The live records of ${file} were copied to another file.`,
+          });
         },
       });
     }

@@ -1,5 +1,5 @@
-import { type DamageReport, Damages, type Stratum } from './damages.js';
-import { Judge } from './judge.js';
+import { type DamageReport, type DamageShard, Damages } from './damages.js';
+import { RecoveryChecker } from './judge.js';
 import { logSample, type SampleName } from './log-sample.js';
 
 /** Samples too large to damage exhaustively: only every n-th case is tried. */
@@ -7,11 +7,11 @@ const STRIDES: Readonly<Partial<Record<SampleName, number>>> = { chain: 16, comp
 /** Flips in the zeros after the log are all alike, so only every n-th byte there is tried. */
 const ZERO_STRIDE = 61;
 
-/** Runs recovery on this sample log for each damage case in `stratum`. */
-export function damageSample(name: SampleName, stratum: Stratum): DamageReport {
+/** Runs recovery on this sample log for each damage case in `shard`. */
+export function damageSample(name: SampleName, shard: DamageShard): DamageReport {
   const sample = logSample(name);
-  const parts = stratum.parts * (STRIDES[name] ?? 1);
-  const damages = new Damages(sample, new Judge(sample), { part: stratum.part, parts });
+  const parts = shard.parts * (STRIDES[name] ?? 1);
+  const damages = new Damages(sample, new RecoveryChecker(sample), { part: shard.part, parts });
   // The stack traces of the expected errors are never read.
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;

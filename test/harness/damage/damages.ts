@@ -1,10 +1,10 @@
 import { MANIFEST_PATH } from '../../../src/storage/log/manifest.js';
-import type { Expected, Judge } from './judge.js';
+import type { Expected, RecoveryChecker } from './judge.js';
 import { blocksOf, type FileLayout, type LogLayout, layoutOf, type PlacedRecord } from './log-layout.js';
 import type { LogSample } from './log-sample.js';
 
 /** One shard of the damage cases: number `part` (from 1) of `parts`. */
-export interface Stratum {
+export interface DamageShard {
   readonly part: number;
   readonly parts: number;
 }
@@ -25,16 +25,16 @@ const WRONG_MAX = 20;
 export class Damages {
   readonly #files: Map<string, Uint8Array>;
   readonly #layout: LogLayout;
-  readonly #judge: Judge;
+  readonly #judge: RecoveryChecker;
   readonly #lastLsn: number;
-  readonly #stratum: Stratum;
+  readonly #shard: DamageShard;
   #number = 0;
   #tried = 0;
   #refused = 0;
   #wrong: string[] = [];
 
-  constructor(sample: LogSample, judge: Judge, stratum: Stratum) {
-    const { part, parts } = stratum;
+  constructor(sample: LogSample, judge: RecoveryChecker, shard: DamageShard) {
+    const { part, parts } = shard;
     if (!Number.isInteger(part) || !Number.isInteger(parts) || part < 1 || part > parts) {
       throw new RangeError(`there is no part ${part} of ${parts}; the first one is 1`);
     }
@@ -42,7 +42,7 @@ export class Damages {
     this.#layout = layoutOf(this.#files);
     this.#judge = judge;
     this.#lastLsn = sample.records.length;
-    this.#stratum = stratum;
+    this.#shard = shard;
   }
 
   get report(): DamageReport {
@@ -59,11 +59,11 @@ export class Damages {
     for (const [path, bytes] of this.#files) {
       const file = this.#layout.files.find((layout) => layout.path === path);
       for (let position = 0; position < bytes.length; position++) {
-        if (position > this.#interesting(file, bytes) && position % zeroStride !== 0) continue;
+        if (position > this.#significantBytes(file, bytes) && position % zeroStride !== 0) continue;
         // The first shard also tries every bit of the manifest and the headers: they are few, and each matters.
-        const always = this.#stratum.part === 1 && (file === undefined || position < SEGMENT_HEADER_BYTES);
+        const always = this.#shard.part === 1 && (file === undefined || position < SEGMENT_HEADER_BYTES);
         for (let bit = 0; bit < 8; bit++) {
-          if (!this.#isMine() && !always) continue;
+          if (!this.#isNextInShard() && !always) continue;
           bytes[position] = (bytes[position] ?? 0) ^ (1 << bit);
           this.#try(`bit ${bit} of byte ${position} of ${path}`, this.#afterFlip(path, file, position));
           bytes[position] = (bytes[position] ?? 0) ^ (1 << bit);
@@ -77,7 +77,7 @@ export class Damages {
     for (const [path, bytes] of [...this.#files]) {
       const file = this.#layout.files.find((layout) => layout.path === path);
       for (let length = 0; length < bytes.length; length++) {
-        if (!this.#isMine()) continue;
+        if (!this.#isNextInShard()) continue;
         this.#files.set(path, bytes.subarray(0, length));
         this.#try(`${path} cut off at ${length}`, this.#afterCut(path, file, length));
       }
@@ -93,7 +93,7 @@ export class Damages {
       const next = this.#layout.files.filter((layout) => layout.role === 'chain' && layout.path > path);
       // Recovery cannot notice the loss of the newest file if that was empty.
       const mayGo = role === 'prepared' || role === 'left';
-      const expected: Expected = mayGo ? this.#everything() : { kind: 'refused', files: [path] };
+      const expected: Expected = mayGo ? this.#fullRecovery() : { kind: 'refused', files: [path] };
       if (role !== 'chain' || next.length > 0) this.#try(`${path} lost`, expected, role === 'prepared');
       this.#files.set(path, bytes);
     }
@@ -109,18 +109,18 @@ export class Damages {
       for (let from = file.end - 1; from >= (file.id === provenId ? provenOffset : 0); from--) {
         bytes[from] = 0;
         // Only the last file can be torn: otherwise the records in later files would have to be lost too.
-        if (file !== files.findLast(({ role }) => role === 'chain') || !this.#isMine()) continue;
+        if (file !== files.findLast(({ role }) => role === 'chain') || !this.#isNextInShard()) continue;
         this.#try(`${file.path} with zeros from ${from}`, {
           kind: 'recovered',
-          lsn: this.#lastBefore(file, from, whole),
+          lsn: this.#lastIntactLsn(file, from, whole),
         });
       }
       bytes.set(whole);
     }
   }
 
-  #isMine(): boolean {
-    return this.#number++ % this.#stratum.parts === this.#stratum.part - 1;
+  #isNextInShard(): boolean {
+    return this.#number++ % this.#shard.parts === this.#shard.part - 1;
   }
 
   /** `either`: recovery may also refuse the log. */
@@ -137,11 +137,11 @@ export class Damages {
     this.#wrong.push(`${what}: ${problem} (expected: ${JSON.stringify(expected)})`);
   }
 
-  #everything(): Expected {
+  #fullRecovery(): Expected {
     return { kind: 'recovered', lsn: this.#lastLsn };
   }
 
-  #interesting(file: FileLayout | undefined, bytes: Uint8Array): number {
+  #significantBytes(file: FileLayout | undefined, bytes: Uint8Array): number {
     if (file === undefined || file.isCompressed) return bytes.length;
     // Includes some of the zeros that mark the end of the log.
     return file.end + SEGMENT_HEADER_BYTES;
@@ -150,20 +150,20 @@ export class Damages {
   #afterFlip(path: string, file: FileLayout | undefined, position: number): Expected {
     if (path === MANIFEST_PATH) return { kind: 'refused', files: [path] };
     if (file === undefined || file.role === 'prepared' || file.role === 'left' || position >= file.end)
-      return this.#everything();
+      return this.#fullRecovery();
     if (file.isCompressed) return { kind: 'refused', files: [path], offset: this.#blockAt(path, position) };
     const record = file.records.find((candidate) => candidate.offset <= position && position < candidate.end);
     if (file.role === 'named' || this.#isProven(file, position)) return this.#refusal(file, record);
-    if (record === undefined) return { kind: 'recovered', lsn: this.#before(file) };
+    if (record === undefined) return { kind: 'recovered', lsn: this.#lastLsnBeforeFile(file) };
     return { kind: 'recovered', lsn: record.lsn - 1 };
   }
 
   #afterCut(path: string, file: FileLayout | undefined, length: number): Expected {
-    if (file?.role === 'left') return this.#everything();
+    if (file?.role === 'left') return this.#fullRecovery();
     if (file?.isCompressed === true) return { kind: 'refused', files: [path] };
-    if (file?.role === 'named' && length >= file.end) return this.#everything();
+    if (file?.role === 'named' && length >= file.end) return this.#fullRecovery();
     // A crash during preallocation may leave a short file, but one shorter than a header is refused.
-    if (file?.role === 'prepared' && length >= SEGMENT_HEADER_BYTES) return this.#everything();
+    if (file?.role === 'prepared' && length >= SEGMENT_HEADER_BYTES) return this.#fullRecovery();
     return { kind: 'refused', files: [path] };
   }
 
@@ -187,12 +187,12 @@ export class Damages {
     return blocksOf(this.#files.get(path) ?? new Uint8Array(0)).findLast((start) => start <= position) ?? 0;
   }
 
-  #before(file: FileLayout): number {
+  #lastLsnBeforeFile(file: FileLayout): number {
     return (file.records[0]?.lsn ?? this.#lastLsn + 1) - 1;
   }
 
   /** The last LSN that survives zeroing from `from` on. A record that has only zeros there stays intact. */
-  #lastBefore(file: FileLayout, from: number, whole: Uint8Array): number {
+  #lastIntactLsn(file: FileLayout, from: number, whole: Uint8Array): number {
     const damaged = file.records.find((record) =>
       whole.subarray(Math.max(from, record.offset), record.end).some((byte) => byte !== 0),
     );

@@ -27,7 +27,7 @@ interface SampleKey {
 }
 
 /** Runs recovery on damaged copies of a sample log, and compares the result with the sample's records. */
-export class Judge {
+export class RecoveryChecker {
   readonly #sample: LogSample;
   readonly #keys: readonly SampleKey[];
   readonly #metas: ReadonlyMap<string, Int32Array>;
@@ -69,7 +69,7 @@ export class Judge {
   }
 
   /** For arbitrary damage: recovery must refuse the log or return an intact prefix. Returns the problem, if any. */
-  beginning(files: ReadonlyMap<string, Uint8Array>): string | undefined {
+  prefixProblem(files: ReadonlyMap<string, Uint8Array>): string | undefined {
     let log: RecoveredLog;
     try {
       log = this.#recover(files);

@@ -1,6 +1,6 @@
 import { expandFile } from '../../../src/platform/disk/expand-file.js';
 import { decodeManifest, MANIFEST_PATH } from '../../../src/storage/log/manifest.js';
-import { COPY_ID_FIRST, segmentFile, segmentIdOf } from '../../../src/storage/log/segment-header.js';
+import { COMPACTED_ID_FIRST, segmentFile, segmentIdOf } from '../../../src/storage/log/segment-header.js';
 
 /** The position of a record. A batch header has the LSN of the record after it. */
 export interface PlacedRecord {
@@ -54,7 +54,7 @@ export function layoutOf(files: ReadonlyMap<string, Uint8Array>): LogLayout {
   for (const [path, bytes] of [...files].sort(([left], [right]) => (left < right ? -1 : 1))) {
     const id = segmentIdOf(path.slice(path.lastIndexOf('/') + 1));
     if (id === undefined || named.has(path)) continue;
-    if (id >= COPY_ID_FIRST || id < manifest.nextSegmentId) {
+    if (id >= COMPACTED_ID_FIRST || id < manifest.nextSegmentId) {
       found.push({ path, id, role: 'left', records: [], end: 0, isCompressed: false });
       continue;
     }

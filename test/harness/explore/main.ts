@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { SimRandom } from '../simulator/world/sim-random.js';
-import { type Turn, turnsOf } from './turns.js';
+import { type ExploreCommand, exploreCommands } from './turns.js';
 
 const USAGE = 'npm run explore -- [--minutes M]    M is above 0; default 10';
 
@@ -18,7 +18,7 @@ function main(): number {
   const endMs = Date.now() + minutes * 60_000;
   const passed = new Map<string, number>();
   const failed: string[] = [];
-  for (const turn of turnsOf(new SimRandom(randomInt(2 ** 31)))) {
+  for (const turn of exploreCommands(new SimRandom(randomInt(2 ** 31)))) {
     const args = argumentsOf(turn);
     const command = `${turn.testSeed === undefined ? '' : `TEST_SEED=${turn.testSeed} `}node ${args.join(' ')}`;
     console.log(`=== ${command}`);
@@ -41,6 +41,6 @@ function minutesOf(args: string[]): number {
   }
 }
 
-function argumentsOf({ words: [script, ...rest] }: Turn): string[] {
+function argumentsOf({ words: [script, ...rest] }: ExploreCommand): string[] {
   return ['--enable-source-maps', `dist/test/harness/${script}`, ...rest];
 }

@@ -3,7 +3,7 @@ import { WORKLOADS } from '../simulator/run/sim-options.js';
 import type { SimRandom } from '../simulator/world/sim-random.js';
 
 /** One command of an exploration. It exits with 0 if it found nothing. */
-export interface Turn {
+export interface ExploreCommand {
   readonly kind: string;
   /** A script of `dist/test/`, and its arguments. */
   readonly words: readonly string[];
@@ -17,7 +17,7 @@ const LOADS_PER_ROUND = 3;
 const SEEDED = ['protocol', 'ring', 'storage', 'cluster', 'keys', 'counters', 'replicas', 'client', 'manager', 'redis'];
 
 /** Cycles endlessly through all random checks. Loads and mutants go round robin from a random start. */
-export function* turnsOf(random: SimRandom): Generator<Turn> {
+export function* exploreCommands(random: SimRandom): Generator<ExploreCommand> {
   const seed = (): number => 1 + random.below(SEED_MAX);
   let load = random.below(WORKLOADS.length);
   let mutant = random.below(MUTANTS.length);

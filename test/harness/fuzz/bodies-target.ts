@@ -79,7 +79,7 @@ import { startOf } from '../simulator/world/gossip-world.js';
 import { viewOf } from '../support/protocol-frames.js';
 import { SETTLED } from '../support/settled.js';
 import type { FuzzTarget } from './fuzz.js';
-import { refusing } from './refusing.js';
+import { unlessRejected } from './refusing.js';
 
 type Decoder = (bytes: Uint8Array, view: DataView, start: number, end: number) => unknown;
 
@@ -215,6 +215,6 @@ export const bodiesTarget: FuzzTarget = {
   run: (input) => {
     const decode = decoders[(input[0] ?? 0) % decoders.length];
     const bytes = new Uint8Array([...new Uint8Array(FRAME_HEADER_BYTES), ...input.subarray(1)]);
-    refusing(() => decode?.(bytes, viewOf(bytes), FRAME_HEADER_BYTES, bytes.length));
+    unlessRejected(() => decode?.(bytes, viewOf(bytes), FRAME_HEADER_BYTES, bytes.length));
   },
 };

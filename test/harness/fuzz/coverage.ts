@@ -16,7 +16,7 @@ export class Coverage {
   }
 
   /** The number of blocks that were covered for the first time since the last call. */
-  fresh(): number {
+  countNewBlocks(): number {
     const before = this.#seen.size;
     this.#session.post(
       'Profiler.takePreciseCoverage',

@@ -2,7 +2,7 @@ import { FrameReader, Opcode } from '@memdb/protocol';
 import { viewOf, written } from '../support/protocol-frames.js';
 import { writeFrame, writeGetManyRequest, writeKeyRequest, writeSetRequest } from '../support/wire.js';
 import type { FuzzTarget } from './fuzz.js';
-import { refusing } from './refusing.js';
+import { unlessRejected } from './refusing.js';
 
 const FRAME_BYTES_MAX = 4096;
 
@@ -35,7 +35,7 @@ function framesOf(input: Uint8Array, cuts: readonly number[]): string[] {
     maxFrameBytes: FRAME_BYTES_MAX,
     onFrame: (bytes, _view, start, end) => frames.push(Buffer.from(bytes.subarray(start, end)).toString('hex')),
   });
-  const isRefused = refusing(() => {
+  const isRefused = unlessRejected(() => {
     let from = 0;
     for (const cut of cuts) {
       // The transport leaves headroom in front of what arrives.

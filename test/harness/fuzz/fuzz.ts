@@ -48,7 +48,7 @@ export function fuzz(target: FuzzTarget, options: FuzzOptions): FuzzReport {
       failure = { run: runs, input, error };
     }
     runs++;
-    if (coverage.fresh() > 0 && corpus.length < CORPUS_MAX && runs > corpus.length) corpus.push(input);
+    if (coverage.countNewBlocks() > 0 && corpus.length < CORPUS_MAX && runs > corpus.length) corpus.push(input);
   }
   const { blocks } = coverage;
   coverage.close();

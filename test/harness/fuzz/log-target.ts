@@ -1,9 +1,9 @@
-import { Judge } from '../damage/judge.js';
+import { RecoveryChecker } from '../damage/judge.js';
 import { logSample } from '../damage/log-sample.js';
 import type { FuzzTarget } from './fuzz.js';
 
 const sample = logSample('restarted');
-const judge = new Judge(sample);
+const judge = new RecoveryChecker(sample);
 const paths = [...sample.files.keys()];
 
 /** With any file replaced by arbitrary bytes, recovery must refuse the log or return a prefix of it. */
@@ -15,7 +15,7 @@ export const logTarget: FuzzTarget = {
     // Files have a fixed size, so the input is padded with zeros.
     const bytes = new Uint8Array(sample.files.get(path)?.length ?? 0);
     bytes.set(input.subarray(1, 1 + bytes.length));
-    const problem = judge.beginning(new Map([...sample.files, [path, bytes]]));
+    const problem = judge.prefixProblem(new Map([...sample.files, [path, bytes]]));
     if (problem !== undefined) throw new Error(problem);
   },
 };

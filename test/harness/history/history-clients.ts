@@ -14,7 +14,7 @@ const REFUSED_PAUSE_MS = 20;
 /** Share of the unknown outcomes that are settled with `resolve`. The others stay unknown. */
 const RESOLVED_SHARE = 0.5;
 
-type Asked = Pick<HistoryLine, 'operation' | 'arguments'>;
+type HistoryRequest = Pick<HistoryLine, 'operation' | 'arguments'>;
 
 /** Sequential clients that run serial operations on a few shared keys, and record the history. */
 export class HistoryClients {
@@ -63,8 +63,9 @@ export class HistoryClients {
       const key = this.#pickKey();
       const count = this.#counts.get(key);
       if (count === 1 && this.#reused.has(key)) await this.#countIfPurged(client, key);
-      const asked: Asked = count === KEY_OPERATIONS_MAX ? { operation: 'delete', arguments: {} } : this.#pick(key);
-      const outcome = await this.#do(client, process, key, asked);
+      const request: HistoryRequest =
+        count === KEY_OPERATIONS_MAX ? { operation: 'delete', arguments: {} } : this.#pick(key);
+      const outcome = await this.#do(client, process, key, request);
       // An operation of unknown outcome may still be in flight, so the client continues as a new process.
       if (outcome === 'unknown') process = this.#processes++;
       if (outcome !== 'ok') await new Promise((resolve) => setTimeout(resolve, REFUSED_PAUSE_MS));
@@ -101,7 +102,7 @@ export class HistoryClients {
     }
   }
 
-  #pick(key: string): Asked {
+  #pick(key: string): HistoryRequest {
     const dice = random.between(0, 1);
     const value = `v${++this.#values}`;
     if (dice < 0.35) return { operation: 'get', arguments: {} };
@@ -111,27 +112,31 @@ export class HistoryClients {
     return { operation: 'cas', arguments: { expected, next: value } };
   }
 
-  async #do(client: Client, process: number, key: string, asked: Asked): Promise<HistoryLine['outcome']> {
+  async #do(client: Client, process: number, key: string, request: HistoryRequest): Promise<HistoryLine['outcome']> {
     const start = this.#now();
     const note = (result: HistoryLine['result'], outcome: HistoryLine['outcome']): HistoryLine['outcome'] => {
       const end = outcome === 'unknown' ? null : this.#now();
-      const { operation, arguments: given } = asked;
+      const { operation, arguments: given } = request;
       this.lines.push({ process, operation, key, arguments: given, result, outcome, start, end });
       return outcome;
     };
     try {
-      return note(await this.#ask(client, key, asked), 'ok');
+      return note(await this.#send(client, key, request), 'ok');
     } catch (error) {
       if (!(error instanceof MemDbError)) throw error;
       // A read has no effect, whatever became of it.
-      if (error.outcome === 'not-applied' || asked.operation === 'get') return note(null, 'not-applied');
+      if (error.outcome === 'not-applied' || request.operation === 'get') return note(null, 'not-applied');
       const settled = await this.#settle(client, error);
-      if (settled === 'applied') return note(asked.operation === 'cas' ? { applied: true } : null, 'ok');
+      if (settled === 'applied') return note(request.operation === 'cas' ? { applied: true } : null, 'ok');
       return note(null, settled);
     }
   }
 
-  async #ask(client: Client, key: string, { operation, arguments: given }: Asked): Promise<HistoryLine['result']> {
+  async #send(
+    client: Client,
+    key: string,
+    { operation, arguments: given }: HistoryRequest,
+  ): Promise<HistoryLine['result']> {
     switch (operation) {
       case 'get': {
         const value = (await client.get(key, { consistency: 'serial' })) ?? null;

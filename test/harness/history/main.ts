@@ -22,9 +22,9 @@ async function main(args: readonly string[]): Promise<number> {
     console.error(USAGE);
     return 2;
   }
-  const owner = new ProgramTeardown();
+  const teardown = new ProgramTeardown();
   try {
-    const { lines, faults, purgedKeys, uncut } = await runHistory(owner, {
+    const { lines, faults, purgedKeys, uncut } = await runHistory(teardown, {
       nodes,
       clients,
       milliseconds: minutes * 60_000,
@@ -33,7 +33,7 @@ async function main(args: readonly string[]): Promise<number> {
     console.log(`faults: ${JSON.stringify(faults)}; keys that were purged and used again: ${purgedKeys}`);
     writeFileSync(values.out, encodeHistory(lines));
   } finally {
-    await owner.end();
+    await teardown.end();
   }
   return judge(readFileSync(values.out, 'utf8'));
 }

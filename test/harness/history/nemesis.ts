@@ -13,7 +13,7 @@ type Fault = 'kill' | 'kill-two' | 'pause' | 'cut' | 'one-way-cut' | 'isolate';
 /** Injects random faults into real processes, one at a time: kill -9, SIGSTOP, one-way and two-way link cuts. */
 export class Nemesis {
   /** How often each kind of fault was injected. */
-  readonly struck: Record<string, number> = {};
+  readonly injected: Record<string, number> = {};
   readonly #cluster: RealCluster;
   readonly #network: TestNetwork | undefined;
   #isStopping = false;
@@ -32,8 +32,8 @@ export class Nemesis {
       const faults: Fault[] = ['kill', 'kill-two', 'pause'];
       if (this.#network !== undefined) faults.push('cut', 'one-way-cut', 'isolate');
       const fault = random.pick(faults);
-      this.struck[fault] = (this.struck[fault] ?? 0) + 1;
-      await this.#strike(fault);
+      this.injected[fault] = (this.injected[fault] ?? 0) + 1;
+      await this.#inject(fault);
     }
   }
 
@@ -41,7 +41,7 @@ export class Nemesis {
     this.#isStopping = true;
   }
 
-  async #strike(fault: Fault): Promise<void> {
+  async #inject(fault: Fault): Promise<void> {
     const { nodes } = this.#cluster;
     const numbers = nodes.map((_, index) => index).sort(() => random.between(0, 1) - 0.5);
     const [one = 0, other = 0, ...others] = numbers;

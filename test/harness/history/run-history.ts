@@ -33,12 +33,12 @@ export interface History {
 }
 
 /** Records a history of serial operations by real clients on real processes, under random faults. */
-export async function runHistory(owner: Teardown, options: HistoryOptions): Promise<History> {
+export async function runHistory(teardown: Teardown, options: HistoryOptions): Promise<History> {
   const uncut = problemOf('root') ?? problemOf('namespaces');
-  const network = uncut === undefined ? new TestNetwork(owner, options.nodes) : undefined;
+  const network = uncut === undefined ? new TestNetwork(teardown, options.nodes) : undefined;
   const place = (node: number): object =>
     network === undefined ? {} : { host: network.addressOf(node), through: network.through(node) };
-  const cluster = await RealCluster.start(owner, { nodes: options.nodes, place });
+  const cluster = await RealCluster.start(teardown, { nodes: options.nodes, place });
   const { timeoutMs = 1000 } = options;
   const clients = await Promise.all(Array.from({ length: options.clients }, () => cluster.connect({ timeoutMs })));
   const load = new HistoryClients(clients);
@@ -46,11 +46,11 @@ export async function runHistory(owner: Teardown, options: HistoryOptions): Prom
   const trouble = nemesis.run();
   await sleep(options.milliseconds);
   const { operationsMin = 0 } = options;
-  const hasShown = (): boolean => load.count('ok') >= operationsMin && Object.keys(nemesis.struck).length > 0;
+  const hasShown = (): boolean => load.count('ok') >= operationsMin && Object.keys(nemesis.injected).length > 0;
   await within(deadlineMs, hasShown, () => `${operationsMin} operations and a fault; ${load.count('ok')} so far`);
   nemesis.stop();
   await trouble;
   await sleep(CALM_MS);
   await load.stop();
-  return { lines: load.lines, faults: nemesis.struck, purgedKeys: load.purgedKeys, uncut };
+  return { lines: load.lines, faults: nemesis.injected, purgedKeys: load.purgedKeys, uncut };
 }

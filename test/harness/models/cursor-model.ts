@@ -45,7 +45,7 @@ export interface CursorModel extends Model {
 }
 
 export function cursorModel(rules: CursorRules): CursorModel {
-  const model = new Owing(rules);
+  const model = new StreamCursorModel(rules);
   return {
     first: [model.first()],
     broken: (state) => model.broken(state),
@@ -54,7 +54,7 @@ export function cursorModel(rules: CursorRules): CursorModel {
   };
 }
 
-class Owing {
+class StreamCursorModel {
   readonly #rules: CursorRules;
   readonly #steps: Steps = new Steps(SIZES);
 

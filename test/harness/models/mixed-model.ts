@@ -24,7 +24,7 @@ export interface MixedRules {
   /** A proposer starts from the accepted state, if there is one. */
   readonly isAcceptedTaken: boolean;
   /** An acceptor refuses a relayed state whose ballot is below its promise. */
-  readonly isCopyFenced: boolean;
+  readonly isRelayFenced: boolean;
   /** Acceptors that must report the same ballot to a fast read. */
   readonly fastReadVotes: number;
 }
@@ -36,7 +36,7 @@ export const MIXED_RULES: MixedRules = {
   isAdoptedNamed: true,
   isAppliedKnown: true,
   isAcceptedTaken: true,
-  isCopyFenced: true,
+  isRelayFenced: true,
   fastReadVotes: 2,
 };
 
@@ -118,7 +118,7 @@ class MixedModel {
   next(state: number, step: OnStep): void {
     this.#steps.at(state, step);
     this.#write();
-    this.#copy();
+    this.#relay();
     for (const ballot of BALLOTS) {
       if (this.#steps.fields[placeOf(ballot) + PROPOSED] === 0) this.#prepare(ballot);
       else this.#accept(ballot);
@@ -151,7 +151,7 @@ class MixedModel {
   }
 
   /** Read repair, catch-up and anti-entropy relay one acceptor's accepted state to another. */
-  #copy(): void {
+  #relay(): void {
     const steps = this.#steps;
     const { fields } = steps;
     for (const target of ACCEPTORS) {
@@ -160,7 +160,7 @@ class MixedModel {
         const ballot = held - PLAIN;
         if (ballot < 1 || held <= fields[HELD + target]) continue;
         const promised = fields[PROMISED + target];
-        if (this.#rules.isCopyFenced && ballot < promised) continue;
+        if (this.#rules.isRelayFenced && ballot < promised) continue;
         steps
           .set(HELD + target, held)
           .set(PROMISED + target, Math.max(ballot, promised))

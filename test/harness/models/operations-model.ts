@@ -13,7 +13,7 @@ import {
 } from '@memdb/protocol';
 import { fillSerialHead, SerialHead } from '@memdb/protocol/internal';
 import { FORMAT_SERIAL_STREAMS } from '../../../src/model/cluster-format.js';
-import { retryBoundOf } from '../../../src/model/purge-rules.js';
+import { highestKnownSequence } from '../../../src/model/purge-rules.js';
 import type { SerialOperation } from '../../../src/serial/operation.js';
 import { LoneProposer, operationOf, writeOf } from '../support/serial-rounds.js';
 import type { Model } from './explore.js';
@@ -37,7 +37,7 @@ export interface OperationsRules {
   /** A state records up to which id it has forgotten operations, and refuses older ones. */
   readonly isForgettingKept: boolean;
   /** Retries are marked as such, so that a retry's failed comparison is remembered. */
-  readonly areCopiesMarked: boolean;
+  readonly areRetriesMarked: boolean;
   /** `resolve` cancels an operation that has not taken effect yet. */
   readonly isResolvedKept: boolean;
   /** A client that has retried ignores the answer to its first attempt. */
@@ -51,18 +51,18 @@ export const OPERATIONS_RULES: OperationsRules = {
   isAdoptedNamed: true,
   areIdsKept: true,
   isForgettingKept: true,
-  areCopiesMarked: true,
+  areRetriesMarked: true,
   isResolvedKept: true,
   isFirstAnswerDropped: true,
   isPurgedKept: true,
 };
 
 /** The outcome that was reported for an operation; `open`: none yet. */
-type Told = 'open' | 'applied' | 'not-applied' | 'unknown';
+type Outcome = 'open' | 'applied' | 'not-applied' | 'unknown';
 
 interface Operation {
   readonly effects: number;
-  readonly told: Told;
+  readonly outcome: Outcome;
 }
 
 interface State {
@@ -75,7 +75,7 @@ interface State {
   /** The first attempt has not reached a coordinator yet. */
   readonly isFirstLate: boolean;
   /** The answer to the first attempt, while it is in flight. */
-  readonly firstAnswer: Told;
+  readonly firstAnswer: Outcome;
   readonly isSentAgain: boolean;
   /** How many writes, bursts of writes and deletions other clients have left. */
   readonly writes: number;
@@ -115,10 +115,10 @@ export function operationsModel(rules: OperationsRules): Model {
   };
 }
 
-function brokenOf(name: string, { effects, told }: Operation): string | undefined {
+function brokenOf(name: string, { effects, outcome }: Operation): string | undefined {
   if (effects > 1) return `${name} had its effect twice`;
-  if (told === 'applied' && effects === 0) return `${name} is said to have been applied, and was not`;
-  return told === 'not-applied' && effects === 1 ? `${name} is said to have had no effect, and had one` : undefined;
+  if (outcome === 'applied' && effects === 0) return `${name} is said to have been applied, and was not`;
+  return outcome === 'not-applied' && effects === 1 ? `${name} is said to have had no effect, and had one` : undefined;
 }
 
 /** The initial state. `isAdopted`: the first round found W in its majority. */
@@ -130,8 +130,8 @@ function begin(rules: OperationsRules, isAdopted: boolean, sequence: number): St
   const key = rules.isAdoptedNamed ? adopted : { ...adopted, operations: NO_OPERATIONS, stamp: adopted.accepted };
   return {
     key,
-    client: { effects: 0, told: 'open' },
-    plain: { effects: isAdopted ? 1 : 0, told: 'open' },
+    client: { effects: 0, outcome: 'open' },
+    plain: { effects: isAdopted ? 1 : 0, outcome: 'open' },
     sequence,
     isFirstLate: true,
     firstAnswer: 'open',
@@ -148,31 +148,32 @@ function next(rules: OperationsRules, state: State, to: To): void {
   const { client, firstAnswer, isSentAgain, writes, floods, deletions } = state;
   const id = clientOperationId(state.sequence, 1, 1);
   if (state.isFirstLate) {
-    const { key, told, effects } = decide(rules, state.key, writeOf(B, id, A), false);
+    const { key, outcome, effects } = decide(rules, state.key, writeOf(B, id, A), false);
     const after = { ...state, key, isFirstLate: false, client: { ...client, effects: client.effects + effects } };
-    to({ ...after, firstAnswer: told }, `the first copy of C comes: ${told}`);
+    to({ ...after, firstAnswer: outcome }, `the first copy of C comes: ${outcome}`);
   }
-  if (client.told === 'open') {
+  if (client.outcome === 'open') {
     if (firstAnswer !== 'open' && !(isSentAgain && rules.isFirstAnswerDropped)) {
-      to({ ...state, client: { ...client, told: firstAnswer } }, `its client hears that: ${firstAnswer}`);
+      to({ ...state, client: { ...client, outcome: firstAnswer } }, `its client hears that: ${firstAnswer}`);
     }
     if (!isSentAgain) to({ ...state, isSentAgain: true }, 'C is sent again');
   }
   if (isSentAgain) {
-    const { key, told, effects } = decide(rules, state.key, writeOf(B, id, A), rules.areCopiesMarked);
+    const { key, outcome, effects } = decide(rules, state.key, writeOf(B, id, A), rules.areRetriesMarked);
     const after = { ...client, effects: client.effects + effects };
     to({ ...state, key, client: after }, 'another copy of C comes, and nobody hears what becomes of it');
-    if (client.told === 'open') to({ ...state, key, client: { ...after, told } }, `another copy of C comes: ${told}`);
+    if (client.outcome === 'open')
+      to({ ...state, key, client: { ...after, outcome } }, `another copy of C comes: ${outcome}`);
   }
-  if (client.told === 'open' || client.told === 'unknown') {
+  if (client.outcome === 'open' || client.outcome === 'unknown') {
     const resolved = decide(rules, state.key, operationOf('resolve', id), false);
     const key = rules.isResolvedKept ? resolved.key : state.key;
     // The client stops retrying and waiting, but attempts in flight may still arrive.
-    to({ ...state, key, client: { ...client, told: resolved.told } }, `C is resolved: ${resolved.told}`);
+    to({ ...state, key, client: { ...client, outcome: resolved.outcome } }, `C is resolved: ${resolved.outcome}`);
   }
   const plain = decide(rules, state.key, writeOf(A, PLAIN_ID), true);
   const effects = state.plain.effects + plain.effects;
-  to({ ...state, key: plain.key, plain: { effects, told: plain.told } }, `W comes as a round: ${plain.told}`);
+  to({ ...state, key: plain.key, plain: { effects, outcome: plain.outcome } }, `W comes as a round: ${plain.outcome}`);
   const others = (...values: readonly (Uint8Array | undefined)[]): SerialState =>
     values.reduce((key, value) => decide(rules, key, writeOf(value), false).key, state.key);
   if (writes > 0) to({ ...state, key: others(A), writes: writes - 1 }, 'somebody writes a');
@@ -181,7 +182,7 @@ function next(rules: OperationsRules, state: State, to: To): void {
     const deleted = others(undefined);
     to({ ...state, key: deleted, deletions: deletions - 1 }, 'it is deleted');
     if (rules.format < FORMAT_SERIAL_STREAMS) return;
-    const bound = retryBoundOf(fillSerialHead(new SerialHead(), deleted), viewOf(deleted.operations), 0);
+    const bound = highestKnownSequence(fillSerialHead(new SerialHead(), deleted), viewOf(deleted.operations), 0);
     const stamp = { counter: deleted.promised.counter + 1, node: 0 };
     const key = { ...FRESH_SERIAL_STATE, stamp, forgotten: rules.isPurgedKept ? bound : 0 };
     to({ ...state, key, deletions: deletions - 1 }, 'it is deleted, and purged');
@@ -190,7 +191,7 @@ function next(rules: OperationsRules, state: State, to: To): void {
 
 interface Decided {
   readonly key: SerialState;
-  readonly told: Told;
+  readonly outcome: Outcome;
   readonly effects: number;
 }
 
@@ -200,20 +201,20 @@ function decide(rules: OperationsRules, base: SerialState, operation: SerialOper
   const isPurged = base.accepted.counter === 0;
   const found = isPurged ? { ...base, forgotten: 0 } : base;
   const state = PROPOSERS[rules.format].propose(found, operation, isPurged ? base.forgotten : 0);
-  const told = toldBy(operation, isRepeated);
+  const outcome = outcomeOf(operation, isRepeated);
   // A round also stamps the absence of a purged key.
   const isApplied = operation.isWrite && operation.result.kind === 'applied';
   const effects = isApplied && state.stamp.counter > state.accepted.counter ? 1 : 0;
   const operations = rules.areIdsKept ? state.operations : NO_OPERATIONS;
   // Only the ballot has changed, so the state is equivalent to the previous one.
-  if (effects === 0 && Buffer.compare(operations, base.operations) === 0) return { key: base, told, effects };
+  if (effects === 0 && Buffer.compare(operations, base.operations) === 0) return { key: base, outcome, effects };
   const isKept = rules.areIdsKept && rules.isForgettingKept;
   const forgetting = isKept ? {} : { forgotten: 0, forgottenRetries: state.forgottenRetries && 0 };
-  return { key: { ...state, operations, ...forgetting }, told, effects };
+  return { key: { ...state, operations, ...forgetting }, outcome, effects };
 }
 
 /** The outcome that the coordinator reports. */
-function toldBy({ task, result }: SerialOperation, isRepeated: boolean): Told {
+function outcomeOf({ task, result }: SerialOperation, isRepeated: boolean): Outcome {
   if (task === 'resolve') {
     if (Number(result.number) === Resolution.unknown) return 'unknown';
     return Number(result.number) === Resolution.applied ? 'applied' : 'not-applied';

@@ -5,7 +5,7 @@ import { Steps } from './steps.js';
 
 /**
  * Models a plain write and a later read while a key moves from the replicas R0 R1 R2 to R1 R2 R3
- * (docs/design/membership.md#a-change-has-two-epochs). Epoch 0 precedes the reconfiguration, in epoch 1 it is pending,
+ * (docs/design/membership.md#a-reconfiguration-has-two-epochs). Epoch 0 precedes the reconfiguration, in epoch 1 it is pending,
  * and epoch 2 commits or aborts it. Each node learns of an epoch at any time. The write may begin in any epoch, at any
  * node that may coordinate then; so may the read, once the write is acknowledged.
  *

@@ -18,7 +18,7 @@ export interface PurgeRules {
   /** An exchange counts only if the compared records are durable. */
   readonly isDurable: boolean;
   /** A current replica keeps its data when it finds that another has a higher watermark. */
-  readonly isCopyKept: boolean;
+  readonly isDataKept: boolean;
   /** A coordinator stamps above all that it holds. */
   readonly isStampAboveHeld: boolean;
 }
@@ -28,7 +28,7 @@ export const PURGE_RULES: PurgeRules = {
   compared: 2,
   isAfterHeld: true,
   isDurable: true,
-  isCopyKept: true,
+  isDataKept: true,
   isStampAboveHeld: true,
 };
 
@@ -181,7 +181,7 @@ class PurgeModel {
   #purge(): void {
     const steps = this.#steps;
     const { fields } = steps;
-    const { evidence, compared, isCopyKept } = this.#rules;
+    const { evidence, compared, isDataKept } = this.#rules;
     const isPurged = REPLICAS.some((replica) => fields[DELETED + replica] === PURGED);
     for (const replica of REPLICAS) {
       const evidenced = REPLICAS.filter((other) => fields[EQUAL + replica * 3 + other] === 1).length;
@@ -189,7 +189,7 @@ class PurgeModel {
         if (evidenced >= compared) this.#forget(replica).take('R% purges the deletion', replica);
         else if (evidence === 'adopted' && isPurged) this.#forget(replica).take('R% takes over a floor', replica);
       }
-      if (!isCopyKept && isPurged && fields[DELETED + replica] === HOLDS_TOMBSTONE) {
+      if (!isDataKept && isPurged && fields[DELETED + replica] === HOLDS_TOMBSTONE) {
         this.#forget(replica)
           .set(HELD + replica, 0)
           .take('R% drops its copy', replica);

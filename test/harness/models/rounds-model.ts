@@ -5,7 +5,7 @@ import { Steps } from './steps.js';
 
 /**
  * Models two Paxos rounds on one key while it moves from the acceptors R0 R1 R2 to R1 R2 R3
- * (docs/design/serial-keys.md#copies-obey-promises). Ballot b1 proposes v1; the higher b2 proposes v2 unless a promise
+ * (docs/design/serial-keys.md#relayed-states-obey-promises). Ballot b1 proposes v1; the higher b2 proposes v2 unless a promise
  * reports v1. A proposer that learns of a new epoch during Prepare restarts its quorum. Once it has sent a value it
  * would need a new ballot, and so counts as another proposer.
  */

@@ -29,17 +29,17 @@ export const WATCH_RULES: WatchRules = {
   isReadAgain: true,
 };
 
-interface Copy {
+interface ReplicaState {
   promised: number;
   accepted: number;
   /** The stamp of the stored version; 0: none. */
   version: number;
 }
 
-interface Replica extends Copy {
+interface Replica extends ReplicaState {
   readonly isFollowed: boolean;
   /** Its log has a record above the watcher's position that names the key. */
-  isUnheard: boolean;
+  hasUnreadRecord: boolean;
   /** The ballots that it has ever accepted, as bits. */
   votes: number;
   /** The replica has answered the read in flight. */
@@ -55,8 +55,8 @@ interface State {
   current: number;
   isNamed: boolean;
   /** The read in flight. An object: its first answer. `plain`: in read repair. A number: the ballot of its round. */
-  read: 'none' | Copy | 'plain' | 'disagrees' | number;
-  told: number;
+  read: 'none' | ReplicaState | 'plain' | 'disagrees' | number;
+  delivered: number;
   broken?: string;
 }
 
@@ -75,7 +75,7 @@ const isDecided = ({ replicas }: State, ballot: number): boolean =>
 const rankOf = (replica: Replica): number =>
   ((((replica.version * 8 + replica.promised) * 8 + replica.accepted) * 32 + replica.votes) << 3) |
   (Number(replica.isFollowed) << 2) |
-  (Number(replica.isUnheard) << 1) |
+  (Number(replica.hasUnreadRecord) << 1) |
   Number(replica.hasAnswered);
 
 /**
@@ -86,17 +86,19 @@ export function watchModel(rules: WatchRules): Model {
   const states: State[] = [];
   const numbers = new Map<string, number>();
   const numberOf = (state: State): number => {
-    const { replicas, proposals, decided, current, isNamed, read, told, broken } = state;
+    const { replicas, proposals, decided, current, isNamed, read, delivered, broken } = state;
     replicas.sort((one, other) => rankOf(one) - rankOf(other));
     const first = typeof read === 'object' ? Object.values(read) : read;
-    const name = [replicas.map(rankOf), proposals, decided, current, isNamed, first, told, broken].join(' ');
+    const name = [replicas.map(rankOf), proposals, decided, current, isNamed, first, delivered, broken].join(' ');
     if (!numbers.has(name)) numbers.set(name, states.push(state) - 1);
     return numbers.get(name) as number;
   };
-  const blank = { promised: 0, accepted: 0, version: 0, isUnheard: false, votes: 0, hasAnswered: false };
+  const blank = { promised: 0, accepted: 0, version: 0, hasUnreadRecord: false, votes: 0, hasAnswered: false };
   const replicas = REPLICAS.map((at) => ({ ...blank, isFollowed: at < rules.logs }));
   return {
-    first: [numberOf({ replicas, proposals: [-1], decided: 0, current: 0, isNamed: false, read: 'none', told: 0 })],
+    first: [
+      numberOf({ replicas, proposals: [-1], decided: 0, current: 0, isNamed: false, read: 'none', delivered: 0 }),
+    ],
     next: (number: number, step: OnStep): void => {
       const now = states[number];
       const attempt: Attempt = (what, change) => {
@@ -108,9 +110,10 @@ export function watchModel(rules: WatchRules): Model {
       watcherSteps(now, rules, attempt);
     },
     broken: (number) => {
-      const { broken, replicas, isNamed, read, told, current } = states[number];
-      const isQuiet = !isNamed && read === 'none' && replicas.every(({ isUnheard }) => !isUnheard);
-      if (isQuiet && told !== current) return `all is heard, and the watcher has ${told} where the key has ${current}`;
+      const { broken, replicas, isNamed, read, delivered, current } = states[number];
+      const isQuiet = !isNamed && read === 'none' && replicas.every(({ hasUnreadRecord }) => !hasUnreadRecord);
+      if (isQuiet && delivered !== current)
+        return `all is heard, and the watcher has ${delivered} where the key has ${current}`;
       return broken;
     },
   };
@@ -122,7 +125,7 @@ function replicaSteps(now: State, rules: WatchRules, attempt: Attempt): void {
   for (const [at, { promised, accepted, version, isFollowed }] of now.replicas.entries()) {
     if (promised === 0 && version === 0) {
       attempt(`owner ${at} stores the plain write`, (state) => {
-        Object.assign(state.replicas[at], { version: PLAIN, isUnheard: isFollowed });
+        Object.assign(state.replicas[at], { version: PLAIN, hasUnreadRecord: isFollowed });
         const holders = state.replicas.filter((replica) => replica.accepted === 0 && replica.version === PLAIN);
         if (state.decided === 0 && holders.length >= 2) state.current = PLAIN;
       });
@@ -131,7 +134,7 @@ function replicaSteps(now: State, rules: WatchRules, attempt: Attempt): void {
       if (proposal === -1 || ballot < promised || ballot === accepted) continue;
       attempt(`owner ${at} accepts ${proposal} in ballot ${ballot}`, (state) => {
         const replica = state.replicas[at];
-        Object.assign(replica, { promised: ballot, accepted: ballot, version: proposal, isUnheard: isFollowed });
+        Object.assign(replica, { promised: ballot, accepted: ballot, version: proposal, hasUnreadRecord: isFollowed });
         replica.votes |= 1 << ballot;
         if (isDecided(state, ballot) && ballot > state.decided)
           Object.assign(state, { decided: ballot, current: proposal });
@@ -139,34 +142,34 @@ function replicaSteps(now: State, rules: WatchRules, attempt: Attempt): void {
     }
   }
   if (now.proposals.length > rules.ballots) return;
-  for (const asked of [[0], [1], [2], ...MAJORITIES])
-    attempt(`a write is prepared at ${asked.join(' and ')}`, (state) => prepare(state, rules, asked, true));
+  for (const acceptors of [[0], [1], [2], ...MAJORITIES])
+    attempt(`a write is prepared at ${acceptors.join(' and ')}`, (state) => prepare(state, rules, acceptors, true));
 }
 
 /** The given replicas promise the next ballot. If they are a majority, it gets a proposal. */
-function prepare(state: State, rules: WatchRules, asked: readonly number[], writes: boolean): void {
+function prepare(state: State, rules: WatchRules, acceptors: readonly number[], writes: boolean): void {
   const ballot = state.proposals.length;
-  const replicas = asked.map((at) => state.replicas[at]);
+  const replicas = acceptors.map((at) => state.replicas[at]);
   const { version } = newestOf(replicas);
   for (const replica of replicas)
-    Object.assign(replica, { promised: ballot, isUnheard: replica.isFollowed && rules.isPromiseNamed });
+    Object.assign(replica, { promised: ballot, hasUnreadRecord: replica.isFollowed && rules.isPromiseNamed });
   // A stamp is a counter with the proposer's id in its two lowest bits.
   const written = (((rules.isStampAbove ? Math.max(version >> 2, ballot) : ballot) + 1) << 2) | ballot;
-  state.proposals = [...state.proposals, asked.length < 2 ? -1 : writes ? written : version];
+  state.proposals = [...state.proposals, acceptors.length < 2 ? -1 : writes ? written : version];
 }
 
-function newestOf(copies: readonly Copy[]): Copy {
-  return copies.reduce((one, other) =>
+function newestOf(answers: readonly ReplicaState[]): ReplicaState {
+  return answers.reduce((one, other) =>
     (other.accepted - one.accepted || other.version - one.version) > 0 ? other : one,
   );
 }
 
 function watcherSteps(now: State, rules: WatchRules, attempt: Attempt): void {
   const { replicas, isNamed, read, proposals } = now;
-  for (const [at, { promised, accepted, version, isUnheard, hasAnswered }] of replicas.entries()) {
-    if (isUnheard) {
+  for (const [at, { promised, accepted, version, hasUnreadRecord, hasAnswered }] of replicas.entries()) {
+    if (hasUnreadRecord) {
       attempt(`the log of owner ${at} names the key`, (state) => {
-        state.replicas[at].isUnheard = false;
+        state.replicas[at].hasUnreadRecord = false;
         state.isNamed ||= rules.isReadAgain || read === 'none';
       });
     }
@@ -181,37 +184,37 @@ function watcherSteps(now: State, rules: WatchRules, attempt: Attempt): void {
   }
   const holders = replicas.filter(({ promised, version }) => promised === 0 && version === PLAIN);
   if (read === 'plain' && holders.length >= 2)
-    attempt('the plain write is written back', (state) => tell(state, PLAIN));
+    attempt('the plain write is written back', (state) => deliver(state, PLAIN));
   if (typeof read === 'number' && isDecided(now, read))
-    attempt('the round of the read is decided', (state) => tell(state, proposals[read]));
+    attempt('the round of the read is decided', (state) => deliver(state, proposals[read]));
   const needsRound =
     read === 'disagrees' ||
     typeof read === 'number' ||
     (read === 'plain' && replicas.some(({ promised }) => promised !== 0));
   if (!needsRound || proposals.length > rules.ballots) return;
-  for (const asked of MAJORITIES) {
-    attempt(`the read prepares a round at ${asked.join(' and ')}`, (state) => {
+  for (const acceptors of MAJORITIES) {
+    attempt(`the read prepares a round at ${acceptors.join(' and ')}`, (state) => {
       state.read = proposals.length;
-      prepare(state, rules, asked, false);
+      prepare(state, rules, acceptors, false);
     });
   }
 }
 
-function onQuorum(state: State, rules: WatchRules, one: Copy, other: Copy): void {
+function onQuorum(state: State, rules: WatchRules, one: ReplicaState, other: ReplicaState): void {
   for (const replica of state.replicas) replica.hasAnswered = false;
   const isPlain = one.promised === 0 && other.promised === 0;
   if (isPlain ? one.version === other.version : one.accepted !== 0 && one.accepted === other.accepted)
-    tell(state, one.version);
+    deliver(state, one.version);
   else if (isPlain) state.read = 'plain';
   else if (rules.isReadDecided) state.read = 'disagrees';
-  else tell(state, newestOf([one, other]).version);
+  else deliver(state, newestOf([one, other]).version);
 }
 
-function tell(state: State, version: number): void {
-  if (version < state.told) state.broken = `it is told ${version} after ${state.told}`;
+function deliver(state: State, version: number): void {
+  if (version < state.delivered) state.broken = `it is told ${version} after ${state.delivered}`;
   const wasDecided = state.proposals.some((proposal, ballot) => proposal === version && isDecided(state, ballot));
   // A plain version was on a majority when it was read, even if those replicas have promised since.
   if (!wasDecided && version !== 0 && version !== PLAIN) state.broken = `it is told ${version}, which is not decided`;
-  state.told = version;
+  state.delivered = version;
   state.read = 'none';
 }

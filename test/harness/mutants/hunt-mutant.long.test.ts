@@ -1,12 +1,12 @@
 import test from 'ava';
-import { huntMutant, SoundSeeds } from './hunt-mutant.js';
+import { BaselineRuns, huntMutant } from './hunt-mutant.js';
 import { mutantOf } from './mutants.js';
 
 /** `npm run mutants` runs all mutants. These few show that the mechanism works. */
 const part = ['quorum-one-too-small', 'forgotten-id-applied-again'].map(mutantOf);
 const SEEDS_MAX = 500;
 
-const sound = new SoundSeeds();
+const sound = new BaselineRuns();
 test.after.always(() => sound.close());
 
 for (const { name, why } of part) {

@@ -18,7 +18,7 @@ export interface Hunt {
 }
 
 /** Caches the results of seeds without any mutant, since most mutants are caught by the same few seeds. */
-export class SoundSeeds {
+export class BaselineRuns {
   readonly #pool: WorkerPool = new WorkerPool(1);
   readonly #known: Map<string, string | undefined> = new Map();
 
@@ -35,7 +35,12 @@ export class SoundSeeds {
 }
 
 /** Runs the mutant's load with seeds from 1 on, until one fails with the mutant and passes without it. */
-export async function huntMutant(name: string, seedsMax: number, processes: number, sound: SoundSeeds): Promise<Hunt> {
+export async function huntMutant(
+  name: string,
+  seedsMax: number,
+  processes: number,
+  sound: BaselineRuns,
+): Promise<Hunt> {
   const { workload } = mutantOf(name);
   const pool = new WorkerPool(processes, name);
   const unsound: string[] = [];

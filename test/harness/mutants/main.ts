@@ -1,7 +1,7 @@
 /** `npm run mutants [-- NAME... --seeds K --processes P]`: every planted bug is caught by the simulator (docs/testing.md). */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { type Hunt, huntMutant, SoundSeeds } from './hunt-mutant.js';
+import { BaselineRuns, type Hunt, huntMutant } from './hunt-mutant.js';
 import { MUTANTS } from './mutants.js';
 
 const SEEDS_MAX = 500;
@@ -23,7 +23,7 @@ async function main(args: readonly string[]): Promise<number> {
     return 2;
   }
   const chosen = names.length === 0 ? MUTANTS : MUTANTS.filter(({ name }) => names.includes(name));
-  const sound = new SoundSeeds();
+  const sound = new BaselineRuns();
   const unsound = new Set<string>();
   let caught = 0;
   try {

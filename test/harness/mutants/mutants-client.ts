@@ -9,7 +9,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     why: 'A plain write whose connection was lost is sent again.',
     workload: 'client',
     file: `${CLIENT}/dispatch/dispatcher.js`,
-    find: 'if (operation.acts || operation.form === Form.own) this.operations.fail(operation, lost);',
+    find: 'if (operation.hasEffect || operation.form === Form.own) this.operations.fail(operation, lost);',
     replace: 'if (operation.form === Form.own) this.operations.fail(operation, lost);',
   },
   {
@@ -17,7 +17,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     why: 'A write that lost its connection or timed out is reported as not applied.',
     workload: 'client',
     file: `${CLIENT}/request/failures.js`,
-    find: "return operation.acts ? 'unknown' : 'not-applied';",
+    find: "return operation.hasEffect ? 'unknown' : 'not-applied';",
     replace: "return 'not-applied';",
   },
   {
@@ -25,7 +25,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     why: 'A write that was answered with an unknown outcome is tried again.',
     workload: 'client',
     file: `${CLIENT}/request/retry.js`,
-    find: "(error.outcome === 'not-applied' || !operation.acts)",
+    find: "(error.outcome === 'not-applied' || !operation.hasEffect)",
     replace: 'true',
   },
   {
@@ -97,7 +97,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     why: 'A client never lengthens its handshake timeout, and rejoins the back of the queue after each one.',
     workload: 'reconnects',
     file: `${CLIENT}/connection/handshake-timeouts.js`,
-    find: 'Math.min(MOST_MS, 2 * this.with(address))',
+    find: 'Math.min(MOST_MS, 2 * this.timeoutFor(address))',
     replace: 'FIRST_MS',
   },
   {
@@ -105,7 +105,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     why: 'A node computes handshakes on arrival, even abandoned ones, and ahead of those that are half done.',
     workload: 'reconnects',
     file: 'dist/src/server/handshake-queue.js',
-    find: '(isUrgent ? this.#urgent : this.#others).add(greeter);',
-    replace: 'greeter.answerHello();',
+    find: '(isUrgent ? this.#urgent : this.#others).add(hello);',
+    replace: 'hello.answerHello();',
   },
 ];

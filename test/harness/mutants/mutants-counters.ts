@@ -59,7 +59,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
     why: "A quorum read of a counter returns the first replica's answer.",
     workload: 'counters',
     file: READS,
-    find: 'return read.isEnough(read.answered);',
+    find: 'return read.isQuorum(read.answered);',
     replace: 'return read.answered !== 0;',
   },
   {
@@ -67,7 +67,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
     why: 'A counter read skips read repair, so the next read may miss an entry that only one replica holds.',
     workload: 'counters',
     file: READS,
-    find: 'if (read.id !== 0 && read.isEnough(read.holders))',
+    find: 'if (read.id !== 0 && read.isQuorum(read.holders))',
     replace: 'if (read.id !== 0)',
   },
   {

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutants.js';
 
-const DOORKEEPER = 'dist/src/cluster/links/admission-server.js';
+const ADMISSION_SERVER = 'dist/src/cluster/links/admission-server.js';
 
 /** Not imported from the simulator, which would load the modules before they are mutated. */
 const workload = 'starts';
@@ -18,7 +18,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
   {
     name: 'log-end-ignored',
     why: 'A node with a data directory restored from an old copy is admitted.',
-    file: DOORKEEPER,
+    file: ADMISSION_SERVER,
     find: 'profile.logEnd >= held.profile.logEnd)',
     replace: 'profile.logEnd >= 0)',
     workload,
@@ -26,7 +26,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
   {
     name: 'earlier-start-not-asked',
     why: 'A second process of a node is admitted while the first one still answers.',
-    file: DOORKEEPER,
+    file: ADMISSION_SERVER,
     find: 'if (held !== undefined && held.bootNonce !== self.bootNonce)',
     replace: 'if (false)',
     workload,
@@ -34,7 +34,7 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
   {
     name: 'address-of-another-welcome',
     why: 'A node is admitted at the address of another live node.',
-    file: DOORKEEPER,
+    file: ADMISSION_SERVER,
     find: 'return profile.address === own.profile.address ? addressTaken(own) : undefined;',
     replace: 'return undefined;',
     workload,

@@ -2,7 +2,7 @@ import type { Mutant } from './mutants.js';
 
 const TRANSFERS = 'dist/src/cluster/rebalance';
 const PLAN = `${TRANSFERS}/transfer-plan.js`;
-const LEAVING = `${TRANSFERS}/give-away.js`;
+const LEAVING = `${TRANSFERS}/partition-releaser.js`;
 const PEER_REQUESTS = 'dist/src/server/peer-requests.js';
 const PURGER = 'dist/src/replicas/purge/purger.js';
 
@@ -21,23 +21,23 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     why: 'A replica serves as a transfer source before it logs the pending epoch, so its later writes are missed.',
     workload: 'moves',
     file: PEER_REQUESTS,
-    find: 'if (replica() === undefined || asked !== epoch())',
+    find: 'if (replica() === undefined || requestEpoch !== epoch())',
     replace: 'if (replica() === undefined)',
     also: [
       {
-        file: `${TRANSFERS}/peer-asks.js`,
+        file: `${TRANSFERS}/outgoing-requests.js`,
         find: 'frameEpoch(view, start) === this.#epoch() &&',
         replace: '',
       },
       {
         file: PEER_REQUESTS,
-        find: 'const counts = transfers !== undefined && asked === epoch();',
+        find: 'const counts = transfers !== undefined && requestEpoch === epoch();',
         replace: 'const counts = transfers !== undefined;',
       },
       {
         file: `${TRANSFERS}/transfer-source.js`,
-        find: 'return pending !== undefined && rowOf(owners',
-        replace: 'return rowOf(owners',
+        find: 'return pending !== undefined && preferenceListOf(owners',
+        replace: 'return preferenceListOf(owners',
       },
     ],
   },
@@ -103,8 +103,8 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     why: 'A transfer counts as complete once the source has listed its versions, before they are fetched.',
     workload: 'moves',
     file: `${TRANSFERS}/partition-fill.js`,
-    find: "if (lacking.length === 0) this.#goOn(then); else this.#step = { kind: 'fetch', lacking, then };",
-    replace: 'this.#goOn(then);',
+    find: "if (lacking.length === 0) this.#continueWith(then); else this.#step = { kind: 'fetch', lacking, then };",
+    replace: 'this.#continueWith(then);',
   },
   {
     name: 'purge-beside-a-former-owner',
@@ -119,7 +119,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     why: 'Tombstones are purged without checking the new replicas of a pending reconfiguration.',
     workload: 'moves',
     file: PURGER,
-    find: '&& sets.ofPartition(partition).next === 0;',
+    find: '&& sets.ofPartition(partition).nextMask === 0;',
     replace: ';',
     also: [
       {
@@ -127,7 +127,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
         find: 'set.members.filter((member) => member !== self)',
         replace: '[...sets.preference(partition)].filter((member) => member !== self)',
       },
-      { file: 'dist/src/replicas/purge/purge-replica.js', find: 'set.next !== 0 ||', replace: '' },
+      { file: 'dist/src/replicas/purge/purge-replica.js', find: 'set.nextMask !== 0 ||', replace: '' },
     ],
   },
   {
@@ -151,7 +151,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     why: 'After a restart, writes that were resent at the last epoch count as acknowledged.',
     workload: 'moves',
     file: 'dist/src/replicas/stream-positions.js',
-    find: 'this.#cursors.lower(number, anewLsn - 1);',
+    find: 'this.#cursors.lower(number, restartLsn - 1);',
     replace: ';',
   },
   {
@@ -159,16 +159,16 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     why: 'During a reconfiguration, a majority of the old replicas alone is a quorum.',
     workload: 'moves',
     file: 'dist/src/cluster/epochs/quorum.js',
-    find: 'return { replicas: set.majority, next: set.nextMajority };',
-    replace: 'return { replicas: set.majority, next: 0 };',
+    find: 'return { current: set.majority, next: set.nextMajority };',
+    replace: 'return { current: set.majority, next: 0 };',
   },
   {
     name: 'quorum-of-the-next-owners-only',
     why: 'During a reconfiguration, a majority of the new replicas alone is a quorum.',
     workload: 'moves',
     file: 'dist/src/cluster/epochs/quorum.js',
-    find: 'return { replicas: set.majority, next: set.nextMajority };',
-    replace: 'return { replicas: set.next === 0 ? set.majority : 0, next: set.nextMajority };',
+    find: 'return { current: set.majority, next: set.nextMajority };',
+    replace: 'return { current: set.nextMask === 0 ? set.majority : 0, next: set.nextMajority };',
   },
   {
     name: 'stream-of-another-epoch',

@@ -68,7 +68,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
     why: 'Read repair and anti-entropy relay an opening as if it were a prepared proposal.',
     workload: 'counterexamples',
     file: RULES,
-    find: '|| copy.base !== undefined ||',
+    find: '|| incoming.base !== undefined ||',
     replace: '||',
   },
   {

@@ -29,8 +29,8 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     why: 'A recreated key applies a retry whose first attempt was purged.',
     workload: 'short-lived',
     file: 'dist/src/serial/draft.js',
-    find: 'inherit(forgotten) {',
-    replace: 'inherit() { const forgotten = 0;',
+    find: 'inheritForgotten(forgotten) {',
+    replace: 'inheritForgotten() { const forgotten = 0;',
   },
   {
     name: 'purged-state-adopted',
@@ -61,7 +61,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     why: 'Replicas purge although one has not learned that another has restarted.',
     workload: 'counterexamples',
     file: 'dist/src/replicas/purge/purge-round.js',
-    find: 'starts !== own.starts',
+    find: 'restartSum !== own.restartSum',
     replace: 'false',
   },
   {
@@ -101,7 +101,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     why: 'Compaction drops a purged tombstone although an older compacted segment still holds its value.',
     workload: 'sediment',
     file: 'dist/src/storage/compaction/compactor.js',
-    find: 'job.copy.cleanLsn = log.lastLsn;',
-    replace: 'job.copy.cleanLsn = Number.MAX_SAFE_INTEGER;',
+    find: 'job.output.cleanLsn = log.lastLsn;',
+    replace: 'job.output.cleanLsn = Number.MAX_SAFE_INTEGER;',
   },
 ];

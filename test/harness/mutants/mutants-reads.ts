@@ -1,6 +1,6 @@
 import type { Mutant } from './mutants.js';
 
-const QUESTIONS = 'dist/src/replicas/quorum-requests.js';
+const QUORUM_REQUESTS = 'dist/src/replicas/quorum-requests.js';
 const READS = 'dist/src/replicas/quorum-reads.js';
 
 /** Planted in the read path. */
@@ -9,28 +9,28 @@ export const READ_MUTANTS: readonly Mutant[] = [
     name: 'write-back-skipped',
     why: 'A quorum read returns a version that only one replica may hold.',
     file: READS,
-    find: 'if (read.id !== 0 && read.isEnough(read.holders))',
+    find: 'if (read.id !== 0 && read.isQuorum(read.holders))',
     replace: 'if (read.id !== 0)',
   },
   {
     name: 'read-answered-by-one',
     why: 'A quorum read returns the local version without waiting for other replicas.',
     file: 'dist/src/keys/reads.js',
-    find: 'if (!read.isEnough(read.answered))',
+    find: 'if (!read.isQuorum(read.answered))',
     replace: 'if (read.answered === 0)',
   },
   {
     name: 'repair-counts-when-refused',
     why: 'A replica that failed to store a read repair counts as holding the version.',
     workload: 'full',
-    file: QUESTIONS,
+    file: QUORUM_REQUESTS,
     find: 'if ((frameFlags(view, start) & Flag.error) === 0) return request;',
-    replace: 'if ((frameFlags(view, start) & Flag.error) === 0 || request.writesBack) return request;',
+    replace: 'if ((frameFlags(view, start) & Flag.error) === 0 || request.isRepairing) return request;',
   },
   {
     name: 'late-answer-to-another-read',
     why: 'An answer to an earlier read counts for the present one.',
-    file: QUESTIONS,
+    file: QUORUM_REQUESTS,
     find: 'return request?.id === id ? request : undefined;',
     replace: 'return request;',
   },
@@ -38,7 +38,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     name: 'answer-of-an-older-epoch',
     why: 'A replica answers a read of another epoch, and the coordinator counts that answer.',
     workload: 'moves',
-    file: QUESTIONS,
+    file: QUORUM_REQUESTS,
     find: 'if (frameEpoch(view, start) !== this.#options.sets.epoch)',
     replace: 'if (false)',
     also: [

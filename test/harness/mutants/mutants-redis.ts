@@ -12,15 +12,15 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     file: 'dist/src/storage/index/serial-intake.js',
     find: 'const held = this.#own(namespace, hash, key);',
     replace:
-      'const held = this.#own(namespace, hash, key); if (sent.accepted.counter === 0 && held.promised.counter === 0) { if (isNewerCopy(sent, held)) this.#states.keepPlain(hash, key, sent); return; } sent = { ...sent, promised: sent.accepted };',
+      'const held = this.#own(namespace, hash, key); if (sent.accepted.counter === 0 && held.promised.counter === 0) { if (replacesHeld(sent, held)) this.#states.keepPlain(hash, key, sent); return; } sent = { ...sent, promised: sent.accepted };',
   },
   {
     name: 'late-answer-is-a-fast-clock',
     why: "A peer's clock reading is dated to the request, however late the answer arrives.",
     workload: 'redis-cuts',
     file: 'dist/src/cluster/links/peer-link.js',
-    find: 'askedMs: asked.atMs, heardMs,',
-    replace: 'askedMs: asked.atMs, heardMs: asked.atMs,',
+    find: 'requestedMs: asked.atMs, heardMs,',
+    replace: 'requestedMs: asked.atMs, heardMs: asked.atMs,',
   },
   {
     name: 'read-passes-a-plain-write',
@@ -43,8 +43,8 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     why: 'A retried round re-evaluates a refused write, after the later writes of its first proposal.',
     workload: 'redis-moves',
     file: APPLY,
-    find: 'if (operation.proposed !== undefined && isProposed(draft, operation))',
-    replace: "if (operation.proposed?.[0].result.kind === 'applied' && isProposed(draft, operation))",
+    find: 'if (operation.proposed !== undefined && reuseProposedResult(draft, operation))',
+    replace: "if (operation.proposed?.[0].result.kind === 'applied' && reuseProposedResult(draft, operation))",
   },
   {
     name: 'retry-comes-after-a-later-write',

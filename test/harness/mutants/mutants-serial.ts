@@ -14,8 +14,8 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'An acceptor sends a promise before syncing it.',
     workload: 'serial',
     file: ACCEPTOR,
-    find: 'this.#whenSynced(() => answer(watermark.serial === undefined ? told : { ...told, floor: watermark }));',
-    replace: 'answer(watermark.serial === undefined ? told : { ...told, watermark });',
+    find: 'this.#whenSynced(() => answer(watermark.serial === undefined ? reported : { ...reported, floor: watermark }));',
+    replace: 'answer(watermark.serial === undefined ? reported : { ...reported, floor: watermark });',
   },
   {
     name: 'acceptance-not-synced',
@@ -38,8 +38,8 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'Ballots count up from the competing ballot instead of the Lamport clock, so two rounds can share one.',
     workload: 'serial',
     file: KEY,
-    find: 'counter: lamport.next(this.#outbid),',
-    replace: 'counter: this.#outbid + 1,',
+    find: 'counter: lamport.next(this.#preemptedBy),',
+    replace: 'counter: this.#preemptedBy + 1,',
   },
   {
     name: 'plain-write-not-fenced',
@@ -79,7 +79,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'An acceptor stores a relayed state although it has promised a higher ballot.',
     workload: 'serial',
     file: RULES,
-    find: '|| refuses(state, copy.accepted, watermark))',
+    find: '|| refuses(state, incoming.accepted, watermark))',
     replace: ')',
   },
   {
@@ -151,9 +151,9 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'Ballot counters begin again after each restart, and ballots omit the restart count.',
     workload: 'serial',
     file: KEY,
-    find: '{ counter: lamport.next(this.#outbid), node: self, generation }',
+    find: '{ counter: lamport.next(this.#preemptedBy), node: self, generation }',
     replace:
-      '{ counter: this.#context.counted = Math.max(this.#context.counted ?? 0, this.#outbid) + 1, node: self, generation: 0 }',
+      '{ counter: this.#context.counted = Math.max(this.#context.counted ?? 0, this.#preemptedBy) + 1, node: self, generation: 0 }',
     also: [
       {
         file: 'dist/src/serial/proposer.js',
@@ -168,16 +168,16 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     workload: 'serial-moves',
     file: RULES,
     find: 'isVote: false, promised: isHigher',
-    replace: 'isVote: (isCopyNewer ? copy : state).accepted.counter !== 0, promised: isHigher',
+    replace: 'isVote: (isIncomingNewer ? incoming : state).accepted.counter !== 0, promised: isHigher',
   },
   {
     name: 'streamed-state-below-a-promise-dropped',
     why: 'A joining replica drops transferred state whose ballot is below its promise.',
     workload: 'serial-moves',
     file: RULES,
-    find: 'const isHigher = compareBallots(copy.promised, state.promised) > 0;',
+    find: 'const isHigher = compareBallots(incoming.promised, state.promised) > 0;',
     replace:
-      'const isHigher = compareBallots(copy.promised, state.promised) > 0; isCopyNewer &&= compareBallots(copy.accepted, state.promised) > 0 || copy.accepted.counter === 0;',
+      'const isHigher = compareBallots(incoming.promised, state.promised) > 0; isIncomingNewer &&= compareBallots(incoming.accepted, state.promised) > 0 || incoming.accepted.counter === 0;',
   },
   {
     name: 'promise-of-a-repeated-accept-forgotten',
@@ -200,11 +200,8 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'A diskless node keeps its identity across a restart, and may break the promises that it forgot.',
     workload: 'memory',
     file: 'dist/src/node/recovery.js',
-    find: 'const identity = takeIdentity(disk, random, options.part);',
-    replace: `const identity = takeIdentity(disk, random, options.part);
-    if (disk === undefined) {
-      const digit = options.config.node.listen.host.slice(-1);
-      Object.assign(identity, { uuid: '00000000-0000-4000-8000-00000000000' + digit });
-    }`,
+    find: 'const identity = loadIdentityForRun(disk, random, options.part);',
+    replace:
+      "const identity = loadIdentityForRun(disk, random, options.part);\n    if (disk === undefined) {\n      const digit = options.config.node.listen.host.slice(-1);\n      Object.assign(identity, { uuid: '00000000-0000-4000-8000-00000000000' + digit });\n    }",
   },
 ];

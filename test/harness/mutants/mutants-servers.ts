@@ -33,8 +33,8 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     name: 'filled-while-it-is-erased',
     why: 'A partition is reassigned to a node that is still erasing it, and the doomed data counts as held.',
     workload,
-    file: 'dist/src/cluster/rebalance/give-away.js',
-    find: '&& !this.#comesBack(next)',
+    file: 'dist/src/cluster/rebalance/partition-releaser.js',
+    find: '&& !this.#regainsDroppingPartition(next)',
     replace: '',
   },
   {
@@ -42,7 +42,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     why: 'A process beyond the configured ones does not ask to leave.',
     workload,
     file: 'dist/src/cluster/reconfiguration/reconfigurer.js',
-    find: 'this.#options.leaves &&',
+    find: 'this.#options.isSurplus &&',
     replace: 'false &&',
   },
 ];

@@ -11,7 +11,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     workload: 'upgrades',
     file: 'dist/src/node/recovery.js',
     find: 'disk?.lock()',
-    replace: '(takeIdentity(disk, random), disk?.lock())',
+    replace: '(loadIdentityForRun(disk, random), disk?.lock())',
   },
   {
     name: 'acknowledges-before-sync',
@@ -48,7 +48,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     name: 'tail-kept-without-proof',
     why: 'Recovery appends after a log tail that is not proven durable, instead of rewriting it.',
     file: RECOVERY,
-    find: 'const unproven = hasRecordsBehind(this.#chain.slice(index), offset);',
+    find: 'const unproven = hasRecordsAfter(this.#chain.slice(index), offset);',
     replace: 'const unproven = false;',
   },
   {

@@ -74,7 +74,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     why: 'A node expires and erases values by its own clock instead of the majority clock.',
     workload: 'clocks',
     file: 'dist/src/cluster/links/majority-clock.js',
-    find: 'return corrected(this.#over, this.#own.wallMs());',
+    find: 'return corrected(this.#expiryCorrection, this.#own.wallMs());',
     replace: 'return this.#own.wallMs();',
   },
   {
@@ -82,7 +82,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     why: 'A coordinator computes the expiry time from its own clock instead of the majority clock.',
     workload: 'clocks',
     file: 'dist/src/cluster/links/majority-clock.js',
-    find: 'return nowMs + corrected(this.#begun, this.#own.wallMs() - nowMs);',
+    find: 'return nowMs + corrected(this.#ttlStartCorrection, this.#own.wallMs() - nowMs);',
     replace: 'return this.#own.wallMs();',
   },
   {

@@ -14,7 +14,7 @@ const LATE_WATCHERS_SHARE: Edit = {
   file: LOOP,
   find: 'for (const watcher of [...watchers].sort(',
   replace:
-    'for (const watcher of [...this.waiting].filter((late) => watchers.some((early) => early.prefix === late.prefix && early.positions !== undefined && step.outcomeOf(early).kind === "told")).concat(watchers).filter((one, at, all) => all.indexOf(one) === at).sort(',
+    'for (const watcher of [...this.waiting].filter((late) => watchers.some((early) => early.prefix === late.prefix && early.positions !== undefined && step.outcomeOf(early).kind === "changes")).concat(watchers).filter((one, at, all) => all.indexOf(one) === at).sort(',
 };
 
 /** Planted in the change feed: designs that look right, and lose an event (docs/design/watch.md). */
@@ -60,7 +60,9 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: STEP,
     find: '(positions[log] < page.erasedLsn ||',
     replace: '((request.waitMs === 0 && positions[log] < page.erasedLsn) ||',
-    also: [{ file: STEP, find: '#followedFrom({ positions })', replace: '#followedFrom({ positions, request })' }],
+    also: [
+      { file: STEP, find: '#resumePositions({ positions })', replace: '#resumePositions({ positions, request })' },
+    ],
   },
   {
     name: 'watch-content-with-most-logs',
@@ -75,8 +77,8 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     why: 'Each event carries the token of its whole reply, so a program that stops midway skips the rest.',
     workload: 'watch',
     file: STATE,
-    find: 'this.#newsOf(version, before)',
-    replace: 'this.#newsOf(version, this.token)',
+    find: 'this.#eventOf(version, before)',
+    replace: 'this.#eventOf(version, this.token)',
   },
   {
     name: 'watch-skips-what-a-log-got-while-away',

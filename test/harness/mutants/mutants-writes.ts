@@ -26,14 +26,14 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
     name: 'quorum-one-too-small',
     why: 'A quorum is one replica less than a majority.',
     file: 'dist/src/cluster/epochs/quorum.js',
-    find: 'return { replicas: set.majority, next: set.nextMajority };',
-    replace: 'return { replicas: set.majority - 1, next: set.nextMajority };',
+    find: 'return { current: set.majority, next: set.nextMajority };',
+    replace: 'return { current: set.majority - 1, next: set.nextMajority };',
   },
   {
     name: 'counts-across-stamps',
     why: 'A replica that refused a write counts as storing it once it acknowledges a later LSN.',
     file: QUEUES,
-    find: '!isEnough(set, this.#holders(set, lsn, queue.refused(slot)), quorum)',
+    find: '!isQuorum(set, this.#holders(set, lsn, queue.refused(slot)), quorum)',
     replace: 'false',
   },
   {
@@ -68,7 +68,7 @@ export const WRITE_MUTANTS: readonly Mutant[] = [
     name: 'stamp-ignores-stored',
     why: 'A new stamp may be below that of the version that the coordinator already stores.',
     file: COORDINATOR,
-    find: 'const counter = lamport.next(watermark);',
+    find: 'const counter = lamport.next(currentCounter);',
     replace: 'const counter = lamport.next(0) - 3;',
   },
   {

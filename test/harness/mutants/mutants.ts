@@ -5,6 +5,7 @@ import { EPOCH_MUTANTS } from './mutants-epochs.js';
 import { GOSSIP_MUTANTS } from './mutants-gossip.js';
 import { MEMBERSHIP_MUTANTS } from './mutants-membership.js';
 import { MOVE_MUTANTS } from './mutants-moves.js';
+import { OBSOLETE_REQUEST_MUTANTS } from './mutants-obsolete-requests.js';
 import { OPENING_MUTANTS } from './mutants-openings.js';
 import { PURGE_MUTANTS } from './mutants-purges.js';
 import { READ_MUTANTS } from './mutants-reads.js';
@@ -14,7 +15,6 @@ import { SERVER_MUTANTS } from './mutants-servers.js';
 import { STORAGE_MUTANTS } from './mutants-storage.js';
 import { UPKEEP_MUTANTS } from './mutants-upkeep.js';
 import { WATCH_MUTANTS } from './mutants-watch.js';
-import { WISH_MUTANTS } from './mutants-wishes.js';
 import { WRITE_MUTANTS } from './mutants-writes.js';
 
 /** A text replacement in the compiled code. */
@@ -53,7 +53,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SERIAL_MUTANTS,
   ...OPENING_MUTANTS,
   ...PURGE_MUTANTS,
-  ...WISH_MUTANTS,
+  ...OBSOLETE_REQUEST_MUTANTS,
   ...SERVER_MUTANTS,
   ...WATCH_MUTANTS,
   ...REDIS_MUTANTS,

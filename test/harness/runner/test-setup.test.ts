@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import test from 'ava';
 import fc from 'fast-check';
 import { repository, temporaryDirectory } from '../../system/e2e/memdb-process.js';
-import { turnsOf } from '../explore/turns.js';
+import { exploreCommands } from '../explore/turns.js';
 import { MUTANTS } from '../mutants/mutants.js';
 import { WORKLOADS } from '../simulator/run/sim-options.js';
 import { SimRandom } from '../simulator/world/sim-random.js';
@@ -60,7 +60,7 @@ test('the build removes the compiled copy of a deleted test', (t) => {
 
 test('an exploration reaches every mutant and every load', (t) => {
   const left = new Set([...MUTANTS.map(({ name }) => name), ...WORKLOADS, 'fuzz/main.js', 'runner/main.js']);
-  const turns = turnsOf(new SimRandom(SEED));
+  const turns = exploreCommands(new SimRandom(SEED));
   for (let count = 0; count < 2 * MUTANTS.length; count++)
     for (const word of turns.next().value.words) left.delete(word);
   t.deepEqual([...left], []);

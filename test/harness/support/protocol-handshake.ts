@@ -100,8 +100,15 @@ export function converse(client: ClientHandshake, server: ServerHandshake): Conv
   const welcomed = toServer(server, first);
   const proved = toClient(client, welcomed.sent);
   if (proved.step.kind !== 'continue') {
-    const told = proved.sent.length > 0 ? toServer(server, proved.sent).step : welcomed.step;
-    return { hello: first, welcome: welcomed.sent, proof: empty, ready: empty, server: told, client: proved.step };
+    const serverStep = proved.sent.length > 0 ? toServer(server, proved.sent).step : welcomed.step;
+    return {
+      hello: first,
+      welcome: welcomed.sent,
+      proof: empty,
+      ready: empty,
+      server: serverStep,
+      client: proved.step,
+    };
   }
   const judged = toServer(server, proved.sent);
   const ended = toClient(client, judged.sent);

@@ -2,7 +2,7 @@ import { Namespace, type OperationId, SERIAL_OPERATIONS_MIN, type SerialState } 
 import { Condition, Effect, Expiry, Returns } from '../../../src/model/change.js';
 import { FORMAT_SERIAL_STREAMS } from '../../../src/model/cluster-format.js';
 import { LamportClock } from '../../../src/model/lamport-clock.js';
-import { Memory } from '../../../src/serial/memory.js';
+import { IdRetention } from '../../../src/serial/id-retention.js';
 import { OperationList, SerialOperation, type SerialTask } from '../../../src/serial/operation.js';
 import { setOperationId } from '../../../src/serial/operation-codec.js';
 import { Proposer, type ProposerOptions } from '../../../src/serial/proposer.js';
@@ -41,7 +41,7 @@ export class LoneProposer {
       turn: { wallMs: 0 },
     };
     this.#lamport.extend();
-    this.#proposer = new Proposer(options as unknown as ProposerOptions, new Memory(SERIAL_OPERATIONS_MIN));
+    this.#proposer = new Proposer(options as unknown as ProposerOptions, new IdRetention(SERIAL_OPERATIONS_MIN));
   }
 
   /**

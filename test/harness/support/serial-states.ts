@@ -22,6 +22,6 @@ export function readState(world: StorageWorld, key: string): SerialState {
 /** Stores the result of an acceptor's rule. */
 export function keepState(world: StorageWorld, key: string, state: SerialState | undefined): void {
   if (state === undefined) throw new Error('the acceptor refused');
-  world.untilRoom(4096);
+  world.untilAdmitted(4096);
   world.store.serial.keep(Namespace.key, world.hashOf(key), bytesOf(key), state);
 }

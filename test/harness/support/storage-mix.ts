@@ -7,7 +7,7 @@ import {
   SerialContent,
   type SerialState,
 } from '@memdb/protocol';
-import { accept, isNewer, promise, relay, takeTransferred } from '../../../src/model/acceptor-rules.js';
+import { accept, acceptRelayed, isNewer, mergeTransferred, promise } from '../../../src/model/acceptor-rules.js';
 import { contentHash } from '../../../src/model/content-hash.js';
 import { ENTRY_ID_BYTES, RecordKind, recordBytes } from '../../../src/model/record.js';
 import type { Disk } from '../../../src/ports/disk.js';
@@ -59,7 +59,7 @@ export class StorageMix {
   #nowMs = 1;
   #starts = 1;
   /** Number of writes during recovery until the power fails; infinity: it does not fail. */
-  #fuse: number = Number.POSITIVE_INFINITY;
+  #writesUntilPowerCut: number = Number.POSITIVE_INFINITY;
   #peer: StorageWorld | undefined;
   readonly trace: string[] = [];
 
@@ -137,13 +137,13 @@ export class StorageMix {
   }
 
   /** Whether the store admits a record of this size. Waits briefly if it is busy. */
-  #hasRoom(bytes: number, kind: number): boolean {
+  #isAdmitted(bytes: number, kind: number): boolean {
     const { world } = this;
     for (let tries = 0; tries < 5; tries++) {
-      const room = world.store.admission(bytes, kind);
-      if (room === 'ok') return true;
-      this.done.set(room, (this.done.get(room) ?? 0) + 1);
-      if (room !== 'busy' || world.fatal !== undefined) return false;
+      const admission = world.store.admission(bytes, kind);
+      if (admission === 'ok') return true;
+      this.done.set(admission, (this.done.get(admission) ?? 0) + 1);
+      if (admission !== 'busy' || world.fatal !== undefined) return false;
       world.store.commit();
       world.run(3);
     }
@@ -180,7 +180,7 @@ export class StorageMix {
     const value = this.#value();
     const expiresAtMs = value !== undefined && random.chance(0.3) ? this.#nowMs + random.below(40) : 0;
     const kind = value === undefined ? RecordKind.tombstone : RecordKind.value;
-    if (!this.#hasRoom(recordBytes(name.length, (value?.length ?? 0) + 8), kind)) return;
+    if (!this.#isAdmitted(recordBytes(name.length, (value?.length ?? 0) + 8), kind)) return;
     const counter = this.#tick();
     const key = bytesOf(name);
     const bytes = new Uint8Array(Buffer.concat([key, value ?? NO_BYTES]));
@@ -267,7 +267,7 @@ export class StorageMix {
           end,
           generation: segment.generation,
           offset: start,
-          source: isCompared ? 'copy' : 'stream',
+          source: isCompared ? 'relay' : 'stream',
           wallMs: 0,
         },
         () => {},
@@ -330,7 +330,7 @@ export class StorageMix {
     if (next === undefined) return;
     const key = bytesOf(name);
     const { store } = world;
-    if (!this.#hasRoom(store.serial.bytesOf(key.length, next), RecordKind.tombstone)) return;
+    if (!this.#isAdmitted(store.serial.bytesOf(key.length, next), RecordKind.tombstone)) return;
     const namespace = isRegister ? Namespace.counter : Namespace.key;
     const lsn = store.serial.keep(namespace, hash, key, next);
     model.set(name, { lsn, state: next });
@@ -351,11 +351,11 @@ export class StorageMix {
     const isJoining = random.chance(0.3) && state.accepted.counter >= (watermark.serial?.counter ?? 0);
     const key = bytesOf(name);
     const { store } = world;
-    if (!this.#hasRoom(store.serial.bytesOf(key.length, state) + 16, RecordKind.tombstone)) return;
-    world.takeState(name, state, isJoining ? 'transfer' : 'copy', isRegister ? Namespace.counter : Namespace.key);
+    if (!this.#isAdmitted(store.serial.bytesOf(key.length, state) + 16, RecordKind.tombstone)) return;
+    world.takeState(name, state, isJoining ? 'transfer' : 'relay', isRegister ? Namespace.counter : Namespace.key);
     const next = isJoining
-      ? takeTransferred(own, state, isNewer(state, own))
-      : relay(own, state, watermark.serial?.counter);
+      ? mergeTransferred(own, state, isNewer(state, own))
+      : acceptRelayed(own, state, watermark.serial?.counter);
     if (next !== undefined) model.set(name, { lsn: store.lastLsn, state: next });
     this.#note('take-state', `${name} b${state.accepted.counter}`);
     this.#check(name, 'taken');
@@ -373,7 +373,7 @@ export class StorageMix {
     const generation = node === SELF ? store.entries.generationOf(partition) : 5;
     let name = `${counter}/${node}/${generation}`;
     const bytes = bytesOf(counter);
-    if (!this.#hasRoom(2 * recordBytes(bytes.length + ENTRY_ID_BYTES, 16) + 64, RecordKind.tombstone)) return;
+    if (!this.#isAdmitted(2 * recordBytes(bytes.length + ENTRY_ID_BYTES, 16) + 64, RecordKind.tombstone)) return;
     let sums = this.#sums.get(name) ?? [];
     let entry = { counter: 0, sum: 0, lsn: 0 };
     const own = model.held(name).state;
@@ -423,7 +423,7 @@ export class StorageMix {
     if (state === undefined || this.#dropping.has(model.partitionOf(name))) return;
     const { counter, node } = state.stamp;
     const key = bytesOf(name);
-    if (!this.#hasRoom(recordBytes(key.length, 0), RecordKind.tombstone)) return;
+    if (!this.#isAdmitted(recordBytes(key.length, 0), RecordKind.tombstone)) return;
     const hash = world.hashOf(name);
     const lsn = world.store.append(RecordKind.tombstone, counter, node, hash, key, 0, key.length, NO_BYTES, 0, 0, 0);
     const tombstone = plainState(undefined, counter, node, 0);
@@ -459,7 +459,7 @@ export class StorageMix {
     const { world, model, random } = this;
     const partition = random.below(this.partitions);
     const { store } = world;
-    if (this.#dropping.has(partition) || !this.#hasRoom(256, RecordKind.tombstone)) return;
+    if (this.#dropping.has(partition) || !this.#isAdmitted(256, RecordKind.tombstone)) return;
     this.#dropping.add(partition);
     const dropping = this.#dropping;
     store.drop(partition, () => dropping.delete(partition));
@@ -547,10 +547,10 @@ export class StorageMix {
     behaviour.failSyncs = 0;
     behaviour.failWrites = 0;
     if (tries > 3) behaviour.capacityBytes = Number.POSITIVE_INFINITY;
-    this.#fuse = tries < 3 && random.chance(0.4) ? random.below(8) : Number.POSITIVE_INFINITY;
+    this.#writesUntilPowerCut = tries < 3 && random.chance(0.4) ? random.below(8) : Number.POSITIVE_INFINITY;
     try {
       world.open(this.#nextSettings());
-      this.#fuse = Number.POSITIVE_INFINITY;
+      this.#writesUntilPowerCut = Number.POSITIVE_INFINITY;
       return true;
     } catch (error) {
       if (error instanceof PowerCut) {
@@ -587,7 +587,7 @@ export class StorageMix {
       next();
     };
     const burn = (): void => {
-      if (this.#fuse-- <= 0) throw new PowerCut();
+      if (this.#writesUntilPowerCut-- <= 0) throw new PowerCut();
     };
     const replace = disk.replace.bind(disk);
     disk.replace = (path, bytes) => {

@@ -56,7 +56,7 @@ export class StorageWorld {
   store: Store;
   /** What the store reported since it was opened. */
   durableLsn = 0;
-  roomCalls = 0;
+  capacityCalls = 0;
   fatal: Error | undefined;
   /** Wraps the store's disk, to intercept its calls. */
   wrapDisk: ((disk: Disk) => Disk) | undefined;
@@ -81,7 +81,7 @@ export class StorageWorld {
     this.#telemetry = ports.telemetry;
     const merged = { ...this.#settings, ...settings };
     this.durableLsn = 0;
-    this.roomCalls = 0;
+    this.capacityCalls = 0;
     this.fatal = undefined;
     try {
       this.store = Store.open({
@@ -97,8 +97,8 @@ export class StorageWorld {
         onDurable: (lsn) => {
           this.durableLsn = lsn;
         },
-        onRoom: () => {
-          this.roomCalls++;
+        onCapacity: () => {
+          this.capacityCalls++;
         },
         onFatal: (error) => {
           this.fatal = error;
@@ -140,7 +140,7 @@ export class StorageWorld {
   }
 
   /** Lets time pass until the store admits a record of this size. */
-  untilRoom(bytes: number = 64, kind: number = RecordKind.value): void {
+  untilAdmitted(bytes: number = 64, kind: number = RecordKind.value): void {
     const ok = this.world.runUntil(() => this.store.admission(bytes, kind) === 'ok', this.world.nowMs + SETTLE_MS);
     if (!ok) throw new Error(`no room: ${this.store.admission(bytes, kind)}`);
   }
@@ -166,7 +166,7 @@ export class StorageWorld {
     const { length } = keyBytes;
     const valueBytes = bytesOf(value ?? '');
     const kind = value === undefined ? RecordKind.tombstone : RecordKind.value;
-    this.untilRoom(recordBytes(length, valueBytes.length + expiryBytes(expiresAtMs)), kind);
+    this.untilAdmitted(recordBytes(length, valueBytes.length + expiryBytes(expiresAtMs)), kind);
     // As in a request, key and value are adjacent and unaligned.
     const bytes = new Uint8Array([0, ...keyBytes, ...valueBytes]);
     const view = viewOf(bytes);
@@ -183,26 +183,33 @@ export class StorageWorld {
   purge({ partition = 0, counter = this.store.highestLamportCounter() + 1, ...given }: PurgeSettings = {}): number {
     const { partitionVersions, lastLsn } = this.store;
     const { cutoffMs = 0, keptLsn = lastLsn } = given;
-    const bounds = { cutoffMs, wallMs: cutoffMs, keptLsn, forgets: 0, pendingLsn: Number.POSITIVE_INFINITY, ...given };
+    const bounds = {
+      cutoffMs,
+      wallMs: cutoffMs,
+      keptLsn,
+      forgettableSequence: 0,
+      pendingLsn: Number.POSITIVE_INFINITY,
+      ...given,
+    };
     const watermark = partitionVersions.watermarkOf(partition);
     const round = new PurgeRound(partition, counter, watermark);
     const reply = {
       ...partitionVersions.survey(round.request, bounds),
       watermark: watermark,
-      starts: 1,
+      restartSum: 1,
       lsn: keptLsn,
       cutoffMs,
     };
-    return round.take([reply]) === 'agreed' ? (partitionVersions.purge(partition, round.agreed, keptLsn) ?? 0) : 0;
+    return round.onReplies([reply]) === 'agreed' ? (partitionVersions.purge(partition, round.agreed, keptLsn) ?? 0) : 0;
   }
 
   /** A peer sends its state of a key or register. False if the store refuses it as a proposal. */
   takeState(key: string, state: SerialState, source: RecordRun['source'], namespace: number = Namespace.key): boolean {
     let isTaken = true;
-    const hasRoom = this.store.ingestRun({ ...runOfState(key, state, namespace), source, wallMs: 0 }, () => {
+    const isAdmitted = this.store.ingestRun({ ...runOfState(key, state, namespace), source, wallMs: 0 }, () => {
       isTaken = false;
     });
-    if (!hasRoom) throw new Error('no room for a state');
+    if (!isAdmitted) throw new Error('no room for a state');
     return isTaken;
   }
 
@@ -233,7 +240,7 @@ export class StorageWorld {
   #append(kind: number, key: string, value: Uint8Array, counter: number, node: number, expiresAtMs: number): number {
     const bytes = bytesOf(key);
     const { length } = value;
-    this.untilRoom(recordBytes(bytes.length, length + expiryBytes(expiresAtMs)), kind);
+    this.untilAdmitted(recordBytes(bytes.length, length + expiryBytes(expiresAtMs)), kind);
     const hash = this.hashOf(key);
     return this.store.append(kind, counter, node, hash, bytes, 0, bytes.length, value, 0, length, expiresAtMs);
   }

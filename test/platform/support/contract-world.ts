@@ -45,10 +45,10 @@ export const CONTRACT_WORLDS: readonly (readonly [name: string, make: () => Cont
 ];
 
 /** The implementations that differ in more than their transport. */
-export const UNLIKE_WORLDS: typeof CONTRACT_WORLDS = CONTRACT_WORLDS.filter(([name]) => !/^real,/.test(name));
+export const DISTINCT_WORLDS: typeof CONTRACT_WORLDS = CONTRACT_WORLDS.filter(([name]) => !/^real,/.test(name));
 
 /** More virtual time than anything in these tests takes. */
-const SIMULATED_PATIENCE_MS = 600_000;
+const SIMULATED_TIMEOUT_MS = 600_000;
 
 const tcp = (receive: 'shared' | 'chunks') => (): Transport => new TcpTransport({ receive, lingerMs: 100 });
 
@@ -90,7 +90,7 @@ function makeSimulated(seed: number): ContractWorld {
     server: one.transport,
     client: two.transport,
     until: async (predicate) => {
-      if (!world.runUntil(predicate, world.nowMs + SIMULATED_PATIENCE_MS)) throw new Error('it never happened');
+      if (!world.runUntil(predicate, world.nowMs + SIMULATED_TIMEOUT_MS)) throw new Error('it never happened');
     },
     dispose: async () => {},
   };

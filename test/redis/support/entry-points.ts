@@ -7,12 +7,12 @@ import { partsOf, type Words } from './raw-redis.js';
 import { scriptLibrary } from './script-library.js';
 
 /** Runs a command. In the reply, bytes are Latin-1 text, a status is `+text` and an error `-text`. */
-export type Door = (command: Words) => Promise<unknown>;
+export type EntryPoint = (command: Words) => Promise<unknown>;
 
 const UNBOUNDED = { admitRead: () => {}, admitWrite: () => {} };
 
 /** Sends commands to the Redis port of a node. */
-export async function portDoor(t: Teardown, node: RealNode): Promise<Door> {
+export async function portEntryPoint(t: Teardown, node: RealNode): Promise<EntryPoint> {
   const client = await clientAt(t, node.redisPort);
   return async (command) => fromResp((await client.send([command]))[0]);
 }
@@ -25,7 +25,7 @@ export function realScripts(t: Teardown): ScriptLibrary {
 }
 
 /** Runs commands through the manager's code for HTTP requests. */
-export async function httpDoor(t: Teardown, node: RealNode, nowMs: () => number = Date.now): Promise<Door> {
+export async function httpEntryPoint(t: Teardown, node: RealNode, nowMs: () => number = Date.now): Promise<EntryPoint> {
   const commands = new HttpCommands(await nativeClientAt(t, node), {
     nowMs,
     scripts: realScripts(t),
@@ -37,9 +37,9 @@ export async function httpDoor(t: Teardown, node: RealNode, nowMs: () => number 
   };
 }
 
-export const DOORS: Readonly<Record<string, typeof portDoor>> = {
-  'at the Redis port': portDoor,
-  'over HTTP': httpDoor,
+export const ENTRY_POINTS: Readonly<Record<string, typeof portEntryPoint>> = {
+  'at the Redis port': portEntryPoint,
+  'over HTTP': httpEntryPoint,
 };
 
 function fromResp(reply: string): unknown {

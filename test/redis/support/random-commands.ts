@@ -22,17 +22,17 @@ const VALUES = fc.oneof(
   fc.constantFrom('hello world', '\x00\xff\r\n', 'x'.repeat(70), 'x'.repeat(3000)),
 );
 /** Offsets into a value: small numbers, and some invalid ones. */
-const PLACES = fc.constantFrom('0', '1', '2', '5', '-1', '-2', '-5', '100', '-100', 'x', '', '1.5');
+const OFFSETS = fc.constantFrom('0', '1', '2', '5', '-1', '-2', '-5', '100', '-100', 'x', '', '1.5');
 
 /** Expiry arguments that are far in the future, in the past, or invalid. */
-function deadlines(far: string): Text {
+function expiries(far: string): Text {
   const odd = ['0', '-1', '-9223372036854775808', '9223372036854775808', 'x', '', '1.5', '007'];
   return fc.oneof(fc.constant(far), fc.constantFrom(...odd));
 }
-const SECONDS = deadlines('2000000');
-const MILLISECONDS = deadlines('2000000000');
-const SECONDS_AT = deadlines('99999999999');
-const MILLISECONDS_AT = deadlines('99999999999999');
+const SECONDS = expiries('2000000');
+const MILLISECONDS = expiries('2000000000');
+const SECONDS_AT = expiries('99999999999');
+const MILLISECONDS_AT = expiries('99999999999999');
 
 const ODD_WORDS = fc.constantFrom(
   '',
@@ -64,20 +64,20 @@ function some(words: Text | Texts, minLength = 0): Texts {
   return fc.array<string | Words>(words, { minLength, maxLength: 3 }).map((many) => many.flat());
 }
 
-const DEADLINE_OPTIONS: readonly Texts[] = [
+const EXPIRY_OPTIONS: readonly Texts[] = [
   row(word('ex'), SECONDS),
   row(word('px'), MILLISECONDS),
   row(word('exat'), SECONDS_AT),
   row(word('pxat'), MILLISECONDS_AT),
 ];
-const CALM_SET_OPTION = fc.oneof(
+const UNCONDITIONAL_SET_OPTION = fc.oneof(
   ...['get', 'keepttl'].map((option) => row(word(option))),
-  fc.oneof(...DEADLINE_OPTIONS),
+  fc.oneof(...EXPIRY_OPTIONS),
 );
-const SET_OPTION = fc.oneof(CALM_SET_OPTION, ...['nx', 'xx'].map((option) => row(word(option))));
+const SET_OPTION = fc.oneof(UNCONDITIONAL_SET_OPTION, ...['nx', 'xx'].map((option) => row(word(option))));
 const CONDITIONS = some(fc.oneof(...['nx', 'xx', 'gt', 'lt'].map(word)));
 /** Without GT and LT, whose result for two relative expiries depends on timing. */
-const EASY_CONDITIONS = some(fc.oneof(...['nx', 'xx'].map(word)));
+const TIMING_SAFE_CONDITIONS = some(fc.oneof(...['nx', 'xx'].map(word)));
 
 /** The lower-case names of the commands that the reference server supports. */
 export type Known = ReadonlySet<string>;
@@ -92,10 +92,10 @@ function newCommands(key: Text, known: Known): readonly Texts[] {
   const condition = fc.oneof(ifEqual, row(word('ifne'), LIKELY_VALUES));
   const amount = fc.oneof(row(word('byint'), INTEGERS), row(word('byfloat'), FRACTIONS));
   const bound = fc.oneof(row(word('lbound'), INTEGERS), row(word('ubound'), INTEGERS));
-  const flag = fc.oneof(...['enx', 'saturate', 'persist'].map((option) => row(word(option))), ...DEADLINE_OPTIONS);
+  const flag = fc.oneof(...['enx', 'saturate', 'persist'].map((option) => row(word(option))), ...EXPIRY_OPTIONS);
   return [
-    ...of('delex', on('delex', some(condition)), on('set', VALUES, condition, some(CALM_SET_OPTION))),
-    ...of('delifeq', on('delifeq', LIKELY_VALUES), on('set', VALUES, ifEqual, some(CALM_SET_OPTION))),
+    ...of('delex', on('delex', some(condition)), on('set', VALUES, condition, some(UNCONDITIONAL_SET_OPTION))),
+    ...of('delifeq', on('delifeq', LIKELY_VALUES), on('set', VALUES, ifEqual, some(UNCONDITIONAL_SET_OPTION))),
     ...of('increx', on('increx'), on('increx', some(amount), some(bound), some(flag))),
   ];
 }
@@ -114,20 +114,20 @@ function keyCommands(key: Text, known: Known): readonly Texts[] {
     on('psetex', MILLISECONDS, VALUES),
     on('getset', VALUES),
     on('getdel'),
-    on('getex', some(fc.oneof(row(word('persist')), ...DEADLINE_OPTIONS))),
+    on('getex', some(fc.oneof(row(word('persist')), ...EXPIRY_OPTIONS))),
     on('append', VALUES),
     on('strlen'),
-    on('getrange', PLACES, PLACES),
-    on('substr', PLACES, PLACES),
-    on('setrange', PLACES, VALUES),
+    on('getrange', OFFSETS, OFFSETS),
+    on('substr', OFFSETS, OFFSETS),
+    on('setrange', OFFSETS, VALUES),
     on('incr'),
     on('decr'),
     on('incrby', INTEGERS),
     on('decrby', INTEGERS),
     on('incrbyfloat', FRACTIONS),
     on('type'),
-    on('expire', SECONDS, EASY_CONDITIONS),
-    on('pexpire', MILLISECONDS, EASY_CONDITIONS),
+    on('expire', SECONDS, TIMING_SAFE_CONDITIONS),
+    on('pexpire', MILLISECONDS, TIMING_SAFE_CONDITIONS),
     on('expireat', SECONDS_AT, CONDITIONS),
     on('pexpireat', MILLISECONDS_AT, CONDITIONS),
     on('persist'),
@@ -168,7 +168,7 @@ const OTHER_COMMANDS: readonly Texts[] = [
 ];
 
 /** Sometimes corrupts a command by dropping, adding or replacing a word. */
-function spoilt(command: Texts, odd: Text): Texts {
+function corrupted(command: Texts, odd: Text): Texts {
   const places = fc.nat({ max: 9 });
   return fc.oneof(
     { weight: 9, arbitrary: command },
@@ -187,7 +187,7 @@ function spoilt(command: Texts, odd: Text): Texts {
 /** A transaction on one key, optionally preceded by WATCH and a command that may abort it. */
 function transaction(name: string, known: Known): fc.Arbitrary<readonly Words[]> {
   const key = fc.constant(name);
-  const command = spoilt(fc.oneof(...keyCommands(key, known)), key);
+  const command = corrupted(fc.oneof(...keyCommands(key, known)), key);
   const queued = fc.oneof(
     { weight: 20, arbitrary: command },
     {
@@ -211,19 +211,19 @@ const SCRIPT = 'return redis.pcall(unpack(ARGV))';
 
 /** A command on one key, wrapped in a script. */
 function scripted(name: string, known: Known): Texts {
-  const command = spoilt(fc.oneof(...keyCommands(fc.constant(name), known)), fc.constant(name));
+  const command = corrupted(fc.oneof(...keyCommands(fc.constant(name), known)), fc.constant(name));
   return command.map((words) => ['eval', SCRIPT, '1', name, ...words]);
 }
 
 /** Unwraps a command that is wrapped in `SCRIPT`. Returns other commands unchanged. */
-export function meantBy(command: Words): Words {
+export function unwrapScript(command: Words): Words {
   return command[1] === SCRIPT ? command.slice(4) : command;
 }
 
 /** What one client sends: single commands, and whole transactions. */
 export function conversations(known: Known): fc.Arbitrary<readonly (readonly Words[])[]> {
-  const onKeys = spoilt(fc.oneof(...keyCommands(KEYS, known)), ODD_WORDS);
-  const others = spoilt(fc.oneof(...OTHER_COMMANDS), ODD_WORDS);
+  const onKeys = corrupted(fc.oneof(...keyCommands(KEYS, known)), ODD_WORDS);
+  const others = corrupted(fc.oneof(...OTHER_COMMANDS), ODD_WORDS);
   const part = fc.oneof(
     { weight: 12, arbitrary: onKeys.map((command) => [command]) },
     { weight: 2, arbitrary: others.map((command) => [command]) },

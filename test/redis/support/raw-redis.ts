@@ -14,7 +14,7 @@ export class RawRedis {
   readonly #socket: Socket;
   #received = '';
   #replies: string[] = [];
-  #modify: () => void = () => {};
+  #onReplies: () => void = () => {};
 
   private constructor(socket: Socket) {
     this.#socket = socket;
@@ -29,7 +29,7 @@ export class RawRedis {
         at = end;
       }
       this.#received = this.#received.slice(at);
-      this.#modify();
+      this.#onReplies();
     });
   }
 
@@ -44,14 +44,14 @@ export class RawRedis {
   send(commands: readonly Words[]): Promise<readonly string[]> {
     return new Promise((resolve, reject) => {
       const closed = (): void => reject(new Error('the connection was closed'));
-      this.#modify = () => {
+      this.#onReplies = () => {
         if (this.#replies.length < commands.length) return;
         this.#socket.off('close', closed);
         resolve(this.#replies.splice(0, commands.length));
       };
       this.#socket.once('close', closed);
       this.#socket.write(commands.map(encoded).join(''), 'latin1');
-      this.#modify();
+      this.#onReplies();
     });
   }
 

@@ -1,16 +1,16 @@
-import { meantBy } from './random-commands.js';
+import { unwrapScript } from './random-commands.js';
 import { partsOf, type Words } from './raw-redis.js';
 import { isWanted } from './wanted-differences.js';
 
 /** Tolerance for the time between the two servers' clock readings. */
-const APART_MS = 20_000;
+const CLOCK_TOLERANCE_MS = 20_000;
 
 /** How replies to some commands are compared; all others have to be the same, byte for byte. */
-const WAYS: ReadonlyMap<string, (ours: string, theirs: string) => boolean> = new Map([
-  ['ttl', near(APART_MS / 1000)],
-  ['expiretime', near(APART_MS / 1000)],
-  ['pttl', near(APART_MS)],
-  ['pexpiretime', near(APART_MS)],
+const COMPARATORS: ReadonlyMap<string, (ours: string, theirs: string) => boolean> = new Map([
+  ['ttl', near(CLOCK_TOLERANCE_MS / 1000)],
+  ['expiretime', near(CLOCK_TOLERANCE_MS / 1000)],
+  ['pttl', near(CLOCK_TOLERANCE_MS)],
+  ['pexpiretime', near(CLOCK_TOLERANCE_MS)],
   ['keys', sameInAnyOrder],
   ['scan', sameInAnyOrder],
 ]);
@@ -42,7 +42,7 @@ export interface Answers {
 function answersTo(commands: readonly Words[], ours: readonly string[], theirs: readonly string[]): readonly Answers[] {
   let queued: Words[] = [];
   return commands.flatMap((sent, at) => {
-    const answers = { command: meantBy(sent), memdb: ours[at], redis: theirs[at] };
+    const answers = { command: unwrapScript(sent), memdb: ours[at], redis: theirs[at] };
     const { command, memdb, redis } = answers;
     const name = command[0].toLowerCase();
     const [inMemdb, inRedis] = [partsOf(memdb), partsOf(redis)];
@@ -67,7 +67,7 @@ export function firstDifference(
 ): Answers | undefined {
   for (const answers of answersTo(commands, ours, theirs)) {
     const { command, memdb, redis } = answers;
-    if (WAYS.get(command[0].toLowerCase())?.(memdb, redis) ?? memdb === redis) continue;
+    if (COMPARATORS.get(command[0].toLowerCase())?.(memdb, redis) ?? memdb === redis) continue;
     if (!isWanted(answers, isNewer)) return answers;
     // An error changes nothing. After any other answer the servers may hold different values.
     if (!memdb.startsWith('-') || !redis.startsWith('-')) return undefined;

@@ -14,7 +14,7 @@ export interface Case {
   readonly requests: readonly string[];
 }
 
-const PATIENCE_MS = 60_000;
+const LONG_TIMEOUT_MS = 60_000;
 
 export function readCases(): Case[] {
   const text = readFileSync(new URL('../../../../test/system/conformance/cases.txt', import.meta.url), 'utf8');
@@ -31,7 +31,7 @@ function caseOf(line: string): Case {
   return {
     line: line.replace(/ +/g, ' '),
     operation,
-    timeoutMs: within === undefined ? PATIENCE_MS : Number(within),
+    timeoutMs: within === undefined ? LONG_TIMEOUT_MS : Number(within),
     key: `${operation}/ü`,
     nodes: Number(nodes),
     isOld: age === 'old',

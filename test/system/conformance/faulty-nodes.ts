@@ -24,24 +24,24 @@ const FEATURES_OF_FIRST_RELEASE = 511;
 export class FaultyNodes {
   readonly requests: string[] = [];
   /** Resolves when a node has got the first request. */
-  readonly asked: Promise<void>;
+  readonly firstRequest: Promise<void>;
   readonly #cluster: FakeCluster;
   readonly #case: Case;
   readonly #ids: string[] = [];
   #firstOpcode: number | undefined = undefined;
   /** A fault that is deferred until the next request. */
-  #late: (() => void) | undefined = undefined;
+  #deferredFault: (() => void) | undefined = undefined;
 
   constructor(cluster: FakeCluster, one: Case) {
     this.#cluster = cluster;
     this.#case = one;
     cluster.values.set(Buffer.from(one.key).toString('latin1'), Buffer.from('old'));
-    this.asked = new Promise((resolve) => {
+    this.firstRequest = new Promise((resolve) => {
       for (const server of cluster.servers) {
         if (one.isOld) server.features = FEATURES_OF_FIRST_RELEASE;
         server.script = (request) => {
           if (request.opcode === Opcode.topology || request.opcode === Opcode.ping) return undefined;
-          this.#take(request);
+          this.#onRequest(request);
           resolve();
           return 'handled';
         };
@@ -49,20 +49,20 @@ export class FaultyNodes {
     });
   }
 
-  #take(request: FakeRequest): void {
+  #onRequest(request: FakeRequest): void {
     const { faults, isOld } = this.#case;
     const last = faults.at(-1);
     const fault = faults[this.requests.length] ?? (last?.endsWith('*') === true ? last : undefined);
     this.requests.push(this.#nameOf(request));
-    this.#late?.();
-    this.#late = undefined;
-    const asksDeadline = request.opcode === Opcode.quorumGet && (request.body[1] & RequestOption.deadline) !== 0;
-    if (isOld && asksDeadline) request.session.sendError(request, 'not-supported');
+    this.#deferredFault?.();
+    this.#deferredFault = undefined;
+    const asksExpiry = request.opcode === Opcode.quorumGet && (request.body[1] & RequestOption.deadline) !== 0;
+    if (isOld && asksExpiry) request.session.sendError(request, 'not-supported');
     else if (fault === undefined) serve(request);
-    else this.#strike(request, fault.replace(/\*$/, ''));
+    else this.#injectFault(request, fault.replace(/\*$/, ''));
   }
 
-  #strike(request: FakeRequest, fault: string): void {
+  #injectFault(request: FakeRequest, fault: string): void {
     const { session } = request;
     const [name, code = name] = fault.split(':');
     switch (name) {
@@ -101,7 +101,7 @@ export class FaultyNodes {
         session.sendBatch(request, () => ({ kind: 'error', error: refusalOf(code) }));
         return;
       case 'late':
-        this.#late = (): void => this.#strike(request, code);
+        this.#deferredFault = (): void => this.#injectFault(request, code);
         return;
       default: {
         const refusal = refusalOf(code);

@@ -6,19 +6,19 @@ import { type Case, readCases } from './cases.js';
 import { FaultyNodes } from './faulty-nodes.js';
 
 /** Cases that run concurrently, so that their timeouts overlap. */
-const SIDE_BY_SIDE = 4;
+const CONCURRENCY = 4;
 /** Longer than any call's timeout, so that a hanging case fails with the step that it is stuck in. */
 const STUCK_MS = 90_000;
 
 /** The client's result for one case. */
-export interface Called {
+export interface CallResult {
   readonly result: string;
   /** Closes the client. */
   close(): Promise<void>;
 }
 
 /** Connects a new client to all nodes of `url`, and calls the operation of the case. */
-export type Caller = (one: Case, url: string) => Promise<Called>;
+export type Caller = (one: Case, url: string) => Promise<CallResult>;
 
 /** Checks a client against every line of cases.txt. */
 export async function runCases(t: ExecutionContext, caller: Caller): Promise<void> {
@@ -33,7 +33,7 @@ export async function runCases(t: ExecutionContext, caller: Caller): Promise<voi
       if (!isKept) broken.push(`${one.line}  BUT GOT  ${result} | ${requests.join(' ')}`);
     }
   };
-  await Promise.all(Array.from({ length: SIDE_BY_SIDE }, runSome));
+  await Promise.all(Array.from({ length: CONCURRENCY }, runSome));
   t.deepEqual(broken, []);
 }
 
@@ -52,7 +52,7 @@ async function runCase(
   };
   const called = await unlessStuck('the result', caller(one, urlOf(cluster)));
   // A call may time out before its request has arrived.
-  await unlessStuck(`a request after the result ${called.result}`, nodes.asked);
+  await unlessStuck(`a request after the result ${called.result}`, nodes.firstRequest);
   await unlessStuck('the client to close', called.close());
   // Once the connections have ended, everything that the client sent has arrived.
   await unlessStuck('its connections to end', disconnected(cluster));

@@ -1,7 +1,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { type Client, connect, MemDbError } from '@memdb/client';
 import type { Case } from './cases.js';
-import type { Called } from './run-cases.js';
+import type { CallResult } from './run-cases.js';
 
 type Operation = (db: Client, key: string) => Promise<unknown>;
 
@@ -12,7 +12,8 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
   'quorum-get': async (db, key) => (await db.quorumGet(key)).value,
   set: (db, key) => db.set(key, 'new'),
   delete: (db, key) => db.delete(key),
-  'set-twice': async (db, key) => (await Promise.all(['1', '2'].map((value) => told(db.set(key, value))))).join(', '),
+  'set-twice': async (db, key) =>
+    (await Promise.all(['1', '2'].map((value) => resultText(db.set(key, value))))).join(', '),
   'get-many': async (db, key) => only(await db.getMany([key])),
   'set-many': async (db, key) => only(await db.setMany([[key, 'new']])),
   add: (db, key) => db.counter(key).add(1n),
@@ -35,13 +36,13 @@ const OPERATIONS: Readonly<Record<string, Operation>> = {
   },
 };
 
-export async function callTypeScript({ operation, key, nodes, timeoutMs }: Case, url: string): Promise<Called> {
+export async function callTypeScript({ operation, key, nodes, timeoutMs }: Case, url: string): Promise<CallResult> {
   const db = await connect(url, { timeoutMs, connectTimeoutMs: 60_000 });
   while (db.stats.connections < nodes) await setTimeout(2);
-  return { result: await told(OPERATIONS[operation](db, key)), close: () => db.close() };
+  return { result: await resultText(OPERATIONS[operation](db, key)), close: () => db.close() };
 }
 
-async function told(call: Promise<unknown>): Promise<string> {
+async function resultText(call: Promise<unknown>): Promise<string> {
   try {
     return String((await call) ?? 'done');
   } catch (error) {

@@ -7,7 +7,7 @@ import { type Program, startMemDb } from './memdb-process.js';
 import type { Teardown } from './teardown.js';
 
 /** Generous, since other work on the machine may delay any request. */
-const PATIENCE_MS = 60_000;
+const LONG_TIMEOUT_MS = 60_000;
 
 export interface DevCluster {
   readonly program: Program;
@@ -41,12 +41,15 @@ export async function startDev(
   t.teardown(() => {
     for (const pid of pids.filter((pid) => pid > 0)) killIfAlive(pid);
   });
-  const connectPatiently = async (): Promise<Client> => {
-    const client = await connect(cluster().clientUrl, { connectTimeoutMs: PATIENCE_MS, timeoutMs: PATIENCE_MS });
+  const connectWithLongTimeouts = async (): Promise<Client> => {
+    const client = await connect(cluster().clientUrl, {
+      connectTimeoutMs: LONG_TIMEOUT_MS,
+      timeoutMs: LONG_TIMEOUT_MS,
+    });
     t.teardown(() => client.close());
     return client;
   };
-  return { program, directory, port, cluster, connect: connectPatiently };
+  return { program, directory, port, cluster, connect: connectWithLongTimeouts };
 }
 
 function killIfAlive(pid: number): void {

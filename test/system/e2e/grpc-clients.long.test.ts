@@ -16,7 +16,7 @@ import test, { type ExecutionContext } from 'ava';
 import type { ClusterFile } from '../../../src/cli/cluster/cluster-file.js';
 import { startDev } from './dev-process.js';
 import { freePorts } from './free-ports.js';
-import { blocksOf, typePage } from './manual-page.js';
+import { blocksOf, runPageCommands } from './manual-page.js';
 import { repository, temporaryDirectory } from './memdb-process.js';
 
 const run = promisify(execFile);
@@ -63,7 +63,7 @@ test('grpcurl: every command in the gRPC manual works as documented', async (t) 
     return;
   }
   const { directory } = await serve(t);
-  await typePage(t, 'grpc.md', directory, { ...process.env, PATH: `${process.env.PATH}${delimiter}${folder}` });
+  await runPageCommands(t, 'grpc.md', directory, { ...process.env, PATH: `${process.env.PATH}${delimiter}${folder}` });
 });
 
 test('python3-grpcio: the example in the gRPC manual runs', async (t) => {
@@ -158,15 +158,15 @@ async function useAll(t: ExecutionContext, transport: Transport, prefix: string)
   const stopper = new AbortController();
   const watch = (from: string) => db.watch({ prefix: b, from }, { signal: stopper.signal })[Symbol.asyncIterator]();
   const listing = watch('');
-  const told = [await listing.next(), await listing.next(), await listing.next()].map((next) => next.value);
+  const received = [await listing.next(), await listing.next(), await listing.next()].map((next) => next.value);
   t.deepEqual(
-    told.map(({ kind }) => kind),
+    received.map(({ kind }) => kind),
     [Kind.GAP, Kind.PUT, Kind.SYNCED],
   );
-  t.deepEqual([told[1].key, told[1].value, told[1].expiresAt === undefined], [b, next, false]);
+  t.deepEqual([received[1].key, received[1].value, received[1].expiresAt === undefined], [b, next, false]);
   await db.delete({ key: b });
   t.is((await db.get({ key: b })).value, undefined);
-  for (const events of [listing, watch(told[2].token)]) {
+  for (const events of [listing, watch(received[2].token)]) {
     let event = (await events.next()).value;
     while (event.kind === Kind.PUT || event.kind === Kind.PROGRESS) event = (await events.next()).value;
     t.deepEqual([event.kind, event.key], [Kind.DELETE, b]);

@@ -1,10 +1,10 @@
 import test from 'ava';
 import { startDev } from './dev-process.js';
-import { typePage } from './manual-page.js';
+import { runPageCommands } from './manual-page.js';
 import { temporaryDirectory } from './memdb-process.js';
 
 test('every command in the HTTP manual works as documented', async (t) => {
   const directory = temporaryDirectory(t);
   await startDev(t, directory, { words: ['--nodes', '1'] });
-  await typePage(t, 'http.md', directory);
+  await runPageCommands(t, 'http.md', directory);
 });

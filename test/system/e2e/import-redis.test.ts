@@ -148,14 +148,14 @@ withRedis('a slow import does not extend expiries, and a distant expiry stays ex
   await redis.set('b', '1', 'EX', 3600);
   await redis.set('far', '1', 'EXAT', 4102444800);
   let nowMs = 0;
-  const deadlines: number[] = [];
+  const expiries: number[] = [];
   for await (const line of sourceAt(`redis://127.0.0.1:${port}`, { nowMs: () => nowMs })) {
-    if ('entry' in line && line.entry.kind === 'key') deadlines.push(line.entry.expiresAtMs ?? 0);
+    if ('entry' in line && line.entry.kind === 'key') expiries.push(line.entry.expiresAtMs ?? 0);
     nowMs += 3_600_000;
   }
-  deadlines.sort((a, b) => a - b);
-  t.true(deadlines[1] <= 3_600_000);
-  t.is(deadlines[2], 4102444800000);
+  expiries.sort((a, b) => a - b);
+  t.true(expiries[1] <= 3_600_000);
+  t.is(expiries[2], 4102444800000);
 });
 
 withRedis('the advice for importing a Redis file recovers all keys and leaves it intact', async (t, redis, port) => {

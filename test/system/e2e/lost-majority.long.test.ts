@@ -42,7 +42,7 @@ test.serial(
     t.regex(text, /of node 1 saved\nWhat only node 2 \(.*\), node 3 \(.*\) had is missing:\n/);
     t.regex(
       text,
-      /256 of 256 partitions are there, without a majority of their copies: the last writes may be missing/,
+      /256 of 256 partitions are there, without a majority of their replicas: the last writes may be missing/,
     );
     t.regex(text, /memdb restore --from left/);
     t.is((await runMemDb(t, ['salvage', '--from', left, '--to', 'left'], here)).code, 1, 'a backup is not replaced');

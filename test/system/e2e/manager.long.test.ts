@@ -72,7 +72,7 @@ test.serial('the manager works while any node is up, requires a login, and expla
   t.deepEqual([explained.value, explained.agreed, explained.replicas.length], ['v1', true, 3]);
   t.regex(explained.why, /every replica that answered \(3\) holds it/);
 
-  await comparesAndCounts(t, api, directory);
+  await checkCasAndCounters(t, api, directory);
 
   for (const number of [1, 2]) t.is((await api.call('POST', `/nodes/${number}/kill?graceful=true`)).status, 200);
   const cluster = await api.until('/cluster', ({ health }) => health === 'critical');
@@ -145,13 +145,13 @@ test.serial(
     const hello = await feed.next(({ type }) => type === 'hello');
     await feed.next(({ type, nodes }) => type === 'state' && nodes.length === 3);
     await api.call('DELETE', '/keys/unknown');
-    const told = await feed.next(({ type }) => type === 'event');
-    t.regex(told.event.message, /asked for delete/);
+    const reported = await feed.next(({ type }) => type === 'event');
+    t.regex(reported.event.message, /asked for delete/);
     const later = await api.watch(hello.cursor);
     t.teardown(() => later.close());
     const resumed = await later.next(({ type }) => type === 'hello');
     t.true(resumed.complete);
-    t.deepEqual(resumed.events.at(-1), told.event);
+    t.deepEqual(resumed.events.at(-1), reported.event);
     const lost = await api.watch('another-run-1');
     t.teardown(() => lost.close());
     t.false((await lost.next(({ type }) => type === 'hello')).complete);
@@ -232,7 +232,7 @@ test.serial('the OpenAPI document describes every path, and probes and metrics n
 });
 
 /** Checks compare-and-set and counters over REST, and the explanation of a serial key. */
-async function comparesAndCounts(t: ExecutionContext, api: ManagerApi, directory: string): Promise<void> {
+async function checkCasAndCounters(t: ExecutionContext, api: ManagerApi, directory: string): Promise<void> {
   const first = await api.call('POST', '/keys/lock/cas', { expected: null, next: { value: 'mine' } });
   t.deepEqual([first.status, first.body.applied, first.body.actual], [200, true, null]);
   const second = await api.call('POST', '/keys/lock/cas', { expected: { value: 'free' }, next: null });
@@ -240,13 +240,16 @@ async function comparesAndCounts(t: ExecutionContext, api: ManagerApi, directory
   t.is((await api.call('POST', '/keys/lock/cas', { expected: {}, next: null })).body.code, 'bad-request');
   const decided = (await api.call('GET', '/keys/lock')).body;
   t.deepEqual([decided.value, decided.isSerial, decided.agreed], ['mine', true, true]);
-  t.regex(decided.why, /decided: this is a serial key, and ballot \d+ of node \d .* accepted by [23] of the 3 owners/);
+  t.regex(
+    decided.why,
+    /decided: this is a serial key, and ballot \d+ of node \d .* accepted by [23] of the 3 replicas/,
+  );
   for (const { consensus } of decided.replicas) {
     t.true(consensus.isVote);
     t.true(consensus.accepted.counter > 0 && consensus.promised.counter >= consensus.accepted.counter);
   }
-  const told = (await runMemDb(t, ['explain', 'lock'], { directory })).stdout.toString();
-  t.is(told.match(/accepted ballot \d+\/\d\/\d, promised \d+\/\d\/\d/g)?.length, 3);
+  const reported = (await runMemDb(t, ['explain', 'lock'], { directory })).stdout.toString();
+  t.is(reported.match(/accepted ballot \d+\/\d\/\d, promised \d+\/\d\/\d/g)?.length, 3);
 
   const piped = Buffer.from('get lock\ncounter get hits\nget nothing\nnodes\n');
   const shell = await runMemDb(t, ['shell'], { directory, input: piped });

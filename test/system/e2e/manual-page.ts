@@ -12,7 +12,7 @@ export function blocksOf(page: string, language: string): string[] {
 }
 
 /** Runs the shell commands of a manual page in one shell, and compares each output with the line's comment. */
-export async function typePage(
+export async function runPageCommands(
   t: ExecutionContext,
   page: string,
   directory: string,

@@ -60,11 +60,11 @@ export class Program {
     this.#child = child;
     child.stdout.on('data', (chunk: Buffer) => {
       this.#stdout.push(chunk);
-      this.#look();
+      this.#wakeWaiters();
     });
     child.stderr.on('data', (chunk: Buffer) => {
       this.#stderr += chunk.toString();
-      this.#look();
+      this.#wakeWaiters();
     });
     child.stdin.on('error', () => {});
     child.stdin.end(options.input ?? '');
@@ -73,7 +73,7 @@ export class Program {
       child.once('close', (code, signal) => {
         this.#running = false;
         resolve({ code, signal, stdout: Buffer.concat(this.#stdout), stderr: this.#stderr });
-        this.#look();
+        this.#wakeWaiters();
       });
     });
     started.add(this);
@@ -116,8 +116,8 @@ export class Program {
     return await this.until(() => this.#logLines().filter((line) => line.event === event)[skip], `event ${event}`);
   }
 
-  async until<Found>(look: () => Found | null | undefined, what: string): Promise<Found> {
-    const found = look();
+  async until<Found>(probe: () => Found | null | undefined, what: string): Promise<Found> {
+    const found = probe();
     if (found !== null && found !== undefined) return found;
     return await new Promise((resolve, reject) => {
       const give = (reason: string): void => {
@@ -126,7 +126,7 @@ export class Program {
       };
       const deadline = setTimeout(() => give('never printed'), eventDeadlineMs);
       const check = (): void => {
-        const now = look();
+        const now = probe();
         if (now !== null && now !== undefined) {
           clearTimeout(deadline);
           resolve(now);
@@ -137,7 +137,7 @@ export class Program {
     });
   }
 
-  #look(): void {
+  #wakeWaiters(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const check of waiting) check();
@@ -155,7 +155,7 @@ export function startMemDb(t: Teardown, words: readonly string[], options: Start
 }
 
 /** Commands that send requests to a cluster. */
-const ASKING =
+const CLUSTER_COMMANDS =
   /^(backup|cas|contains|counter \w+|delete|explain|export|get|import|keys|kill|nodes|quorum-get|restore|ring|set|status)\b/;
 
 /**
@@ -163,10 +163,10 @@ const ASKING =
  * the machine may delay any response.
  */
 export async function runMemDb(t: Teardown, words: readonly string[], options: StartOptions): Promise<Ended> {
-  const command = ASKING.exec(words.join(' '))?.[0].split(' ') ?? [];
-  const isPatient = command.length > 0 && !words.includes('--timeout');
-  const patience = isPatient ? ['--timeout', '60s'] : [];
-  return await startMemDb(t, [...command, ...patience, ...words.slice(command.length)], options).ended;
+  const command = CLUSTER_COMMANDS.exec(words.join(' '))?.[0].split(' ') ?? [];
+  const needsTimeout = command.length > 0 && !words.includes('--timeout');
+  const timeoutFlags = needsTimeout ? ['--timeout', '60s'] : [];
+  return await startMemDb(t, [...command, ...timeoutFlags, ...words.slice(command.length)], options).ended;
 }
 
 /** A directory that is removed when the test ends. */

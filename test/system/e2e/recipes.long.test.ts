@@ -165,8 +165,8 @@ test('the lock, leader, unique id and rate limiter recipes stay correct while tw
 test('a candidate that learns of its election after its lease has expired does not act as leader', async (t) => {
   const dev = await startDev(t, temporaryDirectory(t));
   const [late, prompt] = await Promise.all([1, 2].map(() => connect(dev.cluster().clientUrl)));
-  const [taken, led, looked] = [new Progress(), new Progress(), new Progress()];
-  const [isTaken, isLed, looksAgain] = [taken, led, looked].map((progress) => progress.more(1));
+  const [taken, led, polled] = [new Progress(), new Progress(), new Progress()];
+  const [isTaken, isLed, pollsAgain] = [taken, led, polled].map((progress) => progress.more(1));
   // Its first compare-and-set is applied at once, but the reply is delayed until another client leads.
   const compareAndSet = late.compareAndSet.bind(late);
   late.compareAndSet = async (...words) => {
@@ -179,18 +179,18 @@ test('a candidate that learns of its election after its lease has expired does n
   const options = { leaseMs: LEASE_MS };
   const lateTerm = lead(late, 'recipes:late', options, async () => {
     order.push('the late one leads');
-    looked.step();
+    polled.step();
   });
   await isTaken;
   await lead(prompt, 'recipes:late', options, async ({ signal }) => {
     order.push('the next one leads');
     const get = late.get.bind(late);
     late.get = (...words) => {
-      looked.step();
+      polled.step();
       return get(...words);
     };
     led.step();
-    await Promise.race([looksAgain, delay(LEASE_MS * 10, undefined, { signal }).catch(() => undefined)]);
+    await Promise.race([pollsAgain, delay(LEASE_MS * 10, undefined, { signal }).catch(() => undefined)]);
     order.push('the next one ends');
   });
   await lateTerm;

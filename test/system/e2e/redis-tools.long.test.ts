@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { type RedisNode, startRedisNode } from './redis-node.js';
 
 /** A program that hangs fails its test. */
-const PATIENCE_MS = 120_000;
+const PROGRAM_TIMEOUT_MS = 120_000;
 
 interface Printed {
   readonly code: number | null;
@@ -13,7 +13,7 @@ interface Printed {
 /** Runs a program of the system to its end, or until it has printed `until`. */
 async function run(words: readonly string[], input = '', until?: RegExp): Promise<Printed> {
   const [program = '', ...rest] = words;
-  const child = spawn(program, rest, { timeout: PATIENCE_MS, env: { ...process.env, TERM: 'dumb' } });
+  const child = spawn(program, rest, { timeout: PROGRAM_TIMEOUT_MS, env: { ...process.env, TERM: 'dumb' } });
   let text = '';
   const take = (chunk: Buffer): void => {
     text += chunk;
@@ -118,7 +118,7 @@ echo "done\\n";
 /** Runs a script that prints `ready`, reads a line once the node was restarted, and prints `done`. */
 async function overRestart(t: ExecutionContext, node: RedisNode, words: readonly string[]): Promise<void> {
   const [program = '', ...rest] = words;
-  const child = spawn(program, [...rest, node.redisUrl], { timeout: PATIENCE_MS });
+  const child = spawn(program, [...rest, node.redisUrl], { timeout: PROGRAM_TIMEOUT_MS });
   let text = '';
   const isReady = new Promise<void>((resolve) => {
     const take = (chunk: Buffer): void => {

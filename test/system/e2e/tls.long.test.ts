@@ -10,7 +10,7 @@ import { freePorts } from './free-ports.js';
 import { type Program, runMemDb, startMemDb, temporaryDirectory } from './memdb-process.js';
 
 /** Allows for a busy machine. */
-const PATIENT = ['--timeout', '30s'];
+const LONG_TIMEOUT_FLAGS = ['--timeout', '30s'];
 
 /** Three nodes with a certificate each, and the keys of all. */
 class SecureNodes {
@@ -112,8 +112,8 @@ test('nodes, clients, CLI and manager use TLS, and a certificate is renewed with
   });
   while (db.stats.connections < 3) await new Promise((resolve) => setTimeout(resolve, 50));
   await untilAllTakePart(db);
-  t.is((await runMemDb(t, ['set', 'k', 'v', ...PATIENT], at)).code, 0);
-  t.is((await runMemDb(t, ['get', 'k', ...PATIENT], at)).stdout.toString(), 'v');
+  t.is((await runMemDb(t, ['set', 'k', 'v', ...LONG_TIMEOUT_FLAGS], at)).code, 0);
+  t.is((await runMemDb(t, ['get', 'k', ...LONG_TIMEOUT_FLAGS], at)).stdout.toString(), 'v');
 
   const metrics = await new Promise<string>((resolve, reject) => {
     get({ host: '127.0.0.1', port: port + 100, path: '/metrics', ca: nodes.authority.cert }, (response) => {
@@ -131,7 +131,7 @@ test('nodes, clients, CLI and manager use TLS, and a certificate is renewed with
     [`${nodes.url()}?tls=true`, /not signed by anybody trusted here.*ca=FILE/],
     [nodes.url(), /speaks TLS: add tls=true/],
   ] as const) {
-    const refused = await runMemDb(t, ['get', 'k', '--json', '--url', wrong, ...PATIENT], { directory });
+    const refused = await runMemDb(t, ['get', 'k', '--json', '--url', wrong, ...LONG_TIMEOUT_FLAGS], { directory });
     const { error } = JSON.parse(refused.stdout.toString());
     t.is(error.code, 'tls-failed');
     t.regex(error.message, says);

@@ -41,7 +41,7 @@ test('memdb watch prints existing keys and each change, and resumes after Ctrl-C
   await startMemDb(t, ['watch', '--prefix', 'another', '--from', token], { directory }).printed(/^gap$/m);
   const refused = await runMemDb(t, ['watch', '--prefix', 'cli:', '--from', token.slice(0, -4)], { directory });
   t.is(refused.code, 1);
-  t.regex(refused.stderr, /no token of a watch, or only a part of one/);
+  t.regex(refused.stderr, /not a watch token, or only a part of one/);
 });
 
 test('memdb watch --counters prints sums', async (t) => {
@@ -144,7 +144,7 @@ test('ioredis is notified at one node of writes by any client at another', async
   t.is(await writer.config('SET', 'notify-keyspace-events', 'KEA'), 'OK');
   const messages = on(subscriber, 'pmessage');
   const heard = (channel: string, message: string) =>
-    until(messages, (told) => told[1] === channel && told[2] === message);
+    until(messages, (received) => received[1] === channel && received[2] === message);
   t.is(await subscriber.psubscribe('__keyspace@0__:io:*'), 1);
   await writer.set('io:a', '1');
   await heard('__keyspace@0__:io:a', 'set');
@@ -183,7 +183,7 @@ test('the watch examples keep a cache and a file up to date', async (t) => {
 test.serial('a watch misses nothing while each node in turn is killed and started again', async (t) => {
   const db = await dev.connect();
   const watch = db.watch({ prefix: 'kill:', from: 'now' });
-  const told: WatchEvent[] = await until(watch, ({ kind }) => kind === 'synced');
+  const received: WatchEvent[] = await until(watch, ({ kind }) => kind === 'synced');
   for (const [index, { pid, number }] of dev.cluster().nodes.entries()) {
     // A write sent before the client notices the crash has an unknown outcome, so wait until the node answers.
     await db.admin.status(number);
@@ -194,9 +194,9 @@ test.serial('a watch misses nothing while each node in turn is killed and starte
     await noticed;
     await dev.program.printed(new RegExp(`node${index + 1} died`));
     await db.set(`kill:${index}`, 'while it is away');
-    told.push(...(await until(watch, ({ key }) => key === `kill:${index}`)));
+    received.push(...(await until(watch, ({ key }) => key === `kill:${index}`)));
     const again = startMemDb(all, ['dev', 'start', `${index + 1}`], dev);
     await again.printed(/serves again/);
   }
-  t.false(told.some(({ kind }) => kind === 'gap'));
+  t.false(received.some(({ kind }) => kind === 'gap'));
 });

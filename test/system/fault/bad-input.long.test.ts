@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { FRAME_HEADER_BYTES, Opcode, OutgoingBuffer, Role, writeFrameHeader } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
-import { SESSIONS_UNPROVEN_MIN } from '../../../src/model/limits.js';
+import { SESSIONS_UNAUTHENTICATED_MIN } from '../../../src/model/limits.js';
 import { TcpTransport } from '../../../src/platform/network/tcp-transport.js';
 import { SystemRandom } from '../../../src/platform/process/system-random.js';
 import { BareClient } from '../../harness/simulator/actors/bare-client.js';
@@ -164,7 +164,7 @@ test.serial('unauthenticated connections are bounded and do not affect authentic
   const node = await started(t, { connectionsMax: 1 });
   const client = await node.connect();
   const tooMany = (): boolean => node.log.some(({ fields }) => /have not proved a key/.test(String(fields.reason)));
-  const sockets = await Promise.all(Array.from({ length: SESSIONS_UNPROVEN_MIN }, () => raw(t, node)));
+  const sockets = await Promise.all(Array.from({ length: SESSIONS_UNAUTHENTICATED_MIN }, () => raw(t, node)));
   t.false(tooMany());
   await closed(await raw(t, node));
   t.true(tooMany());

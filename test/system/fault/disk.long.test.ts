@@ -4,7 +4,7 @@ import test from 'ava';
 import { cyclesOf } from './fault-cycles.js';
 import { Ledger } from './ledger.js';
 import { Load } from './load.js';
-import { endsWell, underLoad } from './loaded.js';
+import { stopAndVerify, underLoad } from './loaded.js';
 import { can, processState } from './machine.js';
 import { readBack } from './read-back.js';
 import { RealCluster } from './real-cluster.js';
@@ -81,7 +81,7 @@ test.serial('a cluster tolerates a node with a full disk, which catches up when 
   await load.more('acknowledged', 500);
   disk.free();
   await cluster.node(0).program.logged('disk-space-back');
-  await endsWell(t, loaded);
+  await stopAndVerify(t, loaded);
 });
 
 test.serial('a failed sync ends the process, and after a restart everything acknowledged is there', async (t) => {

@@ -1,13 +1,13 @@
 import type { Client } from '@memdb/client';
 import test from 'ava';
 import { seededRandom } from '../../harness/support/seed.js';
-import { ReconfigurationWatch } from './change-watch.js';
 import { hold } from './events.js';
 import { cyclesOf } from './fault-cycles.js';
 import { Ledger } from './ledger.js';
 import { Load } from './load.js';
 import { agreement, readBack } from './read-back.js';
 import { RealCluster } from './real-cluster.js';
+import { ReconfigurationWatch } from './reconfiguration-watch.js';
 
 const random = seededRandom('grow');
 const INITIAL_MEMBERS = 3;

@@ -88,7 +88,7 @@ export class Ledger {
       if (value === undefined && mustBe.length === 0) return undefined;
       return `${where}: ${text} is there, ${mustBe.at(-1)?.value?.slice(0, 40) ?? 'nothing'} was acknowledged`;
     }
-    if (candidates.some((write) => mayStand(write, mustBe))) return undefined;
+    if (candidates.some((write) => mayBeVisible(write, mustBe))) return undefined;
     if (value === undefined && mustBe.length === 0) return undefined;
     return `${where}: ${text} (${candidates[0]?.outcome}) is there, later ${mustBe.at(-1)?.value?.slice(0, 40)} was acknowledged`;
   }
@@ -141,7 +141,7 @@ export class Ledger {
  * Whether a read may return this write: never if it was refused, or if it was acknowledged before another
  * acknowledged write began. A write that is in flight or has an unknown outcome may surface at any time.
  */
-function mayStand(write: Write, acknowledged: readonly Write[]): boolean {
+function mayBeVisible(write: Write, acknowledged: readonly Write[]): boolean {
   if (write.outcome === 'not-applied') return false;
   if (write.outcome !== 'acknowledged') return true;
   return !acknowledged.some((later) => later.begun > write.ended);

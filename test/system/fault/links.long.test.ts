@@ -1,6 +1,6 @@
 import test, { type ExecutionContext } from 'ava';
 import { deadlineMs, hold, within } from './events.js';
-import { endsWell, type Loaded, underLoad } from './loaded.js';
+import { type Loaded, stopAndVerify, underLoad } from './loaded.js';
 import { can } from './machine.js';
 import { RealCluster } from './real-cluster.js';
 import { TestNetwork } from './test-network.js';
@@ -20,7 +20,7 @@ async function started(t: ExecutionContext): Promise<Cluster> {
 /** Clears all network faults, and stops the load. */
 async function healed(t: ExecutionContext, cluster: Cluster): Promise<void> {
   for (const node of [0, 1, 2]) cluster.network.heal(node);
-  await endsWell(t, cluster);
+  await stopAndVerify(t, cluster);
 }
 
 test.serial('with one node partitioned off, the other two keep serving, and it catches up', async (t) => {

@@ -27,7 +27,7 @@ export async function underLoad(
 }
 
 /** Call after the last fault. Stops the load, and checks that no acknowledged write is lost and replicas converge. */
-export async function endsWell(t: ExecutionContext, { client, ledger, load }: Loaded): Promise<void> {
+export async function stopAndVerify(t: ExecutionContext, { client, ledger, load }: Loaded): Promise<void> {
   await load.more('acknowledged', 200);
   await load.stop();
   t.deepEqual(load.broken, []);

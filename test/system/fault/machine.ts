@@ -11,10 +11,10 @@ export const FAKETIME_LIBRARY = '/usr/lib/x86_64-linux-gnu/faketime/libfaketime.
 const SYSTEM_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** A capability that the test machine may lack. */
-export type Need = 'root' | 'faketime' | 'tmpfs' | 'loop' | 'namespaces' | 'containers' | 'perl' | 'exfat';
+export type Capability = 'root' | 'faketime' | 'tmpfs' | 'loop' | 'namespaces' | 'containers' | 'perl' | 'exfat';
 
 /** Each probe returns why its capability is missing, or throws. */
-const probes: Readonly<Record<Need, () => string | undefined>> = {
+const probes: Readonly<Record<Capability, () => string | undefined>> = {
   root: () => (process.getuid?.() === 0 ? undefined : 'not root'),
   faketime: () => (existsSync(FAKETIME_LIBRARY) ? undefined : 'the package faketime is not installed'),
   perl: () => missing('perl'),
@@ -65,7 +65,7 @@ function missing(...tools: readonly string[]): string | undefined {
  * Whether this machine has these capabilities. If not, the test logs `skipped: why` and passes: the simulator has an
  * equivalent of every fault here (docs/testing.md).
  */
-export function can(t: ExecutionContext, ...needs: readonly Need[]): boolean {
+export function can(t: ExecutionContext, ...needs: readonly Capability[]): boolean {
   for (const need of ['root', ...needs] as const) {
     const why = problemOf(need);
     if (why === undefined) continue;
@@ -77,7 +77,7 @@ export function can(t: ExecutionContext, ...needs: readonly Need[]): boolean {
 }
 
 /** Why this machine cannot do it; undefined when it can. */
-export function problemOf(need: Need): string | undefined {
+export function problemOf(need: Capability): string | undefined {
   try {
     return probes[need]();
   } catch (error) {

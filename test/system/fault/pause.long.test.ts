@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import test from 'ava';
 import { hold } from './events.js';
-import { endsWell, underLoad } from './loaded.js';
+import { stopAndVerify, underLoad } from './loaded.js';
 import { can, FAKETIME_LIBRARY, processState } from './machine.js';
 import { RealCluster } from './real-cluster.js';
 
@@ -28,7 +28,7 @@ for (const [stopped, milliseconds] of [
       await still;
       for (const { program } of victims) t.is(processState(program.pid), 'T');
       for (const { program } of victims) program.signal('SIGCONT');
-      await endsWell(t, loaded);
+      await stopAndVerify(t, loaded);
     },
   );
 }
@@ -76,5 +76,5 @@ test.serial('wall clock jumps of a day, also across a restart, lose no write', a
   await cluster.node(2).start();
   reloads[2] = 0;
   t.is(await daysOff(2), -1);
-  await endsWell(t, loaded);
+  await stopAndVerify(t, loaded);
 });

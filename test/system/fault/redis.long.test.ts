@@ -39,8 +39,8 @@ class RedisLoad {
 
   async more(count: number): Promise<void> {
     const goal = this.#acknowledged + count;
-    const told = (): string => `${count} more answers; errors: ${JSON.stringify([...this.errors])}`;
-    await within(deadlineMs, () => this.#acknowledged >= goal, told);
+    const progressText = (): string => `${count} more answers; errors: ${JSON.stringify([...this.errors])}`;
+    await within(deadlineMs, () => this.#acknowledged >= goal, progressText);
   }
 
   async stop(): Promise<void> {

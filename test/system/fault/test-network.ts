@@ -8,7 +8,7 @@ interface Counted {
 }
 
 /** The faults that can be applied to a node's incoming packets. */
-type Trouble = 'cut' | 'lossy' | 'reset';
+type NetworkFault = 'cut' | 'lossy' | 'reset';
 
 /**
  * Ingress rules of each node. Each fault has a set of the source addresses that it applies to, and every rule counts
@@ -67,12 +67,12 @@ export class TestNetwork {
   }
 
   /** Applies the fault to packets from `from` to `to`, in that direction only. */
-  oneWay(trouble: Trouble, from: number, to: number): void {
+  oneWay(trouble: NetworkFault, from: number, to: number): void {
     this.#nft(to, 'add', 'element', 'inet', 'fault', `${trouble}_from`, `{ ${this.addressOf(from)} }`);
   }
 
   /** Both directions. */
-  between(trouble: Trouble, one: number, other: number): void {
+  between(trouble: NetworkFault, one: number, other: number): void {
     this.oneWay(trouble, one, other);
     this.oneWay(trouble, other, one);
   }
@@ -84,7 +84,7 @@ export class TestNetwork {
   }
 
   /** The number of the node's incoming packets that this fault has affected. */
-  hits(trouble: Trouble, node: number): number {
+  hits(trouble: NetworkFault, node: number): number {
     const listed = JSON.parse(this.#nft(node, '--json', 'list', 'counters')) as Counted;
     return listed.nftables.find(({ counter }) => counter?.name === `${trouble}_hits`)?.counter?.packets ?? 0;
   }

@@ -104,7 +104,7 @@ export class Admin {
     const known = this.#topology()?.nodes.find(({ number }) => number === node);
     if (known === undefined) throw new MemDbError('bad-request', `The cluster has no node ${node}.`);
     const body = encodeKill({ node: known.id, isGraceful: graceful });
-    await this.#calls.prepared({ ...nodeRequest(node, Opcode.kill, body, readNothing), acts: true }, options);
+    await this.#calls.prepared({ ...nodeRequest(node, Opcode.kill, body, readNothing), hasEffect: true }, options);
   }
 
   /**
@@ -116,7 +116,7 @@ export class Admin {
   async change(change: ClusterChange, { node, ...options }: ChangeOptions = {}): Promise<void> {
     // The request names nodes by number, and after a cluster reset those numbers mean other nodes.
     const request = nodeRequest(node, Opcode.epochChange, encodeRequest(change), readNothing);
-    await this.#calls.prepared({ ...request, acts: true, era: this.#calls.era }, options);
+    await this.#calls.prepared({ ...request, hasEffect: true, era: this.#calls.era }, options);
   }
 
   /** Describes what data a reconfiguration would move, as a JSON object. Changes nothing. */

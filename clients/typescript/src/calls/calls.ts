@@ -12,11 +12,11 @@ import type { QuorumGetResult } from '../request/quorum-result.js';
 import { checkedBytes, checkOptionNames, checkSignal, problemOf, sizeProblem } from './arguments.js';
 import { SerialCall, type SerialContext } from './serial-call.js';
 import {
-  keyAsk,
+  keyOperation,
   OperationIds,
   parseOperation,
   resolveRequest,
-  type SerialAsk,
+  type SerialOperation,
   type Settlement,
 } from './serial-operation.js';
 import { checkExpiresAt, checkTimeoutMs, checkTtlMs, expiryOf, levelOf } from './settings.js';
@@ -48,7 +48,7 @@ export class Calls {
   #serialsInFlight = 0;
   #whenSerialsEnd: () => void = noop;
   /** One controller for each long poll in flight, so that `close` can end them. */
-  readonly #held: Set<AbortController> = new Set();
+  readonly #longPolls: Set<AbortController> = new Set();
   #resolve: (value: never) => void = noop;
   #reject: (error: MemDbError) => void = noop;
 
@@ -67,7 +67,7 @@ export class Calls {
   /** Refuses new calls, and calls `callback` once all earlier ones have ended. */
   close(callback: () => void): void {
     this.#isClosed = true;
-    for (const stopper of this.#held) stopper.abort();
+    for (const stopper of this.#longPolls) stopper.abort();
     this.#whenSerialsEnd = (): void => this.#dispatcher.operations.whenIdle(callback);
     if (this.#serialsInFlight === 0) this.#whenSerialsEnd();
   }
@@ -134,14 +134,14 @@ export class Calls {
   ): Promise<Result> {
     // Long polls must leave capacity for other requests on a connection. A running watch is never refused.
     const most = Math.floor(this.#settings.maxInFlight / 2);
-    if (isNew && this.#held.size >= most) throw tooManyWatchesError(most);
-    this.#held.add(stopper);
+    if (isNew && this.#longPolls.size >= most) throw tooManyWatchesError(most);
+    this.#longPolls.add(stopper);
     try {
       return await this.prepared(request, { timeoutMs, signal: stopper.signal });
     } catch (error) {
       throw this.#isClosed ? closedError() : error;
     } finally {
-      this.#held.delete(stopper);
+      this.#longPolls.delete(stopper);
     }
   }
 
@@ -158,7 +158,7 @@ export class Calls {
     options: CasOptions | undefined,
     read: ReadBody<Result>,
   ): Promise<Result> {
-    const ask = keyAsk(opcode, key, {
+    const ask = keyOperation(opcode, key, {
       expected: expected === undefined ? undefined : checkedBytes(expected),
       value: next === undefined ? undefined : checkedBytes(next),
       ...expiryOf(opcode === Opcode.delete ? undefined : options),
@@ -167,7 +167,11 @@ export class Calls {
   }
 
   /** Any serial operation. Resolves with the result of `read`. */
-  async serial<Result>(ask: SerialAsk, options: ReadOptions | undefined, read: ReadBody<Result>): Promise<Result> {
+  async serial<Result>(
+    ask: SerialOperation,
+    options: ReadOptions | undefined,
+    read: ReadBody<Result>,
+  ): Promise<Result> {
     if (this.#isClosed) throw closedError();
     const timeoutMs = this.#timeoutOf(options);
     if (options?.consistency !== undefined) levelOf(options.consistency);

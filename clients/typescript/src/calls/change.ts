@@ -13,7 +13,7 @@ import type { Key, Value } from '../options.js';
 import { badArgument } from '../request/failures.js';
 import { textOf } from '../request/text.js';
 import { checkedBytes } from './arguments.js';
-import { keyAsk, type SerialAsk } from './serial-operation.js';
+import { keyOperation, type SerialOperation } from './serial-operation.js';
 import { checkTtlMs } from './settings.js';
 
 /** An atomic, conditional update of one key; see `db.change`. */
@@ -66,7 +66,7 @@ const MOST: bigint = 2n ** 63n - 1n;
 const PARTS: readonly string[] = ['if', 'then', 'expiry'];
 
 /** Checks a change and builds its operation. Throws MemDbError for a bad change or key. */
-export function changeAsk(name: Key, change: Change): SerialAsk {
+export function changeOperation(name: Key, change: Change): SerialOperation {
   const isObject = typeof change === 'object' && change !== null;
   const unknown = isObject ? Object.keys(change).find((part) => !PARTS.includes(part)) : 'nothing';
   if (unknown !== undefined) {
@@ -83,16 +83,16 @@ export function changeAsk(name: Key, change: Change): SerialAsk {
     expiry: expiryOf(expiry),
     tells: effect.kind === 'add' ? 'after' : 'before',
   };
-  return wireChangeAsk(name, wire, { ttlMs });
+  return wireChangeOperation(name, wire, { ttlMs });
 }
 
 /** Builds the operation for a protocol-level change. A nonzero `expiry` overrides the change's own. */
-export function wireChangeAsk(
+export function wireChangeOperation(
   name: Key,
   change: KeyChange,
   expiry: Pick<SerialRequest, 'ttlMs' | 'expiresAtMs'>,
-): SerialAsk {
-  return keyAsk(Opcode.change, name, { expected: undefined, value: encodeKeyChange(change), ...expiry });
+): SerialOperation {
+  return keyOperation(Opcode.change, name, { expected: undefined, value: encodeKeyChange(change), ...expiry });
 }
 
 /** Reads the reply to a change. */

@@ -1,11 +1,11 @@
 import { decodeCounterValue, encodeCounterAdd, encodeCounterGet, Namespace, Opcode } from '@memdb/protocol';
 import type { AddOptions, Key, ReadOptions, SerialAddOptions } from '../options.js';
 import { badArgument, keyError } from '../request/failures.js';
-import { isSoundKeyLength } from '../request/key-scratch.js';
+import { isValidKeyLength } from '../request/key-scratch.js';
 import { type PreparedRequest, type ReadBody, readNothing } from '../request/prepared-request.js';
 import { prefixOf } from './arguments.js';
 import type { Calls } from './calls.js';
-import { addAsk, readAdded } from './serial-operation.js';
+import { addOperation, readAdded } from './serial-operation.js';
 import { levelOf } from './settings.js';
 
 /**
@@ -40,7 +40,7 @@ export class Counter {
   async add(amount: bigint, options?: AddOptions): Promise<bigint | undefined> {
     if (typeof amount !== 'bigint') throw badArgument(`an amount is a bigint, not ${typeof amount}: write 1n, not 1.`);
     if (options?.consistency === 'serial') {
-      return this.#calls.serial(addAsk(this.#checkedName(), amount), options, readAdded);
+      return this.#calls.serial(addOperation(this.#checkedName(), amount), options, readAdded);
     }
     const level = levelOf(options?.consistency ?? 'one');
     const body = encodeCounterAdd(level, this.#checkedName(), amount);
@@ -70,13 +70,13 @@ export class Counter {
   }
 
   #checkedName(): Uint8Array {
-    if (!isSoundKeyLength(this.#name.length)) throw keyError(this.#name.length);
+    if (!isValidKeyLength(this.#name.length)) throw keyError(this.#name.length);
     return this.#name;
   }
 
   #request<Result>(opcode: Opcode, body: Uint8Array, read: ReadBody<Result>): PreparedRequest<Result> {
     const name = { namespace: Namespace.counter, key: this.#name };
-    return { opcode, body, target: { kind: 'owners', name, skip: 0 }, acts: opcode === Opcode.counterAdd, read };
+    return { opcode, body, target: { kind: 'owners', name, skip: 0 }, hasEffect: opcode === Opcode.counterAdd, read };
   }
 }
 

@@ -65,7 +65,7 @@ export async function explain(
   inspect: (node: number) => Promise<SerialState>,
 ): Promise<KeyExplanation> {
   const { owners, ...where } = place;
-  const result = await askMost(owners.length, ask);
+  const result = await readFromMostReplicas(owners.length, ask);
   const states = await Promise.all(owners.map((node) => stateOf(node, result, inspect)));
   if (states.some(isSerialState)) return { ...where, isSerial: true, ...explainSerial(owners, states, result) };
   const versions = owners.map((node, index) => versionOf(node, index + 1, result));
@@ -91,7 +91,10 @@ async function stateOf(
   }
 }
 
-async function askMost(owners: number, ask: (replies: number) => Promise<QuorumGetResult>): Promise<QuorumGetResult> {
+async function readFromMostReplicas(
+  owners: number,
+  ask: (replies: number) => Promise<QuorumGetResult>,
+): Promise<QuorumGetResult> {
   let last: unknown;
   for (const replies of [owners, Math.floor(owners / 2) + 1, 1]) {
     try {
@@ -162,10 +165,10 @@ function explainSerial(
   states: readonly (SerialState | MemDbError)[],
   read: QuorumGetResult,
 ): SerialExplanation {
-  const told = states.filter((state): state is SerialState => !(state instanceof MemDbError));
-  const top = told.reduce((best, state) => (compareStates(state, best) > 0 ? state : best));
+  const answered = states.filter((state): state is SerialState => !(state instanceof MemDbError));
+  const top = answered.reduce((best, state) => (compareStates(state, best) > 0 ? state : best));
   const versions = owners.map((node, index) => serialVersionOf(node, index + 1, states[index] as SerialState, top));
-  const votes = told.filter((state) => state.isVote && isSameBallot(state.accepted, top.accepted)).length;
+  const votes = answered.filter((state) => state.isVote && isSameBallot(state.accepted, top.accepted)).length;
   const isDecided = top.accepted.counter !== 0 && votes > owners.length / 2;
   const { bytes, stamp } = isDecided ? { bytes: bytesOf(top), stamp: top.stamp } : read;
   const expiresAtMs = isDecided ? top.expiresAtMs : Number(read.expiresAt ?? 0);
@@ -227,9 +230,9 @@ function serialWhy(top: SerialState, votes: number, isDecided: boolean, versions
       ? ''
       : ` ${nameOf(promised)} is promised for the next round.`;
   if (top.accepted.counter === 0) {
-    return `This is a serial key, and nothing was accepted yet: the next round starts from the newest plain version that a majority of its ${owners} owners holds.${next}`;
+    return `This is a serial key, and nothing was accepted yet: the next round starts from the newest plain version that a majority of its ${owners} replicas holds.${next}`;
   }
-  const accepted = `${nameOf(top.accepted)} was accepted by ${votes} of the ${owners} owners`;
+  const accepted = `${nameOf(top.accepted)} was accepted by ${votes} of the ${owners} replicas`;
   if (!isDecided) {
     return `This is a serial key. ${accepted}, which is no majority as far as they answer: the next round settles whether it was decided.${next}`;
   }

@@ -2,7 +2,7 @@ import { Buffer } from 'node:buffer';
 import { MemDbError, type ScanPlace, type ScanReply } from '@memdb/protocol';
 
 /** Fetches the page that begins at a cursor. */
-export type AskPage = (place: ScanPlace) => Promise<ScanReply>;
+export type FetchPage = (place: ScanPlace) => Promise<ScanReply>;
 
 const NO_BYTES = new Uint8Array(0);
 export const SCAN_START: ScanPlace = { partition: 0, position: 0, after: NO_BYTES };
@@ -15,7 +15,7 @@ const DONE: IteratorResult<never, undefined> = { done: true, value: undefined };
  * After an error, calling `next()` again continues where the scan stopped.
  */
 export class KeyScan<Key> implements AsyncIterableIterator<Key, undefined> {
-  readonly #ask: AskPage;
+  readonly #fetchPage: FetchPage;
   readonly #read: (bytes: Uint8Array) => Key;
   #keys: readonly Uint8Array[] = [];
   #index = 0;
@@ -24,8 +24,8 @@ export class KeyScan<Key> implements AsyncIterableIterator<Key, undefined> {
   /** Calls to `next` are served one after the other. */
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(ask: AskPage, read: (bytes: Uint8Array) => Key) {
-    this.#ask = ask;
+  constructor(ask: FetchPage, read: (bytes: Uint8Array) => Key) {
+    this.#fetchPage = ask;
     this.#read = read;
   }
 
@@ -52,7 +52,7 @@ export class KeyScan<Key> implements AsyncIterableIterator<Key, undefined> {
     while (this.#index === this.#keys.length) {
       const place = this.#place;
       if (place === undefined) return DONE;
-      const { keys, next } = await this.#ask(place);
+      const { keys, next } = await this.#fetchPage(place);
       // `return` was called meanwhile.
       if (this.#place === undefined) return DONE;
       if (next !== undefined && !isAfter(next, place)) {

@@ -41,7 +41,7 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
   readonly #timeoutMs: number;
   /** Selects the node. Watches of one prefix go to the same node, which reads each key once for all of them. */
   #partition: number;
-  #news: readonly WatchNews[] = [];
+  #events: readonly WatchNews[] = [];
   #index = 0;
   #token: string;
   #isEnded = false;
@@ -74,9 +74,9 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
   }
 
   next(): Promise<IteratorResult<WatchEvent, undefined>> {
-    return this.#inTurn(async () => {
-      while (this.#goesOn() && this.#index === this.#news.length) await this.#fetch();
-      const news = this.#isEnded ? undefined : this.#news[this.#index++];
+    return this.#serialized(async () => {
+      while (this.#isActive() && this.#index === this.#events.length) await this.#fetch();
+      const news = this.#isEnded ? undefined : this.#events[this.#index++];
       if (news === undefined) return DONE;
       this.#token = news.token;
       return { done: false, value: eventOf(news) };
@@ -89,13 +89,14 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
    */
   async *batches(): AsyncGenerator<WatchEvent[], void, undefined> {
     const take = async (): Promise<WatchEvent[] | undefined> => {
-      if (this.#goesOn() && this.#index === this.#news.length) await this.#fetch();
-      if (!this.#goesOn()) return undefined;
-      const events = this.#news.slice(this.#index).map(eventOf);
-      this.#drop();
+      if (this.#isActive() && this.#index === this.#events.length) await this.#fetch();
+      if (!this.#isActive()) return undefined;
+      const events = this.#events.slice(this.#index).map(eventOf);
+      this.#dropReply();
       return events;
     };
-    for (let events = await this.#inTurn(take); events !== undefined; events = await this.#inTurn(take)) yield events;
+    for (let events = await this.#serialized(take); events !== undefined; events = await this.#serialized(take))
+      yield events;
   }
 
   /** Ends the watch and any pending `next()`; called by a `for await` that is left early. */
@@ -109,38 +110,38 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
     return this;
   }
 
-  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+  #serialized<Result>(work: () => Promise<Result>): Promise<Result> {
     const result = this.#last.then(work, work);
     this.#last = result;
     return result;
   }
 
   /** False once the watch has ended. Throws if the signal has fired. */
-  #goesOn(): boolean {
+  #isActive(): boolean {
     if (!this.#isEnded && this.#signal?.aborted === true) throw abortedBeforeError(this.#signal);
     return !this.#isEnded;
   }
 
   /** Drops the last reply, all of whose events have been delivered, and advances the token. */
-  #drop(): void {
+  #dropReply(): void {
     this.#token = this.#state.token;
-    this.#news = [];
+    this.#events = [];
     this.#index = 0;
   }
 
   async #fetch(): Promise<void> {
-    this.#drop();
+    this.#dropReply();
     const stop = (): void => this.#stopper.abort();
     this.#signal?.addEventListener('abort', stop);
     try {
-      this.#news = await this.#ask();
+      this.#events = await this.#poll();
     } finally {
       this.#signal?.removeEventListener('abort', stop);
     }
   }
 
   /** Polls one node after another until one answers, or the watch is stopped. */
-  async #ask(): Promise<WatchNews[]> {
+  async #poll(): Promise<WatchNews[]> {
     const { clock, timers, random } = this.#ports;
     const { signal } = this.#stopper;
     const endMs = clock.monotonicMs() + this.#timeoutMs;
@@ -167,6 +168,12 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
 
   #prepared(request: WatchRequest): PreparedRequest<WatchReply> {
     const target = { kind: 'partition', partition: this.#partition } as const;
-    return { opcode: Opcode.watch, body: encodeWatchRequest(request), target, isHeld: true, read: decodeWatchReply };
+    return {
+      opcode: Opcode.watch,
+      body: encodeWatchRequest(request),
+      target,
+      isLongPoll: true,
+      read: decodeWatchReply,
+    };
   }
 }

@@ -13,7 +13,7 @@ import {
 import { nodeRequest, type PreparedRequest, readNothing } from '../request/prepared-request.js';
 
 /** Sends a request to the node that holds the snapshot. */
-export type AskNode = <Result>(request: PreparedRequest<Result>) => Promise<Result>;
+export type SendToNode = <Result>(request: PreparedRequest<Result>) => Promise<Result>;
 
 /** One segment of the log in a `NodeSnapshot`. */
 export type SnapshotSegment = WireSegment;
@@ -33,19 +33,19 @@ export class NodeSnapshot {
   readonly lastLsn: number;
   readonly segments: readonly SnapshotSegment[];
   readonly #session: number;
-  readonly #ask: AskNode;
+  readonly #send: SendToNode;
 
-  constructor(number: number, epoch: number, snapshot: WireSnapshot, ask: AskNode) {
+  constructor(number: number, epoch: number, snapshot: WireSnapshot, ask: SendToNode) {
     this.number = number;
     this.epoch = epoch;
     this.node = snapshot.node;
     this.lastLsn = snapshot.lastLsn;
     this.segments = snapshot.segments;
     this.#session = snapshot.session;
-    this.#ask = ask;
+    this.#send = ask;
   }
 
-  static async open(number: number, ask: AskNode): Promise<NodeSnapshot> {
+  static async open(number: number, ask: SendToNode): Promise<NodeSnapshot> {
     const request = nodeRequest(number, Opcode.backupOpen, new Uint8Array(0), (bytes, view, start, end) => {
       const epoch = frameEpoch(view, start - FRAME_HEADER_BYTES);
       return new NodeSnapshot(number, epoch, decodeSnapshot(bytes, view, start, end), ask);
@@ -58,18 +58,18 @@ export class NodeSnapshot {
     const length = Math.min(BACKUP_CHUNK_BYTES_MAX, segment.bytes - offset);
     const { id, generation } = segment;
     const body = encodeChunkRequest({ session: this.#session, id, generation, offset, length });
-    return this.#ask(nodeRequest(this.number, Opcode.backupRead, body, readChunk));
+    return this.#send(nodeRequest(this.number, Opcode.backupRead, body, readChunk));
   }
 
   /** Releases a segment that is no longer needed, so that the node can reuse its memory. */
   async letGo({ id, generation }: SnapshotSegment): Promise<void> {
     const body = encodeChunkRequest({ session: this.#session, id, generation, offset: 0, length: 0 });
-    await this.#ask(nodeRequest(this.number, Opcode.backupRead, body, readNothing));
+    await this.#send(nodeRequest(this.number, Opcode.backupRead, body, readNothing));
   }
 
   /** Releases the whole snapshot. */
   async close(): Promise<void> {
-    await this.#ask(nodeRequest(this.number, Opcode.backupClose, encodeSessionRequest(this.#session), readNothing));
+    await this.#send(nodeRequest(this.number, Opcode.backupClose, encodeSessionRequest(this.#session), readNothing));
   }
 }
 

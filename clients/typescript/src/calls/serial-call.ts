@@ -7,10 +7,10 @@ import { abortedBeforeError } from '../request/failures.js';
 import { Form, type Operation, State } from '../request/operation.js';
 import type { ReadBody } from '../request/prepared-request.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
-import { type OperationIds, type SerialAsk, withId } from './serial-operation.js';
+import { type OperationIds, type SerialOperation, withId } from './serial-operation.js';
 
 /** An unanswered attempt is hedged after this fraction of the remaining time, and HEDGE_MS_MIN at the earliest. */
-const HEDGE_PART = 0.4;
+const HEDGE_FRACTION = 0.4;
 const HEDGE_MS_MIN = 100;
 /** How often an operation may get a new id because its id is too old for the key. Each costs a round trip. */
 const FRESH_IDS_MAX = 3;
@@ -23,7 +23,7 @@ export interface SerialContext {
 }
 
 export interface SerialCallOptions<Result> {
-  readonly ask: SerialAsk;
+  readonly ask: SerialOperation;
   readonly read: ReadBody<Result>;
   readonly timeoutMs: number;
   readonly signal: AbortSignal | undefined;
@@ -113,7 +113,7 @@ export class SerialCall<Result> {
     operation.opcode = ask.opcode;
     operation.form = Form.prepared;
     operation.isWrite = false;
-    operation.prepared = { opcode: ask.opcode, acts: true, hasId: true, era: this.#era, body, target, read };
+    operation.prepared = { opcode: ask.opcode, hasEffect: true, hasId: true, era: this.#era, body, target, read };
     operation.timeoutMs = timeoutMs;
     operation.signal = signal;
     operation.resolve = (result: Result): void => later((isOvertaken) => this.#onResult(result, isOvertaken));
@@ -126,7 +126,8 @@ export class SerialCall<Result> {
 
   #planHedge(): void {
     const leftMs = this.#leftMs;
-    if (leftMs > HEDGE_MS_MIN) this.#next.start(Math.ceil(Math.max(HEDGE_MS_MIN, leftMs * HEDGE_PART)), this.#hedge);
+    if (leftMs > HEDGE_MS_MIN)
+      this.#next.start(Math.ceil(Math.max(HEDGE_MS_MIN, leftMs * HEDGE_FRACTION)), this.#hedge);
   }
 
   /**
@@ -134,7 +135,7 @@ export class SerialCall<Result> {
    * client or is being refused has had no effect, and a hedge would make its outcome `unknown`.
    */
   readonly #hedge = (): void => {
-    let isDue = this.#leftMs >= 1 && this.#open.size < (this.#context.dispatcher.routes?.ownersAtHand() ?? 0);
+    let isDue = this.#leftMs >= 1 && this.#open.size < (this.#context.dispatcher.routes?.reachableReplicas() ?? 0);
     for (const attempt of this.#open) {
       const { operation, refusals } = attempt;
       if (operation?.state !== State.sent || operation.attempts !== refusals) isDue = false;
@@ -150,7 +151,7 @@ export class SerialCall<Result> {
 
   #onResult(result: Result, isOvertaken: boolean): void {
     if (isOvertaken && isRefusal(result)) {
-      this.#failIfAlone();
+      this.#failIfNoneOpen();
       return;
     }
     this.#end();
@@ -162,9 +163,9 @@ export class SerialCall<Result> {
     const isFinal = error.code === 'aborted' || (error.code === 'counter-overflow' && !isOvertaken);
     const isStale = error.code === 'operation-forgotten' || this.#era !== this.#context.dispatcher.era;
     if (isFinal) this.#fail(error);
-    else if (isOvertaken || this.#failure !== undefined) this.#failIfAlone();
+    else if (isOvertaken || this.#failure !== undefined) this.#failIfNoneOpen();
     else if (isStale && error.outcome === 'not-applied' && !this.#isRepeated) this.#renewId(error);
-    else this.#replace(error);
+    else this.#retryOrFail(error);
   }
 
   /** Retries with a new id. No attempt took effect, but the old id predates the key's history or a cluster reset. */
@@ -179,7 +180,7 @@ export class SerialCall<Result> {
     this.#send();
   }
 
-  #replace(error: MemDbError): void {
+  #retryOrFail(error: MemDbError): void {
     this.#stopTimer();
     if (error.outcome === 'unknown' && error.retryable) this.#isRepeated = true;
     // The first retry is immediate. Later ones back off, because a node without a majority refuses at once.
@@ -187,7 +188,7 @@ export class SerialCall<Result> {
     const pauseMs = this.#attempts === 1 ? 0 : backoffMs(this.#attempts - 2, RETRY_FIRST_MS, RETRY_MAX_MS, random);
     if (!this.#isRepeated || !error.retryable || this.#leftMs < Math.max(1, pauseMs)) {
       this.#failure = error;
-      this.#failIfAlone();
+      this.#failIfNoneOpen();
     } else if (pauseMs === 0 || this.#options.signal?.aborted === true) this.#send();
     else {
       this.#isPausing = true;
@@ -196,7 +197,7 @@ export class SerialCall<Result> {
     }
   }
 
-  #failIfAlone(): void {
+  #failIfNoneOpen(): void {
     if (this.#failure !== undefined && this.#open.size === 0) this.#fail(this.#failure);
   }
 

@@ -19,7 +19,7 @@ import type { Session } from '../connection/session.js';
 import type { Key } from '../options.js';
 import type { Random } from '../ports.js';
 import { badArgument, keyError } from '../request/failures.js';
-import { isSoundKeyLength } from '../request/key-scratch.js';
+import { isValidKeyLength } from '../request/key-scratch.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
 import { bytesOf } from '../request/text.js';
 import { problemOf } from './arguments.js';
@@ -28,22 +28,22 @@ import { problemOf } from './arguments.js';
 export type Settlement = 'applied' | 'not-applied' | 'unknown';
 
 /** A serial operation without its id. It is encoded again for each attempt. */
-export interface SerialAsk extends SerialName {
+export interface SerialOperation extends SerialName {
   readonly opcode: Opcode;
   /** The request body of one attempt. `isRepeated`: an earlier attempt may have been applied. */
   readonly encode: (id: OperationId, isRepeated: boolean) => Uint8Array;
 }
 
 /** A cas, set, delete or change; only a cas uses `expected`. Throws MemDbError for an invalid key. */
-export function keyAsk(
+export function keyOperation(
   opcode: Opcode,
   name: Key,
   { expected, value, ttlMs, expiresAtMs = 0 }: Pick<SerialRequest, 'expected' | 'value' | 'ttlMs' | 'expiresAtMs'>,
-): SerialAsk {
+): SerialOperation {
   const problem = problemOf(name);
   if (problem !== undefined) throw problem;
   const key = bytesOf(name);
-  if (!isSoundKeyLength(key.length)) throw keyError(key.length);
+  if (!isValidKeyLength(key.length)) throw keyError(key.length);
   const namespace = Namespace.key;
   const encode = (id: OperationId, isRepeated: boolean): Uint8Array =>
     encodeSerialRequest({ namespace, key, ttlMs, expiresAtMs, id, isRepeated, expected, value }, opcode === Opcode.cas);
@@ -51,7 +51,7 @@ export function keyAsk(
 }
 
 /** A serial add to a counter. */
-export function addAsk(name: Uint8Array, amount: bigint): SerialAsk {
+export function addOperation(name: Uint8Array, amount: bigint): SerialOperation {
   const encode = (id: OperationId, isRepeated: boolean): Uint8Array =>
     encodeSerialAdd({ name, amount, id, isRepeated });
   return { opcode: Opcode.counterAdd, namespace: Namespace.counter, key: name, encode };

@@ -5,7 +5,7 @@ import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { NodeEntry, Routes } from '../dispatch/routes.js';
 import type { Statistics } from '../dispatch/statistics.js';
 import type { Address } from '../ports.js';
-import { connectionLostError, isLasting, successorError } from '../request/failures.js';
+import { connectionLostError, isPermanent, successorError } from '../request/failures.js';
 import { ContactCheck, takenOverError, type Verdict } from './contact-check.js';
 import { Dialer, type DialerEvents } from './dialer.js';
 import type { Events } from './events.js';
@@ -56,7 +56,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   readonly #dispatcher: Dispatcher;
   readonly #statistics: Statistics;
   readonly #events: Events<ClientEvents>;
-  readonly #given: readonly Address[];
+  readonly #configuredSeeds: readonly Address[];
   /** The given seeds and, after a reset, the address at which the new cluster was seen. */
   #contacts: readonly Address[];
   #seeds: SeedSearch;
@@ -94,12 +94,12 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#statistics = statistics;
     this.#events = events;
     this.#whenOpen = whenOpen;
-    this.#given = seeds;
+    this.#configuredSeeds = seeds;
     this.#contacts = seeds;
     this.#seeds = new SeedSearch(context, seeds, this);
     this.#heartbeat = new Heartbeat(context, dispatcher);
     this.#request = new TopologyRequest(dispatcher, context.ports.timers, (topology, link) =>
-      this.#judge(topology, link),
+      this.#onTopology(topology, link),
     );
   }
 
@@ -162,7 +162,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     // The new nodes would refuse a counter that is far ahead of theirs.
     session.counter = 0;
     session.epoch = 0;
-    this.#contacts = [address, ...this.#given.filter((seed) => formatSeed(seed) !== formatSeed(address))];
+    this.#contacts = [address, ...this.#configuredSeeds.filter((seed) => formatSeed(seed) !== formatSeed(address))];
     this.#seeds = new SeedSearch(this.#context, this.#contacts, this);
     this.#seeds.start();
   }
@@ -201,7 +201,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     }
   }
 
-  onHopeless(error: MemDbError): void {
+  onAllRefused(error: MemDbError): void {
     if (this.#opening === 'searching') this.#open(error);
     else if (this.up === 0) this.#events.emit('error', error);
     this.#endWatchesIfLockedOut(error);
@@ -221,7 +221,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     if (!isFirst) this.#statistics.reconnects++;
     // Before the event, since calls made by a listener must not overtake the parked operations.
     this.#dispatcher.unpark();
-    if (node.ready.length === 1) this.#tell(node, 'up', undefined);
+    if (node.ready.length === 1) this.#emitNodeEvent(node, 'up', undefined);
     this.#searchIfWanted();
     this.#dialError = undefined;
     this.#openIfSettled();
@@ -231,8 +231,8 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     if (this.#isClosed) return;
     this.#dialError = error;
     if (wasUp) this.#statistics.connectionsLost++;
-    if (wasUp && node.ready.length === 0) this.#tell(node, 'down', error);
-    if (isLasting(error)) this.#events.emit('error', error);
+    if (wasUp && node.ready.length === 0) this.#emitNodeEvent(node, 'down', error);
+    if (isPermanent(error)) this.#events.emit('error', error);
     this.#endWatchesIfLockedOut(error);
     if (!wasUp) this.#refreshFromAny();
     this.#searchIfWanted();
@@ -242,31 +242,31 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   /** Fails watches, which otherwise retry forever, if a node refuses the key and dials to all others have failed. */
   #endWatchesIfLockedOut(error: MemDbError): void {
     if (error.code !== 'authentication-failed') return;
-    if ([...this.#dialers.values()].flat().every(({ isRefused }) => isRefused)) this.#dispatcher.failHeld(error);
+    if ([...this.#dialers.values()].flat().every(({ isRefused }) => isRefused)) this.#dispatcher.failLongPolls(error);
   }
 
   /** Ignores topologies of other clusters: one of their nodes may have taken over an address of this cluster. */
-  #judge(topology: WireTopology, link: Link): void {
+  #onTopology(topology: WireTopology, link: Link): void {
     const { clusterId } = this.#context.credentials;
     if (clusterId === undefined) {
       this.#check ??= new ContactCheck(this.#context, link, topology, this.#contacts, (verdict) =>
-        this.#decide(verdict, topology),
+        this.#onContactVerdict(verdict, topology),
       );
-    } else if (formatUuid(clusterId) === formatUuid(topology.clusterId)) this.#learn(topology);
+    } else if (formatUuid(clusterId) === formatUuid(topology.clusterId)) this.#applyTopology(topology);
     else link.drain();
   }
 
-  #decide(verdict: Verdict, topology: WireTopology): void {
+  #onContactVerdict(verdict: Verdict, topology: WireTopology): void {
     if ('error' in verdict) {
       this.#open(verdict.error);
       return;
     }
     this.#context.credentials.clusterId = verdict.clusterId;
     for (const link of verdict.links) this.onFound(link);
-    if (verdict.clusterId === topology.clusterId) this.#learn(topology);
+    if (verdict.clusterId === topology.clusterId) this.#applyTopology(topology);
   }
 
-  #learn(topology: WireTopology): void {
+  #applyTopology(topology: WireTopology): void {
     const known = this.#dispatcher.routes;
     if (known !== undefined && topology.epoch < known.epoch) {
       this.#reuseSeedLinks();
@@ -368,7 +368,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     callback?.(error);
   }
 
-  #tell(node: NodeEntry, state: 'up' | 'down', error: MemDbError | undefined): void {
+  #emitNodeEvent(node: NodeEntry, state: 'up' | 'down', error: MemDbError | undefined): void {
     this.#events.emit('node', { node: node.number, address: formatSeed(node.address), state, error });
   }
 }

@@ -58,9 +58,9 @@ export class Heartbeat {
     this.#pulses.set(link, pulse);
     const { pushedBytes } = link;
     // While a node receives a long value over a slow link, it cannot answer the ping that is queued after it.
-    const isTaking = pulse.pushedBytes !== 0 && pushedBytes > pulse.pushedBytes;
+    const isReceiving = pulse.pushedBytes !== 0 && pushedBytes > pulse.pushedBytes;
     pulse.pushedBytes = pushedBytes;
-    if (link.chunks !== pulse.chunks || isTaking) {
+    if (link.chunks !== pulse.chunks || isReceiving) {
       pulse.chunks = link.chunks;
       pulse.silentBeats = 0;
       return;
@@ -69,7 +69,7 @@ export class Heartbeat {
     if (pulse.silentBeats > SILENT_BEATS_MAX) {
       const silentMs = pulse.silentBeats * BEAT_MS;
       link.destroy(connectionLostError(link.address, new Error(`it said nothing for ${silentMs} ms`)));
-    } else if (pulse.silentBeats === 1 && link.takesPing) {
+    } else if (pulse.silentBeats === 1 && link.canPing) {
       this.#dispatcher.ask(link, PING, SILENT_BEATS_MAX * BEAT_MS, ignore, ignore);
     }
   }

@@ -2,7 +2,7 @@ import type { MemDbError } from '@memdb/protocol';
 import { Alarm } from '../connection/alarm.js';
 import { Link, type LinkContext, type LinkOwner } from '../connection/link.js';
 import type { Address } from '../ports.js';
-import { isLasting } from '../request/failures.js';
+import { isPermanent } from '../request/failures.js';
 import { backoffMs } from '../request/retry.js';
 import { takenOverError } from './contact-check.js';
 
@@ -19,7 +19,7 @@ export interface SeedSearchEvents {
   /** A seed answered and the search is over. The listener must take ownership of the link. */
   onFound(link: Link): void;
   /** Every seed that answers refuses this client with a permanent error. Others may be unreachable. */
-  onHopeless(error: MemDbError): void;
+  onAllRefused(error: MemDbError): void;
 }
 
 /**
@@ -90,7 +90,7 @@ export class SeedSearch implements LinkOwner {
     if (!this.#dialling.delete(link)) return;
     const error = reason.code === 'wrong-cluster' ? takenOverError(link.address, reason) : reason;
     this.#lastFailure = error;
-    if (isLasting(error)) {
+    if (isPermanent(error)) {
       this.#refusal = error;
       this.#refusedInRound++;
     }
@@ -122,11 +122,11 @@ export class SeedSearch implements LinkOwner {
 
   #endRound(): void {
     this.#refusedRounds = this.#refusedInRound === 0 ? 0 : this.#refusedRounds + 1;
-    const isHopeless = this.#refusedInRound === this.#seeds.length || this.#refusedRounds === REFUSED_ROUNDS;
+    const areAllRefusing = this.#refusedInRound === this.#seeds.length || this.#refusedRounds === REFUSED_ROUNDS;
     this.#tried = 0;
     this.#refusedInRound = 0;
     const delayMs = backoffMs(this.#rounds++, ROUND_FIRST_MS, ROUND_MAX_MS, this.#context.ports.random);
     this.#nextDial.start(delayMs, () => this.#dialNext());
-    if (isHopeless && this.#refusal !== undefined) this.#events.onHopeless(this.#refusal);
+    if (areAllRefusing && this.#refusal !== undefined) this.#events.onAllRefused(this.#refusal);
   }
 }

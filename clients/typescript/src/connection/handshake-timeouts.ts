@@ -12,12 +12,12 @@ export class HandshakeTimeouts {
   /** The timeout for the next attempt, for addresses whose last handshake timed out. */
   readonly #grown: Map<string, number> = new Map();
 
-  with(address: Address): number {
+  timeoutFor(address: Address): number {
     return this.#grown.get(formatSeed(address)) ?? FIRST_MS;
   }
 
   grow(address: Address): void {
-    this.#grown.set(formatSeed(address), Math.min(MOST_MS, 2 * this.with(address)));
+    this.#grown.set(formatSeed(address), Math.min(MOST_MS, 2 * this.timeoutFor(address)));
   }
 
   /** Restores the initial timeout after a successful handshake. */

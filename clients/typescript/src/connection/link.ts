@@ -43,7 +43,7 @@ import {
   successorError,
 } from '../request/failures.js';
 import type { KeyScratch } from '../request/key-scratch.js';
-import { type Carrier, Form, type Operation, OperationList } from '../request/operation.js';
+import { Form, type Operation, type OperationLink, OperationList } from '../request/operation.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
 import { Alarm } from './alarm.js';
 import type { HandshakeTimeouts } from './handshake-timeouts.js';
@@ -119,7 +119,7 @@ type LinkState = 'dialling' | 'handshake' | 'ready' | 'draining' | 'closed';
  * One connection to one node, from dial to close: the handshake, writing requests and matching replies. The dispatcher
  * decides about retries and failures. Hot: `bench -- client` watches it.
  */
-export class Link implements ConnectionHandler, Carrier {
+export class Link implements ConnectionHandler, OperationLink {
   readonly address: Address;
   readonly queue: OperationList = new OperationList();
   readonly pending: PendingReplies = new PendingReplies();
@@ -149,7 +149,7 @@ export class Link implements ConnectionHandler, Carrier {
   #handshake: ClientHandshake | undefined = undefined;
   #isCongested = false;
   /** Runs while nothing is sent because the node is overloaded. */
-  readonly #restTimer: Alarm;
+  readonly #backoffTimer: Alarm;
   /** How often the node refused a request as `overloaded` since its last success. */
   #refusals = 0;
   #isFlushPlanned = false;
@@ -167,7 +167,7 @@ export class Link implements ConnectionHandler, Carrier {
     this.address = address;
     this.owner = owner;
     this.#dialTimer = new Alarm(context.ports.timers);
-    this.#restTimer = new Alarm(context.ports.timers);
+    this.#backoffTimer = new Alarm(context.ports.timers);
     this.#closeTimer = new Alarm(context.ports.timers);
     this.#reader = new FrameReader({ maxFrameBytes: HANDSHAKE_FRAME_BYTES_MAX, onFrame: this.#onFrame });
     this.#giveUpAfter(DIAL_MS);
@@ -190,13 +190,13 @@ export class Link implements ConnectionHandler, Carrier {
   }
 
   /** Whether a request can be sent now. */
-  get hasRoom(): boolean {
-    if (this.#state !== 'ready' || this.#isCongested || this.#restTimer.isRunning) return false;
-    return this.window.hasRoom && this.pending.inFlight < this.#maxInFlight;
+  get hasCapacity(): boolean {
+    if (this.#state !== 'ready' || this.#isCongested || this.#backoffTimer.isRunning) return false;
+    return this.window.hasCapacity && this.pending.inFlight < this.#maxInFlight;
   }
 
   /** Whether a ping can be sent. Unlike other requests, it is also sent to an overloaded node. */
-  get takesPing(): boolean {
+  get canPing(): boolean {
     return this.#state === 'ready' && !this.#isCongested && this.pending.inFlight < this.#maxInFlight;
   }
 
@@ -208,11 +208,11 @@ export class Link implements ConnectionHandler, Carrier {
     return this.#connection.retainedBytes() === 0 ? 0 : this.#connection.takenBytes();
   }
 
-  /** Sends a request. `hasRoom` must hold, and the key of a single-key operation must be in the scratch. */
+  /** Sends a request. `hasCapacity` must hold, and the key of a single-key operation must be in the scratch. */
   request(operation: Operation, nowMs: number): void {
     const correlation = this.pending.take(operation);
     operation.correlation = correlation;
-    operation.heardAt = this.chunks;
+    operation.chunksAtSend = this.chunks;
     const header = this.#header;
     header.opcode = operation.opcode;
     header.correlation = correlation;
@@ -224,7 +224,7 @@ export class Link implements ConnectionHandler, Carrier {
     const start = out.end;
     if (operation.prepared !== undefined) {
       writeFrame(out, header, operation.prepared.body);
-      this.#fitDeadline(operation, start);
+      this.#downgradeExpiry(operation, start);
       this.#onWritten(operation, out.end - start);
       return;
     }
@@ -247,12 +247,12 @@ export class Link implements ConnectionHandler, Carrier {
       default:
         writeKeyRequest(out, header, operation.level, this.#scratch, this.#optionsOf(operation));
     }
-    if (operation.expiresAtMs !== 0) this.#fitDeadline(operation, start);
+    if (operation.expiresAtMs !== 0) this.#downgradeExpiry(operation, start);
     this.#onWritten(operation, out.end - start);
   }
 
   /** Rewrites the absolute expiry in the frame at `start` as a time to live, if the node's release needs that. */
-  #fitDeadline(operation: Operation, start: number): void {
+  #downgradeExpiry(operation: Operation, start: number): void {
     const { view } = this.#out;
     const body = start + FRAME_HEADER_BYTES;
     if (this.hasFeature(Feature.expiresAt) || !carriesExpiry(operation.opcode, view, body)) return;
@@ -262,8 +262,8 @@ export class Link implements ConnectionHandler, Carrier {
 
   /** The `RequestOption` bits of a single-key request. Older nodes do not know option `deadline` (expiry). Hot. */
   #optionsOf({ form }: Operation): number {
-    const tells = form === Form.version || form === Form.quorum;
-    return tells && this.hasFeature(Feature.deadline) ? RequestOption.deadline : 0;
+    const wantsExpiry = form === Form.version || form === Form.quorum;
+    return wantsExpiry && this.hasFeature(Feature.deadline) ? RequestOption.deadline : 0;
   }
 
   /** Writes the requests buffered since the last flush. */
@@ -278,9 +278,9 @@ export class Link implements ConnectionHandler, Carrier {
   onOverloaded(): void {
     const { inFlight } = this.pending;
     this.window.onOverloaded(inFlight);
-    if (inFlight > 0 || this.#restTimer.isRunning) return;
-    const restMs = backoffMs(this.#refusals++, RETRY_FIRST_MS, RETRY_MAX_MS, this.#context.ports.random);
-    this.#restTimer.start(restMs, () => this.#context.dispatcher.pump(this));
+    if (inFlight > 0 || this.#backoffTimer.isRunning) return;
+    const pauseMs = backoffMs(this.#refusals++, RETRY_FIRST_MS, RETRY_MAX_MS, this.#context.ports.random);
+    this.#backoffTimer.start(pauseMs, () => this.#context.dispatcher.pump(this));
   }
 
   /** Stops waiting for the reply to this operation. */
@@ -309,13 +309,13 @@ export class Link implements ConnectionHandler, Carrier {
     this.#failure ??= error;
     this.#reader.stop();
     this.#connection.destroy();
-    this.#lose(error);
+    this.#handBackOperations(error);
   }
 
   onReached(): void {
     if (this.#state !== 'dialling' || this.#isReached) return;
     this.#isReached = true;
-    this.#giveUpAfter(this.#context.handshakeTimeouts.with(this.address));
+    this.#giveUpAfter(this.#context.handshakeTimeouts.timeoutFor(this.address));
   }
 
   onOpen(): void {
@@ -351,7 +351,7 @@ export class Link implements ConnectionHandler, Carrier {
   onClose(error?: Error): void {
     const describe = this.#state === 'dialling' ? dialFailedError : connectionLostError;
     const failure = this.#failure ?? describe(this.address, error);
-    this.#lose(failure);
+    this.#handBackOperations(failure);
     this.#closeTimer.stop();
     this.#context.links.delete(this);
     this.owner.onClosed(this, failure);
@@ -378,7 +378,7 @@ export class Link implements ConnectionHandler, Carrier {
     this.window.onAnswer(this.pending.cost, this.queue.length > 0);
     if (operation === undefined) {
       if (this.pending.wasAbandoned) return;
-      throw new ProtocolError('bad-request', frame, 'a reply to nothing that was asked');
+      throw new ProtocolError('bad-request', frame, 'a reply that matches no request');
     }
     this.#replying = operation;
     if (operation.opcode !== opcode || (flags & Flag.reply) === 0) {
@@ -430,7 +430,7 @@ export class Link implements ConnectionHandler, Carrier {
   }
 
   #onWritten(operation: Operation, bytes: number): void {
-    const cost = operation.prepared?.isHeld === true ? 0 : this.window.onRequest(bytes, !operation.isWrite);
+    const cost = operation.prepared?.isLongPoll === true ? 0 : this.window.onRequest(bytes, !operation.isWrite);
     this.pending.charge(operation.correlation, cost);
     if (this.#out.end > FLUSH_BYTES) this.flush();
     else this.#planFlush();
@@ -439,7 +439,7 @@ export class Link implements ConnectionHandler, Carrier {
   /** Accounts for a successful reply of `bytes`. */
   #onDone(operation: Operation, bytes: number): void {
     this.#refusals = 0;
-    if (!operation.isWrite && operation.prepared?.isHeld !== true) this.window.onRead(bytes);
+    if (!operation.isWrite && operation.prepared?.isLongPoll !== true) this.window.onRead(bytes);
   }
 
   #writeBatch(operation: Operation, part: BatchPart): void {
@@ -475,10 +475,10 @@ export class Link implements ConnectionHandler, Carrier {
   }
 
   /** Hands the operations that waited on this connection back to the dispatcher. */
-  #lose(error: MemDbError): void {
+  #handBackOperations(error: MemDbError): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
-    this.#restTimer.stop();
+    this.#backoffTimer.stop();
     this.#handshake = undefined;
     this.#reader.stop();
     this.#dialTimer.stop();

@@ -8,15 +8,15 @@ const LEAST_BYTES = 1;
 const REQUEST_BYTES = 256;
 /** The answer size of reads is a moving average: its initial value, and the weight of each new answer. */
 const FIRST_ANSWER_BYTES = 512;
-const ANSWER_PART = 0.1;
+const ANSWER_WEIGHT = 0.1;
 /** The part of the window that is left after a node refused a request as overloaded. */
-const KEPT_PART = 0.7;
+const KEPT_FRACTION = 0.7;
 /** Growth of the window for each round trip: this fraction of it, plus this many bytes. */
-const STEP_PART = 0.04;
+const STEP_FRACTION = 0.04;
 const STEP_BYTES = 1024;
 /** How long operations are counted to measure their pace, and the weight of each new measurement. */
 const PACE_MS = 50;
-const PACE_PART = 0.25;
+const PACE_WEIGHT = 0.25;
 
 /**
  * Limits the unanswered bytes on one connection, and measures how fast queued operations are sent. The window grows
@@ -36,7 +36,7 @@ export class SendWindow {
   #msEach = 0;
 
   /** Whether one more request may be sent. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#unanswered < this.#bytes;
   }
 
@@ -52,19 +52,19 @@ export class SendWindow {
     this.#unanswered -= cost;
     if (this.#outdated > 0) this.#outdated--;
     if (!hasQueue || this.#bytes >= MOST_BYTES) return;
-    this.#bytes += cost * (STEP_PART + STEP_BYTES / this.#bytes);
+    this.#bytes += cost * (STEP_FRACTION + STEP_BYTES / this.#bytes);
   }
 
   /** Updates the average answer size of reads. */
   onRead(bytes: number): void {
-    this.#answerBytes += (bytes - this.#answerBytes) * ANSWER_PART;
+    this.#answerBytes += (bytes - this.#answerBytes) * ANSWER_WEIGHT;
   }
 
   /** The node refused a request as `overloaded`. `unanswered`: requests that it has not answered yet. */
   onOverloaded(unanswered: number): void {
     if (this.#outdated > 0 || this.#bytes <= LEAST_BYTES) return;
     this.#outdated = unanswered;
-    this.#bytes = Math.max(LEAST_BYTES, this.#bytes * KEPT_PART);
+    this.#bytes = Math.max(LEAST_BYTES, this.#bytes * KEPT_FRACTION);
   }
 
   /** Restarts the pace measurement when an operation enters the empty queue. */
@@ -75,7 +75,7 @@ export class SendWindow {
   }
 
   /** Updates the pace measurement when a queued operation is sent. */
-  onBegun(nowMs: number): void {
+  onDequeued(nowMs: number): void {
     // The measurement starts with the first send, so that the round trip before it does not count.
     if (this.#sinceMs < 0) {
       this.#sinceMs = nowMs;
@@ -85,7 +85,7 @@ export class SendWindow {
     const ms = nowMs - this.#sinceMs;
     if (ms < PACE_MS) return;
     const msEach = ms / this.#begun;
-    this.#msEach = this.#msEach === 0 ? msEach : this.#msEach + (msEach - this.#msEach) * PACE_PART;
+    this.#msEach = this.#msEach === 0 ? msEach : this.#msEach + (msEach - this.#msEach) * PACE_WEIGHT;
     this.#sinceMs = nowMs;
     this.#begun = 0;
   }

@@ -14,7 +14,7 @@ import type { Link } from '../connection/link.js';
 import type { Value } from '../options.js';
 import { type Batch, BatchPart } from '../request/batch.js';
 import { keyError } from '../request/failures.js';
-import { isSoundKeyLength, type KeyScratch } from '../request/key-scratch.js';
+import { isValidKeyLength, type KeyScratch } from '../request/key-scratch.js';
 import { Form, type Operation } from '../request/operation.js';
 import { readReply } from '../request/reply-reader.js';
 import { mayRepeat } from '../request/retry.js';
@@ -117,7 +117,7 @@ export class Batches {
   /** Loads and hashes a key, and registers a write with `WriteOrder`. Returns the error if the key cannot be sent. */
   #loadKey(operation: Operation, batch: Batch, index: number, routes: Routes): MemDbError | undefined {
     const length = this.#scratch.load(batch.keys[index] as string | Uint8Array);
-    if (!isSoundKeyLength(length, operation.isWrite)) return keyError(length);
+    if (!isValidKeyLength(length, operation.isWrite)) return keyError(length);
     const hash = this.#scratch.hash(routes.hashSeed);
     batch.hashes[index] = hash;
     if (!operation.isWrite) return undefined;

@@ -16,14 +16,14 @@ import {
   gaveUpError,
   keyError,
   lostRequestError,
-  nodeAwayError,
+  nodeUnreachableError,
   olderNodeError,
   resetError,
   silentNodeError,
   timeoutError,
   unreachableError,
 } from '../request/failures.js';
-import { isSoundKeyLength, type KeyScratch } from '../request/key-scratch.js';
+import { isValidKeyLength, type KeyScratch } from '../request/key-scratch.js';
 import { Form, type Operation, State } from '../request/operation.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
 import { readReply } from '../request/reply-reader.js';
@@ -114,7 +114,7 @@ export class Dispatcher implements OperationHandler {
     const { part, prepared } = operation;
     if (part === undefined && prepared === undefined) {
       const keyLength = this.#scratch.load(operation.key);
-      if (isSoundKeyLength(keyLength, operation.opcode === Opcode.set)) this.#dispatchKey(operation);
+      if (isValidKeyLength(keyLength, operation.opcode === Opcode.set)) this.#dispatchKey(operation);
       else this.operations.fail(operation, keyError(keyLength));
       return;
     }
@@ -143,9 +143,9 @@ export class Dispatcher implements OperationHandler {
   }
 
   /** Ends the long polls that wait for a connection. Other operations have short time limits, and keep waiting. */
-  failHeld(error: MemDbError): void {
+  failLongPolls(error: MemDbError): void {
     for (const operation of this.operations.takeParked()) {
-      if (operation.prepared?.isHeld === true) this.operations.fail(operation, error);
+      if (operation.prepared?.isLongPoll === true) this.operations.fail(operation, error);
       else this.operations.park(operation);
     }
   }
@@ -175,7 +175,7 @@ export class Dispatcher implements OperationHandler {
     for (const operation of sent) this.operations.unbind(operation);
     for (const operation of sent) {
       const lost = lostRequestError(operation, error);
-      if (operation.acts || operation.form === Form.own) this.operations.fail(operation, lost);
+      if (operation.hasEffect || operation.form === Form.own) this.operations.fail(operation, lost);
       else this.#retry(operation, lost, 0);
     }
     for (const operation of unsent) this.dispatch(operation);
@@ -265,10 +265,10 @@ export class Dispatcher implements OperationHandler {
     if (link === undefined) return;
     const isQueued = state === State.queued;
     // Queued operations and long polls expect no reply now, so they rely on other requests to detect a silent node.
-    const goesByOthers = isQueued || (state === State.sent && operation.prepared?.isHeld === true);
-    if (goesByOthers ? !link.isSilent : state !== State.sent || link.chunks !== operation.heardAt) return;
+    const reliesOnOthers = isQueued || (state === State.sent && operation.prepared?.isLongPoll === true);
+    if (reliesOnOthers ? !link.isSilent : state !== State.sent || link.chunks !== operation.chunksAtSend) return;
     link.isSilent = true;
-    if (operation.acts || operation.form === Form.own) return;
+    if (operation.hasEffect || operation.form === Form.own) return;
     const other = this.routes?.any();
     if (other === undefined || other.isSilent) return;
     if (isQueued) this.operations.leaveQueue(operation);
@@ -296,7 +296,7 @@ export class Dispatcher implements OperationHandler {
       return unreachableError(timeoutMs, this.#context.unreachableReason());
     }
     const entry = this.routes.nodes.find(({ number }) => number === target.node);
-    return nodeAwayError(target.node, entry?.address, timeoutMs);
+    return nodeUnreachableError(target.node, entry?.address, timeoutMs);
   }
 
   /** Ends an operation whose caller no longer waits for it. */

@@ -4,7 +4,7 @@ import { Turn } from '../connection/turn.js';
 import type { Settings } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import type { Batch, BatchPart } from '../request/batch.js';
-import { crowdedError, queueFullError } from '../request/failures.js';
+import { backlogError, queueFullError } from '../request/failures.js';
 import type { KeyScratch } from '../request/key-scratch.js';
 import { Form, type Operation, OperationList, State } from '../request/operation.js';
 import { OperationPool } from './operation-pool.js';
@@ -13,7 +13,7 @@ import type { Statistics } from './statistics.js';
 import { WriteOrder } from './write-order.js';
 
 /** Delay before an operation that met a crowded queue is tried once more, and refused if the queue is still crowded. */
-const TURNED_AWAY_MS = 4;
+const SHED_DELAY_MS = 4;
 
 export interface OperationsContext {
   readonly ports: ClientPorts;
@@ -38,7 +38,7 @@ export class Operations {
   readonly #parked: OperationList = new OperationList();
   #queued = 0;
   /** The number of internal operations (topology, ping). */
-  #own = 0;
+  #internalCount = 0;
   #whenIdle: (() => void) | undefined = undefined;
 
   /** `onDue` is called when an operation's timer fires, `onAbort` when its signal has fired. */
@@ -62,12 +62,12 @@ export class Operations {
 
   /** The number of unfinished operations, without internal ones. */
   get live(): number {
-    return this.pool.live - this.#own;
+    return this.pool.live - this.#internalCount;
   }
 
   /** Starts an operation's time limit and listens to its signal. */
   begin(operation: Operation): void {
-    if (operation.form === Form.own) this.#own++;
+    if (operation.form === Form.own) this.#internalCount++;
     operation.deadlineAt = this.turn.nowMs() + operation.timeoutMs;
     this.pool.follow(operation);
     if (operation.signal !== undefined) this.#signals.add(operation, operation.signal);
@@ -96,20 +96,20 @@ export class Operations {
   /** Sends an operation, or queues it while `link` is full. Unless it is a batch, its key is in the scratch. Hot. */
   sendOrQueue(operation: Operation, link: Link): void {
     operation.link = link;
-    if (link.hasRoom && link.queue.length === 0) {
+    if (link.hasCapacity && link.queue.length === 0) {
       operation.state = State.sent;
       link.request(operation, this.turn.nowMs());
-    } else this.#awaitRoom(operation, link);
+    } else this.#queueOrShed(operation, link);
   }
 
   /** Sends the operations queued on `link` while it has capacity. */
   pump(link: Link): void {
-    while (link.hasRoom) {
+    while (link.hasCapacity) {
       const operation = link.queue.shift();
       if (operation === undefined) return;
       this.#queued--;
       const nowMs = this.turn.nowMs();
-      link.window.onBegun(nowMs);
+      link.window.onDequeued(nowMs);
       // This also covers a batch key that is sent alone, which has `key` set.
       this.#scratch.load(operation.key);
       operation.state = State.sent;
@@ -182,7 +182,7 @@ export class Operations {
     this.leaveQueue(operation);
     this.unbind(operation);
     if (operation.signal !== undefined) this.#signals.drop(operation, operation.signal);
-    if (operation.form === Form.own) this.#own--;
+    if (operation.form === Form.own) this.#internalCount--;
     this.pool.give(operation);
     if (this.#whenIdle !== undefined && this.live === 0) {
       const callback = this.#whenIdle;
@@ -201,7 +201,7 @@ export class Operations {
    * Queues an operation if it is expected to be sent within half its time limit, and refuses it otherwise. The refusal
    * is delayed, because a caller that retries at once would starve the event loop. The queue may shrink meanwhile.
    */
-  #awaitRoom(operation: Operation, link: Link): void {
+  #queueOrShed(operation: Operation, link: Link): void {
     const { queue, window } = link;
     if (queue.length === 0) window.onQueue();
     const isCrowded = window.waitMs(queue.length) > operation.timeoutMs / 2;
@@ -211,9 +211,9 @@ export class Operations {
       this.fail(operation, operation.lastError);
     } else {
       this.unbind(operation);
-      operation.lastError = crowdedError(link.node, queue.length);
+      operation.lastError = backlogError(link.node, queue.length);
       operation.state = State.backingOff;
-      this.pool.dueAt(operation, this.turn.nowMs() + TURNED_AWAY_MS);
+      this.pool.dueAt(operation, this.turn.nowMs() + SHED_DELAY_MS);
     }
   }
 

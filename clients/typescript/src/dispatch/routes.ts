@@ -51,8 +51,8 @@ export class Routes {
   /** The number of replicas of each partition. */
   readonly replicas: number;
   readonly #partitions: number;
-  readonly #owners: Uint16Array;
-  #turn = 0;
+  readonly #preferenceLists: Uint16Array;
+  #roundRobin = 0;
 
   /** `nodes` has an entry for every node that the topology names. */
   constructor(topology: WireTopology, nodes: readonly NodeEntry[]) {
@@ -62,11 +62,11 @@ export class Routes {
     this.replicas = topology.replicas;
     this.#partitions = topology.partitions;
     const positions = new Map(nodes.map((node, position) => [node.number, position]));
-    this.#owners = new Uint16Array(topology.owners.length);
+    this.#preferenceLists = new Uint16Array(topology.owners.length);
     for (let at = 0; at < topology.owners.length; at++) {
       const position = positions.get(topology.owners[at] as number);
-      if (position === undefined) throw new Error('invariant: the topology names an owner that it does not list');
-      this.#owners[at] = position;
+      if (position === undefined) throw new Error('invariant: the topology names a replica that it does not list');
+      this.#preferenceLists[at] = position;
     }
   }
 
@@ -78,7 +78,7 @@ export class Routes {
       case 'node':
         return this.nodes.find(({ number }) => number === target.node)?.pick(0);
       case 'partition':
-        return this.#pickOwner(target.partition, 0, attempts);
+        return this.#pickReplica(target.partition, 0, attempts);
       case 'owners':
         return this.pick(hashOf(target.name, this.hashSeed), target.skip + attempts);
     }
@@ -89,15 +89,15 @@ export class Routes {
    * back to a silent replica, and then to any node, which forwards the request.
    */
   pick(hash: number, skip: number): Link | undefined {
-    return this.#pickOwner(partitionOfHash(hash, this.#partitions), hash, skip);
+    return this.#pickReplica(partitionOfHash(hash, this.#partitions), hash, skip);
   }
 
   /** `hash` chooses among several connections to a node. */
-  #pickOwner(partition: number, hash: number, skip: number): Link | undefined {
+  #pickReplica(partition: number, hash: number, skip: number): Link | undefined {
     const first = (partition % this.#partitions) * this.replicas;
     let silent: Link | undefined;
     for (let at = 0; at < this.replicas; at++) {
-      const link = this.nodes[this.#owners[first + ((at + skip) % this.replicas)] as number]?.pick(hash);
+      const link = this.nodes[this.#preferenceLists[first + ((at + skip) % this.replicas)] as number]?.pick(hash);
       if (link === undefined) continue;
       if (!link.isSilent) return link;
       silent ??= link;
@@ -106,7 +106,7 @@ export class Routes {
   }
 
   /** How many different nodes the attempts of one request can go to now. */
-  ownersAtHand(): number {
+  reachableReplicas(): number {
     return Math.min(this.replicas, this.nodes.filter(({ ready }) => ready.length > 0).length);
   }
 
@@ -115,7 +115,7 @@ export class Routes {
     const hash = hashOf({ namespace: Namespace.key, key }, this.hashSeed);
     const partition = partitionOfHash(hash, this.#partitions);
     const first = partition * this.replicas;
-    const positions = this.#owners.subarray(first, first + this.replicas);
+    const positions = this.#preferenceLists.subarray(first, first + this.replicas);
     const owners = Array.from(positions, (position) => this.nodes[position]?.number ?? 0);
     return { hash, partition, epoch: this.epoch, owners };
   }
@@ -124,7 +124,7 @@ export class Routes {
   any(): Link | undefined {
     let silent: Link | undefined;
     for (let at = 0; at < this.nodes.length; at++) {
-      const link = this.nodes[this.#turn++ % this.nodes.length]?.pick(0);
+      const link = this.nodes[this.#roundRobin++ % this.nodes.length]?.pick(0);
       if (link === undefined) continue;
       if (!link.isSilent) return link;
       silent = link;

@@ -15,7 +15,7 @@ import type { Operation } from './operation.js';
 
 /** The outcome of a request that was sent and never answered: a read had no effect, a write may have had one. */
 function outcomeOfSent(operation: Operation): Outcome {
-  return operation.acts ? 'unknown' : 'not-applied';
+  return operation.hasEffect ? 'unknown' : 'not-applied';
 }
 
 const NO_EFFECT = 'It had no effect.';
@@ -71,7 +71,7 @@ export function unreachableError(timeoutMs: number, reason: string): MemDbError 
 }
 
 /** The target node is unreachable or, if `address` is undefined, does not exist. */
-export function nodeAwayError(node: number, address: Address | undefined, timeoutMs: number): MemDbError {
+export function nodeUnreachableError(node: number, address: Address | undefined, timeoutMs: number): MemDbError {
   const message =
     address === undefined
       ? `The cluster has no node ${node}.`
@@ -128,7 +128,7 @@ export function noMemberError(address: Address): MemDbError {
 
 export function successorError(address: Address): MemDbError {
   const node = formatSeed(address);
-  const message = `The node at ${node} has founded the cluster anew. The client follows once no node of the former cluster answers.`;
+  const message = `The node at ${node} has bootstrapped the cluster again. The client follows once no node of the former cluster answers.`;
   return new MemDbError('unavailable', message, { node });
 }
 
@@ -194,8 +194,8 @@ export function queueFullError(maxQueued: number): MemDbError {
 }
 
 /** The node is so far behind that the operation would wait too long in the queue. */
-export function crowdedError(node: number | string, waiting: number): MemDbError {
-  const message = `Node ${node} does not keep up: ${waiting} operations wait for it already. ${NO_EFFECT} Have fewer under way at once, or try again later.`;
+export function backlogError(node: number | string, waiting: number): MemDbError {
+  const message = `Node ${node} does not keep up: ${waiting} operations wait for it already. ${NO_EFFECT} Have fewer in flight at once, or try again later.`;
   return new MemDbError('overloaded', message, { node });
 }
 
@@ -208,6 +208,6 @@ const lasting: ReadonlySet<ErrorCodeName> = new Set<ErrorCodeName>([
   'wrong-cluster',
 ]);
 
-export function isLasting(error: Error | undefined): error is MemDbError {
+export function isPermanent(error: Error | undefined): error is MemDbError {
   return error instanceof MemDbError && lasting.has(error.code);
 }

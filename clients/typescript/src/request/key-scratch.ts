@@ -55,6 +55,6 @@ export class KeyScratch {
 }
 
 /** Whether a key of this length is valid. Reads and deletes allow longer keys, which older nodes may have stored. */
-export function isSoundKeyLength(length: number, isStored = true): boolean {
+export function isValidKeyLength(length: number, isStored = true): boolean {
   return length > 0 && length <= (isStored ? KEY_BYTES_HARD_MAX : STORED_KEY_BYTES_MAX);
 }

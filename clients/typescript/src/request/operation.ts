@@ -25,7 +25,7 @@ export const State = { idle: 0, queued: 1, sent: 2, backingOff: 3 } as const;
 export type State = (typeof State)[keyof typeof State];
 
 /** The part of `Link` that operations use: the connection that an operation was sent on, or waits for. */
-export interface Carrier {
+export interface OperationLink {
   /** The node's number, or its address before it is known. */
   readonly node: number | string;
   readonly address: Address;
@@ -68,11 +68,11 @@ export class Operation {
   /** The write's position in call order (`WriteOrder`). 0 before the first attempt. */
   sequence = 0;
   /** The connection it was sent on or waits for. */
-  link: Carrier | undefined = undefined;
+  link: OperationLink | undefined = undefined;
   /** The correlation id of the request that was sent. */
   correlation = 0;
   /** `link.chunks` at the time of sending. If that has not changed since, the node is silent and not just slow. */
-  heardAt = 0;
+  chunksAtSend = 0;
   /** Failed attempts so far; also which replica of the preference list comes next. */
   attempts = 0;
   /** Why the last attempt failed. */
@@ -86,8 +86,8 @@ export class Operation {
   }
 
   /** Whether the operation changes anything. Such a request is resent only after a `not-applied` answer. Not hot. */
-  get acts(): boolean {
-    return this.isWrite || this.prepared?.acts === true;
+  get hasEffect(): boolean {
+    return this.isWrite || this.prepared?.hasEffect === true;
   }
 
   /** Drops all references to the caller's data before the object is reused. */

@@ -34,11 +34,11 @@ export interface PreparedRequest<Result = unknown> {
   readonly body: Uint8Array;
   readonly target: Target;
   /** True if it changes something. Once sent, such a request is sent again only if it was answered `not-applied`. */
-  readonly acts?: boolean;
+  readonly hasEffect?: boolean;
   /** True if it has an operation id, so that `resolve` can report whether it was applied. */
   readonly hasId?: boolean;
   /** True for a long poll. Waiting for it does not count as silence, and it uses none of the send window. */
-  readonly isHeld?: boolean;
+  readonly isLongPoll?: boolean;
   /** If set, the request fails without being sent after a cluster reset, which changes the dispatcher's `era`. */
   readonly era?: number | undefined;
   readonly read: ReadBody<Result>;

@@ -58,7 +58,7 @@ export function readVersion(bytes: Uint8Array, view: DataView, frame: number, en
   if (isAbsent) return versionOf(undefined, stamp, 0);
   const start = replyValueStart(frame);
   const valueEnd = (flags & Flag.expires) === 0 ? end : end - DEADLINE_BYTES;
-  if (valueEnd < start) throw new ProtocolError('bad-request', frame, 'a reply is too short for its deadline');
+  if (valueEnd < start) throw new ProtocolError('bad-request', frame, 'a reply is too short for its expiry');
   return versionOf(ownCopy(bytes, start, valueEnd), stamp, valueEnd === end ? 0 : readCounter(view, valueEnd));
 }
 

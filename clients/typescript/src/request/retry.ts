@@ -9,7 +9,7 @@ const UNAVAILABLE_ROUNDS = 2;
 
 /** Whether another attempt is safe and may help. It is not safe for a write that may have been applied. */
 export function mayRepeat(operation: Operation, error: MemDbError): boolean {
-  return operation.form !== Form.own && error.retryable && (error.outcome === 'not-applied' || !operation.acts);
+  return operation.form !== Form.own && error.retryable && (error.outcome === 'not-applied' || !operation.hasEffect);
 }
 
 /** The delay before retrying after `error`, or undefined for no retry. `replicas` is the number of replicas of a key. */

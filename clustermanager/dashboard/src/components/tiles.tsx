@@ -8,7 +8,7 @@ export function Tiles({ cluster }: { readonly cluster: Cluster | undefined }) {
   const { health, nodes, replicas, replicationFactor, partitions, underReplicated, unavailable } = cluster;
   const wanted = replicas < replicationFactor ? ` (${replicationFactor} wanted)` : '';
   const copies = `${replicas} ${replicas === 1 ? 'copy' : 'copies'} each${wanted}`;
-  const untold = partitions === 0 ? 'no node has told it yet' : undefined;
+  const untold = partitions === 0 ? 'no node has reported it yet' : undefined;
   const silence = nodes.up === 0 ? 'no node answers' : undefined;
   const failures = Object.entries(cluster.failuresPerSecond).sort(([, a], [, b]) => b - a);
   const limit = cluster.tightestLimit;

@@ -2,7 +2,7 @@ import { addToValue } from '../../data/add.js';
 import type { DataContext } from '../../data/data-context.js';
 import { ADD_TIMEOUT_MS } from '../../limits.js';
 import { idempotencyHeader, keyParameter, keyQuery } from '../../requests/schemas.js';
-import { answerOnce } from '../action.js';
+import { respondIdempotently } from '../action.js';
 import type { Api } from '../environment.js';
 import { keyOf } from '../key-parameter.js';
 import { failures, rawResponse, route } from '../route-parts.js';
@@ -29,7 +29,7 @@ export function registerAdd(api: Api, context: DataContext): void {
     const { amount = 1 } = request.req.valid('json');
     const isExact = request.req.header('Idempotency-Key') !== undefined;
     const options = isExact ? { timeoutMs: ADD_TIMEOUT_MS } : {};
-    return (await answerOnce(request, context.idempotent, () =>
+    return (await respondIdempotently(request, context.idempotent, () =>
       addToValue(context, key, BigInt(amount), options),
     )) as never;
   });

@@ -7,7 +7,7 @@ import { dataProblemOf } from '../../requests/problem.js';
 import type { Api } from '../environment.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
-import { askedExpiry, type BatchOperation, batchResultsSchema, batchSchema } from './data-schemas.js';
+import { type BatchOperation, batchResultsSchema, batchSchema, parseExpiry } from './data-schemas.js';
 import { ReplyBudget } from './reply-budget.js';
 import { deleteKey, noSuchKey } from './values.js';
 import { etagOf } from './versions.js';
@@ -65,7 +65,7 @@ async function run(
     case 'set': {
       const { value, valueBase64 = '' } = operation;
       const bytes = value ?? new Uint8Array(Buffer.from(valueBase64, 'base64'));
-      const lifetime = lifetimeOf(askedExpiry(operation), context.world);
+      const lifetime = lifetimeOf(parseExpiry(operation), context.world);
       await (await openData(context)).set(key, bytes, { ...options, ...lifetime });
       return { status: 204 };
     }

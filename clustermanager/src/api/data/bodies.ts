@@ -1,14 +1,14 @@
 import type { MiddlewareHandler } from 'hono';
 import { checkLength } from '../../data/admission.js';
 import type { DataContext } from '../../data/data-context.js';
-import { BODY_BYTES_MAX, LONG_BYTES_MIN } from '../../limits.js';
-import { JSON_FORMS, type JsonForm, readJson } from '../../requests/json-text.js';
+import { BODY_BYTES_MAX, RESERVATION_BYTES_MIN } from '../../limits.js';
+import { JSON_LIMITS, type JsonLimits, readJson } from '../../requests/json-text.js';
 import { badRequest } from '../../requests/problem.js';
 import type { ApiEnvironment, DataRequest } from '../environment.js';
 
 /** Limits the body of routes that take a raw value. */
 export function limitValue({ budget, options }: DataContext): MiddlewareHandler<ApiEnvironment> {
-  return bounded(budget, options.valueBytesMax);
+  return limitAndReserve(budget, options.valueBytesMax);
 }
 
 /**
@@ -17,23 +17,23 @@ export function limitValue({ budget, options }: DataContext): MiddlewareHandler<
  */
 export function limitJson(
   { budget, options }: DataContext,
-  form: JsonForm = JSON_FORMS.fields,
+  form: JsonLimits = JSON_LIMITS.fields,
 ): MiddlewareHandler<ApiEnvironment> {
-  const limit = bounded(budget, 2 * options.valueBytesMax + BODY_BYTES_MAX);
+  const limit = limitAndReserve(budget, 2 * options.valueBytesMax + BODY_BYTES_MAX);
   return (request, next) =>
     limit(request, async () => {
       const { headers } = request.req.raw;
       if (hasBody(headers)) {
         headers.set('Content-Type', 'application/json');
-        await takeJson(request, form);
+        await parseJsonBody(request, form);
       } else headers.delete('Content-Type');
       await next();
     });
 }
 
 /** Reads a body with `readJson`, and leaves the result as `req.text()` and `req.json()`. Throws ApiError. */
-export async function takeJson({ req }: DataRequest, form: JsonForm): Promise<void> {
-  const bytes = new Uint8Array(await req.raw.arrayBuffer().catch(endedEarly));
+export async function parseJsonBody({ req }: DataRequest, form: JsonLimits): Promise<void> {
+  const bytes = new Uint8Array(await req.raw.arrayBuffer().catch(throwTruncatedBody));
   const { text, parsed } = bytes.length === 0 ? { text: '', parsed: {} } : readJson(bytes, form);
   req.text = async () => text;
   req.json = async () => parsed as never;
@@ -43,34 +43,38 @@ function hasBody(headers: Headers): boolean {
   return headers.has('Transfer-Encoding') || (headers.get('Content-Length') ?? '0') !== '0';
 }
 
-function bounded(budget: DataContext['budget'], bytesMax: number): MiddlewareHandler<ApiEnvironment> {
+function limitAndReserve(budget: DataContext['budget'], bytesMax: number): MiddlewareHandler<ApiEnvironment> {
   return (request, next) => {
     const { headers } = request.req.raw;
     if (!hasBody(headers)) return next();
     const length = headers.get('Content-Length');
-    if (length === null) return gather(request, budget, bytesMax).then(next);
+    if (length === null) return bufferChunkedBody(request, budget, bytesMax).then(next);
     checkLength(Number(length), bytesMax);
-    budget.take(request.env?.outgoing, Number(length));
+    budget.reserveIfLarge(request.env?.outgoing, Number(length));
     return next();
   };
 }
 
 /** Buffers a body that has no Content-Length, reserving memory as it grows, and puts it back into the request. */
-async function gather({ req, env }: DataRequest, budget: DataContext['budget'], bytesMax: number): Promise<void> {
+async function bufferChunkedBody(
+  { req, env }: DataRequest,
+  budget: DataContext['budget'],
+  bytesMax: number,
+): Promise<void> {
   const { url, method, headers, body } = req.raw;
   const reader = body?.getReader();
   let buffer = Buffer.alloc(0);
   let bytes = 0;
   let heldBytes = 0;
   for (;;) {
-    const piece: Uint8Array | undefined = (await reader?.read().catch(endedEarly))?.value;
+    const piece: Uint8Array | undefined = (await reader?.read().catch(throwTruncatedBody))?.value;
     if (piece === undefined) break;
     const needed = bytes + piece.length;
     checkLength(needed, bytesMax);
     if (needed > buffer.length) {
       const size = Math.min(bytesMax, Math.max(needed, 2 * buffer.length));
-      if (size >= LONG_BYTES_MIN) {
-        budget.hold(env?.outgoing, size - heldBytes);
+      if (size >= RESERVATION_BYTES_MIN) {
+        budget.reserve(env?.outgoing, size - heldBytes);
         heldBytes = size;
       }
       buffer = Buffer.concat([buffer], size);
@@ -84,6 +88,6 @@ async function gather({ req, env }: DataRequest, budget: DataContext['budget'], 
 }
 
 /** Throws the error for a body that could not be read to its end. */
-export function endedEarly(): never {
+export function throwTruncatedBody(): never {
   throw badRequest('The connection ended before the body was there.');
 }

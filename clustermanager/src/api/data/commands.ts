@@ -3,9 +3,9 @@ import { type Client, MemDbError } from '@memdb/client';
 import { inexactNumber, jsonParts, storedText } from '@memdb/protocol';
 import { describeCluster } from '../../cluster/describe.js';
 import { type DataContext, openData } from '../../data/data-context.js';
-import { BATCH_OPERATIONS_MAX, WORD_BYTES, WORDS_FREE } from '../../limits.js';
+import { BATCH_OPERATIONS_MAX, COMMAND_ARGUMENT_BYTES, UNRESERVED_ARGUMENTS_MAX } from '../../limits.js';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords } from '../../options.js';
-import { checkedText, JSON_FORMS } from '../../requests/json-text.js';
+import { checkedText, JSON_LIMITS } from '../../requests/json-text.js';
 import { ApiError, badRequest, dataProblemOf } from '../../requests/problem.js';
 import type { Api, DataRequest } from '../environment.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
@@ -50,7 +50,7 @@ const many = {
  * implemented in `src/redis/commands/`, and passed in as `options.commands`.
  */
 export function registerCommands(api: Api, context: DataContext): void {
-  const limit = limitJson(context, JSON_FORMS.commands);
+  const limit = limitJson(context, JSON_LIMITS.commands);
   const keyCount = (): number => {
     const facts = { name: '', lastError: '', nowMs: context.world.wallMs() };
     return describeCluster(context.watcher, facts).keys;
@@ -62,9 +62,9 @@ export function registerCommands(api: Api, context: DataContext): void {
     return last.runner;
   };
   /** Reserves memory for the keys of a request that has very many, and returns the budget for its replies. */
-  const roomFor = (request: DataRequest, asked: readonly (readonly unknown[])[]): ReplyBudget => {
+  const reserveReplyBudget = (request: DataRequest, asked: readonly (readonly unknown[])[]): ReplyBudget => {
     const words = asked.reduce((sum, { length }) => sum + length, 0);
-    context.budget.take(request.env?.outgoing, (words - WORDS_FREE) * WORD_BYTES);
+    context.budget.reserveIfLarge(request.env?.outgoing, (words - UNRESERVED_ARGUMENTS_MAX) * COMMAND_ARGUMENT_BYTES);
     return new ReplyBudget(context.budget, request.env?.outgoing);
   };
   const logOf = (request: DataRequest): CallerLog => {
@@ -72,20 +72,24 @@ export function registerCommands(api: Api, context: DataContext): void {
     return (event, fields) => context.options.telemetry.log('warn', event, { ...fields, key: name, remote: address });
   };
 
-  api.openapi(route({ ...one, middleware: limitJson(context, JSON_FORMS.command) }), async (request) => {
-    const budget = roomFor(request, [request.req.valid('json')]);
-    const [reply = null] = await (await commands()).run([wordsOf(await request.req.text())], budget, logOf(request));
+  api.openapi(route({ ...one, middleware: limitJson(context, JSON_LIMITS.command) }), async (request) => {
+    const budget = reserveReplyBudget(request, [request.req.valid('json')]);
+    const [reply = null] = await (await commands()).run(
+      [parseCommand(await request.req.text())],
+      budget,
+      logOf(request),
+    );
     if (reply instanceof Error) return refuse(request, reply) as never;
     return budget.answer({ result: inJson(reply, isEncoded(request)) }) as never;
   });
 
   const pipeline = { path: '/pipeline', operationId: 'runCommands', summary: 'Runs many commands of Redis' } as const;
   api.openapi(route({ ...many, ...pipeline, middleware: limit }), async (request) => {
-    const budget = roomFor(request, request.req.valid('json'));
+    const budget = reserveReplyBudget(request, request.req.valid('json'));
     // Clients put unrelated calls into one pipeline, so a command that cannot be sent fails alone.
-    const asked = jsonParts(await request.req.text()).map(({ source }) => wordsOrRefusal(source));
-    const sound = asked.filter((words): words is CommandWords => !(words instanceof Error));
-    const answered = (await (await commands()).run(sound, budget, logOf(request))).values();
+    const asked = jsonParts(await request.req.text()).map(({ source }) => parseCommandOrError(source));
+    const validCommands = asked.filter((words): words is CommandWords => !(words instanceof Error));
+    const answered = (await (await commands()).run(validCommands, budget, logOf(request))).values();
     const replies = asked.map((words) => (words instanceof Error ? words : (answered.next().value ?? null)));
     return budget.answer(resultsOf(replies, isEncoded(request))) as never;
   });
@@ -96,8 +100,8 @@ export function registerCommands(api: Api, context: DataContext): void {
     summary: 'Runs commands of Redis in one step, on one key; commands that only write may have several',
   } as const;
   api.openapi(route({ ...many, ...transaction, middleware: limit }), async (request) => {
-    const budget = roomFor(request, request.req.valid('json'));
-    const asked = jsonParts(await request.req.text()).map(({ source }) => wordsOf(source));
+    const budget = reserveReplyBudget(request, request.req.valid('json'));
+    const asked = jsonParts(await request.req.text()).map(({ source }) => parseCommand(source));
     const replies = await (await commands()).transact(asked, budget, logOf(request));
     if (replies instanceof Error) return refuse(request, replies) as never;
     return budget.answer(resultsOf(replies, isEncoded(request))) as never;
@@ -105,19 +109,19 @@ export function registerCommands(api: Api, context: DataContext): void {
 }
 
 /** Parses a command's name and arguments from its JSON text. Throws ApiError. */
-function wordsOf(json: string): CommandWords {
-  return jsonParts(json).map(({ source }) => new Uint8Array(Buffer.from(checkedText(wordOf(source)))));
+function parseCommand(json: string): CommandWords {
+  return jsonParts(json).map(({ source }) => new Uint8Array(Buffer.from(checkedText(argumentText(source)))));
 }
 
 /** One argument as text. Integers are normalized, since programs also write a count as 60.0 or 1e3. */
-function wordOf(source: string): string {
+function argumentText(source: string): string {
   const isWhole = Number.isSafeInteger(Number(source)) && inexactNumber(source) === undefined;
   return isWhole ? `${Number(source)}` : storedText(source);
 }
 
-function wordsOrRefusal(json: string): CommandWords | Error {
+function parseCommandOrError(json: string): CommandWords | Error {
   try {
-    return wordsOf(json);
+    return parseCommand(json);
   } catch (error) {
     if (error instanceof ApiError) return new Error(`ERR ${error.message}`);
     throw error;

@@ -3,14 +3,14 @@ import type { MiddlewareHandler } from 'hono';
 import type { DataContext } from '../../data/data-context.js';
 import { createCalls } from '../../grpc/calls.js';
 import type { Api, ApiEnvironment } from '../environment.js';
-import { authenticate, checkFaithful } from '../guards.js';
+import { authenticate, checkUnambiguous } from '../guards.js';
 import { newApi } from '../route-parts.js';
 import { registerAdd } from './add.js';
 import { registerBatch } from './batch.js';
 import { registerCommands } from './commands.js';
 import { registerKeyList } from './key-list.js';
 import { registerKv } from './kv.js';
-import { registerPlain } from './plain.js';
+import { registerShorthandRoutes } from './shorthand.js';
 import { refuseConditions } from './versions.js';
 import { registerWatch, WATCH_PATH } from './watch.js';
 
@@ -18,13 +18,17 @@ import { registerWatch, WATCH_PATH } from './watch.js';
  * Adds the data routes. Each runs `before`, then the guard that authenticates and validates the request. The guarded
  * paths are taken from the routes themselves, so that none can be forgotten.
  */
-export function addData(app: Api, context: DataContext, before: readonly MiddlewareHandler<ApiEnvironment>[]): void {
+export function addDataRoutes(
+  app: Api,
+  context: DataContext,
+  before: readonly MiddlewareHandler<ApiEnvironment>[],
+): void {
   const data = newApi();
   registerKv(data, context);
   registerAdd(data, context);
   registerKeyList(data, context);
   registerBatch(data, context);
-  registerPlain(data, context);
+  registerShorthandRoutes(data, context);
   const commands = newApi();
   registerCommands(commands, context);
   for (const [routes, kind] of [
@@ -34,7 +38,7 @@ export function addData(app: Api, context: DataContext, before: readonly Middlew
     const guard: MiddlewareHandler<ApiEnvironment> = (request, next) => {
       request.set('kind', kind);
       authenticate(request, context, ['client', 'admin']);
-      checkFaithful(request);
+      checkUnambiguous(request);
       if (request.req.method === 'POST' || request.req.path === '/delete') refuseConditions(request.req.raw.headers);
       return next();
     };
@@ -48,7 +52,11 @@ export function addData(app: Api, context: DataContext, before: readonly Middlew
 }
 
 /** Serves the gRPC calls over HTTP/1.1, as gRPC-web (for browsers) and Connect. `before` runs before each call. */
-export function addCalls(app: Api, context: DataContext, before: readonly MiddlewareHandler<ApiEnvironment>[]): void {
+export function addGrpcWebRoutes(
+  app: Api,
+  context: DataContext,
+  before: readonly MiddlewareHandler<ApiEnvironment>[],
+): void {
   for (const [path, call] of createCalls(context, { grpc: false })) {
     app.use(path, ...before);
     app.post(path, async (request) => {

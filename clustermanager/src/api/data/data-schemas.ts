@@ -2,7 +2,7 @@ import { z } from '@hono/zod-openapi';
 import { parseDurationMs, parseExpiresAtMs } from '@memdb/protocol';
 import { BATCH_OPERATIONS_MAX } from '../../limits.js';
 import { exact } from '../../requests/exact-schema.js';
-import type { AskedExpiry } from '../../requests/expiry.js';
+import type { RequestedExpiry } from '../../requests/expiry.js';
 import { badRequest } from '../../requests/problem.js';
 import { base64Schema, hasOneValue, keyQuery, ONE_VALUE } from '../../requests/schemas.js';
 
@@ -23,13 +23,13 @@ const expiry = {
 };
 
 /** Reads the `ttl` or `expiresAt` of a write. Throws ApiError. */
-export function askedExpiry({
+export function parseExpiry({
   ttl,
   expiresAt,
 }: {
   ttl?: string | undefined;
   expiresAt?: string | undefined;
-}): AskedExpiry {
+}): RequestedExpiry {
   if (expiresAt === undefined) return { ttlMs: ttl === undefined ? undefined : parseDurationMs(ttl) };
   if (ttl !== undefined) throw badRequest('Give ttl or expiresAt, not both.');
   const ms = parseExpiresAtMs(expiresAt);

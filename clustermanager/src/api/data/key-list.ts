@@ -4,7 +4,7 @@ import { listKeys } from '../../data/list-keys.js';
 import type { Api } from '../environment.js';
 import { responses, route } from '../route-parts.js';
 import { listQuery, listSchema } from './data-schemas.js';
-import { PRIVATE } from './values.js';
+import { NO_STORE_HEADERS } from './values.js';
 
 const list = route({
   method: 'get',
@@ -25,6 +25,6 @@ export function registerKeyList(api: Api, context: DataContext): void {
       if (isUtf8(key)) keys.push(Buffer.from(key).toString());
       else keysBase64url.push(Buffer.from(key).toString('base64url'));
     }
-    return request.json({ keys, keysBase64url, cursor: page.cursor ?? null }, 200, PRIVATE);
+    return request.json({ keys, keysBase64url, cursor: page.cursor ?? null }, 200, NO_STORE_HEADERS);
   });
 }

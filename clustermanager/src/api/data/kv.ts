@@ -5,10 +5,10 @@ import { badRequest } from '../../requests/problem.js';
 import { keyParameter } from '../../requests/schemas.js';
 import type { Api, DataRequest } from '../environment.js';
 import { keyOf } from '../key-parameter.js';
-import { checked, emptyResponse, failures, rawBody, rawResponse, route } from '../route-parts.js';
-import { endedEarly, limitValue } from './bodies.js';
-import { askedExpiry, readHeaders, readQuery, writeHeaders, writeQuery } from './data-schemas.js';
-import { answerValue, deleteKey, done } from './values.js';
+import { emptyResponse, failures, rawBody, rawResponse, route, validate } from '../route-parts.js';
+import { limitValue, throwTruncatedBody } from './bodies.js';
+import { parseExpiry, readHeaders, readQuery, writeHeaders, writeQuery } from './data-schemas.js';
+import { answerValue, deleteKey, noContent } from './values.js';
 import { conditionFailed, conditionOf, etagOf } from './versions.js';
 
 /** A key may contain slashes, since proxies decode `%2F`, and line breaks, which `.` would not match. */
@@ -52,39 +52,39 @@ export function registerKv(api: Api, context: DataContext): void {
   const paths = [path, shortRead.getRoutingPath()];
 
   api.on('GET', paths, (request) => {
-    const { key, consistency = 'quorum' } = asked(readQuery, request);
+    const { key, consistency = 'quorum' } = parseKeyAndQuery(readQuery, request);
     return answerValue(request, context, key, { consistency });
   });
 
   api.put(path, limitValue(context), async (request) => {
-    const query = asked(writeQuery, request);
+    const query = parseKeyAndQuery(writeQuery, request);
     const { key, consistency } = query;
-    const lifetime = lifetimeOf(askedExpiry(query), context.world);
+    const lifetime = lifetimeOf(parseExpiry(query), context.world);
     const condition = conditionOf(request.req.header('If-Match'), request.req.header('If-None-Match'));
-    const value = new Uint8Array(await request.req.arrayBuffer().catch(endedEarly));
+    const value = new Uint8Array(await request.req.arrayBuffer().catch(throwTruncatedBody));
     const db = await openData(context);
     if (condition === undefined) {
       await db.set(key, value, { consistency: consistency ?? 'quorum', ...lifetime });
-      return done();
+      return noContent();
     }
     checkSerial(consistency);
     const expiry = changeExpiryOf(lifetime);
     const { applied, stamp } = await db.change(key, { if: condition, then: { set: value }, expiry });
     if (!applied) throw conditionFailed();
-    return done({ ETag: etagOf(stamp) });
+    return noContent({ ETag: etagOf(stamp) });
   });
 
   api.on('DELETE', paths, async (request) => {
-    const { key, consistency } = asked(readQuery, request);
+    const { key, consistency } = parseKeyAndQuery(readQuery, request);
     const condition = conditionOf(request.req.header('If-Match'), request.req.header('If-None-Match'));
     if (condition === undefined) {
       await deleteKey(context, key, { consistency: consistency ?? 'quorum' });
-      return done();
+      return noContent();
     }
     checkSerial(consistency);
     const { applied } = await (await openData(context)).change(key, { if: condition, then: 'delete' });
     if (!applied) throw conditionFailed();
-    return done();
+    return noContent();
   });
 }
 
@@ -92,9 +92,9 @@ export function registerKv(api: Api, context: DataContext): void {
  * Validates the key and the query of a request. Other routes leave this to the framework's middleware, which would
  * cost a sixth of the time of a short request.
  */
-function asked<Query extends z.infer<typeof readQuery>>(schema: z.ZodType<Query>, { req }: DataRequest) {
-  const query = checked(schema, req.query());
-  return { ...query, key: keyOf(checked(keyParameter, req.param()), query) };
+function parseKeyAndQuery<Query extends z.infer<typeof readQuery>>(schema: z.ZodType<Query>, { req }: DataRequest) {
+  const query = validate(schema, req.query());
+  return { ...query, key: keyOf(validate(keyParameter, req.param()), query) };
 }
 
 function checkSerial(consistency: string | undefined): void {

@@ -1,9 +1,9 @@
 import { MemDbError } from '@memdb/client';
 import type { MemoryBudget } from '../../data/memory-budget.js';
-import { LONG_BYTES_MIN, REPLIES_BYTES_MAX } from '../../limits.js';
+import { REPLIES_BYTES_MAX, RESERVATION_BYTES_MIN } from '../../limits.js';
 import type { ReplyBound } from '../../options.js';
 import type { Exchange } from '../../platform/exchange.js';
-import { PRIVATE } from './values.js';
+import { NO_STORE_HEADERS } from './values.js';
 
 const TOO_LONG = `The replies to this request have ${REPLIES_BYTES_MAX / 2 ** 20} MiB already`;
 
@@ -16,7 +16,7 @@ export class ReplyBudget implements ReplyBound {
 
   /** Throws ApiError `overloaded` while replies to earlier writes have overdrawn the memory budget. */
   constructor(budget: MemoryBudget, exchange: Exchange | undefined) {
-    budget.makeWay(exchange, 0);
+    budget.evictToFit(exchange, 0);
     this.#budget = budget;
     this.#exchange = exchange;
   }
@@ -27,7 +27,7 @@ export class ReplyBudget implements ReplyBound {
       throw new MemDbError('batch-too-large', `${TOO_LONG}; ask for less at once.`);
     }
     try {
-      if (this.#bytes + bytes >= LONG_BYTES_MIN) this.#budget.makeWay(this.#exchange, bytes);
+      if (this.#bytes + bytes >= RESERVATION_BYTES_MIN) this.#budget.evictToFit(this.#exchange, bytes);
     } catch (error) {
       throw new MemDbError('overloaded', (error as Error).message);
     }
@@ -35,7 +35,7 @@ export class ReplyBudget implements ReplyBound {
   }
 
   admitWrite(bytes: number): void {
-    if (bytes >= LONG_BYTES_MIN && this.#bytes >= REPLIES_BYTES_MAX) {
+    if (bytes >= RESERVATION_BYTES_MIN && this.#bytes >= REPLIES_BYTES_MAX) {
       const message = `${TOO_LONG}. This command was run, and its reply is left out.`;
       throw new MemDbError('batch-too-large', message, { outcome: 'unknown' });
     }
@@ -46,14 +46,14 @@ export class ReplyBudget implements ReplyBound {
   answer(body: object): Response {
     const bytes = Buffer.from(JSON.stringify(body));
     this.#count(Math.max(0, bytes.length - this.#bytes));
-    return new Response(bytes, { headers: { ...PRIVATE, 'Content-Type': 'application/json' } });
+    return new Response(bytes, { headers: { ...NO_STORE_HEADERS, 'Content-Type': 'application/json' } });
   }
 
   /** Adds to the reservation. The size threshold applies to the total, since many small replies add up. */
   #count(bytes: number): void {
     this.#bytes += bytes;
-    if (this.#bytes < LONG_BYTES_MIN) return;
-    this.#budget.owe(this.#exchange, this.#bytes - this.#heldBytes);
+    if (this.#bytes < RESERVATION_BYTES_MIN) return;
+    this.#budget.forceReserve(this.#exchange, this.#bytes - this.#heldBytes);
     this.#heldBytes = this.#bytes;
   }
 }

@@ -5,7 +5,7 @@ import type { DataRequest } from '../environment.js';
 import { conditionFailed, etagOf, hasVersion } from './versions.js';
 
 /** Headers for all data: no cache may store it, and no browser may guess its type. */
-export const PRIVATE = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' } as const;
+export const NO_STORE_HEADERS = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' } as const;
 
 /** Responds with the raw value of a key. */
 export async function answerValue(
@@ -18,11 +18,11 @@ export async function answerValue(
   if (bytes === undefined) throw noSuchKey();
   const ifMatch = request.req.header('If-Match');
   if (ifMatch !== undefined && !hasVersion(ifMatch, etagOf(stamp))) throw conditionFailed();
-  const headers: Record<string, string> = { ...PRIVATE, ETag: etagOf(stamp) };
+  const headers: Record<string, string> = { ...NO_STORE_HEADERS, ETag: etagOf(stamp) };
   if (expiresAt !== undefined) headers.Expires = expiresAt.toUTCString();
   if (hasVersion(request.req.header('If-None-Match'), etagOf(stamp)))
     return new Response(null, { status: 304, headers });
-  context.budget.take(request.env?.outgoing, bytes.length);
+  context.budget.reserveIfLarge(request.env?.outgoing, bytes.length);
   headers['Content-Type'] = 'application/octet-stream';
   headers['Content-Length'] = `${bytes.length}`;
   return new Response(bytes as Uint8Array<ArrayBuffer>, { headers });
@@ -41,6 +41,6 @@ export function noSuchKey(): ApiError {
 }
 
 /** Success without a body. */
-export function done(headers: Record<string, string> = {}): Response {
+export function noContent(headers: Record<string, string> = {}): Response {
   return new Response(null, { status: 204, headers });
 }

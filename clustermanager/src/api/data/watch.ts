@@ -10,10 +10,10 @@ import { exact } from '../../requests/exact-schema.js';
 import { ApiError, badRequest, dataProblemOf } from '../../requests/problem.js';
 import { keyQuery } from '../../requests/schemas.js';
 import type { Api, DataRequest } from '../environment.js';
-import { checkFaithful } from '../guards.js';
+import { checkUnambiguous } from '../guards.js';
 import { keyOf } from '../key-parameter.js';
-import { checked, failures, route } from '../route-parts.js';
-import { PRIVATE } from './values.js';
+import { failures, route, validate } from '../route-parts.js';
+import { NO_STORE_HEADERS } from './values.js';
 
 const query = exact({
   prefix: z.string().max(16_384).optional().describe('only keys that begin so'),
@@ -42,8 +42,8 @@ const watchRoute = route({
 });
 
 /** These tell proxies to pass on each event at once, and an EventSource to reconnect after a second. */
-const HEADERS = { ...PRIVATE, 'Content-Type': 'text/event-stream; charset=utf-8', 'X-Accel-Buffering': 'no' };
-const OPENING = 'retry: 1000\n\n';
+const HEADERS = { ...NO_STORE_HEADERS, 'Content-Type': 'text/event-stream; charset=utf-8', 'X-Accel-Buffering': 'no' };
+const RETRY_PREAMBLE = 'retry: 1000\n\n';
 
 /** The change feed as server-sent events. Only this route accepts a token in its URL, so it has its own guard. */
 export function registerWatch(api: Api, context: DataContext): void {
@@ -56,14 +56,14 @@ export function registerWatch(api: Api, context: DataContext): void {
     } catch (error) {
       // An EventSource reconnects after the end of a stream, but never after a status other than 200.
       if (dataProblemOf(error).problem.status !== 503) throw error;
-      return new Response(OPENING + failureOf(error), { headers: HEADERS });
+      return new Response(RETRY_PREAMBLE + failureOf(error), { headers: HEADERS });
     }
   });
 }
 
 async function answerWatch(request: DataRequest, context: DataContext, token: string | undefined): Promise<Response> {
-  checkFaithful(request);
-  const asked = checked(query, request.req.query());
+  checkUnambiguous(request);
+  const asked = validate(query, request.req.query());
   const { key, prefix = key ?? '', from, counters } = asked;
   if (key !== undefined && asked.prefix !== undefined) throw badRequest('Give prefix or key, not both.');
   const wanted = Buffer.from(prefix === '' ? '' : keyOf({ key: prefix }, asked));
@@ -123,7 +123,7 @@ function streamOf(
   let asked: typeof first | undefined = first;
   let isCancelled = false;
   const source = {
-    start: (controller: ReadableStreamDefaultController<Uint8Array>) => controller.enqueue(Buffer.from(OPENING)),
+    start: (controller: ReadableStreamDefaultController<Uint8Array>) => controller.enqueue(Buffer.from(RETRY_PREAMBLE)),
     pull: async (controller: ReadableStreamDefaultController<Uint8Array>): Promise<void> => {
       let isLast = false;
       const text = await (asked ?? next()).catch((error: unknown) => {

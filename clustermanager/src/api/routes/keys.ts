@@ -7,8 +7,8 @@ import { VALUE_BYTES_MAX } from '../../limits.js';
 import { lifetimeOf } from '../../requests/expiry.js';
 import { ApiError } from '../../requests/problem.js';
 import {
+  casResultSchema,
   casSchema,
-  comparisonSchema,
   explanationSchema,
   type GivenExpiry,
   idempotencyHeader,
@@ -58,7 +58,7 @@ const compare = route({
   operationId: 'compareAndSet',
   summary: 'Sets a key to a value, or deletes it, if it has the expected one now; the key is serial from then on',
   request: { ...request, headers: idempotencyHeader, body: jsonBody(casSchema) },
-  responses: responses(comparisonSchema, 'whether it was applied, and what the key held otherwise'),
+  responses: responses(casResultSchema, 'whether it was applied, and what the key held otherwise'),
 });
 
 export function registerKeys(api: Api, context: ManagerContext): void {
@@ -72,7 +72,7 @@ export function registerKeys(api: Api, context: ManagerContext): void {
     const value = valueBytes(request.req.valid('json'));
     const expiry = request.req.valid('json');
     const act = async (): Promise<object> => {
-      await dataLink(context).open.set(key, value, { ...(await timeOf(context, key, expiry)) });
+      await dataLink(context).open.set(key, value, { ...(await resolveLifetime(context, key, expiry)) });
       return { ...showKey(key), stored: true };
     };
     return (await runAction(request, context, { name: 'set', fields: auditKey(key), act })) as never;
@@ -90,7 +90,7 @@ export function registerKeys(api: Api, context: ManagerContext): void {
     const { expected, next, ...expiry } = request.req.valid('json');
     const wanted = { expected: givenBytes(expected), next: givenBytes(next) };
     const act = async (): Promise<object> => {
-      const lifetime = await timeOf(context, key, expiry);
+      const lifetime = await resolveLifetime(context, key, expiry);
       const { applied, actualBytes, stamp } = await dataLink(context).open.compareAndSet(key, wanted, { ...lifetime });
       const actual = actualBytes === undefined ? null : showValue(actualBytes);
       return { ...showKey(key), applied, actual, stamp: { ...stamp } };
@@ -100,7 +100,7 @@ export function registerKeys(api: Api, context: ManagerContext): void {
 }
 
 /** The lifetime for a write: the given one, or with `keepExpiry` the expiry of the current value. */
-async function timeOf(
+async function resolveLifetime(
   context: ManagerContext,
   key: Uint8Array,
   { ttlMs, keepExpiry }: GivenExpiry,

@@ -9,7 +9,7 @@ const resolve = route({
   path: '/operations/resolve',
   operationId: 'resolveOperation',
   summary:
-    'What became of a cas or a serial add whose outcome was unknown; not-applied is final: no late copy has an effect',
+    'What became of a cas or a serial add whose outcome was unknown; not-applied is final: no delayed retry has an effect',
   request: { query: noQuery, headers: idempotencyHeader, body: jsonBody(resolveSchema) },
   responses: responses(settlementSchema, 'what became of it'),
 });

@@ -12,7 +12,7 @@ const PENDING_MAX = 8;
 const REST_MS = 200;
 const UNKNOWN_OPCODE = 0x7e;
 
-interface Asked {
+interface SentRequest {
   readonly connection: BareClient;
   /** The node at the other end, and the process that ran there when the request was sent. */
   readonly name: string;
@@ -34,7 +34,7 @@ export class BareActor implements Actor {
   readonly #connections: BareConnections;
   /** Whether the client carries its session token from node to node. Otherwise each connection has its own. */
   readonly #session: boolean;
-  readonly #asked: Asked[] = [];
+  readonly #sentRequests: SentRequest[] = [];
   #token = 0;
   #pending = 0;
   #restUntilMs = 0;
@@ -58,7 +58,7 @@ export class BareActor implements Actor {
     });
     if (connection === undefined) return;
     if (random.chance(0.02)) {
-      this.#oddity({ name, connection });
+      this.#misbehave({ name, connection });
       return;
     }
     // A few requests back to back are pipelined on one connection.
@@ -69,9 +69,11 @@ export class BareActor implements Actor {
   /** Requests that were never answered although the connection and both processes are alive. */
   unanswered(): string[] {
     const { world, cluster } = this.#context;
-    const lives = (asked: Asked): boolean =>
+    const lives = (asked: SentRequest): boolean =>
       !asked.connection.closed && cluster.node(asked.name) === asked.node && world.isRunning(asked.name);
-    return this.#asked.filter((asked) => !asked.answered && lives(asked)).map(({ what }) => `${this.#name}: ${what}`);
+    return this.#sentRequests
+      .filter((asked) => !asked.answered && lives(asked))
+      .map(({ what }) => `${this.#name}: ${what}`);
   }
 
   #request(target: Target): void {
@@ -146,14 +148,14 @@ export class BareActor implements Actor {
   #expect(target: Target, what: string, onReply: (reply: BareReply) => void): (reply: BareReply) => void {
     const { connection, name } = target;
     const { world, options, broken } = this.#context;
-    const asked: Asked = { connection, name, node: this.#context.cluster.node(name), what, answered: false };
-    const askedMs = world.nowMs;
-    this.#asked.push(asked);
+    const asked: SentRequest = { connection, name, node: this.#context.cluster.node(name), what, answered: false };
+    const sentMs = world.nowMs;
+    this.#sentRequests.push(asked);
     this.#pending++;
     return (reply: BareReply): void => {
       asked.answered = true;
       this.#pending--;
-      const tookMs = world.nowMs - askedMs;
+      const tookMs = world.nowMs - sentMs;
       if (options.lateMsMax !== undefined && tookMs > TIMEOUT_MS + options.lateMsMax) {
         broken.add(`${what} was answered after ${tookMs.toFixed(0)} ms`);
       }
@@ -173,7 +175,7 @@ export class BareActor implements Actor {
   }
 
   /** Acts as a broken client would. The node must answer with an error or hang up, and keep running. */
-  #oddity(target: Target): void {
+  #misbehave(target: Target): void {
     const random = this.#random;
     const { connection } = target;
     const { keyBytesMax, valueBytesMax } = this.#context.options;

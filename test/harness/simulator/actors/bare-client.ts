@@ -126,16 +126,16 @@ export class BareClient {
   }
 
   get(key: string, level: number, done: (reply: BareReply) => void, timeoutMs = 2000): void {
-    this.#ask(Opcode.get, key, level, done, timeoutMs);
+    this.#sendKeyRequest(Opcode.get, key, level, done, timeoutMs);
   }
 
   delete(key: string, level: number, done: (reply: BareReply) => void, timeoutMs = 2000): void {
-    this.#ask(Opcode.delete, key, level, done, timeoutMs);
+    this.#sendKeyRequest(Opcode.delete, key, level, done, timeoutMs);
   }
 
   /** `replies`: 0 for a majority, `REPLIES_ALL`, or a number. */
   quorumGet(key: string, replies: number, done: (reply: BareReply) => void, timeoutMs = 2000): void {
-    this.#ask(Opcode.quorumGet, key, replies, done, timeoutMs);
+    this.#sendKeyRequest(Opcode.quorumGet, key, replies, done, timeoutMs);
   }
 
   getMany(keys: readonly string[], level: number, done: (reply: BareReply) => void, timeoutMs = 2000): void {
@@ -153,7 +153,7 @@ export class BareClient {
   }
 
   counterGet(name: string, level: number, done: (reply: BareReply) => void, timeoutMs = 2000): void {
-    this.#ask(Opcode.counterGet, name, level, done, timeoutMs);
+    this.#sendKeyRequest(Opcode.counterGet, name, level, done, timeoutMs);
   }
 
   /** Sends a serial operation exactly as given, with the caller's operation id. */
@@ -163,7 +163,7 @@ export class BareClient {
 
   /** A request of any kind whose body is a key. */
   ask(opcode: number, key: string, done: (reply: BareReply) => void): void {
-    this.#ask(opcode, key, Consistency.quorum, done, 2000);
+    this.#sendKeyRequest(opcode, key, Consistency.quorum, done, 2000);
   }
 
   /** Raises the session token to `counter`, so that the next request is ordered after it. */
@@ -208,7 +208,13 @@ export class BareClient {
     this.#flush();
   }
 
-  #ask(opcode: number, key: string, level: number, done: (reply: BareReply) => void, timeoutMs: number): void {
+  #sendKeyRequest(
+    opcode: number,
+    key: string,
+    level: number,
+    done: (reply: BareReply) => void,
+    timeoutMs: number,
+  ): void {
     writeKeyRequest(this.#out, opcode, this.#expect(done), timeoutMs, this.counter, 0, level, key);
     this.#flush();
   }

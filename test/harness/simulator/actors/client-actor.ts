@@ -164,17 +164,17 @@ export class ClientActor implements Actor {
     const { workload, cluster, broken } = this.#context;
     const replies = this.#random.pick(['quorum', 'quorum', 'all', 1, 2, cluster.replicationFactor] as const);
     const begun = workload.beginRead(key, `${this.#name}: quorumGet of ${replies} replies`);
-    const line = this.#db;
+    const client = this.#db;
     // Fewer replies than a majority guarantee only what `one` does. The replication factor may change meanwhile.
     const isMajority = (): boolean => {
-      const copies = Math.max(cluster.replicationFactor, cluster.topology?.pending?.replicas ?? 0);
-      return typeof replies === 'string' || replies >= Math.floor(copies / 2) + 1;
+      const replicationFactor = Math.max(cluster.replicationFactor, cluster.topology?.pending?.replicas ?? 0);
+      return typeof replies === 'string' || replies >= Math.floor(replicationFactor / 2) + 1;
     };
     const wasMajority = isMajority();
     this.#run(
       this.#db.quorumGet(key, { replies, ...this.#timeout() }),
       ({ value, stamp, mostUpToDate, responses }) => {
-        this.#checkToken(line, key, stamp);
+        this.#checkToken(client, key, stamp);
         workload.answerRead(key, begun, wasMajority && isMajority(), stamp, contentOf(value));
         const answered = responses.filter(({ error }) => error === undefined).length;
         const wanted = replies === 'all' ? responses.length : typeof replies === 'number' ? replies : 1;
@@ -237,7 +237,7 @@ export class ClientActor implements Actor {
     const level = LEVEL[consistency];
     const writes = keys.map((key) => workload.beginWrite(random, key, true, level, `${this.#name} in a batch`));
     const token = this.#tokenNow();
-    const line = this.#db;
+    const client = this.#db;
     const entries = writes.map((write) => [write.key, write.value ?? ''] as const);
     this.#run(
       this.#db.setMany(entries, { consistency, ...this.#timeout() }),
@@ -246,7 +246,7 @@ export class ClientActor implements Actor {
           const result = results[index];
           if (result?.key !== write.key) {
             broken.add(`setMany answered ${String(result?.key)} in its place`, write.key);
-          } else if (result.error === undefined) workload.acknowledge(write, undefined, token, line);
+          } else if (result.error === undefined) workload.acknowledge(write, undefined, token, client);
           else workload.failWrite(write, result.error.outcome, result.error.message);
         }
       },
@@ -256,11 +256,11 @@ export class ClientActor implements Actor {
 
   #writeEnds(write: WriteEvent, token: number): [() => void, (error: MemDbError) => void] {
     const { workload } = this.#context;
-    const line = this.#db;
+    const client = this.#db;
     return [
       () => {
-        workload.acknowledge(write, undefined, token, line);
-        this.#checkToken(line, write.key, write.stamp);
+        workload.acknowledge(write, undefined, token, client);
+        this.#checkToken(client, write.key, write.stamp);
       },
       (error) => workload.failWrite(write, error.outcome, error.message),
     ];

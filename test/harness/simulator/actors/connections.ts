@@ -7,7 +7,7 @@ import { BareClient, type BareReply } from './bare-client.js';
 /** The shortest time between two dials of one node. */
 const REDIAL_MS = 50;
 /** Interval at which a request checks whether its reply can still come. */
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 /** A client of the library, with all nodes of the cluster as its seeds. */
 export function libraryClient(cluster: SimCluster, ports: SimPorts, options: Partial<ClientOptions>): Client {
@@ -64,11 +64,11 @@ export function replyOrLoss(
     isOver = true;
     done(reply);
   };
-  const look = (): void => {
+  const poll = (): void => {
     if (isOver) return;
     if (connection.closed || world.nowMs > deadlineMs) end(undefined);
-    else world.at(world.nowMs + LOOK_MS, look);
+    else world.at(world.nowMs + POLL_MS, poll);
   };
-  world.at(world.nowMs + LOOK_MS, look);
+  world.at(world.nowMs + POLL_MS, poll);
   return end;
 }

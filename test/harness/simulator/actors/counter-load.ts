@@ -1,6 +1,6 @@
 import type { Client, MemDbError } from '@memdb/client';
 import { CounterEntryList, counterHash, partitionOfHash } from '@memdb/protocol';
-import { rowOf } from '../../../../src/cluster/epochs/epoch-roles.js';
+import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
 import type { BrokenPromises } from '../checks/broken-promise.js';
 import { checkCounterScan } from '../checks/check-scans.js';
 import { textOf } from '../checks/counter-store.js';
@@ -169,7 +169,7 @@ export class CounterLoad {
       this.#journal.note(name, () => `serial add ${add.begun} of ${amount} to counter ${name}: ${ended}`);
     };
     if (byLibrary && this.#client !== undefined) this.#adder.byLibrary(this.#client, name, amount, onEnd);
-    else if (!this.#adder.byCopies(name, amount, onEnd)) add.outcome = 'not-applied';
+    else if (!this.#adder.byAttempts(name, amount, onEnd)) add.outcome = 'not-applied';
   }
 
   #size(ledger: Ledger): bigint {
@@ -243,7 +243,7 @@ export class CounterLoad {
     const bytes = new TextEncoder().encode(name);
     const view = new DataView(bytes.buffer);
     const hash = counterHash(bytes, view, 0, bytes.length, topology.hashSeed);
-    const row = rowOf(topology.owners, topology.replicas, partitionOfHash(hash, topology.partitions));
+    const row = preferenceListOf(topology.owners, topology.replicas, partitionOfHash(hash, topology.partitions));
     return [...row].map((member) => {
       const replica = this.#cluster.nameOf(member);
       if (replica === undefined || !this.#world.isRunning(replica)) return undefined;

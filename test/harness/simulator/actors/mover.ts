@@ -20,13 +20,13 @@ import type { SimWorld } from '../world/sim-world.js';
 /** With fewer members, all partitions would have the same replicas. */
 const MEMBERS_MIN = 3;
 /** A proposal that is not decided within this time is followed by another one. */
-const AGAIN_MS = 400;
+const REPROPOSE_MS = 400;
 /** Downtime of a node that is to be removed. The reconfiguration may or may not finish within it. */
 const DEAD_MS = 2500;
 /** Replication factors to draw from; the usual one has more weight. */
-const COPIES: readonly number[] = [2, 3, 3, 4, 5];
+const REPLICATION_FACTORS: readonly number[] = [2, 3, 3, 4, 5];
 /** Interval at which the mover checks the progress of a reconfiguration. */
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 /** The node through which the mover proposes an epoch. */
 interface Proposer {
@@ -35,8 +35,8 @@ interface Proposer {
 }
 
 export interface MoverOptions {
-  /** Replication factors to draw from; undefined: `COPIES`. */
-  readonly copies?: readonly number[] | undefined;
+  /** Replication factors to draw from; undefined: `REPLICATION_FACTORS`. */
+  readonly replicationFactors?: readonly number[] | undefined;
   /** Mean time between the end of one reconfiguration and the beginning of the next. */
   readonly intervalMs: number;
   /** Number of servers. Their first processes have the lowest numbers, and stay. Undefined: each node is a server. */
@@ -77,7 +77,7 @@ export class Mover {
     const rate = this.#random.pick([undefined, undefined, '16KiB', '64KiB']);
     const proposer = rate === undefined ? undefined : this.#proposer();
     if (proposer !== undefined) this.#propose(proposer, withSetting(proposer.epochs.current, 'transfer.rate', rate));
-    this.#world.at(this.#world.nowMs + LOOK_MS, this.#look);
+    this.#world.at(this.#world.nowMs + POLL_MS, this.#poll);
   }
 
   /** Whether no reconfiguration is pending or proposed, no node is leaving, and no running node waits to join. */
@@ -106,10 +106,10 @@ export class Mover {
     if (proposer === undefined) return;
     const { current } = proposer.epochs;
     if (current.pending?.isPaused === true) this.#propose(proposer, pauseReconfiguration(current, false));
-    else this.#goOn(proposer);
+    else this.#advanceReconfiguration(proposer);
   }
 
-  readonly #look = (): void => {
+  readonly #poll = (): void => {
     const random = this.#random;
     if (this.#world.nowMs >= this.#untilMs) return;
     const proposer = this.#proposer();
@@ -119,10 +119,10 @@ export class Mover {
       else if (current.pending !== undefined && random.chance(0.01)) this.#abort(proposer);
       else if (current.pending !== undefined && random.chance(current.pending.isPaused ? 0.1 : 0.01)) {
         this.#propose(proposer, pauseReconfiguration(current, !current.pending.isPaused));
-      } else this.#goOn(proposer);
+      } else this.#advanceReconfiguration(proposer);
     }
     this.#restartRemoved();
-    this.#world.at(this.#world.nowMs + LOOK_MS, this.#look);
+    this.#world.at(this.#world.nowMs + POLL_MS, this.#poll);
   };
 
   /** Picks a node that is in the newest epoch and may propose the next. */
@@ -147,7 +147,7 @@ export class Mover {
     }
     if (requests.length === 0) return;
     const { transfers } = this.#cluster.node(proposer.name);
-    this.#nextMs = this.#world.nowMs + AGAIN_MS;
+    this.#nextMs = this.#world.nowMs + REPROPOSE_MS;
     for (const name of doomed) {
       this.hasRemovedDead = true;
       if (name !== proposer.name && this.#random.chance(0.8)) this.#kill(name);
@@ -171,25 +171,25 @@ export class Mover {
     const mayGo = servers === undefined ? members.length - going > MEMBERS_MIN : node > servers;
     // With a single server no other replica exists, so none of its processes may die.
     const mayDie = servers === undefined || (mayGo && servers > 1);
-    const wishes: ReconfigurationRequest[][] = [
+    const candidates: ReconfigurationRequest[][] = [
       [{ kind: 'weigh', node, weight: random.pick([0.5, 1, 2, 4]) }],
       [{ kind: 'move', node, zone: random.pick(['', 'a', 'b']), host: random.pick(['x', 'y', 'z', 'w']) }],
-      // `COPIES` has no 1, because removing the only replica would lose acknowledged writes.
-      [{ kind: 'replicate', replicationFactor: random.pick(this.#options.copies ?? COPIES) }],
+      // `REPLICATION_FACTORS` has no 1, because removing the only replica would lose acknowledged writes.
+      [{ kind: 'replicate', replicationFactor: random.pick(this.#options.replicationFactors ?? REPLICATION_FACTORS) }],
     ];
     const join = spare.length === 0 ? undefined : new SimReconfiguration(this.#cluster).joinOf(random.pick(spare));
-    if (join !== undefined) wishes.push([join], [join], [join]);
-    if (mayGo) wishes.push([{ kind: 'leave', node }], [{ kind: 'leave', node }]);
-    if (mayGo && mayDie) wishes.push([{ kind: 'remove', node }]);
-    if (join !== undefined && doomed.length === 0 && mayDie) wishes.push([{ kind: 'replace', node }, join]);
-    const wish = random.pick(wishes).filter((request) => refusalOf(topology, request) === undefined);
-    for (const request of wish) {
+    if (join !== undefined) candidates.push([join], [join], [join]);
+    if (mayGo) candidates.push([{ kind: 'leave', node }], [{ kind: 'leave', node }]);
+    if (mayGo && mayDie) candidates.push([{ kind: 'remove', node }]);
+    if (join !== undefined && doomed.length === 0 && mayDie) candidates.push([{ kind: 'replace', node }, join]);
+    const chosen = random.pick(candidates).filter((request) => refusalOf(topology, request) === undefined);
+    for (const request of chosen) {
       if (request.kind !== 'remove' && request.kind !== 'replace') continue;
       const name = this.#nameOf(topology.nodes.find(({ number }) => number === request.node)?.uuid);
       if (doomed.length > 0 || name === undefined) return [];
       doomed.push(name);
     }
-    return wish;
+    return chosen;
   }
 
   /** Nodes that run and are in no cluster. */
@@ -199,7 +199,7 @@ export class Mover {
     return names.filter((name) => this.#world.isRunning(name) && !known.has(this.#cluster.node(name).uuid));
   }
 
-  #goOn(proposer: Proposer): void {
+  #advanceReconfiguration(proposer: Proposer): void {
     const { current } = proposer.epochs;
     const { pending } = current;
     const random = this.#random;
@@ -254,7 +254,7 @@ export class Mover {
     if (less.length === 0) return;
     const { number } = this.#random.pick(less);
     const name = this.#cluster.nameOf(number);
-    this.#world.at(this.#world.nowMs + this.#random.between(1, AGAIN_MS / 4), () => {
+    this.#world.at(this.#world.nowMs + this.#random.between(1, REPROPOSE_MS / 4), () => {
       if (name !== undefined) this.#kill(name);
     });
   }

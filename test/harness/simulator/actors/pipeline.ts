@@ -42,48 +42,48 @@ export class Pipeline {
   /** Sends `count` operations in one write. */
   send(count: number): void {
     this.#connection.together(() => {
-      for (let index = 0; index < count; index++) this.#ask(this.#random.pick(this.#keys));
+      for (let index = 0; index < count; index++) this.#sendOperation(this.#random.pick(this.#keys));
     });
   }
 
-  #ask(key: string): void {
+  #sendOperation(key: string): void {
     const random = this.#random;
     if (random.chance(this.#serialShare)) {
-      this.#askSerially(key);
+      this.#sendSerial(key);
       return;
     }
-    const line = this.#connection;
+    const connection = this.#connection;
     const level = random.pick([LEVEL.quorum, LEVEL.quorum, LEVEL.quorum, LEVEL.all]);
     const value = this.#value();
     const held = this.#values.get(key);
     switch (random.pick(['get', 'get', 'get', 'set', 'set', 'delete', 'getMany', 'quorumGet'] as const)) {
       case 'get':
-        line.get(key, level, this.#expect(`get ${key}`, held, valueIn), TIMEOUT_MS);
+        connection.get(key, level, this.#expect(`get ${key}`, held, valueIn), TIMEOUT_MS);
         return;
       case 'quorumGet':
-        line.quorumGet(key, 0, this.#expect(`quorumGet ${key}`, held, valueIn), TIMEOUT_MS);
+        connection.quorumGet(key, 0, this.#expect(`quorumGet ${key}`, held, valueIn), TIMEOUT_MS);
         return;
       case 'getMany': {
         const expected = this.#keys.map((each) => this.#values.get(each));
-        const toldBy = ({ items = [] }: BareReply): unknown =>
+        const resultOf = ({ items = [] }: BareReply): unknown =>
           items.map((item) => {
             if (item.kind === 'error') return item.error.message;
             return item.kind === 'value' ? textOf(item.bytes) : undefined;
           });
-        line.getMany(this.#keys, level, this.#expect('getMany', expected, toldBy), TIMEOUT_MS);
+        connection.getMany(this.#keys, level, this.#expect('getMany', expected, resultOf), TIMEOUT_MS);
         return;
       }
       case 'set':
         this.#values.set(key, value);
-        line.set(key, value, level, this.#expect(`set ${key} ${value}`, undefined, nothing), TIMEOUT_MS);
+        connection.set(key, value, level, this.#expect(`set ${key} ${value}`, undefined, nothing), TIMEOUT_MS);
         return;
       case 'delete':
         this.#values.delete(key);
-        line.delete(key, level, this.#expect(`delete ${key}`, undefined, nothing), TIMEOUT_MS);
+        connection.delete(key, level, this.#expect(`delete ${key}`, undefined, nothing), TIMEOUT_MS);
     }
   }
 
-  #askSerially(key: string): void {
+  #sendSerial(key: string): void {
     const random = this.#random;
     const held = this.#values.get(key);
     const value = this.#value();
@@ -102,9 +102,9 @@ export class Pipeline {
         expected: expected === undefined ? undefined : Buffer.from(expected),
         value: Buffer.from(value),
       };
-      const told = { applied, actual: applied ? undefined : held };
-      const toldBy = ({ cas }: BareReply): unknown => ({ applied: cas?.applied, actual: textOf(cas?.actual) });
-      this.#serial(Opcode.cas, key, request, this.#expect(`cas ${key} ${expected} ${value}`, told, toldBy));
+      const result = { applied, actual: applied ? undefined : held };
+      const resultOf = ({ cas }: BareReply): unknown => ({ applied: cas?.applied, actual: textOf(cas?.actual) });
+      this.#serial(Opcode.cas, key, request, this.#expect(`cas ${key} ${expected} ${value}`, result, resultOf));
     } else this.#change(key, held, value);
   }
 
@@ -127,13 +127,13 @@ export class Pipeline {
     const next = applied ? textOf(changed.value) : held;
     if (next === undefined) this.#values.delete(key);
     else this.#values.set(key, next);
-    const told = { applied, value: change.tells === 'before' ? held : next };
-    const toldBy = ({ change: reply }: BareReply): unknown => ({
+    const result = { applied, value: change.tells === 'before' ? held : next };
+    const resultOf = ({ change: reply }: BareReply): unknown => ({
       applied: reply?.applied,
       value: textOf(reply?.value),
     });
     const what = `change ${key}: ${change.condition.kind} ${change.effect.kind} ${value}`;
-    this.#serial(Opcode.change, key, { value: encodeKeyChange(change) }, this.#expect(what, told, toldBy));
+    this.#serial(Opcode.change, key, { value: encodeKeyChange(change) }, this.#expect(what, result, resultOf));
   }
 
   /** All values are numbers, so that each can be added to. */
@@ -142,21 +142,21 @@ export class Pipeline {
   }
 
   #serial(opcode: number, key: string, request: Partial<SerialRequest>, done: (reply: BareReply) => void): void {
-    const line = this.#connection;
-    line.counter++;
-    const id = opcode === Opcode.get ? undefined : clientOperationId(line.counter, 1, this.#random.uint32());
+    const connection = this.#connection;
+    connection.counter++;
+    const id = opcode === Opcode.get ? undefined : clientOperationId(connection.counter, 1, this.#random.uint32());
     const asked = { namespace: Namespace.key, ttlMs: 0, isRepeated: false, expected: undefined, value: undefined };
-    line.serial(opcode, { ...asked, key: Buffer.from(key), id, ...request }, done, TIMEOUT_MS);
+    connection.serial(opcode, { ...asked, key: Buffer.from(key), id, ...request }, done, TIMEOUT_MS);
   }
 
-  /** `toldBy` extracts the part of a reply that is compared with `expected`. */
-  #expect(what: string, expected: unknown, toldBy: (reply: BareReply) => unknown): (reply: BareReply) => void {
+  /** `resultOf` extracts the part of a reply that is compared with `expected`. */
+  #expect(what: string, expected: unknown, resultOf: (reply: BareReply) => unknown): (reply: BareReply) => void {
     const number = ++this.asked;
     return (reply) => {
       this.answered++;
-      const told = reply.error === undefined ? toldBy(reply) : reply.error.message;
-      if (reply.error === undefined && textFor(told) === textFor(expected)) return;
-      this.wrong.push(`${this.#name}, ${number}, ${what}: ${textFor(told)} instead of ${textFor(expected)}`);
+      const result = reply.error === undefined ? resultOf(reply) : reply.error.message;
+      if (reply.error === undefined && textFor(result) === textFor(expected)) return;
+      this.wrong.push(`${this.#name}, ${number}, ${what}: ${textFor(result)} instead of ${textFor(expected)}`);
     };
   }
 }
@@ -173,6 +173,6 @@ function textOf(bytes: Uint8Array | undefined): string | undefined {
   return bytes === undefined ? undefined : Buffer.from(bytes).toString();
 }
 
-function textFor(told: unknown): string {
-  return JSON.stringify(told, (_, value) => (value === undefined ? 'absent' : value)) ?? 'absent';
+function textFor(result: unknown): string {
+  return JSON.stringify(result, (_, value) => (value === undefined ? 'absent' : value)) ?? 'absent';
 }

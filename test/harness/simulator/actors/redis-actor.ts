@@ -13,7 +13,7 @@ const PENDING_MAX = 4;
 const LOCK_TTLS_MS = [40, 400, 2500, 6000];
 /** Time between WATCH and EXEC. */
 const THINK_MS = [0, 5, 60];
-const LOOK_MS = 100;
+const POLL_MS = 100;
 const FINAL_READS_MS = 20_000;
 
 /** A command or transaction, and what to do with its reply. */
@@ -78,7 +78,7 @@ export class RedisActor implements Actor {
   /** A machine that vanishes closes nothing. There is no other timeout, so a node that never answers is noticed. */
   #closeWhenGone(connection: RedisConnection, node: Node): void {
     const { world, cluster } = this.#context;
-    world.at(world.nowMs + LOOK_MS, () => {
+    world.at(world.nowMs + POLL_MS, () => {
       if (!world.isRunning(connection.host) || cluster.node(connection.host) !== node) connection.close();
       if (!connection.isClosed) this.#closeWhenGone(connection, node);
     });
@@ -211,8 +211,8 @@ export async function readRedisKeys(context: WorkloadContext): Promise<void> {
   const { world, cluster, workload, broken } = context;
   const connection = new RedisConnection(world.createPorts('redis-judge'), world.random.pick(cluster.members));
   const endMs = world.nowMs + FINAL_READS_MS;
-  const playWhile = async (goesOn: () => boolean): Promise<void> => {
-    while (goesOn() && !connection.isClosed && world.nowMs < endMs) await world.play(world.nowMs + LOOK_MS);
+  const playWhile = async (shouldContinue: () => boolean): Promise<void> => {
+    while (shouldContinue() && !connection.isClosed && world.nowMs < endMs) await world.play(world.nowMs + POLL_MS);
   };
   const unread = new Set(workload.redis.keys);
   await playWhile(() => !connection.isReady);

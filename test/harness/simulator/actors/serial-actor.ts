@@ -25,7 +25,7 @@ import { BareConnections, replyOrLoss } from './connections.js';
 
 const TIMEOUT_MS = 600;
 /** The most attempts of one operation. Each goes to a random node. */
-const COPIES_MAX = 4;
+const ATTEMPTS_MAX = 4;
 /** Share of serial writes that use the operation `change`. */
 const CHANGE_SHARE = 0.3;
 const PLAIN_SET = 'plain set';
@@ -176,7 +176,7 @@ export class SerialActor implements Actor {
     const id = input.kind === 'get' ? undefined : clientOperationId(this.#counter, this.#sessionLow, this.#sessionHigh);
     const isFirstLate = id !== undefined && this.#strays.chance(3 * this.#context.options.serialStrayShare);
     if (id !== undefined) this.#written.push({ event, id, isFirstLate });
-    this.#copy(connection, event, id, 1, isFirstLate);
+    this.#sendAttempt(connection, event, id, 1, isFirstLate);
   }
 
   /**
@@ -200,7 +200,13 @@ export class SerialActor implements Actor {
   }
 
   /** Sends one attempt, and retries until one is answered. `maySent`: an earlier attempt may be in flight. */
-  #copy(connection: BareClient, event: SerialEvent, id: OperationId | undefined, copy: number, maySent: boolean): void {
+  #sendAttempt(
+    connection: BareClient,
+    event: SerialEvent,
+    id: OperationId | undefined,
+    attempt: number,
+    maySent: boolean,
+  ): void {
     const { input } = event;
     const opcode = opcodeOf(input);
     // Sometimes a duplicate goes out first, whose answer is ignored.
@@ -213,12 +219,12 @@ export class SerialActor implements Actor {
     const answered = id === undefined ? undefined : this.#answeredBefore(id, maySent || isDouble);
     const request = { ...requestOf(event, id, maySent || isDouble), answered };
     connection.observe(this.#counter);
-    this.#note(event, () => `copy ${copy} at ${connection.host} of ${JSON.stringify(input)}`);
+    this.#note(event, () => `copy ${attempt} at ${connection.host} of ${JSON.stringify(input)}`);
     const next = (outcome: string): void => {
       // An attempt that had no effect says nothing about the other attempts.
-      const isOnlyCopy = !maySent && !isDouble;
-      if (isOnlyCopy && (input.kind === 'get' || outcome === 'not-applied')) this.#fail(event, 'not-applied');
-      else if (copy < COPIES_MAX) this.#again(event, id, copy + 1);
+      const isOnlyAttempt = !maySent && !isDouble;
+      if (isOnlyAttempt && (input.kind === 'get' || outcome === 'not-applied')) this.#fail(event, 'not-applied');
+      else if (attempt < ATTEMPTS_MAX) this.#retry(event, id, attempt + 1);
       else if (id !== undefined && this.#random.chance(0.5)) this.#resolve(event, id);
       else this.#fail(event, 'unknown');
     };
@@ -227,7 +233,7 @@ export class SerialActor implements Actor {
       if (error === undefined && !maySent && !isDouble) this.#answeredUpTo = id?.sequence ?? this.#answeredUpTo;
       if (error === undefined) this.#answer(event, this.#outputOf(event, reply), reply);
       else {
-        this.#note(event, () => `copy ${copy} is refused, ${error.outcome}: ${error.message}`);
+        this.#note(event, () => `copy ${attempt} is refused, ${error.outcome}: ${error.message}`);
         next(error.outcome);
       }
     };
@@ -247,14 +253,14 @@ export class SerialActor implements Actor {
     return areShortLived && serialStrayShare === 0 && !isRepeated && range.upTo > range.above ? range : undefined;
   }
 
-  #again(event: SerialEvent, id: OperationId | undefined, copy: number): void {
+  #retry(event: SerialEvent, id: OperationId | undefined, attempt: number): void {
     const { world } = this.#context;
     world.at(world.nowMs + this.#random.between(1, 200), () => {
       const connection = this.#anyConnection();
       if (connection === undefined) {
-        if (copy < COPIES_MAX) this.#again(event, id, copy + 1);
+        if (attempt < ATTEMPTS_MAX) this.#retry(event, id, attempt + 1);
         else this.#fail(event, 'unknown');
-      } else this.#copy(connection, event, id, copy, true);
+      } else this.#sendAttempt(connection, event, id, attempt, true);
     });
   }
 
@@ -384,8 +390,8 @@ function requestOf(
   const isChange = opcodeOf(input) === Opcode.change;
   const value = isChange ? encodeKeyChange(changeOf(input, ttlMs)) : bytes(writtenBy(input));
   const expected = input.kind === 'cas' ? bytes(input.expected) : undefined;
-  const isCopy = isRepeated && id !== undefined;
-  return { ...NO_REQUEST, ttlMs, id, isRepeated: isCopy, expected, value, key: Buffer.from(key) };
+  const isRetry = isRepeated && id !== undefined;
+  return { ...NO_REQUEST, ttlMs, id, isRepeated: isRetry, expected, value, key: Buffer.from(key) };
 }
 
 function changeOf(input: RegisterRequest, ttlMs: number): KeyChange {

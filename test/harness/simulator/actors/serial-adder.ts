@@ -5,7 +5,7 @@ import type { SimWorld } from '../world/sim-world.js';
 import type { BareClient, BareReply } from './bare-client.js';
 import { replyOrLoss } from './connections.js';
 
-const COPIES_MAX = 3;
+const ATTEMPTS_MAX = 3;
 
 /** The outcome of a serial add, with the register's value if the answer included it. */
 export interface SerialAddEnd {
@@ -55,16 +55,16 @@ export class SerialAdder {
   }
 
   /** Sends the add over bare connections, with retries. False if no connection is ready. */
-  byCopies(name: string, amount: bigint, done: (end: SerialAddEnd) => void): boolean {
+  byAttempts(name: string, amount: bigint, done: (end: SerialAddEnd) => void): boolean {
     const connection = this.#options.connection();
     if (connection === undefined) return false;
     this.#sequence = Math.max(this.#sequence, connection.counter) + 1;
     const id = clientOperationId(this.#sequence, this.#session, 1);
-    this.#copy(connection, { name: Buffer.from(name), amount, id, isRepeated: false }, 1, done);
+    this.#sendAttempt(connection, { name: Buffer.from(name), amount, id, isRepeated: false }, 1, done);
     return true;
   }
 
-  #copy(connection: BareClient, add: SerialAdd, copy: number, done: (end: SerialAddEnd) => void): void {
+  #sendAttempt(connection: BareClient, add: SerialAdd, attempt: number, done: (end: SerialAddEnd) => void): void {
     const { random, timeoutMs } = this.#options;
     const other = random.chance(0.15) ? this.#options.connection() : undefined;
     const isDouble = other !== undefined && other !== connection;
@@ -82,17 +82,17 @@ export class SerialAdder {
           done({ outcome: 'not-applied', error });
         }
         // An attempt that had no effect says nothing about the other attempts.
-        else this.#again({ ...add, isRepeated: true }, copy, done);
+        else this.#retry({ ...add, isRepeated: true }, attempt, done);
       }),
       timeoutMs,
     );
   }
 
-  #again(add: SerialAdd, copy: number, done: (end: SerialAddEnd) => void): void {
+  #retry(add: SerialAdd, attempt: number, done: (end: SerialAddEnd) => void): void {
     const { world, random } = this.#options;
     world.at(world.nowMs + random.between(1, 200), () => {
       const connection = this.#options.connection();
-      if (connection !== undefined && copy < COPIES_MAX) this.#copy(connection, add, copy + 1, done);
+      if (connection !== undefined && attempt < ATTEMPTS_MAX) this.#sendAttempt(connection, add, attempt + 1, done);
       else if (connection !== undefined && random.chance(0.9)) this.#resolve(connection, add, done);
       else done({ outcome: 'unknown' });
     });

@@ -1,6 +1,6 @@
 import type { Client, KeyWatch, MemDbError, WatchEvent } from '@memdb/client';
 import { ABSENT, contentOf, orderOf, stampText, valueText } from '../checks/history.js';
-import { differenceOf, type Heard, missedKeys, standsOnMajority } from '../checks/watched-keys.js';
+import { differenceOf, isOnMajority, missedKeys, type ReceivedVersion } from '../checks/watched-keys.js';
 import { WatchedLogs } from '../checks/watched-logs.js';
 import type { Begun, WorkloadContext } from '../run/workload.js';
 import type { SimRandom } from '../world/sim-random.js';
@@ -35,7 +35,7 @@ export class WatchActor {
   readonly #slowShare: number;
   readonly #db: Client;
   readonly #logs: WatchedLogs;
-  readonly #copy: Map<string, Heard> = new Map();
+  readonly #copy: Map<string, ReceivedVersion> = new Map();
   #token: string | undefined;
   /** Between `gap` and `synced`: the keys named so far. */
   #listing: { readonly begun: Begun; readonly named: Set<string> } | undefined;
@@ -77,12 +77,12 @@ export class WatchActor {
     const { cluster } = this.#context;
     if (this.#token === undefined || this.#listing !== undefined) return [`${this.#name} has not been told synced`];
     const differs = (key: string): string | undefined => {
-      const heard = this.#copy.get(key);
-      if (this.#counters === undefined) return differenceOf(cluster, key, heard);
-      const [told, held] = [heard?.value, this.#counters.valueOf(key)];
-      return told === held || (heard === undefined && held === '0')
+      const received = this.#copy.get(key);
+      if (this.#counters === undefined) return differenceOf(cluster, key, received);
+      const [watchedValue, held] = [received?.value, this.#counters.valueOf(key)];
+      return watchedValue === held || (received === undefined && held === '0')
         ? undefined
-        : `it is ${held}, and it has heard ${told}`;
+        : `it is ${held}, and it has heard ${watchedValue}`;
     };
     return this.#keys.flatMap((key) => {
       const difference = differs(key);
@@ -104,7 +104,7 @@ export class WatchActor {
     journal.note(undefined, () => `${this.#name} watches "${this.#prefix}" from ${this.#token}`);
     const watch = this.#db.watch({ prefix: this.#prefix, from: this.#token, counters: this.#counters !== undefined });
     this.#watch = watch;
-    this.#ask(watch, true);
+    this.#requestNext(watch, true);
     const endMs = world.nowMs + this.#random.exponential(LIFE_MS);
     if (endMs < this.#untilMs) world.at(endMs, () => this.#end(watch));
   }
@@ -120,7 +120,7 @@ export class WatchActor {
     world.at(world.nowMs + this.#random.pick(AWAY_MS), () => this.#begin());
   }
 
-  #ask(watch: KeyWatch, isNewToken = false): void {
+  #requestNext(watch: KeyWatch, isNewToken = false): void {
     const { world, history, broken } = this.#context;
     const asked = { moment: history.moment(), ms: world.nowMs };
     const overtaken = isNewToken && this.#isJudged ? this.#logs.overtakenOf(watch.token) : [];
@@ -132,25 +132,25 @@ export class WatchActor {
           this.#begun = asked;
           this.#logs.onRequest(overtaken);
         }
-        this.#take(event);
+        this.#onEvent(event);
         const isNew = event.token !== this.#token;
         this.#token = event.token;
         const faults = isNew && this.#isJudged ? this.#logs.faultsOf(event.token) : [];
         for (const fault of faults) broken.add(`the token of ${this.#name} ${fault}`);
         if (this.#random.chance(CHECKED_SHARE)) this.#checkToken();
         const isSlow = world.nowMs < this.#untilMs && this.#random.chance(this.#slowShare);
-        if (isSlow) world.at(world.nowMs + this.#random.pick(SLOW_MS), () => this.#ask(watch, isNew));
-        else this.#ask(watch, isNew);
+        if (isSlow) world.at(world.nowMs + this.#random.pick(SLOW_MS), () => this.#requestNext(watch, isNew));
+        else this.#requestNext(watch, isNew);
       },
       (error: MemDbError) => {
         // `not-supported` is expected while a node of an older release runs.
         if (error.code !== 'not-supported') broken.add(`${this.#name}: ${error.stack}`);
-        world.at(world.nowMs + 100, () => this.#ask(watch));
+        world.at(world.nowMs + 100, () => this.#requestNext(watch));
       },
     );
   }
 
-  #take(event: WatchEvent): void {
+  #onEvent(event: WatchEvent): void {
     const { workload, broken, journal, options } = this.#context;
     const { kind, key, value, stamp } = event;
     journal.note(key, () => `${this.#name} hears ${kind} ${stamp ? `${valueText(value)} @${stampText(stamp)}` : ''}`);
@@ -169,7 +169,7 @@ export class WatchActor {
       broken.add(`${this.#name} hears @${stampText(stamp)} after @${stampText(before.stamp)}`, key);
     }
     if (options.keys.includes(key)) workload.answerRead(key, this.#begun, true, stamp, contentOf(value), false);
-    else if (!options.forgets && !standsOnMajority(this.#context.cluster, key, stamp, value !== undefined)) {
+    else if (!options.forgets && !isOnMajority(this.#context.cluster, key, stamp, value !== undefined)) {
       broken.add(`${this.#name} hears @${stampText(stamp)}, which no majority of the owners holds`, key);
     }
   }
@@ -183,8 +183,8 @@ export class WatchActor {
     const { begun, named } = this.#listing;
     this.#listing = undefined;
     for (const key of this.#keys.filter((key) => !named.has(key))) {
-      const heard = this.#copy.get(key);
-      if (heard !== undefined) this.#copy.set(key, { ...heard, value: undefined, expiresAtMs: 0 });
+      const received = this.#copy.get(key);
+      if (received !== undefined) this.#copy.set(key, { ...received, value: undefined, expiresAtMs: 0 });
       if (this.#counters === undefined && options.keys.includes(key)) {
         workload.answerRead(key, begun, true, undefined, ABSENT, false);
       }

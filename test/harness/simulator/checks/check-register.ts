@@ -28,11 +28,11 @@ export function settled(history: readonly RegisterOperation[]): RegisterOperatio
   const writers = writersOf(history);
   const operations = [...history];
   const seen = new Map<string, number>();
-  const look = ({ output, answered }: RegisterOperation): void => {
+  const noteSeen = ({ output, answered }: RegisterOperation): void => {
     const value = output?.kind === 'value' ? output.value : output?.kind === 'compared' ? output.actual : undefined;
     if (value !== undefined) seen.set(value, Math.min(answered, seen.get(value) ?? Number.POSITIVE_INFINITY));
   };
-  for (const operation of operations) look(operation);
+  for (const operation of operations) noteSeen(operation);
   // A comparison that turns out to have applied has seen its expected value.
   for (let isNew = true; isNew; ) {
     isNew = false;
@@ -42,7 +42,7 @@ export function settled(history: readonly RegisterOperation[]): RegisterOperatio
       if (operation.output !== undefined || answered <= operation.begun || answered === Number.POSITIVE_INFINITY)
         continue;
       operations[at] = { ...operation, output: appliedOutput(operation.input), answered };
-      look(operations[at]);
+      noteSeen(operations[at]);
       isNew = true;
     }
   }

@@ -1,5 +1,5 @@
 import { encodeSerialState, FRESH_SERIAL_STATE, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
-import { rowOf } from '../../../../src/cluster/epochs/epoch-roles.js';
+import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
 import { isStatePurgedBy } from '../../../../src/model/purge-rules.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { BrokenPromises } from './broken-promise.js';
@@ -45,7 +45,7 @@ function statesOf(cluster: SimCluster, key: string): ReplicaState[] {
   const { topology } = cluster;
   if (topology === undefined) return [];
   const { bytes, view, hash, partition } = hashedKey(key, topology);
-  const row = rowOf(topology.owners, topology.replicas, partition);
+  const row = preferenceListOf(topology.owners, topology.replicas, partition);
   return cluster.names.flatMap((node) => {
     const { number, store } = cluster.node(node);
     if (store === undefined || !row.includes(number)) return [];

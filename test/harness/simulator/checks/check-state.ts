@@ -81,11 +81,11 @@ export function checkLogs(
       const valueLength = lengthOf(recordKindLength(view, cursor.offset)) - RECORD_HEADER_BYTES - cursor.keyLength;
       const valueStart = cursor.keyStart + cursor.keyLength;
       const key = buffer.toString('utf8', cursor.keyStart, valueStart);
-      const deadlineBytes = recordFlags(view, cursor.offset) === 0 ? 0 : EXPIRY_BYTES;
-      const value = buffer.toString('utf8', valueStart + deadlineBytes, valueStart + valueLength);
+      const expiryBytes = recordFlags(view, cursor.offset) === 0 ? 0 : EXPIRY_BYTES;
+      const value = buffer.toString('utf8', valueStart + expiryBytes, valueStart + valueLength);
       const version = `${key}@${cursor.counter}/${cursor.node}`;
       // Once a value has expired, its deletion may carry its stamp.
-      if (deadlineBytes > 0) expiring.add(version);
+      if (expiryBytes > 0) expiring.add(version);
       const content = `${cursor.kind} ${value}`;
       if (evicts && cursor.kind === RecordKind.tombstone) continue;
       const known = contents.get(version);

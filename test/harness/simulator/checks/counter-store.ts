@@ -1,5 +1,5 @@
 import { CounterEntryList, counterHash, partitionOfHash } from '@memdb/protocol';
-import { CounterSum, raise } from '../../../../src/counters/sum.js';
+import { addToEntry, CounterSum } from '../../../../src/counters/sum.js';
 import { RecordKind } from '../../../../src/model/record.js';
 import { bytesOf, type StorageSettings, StorageWorld, viewOf } from '../../support/storage-world.js';
 
@@ -57,7 +57,7 @@ export class CounterStore {
   add(name: string, amount: bigint): void {
     const { store } = this.world;
     const bytes = bytesOf(name);
-    this.world.untilRoom(store.entries.bytesOf(bytes.length), RecordKind.counterEntry);
+    this.world.untilAdmitted(store.entries.bytesOf(bytes.length), RecordKind.counterEntry);
     const list = this.list(name);
     const generation = store.entries.generationOf(this.partitionOf(name));
     if (list.find(this.self, generation) === -1) list.push(this.self, generation, 0, 0, 0, 0, 0);
@@ -65,7 +65,7 @@ export class CounterStore {
     const index = list.find(this.self, generation);
     this.clock = Math.max(this.clock, store.highestLamportCounter()) + 1;
     const [high, low] = [Number(magnitude >> 32n), Number(magnitude & 0xffffffffn)];
-    if (!raise(list, index, this.clock, high, low, amount < 0n)) throw new Error('the sum of an entry overflows');
+    if (!addToEntry(list, index, this.clock, high, low, amount < 0n)) throw new Error('the sum of an entry overflows');
     store.entries.append(this.hashOf(name), bytes, 0, bytes.length, list, index);
   }
 
@@ -76,7 +76,7 @@ export class CounterStore {
     while (cursor.next()) {
       if (cursor.kind === RecordKind.meta) continue;
       const { segment, offset, bytes } = cursor;
-      this.world.untilRoom(bytes, cursor.kind);
+      this.world.untilAdmitted(bytes, cursor.kind);
       const run = segment.bytes.slice(offset, offset + bytes);
       const { store } = this.world;
       const count = (): void => {

@@ -1,5 +1,5 @@
 import type { WireTopology } from '@memdb/protocol';
-import { rowOf } from '../../../../src/cluster/epochs/epoch-roles.js';
+import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
 import { fillPlans } from '../../../../src/cluster/rebalance/transfer-plan.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
@@ -24,7 +24,7 @@ export interface CustodyOptions {
 }
 
 /** A pending reconfiguration, and how far the nodes have entered it. */
-interface Change {
+interface PendingReconfiguration {
   /** The epoch that began it. */
   readonly begun: number;
   /**
@@ -43,9 +43,9 @@ interface Leaving {
   readonly versions: ReadonlyMap<string, HeldVersion>;
 }
 
-const LOOK_MS = 5;
+const POLL_MS = 5;
 /** Versions are compared only at every n-th poll. */
-const LOOKS_FEW = 20;
+const POLLS_PER_FULL_CHECK = 20;
 
 /**
  * Checks which nodes hold which versions during reconfigurations (docs/design/membership.md#epochs):
@@ -69,13 +69,13 @@ export class CustodyWatch {
   readonly #options: CustodyOptions;
   /** By key: the newest version that was acknowledged or read at quorum. */
   readonly #promised: Map<string, Promised> = new Map();
-  #change: Change | undefined;
+  #reconfiguration: PendingReconfiguration | undefined;
   /** By node: the partitions that it reports as filled for the pending reconfiguration. */
   readonly #full: Map<string, Set<number>> = new Map();
   readonly #leaving: Map<string, Leaving> = new Map();
   readonly #epochs: EpochWatch;
   #highest = 0;
-  #looks = 0;
+  #polls = 0;
   #untilMs = 0;
 
   constructor(
@@ -96,7 +96,7 @@ export class CustodyWatch {
   /** Checks at every new epoch, and periodically until `untilMs`. */
   run(untilMs: number): void {
     this.#untilMs = untilMs;
-    this.#world.at(this.#world.nowMs + LOOK_MS, this.#step);
+    this.#world.at(this.#world.nowMs + POLL_MS, this.#step);
   }
 
   /** A process has ended. The reports of its successor are checked anew. */
@@ -119,9 +119,9 @@ export class CustodyWatch {
     }
     this.#check(key, promised, versions, needsAll, what);
     const { partition } = hashedKey(key, newest);
-    const rulesSinceMs = this.#change?.rulesSinceMs.get(partition);
+    const rulesSinceMs = this.#reconfiguration?.rulesSinceMs.get(partition);
     if (rulesSinceMs === undefined || begunMs <= rulesSinceMs) return;
-    if (newest.pending?.begun !== this.#change?.begun) return;
+    if (newest.pending?.begun !== this.#reconfiguration?.begun) return;
     const next = nextReplicasOf(this.#world, this.#cluster, key, newest);
     this.#check(key, promised, next, needsAll, `${what}, by the next owners:`);
   }
@@ -139,10 +139,10 @@ export class CustodyWatch {
   }
 
   readonly #step = (): void => {
-    this.#lookAtFull();
-    const compares = this.#looks++ % LOOKS_FEW === 0;
-    this.#lookAtHoldings(compares);
-    if (compares) this.#lookAtPromises();
+    this.#checkFilledPartitions();
+    const compares = this.#polls++ % POLLS_PER_FULL_CHECK === 0;
+    this.#checkFormerReplicas(compares);
+    if (compares) this.#checkPromisedVersions();
     if (this.#world.nowMs < this.#untilMs) this.run(this.#untilMs);
   };
 
@@ -152,24 +152,25 @@ export class CustodyWatch {
     if (topology === undefined) return;
     const { pending } = topology;
     if (pending !== undefined && from < pending.begun) this.#checkEmpty(name, topology, number);
-    if (pending !== undefined && pending.begun >= (this.#change?.begun ?? 0)) this.#advance(topology, pending.begun);
+    if (pending !== undefined && pending.begun >= (this.#reconfiguration?.begun ?? 0))
+      this.#advance(topology, pending.begun);
     // The node's transfers learn of the epoch right after this call.
-    this.#world.at(this.#world.nowMs, () => this.#lookAtHoldings(true));
+    this.#world.at(this.#world.nowMs, () => this.#checkFormerReplicas(true));
     if (topology.epoch <= this.#highest) return;
     this.#highest = topology.epoch;
-    this.#lookAtPromises();
+    this.#checkPromisedVersions();
   }
 
   /** Updates `#change` after one more node has entered it. */
   #advance({ owners, replicas, partitions }: WireTopology, begun: number): void {
-    if (this.#change?.begun !== begun) {
-      this.#change = { begun, before: new Map(), rulesSinceMs: new Map() };
+    if (this.#reconfiguration?.begun !== begun) {
+      this.#reconfiguration = { begun, before: new Map(), rulesSinceMs: new Map() };
       this.#full.clear();
     }
-    const { before, rulesSinceMs } = this.#change;
+    const { before, rulesSinceMs } = this.#reconfiguration;
     const majority = Math.floor(replicas / 2) + 1;
     for (let partition = 0; partition < partitions; partition++) {
-      const row = rowOf(owners, replicas, partition);
+      const row = preferenceListOf(owners, replicas, partition);
       const outside = row.filter((replica) => !this.#epochs.hasEntered(replica, begun)).length;
       if (outside < majority && !rulesSinceMs.has(partition)) rulesSinceMs.set(partition, this.#world.nowMs);
       if (outside >= majority || before.has(partition)) continue;
@@ -189,7 +190,7 @@ export class CustodyWatch {
     }
   }
 
-  #lookAtPromises(): void {
+  #checkPromisedVersions(): void {
     const { newest } = this.#epochs;
     if (newest === undefined) return;
     for (const [key, promised] of this.#promised) {
@@ -199,8 +200,8 @@ export class CustodyWatch {
   }
 
   /** Checks the partitions that next replicas have filled since the last poll. */
-  #lookAtFull(): void {
-    const change = this.#change;
+  #checkFilledPartitions(): void {
+    const change = this.#reconfiguration;
     if (change === undefined || this.#epochs.wasAborted(change.begun)) return;
     for (const name of this.#cluster.names) {
       const { topology, transfers, number } = this.#cluster.node(name);
@@ -233,7 +234,7 @@ export class CustodyWatch {
   }
 
   /** Checks the partitions that nodes hold without owning them. `compares`: also records their versions. */
-  #lookAtHoldings(compares: boolean): void {
+  #checkFormerReplicas(compares: boolean): void {
     for (const name of this.#cluster.names) {
       const { topology, transfers, store, number } = this.#cluster.node(name);
       if (!this.#world.isRunning(name) || topology === undefined || transfers === undefined || store === undefined)
@@ -314,8 +315,8 @@ export class CustodyWatch {
 
 /** Whether a node owns a partition, or will after the pending change. */
 function owns({ owners, replicas, pending }: WireTopology, node: number, partition: number): boolean {
-  if (rowOf(owners, replicas, partition).includes(node)) return true;
-  return pending !== undefined && rowOf(pending.owners, pending.replicas, partition).includes(node);
+  if (preferenceListOf(owners, replicas, partition).includes(node)) return true;
+  return pending !== undefined && preferenceListOf(pending.owners, pending.replicas, partition).includes(node);
 }
 
 function textOf(version: ReplicaVersion): string {

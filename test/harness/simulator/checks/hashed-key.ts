@@ -1,5 +1,5 @@
 import { keyHash, partitionOfHash } from '@memdb/protocol';
-import { rowOf } from '../../../../src/cluster/epochs/epoch-roles.js';
+import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 
 /** A key as a store looks it up. */
@@ -37,7 +37,7 @@ export function keyWithReplicas(
   const { topology } = cluster;
   for (let index = 0; topology !== undefined && index < 1000; index++) {
     const hashed = hashedKey(`${prefix}-${index}`, topology);
-    const replicas = [...rowOf(topology.owners, topology.replicas, hashed.partition)];
+    const replicas = [...preferenceListOf(topology.owners, topology.replicas, hashed.partition)];
     if (isWanted(replicas.map((replica) => cluster.nameOf(replica)))) return hashed;
   }
   throw new Error('no key has such owners');

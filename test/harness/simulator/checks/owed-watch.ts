@@ -18,7 +18,7 @@ interface Debt {
   /** The replica was never owed the records up to this LSN. */
   readonly lsn: number;
   /** The number of the last check of the node that found this replica. */
-  readonly look: number;
+  readonly checkNumber: number;
 }
 
 /**
@@ -36,7 +36,7 @@ export class OwedWatch {
   readonly #broken: BrokenPromises;
   /** By node, replica and partition. Node numbers are not used again, nor are LSNs of a node. */
   readonly #debts: Map<string, Debt> = new Map();
-  readonly #looks: Map<number, number> = new Map();
+  readonly #checkCounts: Map<number, number> = new Map();
   /** By node, replica and LSN. */
   readonly #refused: Set<string> = new Set();
 
@@ -77,8 +77,8 @@ export class OwedWatch {
    */
   note(node: number, replication: Owing, droppedLsn: (partition: number) => number): void {
     const { sets } = replication;
-    const look = (this.#looks.get(node) ?? 0) + 1;
-    this.#looks.set(node, look);
+    const checkNumber = (this.#checkCounts.get(node) ?? 0) + 1;
+    this.#checkCounts.set(node, checkNumber);
     for (let partition = 0; partition < sets.partitions; partition++) {
       for (const replica of sets.ofPartition(partition).members) {
         if (replica === node) continue;
@@ -86,12 +86,12 @@ export class OwedWatch {
         const before = this.#debts.get(place);
         const lsn = replication.owedFrom(replica, partition);
         const isSettled = lsn <= Math.max(droppedLsn(partition), replication.cursorOf(replica));
-        if (before?.look === look - 1 && lsn > before.lsn && !isSettled) {
+        if (before?.checkNumber === checkNumber - 1 && lsn > before.lsn && !isSettled) {
           this.#broken.add(
             `member ${node} owed member ${replica} what stands above LSN ${before.lsn} of partition ${partition}, now above ${lsn}`,
           );
         }
-        this.#debts.set(place, { lsn: Math.max(lsn, before?.lsn ?? 0), look });
+        this.#debts.set(place, { lsn: Math.max(lsn, before?.lsn ?? 0), checkNumber });
       }
     }
   }

@@ -8,12 +8,12 @@ interface Acknowledged {
 
 /** Writes pipelined without waiting keep their order on one connection (docs/client.md). */
 export class PipelineOrder {
-  readonly #lines: WeakMap<object, Map<string, Acknowledged[]>> = new WeakMap();
+  readonly #byConnection: WeakMap<object, Map<string, Acknowledged[]>> = new WeakMap();
 
-  /** Checks an acknowledged write. `line`: the connection or client that keeps writes to one key in order. */
-  acknowledged(line: object, write: WriteEvent, stamp: SeenStamp, broken: BrokenPromises): void {
-    const keys = this.#lines.get(line) ?? new Map<string, Acknowledged[]>();
-    this.#lines.set(line, keys);
+  /** Checks an acknowledged write. `connection`: the connection or client that keeps writes to one key in order. */
+  acknowledged(connection: object, write: WriteEvent, stamp: SeenStamp, broken: BrokenPromises): void {
+    const keys = this.#byConnection.get(connection) ?? new Map<string, Acknowledged[]>();
+    this.#byConnection.set(connection, keys);
     const others = keys.get(write.key) ?? [];
     for (const other of others.slice(-RECENT)) {
       const [first, second] = other.write.id < write.id ? [other, { write, stamp }] : [{ write, stamp }, other];

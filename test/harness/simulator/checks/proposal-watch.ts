@@ -1,5 +1,5 @@
 import { type Ballot, compareBallots, partitionOfHash, type SerialState, viewOf } from '@memdb/protocol';
-import { rowOf } from '../../../../src/cluster/epochs/epoch-roles.js';
+import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
 import type { Store } from '../../../../src/storage/store.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
@@ -44,13 +44,15 @@ export class ProposalWatch {
     if (topology === undefined || topology.epoch <= this.#checkedEpoch) return;
     this.#checkedEpoch = topology.epoch;
     for (const [name, { namespace, hash, key, ballot }] of this.#proposed) {
-      const replicas = [...rowOf(topology.owners, topology.replicas, partitionOfHash(hash, topology.partitions))];
+      const replicas = [
+        ...preferenceListOf(topology.owners, topology.replicas, partitionOfHash(hash, topology.partitions)),
+      ];
       const free = replicas.filter((replica) => {
         const node = cluster.nameOf(replica);
         if (node === undefined || !this.#world.isRunning(node) || this.#world.disk(node).isDamaged) return false;
         const { store } = cluster.node(node);
         if (store === undefined) return false;
-        const state = store.serial.look(namespace, hash, viewOf(key), 0, key.length);
+        const state = store.serial.peek(namespace, hash, viewOf(key), 0, key.length);
         return compareBallots(promiseOf(store, namespace, hash, state), ballot) < 0;
       });
       if (2 * free.length <= replicas.length) continue;

@@ -8,7 +8,7 @@ function problemOfChain(adds: readonly ChainedAdd[], final: bigint): string | un
   return problemAmong(adds, new Set(Array.from({ length: 20 }, (_, value) => BigInt(value))), final);
 }
 
-function told(amount: bigint, value: bigint, begun: number, answered: number): ChainedAdd {
+function answeredAdd(amount: bigint, value: bigint, begun: number, answered: number): ChainedAdd {
   return { amount, value, begun, answered, isSure: true };
 }
 function lost(amount: bigint, begun: number): ChainedAdd {
@@ -17,23 +17,23 @@ function lost(amount: bigint, begun: number): ChainedAdd {
 
 test('adds with consecutive results form a valid chain, with unknown outcomes filling the gaps', (t) => {
   t.is(problemOfChain([], 0n), undefined);
-  t.is(problemOfChain([told(2n, 2n, 1, 2), told(3n, 5n, 3, 4)], 5n), undefined);
-  t.is(problemOfChain([told(3n, 5n, 1, 4), told(2n, 2n, 2, 3)], 5n), undefined, 'they overlap');
-  t.is(problemOfChain([lost(4n, 1), told(3n, 7n, 3, 4), lost(1n, 3)], 8n), undefined);
-  t.is(problemOfChain([lost(4n, 1), lost(4n, 2), lost(2n, 2), told(3n, 9n, 3, 4)], 9n), undefined);
+  t.is(problemOfChain([answeredAdd(2n, 2n, 1, 2), answeredAdd(3n, 5n, 3, 4)], 5n), undefined);
+  t.is(problemOfChain([answeredAdd(3n, 5n, 1, 4), answeredAdd(2n, 2n, 2, 3)], 5n), undefined, 'they overlap');
+  t.is(problemOfChain([lost(4n, 1), answeredAdd(3n, 7n, 3, 4), lost(1n, 3)], 8n), undefined);
+  t.is(problemOfChain([lost(4n, 1), lost(4n, 2), lost(2n, 2), answeredAdd(3n, 9n, 3, 4)], 9n), undefined);
 });
 
 test('the chain check rejects an add that is counted twice, lost or reordered', (t) => {
-  t.regex(problemOfChain([told(2n, 2n, 1, 2), told(3n, 2n, 3, 4)], 5n) ?? '', /although it was/);
-  t.regex(problemOfChain([told(2n, 2n, 3, 4), told(3n, 5n, 1, 2)], 5n) ?? '', /had ended before/);
-  t.regex(problemOfChain([told(2n, 2n, 1, 2)], 4n) ?? '', /is not the sum/, 'it counts twice');
-  t.regex(problemOfChain([told(2n, 2n, 1, 2)], 0n) ?? '', /held 2/);
-  t.regex(problemOfChain([told(2n, 6n, 1, 2), lost(4n, 5)], 6n) ?? '', /is not the sum/, 'it began later');
-  t.regex(problemOfChain([told(2n, 2n, 1, 2), { ...lost(4n, 1), isSure: true }], 2n) ?? '', /is not the sum/);
+  t.regex(problemOfChain([answeredAdd(2n, 2n, 1, 2), answeredAdd(3n, 2n, 3, 4)], 5n) ?? '', /although it was/);
+  t.regex(problemOfChain([answeredAdd(2n, 2n, 3, 4), answeredAdd(3n, 5n, 1, 2)], 5n) ?? '', /had ended before/);
+  t.regex(problemOfChain([answeredAdd(2n, 2n, 1, 2)], 4n) ?? '', /is not the sum/, 'it counts twice');
+  t.regex(problemOfChain([answeredAdd(2n, 2n, 1, 2)], 0n) ?? '', /held 2/);
+  t.regex(problemOfChain([answeredAdd(2n, 6n, 1, 2), lost(4n, 5)], 6n) ?? '', /is not the sum/, 'it began later');
+  t.regex(problemOfChain([answeredAdd(2n, 2n, 1, 2), { ...lost(4n, 1), isSure: true }], 2n) ?? '', /is not the sum/);
 });
 
 test('the adds that fill a gap may pass only through proposed values', (t) => {
-  const adds = [lost(4n, 1), lost(2n, 1), lost(3n, 1), told(3n, 9n, 3, 4)];
+  const adds = [lost(4n, 1), lost(2n, 1), lost(3n, 1), answeredAdd(3n, 9n, 3, 4)];
   t.is(problemAmong(adds, new Set([2n, 6n, 9n]), 9n), undefined);
   t.regex(
     problemAmong(adds, new Set([3n, 6n, 9n]), 9n) ?? '',

@@ -24,11 +24,13 @@ export function problemOfChain(
   seen: ReadonlySet<bigint>,
   final: bigint,
 ): string | undefined {
-  const told = adds.filter(({ value }) => value !== undefined).sort((a, b) => order(a.value ?? 0n, b.value ?? 0n));
+  const withResult = adds
+    .filter(({ value }) => value !== undefined)
+    .sort((a, b) => order(a.value ?? 0n, b.value ?? 0n));
   const gaps: Gap[] = [];
   let value = 0n;
   let latest = Number.NEGATIVE_INFINITY;
-  for (const add of told) {
+  for (const add of withResult) {
     const after = add.value ?? 0n;
     const before = after - add.amount;
     if (!seen.has(after)) return `an add was answered with ${after}, which nobody was asked to accept`;
@@ -40,8 +42,8 @@ export function problemOfChain(
   }
   if (final < value) return `it holds ${final} in the end, and held ${value}`;
   if (final > value) gaps.push({ low: value, high: final, until: Number.POSITIVE_INFINITY, from: latest });
-  const untold = adds.filter((add) => add.value === undefined);
-  return new Filling(gaps, untold, seen).problem;
+  const withoutResult = adds.filter((add) => add.value === undefined);
+  return new Filling(gaps, withoutResult, seen).problem;
 }
 
 interface Gap {

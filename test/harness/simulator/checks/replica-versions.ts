@@ -1,8 +1,8 @@
 import type { WireTopology } from '@memdb/protocol';
-import { rowOf } from '../../../../src/cluster/epochs/epoch-roles.js';
+import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
 import { lengthOf, RecordKind, recordKindLength } from '../../../../src/model/record.js';
 import type { FoundRecord } from '../../../../src/storage/index/found-record.js';
-import { COPY_ID_FIRST, compressedPath, segmentPath } from '../../../../src/storage/log/segment-header.js';
+import { COMPACTED_ID_FIRST, compressedPath, segmentPath } from '../../../../src/storage/log/segment-header.js';
 import { unlessEnded } from '../faults/flip-bits.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
@@ -77,7 +77,7 @@ function versionsOf(
   hashed: HashedKey,
   { owners, replicas }: Pick<WireTopology, 'owners' | 'replicas'>,
 ): ReplicaVersion[] {
-  return [...rowOf(owners, replicas, hashed.partition)].map((member): ReplicaVersion => {
+  return [...preferenceListOf(owners, replicas, hashed.partition)].map((member): ReplicaVersion => {
     const name = cluster.nameOf(member);
     return name === undefined ? 'down' : versionAt(world, cluster, name, hashed);
   });
@@ -103,7 +103,7 @@ function isOnDisk(world: SimWorld, cluster: SimCluster, name: string, { segment,
   // A compressed file was synced as a whole before it took the place of the other one.
   if (segment.compressed) return image.has(compressedPath(segment.id));
   const path = segmentPath(segment.id);
-  if (segment.id >= COPY_ID_FIRST && !image.hasDurably(path)) return true;
+  if (segment.id >= COMPACTED_ID_FIRST && !image.hasDurably(path)) return true;
   const end = offset + lengthOf(recordKindLength(segment.view, offset));
   return image.holds(path, segment.bytes, offset, end, offset, cluster.durability === 'sync');
 }

@@ -24,11 +24,11 @@ import { orderOf, type SeenStamp, stampText } from './history.js';
 import type { Journal } from './journal.js';
 import { ProposalWatch, promiseOf } from './proposal-watch.js';
 import { replicasOf } from './replica-versions.js';
-import { hearStreamed, type Streamed } from './streamed-votes.js';
+import { observeStreamedProposals, type Streamed } from './streamed-votes.js';
 import { COUNTER, nameOf, VoteWatch } from './vote-watch.js';
 
 /** The highest ballots that one acceptor has reported for one key. */
-interface Told {
+interface Reported {
   hash: number;
   promised: Ballot;
   /** The accepted ballot that it reported with that promise. It must accept no ballot between the two any more. */
@@ -55,7 +55,7 @@ export class SerialWatch {
   readonly #broken: BrokenPromises;
   readonly #journal: Journal | undefined;
   /** By node and key. */
-  readonly #told: Map<string, Map<string, Told>> = new Map();
+  readonly #reported: Map<string, Map<string, Reported>> = new Map();
   /** By node: the keys and ballots that it has prepared, across restarts. */
   readonly #prepared: Map<string, Set<string>> = new Map();
   readonly #votes: VoteWatch;
@@ -86,12 +86,14 @@ export class SerialWatch {
     const read = acceptor.read.bind(acceptor);
     acceptor.prepare = (namespace, hash, key, ballot, answer) => {
       if (ballot.node === node.number) this.#onOwnBallot(name, nameOf(namespace, key), ballot);
-      this.#hear(name, store, namespace, hash, key, ballot, answer, (heard) =>
+      this.#forwardAndCheck(name, store, namespace, hash, key, ballot, answer, (heard) =>
         prepare(namespace, hash, key, ballot, heard),
       );
     };
     acceptor.read = (namespace, hash, key, answer) => {
-      this.#hear(name, store, namespace, hash, key, NO_BALLOT, answer, (heard) => read(namespace, hash, key, heard));
+      this.#forwardAndCheck(name, store, namespace, hash, key, NO_BALLOT, answer, (heard) =>
+        read(namespace, hash, key, heard),
+      );
     };
     acceptor.accept = (namespace, hash, key, proposal, answer) => {
       const text = nameOf(namespace, key);
@@ -108,7 +110,7 @@ export class SerialWatch {
         if (!isReplyError(given) && given.kind === 'accepted') onAccepted(lsn ?? store.lastLsn);
         answer(given);
       };
-      this.#hear(name, store, namespace, hash, key, proposal.promised, heard, (again) =>
+      this.#forwardAndCheck(name, store, namespace, hash, key, proposal.promised, heard, (again) =>
         accept(namespace, hash, key, proposal, again),
       );
       lsn = store.lastLsn;
@@ -120,7 +122,7 @@ export class SerialWatch {
         this.#broken.add(`${name} has accepted ${stampText(accepted)} and ${what}, which goes with it`, text);
       }
     };
-    hearStreamed(store, coordinator, {
+    observeStreamedProposals(store, coordinator, {
       onProposal: (streamed, wasAccepted) => {
         const onAccepted = this.#onProposal(name, node, streamed, wasAccepted);
         return () => onAccepted(store.lastLsn);
@@ -146,7 +148,7 @@ export class SerialWatch {
     if (base === undefined) this.#proposals.onProposed(text, namespace, hash, key, accepted);
     else if (accepted.node === member) this.openings.made++;
     if (store === undefined || replication === undefined) throw new Error(`${name} is no member`);
-    const before = this.#toldBy(name, text, store);
+    const before = this.#reportedBy(name, text, store);
     const [{ epoch }, set] = [replication.sets, replication.sets.ofHash(hash)];
     return (lsn) => {
       const isNew = !wasAccepted && !this.#votes.hasVoted(text, proposal, member);
@@ -180,7 +182,7 @@ export class SerialWatch {
 
   /** Call when the disk of a node is wiped. */
   forget(name: string): void {
-    this.#told.delete(name);
+    this.#reported.delete(name);
     this.#prepared.delete(name);
   }
 
@@ -188,13 +190,13 @@ export class SerialWatch {
   onStart(name: string, node: Node): void {
     const { store } = node;
     if (store === undefined || this.#world.disk(name).isDamaged) return;
-    for (const [key, told] of this.#told.get(name) ?? []) {
-      if (!isDropped(store, told)) this.#checkHeld(name, key, store, told, 'after a restart');
+    for (const [key, reported] of this.#reported.get(name) ?? []) {
+      if (!isDropped(store, reported)) this.#checkHeld(name, key, store, reported, 'after a restart');
     }
   }
 
   /** An acceptor must hold at least the ballots that it has reported. */
-  #checkHeld(name: string, key: string, store: Store, { hash, promised, accepted }: Told, when: string): void {
+  #checkHeld(name: string, key: string, store: Store, { hash, promised, accepted }: Reported, when: string): void {
     const isCounter = key.startsWith(COUNTER);
     const bytes = Buffer.from(isCounter ? key.slice(COUNTER.length) : key);
     const namespace = isCounter ? Namespace.counter : Namespace.key;
@@ -223,11 +225,11 @@ export class SerialWatch {
     const replicas = replicasOf(this.#world, this.#cluster, key);
     const holders = replicas.filter((replica) => {
       if (replica === 'down' || this.#world.disk(replica.node).isDamaged) return true;
-      const told = this.#told.get(replica.node)?.get(key)?.stamp ?? NO_STAMP;
+      const reported = this.#reported.get(replica.node)?.get(key)?.stamp ?? NO_STAMP;
       if (isAbsent && replica.text() === undefined) return true;
       const order = orderOf(replica.stamp, stamp);
       // The deletion of a plain key may be purged, and the stamp is then a watermark.
-      if (replica.absent || order > 0 || (order === 0 && replica.durable) || orderOf(told, stamp) >= 0) return true;
+      if (replica.absent || order > 0 || (order === 0 && replica.durable) || orderOf(reported, stamp) >= 0) return true;
       return order === 0 && this.#hasDurably(replica.node, key, stamp);
     });
     if (holders.length >= Math.floor(replicas.length / 2) + 1) return;
@@ -250,7 +252,7 @@ export class SerialWatch {
   }
 
   /** Passes a request on to the acceptor, and checks that the state behind its answer is synced. */
-  #hear(
+  #forwardAndCheck(
     name: string,
     store: Store,
     namespace: number,
@@ -261,7 +263,7 @@ export class SerialWatch {
     ask: (heard: OnAnswer) => void,
   ): void {
     const text = nameOf(namespace, key);
-    const before = this.#toldBy(name, text, store);
+    const before = this.#reportedBy(name, text, store);
     let lsn: number | undefined;
     let end: number | undefined;
     ask((given) => {
@@ -284,12 +286,15 @@ export class SerialWatch {
   }
 
   /** The ballots that the acceptor has reported for the key, unless it has dropped the partition since. */
-  #toldBy(name: string, key: string, store: Store): Pick<Told, 'promised' | 'acceptedBefore' | 'accepted'> {
-    const told = this.#told.get(name)?.get(key);
-    if (told === undefined || isDropped(store, told)) {
+  #reportedBy(name: string, key: string, store: Store): Pick<Reported, 'promised' | 'acceptedBefore' | 'accepted'> {
+    const reported = this.#reported.get(name)?.get(key);
+    if (reported === undefined || isDropped(store, reported)) {
       return { promised: NO_BALLOT, acceptedBefore: NO_BALLOT, accepted: NO_BALLOT };
     }
-    return { ...told, accepted: mayBePurged(store, key, told.hash, told.accepted) ? NO_BALLOT : told.accepted };
+    return {
+      ...reported,
+      accepted: mayBePurged(store, key, reported.hash, reported.accepted) ? NO_BALLOT : reported.accepted,
+    };
   }
 
   /**
@@ -299,7 +304,7 @@ export class SerialWatch {
   #checkRemembered(
     name: string,
     key: string,
-    before: Pick<Told, 'promised' | 'acceptedBefore' | 'accepted'>,
+    before: Pick<Reported, 'promised' | 'acceptedBefore' | 'accepted'>,
     ballot: Ballot,
     { accepted, isVote }: SerialState,
   ): void {
@@ -322,30 +327,30 @@ export class SerialWatch {
     this.#broken.add(`${name} answers ${given.kind} of what is not on its device yet`, key);
   }
 
-  #note(name: string, store: Store, key: string, hash: number, said: Omit<Told, 'hash'>): void {
+  #note(name: string, store: Store, key: string, hash: number, said: Omit<Reported, 'hash'>): void {
     // The record was dropped with its partition since.
     if (isDropped(store, { hash, lsn: said.lsn })) return;
-    const keys = this.#told.get(name) ?? new Map<string, Told>();
-    this.#told.set(name, keys);
+    const keys = this.#reported.get(name) ?? new Map<string, Reported>();
+    this.#reported.set(name, keys);
     const known = keys.get(key);
-    const told =
+    const reported =
       known !== undefined && !isDropped(store, known)
         ? known
         : { hash, promised: NO_BALLOT, acceptedBefore: NO_BALLOT, accepted: NO_BALLOT, stamp: NO_STAMP, lsn: 0 };
-    keys.set(key, told);
-    told.lsn = Math.max(told.lsn, said.lsn);
-    if (compareBallots(said.promised, told.promised) > 0) {
-      told.promised = said.promised;
-      told.acceptedBefore = said.acceptedBefore;
+    keys.set(key, reported);
+    reported.lsn = Math.max(reported.lsn, said.lsn);
+    if (compareBallots(said.promised, reported.promised) > 0) {
+      reported.promised = said.promised;
+      reported.acceptedBefore = said.acceptedBefore;
     }
-    if (compareBallots(said.accepted, told.accepted) > 0) told.accepted = said.accepted;
-    if (orderOf(said.stamp, told.stamp) > 0) told.stamp = said.stamp;
-    if (!this.#world.disk(name).isDamaged) this.#checkHeld(name, key, store, told, 'when it said so');
+    if (compareBallots(said.accepted, reported.accepted) > 0) reported.accepted = said.accepted;
+    if (orderOf(said.stamp, reported.stamp) > 0) reported.stamp = said.stamp;
+    if (!this.#world.disk(name).isDamaged) this.#checkHeld(name, key, store, reported, 'when it said so');
   }
 }
 
 /** Dropping a partition, on leaving or reentering it, also drops its promises, which belong to an earlier epoch. */
-function isDropped(store: Store, { hash, lsn }: Pick<Told, 'hash' | 'lsn'>): boolean {
+function isDropped(store: Store, { hash, lsn }: Pick<Reported, 'hash' | 'lsn'>): boolean {
   return lsn <= store.droppedLsn(partitionOfHash(hash, store.placement.partitions));
 }
 

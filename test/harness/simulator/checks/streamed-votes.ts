@@ -39,7 +39,11 @@ export interface StreamedListener {
 }
 
 /** Reports the proposals that a node makes, and those that the streams bring to it. */
-export function hearStreamed(store: Store, coordinator: SerialCoordinator, listener: StreamedListener): void {
+export function observeStreamedProposals(
+  store: Store,
+  coordinator: SerialCoordinator,
+  listener: StreamedListener,
+): void {
   const streamedAt = (records: { bytes: Uint8Array; view: DataView }, at: number): Streamed => {
     const { bytes, view } = records;
     const namespace = namespaceOf(kindOf(recordKindLength(view, at)));
@@ -56,7 +60,7 @@ export function hearStreamed(store: Store, coordinator: SerialCoordinator, liste
       const streamed = streamedAt(run, at);
       const { namespace, hash, key, proposal } = streamed;
       const wasAccepted = hasAccepted(
-        store.serial.look(namespace, hash, viewOf(key), 0, key.length),
+        store.serial.peek(namespace, hash, viewOf(key), 0, key.length),
         proposal.accepted,
       );
       brought.push({ lsnLow: recordLsnLow(view, at), onAccepted: listener.onProposal(streamed, wasAccepted) });

@@ -9,7 +9,7 @@ import {
   SerialVerdict,
   viewOf,
 } from '@memdb/protocol';
-import { isEnough, quorumOf } from '../../../../src/cluster/epochs/quorum.js';
+import { isQuorum, quorumOf } from '../../../../src/cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../../../../src/cluster/epochs/replica-sets.js';
 import type { Store } from '../../../../src/storage/store.js';
 import type { BrokenPromises } from './broken-promise.js';
@@ -94,7 +94,7 @@ export class VoteWatch {
     return votes.some(({ epoch, set }) => {
       const voters = votes.filter((vote) => vote.epoch === epoch).map(({ member }) => member);
       const bits = set.members.reduce((sum, member, at) => (voters.includes(member) ? sum | (1 << at) : sum), 0);
-      return isEnough(set, bits, quorumOf(set, proposal.base === undefined ? Consistency.quorum : Consistency.all));
+      return isQuorum(set, bits, quorumOf(set, proposal.base === undefined ? Consistency.quorum : Consistency.all));
     });
   }
 

@@ -8,7 +8,7 @@ import { replicasOf } from './replica-versions.js';
 import { positionsIn, storeOf } from './watched-logs.js';
 
 /** A watcher's copy of one key, built from events. */
-export interface Heard {
+export interface ReceivedVersion {
   readonly value: string | undefined;
   readonly stamp: SeenStamp;
   /** Unix milliseconds; 0: the value does not expire. */
@@ -31,17 +31,22 @@ const NEAR_MS = 5000;
  * Describes how a watcher's copy of a key differs from what the replicas hold; undefined if it does not. The watcher
  * needs no event for an expiry, since it knows the expiry time.
  */
-export function differenceOf(cluster: SimCluster, key: string, heard: Heard | undefined): string | undefined {
+export function differenceOf(
+  cluster: SimCluster,
+  key: string,
+  received: ReceivedVersion | undefined,
+): string | undefined {
   const nowMs = cluster.world.clock(cluster.names[0]).wallMs();
   for (const held of replicasOf(cluster.world, cluster, key)) {
     if (held === 'down') return 'an owner is down';
     const value = held.text();
-    const isOver = heard !== undefined && heard.expiresAtMs !== 0 && heard.expiresAtMs < nowMs + NEAR_MS;
-    if (heard?.value === undefined || isOver) {
+    const isOver = received !== undefined && received.expiresAtMs !== 0 && received.expiresAtMs < nowMs + NEAR_MS;
+    if (received?.value === undefined || isOver) {
       if (value === undefined || (held.expires && held.expiresAtMs < nowMs + NEAR_MS)) continue;
-    } else if (value === heard.value && orderOf(held.stamp, heard.stamp) === 0) continue;
-    const told = heard === undefined ? 'nothing' : `${valueText(heard.value)} @${stampText(heard.stamp)}`;
-    return `${held.node} holds ${valueText(value)} @${stampText(held.stamp)}, and it has heard ${told}`;
+    } else if (value === received.value && orderOf(held.stamp, received.stamp) === 0) continue;
+    const receivedText =
+      received === undefined ? 'nothing' : `${valueText(received.value)} @${stampText(received.stamp)}`;
+    return `${held.node} holds ${valueText(value)} @${stampText(held.stamp)}, and it has heard ${receivedText}`;
   }
   return undefined;
 }
@@ -50,7 +55,7 @@ export function differenceOf(cluster: SimCluster, key: string, heard: Heard | un
  * Whether a majority of the replicas holds this version of a serial key or a newer one. Replicas that are down count. Each
  * promise rewrites the version, so the newest record need not be durable; `SerialWatch` checks that an earlier one was.
  */
-export function standsOnMajority(cluster: SimCluster, key: string, stamp: SeenStamp, hasValue: boolean): boolean {
+export function isOnMajority(cluster: SimCluster, key: string, stamp: SeenStamp, hasValue: boolean): boolean {
   const replicas = replicasOf(cluster.world, cluster, key);
   const holders = replicas.filter(
     (held) => held === 'down' || orderOf(held.stamp, stamp) >= 0 || (held.absent && !hasValue),
@@ -66,7 +71,7 @@ export function missedKeys(
   cluster: SimCluster,
   { prefix, token }: { readonly prefix: string; readonly token: string },
   keys: readonly string[],
-  heardOf: (key: string) => Heard | undefined,
+  receivedOf: (key: string) => ReceivedVersion | undefined,
 ): string[] {
   const { topology } = cluster;
   const positions = positionsIn(cluster, prefix, token);
@@ -80,15 +85,15 @@ export function missedKeys(
     const held = passed.find(
       ({ version }) => 2 * passed.filter((one) => one.version === version).length > topology.replicas,
     );
-    return held !== undefined && isNewer(held, heardOf(key));
+    return held !== undefined && isNewer(held, receivedOf(key));
   });
 }
 
-function isNewer({ hasValue, expires, stamp }: Passed, heard: Heard | undefined): boolean {
-  if (heard === undefined) return hasValue && !expires;
-  const order = orderOf(stamp, heard.stamp);
-  if (heard.value === undefined) return hasValue && !expires && order > 0;
-  return order > 0 || (order === 0 && !hasValue && heard.expiresAtMs === 0);
+function isNewer({ hasValue, expires, stamp }: Passed, received: ReceivedVersion | undefined): boolean {
+  if (received === undefined) return hasValue && !expires;
+  const order = orderOf(stamp, received.stamp);
+  if (received.value === undefined) return hasValue && !expires && order > 0;
+  return order > 0 || (order === 0 && !hasValue && received.expiresAtMs === 0);
 }
 
 function passedAt(cluster: SimCluster, member: number, position: number, key: HashedKey): Passed | undefined {
@@ -105,7 +110,7 @@ function passedAt(cluster: SimCluster, member: number, position: number, key: Ha
   }
   if (lsn > position) return undefined;
   const held = { hasValue: kind === RecordKind.value, expires: expiresAtMs !== 0, stamp };
-  const { accepted, isVote } = store.serial.look(Namespace.key, key.hash, key.view, 0, key.bytes.length);
+  const { accepted, isVote } = store.serial.peek(Namespace.key, key.hash, key.view, 0, key.bytes.length);
   if (!serial || compareBallots(accepted, { counter: 0, node: 0, generation: 0 }) === 0) {
     return { ...held, version: `${kind} ${stampText(stamp)}` };
   }

@@ -1,6 +1,6 @@
 import { Namespace } from '@memdb/protocol';
 import type { Store } from '../../../../src/storage/store.js';
-import { UNHEARD, WatchTokens } from '../../../../src/watch/watch-tokens.js';
+import { UNKNOWN_POSITION, WatchTokens } from '../../../../src/watch/watch-tokens.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 
 /** By member: the token's position in its log, if it has one. Empty if the token is not for the current replicas. */
@@ -13,8 +13,8 @@ export function positionsIn({ topology }: SimCluster, prefix: string, token: str
     prefix: Buffer.from(prefix),
     token: Buffer.from(token, 'base64url'),
   });
-  const all = tokens.members.map((member, log) => [member, positions?.[log] ?? UNHEARD] as const);
-  return new Map(all.filter(([, position]) => position !== UNHEARD));
+  const all = tokens.members.map((member, log) => [member, positions?.[log] ?? UNKNOWN_POSITION] as const);
+  return new Map(all.filter(([, position]) => position !== UNKNOWN_POSITION));
 }
 
 /** The store of a member; undefined while it is down or has flipped bits. */

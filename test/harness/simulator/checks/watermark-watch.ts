@@ -13,9 +13,9 @@ interface Held {
   readonly value: string;
 }
 
-const LOOK_MS = 20;
+const POLL_MS = 20;
 /** At every n-th poll all watermarks are checked again, since an old version may turn up later. */
-const LOOKS_FEW = 10;
+const POLLS_PER_FULL_CHECK = 10;
 
 /**
  * Checks purge watermarks (docs/design/replication.md#purging-deletions). If another replica holds a value at or below
@@ -34,7 +34,7 @@ export class WatermarkWatch {
   /** By node and partition: the watermark that was checked last. */
   readonly #seen: Map<string, SeenStamp> = new Map();
   #untilMs = 0;
-  #looks = 0;
+  #polls = 0;
 
   constructor(world: SimWorld, cluster: SimCluster, keys: readonly string[], history: History, broken: BrokenPromises) {
     this.#world = world;
@@ -46,11 +46,11 @@ export class WatermarkWatch {
 
   run(untilMs: number): void {
     this.#untilMs = untilMs;
-    this.#world.at(this.#world.nowMs + LOOK_MS, this.#step);
+    this.#world.at(this.#world.nowMs + POLL_MS, this.#step);
   }
 
   /** Checks all watermarks that have risen since the last call. */
-  look(): void {
+  checkRisen(): void {
     for (const name of this.#cluster.names) {
       const store = this.#storeOf(name);
       if (store === undefined) continue;
@@ -68,13 +68,13 @@ export class WatermarkWatch {
   }
 
   readonly #step = (): void => {
-    if (this.#looks++ % LOOKS_FEW === 0) this.#lookAgain();
-    this.look();
+    if (this.#polls++ % POLLS_PER_FULL_CHECK === 0) this.#forgetChecked();
+    this.checkRisen();
     if (this.#world.nowMs < this.#untilMs) this.run(this.#untilMs);
   };
 
   /** Forgets the checked watermarks, except on damaged nodes, which may have lost keys since theirs rose. */
-  #lookAgain(): void {
+  #forgetChecked(): void {
     for (const name of this.#cluster.names) {
       if (this.#world.disk(name).isDamaged) continue;
       for (const partition of this.#partitions.keys()) this.#seen.delete(placeOf(name, partition));

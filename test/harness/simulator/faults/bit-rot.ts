@@ -46,12 +46,12 @@ export class BitRot {
   }
 
   /** Whether this node has flipped bits in memory, which excuses any crash. */
-  hasStruck(name: string): boolean {
+  hasFlippedMemory(name: string): boolean {
     return name === this.#victim && this.#flips.length > 0;
   }
 
   /** Flips some bits of durable records, unless earlier flips are not healed yet. */
-  strike(): void {
+  inject(): void {
     const store = this.#world.isRunning(this.#victim) ? this.#cluster.node(this.#victim).store : undefined;
     if (store === undefined || !this.isHealed) return;
     const random = this.#random;
@@ -78,7 +78,7 @@ export class BitRot {
 
   /** Call before a process ends. Undoes the flips in memory for the checks, and schedules the restart. */
   onEnd(name: string): void {
-    if (!this.hasStruck(name)) return;
+    if (!this.hasFlippedMemory(name)) return;
     for (const { segment, offset, bit } of this.#flips) segment.bytes[offset] ^= 1 << bit;
     this.#flips = [];
     this.#world.disk(name).isDamaged = false;

@@ -171,7 +171,7 @@ export class FaultPlan {
 
   run(untilMs: number): void {
     const random = this.#random;
-    this.#world.repeat(random, this.#options.intervalMs, untilMs, () => this.#strike(random.pick(this.kinds)));
+    this.#world.repeat(random, this.#options.intervalMs, untilMs, () => this.#inject(random.pick(this.kinds)));
   }
 
   #choose(): FaultKind[] {
@@ -203,7 +203,7 @@ export class FaultPlan {
     }
   }
 
-  #strike(kind: FaultKind): void {
+  #inject(kind: FaultKind): void {
     const world = this.#world;
     const random = this.#random;
     const { names } = this.#cluster;
@@ -280,7 +280,7 @@ export class FaultPlan {
         world.setClockRate(victim, random.pick([1 - DRIFT_MAX, 0.999, 1.001, 1 + DRIFT_MAX]));
         break;
       case 'bit-rot':
-        this.#options.bitRot.strike();
+        this.#options.bitRot.inject();
         break;
       case 'mixed-versions':
         this.#upgradeOne(lengthMs / 10);

@@ -37,7 +37,7 @@ export abstract class ClientRun extends IncidentRun<SimWorld> {
 }
 
 /** The result of a call, or its error. */
-export function ending<Result>(call: Promise<Result>): Promise<Result | MemDbError> {
+export function resultOrError<Result>(call: Promise<Result>): Promise<Result | MemDbError> {
   return call.catch((error) => {
     if (error instanceof MemDbError) return error;
     throw error;

@@ -9,7 +9,7 @@ export interface Profile extends ClientMix {
   readonly nodes: number;
   /** The initial replication factor, and the values that an operator may change it to (undefined: any). */
   readonly replicationFactor: number;
-  readonly copies?: readonly number[];
+  readonly replicationFactors?: readonly number[];
   /** Number of operations that a serial key remembers at most. */
   readonly serialOperationsMax: number;
   readonly keys: number;
@@ -190,7 +190,7 @@ const BACKUP_OF_MOVED: Partial<Profile> = {
   nodes: 3,
   spares: 2,
   replicationFactor: 2,
-  copies: [2],
+  replicationFactors: [2],
   partitions: 2,
   moveMs: 2500,
   bareClients: 1,

@@ -88,7 +88,7 @@ class Contest {
     for (const name of this.#initialMembers) Object.assign(world.disk(name).behaviour, { syncMsMax });
     const untilMs = world.nowMs + CONTEST_MS;
     world.repeat(this.#random, this.#random.pick([60, 150, 600]), untilMs, () => this.#propose());
-    world.repeat(this.#random, this.#random.pick([80, 200, 500]), untilMs, () => this.#strike());
+    world.repeat(this.#random, this.#random.pick([80, 200, 500]), untilMs, () => this.#injectFault());
     world.run(untilMs);
     world.heal();
     world.run(world.nowMs + 1000);
@@ -117,7 +117,7 @@ class Contest {
     }
     const settled = (): boolean =>
       this.#initialMembers.every((name) => {
-        cluster.node(name).reconfigurer?.ask({ kind: 'abort' }, false);
+        cluster.node(name).reconfigurer?.submit({ kind: 'abort' }, false);
         return cluster.node(name).topology?.pending === undefined;
       });
     if (!world.runUntil(settled, world.nowMs + ABORT_MS))
@@ -136,7 +136,7 @@ class Contest {
     epochs.propose(withSetting(epochs.current, 'contest', String(++this.proposed)));
   }
 
-  #strike(): void {
+  #injectFault(): void {
     const world = this.#world;
     if (this.#random.chance(0.4)) {
       this.#ambush();

@@ -1,4 +1,4 @@
-import { compareClaims, compareStarts } from '../../../../src/cluster/links/member.js';
+import { compareClaims, compareRuns } from '../../../../src/cluster/links/member.js';
 import { RELAYS, ROUND_MS } from '../../../../src/cluster/links/timing.js';
 import { type GossipChange, type GossipNode, GossipWorld, nameOf } from '../world/gossip-world.js';
 import { IncidentRun } from './incident-run.js';
@@ -111,7 +111,7 @@ class Run extends IncidentRun<GossipWorld> {
       `${at.name} holds ${uuid} (start ${member.generation}, ${claim.incarnation}) ${claim.state} by ${claim.by}`,
     );
     if (before !== undefined) {
-      const later = compareStarts(member, before);
+      const later = compareRuns(member, before);
       const back = compareClaims(claim, before.claim) < 0 || member.profile.version < before.profile.version;
       if (later < 0 || (later === 0 && back)) this.fail(`what ${at.name} holds of ${uuid} went back`);
     }
@@ -204,7 +204,7 @@ const INCIDENT_KINDS: Readonly<Record<string, Incident>> = {
     const { swim, generation } = world.node(name);
     const { profile } = swim.self;
     const epoch = profile.epoch + 1;
-    swim.describe({ ...profile, epoch }, true);
+    swim.updateProfile({ ...profile, epoch }, true);
     const knows = (other: string): boolean => {
       const held = world.node(other).swim.others.get(name);
       return other === name || (held !== undefined && (held.generation > generation || held.profile.epoch >= epoch));

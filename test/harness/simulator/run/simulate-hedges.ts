@@ -1,7 +1,7 @@
 import { type Client, MemDbError } from '@memdb/client';
 import { libraryClient } from '../actors/connections.js';
 import { SimCluster } from '../world/sim-cluster.js';
-import { ClientRun, ending } from './client-run.js';
+import { ClientRun, resultOrError } from './client-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
 const INCIDENTS = 12;
@@ -43,7 +43,7 @@ class Run extends ClientRun {
     this.begin(kind, `${key}, round trips of up to ${slowestMs.toFixed(0)} ms`);
     // In a race the condition becomes true while the attempts are in flight.
     const condition = kind === 'race' ? ({ if: 'present' } as const) : {};
-    const call = ending(this.#far.change(key, { ...condition, then: { add: 1 } }));
+    const call = resultOrError(this.#far.change(key, { ...condition, then: { add: 1 } }));
     if (kind === 'race') {
       await this.pass(this.random.between(0, 1000));
       await this.settle(this.#near.cas(key, undefined, '0'));
@@ -58,10 +58,10 @@ class Run extends ClientRun {
         this.fail(`${key}: applied is ${result.applied}, with ${effects} effects`);
       return;
     }
-    const told = `${key}: ${result.code}, ${result.outcome}: ${result.message}`;
-    if (effects > Number(result.outcome === 'unknown')) this.fail(`${told} It had ${effects} effects`);
-    if (kind === 'add' && slowestMs < IN_TIME_MS) this.fail(`${told} Every node answered in time`);
-    if (result.code === 'timeout' && !result.message.includes(`within ${TIMEOUT_MS} ms`)) this.fail(told);
+    const errorText = `${key}: ${result.code}, ${result.outcome}: ${result.message}`;
+    if (effects > Number(result.outcome === 'unknown')) this.fail(`${errorText} It had ${effects} effects`);
+    if (kind === 'add' && slowestMs < IN_TIME_MS) this.fail(`${errorText} Every node answered in time`);
+    if (result.code === 'timeout' && !result.message.includes(`within ${TIMEOUT_MS} ms`)) this.fail(errorText);
   }
 
   /** Delays requests and replies, and returns the longest round trip. */

@@ -8,7 +8,7 @@ import type { RunReport, SimulateOptions } from './simulate.js';
 /** Disks create files at 16 MB/s, and links carry little more than the replication traffic at that rate. */
 const DISK_MS_PER_MIB = 50;
 const DISK_BYTES_PER_SECOND = 16_000_000;
-const LINE_BYTES_PER_MS = 10_000;
+const LINK_BYTES_PER_MS = 10_000;
 /** A large window keeps requests from queueing in the connection, so that latency reflects only the node's work. */
 const WINDOW_BYTES = 1024 * 1024;
 const TIMES = 3;
@@ -62,21 +62,21 @@ class Run extends IncidentRun<SimWorld> {
     world.run(world.nowMs + REST_MS);
     for (const name of cluster.names) {
       world.disk(name).behaviour.preallocateMsPerMib = DISK_MS_PER_MIB;
-      for (const other of cluster.names) if (other !== name) world.network.link(name, other).clog(LINE_BYTES_PER_MS);
+      for (const other of cluster.names) if (other !== name) world.network.link(name, other).clog(LINK_BYTES_PER_MS);
     }
     const perSecond = DISK_BYTES_PER_SECOND / this.#value.length;
     const startMs = world.nowMs;
-    this.#ask(clients, TIMES * perSecond, FIRST_MS + LOAD_MS);
+    this.#sendWrites(clients, TIMES * perSecond, FIRST_MS + LOAD_MS);
     this.#judge(startMs + FIRST_MS, (perSecond * LOAD_MS) / 1000, `${clients.length} connections`);
     world.run(world.nowMs + REST_MS);
     this.#answers = [];
-    this.#ask(clients, perSecond / 2, REST_MS);
+    this.#sendWrites(clients, perSecond / 2, REST_MS);
     const late = this.#answers.filter(({ reply, tookMs }) => reply.error !== undefined || tookMs > QUIET_MS_MAX);
     if (late.length > 0) this.fail(`${late.length} writes are late or refused a second after the load fell`);
   }
 
   /** Sends `perSecond` writes a second for `ms`, regardless of the answers. */
-  #ask(clients: readonly BareClient[], perSecond: number, ms: number): void {
+  #sendWrites(clients: readonly BareClient[], perSecond: number, ms: number): void {
     const { world } = this;
     const startMs = world.nowMs;
     const before = this.#sent;

@@ -8,7 +8,7 @@ import type { RunReport, SimulateOptions } from './simulate.js';
 const INCIDENTS = 2;
 /** Time allowed in addition to all handshakes, for a client's last backoff and last failed attempt. */
 const SPARE_MS = 40_000;
-const LOOK_MS = 100;
+const POLL_MS = 100;
 /** Handshakes allowed per dial. A client needs one, but may time out while the node is computing it. */
 const HANDSHAKES_MAX = 2;
 /** By then every client has noticed that it lost its connection. */
@@ -76,7 +76,7 @@ class Run extends IncidentRun<SimWorld> {
     const nodes = this.#cluster.names.length;
     const workMs = this.#count * this.#handshakeMs;
     const missing = (): number => this.#clients.filter(({ stats }) => stats.connections < nodes).length;
-    while (missing() > 0 && world.nowMs < startMs + 2 * workMs + SPARE_MS) world.run(world.nowMs + LOOK_MS);
+    while (missing() > 0 && world.nowMs < startMs + 2 * workMs + SPARE_MS) world.run(world.nowMs + POLL_MS);
     const pairs = this.#cluster.keyPairs - pairsBefore;
     const text = `${what}: ${this.#count} clients of ${nodes} nodes dial ${dials} times, their handshakes with one take ${workMs.toFixed(0)} ms: ${missing()} are not in after ${(world.nowMs - startMs).toFixed(0)} ms and ${pairs} handshakes`;
     this.note(text);

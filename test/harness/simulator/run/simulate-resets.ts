@@ -1,7 +1,7 @@
 import { type Client, MemDbError } from '@memdb/client';
 import { libraryClient } from '../actors/connections.js';
 import { SimCluster } from '../world/sim-cluster.js';
-import { ClientRun, ending } from './client-run.js';
+import { ClientRun, resultOrError } from './client-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
 const INCIDENTS = 2;
@@ -100,7 +100,7 @@ class Run extends ClientRun {
     let resets = this.#resets;
     while (!isOver()) {
       const begunMs = this.world.nowMs;
-      const call = ending(counter.add(1n, { consistency: 'serial' }));
+      const call = resultOrError(counter.add(1n, { consistency: 'serial' }));
       const wasSent = this.#db.stats.queued === 0 && this.#db.stats.connections > 0;
       const result = await call;
       const hasCrossed = resets !== this.#resets;
@@ -108,8 +108,9 @@ class Run extends ClientRun {
       if (result instanceof MemDbError) {
         this.counted[result.outcome] = (this.counted[result.outcome] ?? 0) + 1;
         if (!hasCrossed || result.outcome !== 'unknown') this.fail(`${name}: ${result.outcome}: ${result.message}`);
-        const told = await this.#db.resolve(result.operationId ?? '');
-        if (told !== 'unknown') this.fail(`${name}: the new cluster calls an add of the former one ${told}`);
+        const resolution = await this.#db.resolve(result.operationId ?? '');
+        if (resolution !== 'unknown')
+          this.fail(`${name}: the new cluster calls an add of the former one ${resolution}`);
       } else if (result !== ++sum) this.fail(`${name}: the sum is ${result} instead of ${sum}`);
       else if (hasCrossed && wasSent)
         this.fail(`${name}: an add that was sent at ${begunMs} ms counts in the new cluster`);
@@ -120,7 +121,7 @@ class Run extends ClientRun {
   /** The marker is only in the former cluster, so a read that misses it must come after the event. */
   async #read(marker: string, resets: number, isOver: () => boolean): Promise<void> {
     while (!isOver() && this.#resets === resets) {
-      const value = await ending(this.#db.get(marker, { timeoutMs: 300 }));
+      const value = await resultOrError(this.#db.get(marker, { timeoutMs: 300 }));
       if (value === undefined && this.#resets === resets) this.fail('the new cluster answered before the event');
       if (this.broken.length > 0) return;
     }

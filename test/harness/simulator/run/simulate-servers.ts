@@ -8,7 +8,7 @@ import { IncidentRun } from './incident-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
 
 const INCIDENTS = 4;
-const COPIES = 3;
+const REPLICATION_FACTOR = 3;
 const WRITE_MS = 150;
 const PAUSES_MS = [10, 300, 700, 1500, 4000];
 
@@ -45,7 +45,7 @@ class Run extends IncidentRun<SimWorld> {
       },
       onLine: (name, line) => {
         this.noteLine(name, line);
-        if (line.event === 'epoch') this.#checkCopies(this.cluster.node(name).topology);
+        if (line.event === 'epoch') this.#checkReplicas(this.cluster.node(name).topology);
       },
     });
     this.cluster = this.servers.cluster;
@@ -88,7 +88,7 @@ class Run extends IncidentRun<SimWorld> {
   /** Sends a reconfiguration request to a random process of the servers `others`. */
   ask(request: WireRequest, others: readonly number[]): void {
     const name = this.random.pick(this.servers.namesOf(this.random.pick(others)));
-    const isKept = (): boolean => this.cluster.node(name).reconfigurer?.ask(request, false) === undefined;
+    const isKept = (): boolean => this.cluster.node(name).reconfigurer?.submit(request, false) === undefined;
     // A removal is accepted only once the node is known to be down.
     if (!this.world.runUntil(isKept, this.world.nowMs + 20_000)) this.fail(`${request.kind} is refused`);
   }
@@ -107,14 +107,15 @@ class Run extends IncidentRun<SimWorld> {
     return Array.from({ length: partitions }, (_, at) => machines.slice(at * replicas, (at + 1) * replicas).sort());
   }
 
-  #checkCopies(topology: WireTopology | undefined): void {
+  #checkReplicas(topology: WireTopology | undefined): void {
     if (topology === undefined) return;
     const { epoch, nodes, pending, replicas } = topology;
     const rows = [...this.holders(topology), ...this.holders({ ...topology, ...pending })];
     if (rows.some((row) => new Set(row).size < row.length)) this.fail(`epoch ${epoch} gives a server two copies`);
     const members = nodes.filter(({ standing }) => standing === 'member');
     const machines = new Set(members.map(({ uuid }) => this.#machines.get(uuid))).size;
-    if (replicas !== Math.min(COPIES, machines)) this.fail(`epoch ${epoch}: ${replicas} copies on ${machines} servers`);
+    if (replicas !== Math.min(REPLICATION_FACTOR, machines))
+      this.fail(`epoch ${epoch}: ${replicas} copies on ${machines} servers`);
   }
 
   /** Keeps writing new keys through any process. The deletions give the partitions a purge watermark. */

@@ -15,7 +15,7 @@ const SERVES_MS = 15_000;
 /** Time for a refused node to end. */
 const REFUSED_MS = 10_000;
 /** Time for a node's log position to reach a peer. */
-const TOLD_MS = 3000;
+const ANNOUNCED_MS = 3000;
 /** Time after which a silent peer counts as unreachable, including some latency. */
 const SILENT_MS = 1420;
 
@@ -94,7 +94,7 @@ class Run extends IncidentRun<SimWorld> {
       const host = this.hostOf(this.random.pick(this.names));
       session.set(host, `key-${this.#writes++ % 20}`, 'x'.repeat(50), LEVEL.quorum);
     }
-    this.wait(TOLD_MS);
+    this.wait(ANNOUNCED_MS);
   }
 
   isServing(name: string): boolean {
@@ -225,7 +225,7 @@ const INCIDENT_KINDS: Readonly<Record<string, Incident>> = {
     world.disk(SPARE).restore(world.disk(name).backup());
     run.start(SPARE, SPARE);
     if (!world.runUntil(() => run.isServing(SPARE), world.nowMs + SERVES_MS)) run.fail('nobody takes the place');
-    run.wait(TOLD_MS);
+    run.wait(ANNOUNCED_MS);
     cluster.crash(SPARE, { powerLoss: false });
     run.start(name);
     run.mustBeRefused(name, 'the directory that a copy went on from');

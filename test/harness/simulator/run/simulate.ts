@@ -36,13 +36,13 @@ import { simulateCounterexamples } from './simulate-counterexamples.js';
 import { simulateGossip } from './simulate-gossip.js';
 import { simulateHedges } from './simulate-hedges.js';
 import { simulateMemory } from './simulate-memory.js';
+import { simulateObsoleteRequests } from './simulate-obsolete-requests.js';
 import { simulateOverload } from './simulate-overload.js';
 import { simulatePipelines } from './simulate-pipelines.js';
 import { simulateReconnects } from './simulate-reconnects.js';
 import { simulateResets } from './simulate-resets.js';
 import { simulateServers } from './simulate-servers.js';
 import { simulateStarts } from './simulate-starts.js';
-import { simulateWishes } from './simulate-wishes.js';
 import { busyShare, Workload } from './workload.js';
 
 /** The load continues this long after all faults are healed, so that even the hardest run completes some work. */
@@ -110,7 +110,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['gossip', simulateGossip],
   ['contest', simulateContest],
   ['starts', simulateStarts],
-  ['wishes', simulateWishes],
+  ['wishes', simulateObsoleteRequests],
   ['servers', simulateServers],
   ['overload', simulateOverload],
   ['hedges', simulateHedges],
@@ -245,7 +245,7 @@ class Run {
         recovery.onStart(name, node);
         this.#serialWatch?.onStart(name, node);
       },
-      isExpectedEnd: (error, name) => FaultPlan.isExpectedEnd(error) || bitRot.hasStruck(name),
+      isExpectedEnd: (error, name) => FaultPlan.isExpectedEnd(error) || bitRot.hasFlippedMemory(name),
       isExpectedRefusal: FaultPlan.isExpectedRefusal,
       onLine: (name, line): void => {
         const { level, event, fields } = line;
@@ -286,7 +286,7 @@ class Run {
         this.#serialWatch?.forget(name);
       };
       this.#mover = new Mover(world, this.#cluster, journal, {
-        copies: profile.copies,
+        replicationFactors: profile.replicationFactors,
         intervalMs: profile.moveMs,
         servers: profile.sparesAreProcesses === true ? nodes : undefined,
         onWiped,
@@ -397,10 +397,10 @@ class Run {
     for (const text of this.#cluster.fatalTexts()) this.#broken.add(text);
   }
 
-  /** Keeps advancing the pending reconfiguration while `goesOn` is true. */
-  #endMoves(goesOn: () => boolean): void {
+  /** Keeps advancing the pending reconfiguration while `shouldContinue` is true. */
+  #endMoves(shouldContinue: () => boolean): void {
     const world = this.#world;
-    for (let waitedMs = 0; waitedMs < MOVED_MS && goesOn(); waitedMs += STEP_MS) {
+    for (let waitedMs = 0; waitedMs < MOVED_MS && shouldContinue(); waitedMs += STEP_MS) {
       this.#mover?.finish();
       world.run(world.nowMs + STEP_MS);
     }
@@ -439,7 +439,7 @@ class Run {
     this.#converge(() => isConverged(cluster, this.#keys) && this.#counters.isConverged);
     checkConverged(cluster, this.#keys, broken);
     this.#counters.judge(this.#mover?.hasRemovedDead !== true);
-    this.#watermarks.look();
+    this.#watermarks.checkRisen();
     const expiring = this.faults.movesClocks ? history.writes.filter(({ ttlMs }) => ttlMs > 0) : [];
     const final = readAll(cluster, this.#keys, new Set(expiring.map(({ key }) => key)), broken);
     readSerial(cluster, this.load.serial, broken);

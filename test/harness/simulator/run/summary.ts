@@ -17,7 +17,7 @@ export class Summary {
   readonly #faults: Map<string, number> = new Map();
   /** By fault kind: the runs that drew it, and the runs in which it took effect. */
   readonly #drawn: Map<string, number> = new Map();
-  readonly #bit: Map<string, number> = new Map();
+  readonly #tookEffect: Map<string, number> = new Map();
   /** By load: its runs, and the runs in which each of its `MUST_RISE` metrics rose. */
   readonly #loads: Map<string, number> = new Map();
   readonly #rose: Map<string, number> = new Map();
@@ -40,14 +40,17 @@ export class Summary {
     for (const kind of report.faultKinds) {
       this.#drawn.set(kind, (this.#drawn.get(kind) ?? 0) + 1);
       const proofs = FAULTS[kind as FaultKind];
-      if (proofs.some((proof) => (report.faults[proof] ?? 0) > 0)) this.#bit.set(kind, (this.#bit.get(kind) ?? 0) + 1);
+      if (proofs.some((proof) => (report.faults[proof] ?? 0) > 0))
+        this.#tookEffect.set(kind, (this.#tookEffect.get(kind) ?? 0) + 1);
     }
   }
 
   /** One message for each fault kind and load that never had its effect, despite enough runs. */
   get ineffective(): string[] {
     const faults = [...this.#drawn].flatMap(([kind, runs]) =>
-      runs >= RUNS_FOR_PROOF && (this.#bit.get(kind) ?? 0) === 0 ? [`the fault ${kind} was drawn and never bit`] : [],
+      runs >= RUNS_FOR_PROOF && (this.#tookEffect.get(kind) ?? 0) === 0
+        ? [`the fault ${kind} was drawn and never bit`]
+        : [],
     );
     const loads = [...this.#loads].flatMap(([load, runs]) =>
       (MUST_RISE[load] ?? []).flatMap((metric) =>
@@ -61,7 +64,7 @@ export class Summary {
 
   lines(): string[] {
     const share = ((this.unknown / Math.max(1, this.operations)) * 100).toFixed(2);
-    const kinds = [...this.#drawn].sort().map(([kind, runs]) => `${kind} ${this.#bit.get(kind) ?? 0}/${runs}`);
+    const kinds = [...this.#drawn].sort().map(([kind, runs]) => `${kind} ${this.#tookEffect.get(kind) ?? 0}/${runs}`);
     const loads = [...this.#loads].sort().map(([load, runs]) => `${load} ${runs}`);
     const rose = [...this.#rose].sort().map(([metric, runs]) => `${metric} ${runs}`);
     const faults = [...this.#faults].sort().map(([fault, count]) => `${fault} ${count}`);

@@ -245,9 +245,9 @@ export class Workload {
 
   /**
    * Records an acknowledged write. `stamp`: from the reply, if it has one. `token`: the session token when the write
-   * was sent. `line`: the connection or client that keeps writes to one key in order.
+   * was sent. `connection`: the connection or client that keeps writes to one key in order.
    */
-  acknowledge(write: WriteEvent, stamp: SeenStamp | undefined, token: number, line: object): void {
+  acknowledge(write: WriteEvent, stamp: SeenStamp | undefined, token: number, connection: object): void {
     const { journal, broken, world } = this.context;
     write.answered = this.history.moment();
     write.answeredMs = world.nowMs;
@@ -260,7 +260,7 @@ export class Workload {
     if (write.stamp.counter <= token) {
       broken.add(`write ${write.id} got @${stampText(write.stamp)} although its session had seen ${token}`, write.key);
     }
-    this.#order.acknowledged(line, write, write.stamp, broken);
+    this.#order.acknowledged(connection, write, write.stamp, broken);
     if (write.level === LEVEL.one) return;
     const promised = { stamp: write.stamp, isAbsent: write.value === undefined || write.ttlMs > 0 };
     const what = `write ${write.id}, acknowledged`;

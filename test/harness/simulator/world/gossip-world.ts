@@ -63,7 +63,7 @@ export class GossipWorld {
     const world = new GossipWorld(seed);
     for (let index = 0; index < count; index++) world.start(nameOf(index));
     const all = [...world.nodes.values()].map(({ swim }) => swim.self);
-    for (const { swim } of world.nodes.values()) swim.hear(all);
+    for (const { swim } of world.nodes.values()) swim.merge(all);
     world.run(60_000);
     return world;
   }
@@ -225,7 +225,7 @@ export class GossipNode {
   leave(): void {
     this.swim.leave();
     for (const uuid of this.swim.others.keys()) {
-      this.#world.send(this.name, uuid, { kind: 'ping', sequence: 0, members: this.swim.newsFor(uuid) });
+      this.#world.send(this.name, uuid, { kind: 'ping', sequence: 0, members: this.swim.entriesFor(uuid) });
     }
   }
 

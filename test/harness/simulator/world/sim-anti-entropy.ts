@@ -5,7 +5,7 @@ import type { SimCluster } from './sim-cluster.js';
 import type { SimWorld } from './sim-world.js';
 
 /** Interval at which `runUntilQuiet` checks its predicate. */
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
 export function storeOf(cluster: SimCluster, name: string): Store {
   const { store } = cluster.node(name);
@@ -33,7 +33,7 @@ export function keysBeside(cluster: SimCluster, key: string, prefix: string, cou
 }
 
 /** Stores a version in one replica only, as if its coordinator were gone. No stream sends it to the others. */
-export function smuggle(
+export function storeOnOneReplica(
   cluster: SimCluster,
   name: string,
   key: string,
@@ -56,11 +56,11 @@ export function smuggle(
 export function equalTables(cluster: SimCluster): boolean {
   const { partitions } = storeOf(cluster, cluster.names[0]).placement;
   for (let partition = 0; partition < partitions; partition++) {
-    const audits = cluster.names.map((name) => storeOf(cluster, name).partitionVersions);
-    const highest = audits
-      .map((audit) => audit.watermarkOf(partition))
+    const allVersions = cluster.names.map((name) => storeOf(cluster, name).partitionVersions);
+    const highest = allVersions
+      .map((versions) => versions.watermarkOf(partition))
       .reduce((top, watermark) => (watermark.counter > top.counter ? watermark : top));
-    if (new Set(audits.map((audit) => audit.tableOf(partition, highest).join())).size !== 1) return false;
+    if (new Set(allVersions.map((versions) => versions.tableOf(partition, highest).join())).size !== 1) return false;
   }
   return true;
 }
@@ -84,7 +84,7 @@ export function runUntilQuiet(world: SimWorld, predicate: () => boolean, forMs: 
   const deadlineMs = world.nowMs + forMs;
   while (!predicate()) {
     if (world.nowMs >= deadlineMs) return false;
-    world.run(world.nowMs + LOOK_MS);
+    world.run(world.nowMs + POLL_MS);
   }
   return true;
 }

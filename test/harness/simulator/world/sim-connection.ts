@@ -40,7 +40,7 @@ export class SimConnection implements Connection {
     const { random, behaviour, faults } = this.#network;
     let taken = 0;
     if (this.opened && this.out !== undefined && this.#retained.length === 0) {
-      taken = Math.min(end - start, this.out.room());
+      taken = Math.min(end - start, this.out.freeWindowBytes());
       if (random.chance(behaviour.retainChance)) {
         taken = random.below(taken);
         this.#flushAfter(random.between(0.05, 5));
@@ -127,7 +127,7 @@ export class SimConnection implements Connection {
   }
 
   /** The peer's kernel has taken or acknowledged bytes. */
-  roomMade(): void {
+  onWindowOpened(): void {
     if (this.#retainedBytes > 0 && !this.closed) this.#flushAfter(this.#network.random.between(0.02, 0.5));
   }
 
@@ -137,7 +137,7 @@ export class SimConnection implements Connection {
     if (this.closed || out === undefined || this.#retainedBytes === 0) return;
     while (this.#retained.length > 0) {
       const head = this.#retained[0];
-      const taken = Math.min(head.length, out.room());
+      const taken = Math.min(head.length, out.freeWindowBytes());
       if (taken === 0) return;
       head.sendTo(out, taken, this.host.name);
       this.#retainedBytes -= taken;

@@ -32,7 +32,7 @@ export class SimNetwork {
   readonly #links: Map<string, SimLink> = new Map();
   readonly #listening: Map<string, SimListening> = new Map();
   /** By address: the node that listened there last. Dials to the address travel over the link to that node. */
-  readonly #replicas: Map<string, string> = new Map();
+  readonly #lastListeners: Map<string, string> = new Map();
   readonly #down: Set<string> = new Set();
   readonly #connections: Set<SimConnection> = new Set();
   readonly #received: Uint8Array = new Uint8Array(HEADROOM_BYTES_MAX + CHUNK_BYTES_MAX);
@@ -75,7 +75,7 @@ export class SimNetwork {
     const key = keyOf(bound);
     if (this.#listening.get(key)?.host.alive) return undefined;
     this.#listening.set(key, listening);
-    this.#replicas.set(key, listening.host.name);
+    this.#lastListeners.set(key, listening.host.name);
     return bound;
   }
 
@@ -87,7 +87,7 @@ export class SimNetwork {
     const connection = new SimConnection(this, host, address);
     connection.handler = handler;
     this.#connections.add(connection);
-    const target = this.#replicas.get(keyOf(address)) ?? 'nobody';
+    const target = this.#lastListeners.get(keyOf(address)) ?? 'nobody';
     const request = this.link(host.name, target);
     const arrive = new SimCall(undefined, SIM_EVENT.dial, () => {
       if (!host.alive) return;

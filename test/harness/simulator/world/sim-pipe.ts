@@ -47,7 +47,7 @@ export class SimPipe extends SimEvent {
     return this.#tail - this.#head;
   }
 
-  room(): number {
+  freeWindowBytes(): number {
     return Math.max(0, this.windowBytes - this.queuedBytes - this.#unacknowledged);
   }
 
@@ -97,7 +97,7 @@ export class SimPipe extends SimEvent {
   acknowledged(): void {
     if (this.#unacknowledged === 0) return;
     this.#unacknowledged = 0;
-    this.source.roomMade();
+    this.source.onWindowOpened();
   }
 
   /** The sender times out, having received no acknowledgement for too long. */
@@ -108,7 +108,7 @@ export class SimPipe extends SimEvent {
 
   override run(): void {
     if (this.#link.held) {
-      this.#holdUp();
+      this.#waitForLink();
       return;
     }
     if (this.#stall !== undefined) {
@@ -161,7 +161,7 @@ export class SimPipe extends SimEvent {
       this.#head = 0;
       this.#tail = 0;
     }
-    if (!this.#back.held) this.source.roomMade();
+    if (!this.#back.held) this.source.onWindowOpened();
   }
 
   #finish(): void {
@@ -185,14 +185,14 @@ export class SimPipe extends SimEvent {
   }
 
   /** Waits for the link. If that takes too long, the sender times out. */
-  #holdUp(): void {
+  #waitForLink(): void {
     const { faults, random, scheduler, behaviour } = this.#network;
     faults.bump('bytes-held-by-cut');
     this.#link.hold(this);
     if (this.#stall !== undefined) scheduler.cancel(this.#stall);
     this.#stall = new SimCall(this.source.host, SIM_EVENT.close, () => this.#giveUp());
-    const patienceMs = random.between(behaviour.stallTimeoutMsMin, behaviour.stallTimeoutMsMax);
-    scheduler.schedule(this.#stall, scheduler.nowMs + patienceMs);
+    const timeoutMs = random.between(behaviour.stallTimeoutMsMin, behaviour.stallTimeoutMsMax);
+    scheduler.schedule(this.#stall, scheduler.nowMs + timeoutMs);
   }
 
   #nextArrivalMs(bytes = 0): number {

@@ -3,7 +3,7 @@ import { readLua } from '../../../../src/platform/lua-file.js';
 import { compileLua } from '../../../../src/redis/lua/lua-program.js';
 import type { Lua } from '../../../../src/redis/lua/script.js';
 import { ScriptMachine } from '../../../../src/redis/lua/script-machine.js';
-import { STEPS_AT_ONCE, STEPS_UNLIMITED } from '../../../../src/redis/lua/steps.js';
+import { MAIN_THREAD_STEPS_MAX, STEPS_UNLIMITED } from '../../../../src/redis/lua/steps.js';
 import { TEST_KEYS } from '../../support/test-keys.js';
 import type { SimPorts } from './sim-world.js';
 
@@ -32,8 +32,8 @@ export function simRedis(ports: SimPorts, host: string): RedisOptions {
 function simLua({ timers, random }: SimPorts): Lua {
   return {
     read: readLua,
-    get stepsAtOnce() {
-      return random.uint32() % 2 === 0 ? STEPS_AT_ONCE : random.uint32() % FEW_STEPS;
+    get mainThreadSteps() {
+      return random.uint32() % 2 === 0 ? MAIN_THREAD_STEPS_MAX : random.uint32() % FEW_STEPS;
     },
     startThread: (events) => {
       let hasEnded = false;
@@ -41,7 +41,7 @@ function simLua({ timers, random }: SimPorts): Lua {
       return {
         post: (request) => {
           machine ??= new ScriptMachine(compileLua(readLua()));
-          const result = structuredClone(machine.run(structuredClone(request), events.onQuestion, STEPS_UNLIMITED));
+          const result = structuredClone(machine.run(structuredClone(request), events.onQuery, STEPS_UNLIMITED));
           timers.start(SCRIPT_MS[random.uint32() % SCRIPT_MS.length], () => hasEnded || events.onReply(result));
         },
         end: () => {

@@ -29,11 +29,11 @@ export class SimRetained {
   }
 
   /** Sends the next `count` bytes. Throws when they are no longer what was written. */
-  sendTo(pipe: SimPipe, count: number, replica: string): void {
+  sendTo(pipe: SimPipe, count: number, processName: string): void {
     const last = Math.floor((this.#next + count - 1 - this.#start) / BLOCK_BYTES);
     for (let block = Math.floor((this.#next - this.#start) / BLOCK_BYTES); block <= last; block++) {
       if (this.#hash(block) !== this.#hashes[block]) {
-        throw new Error(`${replica} wrote into a buffer that its connection still keeps`);
+        throw new Error(`${processName} wrote into a buffer that its connection still keeps`);
       }
     }
     pipe.send(this.#bytes, this.#next, this.#next + count);

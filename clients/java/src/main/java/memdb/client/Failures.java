@@ -85,7 +85,7 @@ final class Failures {
   }
 
   static MemDbException successor(Address address) {
-    String message = "The node at " + address + " has founded the cluster anew. The client follows once no node of the"
+    String message = "The node at " + address + " has bootstrapped the cluster again. The client follows once no node of the"
         + " former cluster answers.";
     return at(address, ErrorCode.UNAVAILABLE, message, null);
   }
@@ -135,7 +135,7 @@ final class Failures {
   /** The operation would have waited too long for its turn. */
   static MemDbException crowded(String node, int waiting) {
     String message = "Node " + node + " does not keep up: " + waiting + " operations wait for it already. " + NO_EFFECT
-        + " Have fewer under way at once, or try again later.";
+        + " Have fewer in flight at once, or try again later.";
     return at(node, ErrorCode.OVERLOADED, message, null);
   }
 

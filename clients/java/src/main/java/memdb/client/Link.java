@@ -239,7 +239,7 @@ final class Link {
       return;
     }
     Owed reply = owed.get(frame.correlation());
-    if (reply == null) throw new MalformedException("a reply to nothing that was asked");
+    if (reply == null) throw new MalformedException("a reply that matches no request");
     if (reply.operation == null) settle(frame, reply);
     else onReply(frame, reply, reply.operation);
   }

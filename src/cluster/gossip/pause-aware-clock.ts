@@ -3,7 +3,7 @@
  * paused, answers wait unread in the sockets, and ordinary timeouts would blame the peers. With this clock a node at a
  * tenth of its speed gives its peers ten times as long.
  */
-export class AttentiveClock {
+export class PauseAwareClock {
   /** Milliseconds; advanced by `tick` only. */
   nowMs = 0;
   readonly #tickMs: number;

@@ -14,19 +14,19 @@ import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Store } from '../../storage/store.js';
 import { ByteBudget } from './byte-budget.js';
 import { FillLedger } from './fill-ledger.js';
+import type { OutgoingRequests } from './outgoing-requests.js';
 import { PartitionFill } from './partition-fill.js';
-import type { PeerAsks } from './peer-asks.js';
 import { type FillPlan, fillPlans } from './transfer-plan.js';
 
-export interface ReceivingOptions {
+export interface PartitionReceiverOptions {
   readonly self: number;
   readonly store: Store;
   readonly lamport: LamportClock;
   readonly telemetry: Telemetry;
-  readonly asks: PeerAsks;
+  readonly requests: OutgoingRequests;
   readonly reachable: (member: number) => boolean;
   /** Called when fetched records include writes that this node coordinated and then lost in a crash. */
-  readonly onReturned: () => void;
+  readonly onOwnWritesRecovered: () => void;
 }
 
 /**
@@ -37,9 +37,9 @@ export interface ReceivingOptions {
  * synced, and so is a lease of the Lamport clock above every stamp that those replicas had seen. They may have purged
  * deletions up to there, so this node must never stamp a write below it. "Full" holds for one reconfiguration only.
  */
-export class Receiving {
+export class PartitionReceiver {
   readonly budget: ByteBudget = new ByteBudget(TRANSFER_BYTES_PER_SECOND);
-  readonly #options: ReceivingOptions;
+  readonly #options: PartitionReceiverOptions;
   readonly #ledger: FillLedger;
   readonly #bytes: Counter;
   /** The value of `#bytes` when the pending reconfiguration, or the last one, began. */
@@ -56,19 +56,26 @@ export class Receiving {
   #waiting: PartitionFill[] = [];
   #isWriting = false;
 
-  constructor(options: ReceivingOptions, topology: WireTopology) {
+  constructor(options: PartitionReceiverOptions, topology: WireTopology) {
     this.#options = options;
     this.#topology = topology;
     this.#ledger = new FillLedger(options.store);
     const { telemetry } = options;
-    this.#bytes = telemetry.counter('transfer_bytes_total', 'Bytes of records taken from owners of moving partitions.');
+    this.#bytes = telemetry.counter(
+      'transfer_bytes_total',
+      'Bytes of records received from replicas of moving partitions.',
+    );
     this.#filled = telemetry.counter('transfer_partitions_total', 'Partitions that were filled, or found to be full.');
-    telemetry.gauge('transfer_partitions', 'Partitions to fill, or to make sure of, for the pending change.', () => {
+    telemetry.gauge('transfer_partitions', 'Partitions to fill or verify for the pending reconfiguration.', () => {
       return this.#fills.size;
     });
-    telemetry.gauge('transfer_partitions_missing', 'Those of them that are not full yet.', () => {
-      return this.#fills.size - this.#full.size;
-    });
+    telemetry.gauge(
+      'transfer_partitions_missing',
+      'Partitions of the pending reconfiguration that are not full yet.',
+      () => {
+        return this.#fills.size - this.#full.size;
+      },
+    );
     this.#begin(topology);
   }
 
@@ -98,7 +105,7 @@ export class Receiving {
     this.#topology = topology;
     if ((topology.pending?.begun ?? 0) !== this.#begun) {
       this.#begin(topology);
-      for (const { plan } of this.#fills.values()) this.#assertKnowsNothing(plan);
+      for (const { plan } of this.#fills.values()) this.#assertNoWatermark(plan);
     } else for (const fill of this.#fills.values()) fill.onEpoch();
   }
 
@@ -115,14 +122,14 @@ export class Receiving {
   }
 
   #begin(topology: WireTopology): void {
-    const { self, store, asks } = this.#options;
+    const { self, store, requests } = this.#options;
     const { partitionVersions } = store;
     this.#begun = topology.pending?.begun ?? 0;
     if (this.#begun !== 0) this.#bytesBefore = this.#bytes.value;
     const options = {
       store,
-      asks,
-      onTaken: (view: DataView, start: number, end: number) => this.#onTaken(view, start, end),
+      requests,
+      onRecordsStored: (view: DataView, start: number, end: number) => this.#onRecordsStored(view, start, end),
     };
     this.#fills = new Map(
       fillPlans(topology, self).map((plan) => {
@@ -135,16 +142,16 @@ export class Receiving {
   }
 
   /** A node that never owned a partition has no purge watermark for it (docs/design/replication.md#purging-deletions). */
-  #assertKnowsNothing({ partition, isReplica }: FillPlan): void {
+  #assertNoWatermark({ partition, isReplica }: FillPlan): void {
     const { store, self } = this.#options;
     const isFormer = this.#topology.former.some((entry) => entry.partition === partition && entry.node === self);
     const { counter } = store.partitionVersions.watermarkOf(partition);
-    assert(isReplica || isFormer || counter === 0, `partition ${partition} has a floor before it is filled`);
+    assert(isReplica || isFormer || counter === 0, `partition ${partition} has a purge watermark before it is filled`);
   }
 
   #advance(fill: PartitionFill, nowMs: number): void {
     const { reachable, store } = this.#options;
-    if (fill.isTaken || fill.isAsking || fill.dueMs > nowMs) return;
+    if (fill.hasEnoughSources || fill.isAwaitingReply || fill.dueMs > nowMs) return;
     if (!this.budget.allows(nowMs)) return;
     // Like repairs, transfers may exceed the memory limit, because they only restore acknowledged writes.
     if (store.admission(recordBytes(0, 0), RecordKind.tombstone) !== 'ok') return;
@@ -157,7 +164,7 @@ export class Receiving {
   /** Logs the finished partitions as full. They count once that record is synced. */
   #logFull(): void {
     const { lamport, store } = this.#options;
-    const taken = [...this.#active].filter((fill) => fill.isTaken);
+    const taken = [...this.#active].filter((fill) => fill.hasEnoughSources);
     if (taken.length === 0 || this.#isWriting) return;
     if (!lamport.leased) {
       lamport.extend();
@@ -177,13 +184,13 @@ export class Receiving {
     });
   }
 
-  #onTaken(view: DataView, start: number, end: number): void {
+  #onRecordsStored(view: DataView, start: number, end: number): void {
     this.#bytes.value += end - start;
     this.budget.spend(end - start);
     let isOwn = false;
     for (let at = start; at < end; at += paddedRecordBytes(lengthOf(recordKindLength(view, at)))) {
       isOwn ||= recordNode(view, at) === this.#options.self;
     }
-    if (isOwn) this.#options.onReturned();
+    if (isOwn) this.#options.onOwnWritesRecovered();
   }
 }

@@ -2,20 +2,20 @@ import type { ClusterTopology } from '@memdb/client';
 import { isTakenUp } from '@memdb/protocol';
 import type { Severity } from '../events/event-log.js';
 
-type Change = NonNullable<ClusterTopology['pending']>['changes'][number];
+type ReconfigurationStep = NonNullable<ClusterTopology['pending']>['changes'][number];
 
 /** Describes the transition between two epochs, for the event feed. */
-export function describeChange(
+export function describeEpochTransition(
   before: ClusterTopology,
   after: ClusterTopology,
 ): { readonly kind: string; readonly severity: Severity; readonly message: string } {
   const epoch = `Epoch ${after.epoch}`;
   const { pending } = after;
   if (pending !== undefined) {
-    const what = pending.changes.map((change) => changeText(change)).join(', ') || 'owners change';
+    const what = pending.changes.map((change) => reconfigurationText(change)).join(', ') || 'owners change';
     if (pending.isPaused) return { kind: 'change-paused', severity: 'warning', message: `${epoch}: paused: ${what}.` };
-    const goesOn = before.pending?.begun === pending.begun ? 'it goes on: ' : '';
-    return { kind: 'change-pending', severity: 'info', message: `${epoch}: ${goesOn}${what}.` };
+    const resumedPrefix = before.pending?.begun === pending.begun ? 'it goes on: ' : '';
+    return { kind: 'change-pending', severity: 'info', message: `${epoch}: ${resumedPrefix}${what}.` };
   }
   if (before.pending === undefined) return { kind: 'epoch', severity: 'info', message: `${epoch} is in force.` };
   const { changes } = before.pending;
@@ -23,17 +23,17 @@ export function describeChange(
     const what = changes.map((change) => doneText(change)).join(', ') || 'owners have changed';
     return { kind: 'change-ended', severity: 'good', message: `${epoch}: ${what}.` };
   }
-  const what = changes.map((change) => changeText(change)).join(', ');
+  const what = changes.map((change) => reconfigurationText(change)).join(', ');
   return { kind: 'change-aborted', severity: 'warning', message: `${epoch}: aborted, nothing moves: ${what}.` };
 }
 
-function isDone(change: Change, after: ClusterTopology): boolean {
+function isDone(change: ReconfigurationStep, after: ClusterTopology): boolean {
   if (change.kind === 'join') return after.nodes.some(({ number }) => number === change.node);
   return isTakenUp(after, change);
 }
 
 /** Describes a reconfiguration step that is in progress. */
-export function changeText(change: Change): string {
+export function reconfigurationText(change: ReconfigurationStep): string {
   switch (change.kind) {
     case 'join':
       return `node ${change.node} joins`;
@@ -51,7 +51,7 @@ export function changeText(change: Change): string {
 }
 
 /** Describes a completed reconfiguration step. */
-function doneText(change: Change): string {
+function doneText(change: ReconfigurationStep): string {
   switch (change.kind) {
     case 'join':
       return `node ${change.node} has joined`;

@@ -6,7 +6,7 @@ const PAUSE_MS_MAX = 30_000;
 const STEADY_MS = 60_000;
 
 /** Exponential backoff for restarting a process that died. Create it when the process first starts. */
-export class RestartPause {
+export class RestartBackoff {
   readonly #clock: SystemClock = new SystemClock();
   #startedMs: number = this.#clock.monotonicMs();
   #pauseMs: number = PAUSE_MS_MIN;

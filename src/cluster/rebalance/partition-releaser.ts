@@ -2,11 +2,11 @@ import type { WireTopology } from '@memdb/protocol';
 import { HANDOVERS_MAX } from '../../model/limits.js';
 import { RecordKind, recordBytes } from '../../model/record.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
-import { rowOf } from '../epochs/epoch-roles.js';
+import { preferenceListOf } from '../epochs/epoch-roles.js';
 import { Handover, type HandoverOptions } from './handover.js';
 import { formerPartitions, isReplicaOf, leftoversBefore } from './transfer-plan.js';
 
-export interface GivingAwayOptions extends HandoverOptions {
+export interface PartitionReleaserOptions extends HandoverOptions {
   readonly self: number;
   readonly telemetry: Telemetry;
 }
@@ -15,14 +15,14 @@ export interface GivingAwayOptions extends HandoverOptions {
 const DROP_BYTES: number = recordBytes(32, 8);
 
 /**
- * Disposes of partitions that this node holds but does not own (docs/design/membership.md#former-owners). A partition
+ * Disposes of partitions that this node holds but does not own (docs/design/membership.md#former-replicas). A partition
  * that it used to own is handed over and then dropped. One that it fetched for an aborted reconfiguration is dropped at
  * once.
  *
  * Invariant: a current or next replica never drops the partition.
  */
-export class GivingAway {
-  readonly #options: GivingAwayOptions;
+export class PartitionReleaser {
+  readonly #options: PartitionReleaserOptions;
   readonly #dropped: Counter;
   #topology: WireTopology;
   /** In round-robin order. */
@@ -32,7 +32,7 @@ export class GivingAway {
   /** Called once when nothing is being dropped any more. */
   #onClean: (() => void) | undefined;
 
-  constructor(options: GivingAwayOptions, topology: WireTopology, filling: number) {
+  constructor(options: PartitionReleaserOptions, topology: WireTopology, filling: number) {
     this.#options = options;
     this.#topology = topology;
     const { telemetry } = options;
@@ -60,7 +60,7 @@ export class GivingAway {
     const { owners, replicas } = topology;
     this.#handovers.clear();
     for (const partition of formerPartitions(topology, this.#options.self)) {
-      this.#handovers.add(new Handover(partition, [...rowOf(owners, replicas, partition)], this.#options));
+      this.#handovers.add(new Handover(partition, [...preferenceListOf(owners, replicas, partition)], this.#options));
     }
     this.#dropLeftovers(topology, filling);
   }
@@ -71,7 +71,7 @@ export class GivingAway {
    */
   isPrepared(next: WireTopology, filling: number, onClean: () => void): boolean {
     this.#onClean = undefined;
-    if (this.#dropLeftovers(next, filling) && !this.#comesBack(next)) return true;
+    if (this.#dropLeftovers(next, filling) && !this.#regainsDroppingPartition(next)) return true;
     this.#onClean = onClean;
     return false;
   }
@@ -79,7 +79,7 @@ export class GivingAway {
   step(nowMs: number): void {
     for (const handover of [...this.#handovers].slice(0, HANDOVERS_MAX)) {
       handover.advance(nowMs);
-      if (handover.isAsking) continue;
+      if (handover.isAwaitingReply) continue;
       this.#handovers.delete(handover);
       const { partition, isDone } = handover;
       if (!isDone || !(this.#isClean(partition) || (this.#mayDrop && this.#drop(partition))))
@@ -93,7 +93,7 @@ export class GivingAway {
   }
 
   /** Whether `next` gives this node a partition that is still being erased from the index. */
-  #comesBack(next: WireTopology): boolean {
+  #regainsDroppingPartition(next: WireTopology): boolean {
     return [...this.#dropping].some((partition) => isReplicaOf(next, this.#options.self, partition));
   }
 

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import { ARRIVAL_BYTES_MIN, CHECK_INTERVAL_MS, REQUEST_TIMEOUT_MS } from '../limits.js';
+import { CHECK_INTERVAL_MS, REQUEST_TIMEOUT_MS, UPLOAD_PROGRESS_BYTES_MIN } from '../limits.js';
 
-interface Arrival {
+interface Upload {
   readonly request: IncomingMessage;
   /** The socket's `bytesRead` at `sinceMs`, when the request last made enough progress. */
   bytes: number;
@@ -12,30 +12,30 @@ interface Arrival {
 const TOO_SLOW = 'HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n';
 
 /** Ends requests whose body has stalled. A body that keeps arriving may take as long as it needs. */
-export class ArrivalWatch {
+export class UploadWatchdog {
   /** The last request of each connection. */
-  readonly #arrivals: Map<Socket, Arrival> = new Map();
-  readonly #timer: NodeJS.Timeout = setInterval(() => this.#look(), CHECK_INTERVAL_MS).unref();
+  readonly #uploads: Map<Socket, Upload> = new Map();
+  readonly #timer: NodeJS.Timeout = setInterval(() => this.#closeStalled(), CHECK_INTERVAL_MS).unref();
 
   begin(request: IncomingMessage): void {
     const { socket } = request;
-    if (!this.#arrivals.has(socket)) socket.once('close', () => this.#arrivals.delete(socket));
-    this.#arrivals.set(socket, { request, bytes: socket.bytesRead, sinceMs: performance.now() });
+    if (!this.#uploads.has(socket)) socket.once('close', () => this.#uploads.delete(socket));
+    this.#uploads.set(socket, { request, bytes: socket.bytesRead, sinceMs: performance.now() });
   }
 
   stop(): void {
     clearInterval(this.#timer);
   }
 
-  #look(): void {
+  #closeStalled(): void {
     const nowMs = performance.now();
-    for (const [socket, arrival] of this.#arrivals) {
+    for (const [socket, arrival] of this.#uploads) {
       if (arrival.request.complete) continue;
-      if (socket.bytesRead - arrival.bytes >= ARRIVAL_BYTES_MIN) {
+      if (socket.bytesRead - arrival.bytes >= UPLOAD_PROGRESS_BYTES_MIN) {
         arrival.bytes = socket.bytesRead;
         arrival.sinceMs = nowMs;
       } else if (nowMs - arrival.sinceMs >= REQUEST_TIMEOUT_MS) {
-        this.#arrivals.delete(socket);
+        this.#uploads.delete(socket);
         socket.end(TOO_SLOW, () => socket.destroy());
       }
     }

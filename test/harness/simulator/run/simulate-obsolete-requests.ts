@@ -20,7 +20,7 @@ type Incident = (run: Run) => void;
  * restarts the nodes, aborts, or requests the opposite. A node that is back must stay a member, and the last request
  * must win.
  */
-export function simulateWishes(options: SimulateOptions): RunReport {
+export function simulateObsoleteRequests(options: SimulateOptions): RunReport {
   return new Run(options.seed).report(options, 'wishes', INCIDENTS);
 }
 
@@ -84,7 +84,7 @@ class Run extends IncidentRun<SimWorld> {
 
   /** Sends a reconfiguration request to a node, as an administrator does. Default: a random running node. */
   ask(request: WireRequest, name: string = this.random.pick(this.alive)): void {
-    const refusal = this.cluster.node(name).reconfigurer?.ask(request, false);
+    const refusal = this.cluster.node(name).reconfigurer?.submit(request, false);
     this.note(`${JSON.stringify(request)} is asked of ${name}: ${refusal ?? 'kept'}`);
   }
 

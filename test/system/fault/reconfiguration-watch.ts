@@ -2,7 +2,7 @@ import type { Client } from '@memdb/client';
 import { deadlineMs } from './events.js';
 
 /** Poll interval. Bytes that a node received since the last poll go uncounted if it is killed. */
-const LOOK_MS = 100;
+const POLL_MS = 100;
 
 /** What is read of a node's status. */
 interface Status {
@@ -17,9 +17,9 @@ export class ReconfigurationWatch {
   /** The epoch in which it was seen first. */
   readonly #epoch: number;
   /** By node and generation: the record bytes that it received for this reconfiguration. */
-  readonly #taken: Map<string, number> = new Map();
+  readonly #bytesReceived: Map<string, number> = new Map();
   /** The size of the partitions that get new replicas. It grows under load. */
-  #necessary = 0;
+  #bytesToMove = 0;
 
   private constructor(admin: Client, epoch: number) {
     this.#admin = admin;
@@ -45,31 +45,32 @@ export class ReconfigurationWatch {
       try {
         const { pending, nodes, epoch } = await this.#admin.admin.topology();
         const isSettled = pending === undefined && nodes.every(({ standing }) => standing === 'member');
-        if (pending !== undefined) this.#necessary = Number((await this.#admin.admin.preview({ kind: 'pause' })).bytes);
-        await Promise.all(nodes.map(({ number }) => this.#look(number)));
+        if (pending !== undefined)
+          this.#bytesToMove = Number((await this.#admin.admin.preview({ kind: 'pause' })).bytes);
+        await Promise.all(nodes.map(({ number }) => this.#pollNode(number)));
         if (isSettled && nodes.length === members) return;
         last = `epoch ${epoch}: ${nodes.length} nodes, ${pending === undefined ? 'nothing' : 'a change'} pending`;
       } catch (error) {
         last = error instanceof Error ? error.message : String(error);
       }
-      await pause(LOOK_MS);
+      await pause(POLL_MS);
     }
     throw new Error(`there are never ${members} members: ${last}`);
   }
 
   /** How much was moved, for the log of a test. */
   get summary(): string {
-    const taken = [...this.#taken.values()].reduce((sum, bytes) => sum + bytes, 0);
-    const ratio = (taken / this.#necessary).toFixed(2);
+    const taken = [...this.#bytesReceived.values()].reduce((sum, bytes) => sum + bytes, 0);
+    const ratio = (taken / this.#bytesToMove).toFixed(2);
     return `${(taken / 2 ** 20).toFixed(2)} MiB moved, ${ratio} x what was to move`;
   }
 
-  async #look(number: number): Promise<void> {
+  async #pollNode(number: number): Promise<void> {
     try {
       const status = (await this.#admin.admin.status(number, { timeoutMs: 1000 })) as unknown as Status;
       // In an earlier epoch the status describes the previous reconfiguration.
       if (status.epoch < this.#epoch || status.transfer === undefined) return;
-      this.#taken.set(`${number} ${status.generation}`, status.transfer.bytesTaken);
+      this.#bytesReceived.set(`${number} ${status.generation}`, status.transfer.bytesTaken);
     } catch {
       // It was killed, or has left.
     }

@@ -1,13 +1,13 @@
 import test from 'ava';
-import { COPY_ID_FIRST } from '../../src/storage/log/segment-header.js';
+import { COMPACTED_ID_FIRST } from '../../src/storage/log/segment-header.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
 /** The log's compacted segments, keyed by id and generation, as a backup identifies them. */
-function copiesOf({ store }: StorageWorld): Map<string, Buffer> {
+function compactedSegmentsOf({ store }: StorageWorld): Map<string, Buffer> {
   const snapshot = store.snapshot();
   if (snapshot === undefined) throw new Error('there is no snapshot now');
-  const copies = snapshot.segments.filter(({ segment }) => segment.id >= COPY_ID_FIRST);
-  const contents = copies.map(
+  const compacted = snapshot.segments.filter(({ segment }) => segment.id >= COMPACTED_ID_FIRST);
+  const contents = compacted.map(
     ({ segment: { id, generation, bytes }, bytes: end }) =>
       [`${id}-${generation}`, Buffer.from(bytes.subarray(0, end))] as const,
   );
@@ -31,17 +31,17 @@ test('no two compacted segments share id and generation, even across restarts', 
   for (const letter of ['a', 'b', 'c']) {
     write(letter, 1);
     write(letter, 2);
-    const copies = copiesOf(world);
-    t.true(copies.size > 0);
-    for (const [name, content] of copies) {
+    const compacted = compactedSegmentsOf(world);
+    t.true(compacted.size > 0);
+    for (const [name, content] of compacted) {
       t.true(content.equals(seen.get(name) ?? content), `${name} is something else now`);
       seen.set(name, content);
     }
     // Everything is overwritten while compaction is paused.
-    world.store.awaitSnapshot();
+    world.store.pauseCompaction();
     write(letter, 1);
     write(letter, 1);
-    t.is(copiesOf(world).size, 0);
+    t.is(compactedSegmentsOf(world).size, 0);
     t.is(world.close(), undefined);
     world.open();
   }

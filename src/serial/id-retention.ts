@@ -1,9 +1,9 @@
 import {
-  SERIAL_COPIES_MS,
-  SERIAL_COPIES_OPERATIONS_PER_SWEEP,
+  SERIAL_EXTRA_IDS_PER_SWEEP,
   SERIAL_REMEMBERED,
   SERIAL_REMEMBERED_MS,
   SERIAL_REMEMBERED_PER_WAITING,
+  SERIAL_RETRY_WINDOW_MS,
 } from '../model/limits.js';
 
 /**
@@ -16,7 +16,7 @@ import {
  *   cause more retries, and so keep the lists long for ever.
  * - Old operations, of half a minute to a minute ago, are forgotten down to the last 8.
  */
-export class Memory {
+export class IdRetention {
   /** Operations whose id and stamp are below this Lamport counter are old. */
   oldCounter = 0;
   readonly #operationsMax: number;
@@ -33,12 +33,12 @@ export class Memory {
   }
 
   expectRetries(nowMs: number): void {
-    if (nowMs >= this.#retriesUntilMs) this.#extraBudget = SERIAL_COPIES_OPERATIONS_PER_SWEEP;
-    this.#retriesUntilMs = nowMs + SERIAL_COPIES_MS;
+    if (nowMs >= this.#retriesUntilMs) this.#extraBudget = SERIAL_EXTRA_IDS_PER_SWEEP;
+    this.#retriesUntilMs = nowMs + SERIAL_RETRY_WINDOW_MS;
   }
 
   /** How many ids a key may remember, given `waiting` queued operations and `held` ids remembered now. Hot. */
-  most(waiting: number, held: number): number {
+  limitFor(waiting: number, held: number): number {
     const usual = Math.min(SERIAL_REMEMBERED + SERIAL_REMEMBERED_PER_WAITING * waiting, this.#operationsMax);
     if (this.#extraBudget <= 0) return usual;
     this.#extraBudget -= Math.max(0, held - usual);
@@ -47,7 +47,7 @@ export class Memory {
 
   /** `counter` is that of the Lamport clock. */
   sweep(nowMs: number, counter: number): void {
-    this.#extraBudget = nowMs < this.#retriesUntilMs ? SERIAL_COPIES_OPERATIONS_PER_SWEEP : 0;
+    this.#extraBudget = nowMs < this.#retriesUntilMs ? SERIAL_EXTRA_IDS_PER_SWEEP : 0;
     if (nowMs - this.#sampledMs < SERIAL_REMEMBERED_MS) return;
     this.oldCounter = this.#sampledCounter;
     this.#sampledCounter = counter;

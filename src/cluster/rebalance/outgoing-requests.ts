@@ -7,7 +7,7 @@ import {
   frameOpcode,
   Opcode,
 } from '@memdb/protocol';
-import { ANTI_ENTROPY_ANSWER_MS } from '../../model/limits.js';
+import { ANTI_ENTROPY_TIMEOUT_MS } from '../../model/limits.js';
 import type { PeerLink } from '../links/peer-link.js';
 
 /** The body of an answer: `bytes[start, end)`. Valid within the call. */
@@ -21,7 +21,7 @@ export interface PeerAnswer {
 /** `answer` is undefined after a refusal, a timeout, or an epoch mismatch. Throwing `ProtocolError` resets the link. */
 export type OnPeerAnswer = (answer: PeerAnswer | undefined) => void;
 
-interface Ask {
+interface OutgoingRequest {
   readonly member: number;
   readonly done: OnPeerAnswer;
   readonly dueMs: number;
@@ -36,11 +36,11 @@ export const REPAIR_SLOT = 0xffff;
  *
  * Invariant: an answer counts only if it was given in the epoch of its request (docs/design/membership.md#epochs).
  */
-export class PeerAsks {
+export class OutgoingRequests {
   readonly #links: readonly (PeerLink | undefined)[];
   readonly #epoch: () => number;
   /** By member, opcode and correlation id. */
-  readonly #asks: Map<string, Ask> = new Map();
+  readonly #requests: Map<string, OutgoingRequest> = new Map();
   #repairs = 0;
 
   constructor(links: readonly (PeerLink | undefined)[], epoch: () => number) {
@@ -49,56 +49,56 @@ export class PeerAsks {
   }
 
   /** Whether the member has this `Feature`; false while the link to it is down. */
-  has(member: number, feature: number): boolean {
+  hasFeature(member: number, feature: number): boolean {
     return ((this.#links[member]?.features ?? 0) & feature) !== 0;
   }
 
   /** Returns false, and never calls `done`, if the link to the member is down. */
-  ask(member: number, opcode: number, body: Uint8Array, nowMs: number, done: OnPeerAnswer): boolean {
+  request(member: number, opcode: number, body: Uint8Array, nowMs: number, done: OnPeerAnswer): boolean {
     const link = this.#links[member];
     if (link?.isUp !== true) return false;
     const correlation =
       opcode === Opcode.repair ? ((this.#repairs++ << 16) | REPAIR_SLOT) >>> 0 : link.nextCorrelation();
     link.send(opcode, body, correlation);
-    this.#asks.set(nameOf(member, opcode, correlation), { member, done, dueMs: nowMs + ANTI_ENTROPY_ANSWER_MS });
+    this.#requests.set(nameOf(member, opcode, correlation), { member, done, dueMs: nowMs + ANTI_ENTROPY_TIMEOUT_MS });
     return true;
   }
 
   /** Handles a peer's reply; false if it answers none of these requests. Hot up to the check of the opcode. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     const opcode = frameOpcode(view, start);
-    if (opcode < Opcode.repair || this.#asks.size === 0) return false;
+    if (opcode < Opcode.repair || this.#requests.size === 0) return false;
     const name = nameOf(link.number, opcode, frameCorrelation(view, start));
-    const ask = this.#asks.get(name);
-    if (ask === undefined) return false;
-    this.#asks.delete(name);
+    const request = this.#requests.get(name);
+    if (request === undefined) return false;
+    this.#requests.delete(name);
     const counts = frameEpoch(view, start) === this.#epoch() && (frameFlags(view, start) & Flag.error) === 0;
     try {
-      ask.done(counts ? { bytes, view, start: start + FRAME_HEADER_BYTES, end } : undefined);
+      request.done(counts ? { bytes, view, start: start + FRAME_HEADER_BYTES, end } : undefined);
     } catch (error) {
-      ask.done(undefined);
+      request.done(undefined);
       throw error;
     }
     return true;
   }
 
   onDown(member: number): void {
-    this.#giveUp((ask) => ask.member === member);
+    this.#failWhere((request) => request.member === member);
   }
 
   /** Fails the requests that have timed out. */
   expire(nowMs: number): void {
-    this.#giveUp((ask) => ask.dueMs <= nowMs);
+    this.#failWhere((request) => request.dueMs <= nowMs);
   }
 
   /** Drops all requests without a callback. Called for a new epoch and when the node stops. */
   forget(): void {
-    this.#asks.clear();
+    this.#requests.clear();
   }
 
-  #giveUp(applies: (ask: Ask) => boolean): void {
-    for (const [name, ask] of [...this.#asks]) {
-      if (applies(ask) && this.#asks.delete(name)) ask.done(undefined);
+  #failWhere(applies: (request: OutgoingRequest) => boolean): void {
+    for (const [name, request] of [...this.#requests]) {
+      if (applies(request) && this.#requests.delete(name)) request.done(undefined);
     }
   }
 }

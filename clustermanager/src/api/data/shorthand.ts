@@ -1,13 +1,13 @@
 import { jsonParts, storedText } from '@memdb/protocol';
 import { type DataContext, openData } from '../../data/data-context.js';
 import { lifetimeOf } from '../../requests/expiry.js';
-import { JSON_FORMS } from '../../requests/json-text.js';
+import { JSON_LIMITS } from '../../requests/json-text.js';
 import { ApiError, badRequest } from '../../requests/problem.js';
 import type { Api } from '../environment.js';
 import { emptyResponse, failures, jsonBody, noQuery, rawResponse, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
-import { askedExpiry, createSchema, namedKeySchema, pairSchema } from './data-schemas.js';
-import { answerValue, deleteKey, done } from './values.js';
+import { createSchema, namedKeySchema, pairSchema, parseExpiry } from './data-schemas.js';
+import { answerValue, deleteKey, noContent } from './values.js';
 
 /** Unlike a 204, a 201 has to state that its body is empty. */
 const EMPTY = { 'Content-Length': '0' };
@@ -47,20 +47,20 @@ const create = {
 } as const;
 
 /** Registers the shorthand routes `/set`, `/get`, `/delete` and `POST /key`. */
-export function registerPlain(api: Api, context: DataContext): void {
+export function registerShorthandRoutes(api: Api, context: DataContext): void {
   const limit = limitJson(context);
-  const limitPair = limitJson(context, JSON_FORMS.value);
+  const limitPair = limitJson(context, JSON_LIMITS.value);
 
   api.openapi(route({ ...set, middleware: limitPair }), async (request) => {
     const pair = request.req.valid('json');
-    const lifetime = lifetimeOf(askedExpiry(pair), context.world);
+    const lifetime = lifetimeOf(parseExpiry(pair), context.world);
     const { source = '' } = jsonParts(await request.req.text()).find(({ name }) => name === 'value') ?? {};
     await (await openData(context)).set(pair.key, storedText(source), { ...lifetime });
-    return done() as never;
+    return noContent() as never;
   });
 
   api.openapi(get, async (request) => {
-    return (await answerValue(request, context, named(request.req.valid('query').key), {})) as never;
+    return (await answerValue(request, context, requireKey(request.req.valid('query').key), {})) as never;
   });
 
   for (const [method, operationId] of [
@@ -68,8 +68,8 @@ export function registerPlain(api: Api, context: DataContext): void {
     ['delete', 'deleteNamed'],
   ] as const) {
     api.openapi(route({ ...removal, method, operationId, middleware: limit }), async (request) => {
-      await deleteKey(context, named(request.req.valid('query').key, request.req.valid('json').key), {});
-      return done() as never;
+      await deleteKey(context, requireKey(request.req.valid('query').key, request.req.valid('json').key), {});
+      return noContent() as never;
     });
   }
 
@@ -89,7 +89,7 @@ export function registerPlain(api: Api, context: DataContext): void {
   });
 }
 
-function named(inQuery: string | undefined, inBody = inQuery): string {
+function requireKey(inQuery: string | undefined, inBody = inQuery): string {
   if (inQuery !== undefined && inQuery !== inBody) throw badRequest('Query and body name different keys; keep one.');
   if (inBody !== undefined) return inBody;
   throw badRequest('Name the key: ?key=user:1, or {"key":"user:1"} as the body.');

@@ -2,12 +2,12 @@ import type { Placement, RingNode } from 'hash-ring-ts';
 import { idsOf, loadsOf, machineOf, ownersOf } from './ring-topologies.js';
 
 /** The reward for filling a slot that a machine must fill: more than the cost of all transfers together. */
-const obliged = 1_000_000;
+const mandatoryReward = 1_000_000;
 
 interface Arc {
   readonly to: number;
   readonly cost: number;
-  room: number;
+  capacity: number;
 }
 
 /**
@@ -16,7 +16,7 @@ interface Arc {
  * partition → zone → host → node by successive shortest paths. Where one machine must hold n > 1 replicas, every other
  * holds at least n - 1, or as many as it has nodes.
  */
-export function fewestCopies(
+export function fewestTransfers(
   before: Placement,
   beforeNodes: readonly RingNode[],
   after: Placement,
@@ -54,7 +54,7 @@ export function fewestCopies(
     for (const [machine, zone] of zoneOfMachine) {
       machines.set(machine, network.vertex());
       const least = leastOf(machine);
-      network.connect(zones.get(zone) ?? root, machines.get(machine) ?? root, least, -obliged);
+      network.connect(zones.get(zone) ?? root, machines.get(machine) ?? root, least, -mandatoryReward);
       network.connect(zones.get(zone) ?? root, machines.get(machine) ?? root, hostCap - least, 0);
     }
     for (const node of afterNodes) {
@@ -63,7 +63,7 @@ export function fewestCopies(
     }
   }
   const places = [...zoneOfMachine.keys()].reduce((sum, machine) => sum + leastOf(machine), 0);
-  return network.cheapestFlow(source, sink) + obliged * places * after.partitions;
+  return network.cheapestFlow(source, sink) + mandatoryReward * places * after.partitions;
 }
 
 class Network {
@@ -75,9 +75,9 @@ class Network {
     return this.#out.push([]) - 1;
   }
 
-  connect(from: number, to: number, room: number, cost: number): void {
-    this.#out[from]?.push(this.#arcs.push({ to, room, cost }) - 1);
-    this.#out[to]?.push(this.#arcs.push({ to: from, room: 0, cost: -cost }) - 1);
+  connect(from: number, to: number, capacity: number, cost: number): void {
+    this.#out[from]?.push(this.#arcs.push({ to, capacity, cost }) - 1);
+    this.#out[to]?.push(this.#arcs.push({ to: from, capacity: 0, cost: -cost }) - 1);
   }
 
   /** The cost of the minimum-cost maximum flow. */
@@ -87,8 +87,8 @@ class Network {
       for (const arc of path) {
         const [forth, back] = [this.#arcs[arc], this.#arcs[arc ^ 1]];
         if (forth === undefined || back === undefined) throw new Error('an arc without its reverse');
-        forth.room--;
-        back.room++;
+        forth.capacity--;
+        back.capacity++;
         cost += forth.cost;
       }
     }
@@ -105,9 +105,9 @@ class Network {
       const following = new Set<number>();
       for (const from of queue) {
         for (const arc of this.#out[from] ?? []) {
-          const { to, room, cost: step } = this.#arcs[arc] ?? { to: from, room: 0, cost: 0 };
+          const { to, capacity, cost: step } = this.#arcs[arc] ?? { to: from, capacity: 0, cost: 0 };
           const total = (cost[from] ?? 0) + step;
-          if (room === 0 || total >= (cost[to] ?? 0)) continue;
+          if (capacity === 0 || total >= (cost[to] ?? 0)) continue;
           cost[to] = total;
           reachedBy[to] = arc;
           following.add(to);

@@ -13,7 +13,7 @@ const CACHE_LINE_BYTES = 64;
  * and hashes that it computes are kept as guesses: only the index says whether a record is live. Hot:
  * `bench/micro/compaction.ts` watches it.
  */
-export class CopyLookahead {
+export class CompactionPrefetcher {
   readonly #directory: KeyDirectory;
   /** For each record: its 16-byte unit, its likely offset, and the hash of the key at that offset. */
   readonly #units: Int32Array = new Int32Array(AHEAD_MAX);
@@ -29,7 +29,7 @@ export class CopyLookahead {
   }
 
   /** Prefetches from offset `from`; returns the offset up to which it did. */
-  look(segment: Segment, from: number): number {
+  prefetch(segment: Segment, from: number): number {
     const units = this.#units;
     const { view, tail } = segment;
     let count = 0;
@@ -59,7 +59,7 @@ export class CopyLookahead {
    * The offset of the live record in `unit` if the index confirms the guess, else 0. On success the index is positioned
    * at the record. Pass units in ascending order.
    */
-  found(segment: Segment, unit: number): number {
+  confirmedOffset(segment: Segment, unit: number): number {
     const { index, segments } = this.#directory;
     while (this.#at < this.#count && this.#units[this.#at] < unit) this.#at++;
     if (this.#at === this.#count || this.#units[this.#at] !== unit) return 0;

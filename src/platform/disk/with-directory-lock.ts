@@ -11,10 +11,10 @@ const TRIES = 500;
  * Runs `work` while holding the lock of `directory`, which is created if needed and holds nothing else. Blocks the
  * event loop, so it is for short work in commands, never in a node.
  */
-export function takeTurn<T>(directory: string, work: () => T): T {
+export function withDirectoryLock<T>(directory: string, work: () => T): T {
   mkdirSync(directory, { recursive: true });
   const lock = new DirectoryLock(directory);
-  for (let tries = 1; !isTaken(lock, tries === TRIES); tries++) blockFor(PAUSE_MS);
+  for (let tries = 1; !tryAcquire(lock, tries === TRIES); tries++) blockFor(PAUSE_MS);
   try {
     return work();
   } finally {
@@ -22,7 +22,7 @@ export function takeTurn<T>(directory: string, work: () => T): T {
   }
 }
 
-function isTaken(lock: DirectoryLock, isLast: boolean): boolean {
+function tryAcquire(lock: DirectoryLock, isLast: boolean): boolean {
   try {
     lock.acquire();
     return true;

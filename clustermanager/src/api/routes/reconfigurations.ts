@@ -5,12 +5,12 @@ import type { NodeView } from '../../cluster/node-view.js';
 import type { ManagerContext } from '../../context.js';
 import { ApiError, badRequest } from '../../requests/problem.js';
 import {
-  askedSchema,
   conflictsSchema,
   idempotencyHeader,
   nodeParameter,
   previewQuery,
   previewSchema,
+  reconfigurationAcceptedSchema,
 } from '../../requests/schemas.js';
 import { type Action, runAction } from '../action.js';
 import type { Api } from '../environment.js';
@@ -26,10 +26,10 @@ const summaries: Readonly<Record<NodeAction, string>> = {
 };
 
 /** Routes that request a reconfiguration. The nodes decide on it, and later epochs show the result. */
-export function registerChanges(api: Api, context: ManagerContext): void {
+export function registerReconfigurations(api: Api, context: ManagerContext): void {
   for (const kind of ['leave', 'remove', 'replace'] as const)
-    registerNodeChange(api, context, 'post', `/${kind}`, kind);
-  registerNodeChange(api, context, 'delete', '', 'leave');
+    registerNodeReconfiguration(api, context, 'post', `/${kind}`, kind);
+  registerNodeReconfiguration(api, context, 'delete', '', 'leave');
   for (const kind of ['pause', 'resume', 'abort'] as const) {
     const controlRoute = route({
       method: 'post',
@@ -38,17 +38,20 @@ export function registerChanges(api: Api, context: ManagerContext): void {
       summary: `The change that is pending: ${kind}`,
       middleware: noBody,
       request: { query: noQuery, headers: idempotencyHeader },
-      responses: responses(askedSchema, 'it was asked for'),
+      responses: responses(reconfigurationAcceptedSchema, 'it was asked for'),
     });
     api.openapi(controlRoute, async (request) => {
-      return (await runAction(request, context, { name: kind, act: () => ask(context, { kind }) })) as never;
+      return (await runAction(request, context, {
+        name: kind,
+        act: () => requestReconfiguration(context, { kind }),
+      })) as never;
     });
   }
   registerPreview(api, context);
   registerConflictList(api, context);
 }
 
-function registerNodeChange(
+function registerNodeReconfiguration(
   api: Api,
   context: ManagerContext,
   method: 'post' | 'delete',
@@ -62,17 +65,17 @@ function registerNodeChange(
     summary: summaries[kind],
     middleware: noBody,
     request: { params: nodeParameter, query: noQuery, headers: idempotencyHeader },
-    responses: responses(askedSchema, 'it was asked for'),
+    responses: responses(reconfigurationAcceptedSchema, 'it was asked for'),
   });
   api.openapi(changeRoute, async (request) => {
     const { id } = request.req.valid('param');
-    return (await runAction(request, context, () => changeOfNode(context, kind, nodeNamed(context, id)))) as never;
+    return (await runAction(request, context, () => nodeActionOf(context, kind, nodeNamed(context, id)))) as never;
   });
 }
 
-function changeOfNode(context: ManagerContext, kind: NodeAction, { number: node, address, state }: NodeView): Action {
+function nodeActionOf(context: ManagerContext, kind: NodeAction, { number: node, address, state }: NodeView): Action {
   const act = (): Promise<object> => {
-    if (kind !== 'leave' || state !== 'dead') return ask(context, { kind, node });
+    if (kind !== 'leave' || state !== 'dead') return requestReconfiguration(context, { kind, node });
     const advice = 'Start it again, or remove it.';
     throw new ApiError(409, 'node-dead', `Node ${node} (${address}) is dead and cannot hand over. ${advice}`);
   };
@@ -89,7 +92,7 @@ function registerPreview(api: Api, context: ManagerContext): void {
     responses: responses(previewSchema, 'the preview'),
   });
   api.openapi(previewRoute, async (request) => {
-    const change = changeOf(request.req.valid('query'), context);
+    const change = reconfigurationOf(request.req.valid('query'), context);
     // Passed on unchanged, since the nodes may be newer than this manager.
     return request.json((await context.link.open.admin.preview(change)) as z.infer<typeof previewSchema>, 200);
   });
@@ -106,14 +109,14 @@ function registerConflictList(api: Api, { link, watcher }: ManagerContext): void
   api.openapi(conflictsRoute, async (request) => request.json(await listConflicts(link.open, watcher.nodes), 200));
 }
 
-async function ask({ link, watcher }: ManagerContext, change: ClusterChange): Promise<object> {
-  if (change.kind === 'abort' && watcher.topology?.pending === undefined) await abortWaiting(link.open, watcher.nodes);
+async function requestReconfiguration({ link, watcher }: ManagerContext, change: ClusterChange): Promise<object> {
+  if (change.kind === 'abort' && watcher.topology?.pending === undefined) await abortQueued(link.open, watcher.nodes);
   else await link.open.admin.change(change);
   return { asked: change.kind, epoch: watcher.topology?.epoch ?? 0 };
 }
 
 /** Aborts queued reconfigurations, for when none is pending. Any node may hold one. */
-async function abortWaiting(client: Client, nodes: readonly NodeView[]): Promise<void> {
+async function abortQueued(client: Client, nodes: readonly NodeView[]): Promise<void> {
   const asked = nodes.filter(({ state }) => state !== 'dead');
   const answers = await Promise.allSettled(
     asked.map(({ number }) => client.admin.change({ kind: 'abort' }, { node: number })),
@@ -123,7 +126,7 @@ async function abortWaiting(client: Client, nodes: readonly NodeView[]): Promise
   if (refusal !== undefined && answers.every(({ status }) => status === 'rejected')) throw refusal.reason;
 }
 
-function changeOf(query: z.infer<typeof previewQuery>, context: ManagerContext): ClusterChange {
+function reconfigurationOf(query: z.infer<typeof previewQuery>, context: ManagerContext): ClusterChange {
   const node = (): number => {
     if (query.node === undefined) throw badRequest(`kind=${query.kind} needs node=`);
     return nodeNamed(context, query.node).number;

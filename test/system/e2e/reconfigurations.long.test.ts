@@ -30,11 +30,11 @@ test.serial('the CLI adds a node, lets it leave, and removes a dead one', async 
   t.is(dev.cluster().nodes[3]?.number, 4);
   const log = readFileSync(join(dev.cluster().nodes[3]?.dataDir ?? '', 'memdb.log'), 'utf8');
   const counts = log.split('\n').filter((line) => /it holds \d+ of its/.test(line));
-  const toldMs = counts.map((line) => Date.parse(JSON.parse(line).time));
-  t.true(toldMs.length > 0);
+  const loggedAtMs = counts.map((line) => Date.parse(JSON.parse(line).time));
+  t.true(loggedAtMs.length > 0);
   t.true(
     // A busy node may log one line late and the next on time.
-    toldMs.length <= 2 + ((toldMs.at(-1) ?? 0) - (toldMs[0] ?? 0)) / 2000,
+    loggedAtMs.length <= 2 + ((loggedAtMs.at(-1) ?? 0) - (loggedAtMs[0] ?? 0)) / 2000,
     'progress is told now and then, and not for each partition',
   );
   const nodes = (await json('nodes')).nodes as { number: number; partitions: number; reachable: boolean }[];

@@ -1,6 +1,6 @@
 import type { PurgeBlock } from '@memdb/protocol';
 import type { Telemetry } from '../ports/telemetry.js';
-import type { Reading } from './limit-readings.js';
+import type { LimitReading } from './limit-readings.js';
 
 /** Purging is reported as blocked only after this many checks, since every restart and transfer blocks it briefly. */
 const CHECKS_MIN = 5;
@@ -9,11 +9,11 @@ const CHECKS_MAX = 60;
 const MEMORY_LIMITS: readonly string[] = ['max_memory', 'log', 'container'];
 
 /** Estimates how long the memory lasts while deleted and expired keys cannot be purged. */
-export class PurgeOutlook {
+export class BlockedPurgeForecast {
   /** Undefined while purging is not blocked. */
   block: PurgeBlock | undefined;
   /** The memory readings of the last checks since purging became blocked, oldest first. */
-  #history: (readonly Reading[])[] = [];
+  #history: (readonly LimitReading[])[] = [];
 
   constructor(telemetry: Telemetry) {
     const help = 'While purges are blocked: when memory is full at the present rate. Otherwise -1.';
@@ -21,7 +21,7 @@ export class PurgeOutlook {
   }
 
   /** Called once a second. */
-  check(isBlocked: boolean, readings: readonly Reading[]): void {
+  check(isBlocked: boolean, readings: readonly LimitReading[]): void {
     const now = readings.filter(({ name }) => MEMORY_LIMITS.includes(name));
     this.#history = isBlocked ? [...this.#history, now].slice(-CHECKS_MAX) : [];
     this.block = this.#history.length < CHECKS_MIN ? undefined : {};

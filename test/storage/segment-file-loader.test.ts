@@ -1,7 +1,7 @@
 import test from 'ava';
 import type { DiskFile } from '../../src/ports/disk.js';
 import { StorageError } from '../../src/storage/log/storage-error.js';
-import { StartReader } from '../../src/storage/recovery/start-reader.js';
+import { SegmentFileLoader } from '../../src/storage/recovery/segment-file-loader.js';
 import { SimFile } from '../harness/simulator/world/sim-file.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
@@ -27,7 +27,7 @@ function sparse(length: number, ...at: readonly number[]): Uint8Array {
 }
 
 test('recovery loads a file exactly, whatever its length and wherever it has zeros', (t) => {
-  const reader = new StartReader();
+  const reader = new SegmentFileLoader();
   const contents = [
     sparse(0),
     sparse(5, 4),
@@ -64,14 +64,14 @@ test('loading a file leaves the memory after its last nonzero bytes untouched', 
     }
   }
   const memory = new WatchedMemory(content.length);
-  const end = new StartReader().load(fileOf(content), memory, true);
+  const end = new SegmentFileLoader().load(fileOf(content), memory, true);
   t.is(end, Math.max(...written));
   t.true(end > 100 * KiB && end <= 200 * KiB);
 });
 
 test('a longer file is read up to the end of memory only', (t) => {
   const memory = new Uint8Array(70 * KiB);
-  new StartReader().load(fileOf(new Uint8Array(100 * KiB).fill(1)), memory, true);
+  new SegmentFileLoader().load(fileOf(new Uint8Array(100 * KiB).fill(1)), memory, true);
   t.true(memory.every((byte) => byte === 1));
 });
 

@@ -1,6 +1,6 @@
 import type { Edit, Mutant } from './mutants.js';
 
-const CHANGES = 'dist/src/cluster/changes';
+const CHANGES = 'dist/src/cluster/reconfiguration';
 /** Not imported from the simulator, which would load the modules before they are mutated. */
 const workload = 'wishes';
 
@@ -11,7 +11,7 @@ const RETURNED_GO: Edit = {
 };
 
 /** Planted in the handling of reconfiguration requests that have become obsolete. */
-export const WISH_MUTANTS: readonly Mutant[] = [
+export const OBSOLETE_REQUEST_MUTANTS: readonly Mutant[] = [
   {
     name: 'proposal-outlives-its-reasons',
     why: 'A removal proposed while the majority was down is decided unchanged after those nodes return.',
@@ -25,8 +25,8 @@ export const WISH_MUTANTS: readonly Mutant[] = [
     name: 'removed-before-it-follows',
     why: 'When two dead nodes restart in turn, the second is removed as soon as the first is back.',
     workload,
-    file: `${CHANGES}/changes.js`,
-    find: 'return this.#queue.all.filter(({ request }) => !areReturning || !isForTheDead(request));',
+    file: `${CHANGES}/reconfigurer.js`,
+    find: 'return this.#queue.all.filter(({ request }) => !areReturning || !targetsDeadNode(request));',
     replace: 'return this.#queue.all;',
   },
   {

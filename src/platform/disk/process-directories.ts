@@ -8,21 +8,21 @@ const PART_NAME = /^process-([2-9]|[1-9]\d{1,2})$/;
 const REMOVED_NAME = 'process-removed';
 
 /** The data directory of a process. Processes are numbered from 1. */
-export function partOf(dataDir: string, process: number): string {
+export function processDirectory(dataDir: string, process: number): string {
   return process === 1 ? dataDir : join(dataDir, `process-${process}`);
 }
 
 /** The numbers of the processes that have a subdirectory in a data directory, in ascending order. */
-export function furtherParts(dataDir: string): number[] {
+export function extraProcessNumbers(dataDir: string): number[] {
   const numbers = namesIn(dataDir).flatMap((name) => PART_NAME.exec(name)?.slice(1).map(Number) ?? []);
   return numbers.sort((a, b) => a - b);
 }
 
 /** Removes a process's subdirectory atomically, because half of a log would be taken for damage after a crash. */
-export function removePart(dataDir: string, process: number): void {
+export function removeProcessDirectory(dataDir: string, process: number): void {
   const removed = join(dataDir, REMOVED_NAME);
   rmSync(removed, { recursive: true, force: true });
-  renameSync(partOf(dataDir, process), removed);
+  renameSync(processDirectory(dataDir, process), removed);
   rmSync(removed, { recursive: true, force: true });
 }
 

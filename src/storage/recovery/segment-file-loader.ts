@@ -10,7 +10,7 @@ const CHUNK_BYTES: number = 64 * 1024;
  * page faults, so chunks of zeros are not copied. Copying the others from a cached buffer is no slower than reading
  * into fresh memory, and up to a third faster where page faults are expensive.
  */
-export class StartReader {
+export class SegmentFileLoader {
   readonly #chunk: Uint8Array = new Uint8Array(CHUNK_BYTES);
   readonly #zeros: Uint8Array = new Uint8Array(CHUNK_BYTES);
 

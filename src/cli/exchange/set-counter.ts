@@ -10,7 +10,7 @@ export function counterValue(client: Client, name: Uint8Array, timeoutMs: number
  * Sets a counter to `value` by adding the difference. Returns `kept` if `keepsExisting` and the counter is not 0, and
  * `same` if it has the value already. Assumes that no other program changes the counter meanwhile.
  */
-export async function bringCounter(
+export async function setCounter(
   client: Client,
   name: Uint8Array,
   value: bigint,
@@ -22,7 +22,7 @@ export async function bringCounter(
     if (held !== 0n && keepsExisting) return 'kept';
     if (held === value) return 'same';
     // An add of an interrupted run may still be undecided. The first pass adds 0, which decides it.
-    await raise(client, name, isSettled ? value - held : 0n, timeoutMs);
+    await addExactlyOnce(client, name, isSettled ? value - held : 0n, timeoutMs);
   }
   return 'written';
 }
@@ -31,7 +31,7 @@ export async function bringCounter(
  * Adds `amount` exactly once. After an unknown outcome, it has the cluster resolve the operation, and repeats the add
  * only if it was not applied.
  */
-async function raise(client: Client, name: Uint8Array, amount: bigint, timeoutMs: number): Promise<void> {
+async function addExactlyOnce(client: Client, name: Uint8Array, amount: bigint, timeoutMs: number): Promise<void> {
   for (let left = ATTEMPTS; ; left--) {
     try {
       await attempt(() => client.counter(name).add(amount, { consistency: 'serial', timeoutMs }));

@@ -5,7 +5,7 @@ import type { KeyPlan, Plan, ScriptPlan } from '../commands/plan.js';
 import type { Reply } from '../commands/reply.js';
 
 /** Counts the keyspace hits and misses of read-only commands. */
-export class Lookups {
+export class KeyspaceStats {
   hits = 0;
   misses = 0;
 

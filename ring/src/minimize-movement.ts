@@ -7,8 +7,8 @@ import { type Assignment, mayTake, ownedBefore, type Step, slotsByOwner, swap } 
  * Such an exchange is a cycle in which each node gives a slot to the next, and more transfers are saved than added.
  * When there is none, no table with these loads moves less (Klein's theorem on minimum-cost flows).
  */
-export function saveCopies(assignment: Assignment): void {
-  for (let cycle = sparingCycle(assignment); cycle.length > 0; cycle = sparingCycle(assignment)) {
+export function minimizeMovement(assignment: Assignment): void {
+  for (let cycle = negativeCycle(assignment); cycle.length > 0; cycle = negativeCycle(assignment)) {
     for (const { slot, node } of cycle) swap(assignment, slot, node);
   }
 }
@@ -20,7 +20,7 @@ export function saveCopies(assignment: Assignment): void {
  * Steps are checked separately, yet all steps of a cycle are valid together: two steps that need the same capacity on a
  * host or in a zone could each lead to either node, and then the cheaper one leads to both.
  */
-function sparingCycle(assignment: Assignment): Step[] {
+function negativeCycle(assignment: Assignment): Step[] {
   const { owners, replicas, nodes, former, formerReplicas } = assignment;
   const slotsOf = slotsByOwner(assignment);
   /** The cost of the cheapest path found to each node; the empty path costs 0. */

@@ -1,6 +1,6 @@
 import type { Client } from '@memdb/client';
 import test from 'ava';
-import { bringCounter } from '../../src/cli/exchange/bring-counter.js';
+import { setCounter } from '../../src/cli/exchange/set-counter.js';
 
 /** A cluster with one counter and an add in flight from an earlier run. The next add decides that one first. */
 function clusterWith(value: bigint, inFlight: bigint) {
@@ -20,17 +20,17 @@ const name = Buffer.from('hits');
 
 test('an add from an interrupted run is not counted twice', async (t) => {
   const { client, cluster } = clusterWith(0n, 42n);
-  t.is(await bringCounter(client, name, 42n, false, 1000), 'same');
+  t.is(await setCounter(client, name, 42n, false, 1000), 'same');
   t.is(cluster.value, 42n);
 });
 
 test('a counter is set to the target from any value, or kept on request', async (t) => {
   for (const held of [0n, 7n, -7n, 100n]) {
     const { client, cluster } = clusterWith(held, 3n);
-    t.is(await bringCounter(client, name, 42n, false, 1000), 'written');
+    t.is(await setCounter(client, name, 42n, false, 1000), 'written');
     t.is(cluster.value, 42n);
   }
   const { client, cluster } = clusterWith(0n, 42n);
-  t.is(await bringCounter(client, name, 50n, true, 1000), 'kept');
+  t.is(await setCounter(client, name, 50n, true, 1000), 'kept');
   t.is(cluster.value, 42n);
 });

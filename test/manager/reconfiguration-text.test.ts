@@ -1,9 +1,9 @@
 import type { ClusterTopology } from '@memdb/client';
-import { describeChange } from '@memdb/clustermanager/parts/cluster/change-text.js';
 import { describeCluster, describeNodes } from '@memdb/clustermanager/parts/cluster/describe.js';
 import type { NodeStatus } from '@memdb/clustermanager/parts/cluster/node-report.js';
 import type { NodeView } from '@memdb/clustermanager/parts/cluster/node-view.js';
 import { Rates } from '@memdb/clustermanager/parts/cluster/rates.js';
+import { describeEpochTransition } from '@memdb/clustermanager/parts/cluster/reconfiguration-text.js';
 import type { Watcher } from '@memdb/clustermanager/parts/cluster/watcher.js';
 import test from 'ava';
 import { SETTLED } from '../harness/support/settled.js';
@@ -24,27 +24,27 @@ function pending(changes: Pending['changes'], isPaused = false): Pending {
 }
 
 test('the event feed describes the start, pause, resumption and result of a reconfiguration', (t) => {
-  const tell = (before: ClusterTopology, after: ClusterTopology): string => {
-    const { kind, message } = describeChange(before, after);
+  const eventText = (before: ClusterTopology, after: ClusterTopology): string => {
+    const { kind, message } = describeEpochTransition(before, after);
     return `${kind} ${message}`;
   };
   const leave = [{ kind: 'leave' as const, node: 2 }];
   const before = topology(1, [1, 2]);
   const begun = topology(2, [1, 2], { pending: pending(leave) });
   const paused = topology(3, [1, 2], { pending: pending(leave, true) });
-  t.is(tell(before, begun), 'change-pending Epoch 2: node 2 leaves.');
-  t.is(tell(begun, paused), 'change-paused Epoch 3: paused: node 2 leaves.');
+  t.is(eventText(before, begun), 'change-pending Epoch 2: node 2 leaves.');
+  t.is(eventText(begun, paused), 'change-paused Epoch 3: paused: node 2 leaves.');
   t.is(
-    tell(paused, topology(4, [1, 2], { pending: pending(leave) })),
+    eventText(paused, topology(4, [1, 2], { pending: pending(leave) })),
     'change-pending Epoch 4: it goes on: node 2 leaves.',
   );
   const left = topology(4, [1], { removed: [{ number: 2, uuid: '2' }] });
-  t.is(tell(begun, left), 'change-ended Epoch 4: node 2 has left.');
-  t.is(tell(begun, topology(4, [1, 2])), 'change-aborted Epoch 4: aborted, nothing moves: node 2 leaves.');
+  t.is(eventText(begun, left), 'change-ended Epoch 4: node 2 has left.');
+  t.is(eventText(begun, topology(4, [1, 2])), 'change-aborted Epoch 4: aborted, nothing moves: node 2 leaves.');
   const join = topology(2, [1, 2], { pending: pending([{ kind: 'join', node: 3 }]) });
-  t.is(tell(join, topology(3, [1, 2, 3])), 'change-ended Epoch 3: node 3 has joined.');
-  t.is(tell(join, topology(3, [1, 2])), 'change-aborted Epoch 3: aborted, nothing moves: node 3 joins.');
-  t.is(tell(left, topology(5, [1])), 'epoch Epoch 5 is in force.');
+  t.is(eventText(join, topology(3, [1, 2, 3])), 'change-ended Epoch 3: node 3 has joined.');
+  t.is(eventText(join, topology(3, [1, 2])), 'change-aborted Epoch 3: aborted, nothing moves: node 3 joins.');
+  t.is(eventText(left, topology(5, [1])), 'epoch Epoch 5 is in force.');
 });
 
 test('a joining node or paused reconfiguration keeps health ok, and departed peers show no lag', (t) => {
