@@ -41,6 +41,9 @@ test('the event feed describes the start, pause, resumption and result of a reco
   const left = topology(4, [1], { removed: [{ number: 2, uuid: '2' }] });
   t.is(eventText(begun, left), 'change-ended Epoch 4: node 2 has left.');
   t.is(eventText(begun, topology(4, [1, 2])), 'change-aborted Epoch 4: aborted, nothing moves: node 2 leaves.');
+  // The manager has missed the pending epoch.
+  t.is(eventText(before, left), 'change-ended Epoch 4: node 2 has left.');
+  t.is(eventText(before, topology(3, [1, 2, 3])), 'change-ended Epoch 3: node 3 has joined.');
   const join = topology(2, [1, 2], { pending: pending([{ kind: 'join', node: 3 }]) });
   t.is(eventText(join, topology(3, [1, 2, 3])), 'change-ended Epoch 3: node 3 has joined.');
   t.is(eventText(join, topology(3, [1, 2])), 'change-aborted Epoch 3: aborted, nothing moves: node 3 joins.');

@@ -12,19 +12,33 @@ export function describeEpochTransition(
   const epoch = `Epoch ${after.epoch}`;
   const { pending } = after;
   if (pending !== undefined) {
-    const what = pending.changes.map((change) => reconfigurationText(change)).join(', ') || 'owners change';
+    const what = pending.changes.map((change) => reconfigurationText(change)).join(', ') || 'replicas change';
     if (pending.isPaused) return { kind: 'change-paused', severity: 'warning', message: `${epoch}: paused: ${what}.` };
     const resumedPrefix = before.pending?.begun === pending.begun ? 'it goes on: ' : '';
     return { kind: 'change-pending', severity: 'info', message: `${epoch}: ${resumedPrefix}${what}.` };
   }
-  if (before.pending === undefined) return { kind: 'epoch', severity: 'info', message: `${epoch} is in force.` };
-  const { changes } = before.pending;
+  const changes = before.pending?.changes ?? unseenSteps(before, after);
+  if (before.pending === undefined && changes.length === 0) {
+    return { kind: 'epoch', severity: 'info', message: `${epoch} is in force.` };
+  }
   if (changes.every((change) => isDone(change, after))) {
-    const what = changes.map((change) => doneText(change)).join(', ') || 'owners have changed';
+    const what = changes.map((change) => doneText(change)).join(', ') || 'replicas have changed';
     return { kind: 'change-ended', severity: 'good', message: `${epoch}: ${what}.` };
   }
   const what = changes.map((change) => reconfigurationText(change)).join(', ');
   return { kind: 'change-aborted', severity: 'warning', message: `${epoch}: aborted, nothing moves: ${what}.` };
+}
+
+/** A reconfiguration that moves little may begin and end between two polls. Then only the members show what it was. */
+function unseenSteps(before: ClusterTopology, after: ClusterTopology): ReconfigurationStep[] {
+  const membersOf = ({ nodes }: ClusterTopology): number[] =>
+    nodes.filter(({ standing }) => standing === 'member').map(({ number }) => number);
+  const was = membersOf(before);
+  const is = membersOf(after);
+  return [
+    ...is.filter((node) => !was.includes(node)).map((node) => ({ kind: 'join', node }) as const),
+    ...was.filter((node) => !is.includes(node)).map((node) => ({ kind: 'leave', node }) as const),
+  ];
 }
 
 function isDone(change: ReconfigurationStep, after: ClusterTopology): boolean {
@@ -46,7 +60,7 @@ export function reconfigurationText(change: ReconfigurationStep): string {
     case 'move':
       return `node ${change.node} moves to ${placeText(change)}`;
     case 'replicate':
-      return `each key gets ${change.replicationFactor} copies`;
+      return `each key gets ${change.replicationFactor} replicas`;
   }
 }
 
@@ -64,7 +78,7 @@ function doneText(change: ReconfigurationStep): string {
     case 'move':
       return `node ${change.node} has moved to ${placeText(change)}`;
     case 'replicate':
-      return `each key has ${change.replicationFactor} copies`;
+      return `each key has ${change.replicationFactor} replicas`;
   }
 }
 
