@@ -22,6 +22,8 @@ interface Passed {
   readonly stamp: SeenStamp;
   /** Equal for replicas that hold the same version, or have accepted it in the same ballot. */
   readonly version: string;
+  /** If the key was purged: values that expired up to this time went without a record. */
+  readonly cutoffMs?: number;
 }
 
 /** A value this close to its expiry may count as expired or not. */
@@ -89,8 +91,10 @@ export function missedKeys(
   });
 }
 
-function isNewer({ hasValue, expires, stamp }: Passed, received: ReceivedVersion | undefined): boolean {
+function isNewer({ hasValue, expires, stamp, cutoffMs = 0 }: Passed, received: ReceivedVersion | undefined): boolean {
   if (received === undefined) return hasValue && !expires;
+  // The watcher knows when its value expired, and the purge of an expired value is no change.
+  if (received.value !== undefined && received.expiresAtMs !== 0 && received.expiresAtMs <= cutoffMs) return false;
   const order = orderOf(stamp, received.stamp);
   if (received.value === undefined) return hasValue && !expires && order > 0;
   return order > 0 || (order === 0 && !hasValue && received.expiresAtMs === 0);
@@ -104,9 +108,10 @@ function passedAt(cluster: SimCluster, member: number, position: number, key: Ha
   const stamp = { counter, node };
   // The stamp is the purge watermark, which is above every version that the key had.
   if (isThere === false) {
+    const { cutoffMs } = store.partitionVersions.watermarkOf(key.partition);
     return store.partitionVersions.purgedLsn > position
       ? undefined
-      : { hasValue: false, expires: false, stamp, version: 'none' };
+      : { hasValue: false, expires: false, stamp, version: 'none', cutoffMs };
   }
   if (lsn > position) return undefined;
   const held = { hasValue: kind === RecordKind.value, expires: expiresAtMs !== 0, stamp };

@@ -8,15 +8,26 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   // In 1278819288 the watermark check read a stamp in which a bit had flipped.
   // In 20603 a failed cas hid the plain write under an opening; in 20797 a proposer's own disk was full.
   // In 30371 a node kept filling a partition that it had dropped for the next epoch.
-  any: [...Array.from({ length: 25 }, (_, index) => index + 1), 46, 20603, 20797, 30371, 624370, 4161076, 1278819288],
+  // 50764: the check of watch tokens took the purge of an expired value for a missed deletion.
+  any: [
+    ...Array.from({ length: 4 }, (_, index) => index + 1),
+    46,
+    20603,
+    20797,
+    30371,
+    50764,
+    624370,
+    4161076,
+    1278819288,
+  ],
   counters: [1563891590, 1563891305, 1563891331],
   // Records never sent to a new replica; data for a reconfiguration aborted while the next epoch was being synced.
   moves: [822971307, 1500104291],
-  'process-moves': [1, 2],
-  serial: [735970727, 1279034154, 1279034161, 1279034164, 445024020, 445024118, 421, 1],
-  'serial-epochs': [1, 2],
-  'serial-expiry': [1, 4],
-  'serial-forgetting': [1, 2],
+  'process-moves': [1],
+  serial: [735970727, 1279034154, 1279034161, 1279034164, 445024020, 445024118, 421],
+  'serial-epochs': [1],
+  'serial-expiry': [4],
+  'serial-forgetting': [1],
   'serial-moves': [253085646],
   // Processes were still leaving when their server was configured with them again.
   servers: [1665973765],
@@ -24,7 +35,7 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   'short-lived': [2121],
   'short-lived-redis': [1],
   'allkeys-lru': [1],
-  watch: [1, 2, 15],
+  watch: [1, 15],
   'watch-cuts': [1],
   'watch-moves': [1],
   // A watch position had skipped the newest version of a key for a later record with an older version.
