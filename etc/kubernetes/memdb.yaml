@@ -37,7 +37,7 @@ kind: PodDisruptionBudget
 metadata:
   name: memdb
 spec:
-  # A majority of the copies of each key stays.
+  # A majority of the replicas of each key stays.
   maxUnavailable: 1
   selector:
     matchLabels: { app: memdb }

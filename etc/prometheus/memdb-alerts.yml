@@ -12,7 +12,7 @@ groups:
         expr: memdb_partitions_without_quorum > 0
         for: 1m
         labels: { severity: critical }
-        annotations: { summary: "{{ $labels.instance }} reaches no majority of the owners of {{ $value }} partitions: reads and writes at quorum fail there" }
+        annotations: { summary: "{{ $labels.instance }} reaches no majority of the replicas of {{ $value }} partitions: reads and writes at quorum fail there" }
       - alert: MemDbWritesRefused
         expr: sum without (operation, outcome) (increase(memdb_operations_failed_total{code=~"storage-full|memory-full"}[5m])) > 0
         for: 1m

@@ -80,7 +80,7 @@ export function decodeKeyChange(bytes: Uint8Array): KeyChange {
   const conditionKind = nameOf(CONDITIONS, body, 'condition');
   const effectByte = body.u8('effect');
   const expiryByte = body.u8('expiry');
-  const tells = nameOf(RETURNED_VALUES, body, 'what is told');
+  const tells = nameOf(RETURNED_VALUES, body, 'which value is returned');
   const condition = readCondition(conditionKind, bytes, body);
   const expiry = readExpiry(expiryByte, body);
   return { condition, effect: readEffect(effectByte, bytes, view, body), expiry, tells };

@@ -176,7 +176,7 @@ function readRest(
   const removedCount = reader.u16('number of removed nodes');
   const highestNumber = reader.u16('highest node number');
   reader.zeros(2);
-  const formerCount = reader.u32('number of former owners');
+  const formerCount = reader.u32('number of former replicas');
   const begun = reader.u32('epoch in which the change began');
   if (replicationFactor === 0 || replicationFactor > REPLICAS_MAX) {
     reader.fail(`replication factor ${replicationFactor}`);
@@ -203,10 +203,10 @@ function readRest(
     if (known.has(number) || nodes.some((node) => node.uuid === uuid))
       reader.fail(`node ${number} is both removed and a member`);
   }
-  if (formerCount > partitions * REPLICAS_MAX * 2) reader.fail(`${formerCount} former owners`);
+  if (formerCount > partitions * REPLICAS_MAX * 2) reader.fail(`${formerCount} former replicas`);
   const former: WireFormerOwner[] = [];
   for (let index = 0; index < formerCount; index++) {
-    const entry = { partition: reader.u32('partition'), node: reader.u16('former owner') };
+    const entry = { partition: reader.u32('partition'), node: reader.u16('former replica') };
     if (entry.partition >= partitions || !known.has(entry.node))
       reader.fail('a former replica with an unknown node or partition');
     former.push(entry);

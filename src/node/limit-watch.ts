@@ -55,7 +55,7 @@ export class LimitWatch {
       this.#checked.set(name, limit);
       if (before === undefined) this.#register(name);
       if (state === (before?.state ?? 'ok')) continue;
-      const message = limit.message || 'there is room again';
+      const message = limit.message || 'usage is below the limit again';
       this.#telemetry.log(LEVELS[state], `limit-${state}`, { limit: name, used, max, message });
     }
   }
@@ -73,7 +73,8 @@ export class LimitWatch {
   #register(name: string): void {
     const checked = (): LimitReport => this.#checked.get(name) as LimitReport;
     const labels = { limit: name };
-    const help = '0: there is room; 1: the limit is near; 2: the node refuses writes or connections because of it.';
+    const help =
+      '0: far from the limit; 1: the limit is near; 2: the node refuses writes or connections because of it.';
     this.#telemetry.gauge('limit_state', help, () => STATES.indexOf(checked().state), labels);
     const ratio = (): number => checked().used / Math.max(1, checked().max);
     this.#telemetry.gauge('limit_used_ratio', 'The part of a limit that is used.', ratio, labels);

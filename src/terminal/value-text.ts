@@ -1,5 +1,5 @@
 import { textOfUtf8 } from '@memdb/protocol';
-import type { JsonObject } from '../cli/context/report.js';
+import type { JsonObject } from './json-value.js';
 
 /** Bytes as text, or undefined when they are not UTF-8. */
 export function asText(bytes: Uint8Array): string | undefined {

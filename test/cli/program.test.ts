@@ -585,7 +585,7 @@ test('kill says that a node was killed only once its process is gone', async (t)
   for (const later of [5, new MemDbError('timeout', 'no answer')]) {
     const survived = await killed(5, later);
     t.like(survived, { code: 1, text: '' });
-    t.regex(survived.errors, /was told to end, but still runs/);
+    t.regex(survived.errors, /was asked to end, but still runs/);
   }
 });
 

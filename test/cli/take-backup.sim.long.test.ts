@@ -363,7 +363,7 @@ test('a backup skips a node that is down, and fails without a majority', async (
   cluster.crash('n3');
   world.run(world.nowMs + 3000);
   const before = manifestOf(disk);
-  await t.throwsAsync(settle(backup(db, disk)), { message: /a majority of the owners/ });
+  await t.throwsAsync(settle(backup(db, disk)), { message: /a majority of the replicas/ });
   t.deepEqual(manifestOf(disk), before);
 });
 

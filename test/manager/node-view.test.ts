@@ -118,7 +118,7 @@ test('health is critical if a partition has no live majority, and degraded if it
   t.is(healthOf(two, both, '').health, 'ok', 'it was founded with two');
   const after = healthOf({ ...two, settings: [{ name: 'copies.before', value: '3' }] }, both, '');
   t.is(after.health, 'degraded');
-  t.regex(after.reasons[0], /Each key has 2 of the 3 copies that it had/);
+  t.regex(after.reasons[0], /Each key has 2 of the 3 replicas that it had/);
 });
 
 test('a node at a limit makes the cluster unhealthy, and its limit, the remedy and the failures are shown', (t) => {

@@ -64,7 +64,7 @@ test('a held reply past its deadline is answered once, with a timeout, and the o
     sink.received.map(({ correlation }) => correlation),
     [1],
   );
-  t.regex(Buffer.from(sink.received[0].body).toString(), /did not take/);
+  t.regex(Buffer.from(sink.received[0].body).toString(), /did not become durable/);
   held.onDurable(5);
   held.expire(1000);
   replies.flush();

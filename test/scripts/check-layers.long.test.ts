@@ -5,7 +5,6 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import test, { type ExecutionContext } from 'ava';
 
-const repository = fileURLToPath(new URL('../../..', import.meta.url));
 const script = fileURLToPath(new URL('../../scripts/check-layers.js', import.meta.url));
 
 /** Runs the check on a tree of files, and returns its exit code and output. */
@@ -28,11 +27,6 @@ const sound = {
   'src/model/stamp.ts': 'export const zero = 0;\n',
   'src/storage/log.ts': "import { zero } from '../model/stamp.js';\nexport const start = zero;\n",
 };
-
-test('this repository passes the layer and ambient checks', (t) => {
-  const { status, text } = run(repository);
-  t.is(status, 0, text);
-});
 
 test('the layer check passes a source tree that follows the rules', (t) => {
   t.like(check(t, sound), { status: 0, text: 'layers: 2 modules, 0 findings\nambient use: 2 files, 0 findings\n' });

@@ -43,11 +43,11 @@ export function healthOf(topology: ClusterTopology | undefined, nodes: readonly 
     if (!isServing(node) && node.standing !== 'joining')
       reasons.push(`Node ${node.number} (${node.address}) is ${node.state}: ${node.reason ?? ''}`);
   }
-  if (underReplicated > 0) reasons.push(`${of(underReplicated)} have fewer than ${topology.replicas} live copies.`);
+  if (underReplicated > 0) reasons.push(`${of(underReplicated)} have fewer than ${topology.replicas} live replicas.`);
   if (lost > 0) {
     const { replicas } = topology;
     reasons.push(
-      `Each key has ${replicas} of the ${replicas + lost} copies that it had: start another node, or settle for ${replicas} copies.`,
+      `Each key has ${replicas} of the ${replicas + lost} replicas that it had: start another node, or settle for ${replicas} replicas.`,
     );
   }
   return { health: level, reasons, warnings: warnings.map(sentenceOf), underReplicated, unavailable };
@@ -72,7 +72,7 @@ export function limitEvents(before: NodeView | undefined, after: NodeView): [kin
     .map(({ name, state, message }) => [
       `limit-${state}`,
       SEVERITIES[state],
-      `Node ${after.number}: ${message || `there is room again (${name})`}.`,
+      `Node ${after.number}: ${message || `usage is below the limit again (${name})`}.`,
     ]);
 }
 

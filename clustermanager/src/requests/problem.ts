@@ -17,7 +17,7 @@ export const problemSchema = z
     operationId: z
       .string()
       .optional()
-      .describe('of a serial operation: POST /operations/resolve tells what became of it'),
+      .describe('of a serial operation: POST /operations/resolve reports what became of it'),
   })
   .meta({ id: 'Problem' });
 

@@ -29,10 +29,10 @@ export const pendingSchema = z
     begunInEpoch: z.number().int(),
     isPaused: z.boolean(),
     changes: z.array(z.string()).describe('in words'),
-    partitionsMoving: z.number().int().describe('partitions that get another owner'),
-    copies: z.number().int().describe('copies that these partitions have in the end; 0: no node has reported it yet'),
-    copiesDone: z.number().int().describe('those that are complete; when all are, the new owners take over'),
-    bytesTaken: z.number().describe('by the new owners so far'),
+    partitionsMoving: z.number().int().describe('partitions that get another replica'),
+    copies: z.number().int().describe('replicas that these partitions have in the end; 0: no node has reported it yet'),
+    copiesDone: z.number().int().describe('those that are complete; when all are, the new replicas take over'),
+    bytesTaken: z.number().describe('by the new replicas so far'),
   })
   .openapi('PendingChange');
 
@@ -60,13 +60,13 @@ export const clusterSchema = z
       .array(z.string())
       .describe('limits that are near, and an unfinished upgrade; they do not change the health'),
     partitions: z.number().int(),
-    replicas: z.number().int().describe('owners that each partition has'),
+    replicas: z.number().int().describe('replicas that each partition has'),
     replicationFactor: z.number().int(),
-    underReplicated: z.number().int().describe('partitions of which an owner does not answer'),
+    underReplicated: z.number().int().describe('partitions of which a replica does not answer'),
     unavailable: z.number().int().describe('partitions of which no majority answers: no quorum'),
     nodes: z.object({ total: z.number().int(), up: z.number().int() }),
-    keys: z.number().describe('about: copies divided by replicas'),
-    liveBytes: z.number().describe('of all copies'),
+    keys: z.number().describe('approximate: stored keys divided by the replication factor'),
+    liveBytes: z.number().describe('of all replicas'),
     residentBytes: z.number(),
     diskBytes: z.number(),
     operationsPerSecond: z.number(),
@@ -185,7 +185,7 @@ export const previewSchema = z
   .object({
     epoch: z.number().int().describe('that it was computed from'),
     waits: z.boolean().describe('another change is pending, and this one begins when that is over'),
-    copies: z.number().int().describe('copies of partitions that would move'),
+    copies: z.number().int().describe('replicas of partitions that would move'),
     bytes: z.number().describe('of those, about'),
     nodes: z.array(
       z.object({
@@ -197,11 +197,11 @@ export const previewSchema = z
         bytesTaken: z.number(),
       }),
     ),
-    replicas: z.number().int().describe('owners that each partition would have'),
-    replicationFactor: z.number().int().describe('owners that each is to have, once there are enough nodes'),
+    replicas: z.number().int().describe('replicas that each partition would have'),
+    replicationFactor: z.number().int().describe('replicas that each is to have, once there are enough nodes'),
     withoutQuorum: z
       .object({ count: z.number().int(), partitions: z.array(z.number().int()).describe('some of them') })
-      .describe('partitions with too few live owners, now or after the change'),
+      .describe('partitions with too few live replicas, now or after the reconfiguration'),
   })
   .openapi('Preview');
 

@@ -63,7 +63,7 @@ function reusableBytes(disk: Disk, path: string, { id, generation, bytes }: Snap
 function verifyExisting(disk: Disk, directory: string, held: BackupSegment): number {
   const content = disk.exists(held.file) ? disk.read(held.file).subarray(0, held.bytes) : undefined;
   if (content !== undefined && segmentChecksum(content) === held.checksum) return held.bytes;
-  const message = `${directory}/${held.file} of the backup before is damaged (\`memdb log verify ${shellWord(directory)}\` tells where); take another backup into an empty directory`;
+  const message = `${directory}/${held.file} of the backup before is damaged (\`memdb log verify ${shellWord(directory)}\` shows where); take another backup into an empty directory`;
   throw new CliError('backup-damaged', ExitCode.failed, message);
 }
 

@@ -67,14 +67,14 @@ export function registerReplicate(program: Command, context: CliContext): void {
   const command = program
     .command('replicate')
     .description('set the replication factor (needs the admin key)')
-    .argument('<copies>', 'the replication factor', parseReplicationFactor);
+    .argument('<replicas>', 'the replication factor', parseReplicationFactor);
   addReconfigurationOptions(command).action((replicationFactor: number, options: ReconfigurationOptions) =>
     runReconfiguration(context, options, () => ({
       request: { kind: 'replicate', replicationFactor },
-      question: `Keep ${replicationFactor} copies of each key? Data moves.`,
+      question: `Keep ${replicationFactor} replicas of each key? Data moves.`,
       isDone: (topology) => topology.replicationFactor === replicationFactor,
-      done: `there are ${replicationFactor} copies of each key, or as many as there are nodes`,
-      begun: `the number of copies of each key becomes ${replicationFactor}`,
+      done: `there are ${replicationFactor} replicas of each key, or as many as there are nodes`,
+      begun: `the number of replicas of each key becomes ${replicationFactor}`,
     })),
   );
 }

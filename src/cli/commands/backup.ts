@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
+import type { JsonValue } from '../../terminal/json-value.js';
 import { showBytes } from '../../terminal/text-table.js';
 import { type BackupResult, takeBackup } from '../backup/take-backup.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { type CliContext, progressNotes } from '../context/cli-context.js';
-import type { JsonValue } from '../context/report.js';
 
 interface BackupOptions extends DataOptions {
   readonly to: string;

@@ -3,11 +3,11 @@ import { isTakenUp } from '@memdb/protocol';
 import { type Command, InvalidArgumentError } from 'commander';
 import type { ReconfigurationPreview } from '../../cluster/reconfiguration/preview.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { JsonValue } from '../../terminal/json-value.js';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import { findNode } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import type { JsonValue } from '../context/report.js';
 import { cancelQueued } from '../reconfiguration/queued-requests.js';
 import {
   addReconfigurationOptions,
@@ -47,15 +47,17 @@ export function registerChange(program: Command, context: CliContext): void {
     },
   );
   for (const kind of ['pause', 'resume', 'abort'] as const) {
-    const command = change.command(kind).description(`${kind} the change that is under way`);
+    const command = change.command(kind).description(`${kind} the reconfiguration in progress`);
     addReconfigurationOptions(command).action(async (options: ReconfigurationOptions) => {
       if (kind === 'abort' && (await tryCancelQueued(context, options))) return;
       await runReconfiguration(context, options, (_client, { pending }): ReconfigurationPlan => {
-        if (pending === undefined) throw new CliError('no-change', ExitCode.failed, 'no change is under way');
+        if (pending === undefined)
+          throw new CliError('no-change', ExitCode.failed, 'no reconfiguration is in progress');
         const said = { pause: 'paused', resume: 'resumed', abort: 'aborted' }[kind];
         return {
           request: { kind },
-          question: kind === 'abort' ? 'Abort the change? Nodes that are joining have to start anew.' : undefined,
+          question:
+            kind === 'abort' ? 'Abort the reconfiguration? Nodes that are joining have to start anew.' : undefined,
           isDone: () => true,
           tooLate: (topology) => {
             const isOver =
@@ -114,7 +116,7 @@ function requestOf(
     case 'weigh':
       return { kind, node: nodeNumber(), weight: requireNumber(weight, 'a weight') };
     case 'replicate':
-      return { kind, replicationFactor: requireNumber(node, 'the number of copies') };
+      return { kind, replicationFactor: requireNumber(node, 'the number of replicas') };
     case 'pause':
     case 'resume':
     case 'abort':
@@ -142,9 +144,9 @@ function previewText(preview: ReconfigurationPreview): string {
   ]);
   const notes = [
     `${copies} partition replicas would move, about ${formatBytesCompact(bytes)}`,
-    ...(waits ? ['another change is under way: this one begins when that is done'] : []),
+    ...(waits ? ['another reconfiguration is in progress: this one begins when that is done'] : []),
     ...(replicas < replicationFactor
-      ? [`each key would have ${replicas} copies, fewer than the ${replicationFactor} wanted`]
+      ? [`each key would have ${replicas} replicas, fewer than the ${replicationFactor} wanted`]
       : []),
     withoutQuorum.count === 0
       ? 'every partition keeps its quorum'

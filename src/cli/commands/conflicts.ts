@@ -1,10 +1,10 @@
 import type { Conflict, ConflictVersion } from '@memdb/client';
 import { MemDbError } from '@memdb/protocol';
 import type { Command } from 'commander';
+import type { JsonValue } from '../../terminal/json-value.js';
 import { bytesField, showValue } from '../../terminal/value-text.js';
 import { addDataOptions, callOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
-import type { JsonValue } from '../context/report.js';
 
 /** `memdb conflicts`: writes that were overwritten by a concurrent write. */
 export function registerConflicts(program: Command, context: CliContext): void {

@@ -1,10 +1,10 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { SystemRandom } from '../../platform/process/system-random.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { JsonValue } from '../../terminal/json-value.js';
 import { StopRequest } from '../../terminal/stop-request.js';
 import { defaultDataDirectory } from '../cluster/cluster-file.js';
 import type { CliContext } from '../context/cli-context.js';
-import type { JsonValue } from '../context/report.js';
 import { DevCluster } from '../dev/dev-cluster.js';
 import { DevFiles } from '../dev/dev-files.js';
 import { type DevNodePlan, devNodesMax, planManager, planNodes } from '../dev/dev-plan.js';

@@ -1,11 +1,11 @@
 import type { OwnerConsensus, OwnerVersion } from '@memdb/client';
 import type { Command } from 'commander';
 import { ExitCode } from '../../terminal/cli-error.js';
+import type { JsonValue } from '../../terminal/json-value.js';
 import { textTable } from '../../terminal/text-table.js';
 import { bytesField, expiryRow, showValue, valueFields } from '../../terminal/value-text.js';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
-import type { JsonValue } from '../context/report.js';
 
 /** `memdb explain KEY`: where a key is, what each replica holds, and why one version wins. */
 export function registerExplain(program: Command, context: CliContext): void {

@@ -39,7 +39,7 @@ export function registerKill(program: Command, context: CliContext): void {
         if (!(error instanceof MemDbError) || error.code !== 'connection-lost') throw error;
       }
       if (!graceful && !(await hasEnded(client, node.number, (await before)?.startedAtMs, context))) {
-        const message = `node ${node.number} (${node.address}) was told to end, but still runs: end it on its machine, or with --graceful`;
+        const message = `node ${node.number} (${node.address}) was asked to end, but still runs: end it on its machine, or with --graceful`;
         throw new CliError('still-running', ExitCode.failed, message);
       }
       const document = { node: node.number, id: node.id, address: node.address, graceful };

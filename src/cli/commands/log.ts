@@ -9,11 +9,11 @@ import {
   verifySegment,
 } from '../../storage/recovery/log-inspect.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { JsonObject, JsonValue } from '../../terminal/json-value.js';
 import { bytesField, showValue } from '../../terminal/value-text.js';
 import { INCOMPLETE_FILE, requireManifest } from '../backup/backup-manifest.js';
 import { verifyBackup } from '../backup/verify-backup.js';
 import type { CliContext } from '../context/cli-context.js';
-import type { JsonObject, JsonValue } from '../context/report.js';
 
 /** `memdb log verify FILE|DIR`, `memdb log dump FILE`: reads a segment file, whether or not its node runs. */
 export function registerLog(program: Command, context: CliContext): void {

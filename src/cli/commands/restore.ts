@@ -23,7 +23,7 @@ const INDEX_BYTES_MAX: number = 256 * 1024 * 1024;
 export function registerRestore(program: Command, context: CliContext): void {
   const command = program
     .command('restore')
-    .description('write what a backup holds into a cluster of any size; an empty one unless told otherwise')
+    .description('write what a backup holds into a cluster of any size; an empty one by default')
     .requiredOption('--from <dir>', 'the directory that `memdb backup` wrote')
     .option('--merge', 'keys that exist stay as they are; also to go on after an interruption')
     .addOption(

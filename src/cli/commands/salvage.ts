@@ -3,11 +3,11 @@ import { systemErrorCode } from '../../platform/disk/disk-error.js';
 import { extraProcessNumbers, processDirectory } from '../../platform/disk/process-directories.js';
 import { DiskError } from '../../ports/disk.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { JsonObject } from '../../terminal/json-value.js';
 import { shellWord, showBytes } from '../../terminal/text-table.js';
 import { type SalvageResult, type SalvageSource, salvageLogs } from '../backup/salvage-logs.js';
 import { missingText } from '../backup/salvaged-text.js';
 import { type CliContext, progressNotes } from '../context/cli-context.js';
-import type { JsonObject } from '../context/report.js';
 
 interface SalvageCommandOptions {
   readonly from: readonly string[];

@@ -8,8 +8,8 @@ import { containerMemory } from '../../platform/process/container-memory.js';
 import type { ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { collect, configSources, defaultConfigFile } from '../../terminal/config-sources.js';
+import type { JsonValue } from '../../terminal/json-value.js';
 import type { CliContext, RegisterCommand } from '../context/cli-context.js';
-import type { JsonValue } from '../context/report.js';
 
 interface ServerOptions {
   readonly config?: string;

@@ -89,7 +89,7 @@ function statusText(status: Status): string {
   const change =
     pending === null
       ? 'none'
-      : `${pending.changes.join(', ')}: ${pending.filled} of ${pending.copies} copies of partitions, ${formatBytesCompact(pending.bytesTaken)} moved${pending.paused ? '; paused' : ''}`;
+      : `${pending.changes.join(', ')}: ${pending.filled} of ${pending.copies} replicas of partitions, ${formatBytesCompact(pending.bytesTaken)} moved${pending.paused ? '; paused' : ''}`;
   const rows = [
     ['health', healthText(status)],
     ...status.problems.map((text) => ['problem', text]),
@@ -97,7 +97,7 @@ function statusText(status: Status): string {
     ['epoch', String(status.epoch)],
     ['format', String(status.format)],
     ['nodes', `${status.reachable} of ${status.nodes} answer${away}`],
-    ['data', `${status.partitions} partitions, ${replicas} copies each${wanted}`],
+    ['data', `${status.partitions} partitions, ${replicas} replicas each${wanted}`],
     ['change', change],
     ...(waiting.length === 0 ? [] : [['waiting', waitingText(waiting)]]),
     ...(departing.length === 0 ? [] : [['leaving', `node ${departing.join(', ')} hands over what it has`]]),
@@ -122,5 +122,5 @@ function healthText(status: Status): string {
     return some(status.partitionsWithoutAllOwners, 'lack a replica; all have a quorum');
   }
   if (lost === 0) return `${health}: some requests may fail; all partitions have a quorum`;
-  return `${health}: each key has ${replicas} of the ${replicas + lost} copies that it had; start another node, or settle for that: memdb replicate ${replicas}`;
+  return `${health}: each key has ${replicas} of the ${replicas + lost} replicas that it had; start another node, or settle for that: memdb replicate ${replicas}`;
 }

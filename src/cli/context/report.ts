@@ -1,9 +1,6 @@
 import type { CliIo } from '../../terminal/cli-io.js';
 import type { Failure } from '../../terminal/failure.js';
-
-export type JsonValue = string | number | boolean | null | readonly JsonValue[] | JsonObject;
-/** Members that are undefined are left out of the output. */
-export type JsonObject = { readonly [name: string]: JsonValue | undefined };
+import type { JsonObject, JsonValue } from '../../terminal/json-value.js';
 
 /**
  * Writes the output of a command. With `--json`, exactly one JSON document goes to standard output, even on failure

@@ -1,7 +1,7 @@
 import { jsonParts, storedText } from '@memdb/protocol';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
+import type { JsonObject } from '../../terminal/json-value.js';
 import { bytesField } from '../../terminal/value-text.js';
-import type { JsonObject } from '../context/report.js';
 import { type Entry, entryOf, fieldName, type Imported } from './entry.js';
 
 /** The longest value, 64 MiB, with every byte written as an escape of six characters. */

@@ -91,7 +91,7 @@ export class DirectoryLock {
       throw new DiskError(
         'locked',
         LOCK_NAME,
-        `${this.#path} names ${nameHolder(former)}, and whether that still runs cannot be told from here: once it has ended, remove that file and start again`,
+        `${this.#path} names ${nameHolder(former)}, and whether that still runs cannot be determined from here: once it has ended, remove that file and start again`,
       );
     }
   }

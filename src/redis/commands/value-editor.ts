@@ -9,7 +9,7 @@ const COPIED_REPLY_BYTES_MAX = 4096;
 
 /** Writes into a value. It copies the value once, and then changes that copy in place while nothing else refers to it. */
 export class ValueEditor {
-  /** The bytes of all copies so far. */
+  /** The bytes of all replicas so far. */
   copiedBytes = 0;
   #own: Uint8Array | undefined;
 

@@ -13,6 +13,7 @@ export interface ExploreCommand {
 const SEED_MAX = 2 ** 30;
 const MUTANTS_PER_ROUND = 6;
 const LOADS_PER_ROUND = 3;
+const ROUNDS_PER_EXTENDED = 4;
 /** The folders with tests that draw their inputs from `TEST_SEED`, besides the fuzzers. */
 const SEEDED = ['protocol', 'ring', 'storage', 'cluster', 'keys', 'counters', 'replicas', 'client', 'manager', 'redis'];
 
@@ -22,7 +23,7 @@ export function* exploreCommands(random: SimRandom): Generator<ExploreCommand> {
   let load = random.below(WORKLOADS.length);
   let mutant = random.below(MUTANTS.length);
   let subject = random.below(SEEDED.length);
-  for (;;) {
+  for (let round = 1; ; round++) {
     yield { kind: 'simulator', words: ['simulator/run/main.js', '--seed', `${seed()}`, '--seeds', '40'] };
     for (let count = 0; count < LOADS_PER_ROUND; count++) {
       const name = WORKLOADS[load++ % WORKLOADS.length];
@@ -39,5 +40,8 @@ export function* exploreCommands(random: SimRandom): Generator<ExploreCommand> {
       words: ['runner/main.js', `test/${SEEDED[subject++ % SEEDED.length]}`],
       testSeed: seed(),
     };
+    if (round % ROUNDS_PER_EXTENDED === 0) {
+      yield { kind: 'extended tests', words: ['runner/main.js', '--extended'], testSeed: seed() };
+    }
   }
 }

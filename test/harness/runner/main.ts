@@ -1,4 +1,4 @@
-/** `npm test [-- PATH... AVA_OPTION...]`, and with `--long` `npm run test:long` (docs/testing.md). */
+/** `npm test [-- PATH... AVA_OPTION...]`, and with `--long` or `--extended` first the other tiers (docs/testing.md). */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
@@ -13,15 +13,15 @@ const ISOLATE = new URL('./isolate.js', import.meta.url);
 process.exitCode = main(process.argv.slice(2));
 
 function main(args: readonly string[]): number {
-  const isLong = args[0] === '--long';
-  const words = args.slice(isLong ? 1 : 0);
+  const tier = args[0] === '--long' ? 'long' : args[0] === '--extended' ? 'extended' : 'quick';
+  const words = args.slice(tier === 'quick' ? 0 : 1);
   const firstOption = words.findIndex((word) => word.startsWith('-'));
   const paths = firstOption === -1 ? words : words.slice(0, firstOption);
   // npm runs this in the repository, wherever it was called.
   const given = paths.length === 0 ? ['test'] : paths.map((path) => resolve(process.env.INIT_CWD ?? '.', path));
   let files: string[];
   try {
-    files = [...new Set(given.flatMap((path) => selectTests(ROOT, path, isLong)))];
+    files = [...new Set(given.flatMap((path) => selectTests(ROOT, path, tier)))];
   } catch (error) {
     if (!(error instanceof SelectionError)) throw error;
     console.error(`${error.message}\nusage: npm test -- [TEST FILE | FOLDER | SOURCE FILE]... [--match 'TITLE*']`);

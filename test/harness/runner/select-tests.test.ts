@@ -5,7 +5,7 @@ import { repository } from '../../system/e2e/memdb-process.js';
 import { selectTests, testsIn } from './select-tests.js';
 import { processesOf } from './shared-processes.js';
 
-const quick = (path: string): string[] => selectTests(repository, path, false);
+const quick = (path: string): string[] => selectTests(repository, path, 'quick');
 
 test('a test file selects itself, by its source or compiled path', (t) => {
   const file = 'test/storage/store.test.ts';
@@ -19,20 +19,20 @@ test('a source file selects the tests that are named after it, or else all tests
 });
 
 test('a folder selects its quick tests or its long ones, never both', (t) => {
-  const long = selectTests(repository, 'test/storage', true);
+  const long = selectTests(repository, 'test/storage', 'long');
   t.deepEqual([...quick('src/storage'), ...long].sort(), testsIn(repository, 'test/storage'));
   t.true(long.length > 0 && long.every((file) => file.endsWith('.long.test.ts')));
 });
 
 test('a path that selects no test is an error', (t) => {
-  t.throws(() => quick('test/storage/stor.test.ts'), { message: /there is no file or folder/ });
+  t.throws(() => quick('test/storage/stor'), { message: /there is no file or folder/ });
   t.throws(() => quick('LICENSE'), { message: /has no folder of tests/ });
 });
 
 test('adding a test file does not change which other files share a process', (t) => {
   const files = quick('test');
   const before = processesOf(files);
-  const after = processesOf(['test/storage/added.test.ts', ...files]);
+  const after = processesOf([join('test', 'storage', 'added.test.ts'), ...files]);
   after.get('storage')?.shift();
   t.deepEqual(Object.fromEntries(after), Object.fromEntries(before));
 });
@@ -46,7 +46,7 @@ test('each test file of a subject is named after one of its source files', (t) =
   };
   const inside = readdirSync(join(repository, 'src')).map((name) => [name, `src/${name}`]);
   for (const [subject, folder] of [...inside, ...Object.entries(outside)]) {
-    if (!existsSync(join(repository, 'test', subject))) continue;
+    if (subject.includes('.') || !existsSync(join(repository, 'test', subject))) continue;
     const paths = readdirSync(join(repository, folder), { recursive: true, encoding: 'utf8' });
     const sources = new Set(['dashboard', ...paths.map((path) => basename(path, '.ts'))]);
     const misnamed = testsIn(repository, `test/${subject}`).filter(

@@ -14,8 +14,11 @@ const SUBJECT_BY_ROOT: Readonly<Record<string, string>> = {
 /** A path that selects no test. The message says what to give instead. */
 export class SelectionError extends Error {}
 
-export function isLong(file: string): boolean {
-  return file.endsWith('.long.test.ts');
+/** `npm test` runs the quick tests, `test:long` and `test:extended` the others. CI runs the first two kinds. */
+export type Tier = 'quick' | 'long' | 'extended';
+
+function tierOf(file: string): Tier {
+  return (/\.(long|extended)\.test\.ts$/.exec(file)?.[1] as Tier | undefined) ?? 'quick';
 }
 
 /** All test files below a folder. Paths are relative to `root`, the repository. */
@@ -27,16 +30,16 @@ export function testsIn(root: string, folder: string): string[] {
 
 /**
  * The test files that a path stands for: a test file itself, the tests in a folder, or the tests of a source. Except in
- * the first case these are the quick ones or, if `wantsLong`, the long ones. Throws `SelectionError`.
+ * the first case these are those of one tier. Throws `SelectionError`.
  */
-export function selectTests(root: string, given: string, wantsLong: boolean): string[] {
+export function selectTests(root: string, given: string, tier: Tier): string[] {
   const path = relative(root, resolve(root, given)).replace(/^dist\/(.*)\.js$/, '$1.ts');
   if (!existsSync(join(root, path))) throw new SelectionError(`there is no file or folder ${given}`);
   if (path.endsWith('.test.ts')) return [path];
   const isFolder = statSync(join(root, path)).isDirectory();
   const folder = subjectFolderOf(path, isFolder);
-  const all = testsIn(root, folder).filter((file) => isLong(file) === wantsLong);
-  if (all.length === 0) throw new SelectionError(`${folder}/ has no ${wantsLong ? 'long' : 'quick'} tests`);
+  const all = testsIn(root, folder).filter((file) => tierOf(file) === tier);
+  if (all.length === 0) throw new SelectionError(`${folder}/ has no ${tier} tests`);
   const own = isFolder ? [] : all.filter((file) => isNamedAfter(file, path) || imports(root, file, path));
   // A source without tests of its own is tested through its neighbours.
   return own.length === 0 ? all : own;

@@ -10,7 +10,7 @@ const GROUPS: readonly (readonly string[])[] = [
 ];
 
 /** These measure their own process, wait for real timeouts, start other processes, or take long. */
-const ALONE = /^test\/system\/|\.(alone|long)\.test\.ts$/;
+const ALONE = /^test\/system\/|\.(alone|long|extended)\.test\.ts$/;
 
 /** Test files by process. The key is the name of a group, or the path of a file that runs alone. */
 export function processesOf(files: readonly string[]): Map<string, string[]> {

@@ -13,7 +13,7 @@ import { startPathProxy } from './path-proxy.js';
 const executablePath = '/usr/bin/chromium';
 /** Allows for a slow machine; the page itself is fast. */
 const SLOW_MS = 60_000;
-/** Set it to a directory to keep what the test sees: `MEMDB_SCREENSHOTS=DIRECTORY npx ava dist/test/system/e2e/dashboard.long.test.js`. */
+/** Set it to a directory to keep what the test sees: `MEMDB_SCREENSHOTS=DIRECTORY npm test -- test/system/e2e/dashboard.long.test.ts`. */
 const screenshots = process.env.MEMDB_SCREENSHOTS;
 
 const ENTRIES_MAX = 10_000;
@@ -200,7 +200,7 @@ test.serial(
     t.deepEqual(
       tiles.map((text) => text.replace(/epoch.*/, '')),
       [
-        'Partitions with all copies0 / 256256 without a quorum',
+        'Partitions with all replicas0 / 256256 without a quorum',
         'Nodes up0 / 3',
         ...['Operations / s', 'Failed / s', 'Keys', 'Memory', 'Headroom', 'Conflicts'].map(
           (label) => `${label}–no node answers`,
@@ -241,7 +241,7 @@ async function letsLeave(page: Page, number: number): Promise<void> {
   await page.getByRole('button', { name: `Leave node ${number}` }).click();
   const dialog = page.getByRole('dialog', { name: `Let node ${number} leave?` });
   await dialog.getByText('Nothing has to move').waitFor();
-  await dialog.getByText('Each key has 2 copies then, fewer than the 3 wanted.').waitFor();
+  await dialog.getByText('Each key has 2 replicas then, fewer than the 3 wanted.').waitFor();
   await dialog.getByRole('button', { name: `Let node ${number} leave` }).click();
   await page.getByText(`node ${number} has left.`).waitFor();
   await page.locator(`tr[data-node="${number}"]`).waitFor({ state: 'detached' });
@@ -264,7 +264,8 @@ async function goesBack(t: ExecutionContext, browser: Browser, page: Page, admin
   await page.getByRole('link', { name: 'node 2' }).click();
   await page.getByRole('heading', { name: 'Node 2' }).waitFor();
   const facts = await page.locator('.facts').textContent();
-  for (const fact of ['Address127.0.0.1:', 'Version', 'Share of all copies33.3 %']) t.true(facts?.includes(fact), fact);
+  for (const fact of ['Address127.0.0.1:', 'Version', 'Share of all replicas33.3 %'])
+    t.true(facts?.includes(fact), fact);
   await page.goBack();
   await page.getByText('Value, 3 bytes').waitFor();
   await page.goBack();
@@ -408,8 +409,8 @@ async function showsZones(t: ExecutionContext, browser: Browser, url: string, ad
   isChanging = true;
   await page.locator('.mark.warning').first().waitFor();
   await page.locator('.mark.critical').first().waitFor();
-  await page.getByText('node 6 leaves: 256 partitions get another owner').waitFor();
-  await page.getByText('3 of 8 copies are complete').waitFor();
+  await page.getByText('node 6 leaves: 256 partitions get another replica').waitFor();
+  await page.getByText('3 of 8 replicas are complete').waitFor();
   const progress = page.getByRole('progressbar', { name: 'Copies complete' });
   t.deepEqual([await progress.getAttribute('value'), await progress.getAttribute('max')], ['3', '8']);
   for (const name of ['Pause', 'Abort']) await page.getByRole('button', { name }).waitFor();
@@ -472,8 +473,8 @@ async function showsLimit(
 /** For each view: its name, its URL fragment, and what shows that it has loaded. */
 const VIEWS = [
   ['key', '#/keys/user%3A1', 'Value, 3 bytes'],
-  ['node', '#/nodes/3', 'Share of all copies'],
-  ['dashboard', '#/', 'Partitions with all copies'],
+  ['node', '#/nodes/3', 'Share of all replicas'],
+  ['dashboard', '#/', 'Partitions with all replicas'],
 ] as const;
 
 /** Checks that nothing overflows, at desktop and phone widths and in both themes. */

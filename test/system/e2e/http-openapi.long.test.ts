@@ -10,7 +10,7 @@ import { repository } from './memdb-process.js';
 const run = promisify(execFile);
 
 const PROGRAM = `import createClient from 'openapi-fetch';
-import type { paths } from '../../e2e/api.js';
+import type { paths } from './api.js';
 
 const [url, token] = process.argv.slice(2);
 const client = createClient<paths>({ baseUrl: url ?? '', headers: { Authorization: \`Bearer \${token}\` } });

@@ -127,7 +127,7 @@ test.serial('the manager lists conflicts, and previews and runs reconfigurations
   const cluster = await api.until('/cluster', ({ nodes, pending }) => nodes.total === 2 && pending === null);
   t.is(cluster.health, 'degraded');
   t.deepEqual(cluster.reasons, [
-    'Each key has 2 of the 3 copies that it had: start another node, or settle for 2 copies.',
+    'Each key has 2 of the 3 replicas that it had: start another node, or settle for 2 replicas.',
   ]);
   t.is((await runMemDb(t, ['get', 'k'], { directory })).stdout.toString(), 'second');
   t.is(await stopDev(dev), 0);

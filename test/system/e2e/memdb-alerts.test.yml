@@ -1,5 +1,5 @@
 # What promtool tries the alert rules with: `promtool test rules test/system/e2e/memdb-alerts.test.yml`.
-rule_files: [../../etc/prometheus/memdb-alerts.yml]
+rule_files: [../../../etc/prometheus/memdb-alerts.yml]
 evaluation_interval: 1m
 tests:
   - name: two healthy clusters of different size and age, one of which evicts, set nothing off
@@ -60,7 +60,7 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: { severity: critical, job: memdb, instance: a1 }
-            exp_annotations: { summary: "a1 reaches no majority of the owners of 256 partitions: reads and writes at quorum fail there" }
+            exp_annotations: { summary: "a1 reaches no majority of the replicas of 256 partitions: reads and writes at quorum fail there" }
       - alertname: MemDbMemberUnreachable
         eval_time: 10m
         exp_alerts:

@@ -72,7 +72,7 @@ test.serial('a server scales to three processes, survives their crashes, and sca
   t.is((await ask('nodes', '--processes')).match(/ up +[56] /g)?.length, 3);
   const listed: { server: number; process: number }[] = JSON.parse(await ask('nodes', '--json')).nodes;
   t.deepEqual(listed.map(({ server, process }) => `${server}/${process}`).sort(), ['1/1', '1/2', '1/3']);
-  t.regex(await ask('status'), /16 partitions, 1 copies each \(3 wanted\)/);
+  t.regex(await ask('status'), /16 partitions, 1 replicas each \(3 wanted\)/);
   const served = (await http('/metrics')).match(/^memdb_operations_total\{process="\d",operation="get".* [1-9]\d*$/gm);
   t.is(served?.length, 3, 'a client that knew one port has asked all processes');
 

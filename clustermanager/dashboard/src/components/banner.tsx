@@ -62,12 +62,12 @@ function Change({ pending }: { readonly pending: Pending }) {
     await call('POST', '/topology/abort');
   };
   const progress =
-    copies === 0 ? 'beginning' : `${copiesDone} of ${copies} copies are complete, ${showBytes(bytesTaken)} moved`;
+    copies === 0 ? 'beginning' : `${copiesDone} of ${copies} replicas are complete, ${showBytes(bytesTaken)} moved`;
   return (
     <section class="notice change info" aria-label="Pending change">
-      <strong>{isPaused ? 'A change is paused' : 'A change is under way'}</strong>
+      <strong>{isPaused ? 'A reconfiguration is paused' : 'A reconfiguration is in progress'}</strong>
       <div class="notice-text">
-        {changes.join(', ')}: {partitionsMoving} partitions get another owner
+        {changes.join(', ')}: {partitionsMoving} partitions get another replica
       </div>
       <div class="actions">
         <button type="button" onClick={() => ask(isPaused ? 'resume' : 'pause')}>
@@ -84,7 +84,7 @@ function Change({ pending }: { readonly pending: Pending }) {
       <Problem text={problem} />
       {isAborting ? (
         <ConfirmDialog
-          title="Abort the change?"
+          title="Abort the reconfiguration?"
           action="Abort the change"
           onConfirm={abort}
           onClose={() => setIsAborting(false)}

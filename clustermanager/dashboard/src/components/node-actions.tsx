@@ -25,7 +25,7 @@ const WORDS: Readonly<Record<ActionKind, Words>> = {
   kill: words(
     'Kill',
     '/kill',
-    'The process ends at once, as by SIGKILL: nothing is finished and nobody is told. Nothing that was acknowledged is lost. It keeps what it owns and catches up when it is started again.',
+    'The process ends at once, as by SIGKILL: nothing is finished and no client is notified. Nothing that was acknowledged is lost. It keeps what it owns and catches up when it is started again.',
   ),
   stop: words(
     'Stop',
@@ -126,12 +126,13 @@ function Movement({ kind, node }: { readonly kind: 'leave' | 'remove'; readonly 
       <li>
         {copies === 0
           ? 'Nothing has to move: the others hold everything already.'
-          : `${copies} copies of partitions move to other nodes, about ${showBytes(bytes)}.`}
+          : `${copies} replicas of partitions move to other nodes, about ${showBytes(bytes)}.`}
       </li>
       {waits ? <li>Another change is under way: this one begins when that is over.</li> : null}
       {replicas < replicationFactor ? (
         <li class="warning">
-          Each key has {replicas} {replicas === 1 ? 'copy' : 'copies'} then, fewer than the {replicationFactor} wanted.
+          Each key has {replicas} {replicas === 1 ? 'replica' : 'replicas'} then, fewer than the {replicationFactor}{' '}
+          wanted.
         </li>
       ) : null}
       {withoutQuorum.count > 0 ? (

@@ -135,7 +135,7 @@ function RingPicture({ ring, states }: RingCardProps & { readonly ring: Ring }) 
       class="ring"
       viewBox="-112 -112 224 224"
       role="img"
-      aria-label={`${partitions} partitions on ${nodes.length} nodes, ${replicas} copies each`}
+      aria-label={`${partitions} partitions on ${nodes.length} nodes, ${replicas} replicas each`}
       onMouseMove={point}
       onMouseLeave={() => setPointed(undefined)}
     >

@@ -7,7 +7,7 @@ export function Tiles({ cluster }: { readonly cluster: Cluster | undefined }) {
   if (cluster === undefined) return <section class="tiles" aria-busy="true" />;
   const { health, nodes, replicas, replicationFactor, partitions, underReplicated, unavailable } = cluster;
   const wanted = replicas < replicationFactor ? ` (${replicationFactor} wanted)` : '';
-  const copies = `${replicas} ${replicas === 1 ? 'copy' : 'copies'} each${wanted}`;
+  const copies = `${replicas} ${replicas === 1 ? 'replica' : 'replicas'} each${wanted}`;
   const untold = partitions === 0 ? 'no node has reported it yet' : undefined;
   const silence = nodes.up === 0 ? 'no node answers' : undefined;
   const failures = Object.entries(cluster.failuresPerSecond).sort(([, a], [, b]) => b - a);
@@ -15,7 +15,7 @@ export function Tiles({ cluster }: { readonly cluster: Cluster | undefined }) {
   return (
     <section class="tiles" aria-label="Cluster">
       <Tile
-        label="Partitions with all copies"
+        label="Partitions with all replicas"
         unknown={untold}
         value={`${partitions - underReplicated} / ${partitions}`}
         tone={unavailable > 0 ? 'critical' : underReplicated > 0 ? 'warning' : undefined}
@@ -41,7 +41,7 @@ export function Tiles({ cluster }: { readonly cluster: Cluster | undefined }) {
         label="Keys"
         unknown={silence}
         value={showCount(cluster.keys)}
-        note={`${showBytes(cluster.liveBytes)} live, all copies`}
+        note={`${showBytes(cluster.liveBytes)} live, all replicas`}
       />
       <Tile
         label="Memory"
