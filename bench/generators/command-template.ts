@@ -43,13 +43,13 @@ export class CommandTemplate {
     this.max = reply.kind === 'integer' ? reply.max : Number.MAX_SAFE_INTEGER;
   }
 
-  /** Writes the command for key number `key`. Hot. */
+  /** Writes the command for key number `key`. Hot path. */
   write(target: Uint8Array, offset: number, key: number): void {
     target.set(this.bytes, offset);
     for (const at of this.keyOffsets) writeKey(target, offset + at, key);
   }
 
-  /** Whether the whole reply at `start` is right for key number `key`. Hot. */
+  /** Whether the whole reply at `start` is right for key number `key`. Hot path. */
   accepts(bytes: Uint8Array, start: number, key: number): boolean {
     if (!startsWith(bytes, start, this.head)) return false;
     const rest = start + this.head.length;
@@ -63,7 +63,7 @@ export class CommandTemplate {
   }
 }
 
-/** Where the RESP2 reply at `start` ends, or -1 if it is not complete before `end`. Hot. */
+/** Where the RESP2 reply at `start` ends, or -1 if it is not complete before `end`. Hot path. */
 export function replyEnd(bytes: Uint8Array, start: number, end: number): number {
   let next = start;
   while (next < end && bytes[next] !== LINE_FEED) next++;

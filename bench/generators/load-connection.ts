@@ -174,7 +174,7 @@ export interface ReplyReader {
   mismatches: number;
   /**
    * Takes whole replies from `bytes[start, end)`, advances `connection.receiveCursor` by one for each (and calls
-   * `connection.completed` where latency is wanted), and answers where the first incomplete one begins. Hot.
+   * `connection.completed` where latency is wanted), and answers where the first incomplete one begins. Hot path.
    */
   read(bytes: Buffer, view: DataView, start: number, end: number, connection: LoadConnection): number;
 }

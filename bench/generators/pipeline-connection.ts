@@ -34,7 +34,7 @@ export class PipelineConnection {
     this.socket.on('close', () => this.fail(new Error('the server closed a connection')));
   }
 
-  /** Adds a command for key number `key` to the next pipeline. Hot. */
+  /** Adds a command for key number `key` to the next pipeline. Hot path. */
   add(command: CommandTemplate, key: number): void {
     const end = this.outEnd + command.bytes.length;
     if (end > this.out.length) this.out = Buffer.concat([this.out], 2 * end);

@@ -65,7 +65,7 @@ export class BodyReader {
     const at = this.skip(count, field);
     return ownCopy(this.#bytes, at, at + count);
   }
-  /** Like `bytes`, but the copy is in pooled memory and must not outlive the request. Hot. */
+  /** Like `bytes`, but the copy is in pooled memory and must not outlive the request. Hot path. */
   brief(count: number, field: string): Uint8Array {
     const at = this.skip(count, field);
     return briefCopy(this.#bytes, at, at + count);

@@ -5,7 +5,7 @@ const WORD_COPY_BYTES_MAX = 224;
 
 /**
  * Copies `source[start, start + length)` to `target` at `offset`; each view covers the same memory as its bytes.
- * The two ranges must not overlap. Hot: `bench -- node` watches it.
+ * The two ranges must not overlap. Hot path: `bench -- node` watches it.
  */
 export function copyBytes(
   target: Uint8Array,
@@ -43,7 +43,7 @@ export function copyBytes(
 /**
  * `length` uninitialised bytes from Node's shared pool, for data that does not outlive a request; keeping them would
  * keep the whole pool alive. An array with its own buffer costs 350 ns (small, at its first view) to 600 ns (large).
- * Hot: `bench -- cas` watches it.
+ * Hot path: `bench -- cas` watches it.
  */
 export function briefBytes(length: number): Uint8Array {
   const { buffer, byteOffset } = Buffer.allocUnsafe(length);

@@ -1,7 +1,7 @@
 /**
  * MurmurHash3 x86 32-bit (Austin Appleby, public domain description) of `bytes[start, start + length)`, seeded per
  * cluster so that an outsider cannot aim keys at one partition. `view` covers the same memory as `bytes`.
- * Hot: about 7 ns for 16 bytes; words are read through the DataView.
+ * Hot path: about 7 ns for 16 bytes; words are read through the DataView.
  */
 export function keyHash(bytes: Uint8Array, view: DataView, start: number, length: number, seed: number): number {
   let h = seed | 0;

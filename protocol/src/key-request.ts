@@ -107,7 +107,7 @@ function checkKeyBytes(keyBytes: number, most: number): void {
 /**
  * Checks that the lengths in the request `[frame, end)` match the frame; call it before any accessor below. Throws
  * ProtocolError. The node checks consistency, options and size limits itself, because it refuses such a request
- * without closing the connection. Hot.
+ * without closing the connection. Hot path.
  */
 export function checkKeyRequest(view: DataView, frame: number, end: number): void {
   const bytes = end - frame;

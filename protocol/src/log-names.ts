@@ -62,7 +62,7 @@ export function writeLogNamesHead({ view }: OutgoingBuffer, { reachLsn, endLsn, 
   writeCounter(view, 16, erasedLsn);
 }
 
-/** Appends the name `source.bytes[start, start + length)`. Hot. */
+/** Appends the name `source.bytes[start, start + length)`. Hot path. */
 export function appendLogName(
   out: OutgoingBuffer,
   lsn: number,

@@ -166,7 +166,7 @@ export function formatOfFeatures(features: number): number {
   return format;
 }
 
-/** The feature that an operation requires; 0 if the first release has the operation. Hot. */
+/** The feature that an operation requires; 0 if the first release has the operation. Hot path. */
 export function featureOf(opcode: number): number {
   if (opcode === Opcode.change) return Feature.change;
   if (opcode === Opcode.watch || opcode === Opcode.logNames) return Feature.watch;

@@ -166,7 +166,7 @@ export function oldestCounter(operations: AppliedOperations): number {
   return 0;
 }
 
-/** The highest sequence or stamp counter among the `count` operations at `view[start]`; 0 if there are none. Hot. */
+/** The highest sequence or stamp counter among the `count` operations at `view[start]`; 0 if there are none. Hot path. */
 export function highestRemembered(view: DataView, start: number, count: number): number {
   let highest = 0;
   for (let at = start; at < start + count * APPLIED_OPERATION_BYTES; at += APPLIED_OPERATION_BYTES) {

@@ -42,7 +42,7 @@ export class OutgoingBuffer {
     this.view = new DataView(this.bytes.buffer);
   }
 
-  /** Adds `length` uninitialised bytes, which the caller must all write; returns their offset. Hot. */
+  /** Adds `length` uninitialised bytes, which the caller must all write; returns their offset. Hot path. */
   reserve(length: number): number {
     const at = this.end;
     const end = at + length;
@@ -57,13 +57,13 @@ export class OutgoingBuffer {
     this.bytes.set(source, at);
   }
 
-  /** Appends `source[start, start + length)`; `sourceView` covers the same memory. Hot. */
+  /** Appends `source[start, start + length)`; `sourceView` covers the same memory. Hot path. */
   appendRange(source: Uint8Array, sourceView: DataView, start: number, length: number): void {
     const at = this.reserve(length);
     copyBytes(this.bytes, this.view, at, source, sourceView, start, length);
   }
 
-  /** Appends `text` as UTF-8 (a lone surrogate becomes U+FFFD) and returns how many bytes that took. Hot. */
+  /** Appends `text` as UTF-8 (a lone surrogate becomes U+FFFD) and returns how many bytes that took. Hot path. */
   appendText(text: string): number {
     const length = text.length;
     const at = this.end;
@@ -150,7 +150,7 @@ function writeLargeBuffer(bytes: Uint8Array, end: number, connection: ByteSink):
 /** Keys and values are bytes; a string is sent as UTF-8. */
 export type WireBytes = Uint8Array | string;
 
-/** Appends `source` (a string as UTF-8) and returns how many bytes that took. Hot. */
+/** Appends `source` (a string as UTF-8) and returns how many bytes that took. Hot path. */
 export function appendWireBytes(out: OutgoingBuffer, source: WireBytes): number {
   if (typeof source === 'string') return out.appendText(source);
   out.append(source);
@@ -164,7 +164,7 @@ export function writeFrame(out: OutgoingBuffer, header: FrameHeader, body?: Uint
   finishFrame(out, at, header);
 }
 
-/** Writes the header of the frame that begins at `at` and ends at `out.end`. Hot. */
+/** Writes the header of the frame that begins at `at` and ends at `out.end`. Hot path. */
 export function finishFrame(out: OutgoingBuffer, at: number, header: FrameHeader): void {
   const { opcode, flags, correlation, deadlineMs, counter, epoch } = header;
   const bodyBytes = out.end - at - FRAME_HEADER_BYTES;

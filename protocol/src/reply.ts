@@ -30,7 +30,7 @@ export function writeGoodbye(out: OutgoingBuffer, counter: number, epoch: number
 
 /**
  * Checks that the successful reply `[frame, end)` has a valid stamp; call it before the accessors below. With `exact`,
- * nothing may follow the stamp. Throws ProtocolError. Hot.
+ * nothing may follow the stamp. Throws ProtocolError. Hot path.
  */
 export function checkStampReply(view: DataView, frame: number, end: number, exact: boolean): void {
   const bytes = end - frame;

@@ -7,12 +7,12 @@ import { Opcode, RequestOption } from './opcodes.js';
  * (option `expiresAt`).
  */
 
-/** The `RequestOption` bit for a write with `ttlMs` or `expiresAtMs`; 0 if it has neither. Hot. */
+/** The `RequestOption` bit for a write with `ttlMs` or `expiresAtMs`; 0 if it has neither. Hot path. */
 export function expiryOption(ttlMs: number, expiresAtMs: number): number {
   return expiresAtMs !== 0 ? RequestOption.expiresAt : ttlMs !== 0 ? RequestOption.ttl : 0;
 }
 
-/** Whether the request whose body begins at `body` has option `expiresAt`. Hot. */
+/** Whether the request whose body begins at `body` has option `expiresAt`. Hot path. */
 export function carriesExpiry(opcode: number, view: DataView, body: number): boolean {
   const mayExpire =
     opcode === Opcode.set || opcode === Opcode.setMany || opcode === Opcode.cas || opcode === Opcode.change;

@@ -42,7 +42,7 @@ export const NO_BASE = -1;
 
 /**
  * The header of a serial state, up to its operations; `SerialState` explains the fields. The object is reused, so that
- * reading and writing a state allocates nothing. Hot.
+ * reading and writing a state allocates nothing. Hot path.
  */
 export class SerialHead {
   acceptedCounter = 0;
@@ -199,7 +199,7 @@ function headBytes(flags: number): number {
 /** The optional fields after the fixed bytes, in order. Each begins with a counter. */
 const FIELDS: readonly number[] = [PROMISE, STAMP, FORGOTTEN, RETRIES, BASE, EXPIRES];
 
-/** Whether `[start, end)` is a state that this version understands; `counter` is that of its accepted ballot. Hot. */
+/** Whether `[start, end)` is a state that this version understands; `counter` is that of its accepted ballot. Hot path. */
 export function isSerialState(view: DataView, start: number, end: number, counter: number): boolean {
   if (end - start < SERIAL_FIXED_BYTES) return false;
   const flags = view.getUint16(start, true);

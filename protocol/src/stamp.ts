@@ -6,21 +6,21 @@ import { readCounter, writeCounter } from './frame.js';
  */
 export const STAMP_BYTES = 12;
 
-/** Writes a stamp. Hot. */
+/** Writes a stamp. Hot path. */
 export function writeStamp(view: DataView, offset: number, counter: number, node: number): void {
   writeCounter(view, offset, counter);
   view.setUint32(offset + 8, node, true);
 }
-/** The counter of the stamp at `offset`. Hot. */
+/** The counter of the stamp at `offset`. Hot path. */
 export function stampCounter(view: DataView, offset: number): number {
   return readCounter(view, offset);
 }
-/** The node number of the stamp at `offset`. Hot. */
+/** The node number of the stamp at `offset`. Hot path. */
 export function stampNode(view: DataView, offset: number): number {
   return view.getUint16(offset + 8, true);
 }
 
-/** Negative when a is older than b, 0 when they are the same, positive when a is newer. Hot. */
+/** Negative when a is older than b, 0 when they are the same, positive when a is newer. Hot path. */
 export function compareStamps(counterA: number, nodeA: number, counterB: number, nodeB: number): number {
   return counterA !== counterB ? counterA - counterB : nodeA - nodeB;
 }

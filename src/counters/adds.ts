@@ -50,7 +50,7 @@ export class CounterAdds extends WriteQueues {
 
   /**
    * Coordinates an add to the counter named by the request's key; `set` has its replicas, this node too. Answers now
-   * or later. Hot: it allocates only when the reused list of entries grows.
+   * or later. Hot path: it allocates only when the reused list of entries grows.
    */
   add(request: Request, set: ReplicaSet, amount: CounterAdd): void {
     const refusal = this.#add(request, set, amount);

@@ -133,7 +133,7 @@ export class Evictor {
 
   /**
    * Whether the write of a value must wait, because it does not fit now and eviction or compaction will free space. The
-   * caller polls again in later turns. Hot.
+   * caller polls again in later turns. Hot path.
    */
   mustWriteWait(hash: number, key: Span, valueLength: number): boolean {
     const { store, limits } = this.#options;

@@ -22,7 +22,7 @@ export class LocalReads {
     this.#options = options;
   }
 
-  /** `get` or `contains` from this replica alone. Hot. */
+  /** `get` or `contains` from this replica alone. Hot path. */
   read(request: Request): void {
     const { target, opcode, correlation, deadlineMs, keyValue } = request;
     const { hash, view, keyStart, keyLength } = keyValue;

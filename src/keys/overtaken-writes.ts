@@ -28,7 +28,7 @@ export class OvertakenWrites {
     return this.#writes.length;
   }
 
-  /** Whether one of them belongs to `session`, and is to a key with this hash. Hot while there are none. */
+  /** Whether one of them belongs to `session`, and is to a key with this hash. Hot path while there are none. */
   has(session: object, hash: number): boolean {
     return this.size !== 0 && this.#writes.some((write) => write.hash === hash && write.target.session === session);
   }
@@ -58,7 +58,7 @@ export class OvertakenWrites {
     }
   }
 
-  /** Acknowledges the writes that were overtaken by the write at `lsn`. Hot while there are none. */
+  /** Acknowledges the writes that were overtaken by the write at `lsn`. Hot path while there are none. */
   answer(lsn: number): void {
     if (this.#writes.length === 0) return;
     this.#writes = this.#writes.filter((write) => {

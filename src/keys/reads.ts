@@ -93,7 +93,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     this.start(read);
   }
 
-  /** Whether a read of `session` of a key with this hash is not answered yet. Hot. */
+  /** Whether a read of `session` of a key with this hash is not answered yet. Hot path. */
   isInFlight(session: object, hash: number): boolean {
     let read = this.inFlight.first(hash);
     while (read !== undefined && !(read.hash === hash && read.target?.session === session)) read = read.following;

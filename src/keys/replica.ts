@@ -58,7 +58,7 @@ export class Replica {
     this.#held = held;
   }
 
-  /** readVersion: answers with this replica's version, or with `same` if the requester holds it. Hot. */
+  /** readVersion: answers with this replica's version, or with `same` if the requester holds it. Hot path. */
   readVersion(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const body = start + FRAME_HEADER_BYTES;
     const keyLength = checkedKeyLength(view, body, end, true);
@@ -117,7 +117,7 @@ export class Replica {
       copyBytes(out.bytes, out.view, valueAt, found.bytes, found.view, found.valueStart, valueLength);
   }
 
-  /** Answers `same` if this acceptor has voted for the requester's firm state, otherwise `serial-key`. Hot. */
+  /** Answers `same` if this acceptor has voted for the requester's firm state, otherwise `serial-key`. Hot path. */
   #confirmBallot(target: ReplyTarget, correlation: number, view: DataView, body: number): void {
     const { found, syncedLsn } = this.#store;
     const { head } = found;

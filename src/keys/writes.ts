@@ -95,7 +95,7 @@ export class KeyWrites extends WriteQueues {
     return super.isInFlight(session, hash) || this.#overtaken.has(session, hash);
   }
 
-  /** False if no write to the key waits here. Unlike `isInFlight` it does not search the queues. Hot. */
+  /** False if no write to the key waits here. Unlike `isInFlight` it does not search the queues. Hot path. */
   mayBeInFlight({ hash, view, keyStart, keyLength }: KeyValue, set: ReplicaSet): boolean {
     const { store } = this.#options;
     const oldestLsn = this.oldestLsnOf(set);
@@ -103,7 +103,7 @@ export class KeyWrites extends WriteQueues {
     return store.lookup(hash, view, keyStart, keyLength) && store.found.lsn >= oldestLsn;
   }
 
-  /** Whether backpressure would refuse a write of `bytes` on a connection with `inflight` open requests. Hot. */
+  /** Whether backpressure would refuse a write of `bytes` on a connection with `inflight` open requests. Hot path. */
   isThrottled(inflight: number, bytes: number): boolean {
     const length = RECORD_HEADER_BYTES + expiryBytes(1) + bytes;
     return (
@@ -124,7 +124,7 @@ export class KeyWrites extends WriteQueues {
     );
   }
 
-  /** Hot. */
+  /** Hot path. */
   #admission(inflight: number, valueLength: number, length: number, kind: number): Admission {
     const { store } = this.#options;
     return WriteLoad.mayUseReserve(inflight, valueLength)
@@ -133,7 +133,7 @@ export class KeyWrites extends WriteQueues {
   }
 
   /**
-   * Coordinates a set or delete; `set` has the key's replicas, this node too. Answers now or later. Hot: no allocation.
+   * Coordinates a set or delete; `set` has the key's replicas, this node too. Answers now or later. Hot path: no allocation.
    */
   write(request: Request, set: ReplicaSet): void {
     const { target, opcode, correlation, consistency, keyValue } = request;

@@ -29,7 +29,7 @@ const SUMS_VIEW = viewOf(SUMS);
 /**
  * Applies a change to a key whose state is `head` and `value`, and leaves the stamp to the caller. Changes nothing
  * unless it returns `applied`. No value becomes longer than `valueBytesMax`. The result of an add is in a shared
- * buffer, and survives one more call. Hot.
+ * buffer, and survives one more call. Hot path.
  */
 export function applyChangeTo(
   head: SerialHead,

@@ -24,7 +24,7 @@ const SIGN = 0x80000000;
 const ONES = 0xffffffff;
 
 /**
- * A reusable, zero-copy form of `KeyChange`. It represents every serial write to a key, including `cas` and `set`. Hot.
+ * A reusable, zero-copy form of `KeyChange`. It represents every serial write to a key, including `cas` and `set`. Hot path.
  */
 export class Change {
   condition: number = Condition.none;

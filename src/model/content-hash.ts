@@ -7,7 +7,7 @@ const TWO_PASSES_BYTES = 2048;
 
 /**
  * XXH32 (Yann Collet, xxHash specification 0.1.1) with seed 0 over `view[start, end)`, where `end - start` is a
- * multiple of 4. Returned as a signed 32-bit number. A change within one word always changes the result. Hot: about 30
+ * multiple of 4. Returned as a signed 32-bit number. A change within one word always changes the result. Hot path: about 30
  * ns for 132 bytes; words are read through the DataView.
  */
 export function contentHash(view: DataView, start: number, end: number): number {
@@ -38,7 +38,7 @@ export function contentHash(view: DataView, start: number, end: number): number 
 /**
  * Copies `source[from, from + length)` after the 16 bytes at `view[start]`, pads with zeros to a multiple of 4, and
  * returns the `contentHash` of all of it. One pass takes half the time of copying and then hashing. The ranges must not
- * overlap. Hot: once for each write, measured by `bench/micro/storage.ts`.
+ * overlap. Hot path: once for each write, measured by `bench/micro/storage.ts`.
  */
 export function copyHashed(view: DataView, start: number, source: DataView, from: number, length: number): number {
   if (length >= TWO_PASSES_BYTES) return copyThenHash(view, start, source, from, length);

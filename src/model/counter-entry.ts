@@ -20,7 +20,7 @@ export function entryGeneration(view: DataView, at: number): number {
   return readCounter(view, at + 2);
 }
 
-/** The hash under which a record is indexed: that of its key, or of the name of its counter. Hot. */
+/** The hash under which a record is indexed: that of its key, or of the name of its counter. Hot path. */
 export function recordHash(
   kind: number,
   bytes: Uint8Array,

@@ -12,7 +12,7 @@ export function databaseKeyPrefix(database: number): Uint8Array {
   return database === 0 ? new Uint8Array(0) : Uint8Array.of(FIRST, SECOND, THIRD, database);
 }
 
-/** The database of the key of `length` bytes at `start`. Hot. */
+/** The database of the key of `length` bytes at `start`. Hot path. */
 export function databaseAt(view: DataView, start: number, length: number): number {
   if (length < DATABASE_PREFIX_BYTES || view.getUint8(start) !== FIRST) return 0;
   const database = view.getUint8(start + 3);

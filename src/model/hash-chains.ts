@@ -7,7 +7,7 @@ export interface Chained<T> {
 /**
  * An intrusive hash table for operations in flight: the items themselves form the bucket lists. It is not a `Map`,
  * because a `Map` that resizes leaves its old table to the garbage collector. That table keeps the items and their
- * buffers alive until a major collection, which would then come every few thousand operations. Hot: `bench -- cas` and
+ * buffers alive until a major collection, which would then come every few thousand operations. Hot path: `bench -- cas` and
  * `bench -- speed` measure it.
  */
 export class HashChains<T extends Chained<T>> {
@@ -26,7 +26,7 @@ export class HashChains<T extends Chained<T>> {
     return this.#buckets[hash & this.#mask];
   }
 
-  /** True if there is certainly no item with this hash; false if there may be one. Hot. */
+  /** True if there is certainly no item with this hash; false if there may be one. Hot path. */
   hasNone(hash: number): boolean {
     return this.size === 0 || this.#buckets[hash & this.#mask] === undefined;
   }

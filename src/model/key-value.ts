@@ -1,7 +1,7 @@
 /**
  * The position of a key and its value in a buffer, as a request carries them. The object is reused, so that an
  * operation allocates nothing. Its contents are valid only during the call that gets it; a callee must copy what it
- * needs later. Hot.
+ * needs later. Hot path.
  */
 export class KeyValue {
   bytes: Uint8Array = NO_BYTES;

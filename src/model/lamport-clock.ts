@@ -55,7 +55,7 @@ export class LamportClock {
 
   /**
    * The counter of a new stamp, above `watermark` and all counters used or seen. Returns 0 if the lease does not reach
-   * that far yet: an extension is then in progress, and the caller refuses the operation as retryable. Hot.
+   * that far yet: an extension is then in progress, and the caller refuses the operation as retryable. Hot path.
    */
   next(watermark: number): number {
     const counter = Math.max(watermark, this.current) + 1;

@@ -127,7 +127,7 @@ const BY_OPCODE: readonly (Operation | undefined)[] = Array.from({ length: 256 }
   OPERATIONS.find((operation) => operation.opcode === opcode),
 );
 
-/** The operation with this opcode; undefined if this release does not know it. Hot. */
+/** The operation with this opcode; undefined if this release does not know it. Hot path. */
 export function operationOf(opcode: number): Operation | undefined {
   return BY_OPCODE[opcode];
 }
@@ -138,7 +138,7 @@ export function operationName(opcode: number): string | undefined {
   return operation?.effect === undefined ? undefined : operation.name;
 }
 
-/** Whether it may be sent again to another node, since it changes nothing. Hot. */
+/** Whether it may be sent again to another node, since it changes nothing. Hot path. */
 export function isRead(opcode: number): boolean {
   return BY_OPCODE[opcode]?.effect === 'reads';
 }
@@ -150,7 +150,7 @@ export function levelName(level: number): string | undefined {
   return LEVELS[level];
 }
 
-/** The consistency of a request whose first byte is `selector`. A quorumGet has its number of replies there. Hot. */
+/** The consistency of a request whose first byte is `selector`. A quorumGet has its number of replies there. Hot path. */
 export function levelOf(opcode: number, selector: number): number {
   return opcode === Opcode.quorumGet ? Consistency.quorum : selector;
 }

@@ -48,7 +48,7 @@ export const ENTRY_NAMESPACE = 2;
 
 /**
  * The namespace of a record's key: a `Namespace`, or `ENTRY_NAMESPACE`. Records in different namespaces are unrelated,
- * even with equal keys and hashes. Hot.
+ * even with equal keys and hashes. Hot path.
  */
 export function namespaceOf(kind: number): number {
   if (kind < RecordKind.counterEntry) return Namespace.key;
@@ -61,7 +61,7 @@ export function nameHash(namespace: number, key: Uint8Array, seed: number): numb
   return hash(key, viewOf(key), 0, key.length, seed);
 }
 
-/** Whether a record of this kind holds an acceptor's state, of a key or of the register of a counter. Hot. */
+/** Whether a record of this kind holds an acceptor's state, of a key or of the register of a counter. Hot path. */
 export function isConsensus(kind: number): boolean {
   return kind === RecordKind.serial || kind === RecordKind.register;
 }
@@ -71,14 +71,14 @@ export function consensusKind(namespace: number): RecordKind {
   return namespace === Namespace.counter ? RecordKind.register : RecordKind.serial;
 }
 
-/** Whether a record of this kind is a version of a key, or of a register. Hot. */
+/** Whether a record of this kind is a version of a key, or of a register. Hot path. */
 export function isVersion(kind: number): boolean {
   return kind === RecordKind.value || kind === RecordKind.tombstone || isConsensus(kind);
 }
 
 /**
  * Whether records of this kind are indexed, and exchanged with peers: versions of keys and registers, and entries of
- * counters. All other kinds are local to a node. Hot.
+ * counters. All other kinds are local to a node. Hot path.
  */
 export function isData(kind: number): boolean {
   return kind >= RecordKind.value && kind !== RecordKind.meta && kind <= RecordKind.register;
@@ -161,7 +161,7 @@ export function isEntryShape(
   return view.getUint16(keyStart + keyLength - ENTRY_ID_BYTES, true) === node;
 }
 
-/** Whether this version understands the flags, and the shape, of a record whose lengths were checked. Hot. */
+/** Whether this version understands the flags, and the shape, of a record whose lengths were checked. Hot path. */
 export function isSupportedRecord(view: DataView, offset: number): boolean {
   const flags = recordFlags(view, offset);
   const kindLength = recordKindLength(view, offset);
@@ -189,7 +189,7 @@ export function isSupportedRecord(view: DataView, offset: number): boolean {
 /**
  * The expiry of the version at `offset`, Unix milliseconds; 0 when it never expires. The expiry is replicated with the
  * version. A flipped bit in the key's length may lead anywhere, so the offset is checked against the end of
- * `view`. Hot.
+ * `view`. Hot path.
  */
 export function recordExpiresAtMs(view: DataView, offset: number): number {
   if (recordFlags(view, offset) === 0) return 0;

@@ -1,4 +1,4 @@
-/** Whether two ranges hold the same bytes. Hot: every lookup. */
+/** Whether two ranges hold the same bytes. Hot path: every lookup. */
 export function sameBytes(
   left: DataView,
   leftStart: number,

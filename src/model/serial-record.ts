@@ -17,20 +17,20 @@ export function serialBodyAt(view: DataView, offset: number): number {
   return Math.min(offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset), view.byteLength - SERIAL_FIXED_BYTES);
 }
 
-/** Reads the state of the serial record at `offset` into `head`, and returns the offset of its operations. Hot. */
+/** Reads the state of the serial record at `offset` into `head`, and returns the offset of its operations. Hot path. */
 export function readHead(head: SerialHead, view: DataView, offset: number): number {
   return head.read(view, serialBodyAt(view, offset), recordCounter(view, offset), recordNode(view, offset));
 }
 
 const HEAD = new SerialHead();
 
-/** The state of the serial record at `offset`. The object is shared, so use it at once. Hot. */
+/** The state of the serial record at `offset`. The object is shared, so use it at once. Hot path. */
 export function headAt(view: DataView, offset: number): SerialHead {
   readHead(HEAD, view, offset);
   return HEAD;
 }
 
-/** Whether a state is firm: accepted, and not an opening (a key's first proposal, without Prepare). Hot. */
+/** Whether a state is firm: accepted, and not an opening (a key's first proposal, without Prepare). Hot path. */
 export function isFirm(head: SerialHead): boolean {
   return head.acceptedCounter !== 0 && head.baseContent === NO_BASE;
 }
@@ -51,7 +51,7 @@ export function valueExpiresAtMs(view: DataView, offset: number): number {
 /** What `absentFromMs` returns for a record that is never purged. */
 export const NEVER_ABSENT = -1;
 
-/** The time from which a record's key has no value: 0 for a deletion, else its expiry, or `NEVER_ABSENT`. Hot. */
+/** The time from which a record's key has no value: 0 for a deletion, else its expiry, or `NEVER_ABSENT`. Hot path. */
 export function absentFromMs(kind: number, view: DataView, offset: number): number {
   if (kind === RecordKind.value) return recordExpiresAtMs(view, offset) || NEVER_ABSENT;
   if (kind === RecordKind.tombstone) return 0;

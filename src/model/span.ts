@@ -4,7 +4,7 @@ import { sameBytes } from './same-bytes.js';
 const NO_BYTES = new Uint8Array(0);
 const NO_VIEW = viewOf(NO_BYTES);
 
-/** A range of a buffer. Unlike a subarray it can be pointed elsewhere, so using it allocates nothing. Hot. */
+/** A range of a buffer. Unlike a subarray it can be pointed elsewhere, so using it allocates nothing. Hot path. */
 export class Span {
   bytes: Uint8Array = NO_BYTES;
   /** Covers the same memory as `bytes`. */

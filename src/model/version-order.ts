@@ -6,7 +6,7 @@ import { isConsensus, RecordKind } from './record.js';
  * that of its accepted ballot (docs/design/serial-keys.md#rounds). Otherwise the higher stamp wins. At equal stamps a
  * tombstone beats the value, because an eviction has the stamp of the value that it evicts
  * (docs/decisions/eviction-at-the-stamp-it-saw.md). The order is total, so replicas end with the same version in
- * whatever order they see them. Every merge of versions uses it. Hot.
+ * whatever order they see them. Every merge of versions uses it. Hot path.
  */
 export function compareVersions(
   counter: number,

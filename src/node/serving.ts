@@ -43,7 +43,7 @@ export function makeServer(node: NodeState, options: ServingOptions): Serving {
   const { ports, turn, components, bootstrap, handshake, limits, closing, cluster } = options;
   const { transport, timers, telemetry, random, clock, process } = ports;
   const { identity, store, lamport, replies, held, operationLog } = components;
-  /** No data is served before a majority has admitted this run (`AdmissionClient`). Hot. */
+  /** No data is served before a majority has admitted this run (`AdmissionClient`). Hot path. */
   const admitted = (): ClusterComponents | undefined => {
     const joined = cluster();
     return joined?.membership.admitted === true ? joined : undefined;

@@ -58,7 +58,7 @@ export interface OutgoingStreamOptions {
  * Invariant: `acknowledgedLsn` is below every LSN coordinated for the peer that it has not acknowledged.
  */
 export class OutgoingStream {
-  /** Everything coordinated for the peer up to here is acknowledged. Read whenever writes are released. Hot. */
+  /** Everything coordinated for the peer up to here is acknowledged. Read whenever writes are released. Hot path. */
   acknowledgedLsn: number;
   readonly #peer: number;
   readonly #options: OutgoingStreamOptions;
@@ -139,7 +139,7 @@ export class OutgoingStream {
     this.#forgetSent();
   }
 
-  /** Queues an appended record (`bytes` includes its padding), to be sent at the end of the turn. Hot. */
+  /** Queues an appended record (`bytes` includes its padding), to be sent at the end of the turn. Hot path. */
   enqueue(segment: Segment, offset: number, bytes: number, lsn: number): void {
     if (this.#state.kind !== 'live') return;
     const end = offset + bytes;

@@ -34,7 +34,7 @@ export class OwnedSince {
     }
   }
 
-  /** The records up to this LSN are not streamed to that replica. Hot while a peer catches up. */
+  /** The records up to this LSN are not streamed to that replica. Hot path while a peer catches up. */
   of(node: number, partition: number): number {
     return this.#lsns.get(node)?.get(partition) ?? 0;
   }

@@ -12,7 +12,7 @@ const INITIAL_CAPACITY = 256;
 /**
  * Writes waiting for their replicas, in LSN order: a ring buffer of parallel arrays, with no object per write. All
  * entries of one queue need the same number of acknowledgements from the same replicas, so that one commit point
- * releases all writes before it. Hot.
+ * releases all writes before it. Hot path.
  */
 export class PendingWrites {
   #mask = INITIAL_CAPACITY - 1;
@@ -45,7 +45,7 @@ export class PendingWrites {
     return this.#size;
   }
 
-  /** Adds the write of `request`, which was appended as `record` with this node's stamp `counter`. Hot. */
+  /** Adds the write of `request`, which was appended as `record` with this node's stamp `counter`. Hot path. */
   push(request: Request, lsn: number, counter: number, record: Appended): void {
     if (this.#size > this.#mask) this.#grow();
     const slot = (this.#head + this.#size) & this.#mask;

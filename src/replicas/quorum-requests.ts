@@ -69,7 +69,7 @@ const SLOTS_MIN = 64;
 /**
  * This node's in-flight quorum requests, by correlation id. Ids count up and skip taken slots, so an id is not reused
  * until 32 bits wrap around. The table is not a `Map`, because a map that resizes keeps its old entries alive until the
- * next major garbage collection. Hot.
+ * next major garbage collection. Hot path.
  *
  * Invariant: an answer counts only for its own request, in the epoch in which that was sent. So a quorum consists of
  * replicas that answered one request in one epoch.

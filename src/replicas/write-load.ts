@@ -38,13 +38,13 @@ export class WriteLoad {
   #sweptMs: number = Number.POSITIVE_INFINITY;
   #longBytesMax: number = PENDING_BYTES_MAX;
 
-  /** A record begins to wait for its replicas. Hot. */
+  /** A record begins to wait for its replicas. Hot path. */
   add(bytes: number): void {
     this.#bytes += bytes;
     if (bytes > SHORT_BYTES) this.#longBytes += bytes;
   }
 
-  /** A record has stopped waiting. Hot. */
+  /** A record has stopped waiting. Hot path. */
   remove(bytes: number): void {
     this.#bytes -= bytes;
     if (bytes > SHORT_BYTES) this.#longBytes -= bytes;
@@ -62,7 +62,7 @@ export class WriteLoad {
       : Math.min(this.#longBytesMax * GROWTH, PENDING_BYTES_MAX);
   }
 
-  /** Whether a write is short, and its connection's only request. Such a write may use the log's reserve. Hot. */
+  /** Whether a write is short, and its connection's only request. Such a write may use the log's reserve. Hot path. */
   static mayUseReserve(inflight: number, bytes: number): boolean {
     return inflight <= 1 && bytes <= SHORT_BYTES;
   }
@@ -74,7 +74,7 @@ export class WriteLoad {
 
   /**
    * The error for a write of `bytes`, one of `inflight` requests of its connection; undefined if it may begin. The only
-   * request of a connection is admitted, unless it is long and long writes are at their limit. Hot.
+   * request of a connection is admitted, unless it is long and long writes are at their limit. Hot path.
    */
   refusal(inflight: number, bytes: number): ReplyError | undefined {
     if (bytes > SHORT_BYTES && this.#longBytes >= this.#longBytesMax) return OVERLOADED;

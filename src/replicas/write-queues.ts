@@ -97,7 +97,7 @@ export abstract class WriteQueues {
     });
   }
 
-  /** Why a write could not be acknowledged now; undefined while enough replicas can be reached. Hot. */
+  /** Why a write could not be acknowledged now; undefined while enough replicas can be reached. Hot path. */
   protected unavailable(lane: number): ReplyError | undefined {
     if (this.#available[lane] === 1) return undefined;
     const set = this.setAt(lane);
@@ -145,7 +145,7 @@ export abstract class WriteQueues {
     return false;
   }
 
-  /** The lowest LSN of a write that waits for these replicas; infinity when there is none. Hot. */
+  /** The lowest LSN of a write that waits for these replicas; infinity when there is none. Hot path. */
   oldestLsnOf({ index }: ReplicaSet): number {
     let lowest = Number.POSITIVE_INFINITY;
     for (let lane = index * CONSISTENCIES; lane < (index + 1) * CONSISTENCIES; lane++) {
@@ -155,7 +155,7 @@ export abstract class WriteQueues {
     return lowest;
   }
 
-  /** Answers the writes that enough replicas hold now. Called after a sync or a peer's acknowledgement. Hot. */
+  /** Answers the writes that enough replicas hold now. Called after a sync or a peer's acknowledgement. Hot path. */
   release(): void {
     for (let lane = 0; lane < this.queues.length; lane++) {
       if (this.queues[lane].size !== 0) this.#release(this.queues[lane], lane);

@@ -150,7 +150,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     this.#send(forwarded, member, body.bytes, body.view);
   }
 
-  /** Sends a serial operation to `member`; 0 means that no replica is reachable. Hot. */
+  /** Sends a serial operation to `member`; 0 means that no replica is reachable. Hot path. */
   forwardSerial(operation: Operation, member: number): void {
     const { target, opcode, correlation, hash, isWrite, isRepeated } = operation;
     const body = this.#body;
@@ -301,7 +301,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
 
   /**
    * Whether a forwarded request of `session` on this hash has to end before a later one may begin at `member`
-   * (`KeyRouter`). Hot while nothing is in flight.
+   * (`KeyRouter`). Hot path while nothing is in flight.
    */
   isInFlight(session: object, hash: number, isWrite: boolean, isSerial: boolean, member: number): boolean {
     for (let earlier = this.inFlight.first(hash); earlier !== undefined; earlier = earlier.following) {

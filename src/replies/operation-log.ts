@@ -8,7 +8,7 @@ const SLOW_LOG_PER_SECOND_MAX = 10;
 export class OperationLog {
   readonly #clock: Clock;
   readonly #telemetry: Telemetry;
-  /** One operation in this many is sampled (`log.sample`). Hot. */
+  /** One operation in this many is sampled (`log.sample`). Hot path. */
   sampleEvery: number = SAMPLED_EVERY;
   /** An operation that takes at least this long is slow (`log.slow`). */
   slowMs: number = SLOW_OPERATION_MS;

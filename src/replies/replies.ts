@@ -82,7 +82,7 @@ export class Replies {
     this.#nodeNumber = nodeNumber;
   }
 
-  /** Begins a reply and returns the offset of its body in `target.out`, to be filled at once. Hot. */
+  /** Begins a reply and returns the offset of its body in `target.out`, to be filled at once. Hot path. */
   begin(target: ReplyTarget, opcode: number, flags: number, correlation: number, bodyBytes: number): number {
     const { out } = target;
     const offset = out.reserve(FRAME_HEADER_BYTES + bodyBytes);
@@ -199,7 +199,7 @@ export class Replies {
   }
 }
 
-/** The time of expiry that ends the reply to a read; 0 if there is none, or the client did not ask. Hot. */
+/** The time of expiry that ends the reply to a read; 0 if there is none, or the client did not ask. Hot path. */
 export function returnedExpiryMs(target: ReplyTarget, expiresAtMs: number): number {
   return expiresAtMs !== 0 && target.returnsExpiry === true ? expiresAtMs : 0;
 }

@@ -6,7 +6,7 @@ import type { Trace } from './traces.js';
 /**
  * One client operation while this node processes it. The code that decodes the protocol (MemDB's or Redis's) fills it
  * in, and the answer goes to `target`. The object is reused for the next operation, so that a get or a set allocates
- * nothing: a callee must copy whatever it needs after it returns. Hot.
+ * nothing: a callee must copy whatever it needs after it returns. Hot path.
  */
 export class Request {
   /** An `Opcode`. */

@@ -37,7 +37,7 @@ export interface Holders {
   readonly holders: readonly number[];
 }
 
-/** Writes the reply for the decided result of an operation. Hot. */
+/** Writes the reply for the decided result of an operation. Hot path. */
 export function answer(replies: Replies, target: ReplyTarget, operation: SerialOperation, round: Holders): void {
   const { opcode, correlation, result, task } = operation;
   const { kind, counter, node } = result;

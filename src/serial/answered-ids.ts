@@ -5,7 +5,7 @@ const CAPACITY = 16_384;
 
 /**
  * The range of this node's operation ids that were all answered at their only attempt. Each forwarded write carries it,
- * so that its key can drop those ids (docs/design/serial-keys.md#an-operation-has-its-effect-once). Hot.
+ * so that its key can drop those ids (docs/design/serial-keys.md#an-operation-has-its-effect-once). Hot path.
  */
 export class AnsweredIds {
   /** A ring of the sequences above `#upTo`, ascending, and whether each is answered. */

@@ -13,7 +13,7 @@ export interface Stamper {
   readonly lamport: LamportClock;
 }
 
-/** Deletes the value if it has expired at `wallMs`. Hot. */
+/** Deletes the value if it has expired at `wallMs`. Hot path. */
 export function expire(draft: SerialDraft, wallMs: number, { self, lamport }: Stamper): void {
   const { head } = draft;
   if (head.expiresAtMs === 0 || head.expiresAtMs > wallMs) return;
@@ -23,7 +23,7 @@ export function expire(draft: SerialDraft, wallMs: number, { self, lamport }: St
   draft.stamp(lamport.next(0), self);
 }
 
-/** Applies an operation to the draft, unless the draft's history has it already, and sets its result. Hot. */
+/** Applies an operation to the draft, unless the draft's history has it already, and sets its result. Hot path. */
 export function apply(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): void {
   const { head } = draft;
   const { result, task } = operation;

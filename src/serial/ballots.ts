@@ -7,7 +7,7 @@ const SLOTS = 4096;
 
 /**
  * Tracks which ballots a purge has closed, which promises are in doubt, and which keys are contended. None of it needs
- * to be durable: a restarted node continues no earlier ballot, and receives no frame sent to its previous run. Hot.
+ * to be durable: a restarted node continues no earlier ballot, and receives no frame sent to its previous run. Hot path.
  */
 export class Ballots {
   /** By partition: the counter and the cutoff (Unix milliseconds) of the latest purge that was proposed. */

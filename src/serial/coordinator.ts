@@ -84,7 +84,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.onEpoch();
   }
 
-  /** Queues a pooled operation on a key that this node replicates. Hot. */
+  /** Queues a pooled operation on a key that this node replicates. Hot path. */
   add(operation: SerialOperation): void {
     if (operation.isRepeated) this.expectRetries();
     let driver = this.driverOf(operation);
@@ -129,7 +129,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     return has && store.found.kind === RecordKind.value ? undefined : ENTRIES_FULL;
   }
 
-  /** The driver that serves the operation's key. Hot. */
+  /** The driver that serves the operation's key. Hot path. */
   driverOf({ namespace, key, hash }: SerialOperation): RoundDriver | undefined {
     let found = this.inFlight.first(hash);
     while (found !== undefined && !(found.hash === hash && found.namespace === namespace && found.key.equals(key))) {
@@ -138,7 +138,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     return found;
   }
 
-  /** See `RoundDriver.isInFlight`. Hot. */
+  /** See `RoundDriver.isInFlight`. Hot path. */
   isInFlight(session: object, hash: number, reads: boolean, writes: boolean): boolean {
     for (let driver = this.inFlight.first(hash); driver !== undefined; driver = driver.following) {
       if (driver.hash === hash && driver.isInFlight(session, reads, writes)) return true;
@@ -154,7 +154,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     return drivers.reduce((oldest, driver) => Math.min(oldest, driver.oldestCounter), Number.POSITIVE_INFINITY);
   }
 
-  /** End of turn: begins the attempts that are due. Hot. */
+  /** End of turn: begins the attempts that are due. Hot path. */
   flush(): void {
     const { store } = this.options;
     if (this.#dueCount !== 0) this.#step();

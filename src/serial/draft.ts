@@ -9,7 +9,7 @@ import { RESULT_COPIED_BYTES_MAX, type SerialResult } from './result.js';
 
 /**
  * The state of a key while a round applies operations to it. One object serves all rounds of a node, each from `load…`
- * to `finish` within one call. The value is not copied: it points into the log, or into the operation that put it. Hot.
+ * to `finish` within one call. The value is not copied: it points into the log, or into the operation that put it. Hot path.
  */
 export class SerialDraft {
   readonly head: SerialHead = new SerialHead();

@@ -37,7 +37,7 @@ export class IdRetention {
     this.#retriesUntilMs = nowMs + SERIAL_RETRY_WINDOW_MS;
   }
 
-  /** How many ids a key may remember, given `waiting` queued operations and `held` ids remembered now. Hot. */
+  /** How many ids a key may remember, given `waiting` queued operations and `held` ids remembered now. Hot path. */
   limitFor(waiting: number, held: number): number {
     const usual = Math.min(SERIAL_REMEMBERED + SERIAL_REMEMBERED_PER_WAITING * waiting, this.#operationsMax);
     if (this.#extraBudget <= 0) return usual;

@@ -22,7 +22,7 @@ import type { SerialOperation } from './operation.js';
 
 /**
  * Reads and writes the body of a serial request in place (PROTOCOL.md, "Serial operations"). `SerialRequest` of the
- * protocol package is the decoded form. Hot.
+ * protocol package is the decoded form. Hot path.
  */
 
 const EXPIRY_OPTIONS: number = RequestOption.ttl | RequestOption.expiresAt;

@@ -26,7 +26,7 @@ const BUFFER_BYTES_MIN = 128;
 /**
  * One serial operation. The code that decodes a request fills in an object of its own, whose key and values point into
  * the request. `OperationPool.copyOf` makes the operation that is routed, and answered through `target` exactly once.
- * Hot.
+ * Hot path.
  */
 export class SerialOperation {
   task: SerialTask = 'read';
@@ -184,7 +184,7 @@ export class SerialOperation {
   }
 }
 
-/** The operations that are not in use. Hot. */
+/** The operations that are not in use. Hot path. */
 export class OperationPool {
   #first: SerialOperation | undefined = undefined;
   #size = 0;
@@ -209,7 +209,7 @@ export class OperationPool {
   }
 }
 
-/** A queue of operations, linked through the operations themselves. Hot. */
+/** A queue of operations, linked through the operations themselves. Hot path. */
 export class OperationList {
   first: SerialOperation | undefined = undefined;
   #last: SerialOperation | undefined = undefined;

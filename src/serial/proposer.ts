@@ -35,7 +35,7 @@ const FRESH_BALLOT = 0;
 /**
  * Builds the proposals of all rounds of this node (docs/design/serial-keys.md#rounds). Each `make…` moves waiting
  * operations into the round's batch and leaves the proposal in `draft`, which the caller sends at once. It returns
- * false, and changes nothing, if its preconditions do not hold. Hot.
+ * false, and changes nothing, if its preconditions do not hold. Hot path.
  */
 export class Proposer {
   readonly draft: SerialDraft = new SerialDraft();

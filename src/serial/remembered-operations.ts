@@ -28,7 +28,7 @@ const VERDICT = 26;
 /**
  * The operations that a state remembers, oldest first, while a round works on it
  * (docs/design/serial-keys.md#an-operation-has-its-effect-once). They stay in the format of the log. One object serves
- * all rounds of a node. Hot.
+ * all rounds of a node. Hot path.
  */
 export class RememberedOperations {
   count = 0;

@@ -25,7 +25,7 @@ export type ResultKind =
 /** A value up to this size is copied into each result. The results of a round share one copy of a longer value. */
 export const RESULT_COPIED_BYTES_MAX = 256;
 
-/** The result of an operation, which waits until its proposal is decided. The object is reused. Hot. */
+/** The result of an operation, which waits until its proposal is decided. The object is reused. Hot path. */
 export class SerialResult {
   kind: ResultKind = 'applied';
   /** The stamp of the version that it wrote or found. */

@@ -47,7 +47,7 @@ export abstract class Round extends QuorumRequest {
   abstract onRefused(at: number, promised: number): void;
 }
 
-/** Rounds in the order of their LSNs, linked through the rounds themselves. Hot. */
+/** Rounds in the order of their LSNs, linked through the rounds themselves. Hot path. */
 export class RoundList {
   first: Round | undefined = undefined;
   #last: Round | undefined = undefined;

@@ -87,7 +87,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
 
   /**
    * Drives a pooled operation here, or forwards it; `member` is its `proposerOf`. `epoch` is that of the node which
-   * forwarded it, or 0. Hot.
+   * forwarded it, or 0. Hot path.
    */
   submit(operation: SerialOperation, member: number, epoch: number): void {
     const { self, sets, coordinator } = this.#options;
@@ -145,7 +145,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     return sequence !== 0 && sessionHigh > 0 && sessionLow === this.#options.self;
   }
 
-  /** A pooled operation for a plain request, which is to run serially. Hot. */
+  /** A pooled operation for a plain request, which is to run serially. Hot path. */
   operationOf(request: Request): SerialOperation {
     const { opcode, keyValue } = request;
     const { bytes, view, hash } = keyValue;
@@ -167,7 +167,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     return this.#options.coordinator.pool.copyOf(template.answerTo(replyTo));
   }
 
-  /** Turns a plain write into a serial one. `id` is set if it was already replicated and may have taken effect. Hot. */
+  /** Turns a plain write into a serial one. `id` is set if it was already replicated and may have taken effect. Hot path. */
   submitWrite(request: Request, id: OperationId | undefined): void {
     const operation = this.operationOf(request);
     if (id !== undefined) {
@@ -188,7 +188,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     this.submit(operation, this.proposerOf(operation, true), 0);
   }
 
-  /** The member that should drive an operation; `isChosen` if another node chose this one. Hot. */
+  /** The member that should drive an operation; `isChosen` if another node chose this one. Hot path. */
   proposerOf(operation: SerialOperation, isChosen: boolean): number {
     const { self, sets, store, turn, ballots, forwarder, coordinator } = this.#options;
     const { hash, key } = operation;
@@ -208,7 +208,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     return this.isLiveReplica(driver, hash) ? driver : this.preferredReplica(hash);
   }
 
-  /** Whether the member is a live replica of a key with this hash. Hot. */
+  /** Whether the member is a live replica of a key with this hash. Hot path. */
   isLiveReplica(member: number, hash: number): boolean {
     const { members, currentMask } = this.#options.sets.ofHash(hash);
     const at = members.indexOf(member);

@@ -28,7 +28,7 @@ interface Lane {
  * acknowledged its LSN without refusing it.
  *
  * Invariant: an opening (a key's first proposal, without Prepare) is decided only by all replicas, and any other
- * proposal by a quorum. Hot.
+ * proposal by a quorum. Hot path.
  */
 export class StreamedProposals {
   readonly #options: StreamedProposalsOptions;

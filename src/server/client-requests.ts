@@ -88,7 +88,7 @@ export class ClientRequests {
     this.#options = options;
   }
 
-  /** One request frame. Throws `ProtocolError` when it is malformed. Hot. */
+  /** One request frame. Throws `ProtocolError` when it is malformed. Hot path. */
   onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const request = this.#begin(target, view, start);
     const refusal = this.#generalRefusal(request) ?? this.#run(request, bytes, view, start, end);
@@ -180,7 +180,7 @@ export class ClientRequests {
     }
   }
 
-  /** A get, set, delete, contains or quorumGet. Hot. */
+  /** A get, set, delete, contains or quorumGet. Hot path. */
   #onKey(request: Request, bytes: Uint8Array, view: DataView, start: number, end: number): ReplyError | undefined {
     checkKeyRequest(view, start, end);
     const { opcode, keyValue } = request;
@@ -206,7 +206,7 @@ export class ClientRequests {
     return undefined;
   }
 
-  /** An operation on one key at consistency `serial`. Hot. */
+  /** An operation on one key at consistency `serial`. Hot path. */
   #onSerial(request: Request, bytes: Uint8Array, view: DataView, body: number, end: number): ReplyError | undefined {
     readOperation(this.#operation, request, bytes, view, body, end);
     return this.#runSerially(request, this.#operation);
@@ -282,7 +282,7 @@ export class ClientRequests {
   }
 }
 
-/** Reads the time to live or the expiry of a plain write, or returns why it is refused. Hot. */
+/** Reads the time to live or the expiry of a plain write, or returns why it is refused. Hot path. */
 function readExpiry(
   request: Request,
   options: number,

@@ -93,7 +93,7 @@ export class KeyRouter {
     return this.#queues.all().reduce((sum, { waiting }) => sum + waiting.length, 0);
   }
 
-  /** A get, set, delete, contains or quorumGet without an operation id; `set` has the replicas of its key. Hot. */
+  /** A get, set, delete, contains or quorumGet without an operation id; `set` has the replicas of its key. Hot path. */
   run(request: Request, set: ReplicaSet): void {
     // The usual case: no earlier operation can conflict.
     const isPlain = request.consistency !== Consistency.serial;
@@ -103,14 +103,14 @@ export class KeyRouter {
     else this.#runInOrder(request);
   }
 
-  /** For a plain operation on an idle key that this node coordinates. Hot. */
+  /** For a plain operation on an idle key that this node coordinates. Hot path. */
   #mayHaveToWait(request: Request, set: ReplicaSet): boolean {
     const { opcode, keyValue } = request;
     if (opcode === Opcode.set) return this.#awaitsEviction(request);
     return opcode !== Opcode.delete && !isLocalRead(request, set) && this.#options.writes.mayBeInFlight(keyValue, set);
   }
 
-  /** Hot. */
+  /** Hot path. */
   #awaitsEviction({ opcode, keyValue }: Request): boolean {
     const { evictor } = this.#options;
     const { bytes, view, keyStart, keyLength, valueLength } = keyValue;
@@ -131,7 +131,7 @@ export class KeyRouter {
     this.#wait(keyValue.hash, { target, deadlineMs, bytes, begin: () => this.#begin(copy), fail });
   }
 
-  /** An operation at consistency `serial`, whose key and values point into the request. Hot. */
+  /** An operation at consistency `serial`, whose key and values point into the request. Hot path. */
   runSerially(template: SerialOperation, { target, isForwarded, epoch }: Request): void {
     const { router, coordinator } = this.#options;
     const operation = coordinator.pool.copyOf(template);
@@ -144,7 +144,7 @@ export class KeyRouter {
     }
   }
 
-  /** Begins a pooled operation; false if it must wait for an earlier one of its session, or for eviction. Hot. */
+  /** Begins a pooled operation; false if it must wait for an earlier one of its session, or for eviction. Hot path. */
   #beginSerially(operation: SerialOperation, { session }: ReplyTarget, isForwarded: boolean, epoch: number): boolean {
     const { self, router, evictor } = this.#options;
     const { key, hash, isWrite } = operation;
@@ -179,7 +179,7 @@ export class KeyRouter {
       this.#waitSerially(operation, replyTo.target, false, 0, true);
   }
 
-  /** Begins the operation; false if an earlier one of its session has to end first. Hot. */
+  /** Begins the operation; false if an earlier one of its session has to end first. Hot path. */
   #begin(request: Request): boolean {
     const { opcode, consistency, isForwarded, keyValue } = request;
     const { self, sets, forwarder, router, coordinator } = this.#options;
@@ -212,7 +212,7 @@ export class KeyRouter {
     return store.lookup(hash, view, keyStart, keyLength) && store.found.serial;
   }
 
-  /** Hot. */
+  /** Hot path. */
   #beginPlain(request: Request, set: ReplicaSet): void {
     const { opcode } = request;
     if (!set.coordinates) this.#forward(request);
@@ -243,7 +243,7 @@ export class KeyRouter {
     body.clearAndShrink();
   }
 
-  /** Whether no operation on a key with this hash is in flight or queued, except local plain writes. Hot. */
+  /** Whether no operation on a key with this hash is in flight or queued, except local plain writes. Hot path. */
   #isIdle(hash: number): boolean {
     const { coordinator, forwarder, reads } = this.#options;
     return (
@@ -254,7 +254,7 @@ export class KeyRouter {
     );
   }
 
-  /** Whether earlier operations of the session on this hash wait here, so that a later one has to wait too. Hot. */
+  /** Whether earlier operations of the session on this hash wait here, so that a later one has to wait too. Hot path. */
   #hasQueue(session: object, hash: number): boolean {
     return this.#queues.size !== 0 && this.#queueOf(session, hash) !== undefined;
   }
@@ -265,7 +265,7 @@ export class KeyRouter {
    * serial read. A plain read may not, since other replicas may answer it before they have the write. No write may
    * follow a read, since a read that is repeated would see it.
    *
-   * `isForwarded`: the session belongs to another node, which has already ordered the operations of each client. Hot.
+   * `isForwarded`: the session belongs to another node, which has already ordered the operations of each client. Hot path.
    */
   #mayBegin(
     session: object,
@@ -333,7 +333,7 @@ export class KeyRouter {
   }
 }
 
-/** Whether the local replica alone answers a read. A sole replica is a quorum, outside a reconfiguration. Hot. */
+/** Whether the local replica alone answers a read. A sole replica is a quorum, outside a reconfiguration. Hot path. */
 function isLocalRead({ opcode, consistency }: Request, { majority, nextMajority }: ReplicaSet): boolean {
   return opcode !== Opcode.quorumGet && ((majority === 1 && nextMajority === 0) || consistency === Consistency.one);
 }

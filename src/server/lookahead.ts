@@ -17,7 +17,7 @@ const KEY_AT = 4;
 /**
  * Hashes the keys of pipelined requests before the first is handled, and has the store prefetch them all into the
  * processor's cache. A lookup costs two to four cache misses in sequence; this way those of 64 requests overlap. It
- * only affects speed, and ignores malformed frames. Hot: `bench -- speed` measures it.
+ * only affects speed, and ignores malformed frames. Hot path: `bench -- speed` measures it.
  */
 export class Lookahead {
   readonly #replication: () => Warmable | undefined;

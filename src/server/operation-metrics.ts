@@ -49,7 +49,7 @@ export class OperationMetrics {
     return Math.round(this.#perMs * 1000);
   }
 
-  /** Counts an operation; `level` is its consistency, or 0 if it has none. Hot. */
+  /** Counts an operation; `level` is its consistency, or 0 if it has none. Hot path. */
   count(opcode: number, level: number): void {
     const slot = opcode * LEVEL_SLOTS + (level & (LEVEL_SLOTS - 1));
     const counter = this.#counters[slot];
@@ -57,7 +57,7 @@ export class OperationMetrics {
     else counter.value++;
   }
 
-  /** Whether the next operation is to be sampled. Hot. */
+  /** Whether the next operation is to be sampled. Hot path. */
   isSampleDue(): boolean {
     if (++this.#sinceLastSample < this.#log.sampleEvery) return false;
     this.#sinceLastSample = 0;

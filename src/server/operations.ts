@@ -70,19 +70,19 @@ export class Operations {
     this.#refused = telemetry.counter('operations_refused_total', 'Requests refused before they began.');
   }
 
-  /** The monotonic deadline of a request with this timeout; 0 stands for the default timeout. Hot. */
+  /** The monotonic deadline of a request with this timeout; 0 stands for the default timeout. Hot path. */
   deadlineOf(timeoutMs: number): number {
     const { requestTimeoutMs } = this.#options.limits();
     const timeout = timeoutMs === 0 ? requestTimeoutMs : Math.min(timeoutMs, requestTimeoutMs * TIMEOUT_MULTIPLE_MAX);
     return this.#options.turn.nowMs + timeout;
   }
 
-  /** See `KeyWrites.isThrottled`. Hot. */
+  /** See `KeyWrites.isThrottled`. Hot path. */
   isThrottled(inflight: number, bytes: number): boolean {
     return this.#options.replication()?.writes.isThrottled(inflight, bytes) === true;
   }
 
-  /** Serial operations that this node drives, or has forwarded. Hot. */
+  /** Serial operations that this node drives, or has forwarded. Hot path. */
   get serialInFlight(): number {
     const replication = this.#options.replication();
     return replication === undefined
@@ -106,7 +106,7 @@ export class Operations {
     this.#options.replies.error(target, opcode, correlation, error);
   }
 
-  /** A get, set, delete, contains or quorumGet, alone or as an item of a batch. Its key is not hashed yet. Hot. */
+  /** A get, set, delete, contains or quorumGet, alone or as an item of a batch. Its key is not hashed yet. Hot path. */
   run(request: Request): void {
     const refusal = this.#run(request);
     if (refusal !== undefined) this.refuse(request, refusal);
@@ -138,7 +138,7 @@ export class Operations {
 
   /**
    * An operation at consistency `serial` on a key or counter. `request` says where the answer goes, and when a value
-   * expires. Its key is not hashed yet. Hot.
+   * expires. Its key is not hashed yet. Hot path.
    */
   runSerially(request: Request, operation: SerialOperation): void {
     const refusal = this.#runSerially(request, operation);
@@ -246,7 +246,7 @@ export class Operations {
     else watches.watch(request, asked);
   }
 
-  /** Times and traces the operation if it is its turn to be sampled. Hot. */
+  /** Times and traces the operation if it is its turn to be sampled. Hot path. */
   #sample(request: Request, path: string, { traces }: ReplicationComponents): void {
     if (this.metrics.isSampleDue()) this.metrics.sample(request, path, () => traces.nextId());
   }

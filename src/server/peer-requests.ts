@@ -94,7 +94,7 @@ export class PeerRequests {
     this.#options = options;
   }
 
-  /** One request frame of a peer node. Throws `ProtocolError` when it is malformed. Hot. */
+  /** One request frame of a peer node. Throws `ProtocolError` when it is malformed. Hot path. */
   onRequest(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const { lamport, replies, store, bootstrap } = this.#options;
     lamport.observe(frameCounter(view, start));

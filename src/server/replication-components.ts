@@ -260,7 +260,7 @@ export class ReplicationComponents {
     return this.#options.store.keys >= WARM_KEYS_MIN;
   }
 
-  /** Prefetches keys that are about to be looked up: see `Store.warm`. Hot. */
+  /** Prefetches keys that are about to be looked up: see `Store.warm`. Hot path. */
   warm(hashes: Float64Array, count: number, values: boolean): void {
     this.#options.store.warm(hashes, count, values);
   }

@@ -57,7 +57,7 @@ export type OnRefused = (senderLsnLow: number, counter: number, node: number, se
  *
  * Invariant: a record that is refused, or held already, does not reach the log. Recovery indexes every record there.
  *
- * Hot: `bench/micro/storage.ts` watches it.
+ * Hot path: `bench/micro/storage.ts` watches it.
  */
 export class RunIntake {
   readonly #directory: KeyDirectory;

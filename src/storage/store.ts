@@ -209,7 +209,7 @@ export class Store {
   /**
    * Looks up the key `view[keyStart, +keyLength)`. On a hit, `found` describes its newest record, value or tombstone.
    * On a miss, `found` has the partition's purge watermark as its stamp (no version at or below it can come back), and
-   * `found.serial` is false. `Namespace.counter` looks up the register of a counter. Hot.
+   * `found.serial` is false. `Namespace.counter` looks up the register of a counter. Hot path.
    */
   lookup(
     hash: number,
@@ -231,12 +231,12 @@ export class Store {
     return true;
   }
 
-  /** Prefetches into the CPU cache what lookups of these hashes will read; with `values`, the values too. Hot. */
+  /** Prefetches into the CPU cache what lookups of these hashes will read; with `values`, the values too. Hot path. */
   warm(hashes: Float64Array, count: number, values: boolean): void {
     this.#directory.index.warm(hashes, count, values);
   }
 
-  /** Whether a record of `bytes` (with header) can be appended now. Tombstones may exceed the memory bound. Hot. */
+  /** Whether a record of `bytes` (with header) can be appended now. Tombstones may exceed the memory bound. Hot path. */
   admission(bytes: number, kind: number): Admission {
     const size = paddedRecordBytes(bytes);
     const max = this.bounds.memoryBytesMax;
@@ -249,7 +249,7 @@ export class Store {
     return admission;
   }
 
-  /** As `admission`, for a client's write. The last prepared space is reserved for records from other nodes. Hot. */
+  /** As `admission`, for a client's write. The last prepared space is reserved for records from other nodes. Hot path. */
   admissionForClient(bytes: number, kind: number): Admission {
     return this.#log.isDownToReserve ? 'busy' : this.admission(bytes, kind);
   }
@@ -259,7 +259,7 @@ export class Store {
     return this.#directory.keys;
   }
 
-  /** Whether the limit on the number of keys is reached. With eviction it has slack, because eviction lags. Hot. */
+  /** Whether the limit on the number of keys is reached. With eviction it has slack, because eviction lags. Hot path. */
   get isFull(): boolean {
     const { entriesMax } = this.bounds;
     if (entriesMax === 0) return false;
@@ -290,7 +290,7 @@ export class Store {
   /**
    * Appends a record with the stamp (`counter`, `node`), copying key and value, and returns its LSN. `expiresAtMs` is
    * the value's expiry in Unix milliseconds, or 0 for none. The index is updated if the stamp is the key's newest.
-   * Call `admission` first: this throws `StorageError` `full` when the log has no space. Hot.
+   * Call `admission` first: this throws `StorageError` `full` when the log has no space. Hot path.
    */
   append(
     kind: number,
@@ -344,7 +344,7 @@ export class Store {
 
   /**
    * A faster `append` of a value or tombstone for the key of the last `lookup`. The stamp must be above the one found,
-   * and key and value come from one buffer. Hot: nearly every write.
+   * and key and value come from one buffer. Hot path: nearly every write.
    */
   appendNext(
     kind: number,
@@ -397,7 +397,7 @@ export class Store {
 
   /**
    * Appends this acceptor's next state of the key of the last `lookup`, and returns its LSN. The caller has checked the
-   * acceptor's rules, and `admission`. Hot.
+   * acceptor's rules, and `admission`. Hot path.
    */
   appendSerial(namespace: number, hash: number, key: Span, head: SerialHead, operations: Span, value: Span): number {
     const log = this.#log;

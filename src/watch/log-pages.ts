@@ -52,7 +52,7 @@ class Walk {
     return this.#recordsLeft === 0 || this.#bytes >= LOG_WALK_BYTES;
   }
 
-  /** Moves to the next record with a matching name; false at the end of the log, or of the budget. Hot. */
+  /** Moves to the next record with a matching name; false at the end of the log, or of the budget. Hot path. */
   next(): boolean {
     const { cursor } = this;
     const { afterLsn, namespace } = this.#request;

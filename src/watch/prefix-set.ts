@@ -37,7 +37,7 @@ export class PrefixSet {
     this.#sorted = [...prefixes].sort(Buffer.compare);
   }
 
-  /** Whether the name `bytes[start, start + length)` begins with one of them. Hot. */
+  /** Whether the name `bytes[start, start + length)` begins with one of them. Hot path. */
   matches(bytes: Uint8Array, start: number, length: number): boolean {
     let low = 0;
     let high = this.#sorted.length;

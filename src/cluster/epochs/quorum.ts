@@ -30,7 +30,7 @@ export function quorumOfReplies(set: ReplicaSet, replies: number): Quorum {
   return { current, next: current >= set.majority ? set.nextMajority : 0 };
 }
 
-/** Whether `members`, a bit mask of positions in the set, make up the quorum. Hot. */
+/** Whether `members`, a bit mask of positions in the set, make up the quorum. Hot path. */
 export function isQuorum(set: ReplicaSet, members: number, quorum: Quorum): boolean {
   return bitCount(members & set.currentMask) >= quorum.current && bitCount(members & set.nextMask) >= quorum.next;
 }

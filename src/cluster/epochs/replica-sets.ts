@@ -70,7 +70,7 @@ export class ReplicaSets {
     this.sets = sets;
   }
 
-  /** The replicas of a key hash. Hot. */
+  /** The replicas of a key hash. Hot path. */
   ofHash(hash: number): ReplicaSet {
     return this.sets[this.#setOfPartition[partitionOfHash(hash, this.partitions)]];
   }

@@ -66,7 +66,7 @@ export class MemberLinks {
     return this.links.every((link) => link === undefined || link.generation !== 0);
   }
 
-  /** Whether a request sent to this member now is likely to be answered. Always true for this node. Hot. */
+  /** Whether a request sent to this member now is likely to be answered. Always true for this node. Hot path. */
   reachable(number: number): boolean {
     return this.#reachable[number] === true;
   }

@@ -65,7 +65,7 @@ export class Membership {
   /** By member number; holes where there is no member, or it is this node. Indexed on hot paths. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly swim: Swim;
-  /** Whether this node may answer requests (`AdmissionClient`). Never returns to false. Hot. */
+  /** Whether this node may answer requests (`AdmissionClient`). Never returns to false. Hot path. */
   admitted = false;
   readonly #options: MembershipOptions;
   readonly #gossip: Gossip;
@@ -188,7 +188,7 @@ export class Membership {
     this.#contacts.stop();
   }
 
-  /** Whether a request sent to this member now is likely to be answered. Always true for this node. Hot. */
+  /** Whether a request sent to this member now is likely to be answered. Always true for this node. Hot path. */
   reachable(number: number): boolean {
     return this.#members.reachable(number);
   }

@@ -60,7 +60,7 @@ export class SocketConnection implements Connection, ReceiveSink {
     if (this.#socket !== undefined && handler.onEnd !== undefined) this.#socket.allowHalfOpen = true;
   }
 
-  /** Hot: once per read. `bench -- node` watches it. */
+  /** Hot path: once per read. `bench -- node` watches it. */
   receive(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (!this.#ended) this.#handler?.onData(bytes, view, start, end);
   }
@@ -69,7 +69,7 @@ export class SocketConnection implements Connection, ReceiveSink {
     if (!this.#ended) this.#handler?.onOpen?.();
   }
 
-  /** Hot: once per turn and connection. `bench -- node` watches it. */
+  /** Hot path: once per turn and connection. `bench -- node` watches it. */
   write(bytes: Uint8Array, start: number, end: number, onSent?: () => void): boolean {
     const socket = this.#socket;
     if (socket === undefined || this.#ended || end === start) return true;
@@ -130,7 +130,7 @@ export class SocketConnection implements Connection, ReceiveSink {
 
   /**
    * Writes as much as the kernel takes at once, and returns how much that was. The stream's objects and callbacks for
-   * each write are a tenth of the cost of a single request. Hot.
+   * each write are a tenth of the cost of a single request. Hot path.
    */
   #writeDirectly(socket: Socket, bytes: Uint8Array, start: number, end: number): number {
     // Never overtake bytes in the stream. A destroyed socket's descriptor may belong to another file by now.

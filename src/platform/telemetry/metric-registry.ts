@@ -18,7 +18,7 @@ export class HistogramCell implements Histogram {
   readonly counts: Float64Array = new Float64Array(HISTOGRAM_BOUNDS.length + 1);
   sumSeconds = 0;
 
-  /** Hot: a search over 19 bounds and two additions. */
+  /** Hot path: a search over 19 bounds and two additions. */
   observe(seconds: number): void {
     let low = 0;
     let high = HISTOGRAM_BOUNDS.length;

@@ -12,7 +12,7 @@ export class RecentWords<Value> {
   readonly #words: (Uint8Array | undefined)[] = new Array(SLOTS).fill(undefined);
   readonly #values: (Value | undefined)[] = new Array(SLOTS).fill(undefined);
 
-  /** Looks up the word `bytes[start, start + length)`. Hot. */
+  /** Looks up the word `bytes[start, start + length)`. Hot path. */
   get(bytes: Uint8Array, start = 0, length: number = bytes.length): Value | undefined {
     const slot = slotOf(bytes, start, length);
     return isWord(this.#words[slot], bytes, start, length) ? this.#values[slot] : undefined;
@@ -31,7 +31,7 @@ export class RecentWords<Value> {
   }
 }
 
-/** Whether `word` equals `bytes[start, start + length)`. Hot. */
+/** Whether `word` equals `bytes[start, start + length)`. Hot path. */
 export function isWord(
   word: Uint8Array | undefined,
   bytes: Uint8Array,

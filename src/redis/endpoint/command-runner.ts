@@ -79,7 +79,7 @@ export class CommandRunner {
     this.#subscriptions = new Subscriptions(this.#database, session, context.timers);
   }
 
-  /** Whether commands may take the `FastPath`, which bypasses this class. Hot. */
+  /** Whether commands may take the `FastPath`, which bypasses this class. Hot path. */
   get allowsFastPath(): boolean {
     const isIdle = !this.#mustWait() && !this.#queue.isOpen && !this.#isSubscriberOnly();
     return isIdle && this.#state.isAuthenticated && this.#state.prefix.length === 0;
@@ -90,17 +90,17 @@ export class CommandRunner {
     return this.#queue.isOpen;
   }
 
-  /** Whether a command that reads a key and then writes it is in flight. Hot. */
+  /** Whether a command that reads a key and then writes it is in flight. Hot path. */
   get isBusy(): boolean {
     return !this.#busy.isEmpty;
   }
 
-  /** Whether a read-then-write command is in flight on this command's key. Hot while `isBusy` is false. */
+  /** Whether a read-then-write command is in flight on this command's key. Hot path while `isBusy` is false. */
   isBusyWith(command: RespRequest): boolean {
     return this.isBusy && this.#busy.blocks([{ key: command.argument(1) }]);
   }
 
-  /** Bytes of values that are buffered for incomplete replies. Hot. */
+  /** Bytes of values that are buffered for incomplete replies. Hot path. */
   get heldBytes(): number {
     return this.#gatheredBytes + this.#database.replyBytes;
   }
@@ -135,12 +135,12 @@ export class CommandRunner {
     }
   }
 
-  /** Hot. */
+  /** Hot path. */
   #mustWait(): boolean {
     return this.#isExclusive || this.#database.isThrottled;
   }
 
-  /** Hot. */
+  /** Hot path. */
   #isSubscriberOnly(): boolean {
     return this.#subscriptions.count !== 0 && this.#state.version === 2;
   }

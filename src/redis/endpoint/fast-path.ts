@@ -50,7 +50,7 @@ const OPERATION = new SerialOperation();
 
 /**
  * Runs the most common commands. Each becomes a native operation of this node at once, and its reply frame is
- * translated to RESP; MGET and MSET become one operation per key. Hot: nothing is allocated for a command on one key.
+ * translated to RESP; MGET and MSET become one operation per key. Hot path: nothing is allocated for a command on one key.
  */
 export class FastPath {
   readonly gathered: GatheredReplies;

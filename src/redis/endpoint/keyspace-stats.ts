@@ -9,7 +9,7 @@ export class KeyspaceStats {
   hits = 0;
   misses = 0;
 
-  /** Hot. */
+  /** Hot path. */
   count(isFound: boolean): void {
     if (isFound) this.hits++;
     else this.misses++;

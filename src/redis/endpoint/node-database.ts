@@ -85,7 +85,7 @@ export class NodeDatabase extends ClusterDatabase {
     return !this.#backpressure.isEmpty;
   }
 
-  /** Bytes of the replies that have arrived in this turn of the event loop. Hot. */
+  /** Bytes of the replies that have arrived in this turn of the event loop. Hot path. */
   get replyBytes(): number {
     return this.#client.out.end;
   }
@@ -178,7 +178,7 @@ export class NodeDatabase extends ClusterDatabase {
   }
 }
 
-/** The `Consistency` of a read. Hot. */
+/** The `Consistency` of a read. Hot path. */
 export function readLevel(mayBeStale: boolean): number {
   return mayBeStale ? Consistency.one : Consistency.quorum;
 }

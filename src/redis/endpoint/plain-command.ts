@@ -8,7 +8,7 @@ const LOWER_CASE = 0x20;
 /** Allows three years in seconds. Longer numbers take the slow path, which checks their bounds. */
 const DIGITS_MAX = 8;
 
-/** 0 for GET and for SET without options; the TTL for SET with only EX or PX; otherwise `NOT_PLAIN`. Hot. */
+/** 0 for GET and for SET without options; the TTL for SET with only EX or PX; otherwise `NOT_PLAIN`. Hot path. */
 export function plainTtlMs(request: RespRequest): number {
   const { bytes, count, starts, lengths } = request;
   const at = starts[0];
@@ -28,7 +28,7 @@ export function argumentsPerKey(request: RespRequest): number {
   return isWord(request, 0, 'mset') && request.count % 2 === 1 ? 2 : NOT_PLAIN;
 }
 
-/** Whether the argument equals `word`, ignoring case. `word` must consist of lower-case letters. Hot. */
+/** Whether the argument equals `word`, ignoring case. `word` must consist of lower-case letters. Hot path. */
 export function isWord({ bytes, starts, lengths }: RespRequest, index: number, word: string): boolean {
   if (lengths[index] !== word.length) return false;
   const start = starts[index];
@@ -36,12 +36,12 @@ export function isWord({ bytes, starts, lengths }: RespRequest, index: number, w
   return true;
 }
 
-/** The unit of the option EX or PX in milliseconds; `NOT_PLAIN` for any other argument. Hot. */
+/** The unit of the option EX or PX in milliseconds; `NOT_PLAIN` for any other argument. Hot path. */
 export function unitMsAt(request: RespRequest, index: number): number {
   return isWord(request, index, 'px') ? 1 : isWord(request, index, 'ex') ? 1000 : NOT_PLAIN;
 }
 
-/** The argument as a short number above 0 without a leading zero; otherwise `NOT_PLAIN`. Hot. */
+/** The argument as a short number above 0 without a leading zero; otherwise `NOT_PLAIN`. Hot path. */
 export function positiveIntegerAt({ bytes, starts, lengths }: RespRequest, index: number): number {
   if (lengths[index] > DIGITS_MAX) return NOT_PLAIN;
   let number = 0;

@@ -46,18 +46,18 @@ export class ReplyOrder {
     return this.#earlyBytes;
   }
 
-  /** Assigns a number to the next request. Hot. */
+  /** Assigns a number to the next request. Hot path. */
   begin(): number {
     return this.#begun++ & NUMBER_MASK;
   }
 
-  /** The buffer for this request's reply. Write the whole reply at once, then call `done`. Hot. */
+  /** The buffer for this request's reply. Write the whole reply at once, then call `done`. Hot path. */
   bufferFor(number: number): OutgoingBuffer {
     this.#start = this.#early.end;
     return number === this.#nextToSend ? this.out : this.#early;
   }
 
-  /** Marks the reply as written, and releases the early replies that waited for it. Hot. */
+  /** Marks the reply as written, and releases the early replies that waited for it. Hot path. */
   done(number: number): void {
     if (number !== this.#nextToSend) {
       this.#recordEarly(number);

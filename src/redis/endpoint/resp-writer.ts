@@ -55,7 +55,7 @@ export function writeNil(out: OutgoingBuffer, version: number): void {
   out.appendText(version === 3 ? NIL_3 : NIL_2);
 }
 
-/** Writes the frame of a bulk string. Returns the offset at which the caller must put `length` bytes at once. Hot. */
+/** Writes the frame of a bulk string. Returns the offset at which the caller must put `length` bytes at once. Hot path. */
 export function beginBulk(out: OutgoingBuffer, length: number): number {
   let digits = 1;
   for (let rest = length; rest >= 10; rest = Math.floor(rest / 10)) digits++;
@@ -76,7 +76,7 @@ export function beginBulk(out: OutgoingBuffer, length: number): number {
   return at;
 }
 
-/** As `beginBulk`, for the digits of an integer. Hot. */
+/** As `beginBulk`, for the digits of an integer. Hot path. */
 export function beginInteger(out: OutgoingBuffer, length: number): number {
   const start = out.reserve(length + 3);
   out.bytes[start] = INTEGER;

@@ -41,7 +41,7 @@ const COMMANDS: readonly SerialCommand[] = [
   { name: 'getex', form: value, fill: fillGetAndExpire },
 ];
 
-/** The command with this request's name; undefined if it has no fast path here. Hot. */
+/** The command with this request's name; undefined if it has no fast path here. Hot path. */
 export function serialCommandOf(request: RespRequest): SerialCommand | undefined {
   for (let index = 0; index < COMMANDS.length; index++) {
     if (isWord(request, 0, COMMANDS[index].name)) return COMMANDS[index];

@@ -122,7 +122,7 @@ export class CompactionJob {
     return units + this.#copyPiece(segment, offset, Fate.move);
   }
 
-  /** Verifies and copies, in one pass, a record that the index has just found. Hot. */
+  /** Verifies and copies, in one pass, a record that the index has just found. Hot path. */
   #verifyAndCopy(segment: Segment, offset: number, bytes: number): number {
     const { output } = this;
     const { view } = segment;

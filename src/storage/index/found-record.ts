@@ -44,12 +44,12 @@ export class FoundRecord {
   /** Whether the record is durable, so that a reply may reveal it. */
   durable = false;
 
-  /** Throws if the record's checksum does not match. Call before any of it leaves this node. Hot. */
+  /** Throws if the record's checksum does not match. Call before any of it leaves this node. Hot path. */
   verify(): void {
     if (this.segment !== undefined) verifyRecord(this.segment, this.offset);
   }
 
-  /** Describes an absent key, whose stamp is the purge watermark of its partition. Hot. */
+  /** Describes an absent key, whose stamp is the purge watermark of its partition. Hot path. */
   miss(watermarks: Watermarks, partition: number): false {
     this.serial = false;
     this.counter = watermarks.counters[partition];
@@ -57,7 +57,7 @@ export class FoundRecord {
     return false;
   }
 
-  /** Describes the record at `offset`. The caller sets `durable`. Hot. */
+  /** Describes the record at `offset`. The caller sets `durable`. Hot path. */
   read(segment: Segment, offset: number, keyLength: number): void {
     const { view } = segment;
     const kindLength = recordKindLength(view, offset);

@@ -41,7 +41,7 @@ export type VisitKey = (mixed: number, location: number) => void;
  * The keys of a partition share the top bits of their hash, so a multiplication mixes the lower bits upwards. Slots
  * store this mixed hash, so growing reads no record. If two keys share all 32 bits, the key bytes decide.
  *
- * `find` remembers its slot for `insertFound` and `replaceFound`. Hot: `bench/micro/storage.ts` watches it.
+ * `find` remembers its slot for `insertFound` and `replaceFound`. Hot path: `bench/micro/storage.ts` watches it.
  */
 export class KeyIndex {
   readonly #segments: SegmentTable;
@@ -75,7 +75,7 @@ export class KeyIndex {
     return this.#partitions;
   }
 
-  /** The partition that the last `find` searched. Hot. */
+  /** The partition that the last `find` searched. Hot path. */
   get foundPartition(): number {
     return this.#foundPartition;
   }
@@ -89,12 +89,12 @@ export class KeyIndex {
     for (const uses of this.#uses) this.bytes += uses.length;
   }
 
-  /** Marks the key of the last `find` as read, for eviction. Hot: about 1 ns, and nothing unless uses are tracked. */
+  /** Marks the key of the last `find` as read, for eviction. Hot path: about 1 ns, and nothing unless uses are tracked. */
   noteRead(): void {
     if (this.#uses !== undefined) this.#uses[this.#foundPartition][this.#foundSlot >>> 1] = USE.read;
   }
 
-  /** Marks the key of the last `find` as written, for eviction. `alive` is false for a deletion. Hot. */
+  /** Marks the key of the last `find` as written, for eviction. `alive` is false for a deletion. Hot path. */
   noteWritten(alive: boolean): void {
     if (this.#uses === undefined) return;
     this.#uses[this.#foundPartition][this.#foundSlot >>> 1] = alive ? USE.written : USE.never;
@@ -225,7 +225,7 @@ export class KeyIndex {
     return 0;
   }
 
-  /** Like `find`, but searches for a location and so reads no key. True if the index points there. Hot. */
+  /** Like `find`, but searches for a location and so reads no key. True if the index points there. Hot path. */
   findLocation(hash: number, location: number): boolean {
     const partition = partitionOfHash(hash, this.#partitions);
     const slots = this.#tables[partition];
@@ -246,7 +246,7 @@ export class KeyIndex {
 
   /**
    * The location that the last `find` returned. Throws if that search was for another hash, because the caller is about
-   * to change the slot. Hot.
+   * to change the slot. Hot path.
    */
   foundFor(hash: number): number {
     const slots = this.#tables[this.#foundPartition];
@@ -272,7 +272,7 @@ export class KeyIndex {
     this.#tables[this.#foundPartition][this.#foundSlot + 1] = location;
   }
 
-  /** Moves the entry that `findLocation` has just found. Throws if another search came in between. Hot. */
+  /** Moves the entry that `findLocation` has just found. Throws if another search came in between. Hot path. */
   moveFound(from: number, to: number): void {
     const slots = this.#tables[this.#foundPartition];
     if (slots[this.#foundSlot + 1] !== from) throw new Error('the index was asked for another record since');
@@ -375,7 +375,7 @@ export class KeyIndex {
 
   /**
    * Moves the clock hand from `slot` over at most `slots` slots of a partition, without wrapping. Returns the location
-   * of the first key unused since the hand last passed it, or 0. Hot: 1 to 2 ns a slot.
+   * of the first key unused since the hand last passed it, or 0. Hot path: 1 to 2 ns a slot.
    */
   unusedFrom(partition: number, slot: number, slots: number): number {
     const uses = this.#uses?.[partition];
@@ -457,7 +457,7 @@ export function hashOfMixed(mixed: number): number {
   return Math.imul(mixed, UNMIX) >>> 0;
 }
 
-/** The slot where the search for a mixed hash begins. Hot: `| 0` cuts the fraction off in half the time of `floor`. */
+/** The slot where the search for a mixed hash begins. Hot path: `| 0` cuts the fraction off in half the time of `floor`. */
 function homeOf(mixed: number, capacity: number): number {
   return ((mixed >>> 0) * SLOT_SCALE * capacity) | 0;
 }

@@ -62,7 +62,7 @@ export class KeyCensus {
     this.#withExpiry.fill(0);
   }
 
-  /** Counts a value that entered the index (`by` 1) or left it (-1). Hot. */
+  /** Counts a value that entered the index (`by` 1) or left it (-1). Hot path. */
   count(isSerial: boolean, view: DataView, offset: number, by: number): void {
     const hasExpiry = isSerial ? valueExpiresAtMs(view, offset) !== 0 : recordFlags(view, offset) !== 0;
     (hasExpiry ? this.#withExpiry : this.#withoutExpiry)[databaseOf(view, offset)] += by;

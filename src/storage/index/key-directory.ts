@@ -107,7 +107,7 @@ export class KeyDirectory {
     this.registers = 0;
   }
 
-  /** Enters the version or counter entry at `offset` into the index if it is the newest. Returns a `Verdict`. Hot. */
+  /** Enters the version or counter entry at `offset` into the index if it is the newest. Returns a `Verdict`. Hot path. */
   admit(segment: Segment, offset: number, hash: number): number {
     const { view } = segment;
     let verdict = this.judge(view, offset, hash);
@@ -120,7 +120,7 @@ export class KeyDirectory {
     return verdict;
   }
 
-  /** As `admit`, for a record that replaces whatever the last search has found for its key. Hot. */
+  /** As `admit`, for a record that replaces whatever the last search has found for its key. Hot path. */
   admitFound(segment: Segment, offset: number, hash: number): void {
     const { index, segments } = this;
     const { view } = segment;
@@ -145,7 +145,7 @@ export class KeyDirectory {
 
   /**
    * As `admit`, for a value or tombstone of the key of the last `locate`, with a stamp above the one found. Neither
-   * searches the index again nor compares stamps. Hot: nearly every write.
+   * searches the index again nor compares stamps. Hot path: nearly every write.
    */
   admitNext(segment: Segment, offset: number, bytes: number, kind: number, counter: number, hash: number): void {
     const { index, versions, segments } = this;
@@ -188,7 +188,7 @@ export class KeyDirectory {
     return location;
   }
 
-  /** Searches the key of the record at `view[offset]`, and compares their stamps. Returns a `Verdict`. Hot. */
+  /** Searches the key of the record at `view[offset]`, and compares their stamps. Returns a `Verdict`. Hot path. */
   judge(view: DataView, offset: number, hash: number): number {
     const kind = kindOf(recordKindLength(view, offset));
     const keyStart = offset + RECORD_HEADER_BYTES;
@@ -216,7 +216,7 @@ export class KeyDirectory {
     this.#verified = held;
   }
 
-  /** The `Fate` of the record at `offset` when its segment is compacted. Hot: once per record compacted. */
+  /** The `Fate` of the record at `offset` when its segment is compacted. Hot path: once per record compacted. */
   fate(segment: Segment, offset: number): number {
     const { view } = segment;
     const kind = kindOf(recordKindLength(view, offset));
@@ -238,7 +238,7 @@ export class KeyDirectory {
 
   /**
    * The offset of the live record that begins in the 16 bytes at `unit` (`Segment.nextLive`); 0 if memory is damaged.
-   * An offset counts only if the index points to it, so bytes of a value are never taken for a record. Hot.
+   * An offset counts only if the index points to it, so bytes of a value are never taken for a record. Hot path.
    */
   liveAt(segment: Segment, unit: number): number {
     for (let offset = unit; offset < unit + 16; offset += 4) {
@@ -264,7 +264,7 @@ export class KeyDirectory {
     return true;
   }
 
-  /** As `relocate`, for a record of `bytes` that `findLocation` has just found. Hot. */
+  /** As `relocate`, for a record of `bytes` that `findLocation` has just found. Hot path. */
   relocateFound(from: Segment, fromOffset: number, to: Segment, toOffset: number, bytes: number): void {
     const { segments } = this;
     this.index.moveFound(segments.locationOf(from, fromOffset), segments.locationOf(to, toOffset));
@@ -324,7 +324,7 @@ export class KeyDirectory {
     this.#noteHiding(segment, offset, -1);
   }
 
-  /** Hash of the key, or of the counter, of the record at `offset`. Hot. */
+  /** Hash of the key, or of the counter, of the record at `offset`. Hot path. */
   hashAt({ bytes, view }: Pick<Segment, 'bytes' | 'view'>, offset: number): number {
     const keyStart = offset + RECORD_HEADER_BYTES;
     const kind = kindOf(recordKindLength(view, offset));

@@ -82,12 +82,12 @@ export class ScanWindow {
     }
   }
 
-  /** Throws if the checksum of the record at `place` does not match. Hot: reads all of the record. */
+  /** Throws if the checksum of the record at `place` does not match. Hot path: reads all of the record. */
   verify(place: number): void {
     verifyRecord(this.segmentOf(place), this.offsetOf(place));
   }
 
-  /** Called by the index. Hot. */
+  /** Called by the index. Hot path. */
   readonly #add = (mixed: number, location: number): void => {
     this.seen++;
     const { segments } = this.#directory;

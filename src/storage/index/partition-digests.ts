@@ -13,7 +13,7 @@ const COUNTER_HIGH_MASK: number = 2 ** 21 - 1;
  * over all newest versions (docs/design/replication.md#anti-entropy). Replicas with equal tables hold the same versions.
  * Adding and removing a version are the same operation, in any order. Flags, such as expiry, are not included.
  *
- * Hot: `toggle` runs once for each version admitted and once for each it replaces, about 10 ns with its memory;
+ * Hot path: `toggle` runs once for each version admitted and once for each it replaces, about 10 ns with its memory;
  * `bench/micro/version-table.ts` watches it.
  */
 export class VersionTable {

@@ -47,7 +47,7 @@ export class SerialIntake {
 
   /**
    * Fast path of `handleAccept` for the two usual cases: the proposal at `at` is the first for an absent key, or has
-   * exactly the promised ballot. If true, the caller stores the record unchanged. Hot.
+   * exactly the promised ballot. If true, the caller stores the record unchanged. Hot path.
    */
   isAcceptedOnFastPath(view: DataView, at: number, hash: number): boolean {
     const { index, segments, watermarks } = this.#directory;

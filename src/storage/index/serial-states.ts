@@ -68,7 +68,7 @@ export class SerialStates {
     return namespace === Namespace.key ? watermarks.of(partitionOfHash(hash, index.partitions)) : NO_WATERMARK;
   }
 
-  /** `watermarkOf(…).serial.forgotten`, or 0, for a key. Hot. */
+  /** `watermarkOf(…).serial.forgotten`, or 0, for a key. Hot path. */
   forgottenOf(hash: number): number {
     const { watermarks, index } = this.#directory;
     return watermarks.forgotten[partitionOfHash(hash, index.partitions)];

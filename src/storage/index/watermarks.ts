@@ -76,7 +76,7 @@ export class Watermarks {
     this.forgotten[partition] = watermark.serial?.forgotten ?? 0;
   }
 
-  /** Whether the stamp is at or below the partition's watermark. Hot. */
+  /** Whether the stamp is at or below the partition's watermark. Hot path. */
   covers(partition: number, counter: number, node: number): boolean {
     const watermark = this.counters[partition];
     return counter < watermark || (counter === watermark && node <= this.nodes[partition]);

@@ -74,7 +74,7 @@ export class ActiveLog {
     return this.#sealedBytes + touchedBytes(this.active) + this.#pool.bytes;
   }
 
-  /** Whether `bytes`, padded, can be appended. Hot. */
+  /** Whether `bytes`, padded, can be appended. Hot path. */
   admission(bytes: number): Admission {
     const { active } = this;
     const files = this.#files;
@@ -105,7 +105,7 @@ export class ActiveLog {
 
   /**
    * Whether the preallocated space is down to the reserve for replication. A refused client just retries, but a refused
-   * run of a peer's records delays the quorum of every write after it. Hot.
+   * run of a peer's records delays the quorum of every write after it. Hot path.
    */
   get isDownToReserve(): boolean {
     if (this.#files === undefined) return false;
@@ -124,7 +124,7 @@ export class ActiveLog {
 
   /**
    * Returns the offset in `active` for the next record of `bytes`. Rolls over to a new segment if needed, and opens a
-   * batch. Call `advance` afterwards. For a run, `following` is its remaining size, this record included. Hot.
+   * batch. Call `advance` afterwards. For a run, `following` is its remaining size, this record included. Hot path.
    */
   place(bytes: number, following: number = bytes): number {
     let segment = this.active;
@@ -142,7 +142,7 @@ export class ActiveLog {
     return active.capacity - BATCH_HEADER_BYTES - header - active.tail;
   }
 
-  /** Accounts for a record of `bytes` (padded) written at the offset that `place` gave. Returns its LSN. Hot. */
+  /** Accounts for a record of `bytes` (padded) written at the offset that `place` gave. Returns its LSN. Hot path. */
   advance(bytes: number): number {
     const { active } = this;
     const lsn = this.lastLsn + 1;

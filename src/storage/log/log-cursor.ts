@@ -58,7 +58,7 @@ export class LogCursor {
     return recordKeyLength(this.segment.view, this.offset);
   }
 
-  /** Moves to the next record; false at the end, for now. Hot. */
+  /** Moves to the next record; false at the end, for now. Hot path. */
   next(): boolean {
     if (this.segment.retired && !this.#moveOn()) return false;
     for (;;) {

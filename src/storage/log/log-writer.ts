@@ -85,7 +85,7 @@ export class LogWriter {
     this.#writtenBytes = telemetry.counter('log_written_bytes_total', 'Bytes written to the log.');
   }
 
-  /** Reserves a batch header in `segment` unless a batch is already open there. Hot. */
+  /** Reserves a batch header in `segment` unless a batch is already open there. Hot path. */
   openBatch(segment: Segment): void {
     if (segment.openHeader !== 0) return;
     segment.openHeader = segment.tail;

@@ -104,7 +104,7 @@ export class SegmentTable {
     return segment.locationBase | (offset >>> 2);
   }
 
-  /** The segment of a location that the index gave out. Hot. */
+  /** The segment of a location that the index gave out. Hot path. */
   segmentAt(location: number): Segment {
     return this.#slots[location >>> this.shift] as Segment;
   }

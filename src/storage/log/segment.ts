@@ -80,19 +80,19 @@ export class Segment {
     this.lastLsn = firstLsn - 1;
   }
 
-  /** Marks the record of `bytes` at `offset` as live: the index points to it. Hot. */
+  /** Marks the record of `bytes` at `offset` as live: the index points to it. Hot path. */
   markLive(offset: number, bytes: number): void {
     this.#live[offset >>> LIVE_WORD_SHIFT] |= 1 << (offset >>> LIVE_UNIT_SHIFT);
     this.liveBytes += bytes;
   }
 
-  /** Marks it as dead. Hot. */
+  /** Marks it as dead. Hot path. */
   markDead(offset: number, bytes: number): void {
     this.#live[offset >>> LIVE_WORD_SHIFT] &= ~(1 << (offset >>> LIVE_UNIT_SHIFT));
     this.liveBytes -= bytes;
   }
 
-  /** The word of the live bitmap that covers `offset`. Hot. */
+  /** The word of the live bitmap that covers `offset`. Hot path. */
   liveBits(offset: number): number {
     return this.#live[offset >>> LIVE_WORD_SHIFT];
   }
@@ -104,7 +104,7 @@ export class Segment {
 
   /**
    * Offset of the next 16-byte unit, from that of `from` on, in which a live record begins; `tail` if there is none.
-   * Reads only the bitmap. Hot.
+   * Reads only the bitmap. Hot path.
    */
   nextLive(from: number): number {
     const live = this.#live;

@@ -20,7 +20,7 @@ function recordIsSound(segment: Segment, offset: number): boolean {
 
 /**
  * Throws if the record's checksum does not match. Every record is verified before it leaves this node. Nothing catches
- * the error: the process exits with code 70, is restarted, and reads its log anew. Hot.
+ * the error: the process exits with code 70, is restarted, and reads its log anew. Hot path.
  */
 export function verifyRecord(segment: Segment, offset: number): void {
   if (!recordIsSound(segment, offset)) throw damagedMemory(segment, offset);

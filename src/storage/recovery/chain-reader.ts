@@ -59,7 +59,7 @@ export class ChainReader {
     segment.lastLsn = this.nextLsn - 1;
   }
 
-  /** Reads one piece from `tail` on. False when no record follows. Hot. */
+  /** Reads one piece from `tail` on. False when no record follows. Hot path. */
   #readPiece(segment: Segment, end: number): boolean {
     const { view, generation } = segment;
     const directory = this.#directory;

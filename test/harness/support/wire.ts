@@ -191,7 +191,7 @@ function readCount(reader: BodyReader, leastBytes: number, fixedBytes: number = 
   return count;
 }
 
-/** Writes the reply to set, delete or contains, or with `Flag.absent` in `flags` to a get that found nothing. Hot. */
+/** Writes the reply to set, delete or contains, or with `Flag.absent` in `flags` to a get that found nothing. Hot path. */
 export function writeStampReply(
   out: OutgoingBuffer,
   opcode: number,
@@ -207,7 +207,7 @@ export function writeStampReply(
   writeStamp(out.view, at + FRAME_HEADER_BYTES, stampCounterValue, stampNodeValue);
 }
 
-/** Writes the reply to a get that found `source[start, start + length)`; `sourceView` covers the same memory. Hot. */
+/** Writes the reply to a get that found `source[start, start + length)`; `sourceView` covers the same memory. Hot path. */
 export function writeValueReply(
   out: OutgoingBuffer,
   correlation: number,

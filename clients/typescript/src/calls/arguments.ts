@@ -103,7 +103,7 @@ const NAMES: Readonly<Record<Name | 'ports', true>> = {
 
 /**
  * Throws MemDbError `bad-request` for an unknown option, which would otherwise be ignored silently. An unknown option
- * whose value is undefined is allowed. Hot.
+ * whose value is undefined is allowed. Hot path.
  */
 export function checkOptionNames(options: object): void {
   if (typeof options !== 'object') {

@@ -35,7 +35,7 @@ export interface SerialValues {
   readonly next: Value | undefined;
 }
 
-/** Turns calls of the client's methods into operations: checks the arguments and starts the operation. Hot. */
+/** Turns calls of the client's methods into operations: checks the arguments and starts the operation. Hot path. */
 export class Calls {
   /** The client's default consistency, as its number on the wire. */
   readonly level: number;

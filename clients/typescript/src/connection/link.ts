@@ -117,7 +117,7 @@ type LinkState = 'dialling' | 'handshake' | 'ready' | 'draining' | 'closed';
 
 /**
  * One connection to one node, from dial to close: the handshake, writing requests and matching replies. The dispatcher
- * decides about retries and failures. Hot: `bench -- client` watches it.
+ * decides about retries and failures. Hot path: `bench -- client` watches it.
  */
 export class Link implements ConnectionHandler, OperationLink {
   readonly address: Address;
@@ -260,7 +260,7 @@ export class Link implements ConnectionHandler, OperationLink {
     replaceExpiryByTtl(operation.opcode, view, body, this.#context.ports.clock.wallMs?.() ?? 0);
   }
 
-  /** The `RequestOption` bits of a single-key request. Older nodes do not know option `deadline` (expiry). Hot. */
+  /** The `RequestOption` bits of a single-key request. Older nodes do not know option `deadline` (expiry). Hot path. */
   #optionsOf({ form }: Operation): number {
     const wantsExpiry = form === Form.version || form === Form.quorum;
     return wantsExpiry && this.hasFeature(Feature.deadline) ? RequestOption.deadline : 0;

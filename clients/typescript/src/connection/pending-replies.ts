@@ -11,7 +11,7 @@ export const IN_FLIGHT_MAX: number = SLOTS_MAX / 2;
 /**
  * The requests of one connection that wait for replies. A correlation id is `slot | generation << 16`. A slot is reused
  * only after its reply, so a late reply never reaches another request, and the generation exposes a duplicate reply.
- * Slots are reused last in, first out, to touch few cache lines. Hot: `bench -- client` watches it.
+ * Slots are reused last in, first out, to touch few cache lines. Hot path: `bench -- client` watches it.
  */
 export class PendingReplies {
   #operations: (Operation | undefined)[] = [];

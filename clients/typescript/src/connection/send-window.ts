@@ -22,7 +22,7 @@ const PACE_WEIGHT = 0.25;
  * Limits the unanswered bytes on one connection, and measures how fast queued operations are sent. The window grows
  * while operations are queued and shrinks when the node answers `overloaded`, so excess operations wait in the client,
  * where they cost little. Latency is not used as a signal, because a program that starts many operations at once
- * delays its own reading of the answers. Hot: `bench -- client` watches it.
+ * delays its own reading of the answers. Hot path: `bench -- client` watches it.
  */
 export class SendWindow {
   #bytes = FIRST_BYTES;

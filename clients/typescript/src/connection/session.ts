@@ -15,7 +15,7 @@ export class Session {
     this.counter = token;
   }
 
-  /** Raises `counter`; the client calls it for every frame. Hot. */
+  /** Raises `counter`; the client calls it for every frame. Hot path. */
   observe(counter: number): void {
     if (counter > this.counter) this.counter = counter;
   }

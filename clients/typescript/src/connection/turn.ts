@@ -2,7 +2,7 @@ import type { Clock, Timers } from '../ports.js';
 
 /**
  * The current turn of the event loop: its time, and the connections to flush when it ends. The requests of one turn
- * leave in one write per connection. Hot.
+ * leave in one write per connection. Hot path.
  */
 export class Turn {
   readonly #clock: Clock;

@@ -108,7 +108,7 @@ export class Dispatcher implements OperationHandler {
     link.request(operation, this.turn.nowMs());
   }
 
-  /** Finds the connection for an operation, and sends or queues it there. Hot for operations on one key. */
+  /** Finds the connection for an operation, and sends or queues it there. Hot path for operations on one key. */
   dispatch(operation: Operation): void {
     const { routes } = this;
     const { part, prepared } = operation;

@@ -51,7 +51,7 @@ export class OperationPool {
     this.#free[this.#freeCount++] = operation.index;
   }
 
-  /** Makes a sent or queued operation due at its deadline, or earlier when its node would count as silent. Hot. */
+  /** Makes a sent or queued operation due at its deadline, or earlier when its node would count as silent. Hot path. */
   follow(operation: Operation): void {
     const silenceMs = Math.min(SILENCE_MS, operation.timeoutMs / SILENCE_PARTS);
     this.dueAt(operation, Math.min(operation.deadlineAt, this.#turn.nowMs() + silenceMs));

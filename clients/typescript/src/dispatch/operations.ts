@@ -93,7 +93,7 @@ export class Operations {
     return fork;
   }
 
-  /** Sends an operation, or queues it while `link` is full. Unless it is a batch, its key is in the scratch. Hot. */
+  /** Sends an operation, or queues it while `link` is full. Unless it is a batch, its key is in the scratch. Hot path. */
   sendOrQueue(operation: Operation, link: Link): void {
     operation.link = link;
     if (link.hasCapacity && link.queue.length === 0) {

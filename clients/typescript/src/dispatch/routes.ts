@@ -15,7 +15,7 @@ export class NodeEntry {
     this.address = address;
   }
 
-  /** The connection for keys of this hash, or undefined when none is up. Hot. */
+  /** The connection for keys of this hash, or undefined when none is up. Hot path. */
   pick(hash: number): Link | undefined {
     const count = this.ready.length;
     return count === 1 ? this.ready[0] : count === 0 ? undefined : this.ready[hash % count];
@@ -42,7 +42,7 @@ export interface KeyPlace {
 
 /**
  * Routes requests by one topology. The preference lists are one flat array of indexes into `nodes`, so a route costs a
- * multiplication and a few array reads. Hot: `bench -- client` watches it.
+ * multiplication and a few array reads. Hot path: `bench -- client` watches it.
  */
 export class Routes {
   readonly epoch: number;

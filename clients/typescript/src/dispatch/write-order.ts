@@ -8,7 +8,7 @@ const LOG_LENGTH = 65536;
 /**
  * Keeps writes to one key in call order, even if the program does not await them. Reads and writes use the
  * connection of unfinished earlier writes to their key. A refused write is not resent once a later write to its key was
- * called, because it would overwrite that one. Hot: `bench -- client` watches it.
+ * called, because it would overwrite that one. Hot path: `bench -- client` watches it.
  */
 export class WriteOrder {
   readonly #inFlight: Uint32Array = new Uint32Array(BUCKETS);

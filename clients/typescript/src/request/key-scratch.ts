@@ -9,7 +9,7 @@ const SHORT_LENGTH = 24;
 
 /**
  * Holds the bytes of the current key, which are hashed for routing and then copied into a request. All operations
- * share one, so that a key costs no allocation. Hot: `bench -- client` watches it.
+ * share one, so that a key costs no allocation. Hot path: `bench -- client` watches it.
  */
 export class KeyScratch {
   readonly bytes: Uint8Array;

@@ -5,7 +5,7 @@ import { readText } from './text.js';
 
 /**
  * Turns the reply `bytes[frame, end)` into the result that `form` asks for. Throws ProtocolError or MemDbError for a
- * malformed body. Hot for single-key forms.
+ * malformed body. Hot path for single-key forms.
  */
 export function readReply(
   form: Form,

@@ -12,7 +12,7 @@ const native: NativeText = Buffer.prototype as unknown as NativeText;
  */
 const OUTSIDE_HEAP_BYTES = 1_031_913;
 
-/** `bytes[start, end)` as text; bytes that are not UTF-8 become U+FFFD. Hot: 50 ns, TextDecoder takes 105. */
+/** `bytes[start, end)` as text; bytes that are not UTF-8 become U+FFFD. Hot path: 50 ns, TextDecoder takes 105. */
 export function readText(bytes: Uint8Array, start: number, end: number): string {
   if (end - start >= OUTSIDE_HEAP_BYTES && isAscii(bytes.subarray(start, end))) {
     return native.latin1Slice.call(bytes, start, end);
