@@ -67,7 +67,9 @@ function buildProgram(version: string, commands: readonly RegisterCommand[], con
   return program;
 }
 
-/** Decided before parsing, because a parse error is reported as JSON too. Words after `--` are data. */
+/**
+ * Whether the arguments contain `--json` before any `--`. Checked before parsing, so that parse errors are JSON too.
+ */
 function wantsJson(words: readonly string[]): boolean {
   const end = words.indexOf('--');
   return (end === -1 ? words : words.slice(0, end)).includes('--json');

@@ -26,7 +26,7 @@ interface ClusterSetting<T> {
   readonly help: string;
 }
 
-/** The names are those of the configuration file, where there is such a setting. */
+/** Definitions of the cluster-wide settings. One that also exists in the configuration file has the same name there. */
 const schema = {
   requestTimeoutMs: setting('limits.request_timeout', kind.durationMs(1, 600_000), 'for requests without a deadline'),
   inflightMax: setting('limits.max_inflight', kind.integer(1, 65_536), 'unanswered requests of one connection'),

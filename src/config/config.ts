@@ -12,9 +12,9 @@ export interface MemDbConfig {
   readonly node: {
     readonly dataDir: string;
     readonly listen: Address;
-    /** What peers and clients dial; `listen` unless configured. */
+    /** The address at which peers and clients connect to this node. Defaults to `listen`. */
     readonly advertise: Address;
-    /** Liveness, readiness and metrics; undefined when switched off. */
+    /** The address of the liveness, readiness and metrics endpoints; undefined if they are switched off. */
     readonly http: Address | undefined;
     readonly zone: string;
     /** Failure domain: a partition never has two replicas on one host while other hosts are available. */
@@ -38,9 +38,9 @@ export interface MemDbConfig {
     readonly durability: Durability;
     readonly syncIntervalMs: number;
     readonly segmentBytes: number;
-    /** 0: no bound. */
+    /** Memory limit for stored data, in bytes; 0 means no limit. */
     readonly memoryBytesMax: number;
-    /** Keys with a value; 0: no bound. */
+    /** Maximum number of keys that have a value; 0 means no limit. */
     readonly entriesMax: number;
     readonly eviction: EvictionMode;
     readonly compression: Compression;
@@ -53,18 +53,21 @@ export interface MemDbConfig {
     readonly inflightMax: number;
     readonly requestTimeoutMs: number;
   };
-  /** PEM files. A node uses TLS only with certificate and key; the manager dials with TLS if any file is set. */
+  /**
+   * TLS settings, with paths of PEM files. A node uses TLS only if it has both certificate and key; the manager
+   * connects with TLS if any file is set.
+   */
   readonly tls: {
     readonly certFile: string | undefined;
     readonly keyFile: string | undefined;
-    /** Undefined: the certificate authorities that Node.js trusts. */
+    /** File with the trusted certificate authorities; if undefined, those built into Node.js are trusted. */
     readonly caFile: string | undefined;
     /** Whether a node with a certificate also accepts connections without TLS. */
     readonly plain: PlainConnections;
   };
   /** The Redis endpoint; undefined if it is off. */
   readonly redis: { readonly listen: Address | undefined };
-  /** Only for `memdb manager`. */
+  /** Settings that only `memdb manager` reads. */
   readonly manager: {
     readonly listen: Address;
     /** The gRPC endpoint; undefined if it is off. */
@@ -74,7 +77,7 @@ export interface MemDbConfig {
     readonly dataTokenFile: string | undefined;
     readonly sessionMs: number;
     readonly corsOrigins: readonly string[];
-    /** Files in PEM; undefined: plain HTTP. */
+    /** The manager's certificate and key for HTTPS, as PEM files; undefined for plain HTTP. */
     readonly tls: { readonly certFile: string; readonly keyFile: string } | undefined;
   };
   readonly log: { readonly level: ConfiguredLogLevel; readonly format: LogFormat };

@@ -19,7 +19,10 @@ const segmentOverheadBytesMax = 128 * 1024;
 const PORT_MAX = 65_535;
 
 const MiB = 2 ** 20;
-/** Under load a process needs this many times its `max_memory`, for buffers that wait to be freed, and the runtime. */
+/**
+ * Peak memory under load as a multiple of `storage.max_memory`, because of buffers that wait to be freed. The memory of
+ * the runtime comes on top.
+ */
 const MEMORY_FACTOR = 1.5;
 const RUNTIME_BYTES = 128 * MiB;
 

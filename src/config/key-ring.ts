@@ -15,9 +15,9 @@ export interface SharedKey {
 }
 
 const secretBytes = 32;
-/** The id is sent in the handshake with an 8-bit length, and appears in URLs. */
+/** Valid key ids. They are short and URL-safe, since the handshake sends an 8-bit length and URLs contain them. */
 export const keyIdPattern: RegExp = /^[A-Za-z0-9._-]{1,64}$/;
-/** Only guards against a mistake: rotation needs two or three keys per role, and a dialer tries just one. */
+/** Maximum number of keys in a keys file. It only catches mistakes: rotation needs two or three keys per role. */
 const keysMax = 256;
 
 /**
@@ -31,12 +31,12 @@ export class KeyRing {
     this.#keys = keys;
   }
 
-  /** The secret of `id` in `role`, or undefined when it is not valid (any more). */
+  /** The secret of the key with this role and id; undefined if there is no such key, or it was revoked. */
   secret(role: KeyRole, id: string): Uint8Array | undefined {
     return this.#keys.find((key) => key.role === role && key.id === id)?.secret;
   }
 
-  /** The key to dial others with: the first of its role in the file. */
+  /** The key to use for outgoing connections in a role: the first key of that role in the keys file. */
   preferred(role: KeyRole): SharedKey | undefined {
     return this.#keys.find((key) => key.role === role);
   }
@@ -127,7 +127,7 @@ function readKey(entry: unknown, place: string, report: (message: string) => voi
   return validId && role !== undefined && secret !== undefined ? { id, role, secret } : undefined;
 }
 
-/** Undefined if the text is not a valid secret. The caller reports where in the file it is. */
+/** Decodes a secret from a keys file. Returns undefined if it is invalid; the caller reports its position. */
 function readSecret(text: string): Uint8Array | undefined {
   try {
     return parseSecret(text);
@@ -137,7 +137,7 @@ function readSecret(text: string): Uint8Array | undefined {
   }
 }
 
-/** A `[[key]]` table, the inverse of `parseKeys`. */
+/** Formats a shared key as a `[[key]]` TOML table, which `parseKeys` reads back. */
 export function formatKey(key: SharedKey): string {
   return `[[key]]\nid = "${key.id}"\nrole = "${key.role}"\nsecret = "${formatSecret(key.secret)}"\n`;
 }

@@ -9,7 +9,7 @@ import { type AnySetting, assemble, type MachineFacts, type Setting, settings } 
 export interface ConfigSources {
   readonly file?: { readonly name: string; readonly text: string };
   readonly environment?: Readonly<Record<string, string | undefined>>;
-  /** In the order given; a later one wins. `flag` is what the person typed, for messages. */
+  /** Settings from the command line, in order; a later one wins. `flag` is the option as typed, for messages. */
   readonly flags?: readonly { readonly flag: string; readonly key: string; readonly value: string }[];
   readonly machine: MachineFacts;
 }
@@ -18,14 +18,14 @@ export interface LoadedConfig {
   readonly config: MemDbConfig;
   /** Sentences about values that are risky, were ignored or were lowered. */
   readonly warnings: readonly string[];
-  /** `section.key` → where its value came from; a key that is absent has its default. */
+  /** Maps each configured setting (`section.key`) to the source of its value. Settings at their default are absent. */
   readonly origins: ReadonlyMap<string, string>;
 }
 
-/** Read by the command line, not by a node. */
+/** `MEMDB_` environment variables that are meant for client commands, and that a node therefore ignores. */
 const environmentOfClients: ReadonlySet<string> = new Set(['MEMDB_URL']);
 
-/** Kubernetes sets these in every pod beside a service called `memdb…`; they are not meant for us. */
+/** Matches the variables that Kubernetes injects into pods for a service named `memdb…`. They are not settings. */
 const kubernetesServiceVariable = /_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT(_\d+_(TCP|UDP)(_\w+)?)?)$/;
 
 const settingByName: ReadonlyMap<string, AnySetting> = new Map(settings.map((setting) => [nameOf(setting), setting]));
@@ -33,12 +33,12 @@ const settingByVariable: ReadonlyMap<string, AnySetting> = new Map(
   settings.map((setting) => [variableOf(setting), setting]),
 );
 
-/** `section.key`, as in messages and in `--set`. */
+/** A setting's full name, `section.key`, as used in messages and in `--set`. */
 export function nameOf(setting: Pick<AnySetting, 'section' | 'key'>): string {
   return `${setting.section}.${setting.key}`;
 }
 
-/** `MEMDB_SECTION_KEY`. */
+/** The name of a setting's environment variable: `MEMDB_SECTION_KEY`. */
 export function variableOf(setting: Pick<AnySetting, 'section' | 'key'>): string {
   return `MEMDB_${setting.section}_${setting.key}`.toUpperCase();
 }

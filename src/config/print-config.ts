@@ -22,7 +22,7 @@ export function printConfig(loaded: LoadedConfig): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** The names (`section.key`) whose values differ. */
+/** The names (`section.key`) of the settings whose values differ between two configurations. */
 export function changedKeys(before: MemDbConfig, after: MemDbConfig): string[] {
   const old = valuesOf(before);
   const now = valuesOf(after);

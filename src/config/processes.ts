@@ -1,14 +1,17 @@
 import type { Address } from './address.js';
 import type { MemDbConfig } from './config.js';
 
-/** A node's UUID holds its process number in one byte. */
+/** Maximum number of processes per server, limited because a node's UUID holds its process number in one byte. */
 export const PROCESSES_MAX = 128;
-/** The default ports of `node.listen` and `node.http` are 100 apart, and each process connects to every other. */
+/**
+ * Most processes that `node.processes = "auto"` starts. Their consecutive ports must stay below the default HTTP port,
+ * 100 higher, and connections grow quadratically since each process connects to every other.
+ */
 const AUTO_MAX = 64;
 /** Minimum number of partitions per process. With fewer, a single partition is a large part of a process's load. */
 export const PARTITIONS_PER_PROCESS_MIN = 4;
 export const MEMORY_BYTES_MIN: number = 64 * 2 ** 20;
-/** The log of a node has 2^32 words of 4 bytes. */
+/** Maximum memory for the data of one node, whose log can address 2^32 words of 4 bytes. */
 export const MEMORY_BYTES_MAX: number = 16 * 2 ** 30;
 /** Eviction needs four segments: the active one, compaction's output, one awaiting reuse, and one with data. */
 export const EVICTION_SEGMENTS_MIN = 4;

@@ -32,7 +32,10 @@ export interface Setting<T> {
 /** A setting of any type, for code that treats all settings alike. */
 export type AnySetting = Setting<unknown>;
 
-/** A value travels in one frame and stays in one record (28 bits of length); above this, latency suffers for all. */
+/**
+ * Upper bound of `limits.max_value`. A value must fit into one frame and one record (28-bit length), and larger values
+ * would hurt the latency of all other requests.
+ */
 const valueBytesHardMax = 64 * MiB;
 
 /** Facts about the machine that defaults and checks depend on. */
@@ -46,7 +49,7 @@ export interface MachineFacts {
   readonly memoryLimitBytes?: number | undefined;
 }
 
-/** Looks up the value of a setting: configured, or its fallback. */
+/** Returns the configured value of a setting, or else its default. */
 export type ReadSetting = <T>(setting: Setting<T>) => T;
 
 const node = section('node');

@@ -1,15 +1,17 @@
 import { type Address, formatAddress, parseAddress } from './address.js';
 import { formatBytes, formatDurationMs, parseBytes, parseDurationMs } from './units.js';
 
-/** How a setting's value is read from TOML (its own types) or from text (environment, flags), and written back. */
+/**
+ * The type of a setting: how its value is parsed from TOML or from text (environment, flags), and how it is printed.
+ */
 export interface SettingKind<T> {
-  /** What is allowed, to end the sentence "… must be". */
+  /** Describes the valid values, worded to complete an error message that ends in "… must be". */
   readonly allowed: string;
-  /** The value, or undefined when `raw` is not allowed. */
+  /** Parses a value from TOML or text. Returns undefined if `raw` is invalid. */
   parse(raw: unknown): T | undefined;
   /** The highest value that a node supports. Older releases accepted more, so a higher value is lowered to this. */
   readonly supportedMax?: T;
-  /** The value that switches the setting off. `MemDbConfig` has undefined instead. */
+  /** The value that switches the setting off. In `MemDbConfig` it is represented as undefined. */
   readonly none?: T;
   /** The value as a TOML literal that `parse` reads back. */
   format(value: T): string;
@@ -118,7 +120,7 @@ export const address: SettingKind<Address> = {
   format: (value) => JSON.stringify(formatAddress(value)),
 };
 
-/** An address, or `word`, which is read as null. */
+/** The type of a setting that is either an address or the keyword `word` (such as "off"), which parses as null. */
 export function addressOr(word: string): SettingKind<Address | null> {
   return {
     allowed: `${address.allowed}, or "${word}"`,

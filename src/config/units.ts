@@ -1,6 +1,6 @@
 export { formatDurationMs, parseDurationMs } from '@memdb/protocol';
 
-/** By lower-case name. Single letters are binary units, as in GNU tools. */
+/** The size of each unit in bytes, by lower-case unit name. Single letters are binary units, as in GNU tools. */
 const bytesPerUnit: ReadonlyMap<string, number> = new Map([
   ['b', 1],
   ...['k', 'm', 'g', 't'].flatMap((letter, index): [string, number][] => [

@@ -8,7 +8,7 @@ import { KeySteps } from '../redis/commands/key-steps.js';
 import type { KeyStep } from '../redis/commands/key-view.js';
 
 export interface ClientDatabaseOptions {
-  /** Unix milliseconds. */
+  /** Returns the current Unix time in milliseconds. */
   readonly nowMs: () => number;
   /** Whether scans list the keys of all Redis databases, or only those of database 0. */
   readonly hasAll: boolean;

@@ -30,7 +30,7 @@ import { TransactionQueue } from '../redis/endpoint/transaction-queue.js';
 import { ClientDatabase } from './client-database.js';
 
 export interface HttpCommandsOptions {
-  /** Unix milliseconds. */
+  /** Returns the current Unix time in milliseconds. */
   readonly nowMs: () => number;
   readonly scripts: Scripts;
   /** Estimated key count of all databases. Used if the queried node runs an older release or has no partitions. */
@@ -121,7 +121,7 @@ class KeyOrder {
   }
 }
 
-/** Throws RedisError. */
+/** Looks up a Redis command by name and checks its argument count. Throws `RedisError` if either is wrong. */
 function commandOf([name, ...given]: CommandWords): [Command, Arguments] {
   const command = COMMANDS.get(byteText(name).toLowerCase());
   if (command === undefined) throw unknownCommand(name, given);
@@ -129,7 +129,7 @@ function commandOf([name, ...given]: CommandWords): [Command, Arguments] {
   return [command, given];
 }
 
-/** What the commands of one request share. */
+/** The state shared by all Redis commands of one HTTP request. */
 interface Pipeline {
   readonly context: ServerContext;
   readonly bound: ReplyBound;
@@ -167,7 +167,10 @@ function mayWrite({ kind, flags }: Command): boolean {
   return kind === 'script' || flags.includes('write');
 }
 
-/** If a write of several keys fails, some may have been written, so its outcome becomes unknown. */
+/**
+ * Awaits `work`. If it writes several keys and fails, some may have been written, so the error is rethrown with outcome
+ * "unknown".
+ */
 async function withPartialOutcome<Result>(work: Result | Promise<Result>, writesSeveral: boolean): Promise<Result> {
   try {
     return await work;

@@ -26,7 +26,7 @@ export function loadKeys(path: string, io: CliIo, needed: KeyRole = 'node'): Loa
   return keys;
 }
 
-/** The error text for a keys file that has no key of this role. It follows the file's name. */
+/** The error text for a keys file that has no key of this role. The caller prefixes it with the file's name. */
 export function missingRoleText(role: KeyRole): string {
   return `holds no key of role "${role}", ${uses[role]}; append the output of: memdb keygen --role ${role}`;
 }
@@ -53,7 +53,10 @@ function readText(path: string, io: CliIo): string {
   return text;
 }
 
-/** Suggests creating the file only if it is missing. No advice here may overwrite keys. */
+/**
+ * Advice for a keys file that cannot be read. Suggests creating it only if it is missing, so that following the advice
+ * never overwrites keys.
+ */
 function keysAdvice(path: string, code: string): string {
   const file = shellWord(path);
   if (code === 'EACCES') return `it must belong to the user that runs the node: chown USER ${file}`;

@@ -11,7 +11,7 @@ import { asText } from '../terminal/value-text.js';
 import { loadKeys, missingRoleText, readKeys } from './load-keys.js';
 import { planManagerReload, tryReload } from './reload.js';
 
-/** Long enough that a token cannot be guessed. */
+/** Minimum length of a configured bearer token, so that it cannot be guessed. */
 const TOKEN_CHARACTERS_MIN = 32;
 
 export interface AccessFilesOptions {
@@ -30,7 +30,7 @@ export class AccessFiles {
   #onChange: (access: ManagerAccess) => void = () => {};
   #unwatch: readonly (() => void)[] = [];
 
-  /** Throws if a file is unusable. */
+  /** Reads the keys file and the token files. Throws if one of them is unusable. */
   constructor(options: AccessFilesOptions) {
     const { config, io } = options;
     this.#options = options;
@@ -46,7 +46,10 @@ export class AccessFiles {
     return this.#access;
   }
 
-  /** Calls `onChange` now, since the files may have changed while the manager started, and after each reload. */
+  /**
+   * Subscribes to changes of keys and tokens. `onChange` is called after each reload, and also at once, since the files
+   * may have changed while the manager started.
+   */
   follow(onChange: (access: ManagerAccess) => void): void {
     this.#onChange = onChange;
     onChange(this.#access);

@@ -40,7 +40,7 @@ export function loadNodeTls({ tls }: MemDbConfig, io: CliIo): NodeTls | undefine
   return { files, credentials, acceptsPlain: tls.plain === 'accepted', warnings };
 }
 
-/** Metrics that show when a certificate has to be renewed, and that clients or nodes cannot connect. */
+/** Registers metrics that show when the certificate must be renewed, and whether TLS connections fail. */
 export function registerTlsMetrics(
   telemetry: Telemetry,
   credentials: Pick<TlsCredentials, 'expiresMs'>,

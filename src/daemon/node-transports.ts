@@ -12,11 +12,16 @@ const REDIS_TLS_WANTED = '-ERR this node speaks TLS: connect with rediss:// in p
 /** The transports for a node's incoming and outgoing connections. */
 export interface NodeTransports {
   readonly nodes: Transport;
-  /** Like `nodes`, but refuses connections without TLS in the Redis protocol. */
+  /**
+   * The transport for the Redis port. If it refuses a connection without TLS, it replies with a Redis error message.
+   */
   readonly redis: Transport;
 }
 
-/** Both transports use TLS if the node has a certificate. `listenRedis` replaces listening on the Redis port. */
+/**
+ * Creates the transports for the native and the Redis protocol, with TLS if the node has a certificate. If given,
+ * `listenRedis` supplies the Redis connections instead of a listening socket.
+ */
 export function makeTransports(
   tls: NodeTls | undefined,
   telemetry: Telemetry,

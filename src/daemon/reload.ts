@@ -12,7 +12,10 @@ export interface ReloadPlan {
 
 const reloadable = /^(limits\..+|log\.level|auth\.keys_file)$/;
 
-/** Splits the difference between the configuration in force and a newly read one. */
+/**
+ * Compares the current configuration with a newly read one, and sorts the changed settings into those that apply at
+ * once and those that need a restart.
+ */
 export function planReload(current: MemDbConfig, wanted: MemDbConfig): ReloadPlan {
   const changed = changedKeys(current, wanted);
   return {
@@ -28,10 +31,10 @@ export function planReload(current: MemDbConfig, wanted: MemDbConfig): ReloadPla
 }
 
 const managerReloadable = /^(log\.level|auth\.keys_file|manager\.(data_)?token_file)$/;
-/** A manager often shares its file with a node, whose other settings do not concern it. */
+/** Matches the settings that a manager uses. It often shares its file with a node, whose other settings it ignores. */
 const readByManager = /^(manager\..+|log\..+|auth\..+|tls\..+|cluster\.(name|seeds)|limits\.max_value)$/;
 
-/** Like `planReload`, for a manager. */
+/** Sorts a manager's changed settings into those that apply at once and those that need a restart. */
 export function planManagerReload(current: MemDbConfig, wanted: MemDbConfig): ReloadPlan {
   const changed = changedKeys(current, wanted).filter((name) => readByManager.test(name));
   const { tokenFile, dataTokenFile } = wanted.manager;

@@ -20,7 +20,7 @@ import { followTls, loadTls, type TlsFiles } from './tls-files.js';
 
 export interface RunManagerOptions {
   readonly load: () => LoadedConfig;
-  /** Started by `memdb dev`: report to it, and end when it ends. */
+  /** True if `memdb dev` started this process, which then reports its state to that parent and exits with it. */
   readonly withParent: boolean;
   readonly context: ProcessContext;
 }

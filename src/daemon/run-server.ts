@@ -10,9 +10,9 @@ import { ServerProcess } from './server-process.js';
 export interface RunServerOptions {
   /** Reads the configuration; called again for each reload. */
   readonly load: () => LoadedConfig;
-  /** Started by `memdb dev`: report to it, and end when it ends. */
+  /** True if `memdb dev` started this process, which then reports its state to that parent and exits with it. */
   readonly withParent: boolean;
-  /** Started by the supervisor of a server, which supplies the configuration. */
+  /** True if the supervisor of a multi-process server started this process and supplies its configuration. */
   readonly isSupervised: boolean;
   readonly context: ProcessContext;
 }

@@ -5,7 +5,10 @@ import { type StopCause, StopRequest } from '../terminal/stop-request.js';
 import type { NodeTls } from './node-tls.js';
 import { listenError } from './start-error.js';
 
-/** The first SIGTERM or SIGINT calls `stop`, a later one `stopNow`. SIGHUP is left to the reload. */
+/**
+ * Installs signal handlers: the first SIGTERM or SIGINT calls `stop`, a later one `stopNow`. SIGHUP does not stop the
+ * server, since it triggers a configuration reload.
+ */
 export function onStopSignals(stop: (cause: StopCause) => void, stopNow: () => void): StopRequest {
   const request = new StopRequest(['SIGTERM', 'SIGINT']);
   void request.requested.then(stop);
@@ -13,7 +16,10 @@ export function onStopSignals(stop: (cause: StopCause) => void, stopNow: () => v
   return request;
 }
 
-/** Serves `/livez`, `/readyz` and `/metrics`, over HTTPS if TLS is required. `flag` is named if listening fails. */
+/**
+ * Serves `/livez`, `/readyz` and `/metrics`, over HTTPS if TLS is required. If listening fails, the error suggests the
+ * command-line option `flag` for choosing another address.
+ */
 export async function serveHealth(
   address: Address,
   health: HealthCallbacks,

@@ -35,7 +35,7 @@ import { followTls } from './tls-files.js';
 
 /** The interval at which a starting node is polled for readiness. */
 const readyPollMs = 10;
-/** A waiting reason in which only numbers change, such as a count of partitions, is logged at most this often. */
+/** Minimum interval between log lines on why the node is not serving yet, if they differ only in their numbers. */
 const waitingLogMs = 2000;
 const reserveDelayMs = 5000;
 /** Time that a drain gets on top of the request timeout, to close connections and sync. */
@@ -75,7 +75,7 @@ export class ServerProcess {
   #http: HttpHealth | undefined;
   #resolveEnded: (code: ExitCode) => void = () => {};
   #unwatchKeys: () => void = () => {};
-  /** When each waiting reason was last logged, by its text without numbers. */
+  /** When each reason for not serving yet was last logged, keyed by the reason's text without its numbers. */
   readonly #waitingLoggedMs: Map<string, number> = new Map();
   #started = false;
   /** A reload was requested during startup. */
@@ -203,7 +203,7 @@ export class ServerProcess {
     this.#announceServing();
   }
 
-  /** Drains, syncs, and exits with `code`. */
+  /** Drains requests, syncs the log, and exits with `code`. */
   stop(cause: string, code: ExitCode = ExitCode.done): void {
     if (this.#stopping) return;
     this.#stopping = true;
@@ -267,7 +267,10 @@ export class ServerProcess {
     this.#http = await serveHealth(http, health, this.#tls, this.#flag('--http'));
   }
 
-  /** The flag to suggest for choosing another address. Under `memdb dev`, that is its `--port`. */
+  /**
+   * The command-line flag that a listen error suggests for choosing another address: `own`, or `memdb dev --port` if
+   * `memdb dev` started this node.
+   */
   #flag(own: string): string {
     const { parent, supervised } = this.#options;
     return parent === undefined || supervised !== undefined ? own : 'memdb dev --port';
@@ -307,7 +310,7 @@ export class ServerProcess {
     this.#telemetry.log('info', 'waiting', { message });
   }
 
-  /** A node that left gracefully exits with 0, and one that was removed with 1. */
+  /** Ends the process once its node is no longer a cluster member: with 0 if it left gracefully, with 1 if removed. */
   #depart({ isOrderly, isEmpty, message }: Departure): void {
     const { topology, uuid } = this.#node;
     const serverStays = siblingsOf(topology?.nodes ?? [], uuid).some(({ standing }) => standing === 'member');
@@ -315,7 +318,7 @@ export class ServerProcess {
     this.stop(message, isOrderly ? ExitCode.done : ExitCode.failed);
   }
 
-  /** Exits at once, without a drain, because nothing more may be acknowledged. */
+  /** Handles a fatal error by exiting at once, without draining, because no further write may be acknowledged. */
   #fatal(error: Error): void {
     // A MemDbError is not a bug: the other nodes refused this one, and the message says what to do.
     if (error instanceof MemDbError) this.#exit(ExitCode.failed, 'error', 'refused', error.message);

@@ -3,7 +3,7 @@ export const ExitCode = {
   done: 0,
   failed: 1,
   usage: 2,
-  /** Also: a comparison failed. */
+  /** The key does not exist, or the comparison of a compare-and-set failed. */
   notFound: 3,
   unreachable: 4,
   outcomeUnknown: 5,
@@ -14,7 +14,7 @@ export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
 
 /** A failure of a command, with a message for people and a code for scripts. */
 export class CliError extends Error {
-  /** Stable kebab-case name. */
+  /** The error code for scripts: a stable name in kebab-case. */
   readonly code: string;
   readonly exitCode: ExitCode;
 

@@ -1,14 +1,14 @@
 import type { Disk } from '../ports/disk.js';
 import type { CommandState } from './failure.js';
 
-/** What a command sees of the process it runs in. Tests pass their own. */
+/** A command's access to standard streams, environment, files and clock. Tests substitute their own. */
 export interface CliIo {
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** On a terminal, a value is followed by a newline and control characters are escaped. */
+  /** True if standard output is a terminal. Values then get a final newline, and control characters are escaped. */
   readonly outputIsTerminal: boolean;
   /** The command runs in `memdb shell`, where every result ends with a newline. */
   readonly isShell?: boolean;
-  /** The user can be prompted. */
+  /** True if standard input is a terminal, so that the user can be prompted. */
   readonly inputIsTerminal: boolean;
   /** The next line of standard input, without the line break. */
   readLine(): Promise<string>;
@@ -22,7 +22,7 @@ export interface CliIo {
   nowMs(): number;
   pause(milliseconds: number): Promise<void>;
   isDirectory(path: string): boolean;
-  /** The directory need not exist yet. */
+  /** Opens a directory as a `Disk`. The directory need not exist yet. */
   openDirectory(path: string): Disk;
   /** Resolves once the reader of standard output has consumed what was written. */
   outputDrained(): Promise<void>;

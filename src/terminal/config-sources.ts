@@ -6,10 +6,10 @@ import { CliError, ExitCode } from './cli-error.js';
 import type { CliIo } from './cli-io.js';
 import { asText } from './value-text.js';
 
-/** Read when `--config` is absent, if it exists. */
+/** The configuration file that is read, if it exists, when `--config` is not given. */
 export const defaultConfigFile = '/etc/memdb/memdb.toml';
 
-/** A flag that stands for one setting. */
+/** A command-line flag that is shorthand for one setting, such as `--listen` for `node.listen`. */
 export interface NamedFlag {
   readonly option: string;
   readonly key: string;
@@ -36,7 +36,7 @@ export function configSources(
   };
 }
 
-/** For an option that may be repeated. */
+/** Commander argument parser for a repeatable option: appends each value to the previous ones. */
 export function collect(value: string, previous: readonly string[]): readonly string[] {
   return [...previous, value];
 }

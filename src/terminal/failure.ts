@@ -4,7 +4,7 @@ import { ConfigError, type ConfigProblem } from '../config/config-error.js';
 import { DiskError } from '../ports/disk.js';
 import { CliError, ExitCode, messageOf } from './cli-error.js';
 
-/** A failed command as scripts (fields) and people (message, hint) see it. */
+/** Describes a failed command: a code and other fields for scripts, a message and a hint for people. */
 export interface Failure {
   readonly code: string;
   readonly message: string;
@@ -13,14 +13,14 @@ export interface Failure {
   readonly hint?: string | undefined;
   readonly outcome?: 'not-applied' | 'unknown';
   readonly retryable?: boolean;
-  /** The node's number or address. */
+  /** The number or address of the node that the error concerns. */
   readonly node?: string | number | undefined;
-  /** For a serial operation with an unknown outcome: the id to pass to `resolve`. */
+  /** For a serial (Paxos) operation with an unknown outcome: the id with which the client's `resolve` finds it out. */
   readonly operationId?: string | undefined;
   readonly problems?: readonly ConfigProblem[];
 }
 
-/** No node that could serve the request was reached, or the cluster could not serve it now. */
+/** Error codes that mean that no suitable node was reached, or that the cluster cannot serve the request right now. */
 const unreachableCodes: ReadonlySet<string> = new Set([
   'unavailable',
   'timeout',
@@ -64,7 +64,7 @@ const hintsByOrigin: Readonly<Record<ClusterOrigin, Readonly<Record<'nobody' | '
 
 const dashBefore = 'put -- before a value that begins with a dash, as in: memdb set KEY -- -x';
 
-/** How far a command got, which decides what an error means. */
+/** How far a command got before it failed. This determines the exit code and the hint for an error. */
 export interface CommandState {
   /** Set once the cluster has answered. */
   connected: boolean;
@@ -74,11 +74,11 @@ export interface CommandState {
   partlyDone?: string;
   /** Set by commands that need a key of role admin. */
   needsAdmin: boolean;
-  /** Set before a command connects. */
+  /** Where the command found the cluster's address and key. Set before it connects. */
   origin?: ClusterOrigin;
 }
 
-/** Rewords a message of commander in plainer terms. */
+/** Rewords a usage error from the `commander` library in plainer terms. */
 function usageText(message: string): string {
   return message
     .replace(/^error: /, '')

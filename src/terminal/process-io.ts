@@ -6,13 +6,13 @@ import { SystemClock, SystemTimers } from '../platform/process/system-time.js';
 import { CliError, ExitCode, messageOf } from './cli-error.js';
 import type { CliIo } from './cli-io.js';
 
-/** The real process, which can also be ended. */
+/** The `CliIo` of the real process, with an additional method to exit. */
 export interface ProcessIo extends CliIo {
   /** Exits once standard output and standard error are flushed. */
   end(code: number): void;
 }
 
-/** The real process: its standard streams, environment and files. */
+/** Creates the `CliIo` that uses the standard streams, environment and files of the real process. */
 export function processIo(): ProcessIo {
   // The reader of the output may close the pipe (`| head`). Then nothing is left to do.
   process.stdout.on('error', (error) => {
@@ -73,7 +73,7 @@ export function processIo(): ProcessIo {
   };
 }
 
-/** Returns '' if the input ends before a line. */
+/** Reads one line from standard input. Returns '' if the input ends first. */
 async function readLine(): Promise<string> {
   const { createInterface } = await import('node:readline/promises');
   const lines = createInterface({ input: process.stdin });

@@ -2,7 +2,7 @@ import { SystemClock, SystemTimers } from '../platform/process/system-time.js';
 
 const PAUSE_MS_MIN = 500;
 const PAUSE_MS_MAX = 30_000;
-/** After a process has run for this long, the next pause is the shortest again. */
+/** Once a process has stayed up for this long, its restart delay is reset to the minimum. */
 const STEADY_MS = 60_000;
 
 /** Exponential backoff for restarting a process that died. Create it when the process first starts. */
@@ -11,7 +11,7 @@ export class RestartBackoff {
   #startedMs: number = this.#clock.monotonicMs();
   #pauseMs: number = PAUSE_MS_MIN;
 
-  /** Calls `announce` with the delay, and resolves after it. */
+  /** Waits for the next restart delay, after passing its length to `announce`. */
   async wait(announce: (pauseMs: number) => void): Promise<void> {
     const pauseMs = this.#clock.monotonicMs() - this.#startedMs > STEADY_MS ? PAUSE_MS_MIN : this.#pauseMs;
     this.#pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX);

@@ -15,7 +15,7 @@ export type StopCause = ProcessSignal | 'internal';
  * process.
  */
 export class StopRequest {
-  /** Resolves with the first request. */
+  /** Resolves with the cause of the first stop request. */
   readonly requested: Promise<StopCause>;
   readonly #disconnect: () => void;
   #resolve: (cause: StopCause) => void = () => {};
@@ -36,7 +36,7 @@ export class StopRequest {
     this.#resolve('internal');
   }
 
-  /** Calls `callback` for each repeated signal, and at once if one has already come. */
+  /** Calls `callback` for each stop signal after the first, and at once if a second one has already arrived. */
   onAgain(callback: () => void): void {
     this.#onAgain = callback;
     if (this.#wasRepeated) callback();

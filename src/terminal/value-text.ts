@@ -11,7 +11,10 @@ export function latin1(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 }
 
-/** A JSON member: `{ NAME }` for UTF-8, `{ NAMEBase64 }` for other bytes, and none for undefined. */
+/**
+ * Encodes bytes as a JSON member: `name` holds them as text if they are UTF-8, otherwise `name` + "Base64" holds them
+ * in base64. Undefined bytes give no member.
+ */
 export function bytesField(name: string, bytes: Uint8Array | undefined): { readonly [name: string]: string } {
   if (bytes === undefined) return {};
   const text = asText(bytes);

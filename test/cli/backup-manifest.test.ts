@@ -5,7 +5,7 @@ import test from 'ava';
 import { requireManifest } from '../../src/cli/backup/backup-manifest.js';
 import { FileDisk } from '../../src/platform/disk/file-disk.js';
 
-test('the error for a log mistaken for a backup does not suggest backing up into it', (t) => {
+test('the error for a data directory given as a backup does not suggest backing up into it', (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'memdb manifest-'));
   t.teardown(() => rmSync(directory, { recursive: true, force: true }));
   const require = () => requireManifest(new FileDisk(directory), directory);

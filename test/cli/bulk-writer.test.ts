@@ -41,7 +41,7 @@ async function write(lines: readonly Line[], keepsExisting = false) {
 /** Each key three times in a row, so that some keys span two batches. */
 const thrice = Array.from({ length: 1024 }, (_, index): Line => [`k${Math.floor(index / 3)}`, `${index}`]);
 
-test('the last of several values for a key wins, without extra requests', async (t) => {
+test('the bulk writer stores the last of several values for a key, without extra requests', async (t) => {
   const { stored, requests, written } = await write(thrice);
   t.deepEqual(stored, Object.fromEntries(thrice));
   t.deepEqual({ requests, written }, { requests: 4, written: 1024 });
@@ -53,7 +53,7 @@ test('with keepsExisting, the first value of a key wins', async (t) => {
   t.deepEqual({ written, kept }, { written: 342, kept: 682 });
 });
 
-test('a value that is refused does not displace another value of its key', async (t) => {
+test('if the cluster refuses one of several values for a key, the bulk writer stores another', async (t) => {
   const lines = ['1', '2', 'large'].map((value): Line => ['k', value]);
   const { stored, refused, written } = await write(lines);
   t.deepEqual({ value: stored.k, refused, written }, { value: '2', refused: ['line 3'], written: 2 });

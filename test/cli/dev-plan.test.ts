@@ -15,7 +15,7 @@ import type { CliIo } from '../../src/terminal/cli-io.js';
 
 const directory = '/srv/dev';
 
-test('node i listens on port + i − 1, its http 100 above, and keeps everything in its own directory', (t) => {
+test('dev node i listens on the base port + i − 1, has its HTTP port 100 higher, and has its own directory', (t) => {
   const plans = planNodes({ nodes: 3, port: 10_000, directory });
   t.deepEqual(
     plans.map((plan) => [plan.name, plan.address.port, plan.http.port, plan.dataDir]),
@@ -58,7 +58,7 @@ test('dev node configurations are valid, bootstrap together, and give each node 
   }
 });
 
-test('the environment can change how nodes store and log, not where they listen', (t) => {
+test('environment variables can change the storage and log settings of dev nodes, but not their ports', (t) => {
   const environment = {
     MEMDB_STORAGE_DURABILITY: 'interval',
     MEMDB_NODE_LISTEN: 'x:1',
@@ -74,7 +74,7 @@ test('dev nodes enable huge pages, unless the environment overrides the setting'
   t.is(nodeEnvironment({ GLIBC_TUNABLES: '' }).GLIBC_TUNABLES, '');
 });
 
-test('URLs name every node and the first key of the role', (t) => {
+test('the URL of a dev cluster lists every node and uses the first key of the requested role', (t) => {
   const keys = new KeyRing([{ id: 'app', role: 'client', secret: new Uint8Array(32) }]);
   const plans = planNodes({ nodes: 2, port: 10_000, directory });
   t.is(urlFor('client', keys, plans), `memdb://app:${'A'.repeat(43)}@127.0.0.1:10000,127.0.0.1:10001`);
@@ -126,7 +126,7 @@ test('the commands that memdb dev suggests name only nodes that are still member
   t.regex(servingText({ ...cluster, nodes: nodes.slice(0, 1) }, '.memdb', 'npx memdb'), /^MemDB serves: 1 node,/);
 });
 
-test('advice uses npx only if it resolves to this program, not to a registry package', (t) => {
+test('suggested commands use npx only if it would run this program, not a registry package', (t) => {
   const name = (environment: object, folder: string): string =>
     commandName({ environment, isDirectory: (path: string) => path === folder } as unknown as CliIo);
   t.is(name({ npm_execpath: 'npm-cli.js' }, ''), 'npx memdb');

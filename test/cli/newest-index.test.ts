@@ -5,7 +5,7 @@ import { LogPurges } from '../../src/cli/backup/log-purges.js';
 import { NewestIndex } from '../../src/cli/backup/newest-index.js';
 import type { DescribedRecord } from '../../src/storage/recovery/log-inspect.js';
 
-test('index passes find the newest version of every key exactly once, under any memory limit', (t) => {
+test('the restore index finds the newest version of each key exactly once, however many passes it needs', (t) => {
   const record = fc.record({
     key: fc.nat(400),
     counter: fc.integer({ min: 1, max: 50 }),

@@ -138,7 +138,7 @@ test('get of an absent key exits with 3 and writes nothing to a pipe', async (t)
   t.regex(result.errors, /no value for "k"/);
 });
 
-test('get --json carries text as text and other bytes as base64', async (t) => {
+test('get --json prints UTF-8 values as text and other values as base64', async (t) => {
   const text = await run(['get', 'k', '--json'], {
     client: { getVersion: async () => ({ bytes: Buffer.from('Adä') }) },
   });
@@ -171,7 +171,7 @@ test('set takes the value as argument, from standard input and from a file, byte
   t.deepEqual(stored, ['Ada', binary, binary, '', '--json']);
 });
 
-test('set --ttl takes a time with its unit', async (t) => {
+test('set --ttl requires a duration with a unit', async (t) => {
   const ttls: unknown[] = [];
   const client: FakeClient = { set: async (_key: string, _value: unknown, options: object) => void ttls.push(options) };
   for (const ttl of ['500ms', '10s', '2h', '3650d'])
@@ -208,7 +208,7 @@ test('--consistency and --timeout reach the client, and invalid values are usage
   t.is((await run(['set', 'k', 'v', '--timeout', 'soon'], { client })).code, 2);
 });
 
-test('contains says true or false, also by its exit code', async (t) => {
+test('memdb contains prints true or false, and sets its exit code to match', async (t) => {
   const yes = await run(['contains', 'k'], { client: { contains: async () => true } });
   t.deepEqual([yes.code, yes.text], [0, 'true\n']);
   const no = await run(['contains', 'k'], { client: { contains: async () => false } });
@@ -325,7 +325,7 @@ test('a refused write exits with 1 and prints the error message', async (t) => {
   t.is(result.errors, 'memdb: the value has 9 bytes; limits.max_value is 8\n');
 });
 
-test('the cluster comes from --url, then MEMDB_URL, then the development cluster in this directory', async (t) => {
+test('the CLI finds its cluster in --url, else in MEMDB_URL, else as the dev cluster of this directory', async (t) => {
   const client: FakeClient = { contains: async () => true };
   const other = url.replace('app', 'other');
   const third = url.replace('app', 'third');
@@ -379,7 +379,7 @@ test('on an installed node, commands find their cluster in /etc/memdb, and say w
   t.notRegex(down.errors, /npm|npx/);
 });
 
-test('the longer --timeout that an error suggests applies to all requests of status', async (t) => {
+test('memdb status applies --timeout to all of its requests', async (t) => {
   const timeouts: unknown[] = [];
   const nodes = [{ number: 1, uuid: testUuid(1), address: 'h:1', standing: 'member' }];
   const topology = async () => ({ ...SETTLED, nodes, partitions: 0, clusterId: new Uint8Array(16) });
@@ -490,7 +490,7 @@ async function* keysOf(keys: readonly string[], failure?: Error): AsyncGenerator
   if (failure !== undefined) throw failure;
 }
 
-test('keys prints one raw key per line, and stops at the limit', async (t) => {
+test('memdb keys prints one raw key per line, and stops at --limit', async (t) => {
   const asked: unknown[] = [];
   const client = {
     keysBytes: (options: unknown) => {
@@ -512,7 +512,7 @@ test('keys prints one raw key per line, and stops at the limit', async (t) => {
   t.is((await run(['keys', '--limit', 'many'])).code, 2);
 });
 
-test('keys still prints valid JSON if it fails midway, and reports the failure', async (t) => {
+test('memdb keys still prints valid JSON if it fails midway, and reports the failure', async (t) => {
   const failure = new MemDbError('unavailable', 'too few replicas');
   const client = { keysBytes: () => keysOf(['a'], failure) };
   const { code, text } = await run(['keys', '--json'], { client });
@@ -589,7 +589,7 @@ test('kill says that a node was killed only once its process is gone', async (t)
   }
 });
 
-test('leave refuses an unreachable node, since the handover would never finish', async (t) => {
+test('memdb leave refuses an unreachable node, since the handover would never finish', async (t) => {
   const nodes = [1, 2, 3].map((number) => {
     const address = `10.0.0.${number}:10000`;
     return { number, id: `a${number}`, uuid: testUuid(number), address, zone: '', host: 'h', standing: 'member' };
@@ -612,7 +612,7 @@ test('leave refuses an unreachable node, since the handover would never finish',
   t.deepEqual(asked, []);
 });
 
-test('leave of the first process of a server waits until all its processes have left', async (t) => {
+test('memdb leave for the first process of a server waits until all processes of that server have left', async (t) => {
   const [first, second] = [1, 2].map((process) => {
     const uuid = newNodeUuid(new Uint8Array(16), { sibling: testUuid(1), process, processes: 2 });
     return { number: process, uuid, address: `10.0.0.1:1000${process}`, standing: 'member' };
@@ -659,7 +659,7 @@ test('a reconfiguration that waits for unreachable nodes names them and gives ad
   t.regex(errors, /memdb remove 4, or memdb change abort/);
 });
 
-test('status names the limits that are reached or near, and nodes that answer without serving', async (t) => {
+test('memdb status lists limits that are reached or nearly reached, and nodes that are up but not ready', async (t) => {
   const nodes = [1, 2, 3].map((number) => ({ number, uuid: testUuid(number), address: 'h:1', standing: 'member' }));
   const placed = { partitions: 1, replicas: 3, owners: new Uint16Array([1, 2, 3]), clusterId: new Uint8Array(16) };
   const topology = async (): Promise<object> => ({ ...SETTLED, ...placed, epoch: 1, nodes });
@@ -689,7 +689,7 @@ test('status names the limits that are reached or near, and nodes that answer wi
   t.regex(await shown(upgrading), /\nwarning .* held back by node 2 \(version 0\.1\.0\)\nepoch +1\nformat +1\n/);
 });
 
-test('every row of nodes has the same columns, even for a dead node or one without a zone', async (t) => {
+test('every row of memdb nodes has the same columns, even for a dead node or one without a zone', async (t) => {
   const nodes = [1, 2, 3].map((number) => ({
     ...{ number, uuid: testUuid(number), address: `10.0.0.${number}:10000`, http: '', host: 'h', weight: 1 },
     ...{ zone: number === 1 ? 'a' : '', standing: number === 3 ? 'leaving' : 'member' },
@@ -731,7 +731,7 @@ test('pause and abort report an error if the reconfiguration completed first', a
   t.like(await outcome('abort', aborted), { code: 0, text: 'the change is aborted\n' });
 });
 
-test('counter get prints the value, and as JSON a string: it may have 64 bits', async (t) => {
+test('counter get prints the value, as a string in JSON because it may need 64 bits', async (t) => {
   const client = { counter: (name: string) => ({ get: async () => (name === 'hits' ? -(2n ** 63n) : 0n) }) };
   t.like(await run(['counter', 'get', 'hits'], { client }), { code: 0, text: '-9223372036854775808\n', closed: true });
   const { code, text } = await run(['counter', 'get', 'hits', '--json'], { client });

@@ -103,7 +103,7 @@ test('an unclosed quote does not silently swallow later rows', async (t) => {
   ]);
 });
 
-test('a CSV row is identified by its first line, with any kind of line end', async (t) => {
+test('errors in a CSV row give the number of its first line, with any kind of line ending', async (t) => {
   for (const end of ['\n', '\r\n', '\r']) {
     const table = ['title', 'key,value', 'a,"1', '2"', '', ',"3', '4"', 'b,5', ''].join(end);
     t.deepEqual(await read(t, 'csv', table), [`a=1${end}2`, 'line 6: it needs one of key, keyBase64', 'b=5']);
@@ -167,7 +167,7 @@ test('export and import round-trip every byte', async (t) => {
   t.deepEqual(read, [...entries]);
 });
 
-test('a space after each separator of the header belongs to the separator in the rows too', async (t) => {
+test('if the CSV header has a space after each separator, such spaces are dropped in the rows too', async (t) => {
   const table = 'key, value, ttl\na, Ada, 1m\nb, " x, y"\nc,  two\nd,none\n';
   t.deepEqual(await read(t, 'csv', table), ['a=Ada 60s', 'b= x, y', 'c= two', 'd=none']);
 });
@@ -185,7 +185,7 @@ test('a byte order mark overrides --encoding', async (t) => {
   t.deepEqual(await read(t, 'any', '\ufeff{"key":"a","value":1}\n\ufeff{"key":"b","value":2}'), ['a=1', 'b=2']);
 });
 
-test('an expiry is read in common formats at any distance, and an invalid date is refused', async (t) => {
+test('import reads near and distant expiry times in common formats, and refuses an invalid date', async (t) => {
   const rows = [
     'a,1,2027-01-01 02:00:00+01,',
     'b,1,"Fri, 01 Jan 2027 00:01:00 GMT",',
@@ -228,7 +228,7 @@ test('a duplicate JSON member is not dropped silently', async (t) => {
   ]);
 });
 
-test('a JSON list is read with its numbers as they are written, and an export that failed is reported', async (t) => {
+test('import of a JSON list keeps numbers exactly as written, and detects the output of a failed export', async (t) => {
   const list = '[\n  {"key":"a",\n "value":12345678901234567890},\n  7\n]';
   const rows = ['a=12345678901234567890', 'entry 2: it is not a JSON object such a'];
   t.deepEqual(await read(t, 'any', list), rows);

@@ -32,7 +32,7 @@ test('control characters in stored text are escaped on a terminal, but not in a 
   }
 });
 
-test('a listed key takes exactly one line on a terminal', (t) => {
+test('a key with control characters is listed on exactly one terminal line', (t) => {
   const list = (isTerminal: boolean) =>
     written(isTerminal, false, (report) => {
       report.beginList('keys');

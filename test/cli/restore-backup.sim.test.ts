@@ -72,7 +72,7 @@ async function running() {
   };
 }
 
-test("a backup holds a write after a serial key's purge, and no key that stayed purged", async (t) => {
+test('a backup has a key rewritten after its Paxos state was purged, but no key that stayed deleted', async (t) => {
   const { db, settle, session, setSerial, purge, restored } = await running();
   await settle(db.set('gone', 'before it was serial'));
   for (const key of ['gone', 'plain', 'opened']) await purge(key);
@@ -81,7 +81,7 @@ test("a backup holds a write after a serial key's purge, and no key that stayed 
   t.deepEqual(await restored(), { plain: 'after', opened: 'after' });
 });
 
-test('in a backup, a serial state read before its purge loses to later writes', async (t) => {
+test('in a backup, a Paxos state copied before it was purged loses to later writes of its key', async (t) => {
   for (const early of [1, 3]) {
     const { db, settle, session, setSerial, purge, restored, wait } = await running();
     const keys = ['gone', 'plain', 'opened'];
@@ -96,7 +96,7 @@ test('in a backup, a serial state read before its purge loses to later writes', 
   }
 });
 
-test('in a backup, a live serial key beats a plain write with a higher stamp that never took effect', async (t) => {
+test('in a backup, a live Paxos value beats a later-stamped plain write that never took effect', async (t) => {
   const { world, db, settle, session, setSerial, purge, isolate, restored, wait } = await running();
   await purge();
   isolate('n3');
@@ -112,7 +112,7 @@ test('in a backup, a live serial key beats a plain write with a higher stamp tha
   t.deepEqual(await restored(), { lock: 'held' }, 'once the floor has passed both');
 });
 
-test('in a backup, an opening beats its base, and loses to a newer plain version that its proposer missed', async (t) => {
+test('in a backup, a first Paxos proposal beats the plain value it builds on, but not a newer one', async (t) => {
   const { session, setSerial, isolate, restored, wait, metric } = await running();
   await wait(1000);
   t.true(setSerial('n1', 'decided', 'opening'));
@@ -123,7 +123,7 @@ test('in a backup, an opening beats its base, and loses to a newer plain version
   t.deepEqual(await restored(), { decided: 'opening', undecided: 'plain' });
 });
 
-test('backups of keys that are serial, purged and plain in turn have the last write of each', async (t) => {
+test('a backup has the last write of keys that alternate between Paxos writes, purges and plain writes', async (t) => {
   const { world, db, settle, restored, wait, metric } = await running();
   const { random } = world;
   const expected: Record<string, string> = {};

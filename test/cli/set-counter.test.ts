@@ -18,13 +18,13 @@ function clusterWith(value: bigint, inFlight: bigint) {
 
 const name = Buffer.from('hits');
 
-test('an add from an interrupted run is not counted twice', async (t) => {
+test('setting a counter does not count an addition from an interrupted earlier attempt twice', async (t) => {
   const { client, cluster } = clusterWith(0n, 42n);
   t.is(await setCounter(client, name, 42n, false, 1000), 'same');
   t.is(cluster.value, 42n);
 });
 
-test('a counter is set to the target from any value, or kept on request', async (t) => {
+test('setCounter reaches the target from any value, or keeps an existing value if asked to', async (t) => {
   for (const held of [0n, 7n, -7n, 100n]) {
     const { client, cluster } = clusterWith(held, 3n);
     t.is(await setCounter(client, name, 42n, false, 1000), 'written');

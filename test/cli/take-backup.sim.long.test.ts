@@ -160,7 +160,7 @@ test('a backup under load restores every earlier acknowledged write, into any cl
   }
 });
 
-test('full and incremental backups restore each counter once, into another cluster size', async (t) => {
+test('full and incremental backups restore exact counter values into a cluster of another size', async (t) => {
   const { world, db, settle } = await running(21);
   const disk = world.createPorts('backup').disk;
   const names = Array.from({ length: 40 }, (_, index) => `counter:${index}`);

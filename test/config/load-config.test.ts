@@ -21,7 +21,7 @@ function problems(run: () => unknown): readonly string[] {
   throw new Error('expected a ConfigError');
 }
 
-test('without any source the defaults are complete and durable', (t) => {
+test('with no file, environment or flags, the default configuration is complete and uses durable storage', (t) => {
   const { config } = loadConfig({ machine });
   t.deepEqual(config.node.listen, { host: '127.0.0.1', port: 10_000 });
   t.deepEqual(config.node.advertise, config.node.listen);
@@ -215,7 +215,7 @@ test('the printed configuration reads back as the same configuration', (t) => {
   t.deepEqual(changedKeys(loaded.config, again.config), []);
 });
 
-test('changed keys are named as in the file', (t) => {
+test('the settings that differ between two configurations are listed by their names in the file', (t) => {
   const before = load('').config;
   const after = load('[log]\nlevel = "debug"\n[limits]\nmax_connections = 5\n[cluster]\nseeds = ["a:1"]\n').config;
   t.deepEqual(changedKeys(before, after), ['cluster.seeds', 'limits.max_connections', 'log.level']);

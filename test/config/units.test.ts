@@ -11,7 +11,7 @@ test('sizes are read with binary, decimal and no unit', (t) => {
   t.is(parseBytes('512'), 512);
 });
 
-test('sizes and times are read as people write them', (t) => {
+test('sizes and durations are parsed in their common informal spellings', (t) => {
   for (const [text, bytes] of [
     ['1gb', 1e9],
     ['1.1GB', 1.1e9],
@@ -79,7 +79,7 @@ test('loopback and wildcard hosts are distinguished from reachable ones', (t) =>
   for (const host of ['10.0.0.1', 'db-0', 'zero.example', 'fe80::1%eth0']) t.false(isWildcard(host), host);
 });
 
-test('a misspelled name finds the nearest one, and gibberish finds none', (t) => {
+test('a misspelled name gets the closest known name as a suggestion, and gibberish gets none', (t) => {
   const names = ['node.data_dir', 'node.listen', 'limits.max_value'];
   t.is(nearest('node.datadir', names), 'node.data_dir');
   t.is(nearest('node.lisetn', names), 'node.listen');

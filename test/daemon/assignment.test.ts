@@ -38,7 +38,7 @@ test('settings that conflict with several processes are refused with advice', (t
   t.regex(load({ 'node.processes': '4', 'cluster.partitions': '8' }).warnings.join(), /cannot share 8 partitions/);
 });
 
-test('a server may hold 16 GiB for each process', (t) => {
+test('the memory limit of a server may be up to 16 GiB for each of its processes', (t) => {
   const gibibytes = (processes: string): number =>
     load({ 'node.processes': processes, 'storage.max_memory': '100GiB' }).config.storage.memoryBytesMax / 2 ** 30;
   t.deepEqual(['1', '4', 'auto'].map(gibibytes), [16, 64, 100]);

@@ -19,7 +19,7 @@ function advice(code: string): string {
   throw new Error('expected a ConfigError');
 }
 
-test('advice about a keys file never overwrites it or gives a second node different keys', (t) => {
+test('the advice in keys file errors never leads to overwriting the file or to nodes with different keys', (t) => {
   t.regex(advice('ENOENT'), /copy the file of another node.*done >> '\/my data\/it'\\''s keys\.toml'\)$/);
   t.regex(advice('EACCES'), /must belong to the user that runs the node: chown USER '/);
   t.regex(advice('ENOENT'), /mkdir -p '\/my data'; umask 077; for/);

@@ -6,18 +6,18 @@ import { shellWord } from '../../terminal/text-table.js';
 
 /** One segment file of a backup (docs/backup-format.md). */
 export interface BackupSegment {
-  /** Inside the backup's directory. */
+  /** Path of the segment file, relative to the backup's directory. */
   readonly file: string;
   readonly id: number;
   readonly generation: number;
   /** The backup covers the file up to this offset. */
   readonly bytes: number;
   readonly capacity: number;
-  /** SHA-256 of these bytes, hexadecimal. */
+  /** SHA-256 of the part of the file that the backup covers, in hexadecimal. */
   readonly checksum: string;
 }
 
-/** The log of one node. */
+/** The manifest entry for one node's log: the node's identity and the segment files that were backed up. */
 export interface BackupNode {
   readonly node: string;
   readonly number: number;
@@ -27,12 +27,12 @@ export interface BackupNode {
 
 /** Describes what a backup by `memdb salvage` may lack. */
 export interface Salvaged {
-  /** Nodes whose logs are not in it. */
+  /** Nodes whose logs are not in the salvaged backup. */
   readonly missing: readonly { readonly number: number; readonly address: string }[];
   readonly partitions: number;
-  /** Partitions with some replicas in the backup, but no majority. Their last writes may be missing. */
+  /** Number of partitions with some replicas in the backup, but no majority. Their last writes may be missing. */
   readonly behind: number;
-  /** Partitions with no replica in the backup. */
+  /** Number of partitions with no replica in the backup. */
   readonly lost: number;
   /** The number of places in the logs that could not be read. */
   readonly damaged: number;
@@ -43,23 +43,23 @@ export interface BackupManifest {
   /** UUID of the cluster. */
   readonly cluster: string;
   readonly epoch: number;
-  /** When the backup began, ISO 8601. It holds every write acknowledged before then. */
+  /** When the backup began, in ISO 8601. The backup holds every write acknowledged before then. */
   readonly begun: string;
   readonly nodes: readonly BackupNode[];
-  /** Only in a backup by `memdb salvage`; other backups hold every acknowledged write. */
+  /** What the backup may lack. Set only by `memdb salvage`; other backups hold every acknowledged write. */
   readonly salvaged?: Salvaged;
 }
 
-/** Its presence makes a directory a backup. */
+/** Name of the manifest file. A directory counts as a backup only if it contains this file. */
 export const MANIFEST_FILE = 'BACKUP.json';
-/** Exists while a backup runs, and after one that was interrupted. */
+/** Name of a marker file that exists while a backup runs, and stays if the backup is interrupted. */
 export const INCOMPLETE_FILE = 'INCOMPLETE';
 
 export function markIncomplete(disk: Disk, nowMs: number): void {
   disk.replace(INCOMPLETE_FILE, Buffer.from(`begun ${new Date(nowMs).toISOString()}\n`));
 }
 
-/** Completes a backup. The caller syncs the directory afterwards. */
+/** Writes the manifest, which completes a backup. The caller syncs the directory afterwards. */
 export function writeManifest(disk: Disk, manifest: BackupManifest): void {
   const text = JSON.stringify({ manifest, checksum: checksumOf(manifest) }, undefined, 2);
   disk.replace(MANIFEST_FILE, Buffer.from(`${text}\n`));

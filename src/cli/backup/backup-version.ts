@@ -3,16 +3,22 @@ import { isFirmState, outranks, type VersionIdentity } from '../../model/accepto
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
 import type { LogPurges } from './log-purges.js';
 
-/** A plain version or serial state. An opening (first proposal, without Prepare) keeps only the stamp of its base. */
+/**
+ * One log record of a key in a backup: a plain version or a Paxos state, with the fields needed to find the key's
+ * newest record. A first proposal made without Prepare keeps the stamp of the plain version that it is based on.
+ */
 export interface BackupVersion extends VersionIdentity {
-  /** Number of the file, and the offset in it. */
+  /** Index of the segment file that holds the record; `offset` is the record's position in that file. */
   readonly file: number;
   readonly offset: number;
-  /** The record is a serial state, even if only a promise. */
+  /** True if the record is a Paxos state of a serial key, even if it holds only a promise. */
   readonly isSerial: boolean;
-  /** Its node may have purged serial keys before it logged this record. */
+  /** True if the node may have purged (erased) deleted serial keys before it logged this record. */
   readonly followsPurge: boolean;
-  /** This accepted state is below the purge watermark, so every replica has stored it or a later one. */
+  /**
+   * True if the record is an accepted Paxos state below the purge watermark (up to which tombstones are erased), so
+   * every replica has stored this state or a later one.
+   */
   readonly isBelowWatermark: boolean;
 }
 
@@ -33,17 +39,18 @@ export function versionOf(record: DescribedRecord, file: number, purges: LogPurg
 }
 
 /**
- * Whether a record replaces an earlier one of its key in the same log, as in a node's recovery. Once serial keys are
- * purged, only log order distinguishes a plain version that followed a serial state from one that lost to it.
+ * Whether the record `later` replaces the record `earlier` of the same key in the same log, by the rules of a node's
+ * recovery. Normally the higher-ranked record wins. But once serial (Paxos) keys may have been purged, ranks cannot
+ * show whether a plain write came after a purged Paxos state, so log order decides.
  */
 export function replacesInLog(later: BackupVersion, earlier: BackupVersion): boolean {
   return (later.followsPurge && (later.isSerial || earlier.isSerial)) || outranks(later, earlier);
 }
 
 /**
- * Whether a key's last version in one log beats that in another, ranked as a Paxos round would. Exception: a firm
- * (not opening) state below the purge watermark was on all replicas. A log that ends with a later plain version or
- * opening has therefore purged that state, and wins.
+ * Whether a key's last record in one node's log beats its last record in another log, ranked as a Paxos round would.
+ * Exception: a state that was accepted after a Prepare and lies below the purge watermark was stored on all replicas.
+ * If a log ends with a later record written without Prepare, its node has purged that state, so the later record wins.
  */
 export function winsAmongLogs(one: BackupVersion, other: BackupVersion): boolean {
   if (isPurgedBefore(one, other)) return false;
@@ -55,10 +62,13 @@ function isPurgedBefore(state: BackupVersion, next: BackupVersion): boolean {
   return next.stamp.counter > Math.max(state.accepted.counter, state.stamp.counter);
 }
 
-/** 0 f64 ballot counter · 8 f64 stamp counter · 16, 18 u16 their nodes · 20 u32 file · 24 u32 offset · 28 u16 flags */
+/**
+ * Size of one packed `BackupVersion`. Layout by byte offset: 0 ballot counter (f64), 8 stamp counter (f64), 16 ballot
+ * node (u16), 18 stamp node (u16), 20 file (u32), 24 offset (u32), 28 flags (u16).
+ */
 export const VERSION_BYTES = 30;
 
-/** Bits of the flags. The lowest two are the content, and the next two that of the base. */
+/** In the flags of a packed version, bits 0-1 hold its `SerialContent`, and bits 2-3 that of its base version. */
 const CONTENT = 3;
 const BASE_SHIFT = 2;
 const PRESENT = 0x10;
@@ -67,7 +77,7 @@ const SERIAL = 0x40;
 const FOLLOWS_PURGE = 0x80;
 const BELOW_WATERMARK = 0x100;
 
-/** A growing array of versions, packed into bytes. */
+/** A growable array of `BackupVersion`s, packed into bytes to save memory. */
 export class VersionList {
   #bytes: Uint8Array = new Uint8Array(0);
   #view: DataView = viewOf(this.#bytes);

@@ -4,16 +4,16 @@ import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
 import { latin1 } from '../../terminal/value-text.js';
 import { HASHES_END } from './newest-index.js';
 
-/** The newest state of one entry of a counter, or of its serial register. */
+/** One summand of a counter's value: the newest state of one counter entry, or of the counter's Paxos register. */
 interface Part {
   counter: number;
   node: number;
   amount: bigint;
 }
 
-/** Estimated memory of a part: its name as text twice, the object, and its map entry. */
+/** Estimated bytes of memory for one summand of a counter: its name as text twice, the object, and its map entry. */
 const PART_BYTES = 200;
-/** The entry id under which a counter's register is kept. */
+/** The reserved entry id under which a counter's Paxos register is stored among the counter's other summands. */
 const REGISTER = '';
 
 /**
@@ -22,10 +22,10 @@ const REGISTER = '';
  */
 export class CounterTotals {
   readonly low: number;
-  /** Counters with this hash or above are left to a later pass. */
+  /** Exclusive upper end of the hash range of this pass. Counters with higher name hashes are left to a later pass. */
   high: number = HASHES_END;
   readonly #bytesMax: number;
-  /** By the name as Latin-1, then by the id. */
+  /** The summands of each counter, keyed by counter name (as Latin-1 text) and then by entry id. */
   readonly #parts: Map<string, Map<string, Part>> = new Map();
   #bytes = 0;
 
@@ -34,7 +34,7 @@ export class CounterTotals {
     this.#bytesMax = bytesMax;
   }
 
-  /** Records a counter entry or register, and ignores any other record. */
+  /** Includes a log record in the totals if it is a counter entry or a counter's Paxos register; ignores all others. */
   add({ kind, key, value, counter, node, serial }: DescribedRecord): void {
     if (kind === 'counterEntry') {
       const name = key.subarray(0, key.length - ENTRY_ID_BYTES);

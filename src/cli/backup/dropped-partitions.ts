@@ -10,10 +10,10 @@ import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
  */
 export class DroppedPartitions {
   #placement: Placement | undefined;
-  /** By partition: records up to this LSN are ignored. */
+  /** For each dropped partition, the LSN up to which its records are ignored. */
   readonly #lsns: Map<number, number> = new Map();
 
-  /** Applies a meta record. Call it for all of the log's meta records before `covers`. */
+  /** Reads dropped partitions from a meta record. Pass all meta records of the log before querying this object. */
   note({ key, value }: DescribedRecord): void {
     const name = Buffer.from(key).toString();
     const partition = partitionOfDropMeta(name);
@@ -23,7 +23,7 @@ export class DroppedPartitions {
     }
   }
 
-  /** Whether the version of a key was dropped with its partition. */
+  /** Whether a record must be ignored, because its node dropped the key's partition after logging it. */
   covers({ key, lsn }: DescribedRecord): boolean {
     if (this.#placement === undefined || this.#lsns.size === 0) return false;
     const { partitions, hashSeed } = this.#placement;

@@ -3,19 +3,22 @@ import { decodePlacement, PLACEMENT_META, type Placement } from '../../storage/i
 import { decodeWatermark, partitionOfWatermarkMeta, SERIAL_PURGES_META } from '../../storage/index/watermarks.js';
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
 
-/** The purge state of serial keys that is needed to rank the records of one log in a backup. */
+/** Tracks how far deleted serial (Paxos) keys were purged, which a restore needs to rank the records of one log. */
 export class LogPurges {
-  /** The LSN after which this log may have purged serial keys. */
+  /** The LSN after which the log's node may have purged deleted serial (Paxos) keys; infinite if it never did. */
   fromLsn: number = Number.POSITIVE_INFINITY;
   #placement: Placement | undefined;
   readonly #watermarks: Map<number, number>;
 
-  /** All logs share `watermarks`: by partition, the highest counter below which any node has purged serial keys. */
+  /**
+   * `watermarks` is shared by all logs of a backup. It maps each partition to its highest purge watermark: the Lamport
+   * counter below which some node has purged deleted serial (Paxos) keys.
+   */
   constructor(watermarks: Map<number, number>) {
     this.#watermarks = watermarks;
   }
 
-  /** Applies a meta record. Call it for the meta records of all logs before any query. */
+  /** Reads purge progress from a meta record. Pass the meta records of all logs before querying this object. */
   note({ key, value, lsn }: DescribedRecord): void {
     const name = Buffer.from(key).toString();
     const partition = partitionOfWatermarkMeta(name);
@@ -28,7 +31,10 @@ export class LogPurges {
     }
   }
 
-  /** The counter below which any node has purged serial keys in the partition of this key; 0 if none has. */
+  /**
+   * The purge watermark of the key's partition: the Lamport counter below which some node has purged deleted serial
+   * (Paxos) keys; 0 if none has.
+   */
   watermarkOf(key: Uint8Array): number {
     if (this.#placement === undefined) return 0;
     const { partitions, hashSeed } = this.#placement;

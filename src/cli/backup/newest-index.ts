@@ -18,7 +18,7 @@ export const HASHES_END: number = 2 ** 32;
  */
 export class NewestIndex {
   readonly low: number;
-  /** Keys with this hash or above are left to a later pass. */
+  /** Exclusive upper end of the hash range of this pass. Keys with higher hashes are left to a later pass. */
   high: number = HASHES_END;
   readonly #bytesMax: number;
   #entries: Entries = new Entries();
@@ -40,7 +40,7 @@ export class NewestIndex {
     while (this.#entries.bytes > this.#bytesMax && this.high - this.low > 1) this.#narrow();
   }
 
-  /** The newest versions that are not deletions, sorted by file and offset. */
+  /** The locations of the newest versions of all keys that are not deleted, sorted by file and offset. */
   values(): NewestEntry[] {
     return this.#entries.values();
   }
@@ -56,7 +56,10 @@ class Entries {
   count = 0;
   #slots: Int32Array = new Int32Array(SLOTS_FIRST).fill(-1);
   #hashes: Uint32Array = new Uint32Array(SLOTS_FIRST);
-  /** The last log that had the key, its newest version there so far, and the winner among the logs before it. */
+  /**
+   * For each entry, the number of the last log that contained its key. The next two fields hold the key's newest
+   * version in that log so far, and its newest version in all earlier logs.
+   */
   #logs: Uint16Array = new Uint16Array(SLOTS_FIRST);
   readonly #inLog: VersionList = new VersionList();
   readonly #before: VersionList = new VersionList();
@@ -112,7 +115,7 @@ class Entries {
     return rest;
   }
 
-  /** The slot of the key, or the empty one that it would take. */
+  /** Returns the hash table slot that holds the key, or the empty slot where it would be inserted. */
   #find(hash: number, key: Uint8Array): number {
     const slots = this.#slots;
     const view = viewOf(key);

@@ -13,28 +13,28 @@ import { type ExistingKeys, requireNoCounters, restoreCounters } from './restore
 import { readSegment } from './verify-backup.js';
 
 export interface RestoreOptions {
-  /** Undefined for a dry run, which only counts. */
+  /** The client of the target cluster; undefined for a dry run, which only counts keys. */
   readonly client: Client | undefined;
   readonly disk: Disk;
-  /** As the user named it. */
+  /** Path of the backup directory as the user typed it, for messages. */
   readonly directory: string;
   readonly manifest: BackupManifest;
   readonly existing: ExistingKeys;
-  /** Memory for finding the newest versions; more keys than fit are restored in several passes. */
+  /** Memory limit of the index that finds each key's newest version. If keys do not fit, several passes are made. */
   readonly indexBytesMax: number;
-  /** Wall clock, for values that expire. */
+  /** Returns the current Unix time in milliseconds, to detect expired values. */
   readonly nowMs: () => number;
-  /** Milliseconds for each request. */
+  /** Timeout of each request, in milliseconds. */
   readonly timeoutMs: number;
   readonly onProgress: (restored: number) => void;
 }
 
 export interface RestoreResult {
-  /** Keys with a value that has not expired. */
+  /** Number of keys in the backup whose value has not expired. */
   readonly keys: number;
-  /** Keys written by this run. */
+  /** Number of keys that this restore wrote to the cluster. */
   readonly written: number;
-  /** Keys that existed already and were kept (`merge`). */
+  /** Number of keys that already existed in the cluster and were left unchanged (`--merge`). */
   readonly kept: number;
   readonly deleted: number;
   readonly expired: number;

@@ -37,14 +37,14 @@ import {
 
 /** The data directory of a stopped node. */
 export interface SalvageSource {
-  /** As the user named it. */
+  /** Path of the data directory as the user typed it, for messages. */
   readonly directory: string;
   readonly disk: Disk;
 }
 
 export interface SalvageOptions {
   readonly sources: readonly SalvageSource[];
-  /** Locked by the caller. */
+  /** The directory that receives the backup. The caller must have locked it. */
   readonly disk: Disk;
   readonly directory: string;
   readonly nowMs: number;
@@ -54,7 +54,7 @@ export interface SalvageOptions {
 export interface SalvageResult {
   readonly manifest: BackupManifest;
   readonly bytes: number;
-  /** The parts that could not be read, each with file and offset. */
+  /** Descriptions of the parts of the logs that could not be read, each with file and offset. */
   readonly damage: readonly string[];
 }
 
@@ -94,7 +94,7 @@ export function salvageLogs(options: SalvageOptions): SalvageResult {
 }
 
 class Salvage {
-  /** The newest epoch that any of the nodes was in. */
+  /** The topology with the highest epoch found in any of the logs so far. */
   topology: WireTopology | undefined;
   bytes = 0;
   readonly damage: string[] = [];
@@ -164,7 +164,7 @@ type NoteDamage = (path: string, what: string) => void;
 interface SegmentContent {
   readonly path: string;
   readonly content: Uint8Array;
-  /** The content ends at its last record, not at the capacity in its header. */
+  /** True if `content` ends at the segment's last record, not at the capacity given in the segment header. */
   readonly isTrimmed: boolean;
 }
 
@@ -187,7 +187,7 @@ function* contentsOf(disk: Disk, noteDamage: NoteDamage): Generator<SegmentConte
   }
 }
 
-/** The segments in the log's manifest and the newer ones after them. If the manifest is damaged, all files. */
+/** Lists the segments named in the log's manifest, plus any newer ones; all files if the manifest is damaged. */
 function segmentsOf(disk: Disk, noteDamage: NoteDamage): Pick<ManifestSegment, 'id' | 'end' | 'compressed'>[] {
   const names = disk.list(LOG_DIRECTORY);
   const plain = names.map(segmentIdOf).filter((id) => id !== undefined);
@@ -212,7 +212,7 @@ function numberOf({ nodes, removed }: WireTopology, uuid: string): number {
   return [...nodes, ...removed].find((node) => node.uuid === uuid)?.number ?? 0;
 }
 
-/** Counts the partitions of which the `taken` nodes hold no replica, or no majority of the replicas. */
+/** Counts the partitions of which the salvaged nodes (`taken`) hold no replica, or no majority of the replicas. */
 function countLosses(topology: WireTopology, taken: ReadonlySet<number>): Omit<Salvaged, 'damaged'> {
   const { partitions, replicas, owners, nodes } = topology;
   let behind = 0;

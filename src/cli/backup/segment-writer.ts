@@ -5,12 +5,12 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { shellWord } from '../../terminal/text-table.js';
 import { type BackupSegment, segmentChecksum, segmentFile } from './backup-manifest.js';
 
-/** Chunks of 256 KiB in flight: 1 MiB for each node, enough to keep a fast link busy. */
+/** Concurrent 256 KiB reads per node during a backup. 1 MiB in flight is enough to keep a fast link busy. */
 const CHUNKS_IN_FLIGHT = 4;
 
 export interface DownloadedSegment {
   readonly segment: BackupSegment;
-  /** Bytes that were read from the node. */
+  /** Number of bytes downloaded from the node, as opposed to reused from an earlier backup. */
   readonly fresh: number;
 }
 

@@ -13,7 +13,7 @@ import {
 } from './backup-manifest.js';
 import { type DownloadedSegment, downloadSegment } from './segment-writer.js';
 
-/** A node that could not be read, by its number. */
+/** A node whose log could not be backed up: its node number, and the error. */
 export interface MissingNode {
   readonly node: number;
   readonly error: Error;
@@ -25,25 +25,28 @@ export interface BackupResult {
   readonly incremental: boolean;
   readonly segments: number;
   readonly bytes: number;
-  /** The part of `bytes` that this run read from the nodes. */
+  /** Number of bytes downloaded from the nodes, as opposed to reused from an earlier backup. */
   readonly freshBytes: number;
-  /** Nodes that are not in the backup. It still covers a majority of the replicas of every partition. */
+  /** Nodes that could not be backed up. The backup still covers a majority of the replicas of every partition. */
   readonly missing: readonly MissingNode[];
 }
 
 export interface BackupOptions {
   readonly client: Client;
-  /** Locked by the caller. */
+  /** The directory that receives the backup. The caller must have locked it. */
   readonly disk: Disk;
-  /** As the user named it. */
+  /** Path of the backup directory as the user typed it, for messages. */
   readonly directory: string;
   readonly nowMs: number;
   readonly timeoutMs: number;
-  /** Called after each segment. */
+  /** Reports progress after each downloaded segment. */
   readonly onProgress: (doneBytes: number, allBytes: number) => void;
 }
 
-/** One reconfiguration has a few epochs in quick succession. More than this many mean repeated reconfigurations. */
+/**
+ * Attempts to open the snapshots of all nodes in one topology epoch. A reconfiguration passes through a few epochs in
+ * quick succession, so this many suffice unless the cluster is reconfigured repeatedly.
+ */
 const OPEN_TRIES = 5;
 
 /**
@@ -142,7 +145,7 @@ async function openInOneEpoch(
   throw new CliError('owners-changed', ExitCode.failed, message);
 }
 
-/** Failures are ignored, because an unreachable node releases its snapshot by itself. */
+/** Closes the snapshots. Failures are ignored, because an unreachable node releases its snapshot by itself. */
 async function closeAll(snapshots: readonly NodeSnapshot[]): Promise<void> {
   await Promise.allSettled(snapshots.map((snapshot) => snapshot.close()));
 }

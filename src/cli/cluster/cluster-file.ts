@@ -10,7 +10,7 @@ export interface ClusterFileNode {
   readonly number: number;
   readonly address: string;
   readonly http: string;
-  /** null while the node is stopped. */
+  /** Process id of the node; null while the node is stopped. */
   readonly pid: number | null;
   readonly dataDir: string;
 }
@@ -21,7 +21,7 @@ export interface ClusterFileManager {
   readonly url: string;
   /** A bearer token, valid until the cluster is stopped. */
   readonly token: string;
-  /** null once it has ended. */
+  /** Process id of the manager; null once it has exited. */
   readonly pid: number | null;
 }
 
@@ -34,9 +34,9 @@ export interface ClusterFileHttp {
 
 /** The gRPC endpoint for data. */
 export interface ClusterFileGrpc {
-  /** As in "127.0.0.1:8081", without TLS. */
+  /** Host and port of the gRPC endpoint, such as "127.0.0.1:8081". It does not use TLS. */
   readonly address: string;
-  /** The same token as for HTTP. */
+  /** The bearer token for gRPC calls, which is the same as that of the HTTP data endpoint. */
   readonly token: string;
 }
 
@@ -44,12 +44,12 @@ export interface ClusterFileGrpc {
 export interface ClusterFile {
   readonly clientUrl: string;
   readonly adminUrl: string;
-  /** For Redis clients; null if no node has a Redis port. */
+  /** The connection URL for Redis clients; null if no node has a Redis port. */
   readonly redisUrl: string | null;
   readonly manager: ClusterFileManager | null;
-  /** Absent without a manager, which serves it. */
+  /** The HTTP data endpoint. The manager serves it, so it is absent if no manager runs. */
   readonly http?: ClusterFileHttp;
-  /** Absent without a manager, or if the gRPC port was in use. */
+  /** The gRPC data endpoint; absent if no manager runs, or if the gRPC port was in use. */
   readonly grpc?: ClusterFileGrpc;
   readonly nodes: readonly ClusterFileNode[];
 }
@@ -58,7 +58,7 @@ export function formatClusterFile(cluster: ClusterFile): string {
   return `${JSON.stringify(cluster, null, 2)}\n`;
 }
 
-/** Undefined if `text` is not a valid cluster file. */
+/** Parses the contents of `cluster.json`; returns undefined if they are invalid. */
 export function parseClusterFile(text: string): ClusterFile | undefined {
   let value: unknown;
   try {

@@ -12,10 +12,10 @@ import { type ClusterFile, clusterFileName, defaultDataDirectory, parseClusterFi
 
 const clusterFile = join(defaultDataDirectory, clusterFileName);
 
-/** Options that every command on data takes. */
+/** Command-line options shared by all commands that connect to a cluster. */
 export interface DataOptions {
   readonly url?: string;
-  /** Milliseconds. */
+  /** The value of `--timeout`, in milliseconds. */
   readonly timeout?: number;
   readonly consistency?: ConsistencyLevel;
 }
@@ -64,7 +64,10 @@ export async function withClient(context: CliContext, options: DataOptions, work
   await workWith(client, context, work);
 }
 
-/** The roles to try, the likelier first. `memdb keygen` and `memdb dev` name keys after their roles. */
+/**
+ * The roles (client, admin) to try with the URL's key, the likelier first. The key id is the clue, since `memdb keygen`
+ * and `memdb dev` name keys after their roles.
+ */
 function rolesOf(url: string): readonly Role[] {
   return /^["'\s]*memdb:\/\/(dev-admin|admin-[0-9a-f]{4}):/i.test(url.trim())
     ? ['admin', 'client']
@@ -110,7 +113,7 @@ function checkUrl(url: string): void {
   }
 }
 
-/** "2s", "500ms", or plain milliseconds as in the connection URL. */
+/** Parses `--timeout` into milliseconds: "2s", "500ms", or a bare number of milliseconds as in the connection URL. */
 function parseTimeout(text: string): number {
   const milliseconds = /^\d+$/.test(text) ? Number(text) : parseDurationMs(text);
   if (milliseconds === undefined || milliseconds < 1 || milliseconds > 3_600_000) {
@@ -123,7 +126,7 @@ function parseTimeout(text: string): number {
 interface Target {
   readonly origin: ClusterOrigin;
   readonly urlFor: (role: Role) => string;
-  /** The roles that the key may have, the likelier first. */
+  /** The roles (client, admin) that the shared key may have, in the order in which to try them. */
   readonly roles: readonly Role[];
 }
 
@@ -154,7 +157,7 @@ export async function findCluster(option: string | undefined, io: CliIo): Promis
   );
 }
 
-/** The development cluster that runs from `./.memdb`. */
+/** Reads `cluster.json` of the development cluster in `./.memdb`; undefined if none is running. */
 export function runningCluster(io: CliIo): ClusterFile | undefined {
   const bytes = io.readFileIfExists(clusterFile);
   return bytes === undefined ? undefined : parseClusterFile(asText(bytes) ?? '');

@@ -29,7 +29,7 @@ export interface Transfer {
   readonly bytesTaken: number;
 }
 
-/** By node number; undefined for a node that did not answer. */
+/** The status report of each node, by node number; undefined for a node that did not answer. */
 export type Reports = ReadonlyMap<number, NodeReport | undefined>;
 
 export const NODE_HELP = 'its number, address, or the beginning of its id';
@@ -59,7 +59,7 @@ export function unreachableNodes({ nodes }: ClusterTopology, reports: Reports): 
   });
 }
 
-/** The transfers of all nodes that answered, added up. */
+/** Sums the partition transfer progress of all nodes that answered. */
 export function totalTransfer(reports: Reports): Transfer {
   const sum = (field: keyof Transfer): number =>
     [...reports.values()].reduce((total, report) => total + (report?.transfer[field] ?? 0), 0);

@@ -9,7 +9,7 @@ interface BackupOptions extends DataOptions {
   readonly to: string;
 }
 
-/** A node may have to wait for its disk before it can answer. */
+/** Default request timeout of a backup. It is long because a node may have to wait for its disk before answering. */
 const TIMEOUT_MS = 10_000;
 
 /** `memdb backup --to DIR`: copies the logs of all nodes while they serve. */

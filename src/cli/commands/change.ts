@@ -86,7 +86,10 @@ function tryCancelQueued(context: CliContext, options: ReconfigurationOptions): 
   });
 }
 
-/** Whether an ended reconfiguration was completed rather than aborted: the topology shows all its parts. */
+/**
+ * Whether a reconfiguration that has ended was completed rather than aborted, judged by whether the topology reflects
+ * each of its requested changes.
+ */
 function isDone(topology: ClusterTopology, { changes }: NonNullable<ClusterTopology['pending']>): boolean {
   const now = { ...topology, pending: undefined };
   return changes.every((part) =>

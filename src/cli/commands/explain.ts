@@ -60,7 +60,7 @@ function replicaText({ holds, stamp, bytes, error, consensus }: OwnerVersion): s
   return `${holds}: ${value}, stamped ${stamp.counter} by node ${stamp.node}${rounds}`;
 }
 
-/** A ballot is written as counter/node/generation. */
+/** Formats a replica's Paxos state for display. A ballot is written as counter/node/generation. */
 function consensusText({ promised, accepted, isVote }: OwnerConsensus): string {
   const vote = isVote ? '' : ', which is no vote';
   const had = accepted === undefined ? 'accepted nothing' : `accepted ballot ${ballotText(accepted)}${vote}`;

@@ -14,11 +14,11 @@ interface ExportOptions extends DataOptions {
   readonly counter?: readonly string[];
 }
 
-/** After this many lines, waits for the reader of the output to catch up. */
+/** After printing this many lines, the export waits for standard output to drain. */
 const LINES_AT_ONCE = 100;
-/** Longer than the default, because each read queues behind earlier ones. */
+/** Request timeout of an export. It is longer than the client's default, because each read queues behind others. */
 const TIMEOUT_MS = 10_000;
-/** Concurrent reads: the maximum, and the number at first, while the size of values is unknown. */
+/** Maximum number of concurrent reads. An export starts with fewer, while the size of values is unknown. */
 const READS_IN_FLIGHT = 32;
 const READS_AT_FIRST = 4;
 const IN_FLIGHT_BYTES_MAX: number = 32 * 1024 * 1024;
@@ -57,7 +57,7 @@ export function registerExport(program: Command, context: CliContext): void {
 type Read = () => Promise<Entry | undefined>;
 type OnUnreadable = (name: Uint8Array, reason: string) => void;
 
-/** Yields a function for each key and counter that reads it. A read gives undefined if the key is gone by then. */
+/** Yields one read function per key and counter to export. It returns undefined if its key was deleted meanwhile. */
 async function* entriesOf(
   client: Client,
   options: ExportOptions,
@@ -78,7 +78,7 @@ async function* entriesOf(
   if (options.counter === undefined) yield* countersOf(client, prefix, call.timeoutMs, onUnreadable);
 }
 
-/** Yields the reads of all counters. A counter at 0 gives undefined, since it equals one that was never used. */
+/** Yields one read function per counter. It returns undefined for a counter at 0, which equals an unused one. */
 async function* countersOf(
   client: Client,
   prefix: string,
@@ -107,8 +107,8 @@ async function* countersOf(
 }
 
 /**
- * Runs reads concurrently and yields their results in order. As many run as fit into `IN_FLIGHT_BYTES_MAX` if each value is as
- * long as the longest so far.
+ * Runs reads concurrently and yields their results in order. Concurrency is limited so that the values in flight fit
+ * into `IN_FLIGHT_BYTES_MAX`, assuming that each is as long as the longest so far.
  */
 async function* inOrder(work: AsyncIterable<Read>): AsyncGenerator<Entry | undefined, void, undefined> {
   const inFlight: Promise<Entry | undefined>[] = [];

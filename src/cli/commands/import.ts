@@ -12,9 +12,9 @@ interface ImportOptions extends DataOptions {
   readonly encoding?: string;
 }
 
-/** Longer than the default, because writes at full speed wait for the disks of the cluster. */
+/** Request timeout of an import. It is longer than the client's default, because bulk writes wait for the disks. */
 const TIMEOUT_MS = 10_000;
-/** This many refusals are listed; the rest are only counted. */
+/** Maximum number of rejected entries that an import lists individually; further ones are only counted. */
 const REFUSALS_LISTED_MAX = 100;
 
 /** `memdb import FILE`, `memdb import -`, `memdb import --from redis://HOST`. */

@@ -3,7 +3,7 @@ import { formatKey, formatSecret, generateKey, type KeyRole, keyIdPattern, keyRo
 import { SystemRandom } from '../../platform/process/system-random.js';
 import type { CliContext } from '../context/cli-context.js';
 
-/** `memdb keygen --role ROLE [--id NAME]`: a new shared key as a table for the keys file. */
+/** `memdb keygen --role ROLE [--id NAME]`: generates a shared key and prints it as a TOML table for the keys file. */
 export function registerKeygen(program: Command, context: CliContext): void {
   program
     .command('keygen')

@@ -8,7 +8,7 @@ interface KeysOptions extends DataOptions {
   readonly limit?: number;
 }
 
-/** After this many lines, waits for the reader of the output to catch up. */
+/** After printing this many keys, the command waits for standard output to drain. */
 const LINES_AT_ONCE = 1000;
 
 /** `memdb keys`: streams the keys, one per line, in no particular order. */

@@ -6,7 +6,7 @@ import { addDataOptions, callOptions, type DataOptions, withAdmin } from '../clu
 import { findNode, NODE_HELP } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
 
-/** How many times a killed node is polled. `CHECK_MS` is both the interval and the timeout. */
+/** Maximum number of polls to see whether a killed node has exited. `CHECK_MS` is their interval and timeout. */
 const CHECKS = 20;
 const CHECK_MS = 200;
 
@@ -51,7 +51,10 @@ export function registerKill(program: Command, context: CliContext): void {
   });
 }
 
-/** Waits until the process that started at `startedAtMs` has lost its connections, or another answers in its place. */
+/**
+ * Polls whether a killed node's process has ended: its connection is lost, or a process with a start time other than
+ * `startedAtMs` answers in its place.
+ */
 async function hasEnded(client: Client, node: number, startedAtMs: unknown, { io }: CliContext): Promise<boolean> {
   for (let check = 0; check < CHECKS; check++) {
     try {

@@ -78,7 +78,7 @@ function verifyDirectory(directory: string, context: CliContext): void {
   if (damage.length > 0) context.exitCode = ExitCode.failed;
 }
 
-/** The segment in a file, which may be compressed. */
+/** Reads a segment file, and decompresses it if necessary. */
 function readSegment(file: string, context: CliContext): { readonly bytes: Uint8Array; readonly compressed: boolean } {
   const bytes = context.io.readFile(file);
   if (!isCompressedImage(bytes)) return { bytes, compressed: false };

@@ -83,7 +83,7 @@ function rowOf(nodes: readonly WireNode[], topology: ClusterTopology, reports: R
   ];
 }
 
-/** @example statesText(['up', 'down', 'up']) // '2 up, 1 down' */
+/** Summarizes the states of a server's nodes for display: `['up', 'down', 'up']` becomes "2 up, 1 down". */
 function statesText(states: readonly string[]): string {
   if (states.length === 1) return states[0];
   return [...new Set(states)].map((state) => `${states.filter((each) => each === state).length} ${state}`).join(', ');

@@ -64,7 +64,7 @@ function showResponse(response: ReplicaResponse, result: QuorumGetResult): strin
   return `older: ${value} at ${showStamp(response.stamp)}`;
 }
 
-/** Counter and node number; counter 0 means that the key was never written there. */
+/** Formats a Lamport timestamp as counter and node number. Counter 0 means that the replica never saw the key. */
 function showStamp(stamp: Stamp): string {
   return stamp.counter === 0 ? 'never written' : `${stamp.counter} by node ${stamp.node}`;
 }

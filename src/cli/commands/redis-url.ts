@@ -44,7 +44,7 @@ export function registerRedisUrl(program: Command, context: CliContext): void {
     });
 }
 
-/** Undefined if no development cluster runs. */
+/** The Redis URL of the running development cluster; undefined if none runs. */
 function urlOfDev(keyId: string | undefined, io: CliIo): string | undefined {
   const url = runningCluster(io)?.redisUrl;
   if (url === null) {

@@ -14,9 +14,9 @@ interface RestoreOptions extends DataOptions {
   readonly dryRun?: true;
 }
 
-/** Longer than the default, because writes at full speed wait for the disks of the cluster. */
+/** Request timeout of a restore. It is longer than the client's default, because bulk writes wait for the disks. */
 const TIMEOUT_MS = 10_000;
-/** About 4 million keys of 16 bytes; more are restored in several passes over the backup. */
+/** Memory limit of the restore's key index: about 4 million keys of 16 bytes. More keys take several passes. */
 const INDEX_BYTES_MAX: number = 256 * 1024 * 1024;
 
 /** `memdb restore --from DIR`: restores the newest version of every key, with ordinary writes. */

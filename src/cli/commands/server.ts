@@ -25,7 +25,7 @@ interface ServerOptions {
   readonly supervised?: boolean;
 }
 
-/** Flags with a name of their own, and the setting that each one sets. */
+/** The flags of `memdb server` that are shorthands for one setting, each with the setting that it sets. */
 const namedFlags = [
   ['data', 'node.data_dir'],
   ['listen', 'node.listen'],

@@ -54,7 +54,7 @@ export function registerShell(program: Command, context: CliContext): void {
     });
 }
 
-/** The exit code of one line; undefined: the shell ends. */
+/** Runs one line typed into the shell. Returns its exit code, or undefined if the shell should exit. */
 async function runLine(
   line: string,
   context: CliContext,
@@ -83,7 +83,7 @@ async function runLine(
   }
 }
 
-/** Commands in the shell must not read standard input, because it carries the next commands. */
+/** The I/O for commands run in the shell. They cannot read standard input, because it carries the next commands. */
 function shellIo(io: CliIo, url: string | undefined): CliIo {
   const environment = url === undefined ? io.environment : { ...io.environment, MEMDB_URL: url };
   const noInput = async (): Promise<never> => {

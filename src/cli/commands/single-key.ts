@@ -84,7 +84,7 @@ export function registerCas(program: Command, context: CliContext): void {
 
 interface SetOptions extends DataOptions {
   readonly file?: string;
-  /** Milliseconds. */
+  /** The value of `--ttl`, in milliseconds. */
   readonly ttl?: number;
 }
 
@@ -111,7 +111,7 @@ export function registerSet(program: Command, context: CliContext): void {
   );
 }
 
-/** "10s", "2h", "7d": always with a unit, so that seconds are not taken for milliseconds. */
+/** Parses `--ttl` ("10s", "2h", "7d") into milliseconds. A unit is required, so that a bare number is not misread. */
 function parseTtl(text: string): number {
   const milliseconds = parseDurationMs(text);
   if (milliseconds === undefined || milliseconds < 1) {
@@ -120,7 +120,7 @@ function parseTtl(text: string): number {
   return milliseconds;
 }
 
-/** No cluster accepts a value beyond this (limits.max_value is at most 64 MiB), so reading more is pointless. */
+/** Limit on a value read from input. No cluster accepts a longer one: `limits.max_value` is at most 64 MiB. */
 const valueBytesMax = 64 * 2 ** 20;
 
 /**

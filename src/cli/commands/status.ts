@@ -10,7 +10,7 @@ import type { CliContext } from '../context/cli-context.js';
 import { queuedReconfigurations, reconfigurationName } from '../reconfiguration/queued-requests.js';
 
 const HEALTH = { ok: 'healthy', degraded: 'degraded', critical: 'unavailable' } as const;
-/** A node that has just started has connected to all others within this time. */
+/** Grace period within which a node that has just started is expected to connect to all other nodes. */
 const CONNECTING_MS = 1000;
 
 /** `memdb status`: prints the cluster's health, and the reconfiguration in progress. */
@@ -34,7 +34,7 @@ export function registerStatus(program: Command, context: CliContext): void {
 
 type Status = ReturnType<typeof statusOf>;
 
-/** The document of `memdb status --json`. */
+/** Builds the JSON document that `memdb status --json` prints. */
 function statusOf(topology: ClusterTopology, reports: Reports) {
   const away = topology.nodes.map(({ number }) => number).filter((node) => reports.get(node) === undefined);
   const health = healthOf(topology, reports);

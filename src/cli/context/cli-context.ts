@@ -4,10 +4,10 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo, ProcessContext } from '../../terminal/cli-io.js';
 import { type Report, visibleText } from './report.js';
 
-/** What commands share during one run of the command line. */
+/** The context passed to every command: I/O, output writer, connection function and exit code of this invocation. */
 export interface CliContext extends ProcessContext {
   readonly report: Report;
-  /** The client's `connect`; tests pass their own. */
+  /** The `connect` function of the client library; tests substitute their own. */
   readonly connect: typeof connect;
   /** Runs another command line to its end, with its own `io` and `connect`. Never throws. */
   run(words: readonly string[], io: CliIo, connectWith: typeof connect): Promise<ExitCode>;
@@ -38,7 +38,10 @@ export async function confirm(question: string, yes: boolean, { io, report }: Cl
 
 const PROGRESS_PAUSE_MS = 2000;
 
-/** Returns a function that notes the progress of a long command, at most every two seconds and never with `--json`. */
+/**
+ * Returns a function that prints progress messages of a long command to standard error, at most every two seconds and
+ * never with `--json`.
+ */
 export function progressNotes({ io, report }: CliContext): (text: string) => void {
   let nextMs = io.nowMs() + PROGRESS_PAUSE_MS;
   return (text) => {

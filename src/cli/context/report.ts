@@ -19,25 +19,25 @@ export class Report {
     this.json = json;
   }
 
-  /** The result of the command: `document` for scripts, `text` (or bytes) for people and pipes. */
+  /** Prints the result of the command: `document` with `--json`, otherwise `text`. */
   result(document: JsonValue, text: string | Uint8Array): void {
     if (!this.json) this.#write(text);
     else if (!this.#written) this.#write(`${JSON.stringify(document)}\n`);
     this.#written = true;
   }
 
-  /** One result of a command that streams them. With `--json`, each is a document on its own line. */
+  /** Prints one result of a streaming command. With `--json`, each result is a document on its own line. */
   line(document: JsonValue, text: string): void {
     this.#write(`${this.json ? JSON.stringify(document) : text}\n`);
   }
 
-  /** Begins a result that is a list too long for memory. Its items are written as they come. */
+  /** Begins printing a list that is too long to hold in memory. Its items follow through `listItem`. */
   beginList(name: string): void {
     this.#listed = 0;
     if (this.json) this.#io.writeOutput(`{${JSON.stringify(name)}:[`);
   }
 
-  /** One item of the list: in a document, or as a line of text or bytes with its newline. */
+  /** Prints one item of the list begun by `beginList`: `document` with `--json`, otherwise `text` as one line. */
   listItem(document: JsonValue, text: string | Uint8Array): void {
     const comma = this.#listed === 0 ? '' : ',';
     this.#listed = (this.#listed ?? 0) + 1;
@@ -46,7 +46,7 @@ export class Report {
     else this.#io.writeOutput(`${visibleLine(asString(text).slice(0, -1))}\n`);
   }
 
-  /** Ends the list; `fields` follow it in the document. */
+  /** Ends the list begun by `beginList`. With `--json`, `fields` are printed after the list in the same document. */
   endList(fields: JsonObject): void {
     if (this.json) this.#io.writeOutput(`],${JSON.stringify(fields).slice(1)}\n`);
     this.#listed = undefined;

@@ -14,12 +14,12 @@ import { commandName, deathText, restartText } from './dev-text.js';
 export interface DevClusterOptions {
   readonly context: CliContext;
   readonly files: DevFiles;
-  /** As the user named it. */
+  /** Path of the cluster's directory as the user typed it, for messages. */
   readonly directory: string;
   readonly plans: readonly DevNodePlan[];
   readonly keys: KeyRing;
   readonly manager: DevManagerPlan;
-  /** Whether the cluster runs without a manager when that cannot start. */
+  /** If true, the cluster keeps running without a manager when the manager cannot start. */
   readonly managerIsOptional: boolean;
 }
 
@@ -27,7 +27,7 @@ const tokenBytes = 32;
 /** How long startup waits for the manager to reach the nodes, so that the user's first request finds it ready. */
 const connectedMsMax = 10_000;
 
-/** The nodes and the manager of one `memdb dev`. */
+/** Starts and stops the node processes and the manager process of one `memdb dev` cluster. */
 export class DevCluster {
   readonly #options: DevClusterOptions;
   #nodes: DevNode[] = [];
@@ -62,7 +62,10 @@ export class DevCluster {
     return cluster;
   }
 
-  /** Ends every process. Nodes of `memdb dev start` and `memdb dev add` end when `cluster.json` is gone. */
+  /**
+   * Stops all child processes. Nodes run by `memdb dev start` or `memdb dev add` exit by themselves once `cluster.json`
+   * is removed.
+   */
   async stop(now: boolean): Promise<void> {
     this.#isStopping = true;
     this.#options.files.removeCluster();

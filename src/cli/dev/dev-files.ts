@@ -33,7 +33,7 @@ const ownName =
 
 /** The directory of a development cluster. */
 export class DevFiles {
-  /** Absolute. */
+  /** Absolute path of the development cluster's directory. */
   readonly directory: string;
   readonly #disk: FileDisk;
 
@@ -42,7 +42,7 @@ export class DevFiles {
     this.#disk = new FileDisk(this.directory);
   }
 
-  /** Throws `DiskError` kind `locked` while another `memdb dev` uses the directory. */
+  /** Locks the cluster's directory. Throws a `DiskError` of kind `locked` if another `memdb dev` is using it. */
   lock(): void {
     this.#disk.lock();
   }
@@ -51,7 +51,7 @@ export class DevFiles {
     this.#disk.unlock();
   }
 
-  /** The highest node number in the directory, so a node whose folder was removed still counts. */
+  /** Returns the highest N among the `nodeN` folders, so that a lower node whose folder was removed still counts. */
   countNodes(): number {
     return Math.max(0, ...namesIn(this.directory).map((name) => Number(nodeName.exec(name)?.[1] ?? 0)));
   }
@@ -77,7 +77,7 @@ export class DevFiles {
     );
   }
 
-  /** The keys of this cluster, made on first use. */
+  /** Reads the cluster's shared authentication keys, and generates them on first use. */
   keys(random: Random): KeyRing {
     if (!this.#disk.exists(keysFileName)) {
       const keys = (['client', 'node', 'admin'] as const).map((role) => generateKey(role, `dev-${role}`, random));
@@ -93,7 +93,7 @@ export class DevFiles {
     this.#disk.replace(`${plan.name}/memdb.toml`, Buffer.from(nodeConfigText(plan, all, this.directory)));
   }
 
-  /** Writes the manager's configuration and tokens. The tokens are valid for this run only. */
+  /** Writes the manager's configuration and token files. The tokens are valid only until `memdb dev` exits. */
   writeManagerConfig(plan: DevManagerPlan, nodes: readonly DevNodePlan[], token: string, dataToken: string): void {
     this.#disk.replace(managerTokenName, Buffer.from(`${token}\n`));
     this.#disk.replace(dataTokenName, Buffer.from(`${dataToken}\n`));
@@ -113,7 +113,7 @@ export class DevFiles {
     this.#changeCluster(() => cluster);
   }
 
-  /** Records the process id of a node, or null for none. Does nothing while no cluster runs. */
+  /** Records a node's process id (null if stopped) in `cluster.json`. Does nothing if the cluster is not running. */
   updateCluster(index: number, change: { readonly pid: number | null }): void {
     this.#changeRunning((cluster) => {
       const nodes = cluster.nodes.map((node, offset) => (offset === index - 1 ? { ...node, ...change } : node));
@@ -121,7 +121,7 @@ export class DevFiles {
     });
   }
 
-  /** Does nothing while no cluster runs. */
+  /** Adds a node to `cluster.json`. Does nothing if the cluster is not running. */
   addToCluster(node: ClusterFileNode): void {
     this.#changeRunning((cluster) => ({ ...cluster, nodes: [...cluster.nodes, node] }));
   }
@@ -136,13 +136,15 @@ export class DevFiles {
     this.#changeRunning(() => undefined);
   }
 
-  /** Does not touch the directory while no cluster runs, because it may have been removed. */
+  /**
+   * Updates `cluster.json` if the cluster is running. Otherwise leaves the directory alone: it may have been removed.
+   */
   #changeRunning(change: (cluster: ClusterFile) => ClusterFile | undefined): void {
     if (!this.#disk.exists(clusterFileName)) return;
     this.#changeCluster((cluster) => cluster && change(cluster));
   }
 
-  /** Updates `cluster.json` under its lock. Undefined means that the file is absent, so no cluster runs. */
+  /** Updates `cluster.json` under its lock. For `change`, undefined stands for an absent file (no running cluster). */
   #changeCluster(change: (cluster: ClusterFile | undefined) => ClusterFile | undefined): void {
     withDirectoryLock(join(this.directory, clusterLockName), () => {
       const cluster = change(this.readCluster());

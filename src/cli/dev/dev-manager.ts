@@ -2,14 +2,14 @@ import type { NodeReport } from '../../platform/process/parent-channel.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { DevProcess, type DevProcessOptions } from './dev-process.js';
 
-/** Ample, because the manager listens before it contacts any node. */
+/** How long to wait for the manager to start listening. This is ample, as it listens before contacting any node. */
 const listeningTimeoutMs = 30_000;
 
 /** The manager process of a development cluster. `ready` gives the URL of the dashboard. */
 export class DevManager extends DevProcess<string> {
   /** Resolves once nodes have answered the manager. */
   readonly connected: Promise<void>;
-  /** Enough to answer requests with the usual timeout. It holds no data. */
+  /** Time between SIGTERM and SIGKILL. The manager holds no data, so it only needs to finish pending requests. */
   protected readonly stopTimeoutMs = 5000;
   readonly #logFile: string;
   #onConnected: () => void = () => {};

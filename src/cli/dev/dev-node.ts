@@ -19,11 +19,14 @@ export interface DevNodeOptions extends DevProcessOptions {
   readonly plan: DevNodePlan;
   /** Reports what the node is waiting for. If set, a slow startup does not time out. */
   readonly onWaiting?: (reason: string) => void;
-  /** The node is no longer part of its cluster, and ends. */
+  /** Called when the node has left or was removed from its cluster, after which its process exits. */
   readonly onDeparted: (message: string, isOrderly: boolean) => void;
 }
 
-/** One node process of a development cluster. `ready` gives undefined if the node departs instead of serving. */
+/**
+ * One node process of a development cluster. `ready` resolves with undefined if the node turns out to have left the
+ * cluster.
+ */
 export class DevNode extends DevProcess<ServingNode | undefined> {
   readonly plan: DevNodePlan;
   /** The node is no longer part of its cluster. */
@@ -38,7 +41,9 @@ export class DevNode extends DevProcess<ServingNode | undefined> {
     this.#waitsFor('it is still reading its data');
   }
 
-  /** The node's entry in `cluster.json`. A departed node keeps its place in the list, without an id. */
+  /**
+   * Builds the node's entry in `cluster.json`. A node that has left the cluster stays in the list, with an empty id.
+   */
   describe(ready: ServingNode | undefined): ClusterFileNode {
     const serving = this.hasDeparted ? undefined : ready;
     return {
@@ -67,7 +72,10 @@ export class DevNode extends DevProcess<ServingNode | undefined> {
     return new CliError('node-failed', ExitCode.failed, `${name}: ${message}\nits log is ${logFile}`);
   }
 
-  /** Each new reason restarts the timer: a joining node may take long, but it reports its progress. */
+  /**
+   * Handles a report of what the starting node waits for. Each new reason restarts the startup timer, because a joining
+   * node may take long but reports its progress.
+   */
   #waitsFor(reason: string): void {
     const { onWaiting } = this.#options;
     const fail = (): void => this.failStart(`does not serve after ${servingTimeoutMs / 1000} s: ${reason}`);

@@ -6,30 +6,30 @@ import type { ClusterFileNode } from '../cluster/cluster-file.js';
 import { redisUrl } from '../cluster/redis-url.js';
 
 const loopback = '127.0.0.1';
-/** A node's http port is this far above its data port. That also limits the number of nodes. */
+/** Offset of a node's HTTP port from its data port. Data ports are consecutive, so this also limits the node count. */
 const httpPortDistance = 100;
 export const devNodesMax: number = httpPortDistance;
 /** A node's Redis port is this far above its data port. */
 const redisPortDistance = 200;
 export const portMax = 65_535;
 
-/** The options of `memdb dev` that decide the layout. */
+/** The options of `memdb dev` that determine the ports and directories of its nodes. */
 export interface DevLayoutOptions {
   readonly nodes: number;
   /** The data port of node 1. */
   readonly port: number;
-  /** Absolute. */
+  /** Absolute path of the development cluster's directory. */
   readonly directory: string;
 }
 
-/** One node of the development cluster, before it runs. */
+/** The addresses and file paths assigned to one node of a development cluster. */
 export interface DevNodePlan {
-  /** Counts from 1. */
+  /** Position of the node in the development cluster, counted from 1. */
   readonly index: number;
   readonly name: string;
   readonly address: Address;
   readonly http: Address;
-  /** For Redis clients; undefined if the port is not available. */
+  /** The address for Redis clients; undefined if the port is not available. */
   readonly redis: Address | undefined;
   readonly dataDir: string;
   readonly logFile: string;
@@ -45,17 +45,17 @@ export const managerConfigName = 'manager.toml';
 export const managerTokenName = 'manager.token';
 export const dataTokenName = 'data.token';
 
-/** The manager of the development cluster, before it runs. */
+/** The ports and file paths assigned to the manager of a development cluster. */
 export interface DevManagerPlan {
-  /** Port 0: any that is free. */
+  /** The port of the dashboard and REST API; 0 means any free port. */
   readonly port: number;
-  /** For gRPC clients; undefined if the port is not available. */
+  /** The address for gRPC clients; undefined if the port is not available. */
   readonly grpc: Address | undefined;
   readonly configFile: string;
   readonly logFile: string;
 }
 
-/** The gRPC port is the dashboard's port plus one. */
+/** Assigns ports and file paths to the manager. Its gRPC port is the dashboard's port plus one. */
 export function planManager(port: number, directory: string): DevManagerPlan {
   const grpc = port + 1 > portMax ? undefined : { host: loopback, port: port + 1 };
   return { port, grpc, configFile: join(directory, managerConfigName), logFile: join(directory, 'manager.log') };
@@ -79,7 +79,10 @@ data_token_file = ${JSON.stringify(join(directory, dataTokenName))}
 `;
 }
 
-/** Node i listens on port + i − 1, for http 100 above that and for Redis 200 above. Its files are in `DIR/node<i>`. */
+/**
+ * Assigns ports and paths to the nodes. Node i listens on `port` + i − 1; its HTTP port is 100 higher and its Redis
+ * port 200 higher. Its files are in `DIR/node<i>`.
+ */
 export function planNodes(choice: DevLayoutOptions): DevNodePlan[] {
   const lastPort = choice.port + httpPortDistance + choice.nodes - 1;
   if (lastPort > portMax) {
@@ -102,7 +105,7 @@ export function planNodes(choice: DevLayoutOptions): DevNodePlan[] {
   });
 }
 
-/** The plan of a node that runs or ran in the cluster that `cluster.json` describes. */
+/** Reconstructs a node's addresses and file paths from its entry in `cluster.json`. */
 export function planOfRunning(index: number, entry: ClusterFileNode): DevNodePlan {
   const address = parseAddress(entry.address);
   const http = parseAddress(entry.http);
@@ -112,7 +115,7 @@ export function planOfRunning(index: number, entry: ClusterFileNode): DevNodePla
   return { ...planFiles(`node${index}`, entry.dataDir), index, address, http, redis: redisAddressOf(address) };
 }
 
-/** May exceed `portMax`. */
+/** The Redis port that belongs to a node's data address. The result may exceed the highest valid port. */
 export function redisPortOf(address: Address): number {
   return address.port + redisPortDistance;
 }
@@ -152,10 +155,13 @@ listen = ${JSON.stringify(plan.redis === undefined ? 'off' : formatAddress(plan.
 `;
 }
 
-/** The default that `bin/memdb.js` sets too: huge pages from the C library (docs/decisions/huge-pages.md). */
+/**
+ * Environment variable that makes glibc's allocator use huge pages, as `bin/memdb.js` does by default
+ * (docs/decisions/huge-pages.md).
+ */
 const hugePages = { GLIBC_TUNABLES: 'glibc.malloc.hugetlb=1' } as const;
 
-/** The environment of a child process, without the variables that would override its plan. */
+/** The environment for a child process, without the variables that would override its assigned addresses and paths. */
 export function nodeEnvironment(
   environment: Readonly<Record<string, string | undefined>>,
 ): Readonly<Record<string, string | undefined>> {
@@ -164,7 +170,7 @@ export function nodeEnvironment(
   return { ...hugePages, ...kept };
 }
 
-/** The URL that reaches the cluster with its first key of `role`. */
+/** Builds the connection URL of the development cluster, with its first shared key of the given role. */
 export function urlFor(role: 'client' | 'admin', keys: KeyRing, nodes: readonly DevNodePlan[]): string {
   const key = firstKey(role, keys);
   const hosts = nodes.map((node) => formatAddress(node.address)).join(',');

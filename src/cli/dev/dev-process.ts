@@ -9,13 +9,13 @@ import { nodeEnvironment } from './dev-plan.js';
 export interface DevProcessOptions {
   readonly plan: { readonly configFile: string; readonly logFile: string };
   readonly environment: CliIo['environment'];
-  /** The process exited unexpectedly after it was ready. `code` is its exit code, or null after a signal. */
+  /** Called if the process exits unexpectedly after it was ready. `code` is its exit code, or null after a signal. */
   readonly onDeath: (how: string, code: number | null) => void;
 }
 
 /** A child process of `memdb dev`, from spawn to exit. `Ready` is what it reports once it has started. */
 export abstract class DevProcess<Ready> {
-  /** Rejects when the process cannot start, or is stopped first. */
+  /** Resolves once the process has started. Rejects if it cannot start, or is stopped first. */
   readonly ready: Promise<Ready>;
   readonly ended: Promise<void>;
   protected state: 'starting' | 'running' | 'stopping' = 'starting';

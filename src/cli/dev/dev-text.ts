@@ -3,7 +3,10 @@ import { shellWord } from '../../terminal/text-table.js';
 import { type ClusterFile, defaultDataDirectory } from '../cluster/cluster-file.js';
 import { type DevNodePlan, portMax, redisPortOf } from './dev-plan.js';
 
-/** How the user runs this program. Outside a folder that has MemDB installed, `npx memdb` fetches an unrelated package. */
+/**
+ * The command to show in advice for running this program. `npx memdb` is suggested only where it resolves to this
+ * program; elsewhere it would fetch an unrelated package.
+ */
 export function commandName(io: CliIo): string {
   const isLocal = io.environment.npm_execpath !== undefined || io.isDirectory('node_modules/@memdb');
   return isLocal ? 'npx memdb' : 'memdb';
@@ -74,7 +77,7 @@ export function waitingText(plan: DevNodePlan, reason: string, cluster: ClusterF
   return `memdb: ${plan.name} does not serve yet: ${reason}${advice}`;
 }
 
-/** `isLast`: no node runs any more. */
+/** The message that a node process died, with advice on restarting it. `isLast` means that no other node runs. */
 export function deathText(plan: DevNodePlan, how: string, directory: string, isLast: boolean, memdb: string): string {
   const advice = isLast
     ? 'No node runs any more: end this with Ctrl-C, and start the cluster again as before. The data stays.'
@@ -82,7 +85,7 @@ export function deathText(plan: DevNodePlan, how: string, directory: string, isL
   return `memdb: ${plan.name} died (${how}); it is not restarted. Its log: ${directory}/${plan.name}/memdb.log. ${advice}`;
 }
 
-/** For a node that exited with `ExitCode.fatal`. */
+/** The message that a node exited with `ExitCode.fatal` and will be restarted after `afterMs`. */
 export function restartText(plan: DevNodePlan, afterMs: number, directory: string): string {
   return `memdb: ${plan.name} ended itself, and is started again in ${afterMs / 1000} s. Why: ${directory}/${plan.name}/memdb.log`;
 }

@@ -5,12 +5,12 @@ import { ATTEMPTS } from './attempt.js';
 
 interface Item {
   readonly key: Uint8Array;
-  /** The key as a string that a map can hold. */
+  /** The key as a string, for use as a `Map` key. */
   readonly name: string;
   readonly value: Uint8Array;
-  /** Unix milliseconds; undefined for a value that does not expire. */
+  /** Expiry time in Unix milliseconds; undefined for a value that does not expire. */
   readonly expiresAtMs: number | undefined;
-  /** See `Entry`. */
+  /** True if the source gave a time to live, so `expiresAtMs` was computed from the clock of this process. */
   readonly isRelative: boolean;
   /** Where the item comes from, for the message about a refusal. */
   readonly place: string;
@@ -18,17 +18,17 @@ interface Item {
 
 export interface BulkWriterOptions {
   readonly client: Client;
-  /** Keys that exist stay as they are. */
+  /** If true, keys that already exist in the cluster are not overwritten. */
   readonly keepsExisting: boolean;
-  /** Milliseconds for each request. */
+  /** Timeout of each request, in milliseconds. */
   readonly timeoutMs: number;
-  /** The wall clock. */
+  /** Returns the current Unix time in milliseconds. */
   readonly nowMs: () => number;
-  /** Called for an item that the cluster refuses, such as an oversized one. Without it, that error ends the run. */
+  /** Called for an item that the cluster refuses, such as an oversized one. If unset, a refusal fails the writer. */
   readonly onRefused?: (place: string, reason: string) => void;
 }
 
-/** The size of a batch, and how many are in flight: about 8 MiB in all, unless a single value is larger. */
+/** Maximum items per batch. With the next two limits, about 8 MiB are in flight, unless a single value is larger. */
 const BATCH_ITEMS = 256;
 const BATCH_BYTES: number = 1024 * 1024;
 const BATCHES_IN_FLIGHT = 8;
@@ -55,7 +55,10 @@ export class BulkWriter {
     this.#options = options;
   }
 
-  /** Copies key and value. Waits while too many batches are in flight; rejects once a write has failed for good. */
+  /**
+   * Queues a write, copying key and value. Waits while too many batches are in flight; rejects once any write has
+   * failed permanently.
+   */
   async add(
     key: Uint8Array,
     value: Uint8Array,
@@ -104,7 +107,10 @@ export class BulkWriter {
     for (const { name } of batch) this.#batchOfKey.set(name, work);
   }
 
-  /** Sends only the winning value of each key. If the cluster refuses it, sends the next candidate. */
+  /**
+   * Writes a batch. Of several values for one key, only the winner (the last, or with `keepsExisting` the first) is
+   * sent; if the cluster refuses it, the runner-up is tried.
+   */
   async #write(batch: readonly Item[]): Promise<void> {
     const { keepsExisting } = this.#options;
     let left = keepsExisting ? [...batch].reverse() : batch;
@@ -118,7 +124,7 @@ export class BulkWriter {
     }
   }
 
-  /** Writes items whose keys all differ. Returns the names of those that were refused. */
+  /** Writes items whose keys all differ. Returns the keys, as strings, that the cluster refused. */
   async #store(batch: readonly Item[]): Promise<ReadonlySet<string>> {
     const refused = new Set<string>();
     let left = this.#options.keepsExisting ? await this.#missing(batch) : batch;

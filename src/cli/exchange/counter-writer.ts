@@ -20,7 +20,9 @@ export class CounterWriter {
     this.#options = options;
   }
 
-  /** Waits while too many counters are in flight; rejects once one has failed for good. */
+  /**
+   * Starts setting a counter to `value`. Waits while too many are in flight; rejects once any has failed permanently.
+   */
   async add(name: Uint8Array, value: bigint, place: string): Promise<void> {
     const id = latin1(name);
     await this.#inFlight.get(id);

@@ -6,7 +6,7 @@ import { peek } from './read-text.js';
 
 /** The header must be within this many characters of the start; a short title may precede it. */
 const HEADER_WITHIN = 16 * 1024;
-/** The longest value, 64 MiB, as base64. */
+/** Maximum length of a CSV row in characters: enough for the longest value (64 MiB) in base64. */
 const ROW_LENGTH_MAX: number = 100 * 1024 * 1024;
 const SEPARATORS: readonly string[] = [',', ';', '\t', '|'];
 const LINE_END = /\r\n?|\n/g;
@@ -14,7 +14,7 @@ const QUOTES_ADVICE = 'a cell that begins with a quote ends with one, and a quot
 
 interface Header {
   readonly separator: string;
-  /** A space follows each separator in the header. In the rows, too, it then belongs to the separator. */
+  /** True if a space follows each separator in the header. Such a space is then dropped in the data rows too. */
   readonly isSpaced: boolean;
   /** The number of lines above the header. */
   readonly above: number;

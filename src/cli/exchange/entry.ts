@@ -6,14 +6,14 @@ export type Entry =
       readonly kind: 'key';
       readonly key: Uint8Array;
       readonly value: Uint8Array;
-      /** Unix milliseconds; undefined for a value that does not expire. */
+      /** Expiry time in Unix milliseconds; undefined for a value that does not expire. */
       readonly expiresAtMs: number | undefined;
       /** The source gave a time to live, so `expiresAtMs` was counted from the clock of this process. */
       readonly isRelative?: true;
     }
   | { readonly kind: 'counter'; readonly name: Uint8Array; readonly value: bigint };
 
-/** An entry, or the reason why it is unusable, with its place in the source for messages. */
+/** One item read from an import source: an entry or the reason why it is invalid, with its location for messages. */
 export type Imported = { readonly place: string } & ({ readonly entry: Entry } | { readonly reason: string });
 
 /** The field names allowed in JSON Lines and in a CSV header, as `fieldName` normalizes them. */
@@ -76,7 +76,7 @@ function bytesOf(fields: ReadonlyMap<string, string>, name: string): Uint8Array 
   return text === undefined ? bytesOfBase64(fields.get(`${name}base64`) ?? '') : Buffer.from(text);
 }
 
-/** Unix milliseconds, undefined for a value that does not expire, or an error message. */
+/** Parses the expiry fields of an entry. Returns Unix milliseconds, undefined for no expiry, or an error message. */
 function expiryOf(fields: ReadonlyMap<string, string>, nowMs: number): number | string | undefined {
   const given = ['expiresat', 'ttl', 'ttlms'].filter((name) => (fields.get(name)?.trim() ?? '') !== '');
   if (given.length > 1) return `it has both ${given.join(' and ')}: keep one`;

@@ -11,7 +11,7 @@ export interface ImportOptions extends BulkWriterOptions {
 export interface ImportResult {
   readonly keys: number;
   readonly counters: number;
-  /** Keys and counters that existed and stayed as they are. */
+  /** Number of keys and counters that already existed and were left unchanged. */
   readonly kept: number;
   readonly expired: number;
 }

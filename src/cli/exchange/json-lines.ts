@@ -4,7 +4,7 @@ import type { JsonObject } from '../../terminal/json-value.js';
 import { bytesField } from '../../terminal/value-text.js';
 import { type Entry, entryOf, fieldName, type Imported } from './entry.js';
 
-/** The longest value, 64 MiB, with every byte written as an escape of six characters. */
+/** Maximum line length: enough for the longest value (64 MiB) with every byte written as a six-character escape. */
 const LINE_LENGTH_MAX: number = 400 * 1024 * 1024;
 
 /** One line of an export, in the format that `readJsonLines` reads. */
@@ -91,7 +91,10 @@ function importedOf(json: string, place: string, nowMs: number): Imported {
   return typeof entry === 'string' ? { place, reason: entry } : { place, entry };
 }
 
-/** The members of a JSON object as text, or an error message. Other values than strings keep their source text. */
+/**
+ * Parses a JSON object into its members as strings, or returns an error message. A member that is not a string keeps
+ * its source text.
+ */
 function fieldsOf(json: string): ReadonlyMap<string, string> | string {
   if (!json.startsWith('{')) return 'it is not a JSON object such as {"key":"a","value":"1"}';
   const fields = new Map<string, string>();

@@ -2,11 +2,11 @@ import { basename, dirname } from 'node:path';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { latin1 } from '../../terminal/value-text.js';
 
-/** Enough to recognize each format. */
+/** Number of bytes at the start of a file that are examined to recognize its format. */
 const START_BYTES = 32;
 /** The port suggested for a temporary Redis. Not the default one, where the original may be running. */
 const PORT = 6390;
-/** Redis 7 keeps its append-only file as a folder with these parts. */
+/** Matches the names of the files that make up a Redis 7 append-only file (AOF), which is stored as a folder. */
 const AOF_PART = /^(.+)\.(?:manifest|\d+\.(?:base|incr)\.(?:rdb|aof))$/;
 
 /**
@@ -59,7 +59,10 @@ function adviceFor(start: string, path: string): string | undefined {
   return undefined;
 }
 
-/** Advice to import Redis data files through a temporary Redis. It gets a copy, since it moves and rewrites them. */
+/**
+ * Instructions for importing a Redis data file by loading it into a temporary Redis server. They use a copy of the
+ * file, because Redis moves and rewrites it.
+ */
 function redisImportAdvice(path: string, name: string, options: string): string {
   return [
     'is data of Redis, which import reads from a running server. Serve a copy of it with redis-server or valkey-server:',

@@ -5,7 +5,7 @@ import { refuseOtherFormats } from './other-formats.js';
 import { peek, readText } from './read-text.js';
 
 export interface FileOptions {
-  /** As the user named it; `-` is standard input. */
+  /** Path of the file to import, as the user typed it; `-` is standard input. */
   readonly path: string;
   readonly encoding: string | undefined;
   readonly nowMs: () => number;

@@ -10,7 +10,10 @@ function markedEncoding(start: Uint8Array): string | undefined {
   return start[0] === 0xef && start[1] === 0xbb && start[2] === 0xbf ? 'utf-8' : undefined;
 }
 
-/** UTF-16 without a mark is recognized by the zero byte in its first character, which no header or JSON has. */
+/**
+ * Guesses the encoding of a file without a byte order mark. A zero byte in the first character means UTF-16, since no
+ * CSV header or JSON in UTF-8 has one.
+ */
 function unmarkedEncoding(start: Uint8Array): string {
   if (start[0] === 0) return 'utf-16be';
   return start[1] === 0 ? 'utf-16le' : 'utf-8';
@@ -66,7 +69,10 @@ function decoderOf(encoding: string): TextDecoder {
   }
 }
 
-/** Reads at least `length` characters, if there are so many. `textFrom` gives the text from an offset in `start`. */
+/**
+ * Reads ahead at least `length` characters, or all of a shorter text, and returns them as `start`. The returned
+ * `textFrom(offset)` streams the whole text from an offset within `start`.
+ */
 export async function peek(
   text: AsyncIterable<string>,
   length: number,

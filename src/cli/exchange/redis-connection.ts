@@ -3,7 +3,7 @@ import { Redis } from 'ioredis';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import { visibleText } from '../context/report.js';
 
-/** How one server is reached. */
+/** The connection parameters of one Redis server. */
 export interface RedisAddress {
   readonly host: string;
   readonly port: number;
@@ -40,7 +40,7 @@ function decoded(text: string): string {
   return decodeURIComponent(text.replaceAll(/%(?![0-9a-f]{2})/gi, '%25'));
 }
 
-/** Runs `read` on a connection of its own, and adds advice to its failures. */
+/** Opens a connection to a Redis server and yields what `read` reads from it. Failures are rethrown with advice. */
 export async function* withRedis<Item>(
   address: RedisAddress,
   read: (redis: Redis) => AsyncIterable<Item>,
@@ -76,7 +76,7 @@ export async function* withRedis<Item>(
   }
 }
 
-/** Whether the server has no such command, or the user may not run it. */
+/** Whether a Redis error means that the server has no such command, or that the user may not run it. */
 export function isUnavailable(error: unknown): boolean {
   return /^NOPERM|^ERR unknown command/.test(messageOf(error));
 }

@@ -8,7 +8,7 @@ import { isUnavailable, parseRedisUrl, type RedisAddress, withRedis } from './re
 export interface RedisSourceOptions {
   /** redis://user:password@host:port/database, rediss:// for TLS, or a host alone. */
   readonly url: string;
-  /** Used when the URL has no password. */
+  /** The Redis password to use if the URL contains none. */
   readonly password: string | undefined;
   /** How long a server may be silent while an answer is due. */
   readonly timeoutMs: number;
@@ -19,15 +19,15 @@ export interface RedisSourceOptions {
   readonly onNote: (text: string) => void;
 }
 
-/** The COUNT of each SCAN. */
+/** The COUNT argument of each Redis SCAN command: roughly how many keys it returns. */
 const SCAN_KEYS = 1000;
 /** Bytes of values fetched at once, unless a single value is larger. */
 const VALUES_BYTES: number = 4 * 1024 * 1024;
-/** No cluster accepts a longer value. */
+/** Longest value that is fetched from Redis. No MemDB cluster accepts a longer one. */
 const VALUE_BYTES_MAX: number = 64 * 1024 * 1024;
 /** The poll interval while a server loads its files. */
 const LOADING_POLL_MS = 200;
-/** The number of slots in a Redis Cluster, and the first field of a CLUSTER NODES line that lists slots. */
+/** The number of hash slots in a Redis Cluster. */
 const SLOTS = 16_384;
 const SLOTS_FIELD = 8;
 
@@ -103,7 +103,7 @@ async function untilLoaded(redis: Redis, { onNote, pause }: RedisSourceOptions):
   }
 }
 
-/** The text of INFO. ACLs class INFO as dangerous. If it is denied, two of its lines are derived from HELLO. */
+/** Returns the output of Redis's INFO command. If an ACL denies INFO, two of its lines are derived from HELLO. */
 async function infoOf(redis: Redis): Promise<string> {
   try {
     return await redis.info();
@@ -115,7 +115,7 @@ async function infoOf(redis: Redis): Promise<string> {
   }
 }
 
-/** A replica that has no link to its master answers with old data, or with none. */
+/** Throws if the Redis server is a replica without a link to its master, since its data would be stale or missing. */
 function requireInSync(info: string, { host, port, username = 'default' }: RedisAddress): void {
   const [, link] = /^master_link_status:(\w+)/m.exec(info) ?? [];
   if (!/^role:(slave|replica)/m.test(info) || link === 'up') return;
@@ -194,8 +194,8 @@ async function* readValues(
 }
 
 /**
- * The absolute expiry times of keys, available from Redis 7 on. They suit distant expiries. For near ones the TTL is
- * better, since it does not depend on the clock of Redis.
+ * Fetches the absolute expiry times of keys (PEXPIRETIME, Redis 7 and later). They are used for distant expiries. For
+ * near ones the TTL is better, since it does not depend on the Redis server's clock.
  */
 async function expiriesOf(redis: Redis, keys: readonly Buffer[]): Promise<ReadonlyMap<Buffer, number>> {
   try {
@@ -207,7 +207,10 @@ async function expiriesOf(redis: Redis, keys: readonly Buffer[]): Promise<Readon
   }
 }
 
-/** One command for each key, sent together. A key of another type gives its error; any other error is thrown. */
+/**
+ * Pipelines one Redis command per key and returns the replies. A wrong-type error is returned as that key's reply; any
+ * other error is thrown.
+ */
 async function pipelined(
   redis: Redis,
   keys: readonly Buffer[],

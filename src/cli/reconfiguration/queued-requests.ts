@@ -4,7 +4,10 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { fetchNodeReports, type Reports } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
 
-/** Time between polls, and their number. A request that one node forwarded to another expires after five seconds. */
+/**
+ * Interval between polls for cancelled requests to disappear. Polling has to outlast the five seconds after which a
+ * request that one node forwarded to another expires.
+ */
 const POLL_MS = 500;
 const POLLS_MAX = 20;
 
@@ -48,7 +51,10 @@ export async function supersedeQueued(client: Client, topology: ClusterTopology,
   }
 }
 
-/** Errors are ignored: a node that refuses the request, or has exited, holds no request to replace. */
+/**
+ * Sends a reconfiguration request to one node, to replace its queued request. Errors are ignored: a node that refuses,
+ * or has exited, has no request to replace.
+ */
 async function sendToNode(client: Client, node: number, change: ClusterChange): Promise<void> {
   try {
     await client.admin.change(change, { node });

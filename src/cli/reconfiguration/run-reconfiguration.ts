@@ -27,7 +27,10 @@ export interface ReconfigurationPlan {
   readonly question: string | undefined;
   /** Whether the reconfiguration is complete. Called only after it has begun. */
   readonly isDone: (topology: ClusterTopology) => boolean;
-  /** The error message if the pending reconfiguration ended before this request could affect it, or undefined. */
+  /**
+   * For a request that acts on the reconfiguration in progress (pause, abort): returns an error message if the
+   * reconfiguration ended before the request took effect, otherwise undefined.
+   */
   readonly tooLate?: (topology: ClusterTopology) => string | undefined;
   /** The address of the node that the reconfiguration removes. */
   readonly leaves?: string;
@@ -81,7 +84,10 @@ class ReconfigurationFollower {
     this.#plan = asked;
   }
 
-  /** Returns the topology in which the reconfiguration is complete or, without `waits`, in which it has begun. */
+  /**
+   * Requests the reconfiguration and waits until it is complete or, if `waits` is false, until it has begun. Returns
+   * the topology at that point.
+   */
   async follow(waits: boolean): Promise<ClusterTopology> {
     const { request, isDone, done, begun } = this.#plan;
     const { report } = this.#context;
@@ -145,7 +151,7 @@ class ReconfigurationFollower {
     else if (request.kind === 'replace') this.#print('waiting for a new node: start one with an empty data directory');
   }
 
-  /** The newer of `last` and the topology that a node reports now. Nodes may be briefly unreachable meanwhile. */
+  /** Fetches the topology and returns the newer of it and `last`. Tolerates nodes that are briefly unreachable. */
   async #topology(last: ClusterTopology): Promise<ClusterTopology> {
     try {
       const topology = await this.#client.admin.topology();
@@ -210,7 +216,9 @@ function isAboutPending({ kind }: ClusterChange): boolean {
   return kind === 'pause' || kind === 'resume' || kind === 'abort';
 }
 
-/** The suggested URL names at most this many servers. It works while any one of them is up. */
+/**
+ * Maximum number of servers in the connection URL that is suggested after a node has left. One live server suffices.
+ */
 const NAMED_MAX = 5;
 
 /**

@@ -26,9 +26,9 @@ export interface ProcessHealth {
 export interface SupervisorCalls {
   assignment(nothing: undefined): Assignment;
   report(report: NodeReport): void;
-  /** An administrator asked this node to drain, which drains the whole server. */
+  /** Asks the supervisor to drain and stop the whole server, because an administrator asked this node to drain. */
   drain(nothing: undefined): void;
-  /** Resolves when the other processes know the script. */
+  /** Passes a Lua script to the server's other processes. Resolves when they all have it. */
   shareScript(source: Uint8Array): Promise<void>;
 }
 
@@ -45,9 +45,9 @@ export interface ProcessCalls {
 }
 
 /**
- * The configuration of process number `process`, from 1. Later processes also get the first as a seed. `known` lists
- * the processes that have data. If the first has lost its data, they become its seeds, so that it does not bootstrap a
- * second cluster.
+ * Derives the configuration of one process (numbered from 1) from its server's. Processes after the first get the first
+ * as a seed. `known` lists the processes that have data: if the first has lost its data, they become its seeds, so that
+ * it does not bootstrap a second cluster.
  */
 export function configOfProcess(config: MemDbConfig, process: number, known: readonly number[]): MemDbConfig {
   const { node, cluster } = config;

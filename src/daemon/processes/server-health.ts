@@ -3,7 +3,7 @@ import { SystemTimers } from '../../platform/process/system-time.js';
 import { joinMetrics } from '../../platform/telemetry/join-metrics.js';
 import type { SupervisedProcess } from './supervised-process.js';
 
-/** A process that has not answered by then is stuck, or is reading its log. */
+/** Timeout of a call from the supervisor to a process. A process that takes longer is stuck, or replaying its log. */
 const REPLY_TIMEOUT_MS = 2000;
 const NOT_RUNNING: Partial<Record<SupervisedProcess['phase'], string>> = {
   starting: 'it reads its log',
@@ -11,15 +11,20 @@ const NOT_RUNNING: Partial<Record<SupervisedProcess['phase'], string>> = {
 };
 
 export interface WatchedServer {
-  /** The current run of each process that is a member of the cluster or is joining. */
+  /** Returns the latest instance of each child process whose node is a cluster member or is joining. */
   readonly processes: () => readonly SupervisedProcess[];
-  /** Why the server as a whole does not serve, whatever its processes say. */
+  /**
+   * Returns why the server as a whole is not ready, regardless of its processes; undefined if there is no such reason.
+   */
   readonly reason: () => string | undefined;
-  /** The server began without data. It is ready only once all processes serve, or the first would get all clients. */
+  /**
+   * True if the server started without data. It then reports ready only once all processes serve; otherwise the first
+   * process would receive all clients.
+   */
   readonly isFresh: boolean;
 }
 
-/** One answer to `/livez`, `/readyz` and `/metrics` for all processes of a server. */
+/** Combines the health and metrics of a server's processes into single `/livez`, `/readyz` and `/metrics` responses. */
 export function serverHealth({ processes, reason, isFresh }: WatchedServer): HealthCallbacks {
   const firstReason = async (ask: (each: SupervisedProcess) => Promise<string | undefined>) => {
     const asked = processes();

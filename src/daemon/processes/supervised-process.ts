@@ -12,19 +12,19 @@ export interface SupervisedProcessOptions extends Omit<SupervisorCalls, 'report'
   readonly onServing: () => void;
 }
 
-/** One run of one process of a server, as its supervisor sees it. */
+/** The supervisor's handle on one child process, from spawn to exit. A restart creates a new instance. */
 export class SupervisedProcess {
   readonly number: number;
   readonly calls: RemoteCalls<ProcessCalls>;
   readonly signal: (name: 'SIGTERM' | 'SIGKILL') => void;
-  /** Resolves when it accepts connections, or has ended. */
+  /** Resolves when the process accepts connections, or has exited. */
   readonly started: Promise<void>;
   /** Resolves with "exit code N" or the signal, once the process has exited and all its output is read. */
   readonly ended: Promise<string>;
   phase: 'starting' | 'started' | 'serving' | 'ended' = 'starting';
-  /** Why it could not start. */
+  /** The error that kept the process from starting, if any. */
   failure: { readonly code: string; readonly message: string } | undefined;
-  /** Set when the node is no longer part of the cluster. */
+  /** The node's report that it has left or was removed from the cluster; undefined until then. */
   departure: (NodeReport & { readonly kind: 'departed' }) | undefined;
   /** The process exited with 0, or SIGTERM ended it while it was still starting. */
   hasExitedCleanly = false;

@@ -27,14 +27,17 @@ import { type Assignment, configOfProcess } from './assignment.js';
 import { serverHealth, withTimeout } from './server-health.js';
 import { SupervisedProcess } from './supervised-process.js';
 
-/** True if several processes are configured, or if further ones from an earlier run have data to hand over. */
+/**
+ * Whether the server needs a supervisor: several processes are configured, or the count was lowered and the surplus
+ * processes still have data to hand over.
+ */
 export function needsSupervisor({ node, storage }: MemDbConfig): boolean {
   return node.processes > 1 || (storage.durability !== 'none' && extraProcessNumbers(node.dataDir).length > 0);
 }
 
 /**
- * Runs the processes of one server (docs/design/membership.md#servers). It starts them, restarts those that die, and owns
- * the ports that they share. It holds no data, and no request passes through it.
+ * Runs the processes of one server (docs/design/membership.md#servers). It starts them, restarts those that die, and
+ * owns the ports that they share. It holds no data, and no request passes through it.
  */
 export class Supervisor {
   readonly #load: () => LoadedConfig;
@@ -44,11 +47,14 @@ export class Supervisor {
   readonly #warnings: readonly string[];
   /** The numbers of the processes whose data directory had a node identity when the supervisor started. */
   readonly #known: readonly number[];
-  /** The UUID of one of those nodes, or a new one. New nodes copy the part of it that identifies the server. */
+  /**
+   * The UUID of an existing node of this server, or a new UUID if there is none. New nodes copy the part of it that
+   * identifies the server.
+   */
   readonly #sibling: string;
-  /** The current run of each process, by its number. */
+  /** The latest instance of each child process, by process number. */
   readonly #processes: Map<number, SupervisedProcess> = new Map();
-  /** One promise for each group of processes; it resolves when the group has ended for good. */
+  /** One promise for each group of processes that restart together. It resolves when the group has ended for good. */
   readonly #supervisions: Promise<void>[] = [];
   #config: MemDbConfig;
   #phase: 'starting' | 'running' | 'stopping' = 'starting';
@@ -116,7 +122,10 @@ export class Supervisor {
     this.#announceServing();
   }
 
-  /** Starts groups of processes that die together, and keeps them running. Resolves when all have started. */
+  /**
+   * Starts groups of processes and keeps them running; if one process dies, its whole group restarts. Resolves when all
+   * have started.
+   */
   async #startGroups(groups: readonly (readonly number[])[]): Promise<void> {
     if (this.#isStopping()) return;
     const first = groups.map((group) => group.map((number) => this.#launch(number)));
@@ -200,7 +209,10 @@ export class Supervisor {
     return departure.isOrderly && departure.serverStays && number <= this.#config.node.processes;
   }
 
-  /** Returns false if the folder stays. That of process 1 always stays, so that a server that left cannot rejoin. */
+  /**
+   * Removes the data directory of a process, and returns whether it did. The directory of process 1 is never removed,
+   * so that a server that has left the cluster cannot rejoin.
+   */
   #removePart(process: number): boolean {
     const { node, storage } = this.#config;
     if (process === 1 || storage.durability === 'none') return false;
@@ -271,7 +283,10 @@ export class Supervisor {
     });
   }
 
-  /** Round robin. A process that is not serving yet, or is leaving, gets connections only if no other can. */
+  /**
+   * Passes a Redis client's connection to a child process, round robin. A process that is not serving yet, or is
+   * leaving, gets connections only if no other can.
+   */
   #handOver(socket: HandedSocket): void {
     const running = this.#running();
     const serving = running.filter(({ number, phase }) => phase === 'serving' && number <= this.#config.node.processes);

@@ -22,7 +22,7 @@ const themes = ['light', 'dark'] as const;
 const widths = [1440, 400] as const;
 
 test.serial(
-  'a person logs in, kills a node behind a confirmation that names it, and watches it come back',
+  'a dashboard user logs in, kills a node after a confirmation that names it, and sees it come back',
   async (t) => {
     const browser = await openBrowser(t);
     if (browser === undefined) return;

@@ -138,7 +138,7 @@ test.serial('Ctrl-C also ends a node that dev start brought back', async (t) => 
   t.is((await node.ended).code, 0);
 });
 
-test.serial('a killed memdb dev leaves no node behind, and the next start takes over', async (t) => {
+test.serial('a killed memdb dev leaves no node running, and a new memdb dev can reuse its directory', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
   t.is((await runMemDb(t, ['set', 'k', 'v'], { directory })).code, 0);

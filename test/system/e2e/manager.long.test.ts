@@ -50,7 +50,7 @@ test.serial('the manager lists a killed node as dead with time and cause, until 
   t.is(await stopDev(dev), 0);
 });
 
-test.serial('the manager works while any node is up, requires a login, and explains keys', async (t) => {
+test.serial('the manager works while any node is up, requires a login, and shows the replicas of a key', async (t) => {
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
   const { adminUrl, clientUrl } = dev.cluster();

@@ -100,7 +100,7 @@ function wrongIn(exported: ReadonlyMap<string, Set<string>>, expr: string, named
 }
 
 test.serial(
-  'every query of the dashboard and every alert asks for metrics and labels that a node exports',
+  'every Grafana query and every alert rule uses only metrics and labels that a node exports',
   async (t) => {
     const directory = temporaryDirectory(t);
     const environment = { MEMDB_STORAGE_EVICTION: 'lru', MEMDB_STORAGE_MAX_MEMORY: '256MiB' };

@@ -151,7 +151,7 @@ test.serial(
   },
 );
 
-test.serial('without a log one crash restarts all processes; the shared Redis port has TLS', async (t) => {
+test.serial('with durability none, one crash restarts all processes; their shared Redis port has TLS', async (t) => {
   const authority = await TlsAuthority.make('authority of the test');
   if (authority === undefined) {
     t.log('skipped: there is no openssl to make certificates');
@@ -176,7 +176,7 @@ test.serial('without a log one crash restarts all processes; the shared Redis po
 });
 
 test.serial(
-  'a process that is added back while leaving joins as a new node, and one that lost its data fails readiness',
+  'a server process re-added while it is leaving joins as a new node, and one that lost its data fails readiness',
   async (t) => {
     const { node, start, http } = await prepareServer(t);
     await stop(await start(2));

@@ -45,10 +45,11 @@ async function useLikeIoredis(t: ExecutionContext, Client: typeof Redis): Promis
   t.is(await redis.incr('n'), 8);
 }
 
-test('ioredis', (t) => useLikeIoredis(t, Redis));
-test('iovalkey', (t) => useLikeIoredis(t, Valkey as unknown as typeof Redis));
+test('the ioredis client runs common commands and survives a node restart', (t) => useLikeIoredis(t, Redis));
+test('the iovalkey client runs common commands and survives a node restart', (t) =>
+  useLikeIoredis(t, Valkey as unknown as typeof Redis));
 
-test('node-redis', async (t) => {
+test('the node-redis client runs common commands and survives a node restart', async (t) => {
   const node = await startRedisNode(t);
   const redis = createClient({ url: node.redisUrl });
   redis.on('error', () => {});

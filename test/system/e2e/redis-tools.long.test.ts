@@ -62,7 +62,7 @@ test('redis-cli works interactively and from a pipe', async (t) => {
   t.regex(stat.text, /\n500\d +\d\S+ +1 +0 +\d{4,} \(\+0\) +\d+ *\n/);
 });
 
-test('redis-benchmark runs', async (t) => {
+test('redis-benchmark runs SET, GET, INCR and MSET without errors', async (t) => {
   const node = await nodeFor(t, 'redis-benchmark is not installed', ['redis-benchmark', '--version']);
   if (node === undefined) return;
   const words = ['-u', node.redisUrl, '-t', 'set,get,incr,mset', '-n', '1000', '-P', '4', '-q'];
@@ -138,7 +138,7 @@ async function overRestart(t: ExecutionContext, node: RedisNode, words: readonly
   t.regex(text, /done\n$/);
 }
 
-test("Python's redis", async (t) => {
+test('the redis-py client runs common commands and survives a node restart', async (t) => {
   const python = '/usr/bin/python3';
   const node = await nodeFor(t, 'python3-redis is not installed', [python, '-c', 'import redis']);
   if (node !== undefined) await overRestart(t, node, [python, '-c', PYTHON]);
@@ -160,13 +160,13 @@ cache.clear()
 assert cache.get('n') is None
 `;
 
-test('the cache of Django', async (t) => {
+test('the Django cache API works against a node through django-redis', async (t) => {
   const python = '/usr/bin/python3';
   const node = await nodeFor(t, 'python3-django-redis is not installed', [python, '-c', 'import django_redis']);
   if (node !== undefined) t.deepEqual(await run([python, '-c', DJANGO, node.redisUrl]), { code: 0, text: '' });
 });
 
-test("PHP's redis", async (t) => {
+test('the phpredis client runs common commands and survives a node restart', async (t) => {
   const strict = ['php', '-d', 'zend.assertions=1', '-d', 'assert.exception=1'];
   const node = await nodeFor(t, 'php-redis is not installed', [...strict, '-r', 'exit((int) !class_exists("Redis"));']);
   if (node !== undefined) await overRestart(t, node, [...strict, '-r', PHP, '--']);

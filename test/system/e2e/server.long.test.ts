@@ -234,7 +234,7 @@ test('log verify and log dump read a stopped node; corruption is reported and pr
   t.regex(refused.stderr, new RegExp(`\\b${ofKey[0].offset}\\b`));
 });
 
-test('without files a node serves from memory', async (t) => {
+test('a node with durability none serves from memory, without log files', async (t) => {
   const node = await prepare(t);
   const server = await start(t, node, ['--set', 'storage.durability=none']);
   const at = { directory: node.directory, environment: { MEMDB_URL: node.url } };

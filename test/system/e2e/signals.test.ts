@@ -65,7 +65,7 @@ test('a node that is PID 1 of a container stops on a signal, also during startup
   t.is((await server.ended).code, 0);
 });
 
-test('in a container, a node warns of the memory limit, and memdb kill finds it and ends it as process 1', async (t) => {
+test('in a container, a node warns of the memory limit, and memdb kill ends it even as PID 1', async (t) => {
   if (process.getuid?.() !== 0) {
     t.log('skipped: only root can make a PID namespace');
     t.pass();
@@ -86,7 +86,7 @@ test('in a container, a node warns of the memory limit, and memdb kill finds it 
   t.is((await server.ended).code, 137);
 });
 
-test('a manager follows its keys and token files through a rotation, and reloads on SIGHUP', async (t) => {
+test('a manager picks up rotated keys and token files, and reloads on SIGHUP', async (t) => {
   const node = await prepare(t);
   const [admin, next] = await Promise.all([makeKey(t, 'admin', 'root'), makeKey(t, 'client', 'next')]);
   const [peers, old] = readFileSync(node.keysFile, 'utf8')

@@ -44,7 +44,7 @@ test('memdb watch prints existing keys and each change, and resumes after Ctrl-C
   t.regex(refused.stderr, /not a watch token, or only a part of one/);
 });
 
-test('memdb watch --counters prints sums', async (t) => {
+test('memdb watch --counters prints the total values of counters', async (t) => {
   const db = await dev.connect();
   const watch = startMemDb(t, ['watch', '--counters', '--from', 'now'], { directory: dev.directory });
   await watch.printed(/^synced$/m);
@@ -138,7 +138,7 @@ test('/v1/watch explains bad requests, and no other route accepts a token in its
 
 const redisUrlOf = (node: number): string => dev.cluster().redisUrl?.replace(/\d+$/, `${dev.port + 199 + node}`) ?? '';
 
-test('ioredis is notified at one node of writes by any client at another', async (t) => {
+test('ioredis receives keyspace notifications from one node for writes made through another node', async (t) => {
   const [subscriber, writer] = [new Redis(redisUrlOf(1)), new Redis(redisUrlOf(2))];
   t.teardown(() => [subscriber, writer].forEach((redis) => void redis.disconnect()));
   t.is(await writer.config('SET', 'notify-keyspace-events', 'KEA'), 'OK');

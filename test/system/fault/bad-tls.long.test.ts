@@ -65,7 +65,7 @@ async function clientHello(): Promise<Buffer> {
 }
 
 if (pair === undefined) {
-  test('bad TLS input is skipped without openssl', (t) => {
+  test('the tests of bad TLS input are skipped if openssl is not installed', (t) => {
     t.log('skipped: there is no openssl to make a certificate');
     t.pass();
   });

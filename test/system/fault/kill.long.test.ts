@@ -36,7 +36,7 @@ test('every acknowledged write is found after kill -9 of one, two and all three 
   t.log(`${cycles} cycles (one node ${killed[1]}, two ${killed[2]}, three ${killed[3]}): ${ledger.summary()}`);
 });
 
-test('killing, stopping and restarting nodes changes no ownership', async (t) => {
+test('killing, stopping and restarting nodes does not change which nodes replicate each partition', async (t) => {
   const cluster = await RealCluster.start(t, { nodes: 4 });
   const client = await cluster.connect();
   const keys = Array.from({ length: 40 }, (_, number) => `key ${number}`);

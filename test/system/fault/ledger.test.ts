@@ -10,7 +10,7 @@ function written(): { ledger: Ledger; value: string | undefined } {
   return { ledger, value: write.value };
 }
 
-test('the ledger rejects a read that regresses to an older value or to none', (t) => {
+test('the consistency checker of the fault tests rejects a read that regresses to an older value or to none', (t) => {
   const { ledger, value } = written();
   t.is(ledger.judge(ledger.beginRead('k'), value, at(7)), undefined);
   t.regex(ledger.judge(ledger.beginRead('k'), value, at(6)) ?? '', /had returned 7/);
@@ -18,7 +18,7 @@ test('the ledger rejects a read that regresses to an older value or to none', (t
   t.regex(ledger.judge(ledger.beginRead('k'), undefined, at(6)) ?? '', /had returned 7/);
 });
 
-test('the ledger rejects a value that reappears at or below a watermark that a read returned', (t) => {
+test('the consistency checker rejects a value whose timestamp is not above that of an earlier absent read', (t) => {
   const { ledger, value } = written();
   const remove = ledger.beginDelete('k');
   ledger.acknowledged(remove);
@@ -27,7 +27,7 @@ test('the ledger rejects a value that reappears at or below a watermark that a r
   t.regex(ledger.judge(ledger.beginRead('k'), value, at(9)) ?? '', /was gone at 9/);
 });
 
-test('the ledger accepts an absent key with the lower purge watermark of another replica', (t) => {
+test('the consistency checker accepts two reads of an absent key whose timestamps go backwards', (t) => {
   const ledger = new Ledger();
   ledger.beginSet('k', 1);
   t.is(ledger.judge(ledger.beginRead('k'), undefined, at(9)), undefined);

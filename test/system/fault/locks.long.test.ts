@@ -37,7 +37,7 @@ class Witness {
   }
 }
 
-test('a lock of redlock is never held twice while nodes die', async (t) => {
+test('a lock taken with the redlock library never has two holders while nodes die', async (t) => {
   const cluster = await RealCluster.start(t, { nodes: 3 });
   const witness = new Witness();
   let isOver = false;

@@ -53,7 +53,7 @@ for (const [nodes, ci] of [
 }
 
 test.serial(
-  'with durability = interval a power cut loses no more than the last interval, kill -9 nothing',
+  'with durability = interval, a power cut loses at most the last sync interval, and kill -9 loses nothing',
   async (t) => {
     if (!can(t, 'tmpfs', 'loop', 'perl')) return;
     const memory = new MemoryDisk(t, 128);

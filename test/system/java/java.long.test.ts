@@ -35,7 +35,7 @@ function skip(t: ExecutionContext, why: string): void {
 }
 
 javaTest(
-  'the jar builds without a warning, is a module of the release, and needs java.base alone',
+  'the jar builds without warnings, is a Java module with the release version, and needs only java.base',
   async (t, { jar }) => {
     const { version } = JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8'));
     await run('sh', ['-c', 'cd "$0" && jar --extract --file "$1" META-INF', directory, jar]);
