@@ -36,7 +36,10 @@ import type { Admission } from './log/options.js';
 import type { Segment } from './log/segment.js';
 import { damagedMemory, verifyRecord } from './log/verify-record.js';
 
-/** A key's newest version, as replicas list it to each other. For a counter entry, `hash` covers its whole key. */
+/**
+ * Identifies a key's newest version in the lists that replicas exchange to find differences. For a counter entry (one
+ * node's share of a counter), `hash` covers the entry's id as well as the counter's name.
+ */
 export interface ListedVersion {
   readonly hash: number;
   readonly counter: number;
@@ -49,7 +52,7 @@ export type OnRecord = (segment: Segment, offset: number, bytes: number) => bool
 
 type OnKey = (hash: number, segment: Segment, offset: number) => void;
 
-/** The part of the store that watermarks are written through. */
+/** The methods of `Store` needed to log a purge watermark (the stamp up to which tombstones are erased). */
 export interface MetaWriter {
   admission(bytes: number, kind: number): Admission;
   putMeta(name: string, value: Uint8Array): number;
@@ -66,19 +69,19 @@ export class PartitionVersions {
   readonly #directory: KeyDirectory;
   readonly #metas: MetaWriter;
   readonly #onBarePromise: OnKey;
-  /** Nothing above this LSN may be purged yet, because watchers may not have seen it. */
+  /** Highest LSN that may be purged. Newer deletions are kept because change-feed watchers may not have seen them. */
   purgeableLsn: number = Number.POSITIVE_INFINITY;
-  /** For the same reason an expired value stays this long. */
+  /** How long an expired value is kept before it is purged, so that change-feed watchers can still see it. */
   expiredKeptMs = 0;
 
-  /** `onBarePromise` is called for each bare promise (a key with nothing accepted) in a bucket that is listed. */
+  /** `list` calls `onBarePromise` for each key that has a Paxos promise but no accepted proposal. */
   constructor(directory: KeyDirectory, metas: MetaWriter, onBarePromise: OnKey) {
     this.#onBarePromise = onBarePromise;
     this.#directory = directory;
     this.#metas = metas;
   }
 
-  /** No purge has erased a record above this LSN. */
+  /** Upper bound on the LSNs of all records that purging (tombstone garbage collection) has erased. */
   get purgedLsn(): number {
     return this.#directory.watermarks.highestLsn;
   }
@@ -104,7 +107,7 @@ export class PartitionVersions {
     return purgeableKeys[partition] !== 0 && firstGoneMs[partition] <= wallMs;
   }
 
-  /** See `VersionTable.purgeablesAdded`. */
+  /** Number of tombstones and expiring values that were added to the index since start-up. */
   get purgeablesAdded(): number {
     return this.#directory.versions.purgeablesAdded;
   }
@@ -114,7 +117,7 @@ export class PartitionVersions {
     return this.#directory.versions.purgeableKeys[partition];
   }
 
-  /** Whether the partition has a serial key or a register. */
+  /** Whether the partition holds any Paxos state: a serial key, or the register of a counter. */
   hasSerial(partition: number): boolean {
     const { serial, registers } = this.#directory.versions;
     return serial[partition] + registers[partition] !== 0;
@@ -130,7 +133,9 @@ export class PartitionVersions {
     return this.#directory.index.isEmpty;
   }
 
-  /** The XOR of all buckets of the partition. Equal tables have equal roots. */
+  /**
+   * Returns one 64-bit digest of a whole partition, the XOR of its bucket digests, for a quick check between replicas.
+   */
   rootOf(partition: number): { readonly first: number; readonly second: number } {
     const { words } = this.#directory.versions;
     const base = partition * ANTI_ENTROPY_TABLE_WORDS;
@@ -143,7 +148,10 @@ export class PartitionVersions {
     return { first, second };
   }
 
-  /** A copy of the partition's digest table, without versions purged by the local watermark or the peer's (`other`). */
+  /**
+   * Returns a copy of the partition's anti-entropy digests, omitting versions that this replica or the peer may have
+   * purged. `other` is the peer's purge watermark.
+   */
   tableOf(partition: number, other: Watermark): Int32Array {
     const { versions, index, segments, watermarks } = this.#directory;
     const base = partition * ANTI_ENTROPY_TABLE_WORDS;
@@ -166,8 +174,8 @@ export class PartitionVersions {
   }
 
   /**
-   * Every newest version of a bucket; at most `limit`. Tombstones at or below a watermark are included, but no serial
-   * state that the local watermark or the peer's (`other`) purges.
+   * Lists the newest version of up to `limit` keys in one hash bucket, for anti-entropy. Omits Paxos states that the
+   * local purge watermark or the peer's (`other`) covers, but includes plain tombstones that they cover.
    */
   list(partition: number, bucket: number, limit: number, other: Watermark = NO_WATERMARK): ListedVersion[] {
     const { index, segments, versions, watermarks } = this.#directory;
@@ -197,7 +205,10 @@ export class PartitionVersions {
     return listed;
   }
 
-  /** This replica's versions of the same keys and counter entries, as a transfer lists them. */
+  /**
+   * Returns this replica's versions of the keys and counter entries in `versions`, in the form that a partition
+   * transfer lists them.
+   */
   ownVersionsOf(partition: number, versions: readonly ListedVersion[]): ListedVersion[] {
     const { index, segments, watermarks } = this.#directory;
     const listed: ListedVersion[] = [];
@@ -233,15 +244,18 @@ export class PartitionVersions {
     return listedVersion(segment, offset, hash, this.#directory.hashSeed, isTransfer);
   }
 
-  /** The first step of a purge: computes a partition's digests, and how far its watermark may rise. */
+  /**
+   * Prepares a purge of tombstones: computes the partition's digests, and how far this replica allows the purge
+   * watermark to rise.
+   */
   survey(request: SurveyRequest, bounds: SurveyBounds): Survey {
     return new PartitionSurvey(this.#directory, request, bounds);
   }
 
   /**
-   * Raises a partition's watermark to one on which all replicas have agreed, and erases the records up to `lsn` that it
-   * covers. Returns their number; undefined if the log has no space for the watermark's record. That record also logs
-   * the erasure: recovery erases the same versions again.
+   * Garbage-collects tombstones: raises a partition's purge watermark to the one that all replicas `agreed` on, and
+   * erases the records that it covers, up to `lsn`. Returns their number; undefined if the log has no space for the
+   * new watermark. Only the watermark is logged, and recovery repeats the erasure from it.
    */
   purge(partition: number, agreed: Watermark, lsn: number): number | undefined {
     const own = this.#directory.watermarks.of(partition);
@@ -250,15 +264,15 @@ export class PartitionVersions {
   }
 
   /**
-   * Adopts the serial-key part of another replica's watermark, which is valid on every replica. Erases nothing. False
-   * when the log has no space for its record.
+   * Adopts the part of another replica's purge watermark that applies to serial (Paxos-managed) keys, which is safe on
+   * any replica. Erases nothing. Returns false if the log has no space to record the new watermark.
    */
   adoptSerialWatermark(partition: number, { serial, cutoffMs }: Watermark): boolean {
     return serial === undefined || this.#adopt(partition, { ...NO_WATERMARK, serial, cutoffMs });
   }
 
   /**
-   * As `adoptSerialWatermark`, for a whole watermark, unless this replica has one already.
+   * Adopts another replica's purge watermark, unless this replica has one already. False if the log has no space.
    *
    * Call it only after receiving all data that the other replica held when it already had that watermark. Only
    * then does this node know the outcome of every write at or below it (docs/design/membership.md#moving-partitions).
@@ -288,7 +302,7 @@ export class PartitionVersions {
     return true;
   }
 
-  /** Passes the records of these versions to `onRecord`, as far as the index still holds them. */
+  /** Calls `onRecord` with the log record of each `wanted` version that is still in the index. */
   find(partition: number, wanted: readonly ListedVersion[], onRecord: OnRecord): void {
     const { index, segments } = this.#directory;
     const found: { readonly segment: Segment; readonly offset: number }[] = [];
@@ -325,7 +339,10 @@ function nameOf({ hash, counter, node }: ListedVersion): string {
   return `${hash} ${counter} ${node}`;
 }
 
-/** Whether the record is an accepted state that the watermark covers. Lists omit it, since it counts as absent. */
+/**
+ * Whether the record is an accepted Paxos state that the purge watermark covers. Such a state counts as absent, so
+ * version lists omit it.
+ */
 export function isPurgedState(watermark: Watermark, segment: Segment, offset: number): boolean {
   const { view } = segment;
   const isAccepted = segment.kindAt(offset) === RecordKind.serial && recordCounter(view, offset) !== 0;
@@ -333,8 +350,9 @@ export function isPurgedState(watermark: Watermark, segment: Segment, offset: nu
 }
 
 /**
- * Describes the record at `offset`, whose key has `hash`, for a version list. A transfer lists an opening (a first
- * proposal without Prepare) as the plain version under it, by which it ranks, and sends the opening with the promises.
+ * Returns the hash, stamp and kind under which the record at `offset` appears in a version list sent to a peer.
+ * In a partition transfer, a key's first Paxos proposal made without Prepare is listed as the plain version that it
+ * is based on, because it ranks by that version. The proposal itself is sent along with the promises.
  */
 export function listedVersion(
   { bytes, view }: Segment,

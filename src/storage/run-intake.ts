@@ -28,20 +28,24 @@ export interface RecordRun {
   readonly view: DataView;
   readonly start: number;
   readonly end: number;
-  /** Generation and offset of the run in the peer's segment. The checksums are salted with them. */
+  /** Generation of the sender's log segment that the records come from. It and `offset` salt their checksums. */
   readonly generation: number;
   readonly offset: number;
   /**
-   * How to treat serial states. `stream`: they are the sender's own proposals, so each is an Accept. `relay`: each is a
-   * relayed Accept. `transfer`: this node is joining the replicas, so it also stores states below its promise, without
-   * counting them as votes, and adopts their promises.
+   * Why the records were sent, which decides how the Paxos states among them are treated.
+   * - `stream`: they are the sender's own proposals, so each is an Accept.
+   * - `relay`: each is an Accept that another replica passes on.
+   * - `transfer`: this node is becoming a replica. It adopts the states' promises, and also stores states below its own
+   * promise, without counting them as votes.
    */
   readonly source: 'stream' | 'relay' | 'transfer';
-  /** Unix milliseconds, to judge expiry when an opening (a first proposal without Prepare) is checked. */
+  /**
+   * Current Unix time in milliseconds. Needed to check whether the value that a Paxos proposal is based on has expired.
+   */
   readonly wallMs: number;
 }
 
-/** Records whose keys are looked up together, see `KeyIndex.warm`. */
+/** Maximum number of records whose index slots are prefetched into the CPU cache at once. */
 const WARM_RECORDS_MAX = 64;
 
 /**
@@ -64,10 +68,11 @@ export class RunIntake {
   readonly #log: ActiveLog;
   readonly #serial: SerialIntake;
   readonly #hashes: Float64Array = new Float64Array(WARM_RECORDS_MAX);
-  /** Bytes of the largest record in the run that was verified last. */
+  /** Size of the largest record in the batch that was last passed to `verify`. */
   largest = 0;
-  /** Whether that run contains counter entries, and whether it contains serial states. */
+  /** Whether the batch last passed to `verify` contains counter entries. */
   hasCounterEntries = false;
+  /** Whether the batch last passed to `verify` contains Paxos states. */
   hasSerialStates = false;
 
   constructor(directory: KeyDirectory, log: ActiveLog, serial: SerialIntake) {
@@ -76,7 +81,7 @@ export class RunIntake {
     this.#log = log;
   }
 
-  /** Returns the bytes that the run needs in this log. Throws `bad-run` when a record does not verify. */
+  /** Verifies a peer's records, and returns how many bytes they need in this node's log. Throws `bad-run` on damage. */
   verify({ view, start, end, generation, offset }: RecordRun): number {
     // Add this to an offset in the buffer to get the offset at the sender.
     const salted = offset - start;
@@ -119,7 +124,7 @@ export class RunIntake {
     return bytes;
   }
 
-  /** Stores a run that `verify` accepted and for which the log has space. */
+  /** Appends a peer's records to the log. The caller must have called `verify` and checked that the log has space. */
   store(run: RecordRun, onRefused: OnRefused): void {
     const { view, end } = run;
     this.#directory.beginRun();
@@ -140,7 +145,10 @@ export class RunIntake {
     }
   }
 
-  /** True if the caller must append the serial state unchanged. Otherwise it was stored or refused here. */
+  /**
+   * Handles a Paxos state from a peer. Returns true if the caller must append the record unchanged, and false if it
+   * was already stored or refused.
+   */
   #handleSerialState(run: RecordRun, at: number, hash: number, onRefused: OnRefused): boolean {
     const serial = this.#serial;
     if (run.source !== 'stream') serial.storePeerState(run, at, hash, run.source === 'transfer');
@@ -151,7 +159,10 @@ export class RunIntake {
     return false;
   }
 
-  /** True if the plain version or counter entry is newer, so the caller must append it. Reports refusals itself. */
+  /**
+   * Compares a peer's plain (non-Paxos) version or counter entry with the local one. Returns true if the peer's is
+   * newer, so that the caller must append it. A superseded version is reported to `onRefused`.
+   */
   #handleVersion(run: RecordRun, at: number, hash: number, onRefused: OnRefused): boolean {
     const directory = this.#directory;
     const { view } = run;
@@ -184,7 +195,10 @@ export class RunIntake {
     return count;
   }
 
-  /** Copies the record whose key was searched last, gives it its LSN and salt, and enters it into the index. */
+  /**
+   * Appends a peer's record to the log with a local LSN and checksum salt, and indexes it. Its key must be the one
+   * last looked up in the index.
+   */
   #copy(run: RecordRun, at: number, hash: number): void {
     const { bytes, view } = run;
     const log = this.#log;

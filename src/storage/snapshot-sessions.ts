@@ -15,7 +15,7 @@ interface Open {
   timer: Timer;
 }
 
-/** A snapshot that cannot be taken now, because of compaction, is retried for two seconds at most. */
+/** Delay between attempts to take a snapshot while compaction prevents one. The attempts end after two seconds. */
 const RETRY_MS = 10;
 const TRIES_MAX = 200;
 

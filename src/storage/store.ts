@@ -74,34 +74,43 @@ export class Store {
   readonly #compactor: Compactor;
   readonly #drops: PartitionDrops;
   readonly #scrub: Scrub;
-  /** This node's acceptor state for serial keys. */
+  /** This node's Paxos acceptor state for each serial (linearizable) key. */
   readonly serial: SerialStates;
   /** Digests, version lists and purging, for anti-entropy. */
   readonly partitionVersions: PartitionVersions;
   /** The result of the last `lookup`. */
   readonly found: FoundRecord = new FoundRecord();
   readonly expired: ExpiredKeys;
-  /** Serial keys whose newer relayed states were refused because of this node's promises. */
+  /**
+   * Serial (Paxos-managed) keys that are out of date here, because this node's promise made it refuse a newer state
+   * from another replica.
+   */
   get lagging(): LaggingKeys {
     return this.#serialIntake.lagging;
   }
-  /** Initialized from the options. The node may change a bound at run time, but not from or to 0. */
+  /**
+   * Limits on memory and on the number of keys. The node may change a limit at run time, but not from or to 0
+   * (unlimited).
+   */
   readonly bounds: StorageBounds;
   readonly candidates: EvictionCandidates;
   readonly entries: CounterEntries;
-  /** Gives scans the keys of the index in order. */
+  /** Shared buffer through which scan requests read the index's keys in a stable order. */
   readonly scanWindow: ScanWindow;
   /** Location of the record that was appended last. */
   readonly appended: Appended;
-  /** Cached views of the last append's source buffers, since callers reuse the same few. */
+  /**
+   * Source buffer of the last appended key. Its `DataView` is cached, like the value's, since callers reuse a few
+   * buffers.
+   */
   #keyBytes: Uint8Array = NO_BYTES;
   #keyView: DataView = viewOf(NO_BYTES);
   #valueBytes: Uint8Array = NO_BYTES;
   #valueView: DataView = viewOf(NO_BYTES);
   #announcedLsn: number;
-  /** Where the log ended at the last `commit`. */
+  /** LSN of the newest record at the time of the last `commit` call. */
   #committedLsn: number;
-  /** A write was refused for lack of space since `onCapacity` was last called. */
+  /** Whether a write was refused for lack of space since `onCapacity` was last called. */
   #refused = false;
   #closed = false;
 
@@ -171,25 +180,26 @@ export class Store {
     return this.#log.lastLsn;
   }
   /**
-   * Records up to here may be acknowledged and revealed: synced in mode `sync`, written in `interval`, all in `none`.
+   * Highest LSN that may be acknowledged or shown to clients. Depending on the durability mode, that of the last record
+   * synced (`sync`), written to the file (`interval`) or appended in memory (`none`).
    */
   get durableLsn(): number {
     const writer = this.#files?.writer;
     if (writer === undefined) return this.#log.lastLsn;
     return this.#options.durability === 'sync' ? writer.syncedLsn : writer.writtenLsn;
   }
-  /** Records up to here are on the device, whatever the mode; all of them in mode `none`. */
+  /** Highest LSN that has been synced to disk, in any durability mode. Without a disk, the LSN of the newest record. */
   get syncedLsn(): number {
     return this.#files === undefined ? this.#log.lastLsn : this.#files.writer.syncedLsn;
   }
-  /** The current placement. `configured` is true once `configurePlacement` has stored one in the log. */
+  /** The partition count and hash seed in use. `configured` is true once `configurePlacement` has logged them. */
   get placement(): Placement & { readonly configured: boolean } {
     const { index, hashSeed } = this.#directory;
     const configured = this.#directory.metas.value(PLACEMENT_META) !== undefined;
     return { partitions: index.partitions, hashSeed, configured };
   }
 
-  /** Sets the placement and stores it in the log. Rebuilds the index if it has keys. */
+  /** Sets the partition count and hash seed, and stores them in the log. Rebuilds the index if it has keys. */
   configurePlacement(partitions: number, hashSeed: number): void {
     const placement: Placement = { partitions, hashSeed: hashSeed >>> 0 };
     const kept = decodePlacement(this.#directory.metas.value(PLACEMENT_META));
@@ -249,29 +259,38 @@ export class Store {
     return admission;
   }
 
-  /** As `admission`, for a client's write. The last prepared space is reserved for records from other nodes. Hot path. */
+  /**
+   * Whether a client's write can be appended now. Stricter than `admission`: the last of the preallocated disk space
+   * is reserved for records replicated from other nodes. Hot path.
+   */
   admissionForClient(bytes: number, kind: number): Admission {
     return this.#log.isDownToReserve ? 'busy' : this.admission(bytes, kind);
   }
 
-  /** Keys with a value. */
+  /** Number of keys that have a value (deleted keys do not count). */
   get keys(): number {
     return this.#directory.keys;
   }
 
-  /** Whether the limit on the number of keys is reached. With eviction it has slack, because eviction lags. Hot path. */
+  /**
+   * Whether the limit on the number of keys is reached. With eviction enabled, the limit may be exceeded slightly,
+   * because eviction runs after the writes. Hot path.
+   */
   get isFull(): boolean {
     const { entriesMax } = this.bounds;
     if (entriesMax === 0) return false;
     return this.keys >= entriesMax + (this.#options.eviction === 'reject' ? 0 : entriesSlack(entriesMax));
   }
 
-  /** Bytes that count against the memory bound: touched memory of segments, and the index. */
+  /** Bytes that count against the memory limit: the resident memory of the log's segments, plus the index. */
   get accountedBytes(): number {
     return this.#log.touchedBytes + this.#compactor.outputBytes + this.#directory.index.bytes;
   }
 
-  /** By how many bytes the log can still grow, whatever the bounds are. At 0, only deletions are accepted. */
+  /**
+   * Bytes by which the log can still grow before it runs out of address space, regardless of configured limits. At 0,
+   * only deletions are accepted.
+   */
   get unusedBytes(): number {
     return this.#directory.segments.unusedBytes;
   }
@@ -281,7 +300,7 @@ export class Store {
     return this.#log.admission(RECORD_HEADER_BYTES) === 'disk-full';
   }
 
-  /** Whether the memory bound is near. A node that evicts stays in this state. */
+  /** Whether memory use is close to the limit. On a node that evicts keys, this is the normal steady state. */
   get isShortOfMemory(): boolean {
     const max = this.bounds.memoryBytesMax;
     return max > 0 && this.accountedBytes > max * EVICTION_CEILING_START_FRACTION;
@@ -396,8 +415,8 @@ export class Store {
   }
 
   /**
-   * Appends this acceptor's next state of the key of the last `lookup`, and returns its LSN. The caller has checked the
-   * acceptor's rules, and `admission`. Hot path.
+   * Appends a new Paxos acceptor state for the key that `lookup` was last called with, and returns its LSN. The caller
+   * must have checked the Paxos rules, and with `admission` that the log has space. Hot path.
    */
   appendSerial(namespace: number, hash: number, key: Span, head: SerialHead, operations: Span, value: Span): number {
     const log = this.#log;
@@ -425,7 +444,7 @@ export class Store {
   }
 
   /**
-   * Stores a run of records from a peer. Each record is verified and gets a local LSN. `onRefused` is called for each
+   * Stores a batch of records from a peer. Each record is verified and gets a local LSN. `onRefused` is called for each
    * that is superseded here; a duplicate counts as stored. The memory bound does not apply.
    *
    * Stores nothing if there is no space (returns false) or a record does not verify (throws `StorageError` `bad-run`).
@@ -441,12 +460,15 @@ export class Store {
     return true;
   }
 
-  /** Whether the run that `ingestRun` was given last had a serial state. */
+  /** Whether the peer's records last passed to `ingestRun` included the Paxos state of a serial key. */
   get hasIngestedSerial(): boolean {
     return this.#intake.hasSerialStates;
   }
 
-  /** Stores the state of a serial key or counter register from a former replica. Call `admission` first. */
+  /**
+   * Stores the Paxos state of a key or counter that was transferred from a former replica. Call `admission` first to
+   * check for space.
+   */
   takeTransferred(namespace: number, hash: number, key: Uint8Array, state: SerialState): void {
     this.#serialIntake.takeTransferred(namespace, hash, key, state);
   }
@@ -460,7 +482,7 @@ export class Store {
     return this.append(RecordKind.meta, 0, 0, 0, key, 0, key.length, value, 0, value.length, 0);
   }
 
-  /** A copy of the latest value under this name, durable or not. */
+  /** Returns a copy of the latest node-local metadata value stored under `name`, even if it is not durable yet. */
   meta(name: string): Uint8Array | undefined {
     return this.#directory.metas.value(name);
   }
@@ -483,7 +505,7 @@ export class Store {
     this.#drops.begin(partition, done);
   }
 
-  /** The partition's records up to this LSN were dropped; 0 if it was never dropped. */
+  /** Returns the LSN up to which a partition's records were discarded by dropping it; 0 if it was never dropped. */
   droppedLsn(partition: number): number {
     return this.#directory.dropped[partition];
   }
@@ -494,13 +516,13 @@ export class Store {
     else this.#files.writer.syncNow(done);
   }
 
-  /** Like `syncNow`, but waits for the next regular sync. */
+  /** Calls `done` once everything appended so far is synced to disk, without forcing an early sync. */
   whenSynced(done: () => void): void {
     if (this.#files === undefined) done();
     else this.#files.writer.whenSynced(done);
   }
 
-  /** Call at the end of a turn. Writes and syncs what was appended, after the running sync if there is one. */
+  /** Writes and syncs the appended records, after any sync in progress. Call at the end of each event-loop turn. */
   commit(): void {
     const { lastLsn } = this.#log;
     this.#compactor.keepUp(lastLsn - this.#committedLsn);

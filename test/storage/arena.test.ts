@@ -15,7 +15,7 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
   { maxLength: 200 },
 );
 
-test('pieces of an arena never overlap, and it is free again once all were given back', (t) => {
+test('allocations from an arena never overlap, and the arena is empty again once all are freed', (t) => {
   fc.assert(
     fc.property(steps, (plan) => {
       const arena = new Arena(ARENA_BYTES);

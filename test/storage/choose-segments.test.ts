@@ -26,19 +26,19 @@ function chosen(log: Segment[]): number[] {
 const OLD = { liveBytes: BYTES - 100 };
 const PURGED = { purged: BYTES };
 
-test('a nearly live segment is compacted once that lets enough purged records be dropped', (t) => {
+test('a mostly live segment is compacted if that lets enough purged tombstones in other segments be dropped', (t) => {
   t.deepEqual(chosen(logOf(OLD, { liveBytes: 0.9 * BYTES, purged: 0.1 * BYTES })), []);
   t.deepEqual(chosen(logOf(OLD, PURGED)), [0]);
   t.deepEqual(chosen(logOf(PURGED, { liveBytes: BYTES, hasLateVersion: true })), [1]);
 });
 
-test('dead records in a compacted segment block only the dropping of purged records newer than it', (t) => {
+test('dead records in a compacted segment keep only tombstones written after its compaction from being dropped', (t) => {
   const log = logOf({ ...OLD, cleanLsn: 250 }, PURGED, PURGED);
   t.deepEqual([mayDropPurged(log, [log[1]]), mayDropPurged(log, [log[1], log[2]])], [true, false]);
   t.deepEqual(chosen(log), [1]);
   t.deepEqual(chosen(logOf({ ...OLD, cleanLsn: 350 }, OLD, PURGED, PURGED)), [1]);
 });
 
-test('segments of purged records are not compacted until the last compacted segment is durable', (t) => {
+test('segments of purged tombstones are not compacted until the previous compaction is durable', (t) => {
   t.deepEqual(chosen(logOf({ liveBytes: BYTES, awaitsFile: true }, PURGED, PURGED)), []);
 });

@@ -19,7 +19,7 @@ function failingFirstOutput(disk: Disk): Disk {
  * A dead value is in a segment that was compacted. The output is not on disk yet, so recovery still reads the old file.
  * The purged tombstone that hides the value is in another segment, and must not be dropped meanwhile.
  */
-test('a purged tombstone outlives the files of older segments, not only their memory', (t) => {
+test('compaction keeps a purged tombstone until the older segments are gone from disk, not just from memory', (t) => {
   const world = new StorageWorld(1, { partitions: 1 });
   world.close();
   world.wrapDisk = failingFirstOutput;

@@ -45,7 +45,7 @@ test('a small, often overwritten data set takes less than twice its size once wr
   t.true(accountedBytes < 2 * liveBytes, `${accountedBytes} bytes in memory for ${liveBytes} live`);
 });
 
-test('segments that were filled when there was less data are not merged for being small', (t) => {
+test('compaction does not merge full segments merely because newer segments are larger', (t) => {
   const world = new StorageWorld(3, { durability: 'none', segmentBytes: 16 * 1024 * 1024 });
   // Enough for segments of eight times the first size.
   const value = 'x'.repeat(100_000);

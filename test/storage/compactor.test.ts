@@ -77,7 +77,7 @@ test('a power cut at any moment of compaction, of its manifests and of the reuse
   t.true(compacted > 200, `only ${compacted} groups were compacted`);
 });
 
-test('a cursor misses no live record, at whatever position compaction overtakes it', (t) => {
+test('a log cursor misses no live record, wherever it is when its segment gets compacted', (t) => {
   const world = new StorageWorld(2);
   const model = new StorageModel();
   let counter = overwrite(world, model, 300, 1);

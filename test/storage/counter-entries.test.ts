@@ -48,7 +48,7 @@ test('a counter and a key stay separate, even with the same name or the same byt
   t.deepEqual([keys, all], [2, 3]);
 });
 
-test('after a crash a node continues the counter entry in its log', (t) => {
+test('after a crash a node keeps adding to the counter entry that it recovers from its log', (t) => {
   for (const powerLoss of [false, true]) {
     const store = new CounterStore(2, 7);
     for (let round = 0; round < 30; round++) store.add('hits', -2n);
@@ -72,7 +72,7 @@ test('an older state of a counter entry is not reported as refused, since the ne
   t.deepEqual(to.entries('hits'), ['1/0 @2 +2 -0']);
 });
 
-test('a counter entry below the purge watermark is stored, since entries are never deleted', (t) => {
+test('a counter entry older than the purged tombstones is still stored, since entries are never deleted', (t) => {
   const from = new CounterStore(5, 1);
   const to = new CounterStore(6, 2, { partitions: 1 });
   from.add('hits', 1n);
@@ -90,7 +90,7 @@ test('a counter entry below the purge watermark is stored, since entries are nev
   );
 });
 
-test('counter entries of a dropped partition use a new generation, also after a crash', (t) => {
+test('after dropping a partition a node starts new counter entries instead of reusing old ones, even after a crash', (t) => {
   const store = new CounterStore(7, 1);
   const peer = new CounterStore(8, 2);
   store.add('hits', 10n);
@@ -148,7 +148,7 @@ test('reading a counter entry that is damaged in memory stops the node', (t) => 
   }
 });
 
-test('a damaged stamp of a counter entry is reported as memory damage, not as a contradiction', (t) => {
+test('a flipped bit in the stamp of a counter entry is reported as memory damage, not as conflicting sums', (t) => {
   const one = new CounterStore(17, 1);
   const peer = new CounterStore(18, 2);
   one.add('hits', 3n);

@@ -35,7 +35,7 @@ function evict(world: StorageWorld, key: string): void {
   world.delete(key, counter, node);
 }
 
-test('the eviction clock spares a written key for one pass, and a read key for two', (t) => {
+test('eviction spares a recently written key for one sweep, and a recently read key for two', (t) => {
   const world = tracked();
   const keys = Array.from({ length: 500 }, (_, index) => `key ${index}`).sort();
   for (const [index, key] of keys.entries()) world.set(key, 'v', index + 1);
@@ -53,7 +53,7 @@ test('the eviction clock spares a written key for one pass, and a read key for t
   t.deepEqual(pass(world), keys);
 });
 
-test('a key keeps its usage mark when tables grow and keys are purged', (t) => {
+test('a key stays marked as recently used when the index grows and other keys are purged', (t) => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 400 }), fc.infiniteStream(fc.nat(9)), (count, dice) => {
       const world = tracked();
@@ -81,7 +81,7 @@ test('a key keeps its usage mark when tables grow and keys are purged', (t) => {
   );
 });
 
-test('deleted keys are no eviction candidates, and there are none unless use is tracked', (t) => {
+test('deleted keys are never offered for eviction, and no key is unless key use is tracked', (t) => {
   const world = tracked();
   world.set('a', 'v', 1);
   world.set('b', 'v', 2);
@@ -94,7 +94,7 @@ test('deleted keys are no eviction candidates, and there are none unless use is 
   t.deepEqual([pass(plain), pass(plain)], [[], []]);
 });
 
-test('an eviction replaces exactly the value that it saw, in either arrival order and after a restart', (t) => {
+test('an eviction deletes only the version that it targeted, in either arrival order and after a restart', (t) => {
   for (const order of ['value first', 'eviction first'] as const) {
     const world = new StorageWorld(3);
     world.untilAdmitted();
@@ -152,7 +152,7 @@ test('versions are totally ordered, so replicas agree in whatever order they rec
   );
 });
 
-test('a late tombstone below the watermark is not purged until a survey has seen it, even by a restart', (t) => {
+test('a tombstone with an old stamp that arrives after a purge is kept until the next purge, even across a restart', (t) => {
   const world = new StorageWorld(5, { partitions: 1 });
   world.untilAdmitted();
   const purge = (lsn: number): number | undefined =>
@@ -176,7 +176,7 @@ test('a late tombstone below the watermark is not purged until a survey has seen
   t.false(world.find('old'));
 });
 
-test('a purge survey distinguishes a replica with an eviction below the watermark from one with the value', (t) => {
+test('the digests compared before a purge differ if only one replica has evicted a value older than the last purge', (t) => {
   const [evicted, behind] = [6, 7].map((seed) => {
     const world = new StorageWorld(seed, { partitions: 1 });
     world.set('old', 'v', 10);

@@ -44,7 +44,7 @@ test('the index agrees with a Map, whatever hashes the keys have and in whatever
   );
 });
 
-test('appendNext leaves the store byte for byte as append does', (t) => {
+test('the fast path appendNext stores exactly the same bytes as append', (t) => {
   const write = fc.record({
     key: fc.nat(12),
     value: fc.option(fc.string({ maxLength: 40 }), { nil: undefined }),
@@ -108,7 +108,7 @@ test('tables grow without losing a key', (t) => {
   t.true(indexBytes / count > 9.9 && indexBytes / count < 12.6, `${indexBytes / count} bytes a key`);
 });
 
-test('rebuilding under another placement loses nothing', (t) => {
+test('rebuilding the index for another partition count or hash seed loses no key', (t) => {
   fc.assert(
     fc.property(fc.integer(), fc.constantFrom(1, 8, 1024), (seed, partitions) => {
       const world = new StorageWorld(3, { durability: 'none' });
@@ -129,7 +129,7 @@ test('rebuilding under another placement loses nothing', (t) => {
   );
 });
 
-test('the content hash agrees with XXH32 written with big integers, and sees every changed word', (t) => {
+test('the content hash matches a BigInt reference implementation of XXH32, and changes if any word changes', (t) => {
   fc.assert(
     fc.property(fc.array(fc.integer(), { maxLength: 40 }), fc.nat(39), fc.integer(), (words, index, other) => {
       const view = new DataView(new Int32Array([...words]).buffer);

@@ -14,7 +14,7 @@ function closedSegment(): Uint8Array {
   return world.image.file('log/0000000000000001.seg')?.content() ?? new Uint8Array(0);
 }
 
-test('an intact segment is described record by record', (t) => {
+test('inspecting an intact segment file lists each of its records', (t) => {
   const bytes = closedSegment();
   const report = verifySegment(bytes);
   t.is(report.problem, undefined);

@@ -115,7 +115,7 @@ test('a store opened on a full disk keeps meta records in memory, and accepts da
   t.is(world.store.durableLsn, 1);
 });
 
-test('a store starts on a full disk after a crash: it gives up a prepared file', (t) => {
+test('after a crash a store can start on a full disk by deleting a preallocated file', (t) => {
   const world = new StorageWorld(5);
   world.set('a', 'x', 1);
   world.settle();
@@ -131,7 +131,7 @@ test('a store starts on a full disk after a crash: it gives up a prepared file',
   t.is(world.get('b'), 'y');
 });
 
-test('before the next segment is ready the store says busy, then calls back', (t) => {
+test('the store refuses writes as busy until the next segment file is ready, then reports free capacity', (t) => {
   const world = new StorageWorld(6);
   t.is(world.store.admission(64, RecordKind.value), 'busy');
   t.true(world.world.runUntil(() => world.capacityCalls > 0, world.world.nowMs + 1000));
@@ -163,7 +163,7 @@ test('old valid records in a reused file are not taken for new ones', (t) => {
   t.is(second.get('key 15'), undefined);
 });
 
-test('a data directory without its manifest, or without one of its files, is refused by name', (t) => {
+test('opening a data directory that lacks its manifest or a log file fails with an error naming the file', (t) => {
   const world = new StorageWorld(9);
   for (let key = 0; key < 600; key++) {
     world.set(`key ${key}`, 'x'.repeat(1000), key + 1);
@@ -186,7 +186,7 @@ test('a data directory without its manifest, or without one of its files, is ref
   t.is(world.get('key 599'), 'x'.repeat(1000));
 });
 
-test('closing right after opening leaves a log that opens', (t) => {
+test('a store that is closed right after opening can be opened again', (t) => {
   const world = new StorageWorld(10);
   t.is(world.close(), undefined);
   world.open();

@@ -74,7 +74,7 @@ for (const [name, level] of [
   ['a quorum read', LEVEL.quorum],
   ['a read at one', LEVEL.one],
 ] as const) {
-  test(`${name} through a node whose memory is damaged answers nothing wrong, before any scrub`, (t) => {
+  test(`${name} through a node with a flipped bit in memory never returns a wrong value, even before the scrub finds it`, (t) => {
     for (const byte of SIGNIFICANT_BYTES) {
       const run = running(byte);
       flip(run, 'n1', 'key-7', byte, 4);
@@ -90,7 +90,7 @@ for (const [name, level] of [
  * A write is stamped above its key's current stamp. If that were trusted unverified, one flipped bit would push the
  * Lamport clocks of all nodes so far ahead that no client's counter is ever accepted again.
  */
-test('a flipped bit in the stamp of a key moves no clock when the key is written', (t) => {
+test('writing a key whose stored stamp has a flipped bit does not make any Lamport clock jump ahead', (t) => {
   for (const name of ['n1', 'n2']) {
     const run = running(3);
     flip(run, name, 'key-7', 22, 4);

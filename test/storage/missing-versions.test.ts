@@ -23,13 +23,13 @@ test("a peer's version counts as missing if it is newer or its key is absent her
   t.deepEqual(missingVersions(own, theirs, NO_WATERMARK), [value(2, 11), value(4, 1)]);
 });
 
-test('two keys of one hash do not hide each other', (t) => {
+test('a missing version is detected even if another key has the same hash', (t) => {
   // The peer lists both, this replica holds the newer one: the older may be another key.
   t.deepEqual(missingVersions([value(1, 20)], [value(1, 20), value(1, 10)], NO_WATERMARK), [value(1, 10)]);
   t.deepEqual(missingVersions([value(1, 20), value(1, 30)], [value(1, 10)], NO_WATERMARK), [value(1, 10)]);
 });
 
-test('a tombstone that was purged here is not fetched again, but one above the watermark is', (t) => {
+test('a tombstone that was purged here is not fetched again, but one newer than the purge is', (t) => {
   const watermark = { counter: 44, node: 1, cutoffMs: 0 };
   t.deepEqual(missingVersions([], [tombstone(1, 44), tombstone(2, 45)], watermark), [tombstone(2, 45)]);
   // This replica holds an older value: the tombstone still has to hide it.

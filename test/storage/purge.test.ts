@@ -9,7 +9,7 @@ function watermarkAt(counter: number, cutoffMs: number): Watermark {
   return { counter, node: 0, cutoffMs, serial: { counter, forgotten: 0 } };
 }
 
-test('a purged key has the watermark as its stamp, which supersedes versions at or below it', (t) => {
+test('a purged key counts as deleted at the purge watermark, so versions at or below that stamp are superseded', (t) => {
   const world = new StorageWorld(1, ONE);
   world.set('other', 'x', 30);
   world.set('gone', 'x', 40);
@@ -27,7 +27,7 @@ test('a purged key has the watermark as its stamp, which supersedes versions at 
   t.is(world.get('gone'), 'written anew');
 });
 
-test('the watermark stays below a tombstone that is kept for watchers, whatever its stamp', (t) => {
+test('the purge watermark never passes a tombstone that change-feed watchers still need, whatever its stamp', (t) => {
   const world = new StorageWorld(2, ONE);
   world.delete('a', 10);
   world.delete('b', 20);
@@ -49,7 +49,7 @@ test('a purge that can erase nothing leaves the watermark unchanged', (t) => {
   t.deepEqual(world.store.partitionVersions.watermarkOf(0), NO_WATERMARK);
 });
 
-test('a watermark rises no higher than the Lamport counter that was surveyed', (t) => {
+test('a purge erases only tombstones below the Lamport counter up to which the replicas were compared', (t) => {
   const world = new StorageWorld(3, ONE);
   world.delete('a', 19);
   world.delete('b', 20);
@@ -151,7 +151,7 @@ test('two replicas have equal digests although one has purged and the other has 
   );
 });
 
-test('anti-entropy ignores a tombstone that arrives below the watermark for a held key', (t) => {
+test('a tombstone below the purge watermark still deletes a stored key, but is left out of the digests', (t) => {
   const world = new StorageWorld(8, ONE);
   const peer = new StorageWorld(9, ONE);
   for (const each of [world, peer]) {
@@ -173,7 +173,7 @@ test('anti-entropy ignores a tombstone that arrives below the watermark for a he
   t.false(world.find('k'));
 });
 
-test('erasing keys from the index agrees with a Map, whatever else is in it', (t) => {
+test('the index matches a reference Map after random writes, deletions and purges', (t) => {
   const step = fc.record({ key: fc.nat(80), kind: fc.constantFrom('set', 'delete', 'purge') });
   const property = fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
     const world = new StorageWorld(10, { ...ONE, durability: 'none' });

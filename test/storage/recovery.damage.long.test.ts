@@ -9,7 +9,7 @@ const part = SEED % PARTS || PARTS;
 
 for (const name of SAMPLE_NAMES) {
   const command = `npm run recovery-exhaustive -- --sample ${name} --part ${part} --parts ${PARTS}`;
-  test(`a damaged log is recovered exactly or refused with file and offset: ${name}`, (t) => {
+  test(`a damaged log either recovers without loss or fails with an error naming file and offset: ${name}`, (t) => {
     const { tried, refused, recovered, wrong } = damageSample(name, { part, parts: PARTS });
     t.deepEqual(wrong, [], command);
     t.true(refused > 0 && recovered > 0);

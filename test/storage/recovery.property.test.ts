@@ -170,7 +170,7 @@ function closedLog(crashFirst: boolean): { world: StorageWorld; expected: Map<st
 
 for (const crashFirst of [false, true]) {
   const kind = crashFirst ? 'a log with a manifested segment' : 'a closed log';
-  test(`every flipped bit of ${kind} is recovered exactly or refused with file and offset`, (t) => {
+  test(`with any one bit flipped, ${kind} either recovers without loss or fails with file and offset`, (t) => {
     const { world, expected } = closedLog(crashFirst);
     const whole = world.image.backup();
     let refused = 0;
@@ -187,7 +187,7 @@ for (const crashFirst of [false, true]) {
     t.true(refused > 500, `${refused} were refused`);
   });
 
-  test(`every truncation of ${kind} is recovered exactly or refused`, (t) => {
+  test(`truncated at any point, ${kind} either recovers without loss or fails to open`, (t) => {
     const { world, expected } = closedLog(crashFirst);
     const whole = world.image.backup();
     for (const path of world.image.paths()) {

@@ -98,7 +98,7 @@ test('each refused record is reported with the stamp that supersedes it', (t) =>
   t.is(receiver.get('b'), 'finer');
 });
 
-test('a repeated run counts as stored, and is not copied again', (t) => {
+test('records that a peer sends twice count as stored, and are not appended again', (t) => {
   const { sender, receiver } = pair();
   for (let key = 0; key < 20; key++) sender.set(`key ${key}`, 'x'.repeat(key), key + 1);
   sender.set('key 3', 'again', 100);
@@ -121,7 +121,7 @@ test('a repeated run counts as stored, and is not copied again', (t) => {
   t.is(receiver.get('key 30'), 'only new one');
 });
 
-test('a run with any flipped bit is refused, and none of its records is stored', (t) => {
+test('a batch of records from a peer is refused as a whole if any bit in it is flipped', (t) => {
   const { sender, receiver } = pair();
   sender.set('a', 'first', 1);
   sender.set('b', 'second', 2);
@@ -142,7 +142,7 @@ test('a run with any flipped bit is refused, and none of its records is stored',
   t.is(receiver.get('a'), undefined);
 });
 
-test('runs are stored across segment rollovers at sender and receiver', (t) => {
+test('records from a peer are stored correctly across segment rollovers at sender and receiver', (t) => {
   const { sender, receiver } = pair();
   for (let key = 0; key < 300; key++) sender.set(`key ${key}`, `${key}`.repeat(200), key + 1);
   for (const run of runsOf(sender)) {
@@ -156,7 +156,7 @@ test('runs are stored across segment rollovers at sender and receiver', (t) => {
   for (let key = 0; key < 300; key++) t.is(receiver.get(`key ${key}`), `${key}`.repeat(200));
 });
 
-test('a run that is longer than a segment here is spread over several', (t) => {
+test('a batch of records from a peer that exceeds the local segment size is spread over several segments', (t) => {
   const sender = new StorageWorld(1, { segmentBytes: 4 * SMALL_SEGMENT_BYTES });
   const receiver = new StorageWorld(2);
   receiver.untilAdmitted();
@@ -177,7 +177,7 @@ test('a record that no segment can hold is refused before anything is stored', (
   t.is(receiver.store.admission(SMALL_SEGMENT_BYTES, RecordKind.value), 'memory-full');
 });
 
-test('a run is not stored at all if the log has no space for it', (t) => {
+test('a batch of records from a peer is not stored at all if the log has no space for it', (t) => {
   const sender = new StorageWorld(1);
   const receiver = new StorageWorld(2, {}, (image) => {
     image.behaviour.capacityBytes = 1000;
@@ -193,7 +193,7 @@ test('a run is not stored at all if the log has no space for it', (t) => {
   t.true(ingest(receiver, run).stored);
 });
 
-test('a cursor sees what is appended after it was made, and starts anywhere', (t) => {
+test('a log cursor can start at any LSN, and sees records appended after it was created', (t) => {
   const { sender } = pair();
   const cursor = sender.store.logCursor(0);
   t.false(cursor.next());

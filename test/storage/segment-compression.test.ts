@@ -33,7 +33,7 @@ test('files of text are less than half as large once they are compressed, and re
   }
 });
 
-test('a compressed file that is damaged or missing is refused by name', (t) => {
+test('recovery fails with an error naming the file if a compressed segment is damaged or missing', (t) => {
   const { world } = compressedLog(2);
   world.close();
   const whole = world.image.backup();

@@ -69,13 +69,13 @@ test('loading a file leaves the memory after its last nonzero bytes untouched', 
   t.true(end > 100 * KiB && end <= 200 * KiB);
 });
 
-test('a longer file is read up to the end of memory only', (t) => {
+test('a file that is longer than the target buffer is read only as far as it fits', (t) => {
   const memory = new Uint8Array(70 * KiB);
   new SegmentFileLoader().load(fileOf(new Uint8Array(100 * KiB).fill(1)), memory, true);
   t.true(memory.every((byte) => byte === 1));
 });
 
-test('a hole of zeros in durable records is damage, however long it is', (t) => {
+test('recovery reports a zeroed range among durable records as damage, however long it is', (t) => {
   for (const [from, to] of [
     [64, 128],
     [64, 512],
@@ -96,7 +96,7 @@ test('a hole of zeros in durable records is damage, however long it is', (t) => 
   }
 });
 
-test('a segment that is a third full takes a third of its memory after a restart, and is filled up', (t) => {
+test('a segment that is a third full uses only that much memory after a restart, and still accepts appends', (t) => {
   const world = new StorageWorld(2, { segmentBytes: 1024 * KiB });
   for (let key = 0; key < 300; key++) world.set(`key ${key}`, 'x'.repeat(1000), key + 1);
   world.settle();

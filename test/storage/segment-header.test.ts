@@ -40,7 +40,7 @@ test('the worked example of docs/log-format.md is what the code writes', (t) => 
   t.deepEqual(world.image.file('log/MANIFEST')?.content(), manifest);
 });
 
-test('the worked example of a value that expires is what the code writes', (t) => {
+test('a value with an expiry is encoded exactly as in the documented example', (t) => {
   const world = new StorageWorld(1);
   world.untilAdmitted();
   world.set('k', 'v', 9, 1, Date.UTC(2030, 0, 1));
@@ -73,7 +73,7 @@ test('a manifest is read as it was written, and refused when anything in it chan
   for (let length = 0; length < bytes.length; length++) t.is(decodeManifest(bytes.slice(0, length)), undefined);
 });
 
-test('a directory of another version is refused: the error names the file, both formats, and what to do', (t) => {
+test('a data directory in another format is refused: the error names the file, both formats, and what to do', (t) => {
   const world = new StorageWorld(1);
   world.close();
   const before = world.image.backup();

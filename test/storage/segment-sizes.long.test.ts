@@ -77,7 +77,7 @@ test('a large value for which the disk has no space is refused before it is stor
   t.is(world.store.admission(RECORD_BYTES, RecordKind.value), 'ok');
 });
 
-test('a file that grew for a large value is refused if it is truncated at any point', (t) => {
+test('recovery detects any truncation of a file that was extended to hold a large value', (t) => {
   const world = new StorageWorld(5, { segmentBytes: LARGEST_SEGMENT_BYTES });
   world.set('large', new Uint8Array(LARGE_VALUE_BYTES).fill(1), 1);
   world.settle();

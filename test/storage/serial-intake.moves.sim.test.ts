@@ -19,7 +19,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
 const RELEASES = { 'this release': FEATURES_KNOWN, 'an older release': FEATURES_KNOWN & ~Feature.promises };
 
 for (const [release, features] of Object.entries(RELEASES)) {
-  test(`a lone Accept does not replace a write that new replicas acknowledged, with a source of ${release}`, (t) => {
+  test(`a proposal accepted by one node does not overwrite a write acknowledged by new replicas (source node: ${release})`, (t) => {
     const world = new SimWorld(1);
     const formats = new Map(features === FEATURES_KNOWN ? [] : [['n1', 1]]);
     const cluster = new SimCluster(world, {
@@ -68,7 +68,7 @@ for (const [release, features] of Object.entries(RELEASES)) {
   });
 }
 
-test('votes that were no majority of five replicas do not count as a decision of three', (t) => {
+test('a proposal accepted by two of five replicas does not count as chosen once the replication factor is three', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 5, replicationFactor: 5 });
   cluster.start();

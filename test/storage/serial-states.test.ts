@@ -43,7 +43,7 @@ function ship(from: StorageWorld, to: StorageWorld, source: RecordRun['source'] 
   return refused;
 }
 
-test('promise, acceptance and content survive a power cut, and what was not synced may not', (t) => {
+test('a synced Paxos promise, accepted ballot and value survive a power cut, while unsynced ones may be lost', (t) => {
   const world = new StorageWorld(1, ONE);
   world.set('k', 'plain', 7, 3);
   keepState(world, 'k', promise(readState(world, 'k'), first));
@@ -63,7 +63,7 @@ test('promise, acceptance and content survive a power cut, and what was not sync
   t.true(hasAccepted(readState(world, 'k'), first));
 });
 
-test('a serial key refuses plain versions of any stamp, even if it has only a promise', (t) => {
+test('a key with Paxos state refuses non-Paxos writes of any stamp, even if it has only a promise', (t) => {
   const world = new StorageWorld(2, ONE);
   keepState(world, 'bare', promise(readState(world, 'bare'), first));
   keepState(world, 'k', accept(readState(world, 'k'), proposalOf(first, 'serial')));
@@ -77,7 +77,7 @@ test('a serial key refuses plain versions of any stamp, even if it has only a pr
   t.is(world.get('other'), 'plain');
 });
 
-test("a relayed state obeys the receiver's promise, and the sender's promise is not adopted", (t) => {
+test("a Paxos state relayed by a peer must satisfy the receiver's promise, and the sender's promise is not adopted", (t) => {
   const [from, to] = [new StorageWorld(4, ONE), new StorageWorld(5, ONE)];
   keepState(from, 'k', accept(readState(from, 'k'), proposalOf(first, 'old', { ...second, counter: 90 })));
   keepState(to, 'k', promise(readState(to, 'k'), second));
@@ -88,7 +88,7 @@ test("a relayed state obeys the receiver's promise, and the sender's promise is 
   t.deepEqual(readState(to, 'k'), proposalOf({ ...second, counter: 95 }, 'new'));
 });
 
-test('a key lags only while a promise blocks a relayed state that is newer than the held one', (t) => {
+test('a key is marked as lagging only while a local Paxos promise blocks a newer state from a peer', (t) => {
   const [from, to] = [new StorageWorld(14, ONE), new StorageWorld(15, ONE)];
   const { lagging } = to.store;
   keepState(from, 'k', accept(readState(from, 'k'), proposalOf(first, 'accepted')));
@@ -108,7 +108,7 @@ test('a key lags only while a promise blocks a relayed state that is newer than 
   t.is(lagging.size, 0, 'what is older is no news');
 });
 
-test('a newer plain version from anti-entropy marks a key as lagging only if a bare promise blocks it', (t) => {
+test('refusing a newer non-Paxos write marks a key as lagging only if it has a promise but nothing accepted', (t) => {
   const [from, to] = [new StorageWorld(16, ONE), new StorageWorld(17, ONE)];
   const { lagging } = to.store;
   from.set('k', 'newer', 900, 2);
@@ -125,7 +125,7 @@ test('a newer plain version from anti-entropy marks a key as lagging only if a b
   t.is(from.store.lagging.size, 0);
 });
 
-test('a joining replica stores a transferred state below its promise, but votes only on an Accept', (t) => {
+test('a joining replica stores a transferred Paxos state below its promise, but only an Accept counts as its vote', (t) => {
   const [from, to] = [new StorageWorld(6, ONE), new StorageWorld(7, ONE)];
   keepState(from, 'k', accept(readState(from, 'k'), proposalOf(first, 'chosen')));
   keepState(to, 'k', promise(readState(to, 'k'), second));
@@ -143,7 +143,7 @@ test('a joining replica stores a transferred state below its promise, but votes 
   }
 });
 
-test('a plain version that is streamed to a joining replica stays under its bare promise', (t) => {
+test('a joining replica stores a transferred non-Paxos value and keeps its own Paxos promise for the key', (t) => {
   const [from, to] = [new StorageWorld(8, ONE), new StorageWorld(9, ONE)];
   from.set('k', 'acknowledged', 7, 1);
   keepState(from, 'p', promise(readState(from, 'p'), first));
@@ -203,7 +203,7 @@ test('a deleted serial key counts in a metric, takes 64 bytes with its index, an
   t.deepEqual([world.store.serial.keys, world.store.serial.tombstones, world.store.stats().tombstones], [0, 0, 0]);
 });
 
-test('a purged serial key is plain again, after a restart too, and its old ballots are refused', (t) => {
+test('a purged key is no longer managed by Paxos, even after a restart, and its old ballots are refused', (t) => {
   const world = new StorageWorld(18, ONE);
   const peer = new StorageWorld(19, ONE);
   keepState(world, 'k', proposalOf(second, undefined));
@@ -231,7 +231,7 @@ test('an acceptor that would regress, or accept two values in one ballot, stops 
   t.is(accept(readState(world, 'k'), proposalOf(first, 'late')), undefined);
 });
 
-test('a never-written state is the same proposal whatever watermark it arrives with (seed 1500104396)', (t) => {
+test('two copies of a proposal for a never-written key do not conflict if only their stamps differ (seed 1500104396)', (t) => {
   const world = new StorageWorld(15, ONE);
   const never = { ...readState(world, 'k'), promised: second, accepted: second };
   keepState(world, 'k', { ...never, isVote: false });
@@ -251,7 +251,7 @@ test("a serial key's operation ids and results survive a restart", (t) => {
   t.is(keyHash(bytesOf('k'), viewOf(bytesOf('k')), 0, 1, 7), world.hashOf('k'));
 });
 
-test('a serial deletion is kept while its operations may be retried, and then the watermark covers them', (t) => {
+test('a deleted Paxos key is purged only once its operations can no longer be retried', (t) => {
   for (const count of [1, 255, 256, 512]) {
     const world = new StorageWorld(20, ONE);
     const operations = packOperations(
@@ -268,7 +268,7 @@ test('a serial deletion is kept while its operations may be retried, and then th
   }
 });
 
-test('a log in which an earlier version noted lost promises is refused, unless a round has made up for them', (t) => {
+test('a log in which an earlier release recorded lost Paxos promises opens only if a higher ballot was accepted since', (t) => {
   // What is accepted has the counter 20.
   for (const lostUpTo of [19, 20]) {
     const world = new StorageWorld(1);
@@ -301,7 +301,7 @@ test('promises that an earlier version lost do not prevent start-up once their p
 });
 
 /** Its stamp must not be mistaken for damage: npm run sim -- --seed 628026190 --workload serial-moves. */
-test('a bare promise over a newer plain version is found after a restart', (t) => {
+test('a key whose value has a higher stamp than its Paxos promise can be read after a restart', (t) => {
   const world = new StorageWorld(1);
   const stamp = { counter: first.counter + 100, node: 1 };
   keepState(world, 'key', { ...proposalOf(NO_BALLOT, 'value', first), stamp, isVote: false });

@@ -60,7 +60,7 @@ for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) {
   });
 }
 
-test("a peer's runs with records of all sizes are stored although files are small", (t) => {
+test("a peer's records of all sizes are stored even if the preallocated files are small", (t) => {
   const settings = { segmentBytes: 16 * MIB };
   const sender = new StorageWorld(1, { ...settings, durability: 'none' });
   const receiver = new StorageWorld(2, settings);

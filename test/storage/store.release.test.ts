@@ -53,7 +53,7 @@ test('overwriting the same keys keeps memory bounded, and every key its newest v
   for (let key = 0; key < KEYS; key++) t.is(lastByteOf(store, key), (counter - KEYS + key + 1) % 251);
 });
 
-test('a key that is never overwritten keeps its segment', (t) => {
+test('a key that is never overwritten stays readable while other segments are recycled', (t) => {
   const store = openStore(() => Number.POSITIVE_INFINITY);
   put(store, KEYS, 1);
   for (let counter = 2; counter < 10_000; counter++) put(store, counter % KEYS, counter);

@@ -14,7 +14,7 @@ test('the store reads back written values, and the newest stamp wins in any orde
   t.is(world.get('b'), undefined);
 });
 
-test('stamps up to 2^53 - 1 survive', (t) => {
+test('Lamport timestamps up to 2^53 - 1 are stored exactly', (t) => {
   const world = new StorageWorld(2);
   world.set('a', 'late', Number.MAX_SAFE_INTEGER, 65_535);
   world.settle();
@@ -26,7 +26,7 @@ test('stamps up to 2^53 - 1 survive', (t) => {
   t.is(world.store.highestLamportCounter(), Number.MAX_SAFE_INTEGER);
 });
 
-test('a record is not durable before its sync ends, and then it is', (t) => {
+test('a record counts as durable only once its sync has completed', (t) => {
   const world = new StorageWorld(3);
   const lsn = world.set('a', 'x', 1);
   t.true(world.find('a'));
@@ -40,7 +40,7 @@ test('a record is not durable before its sync ends, and then it is', (t) => {
   t.true(world.store.found.durable);
 });
 
-test('records appended during a sync are written with the next one', (t) => {
+test('records appended during a sync are written with the next sync', (t) => {
   const world = new StorageWorld(4);
   const first = world.set('a', '1', 1);
   world.store.commit();
@@ -78,7 +78,7 @@ test('deleted keys stay deleted after a restart', (t) => {
   t.is(world.store.stats().keys, 0);
 });
 
-test('keys that share a 32-bit hash are two keys', (t) => {
+test('two keys with the same 32-bit hash are stored separately', (t) => {
   const world = new StorageWorld(7);
   world.hash = () => 0xfffffff0;
   for (let key = 0; key < 200; key++) world.set(`key ${key}`, `value ${key}`, key + 1);
@@ -88,7 +88,7 @@ test('keys that share a 32-bit hash are two keys', (t) => {
   t.is(world.store.stats().keys, 199);
 });
 
-test('keys that murmur3 gives one hash survive a restart side by side', (t) => {
+test('two keys whose murmur3 hashes collide both survive a restart', (t) => {
   const world = new StorageWorld(8, { hashSeed: 0 });
   const [one, other] = findCollision(world);
   t.is(world.hashOf(one), world.hashOf(other));
@@ -152,7 +152,7 @@ test('after a clean stop the same file is continued, and restarts add no files',
   t.true(world.image.paths().length <= 4, world.image.paths().join(' '));
 });
 
-test('many crashes leave few files', (t) => {
+test('repeated crashes and recoveries do not accumulate log files', (t) => {
   const world = new StorageWorld(12);
   for (let start = 0; start < 30; start++) {
     world.set(`key ${start}`, `value ${start}`, start + 1);
@@ -186,7 +186,7 @@ test('meta records keep the last value of each name, across restarts', (t) => {
   t.deepEqual(world.store.metaNames().sort(), ['epoch', 'lease']);
 });
 
-test('the placement is kept, and one that comes late rebuilds the index', (t) => {
+test('the partition count and hash seed are persisted, and setting them after keys exist rebuilds the index', (t) => {
   const world = new StorageWorld(14);
   t.false(world.store.placement.configured);
   world.set('early', 'x', 1);
@@ -205,7 +205,7 @@ test('the placement is kept, and one that comes late rebuilds the index', (t) =>
   t.is(world.store.stats().keys, 2);
 });
 
-test('interval: a record counts as durable once written, and syncNow really syncs', (t) => {
+test('with durability "interval" a record counts as durable once written, and syncNow still syncs it', (t) => {
   const world = new StorageWorld(15, { durability: 'interval', syncIntervalMs: 500 });
   const lsn = world.set('a', 'x', 1);
   const before = world.store.syncedLsn;
@@ -224,7 +224,7 @@ test('interval: a record counts as durable once written, and syncNow really sync
   t.is(world.store.syncedLsn, lsn);
 });
 
-test('interval: a timer syncs written records', (t) => {
+test('with durability "interval" a timer syncs written records', (t) => {
   const world = new StorageWorld(16, { durability: 'interval', syncIntervalMs: 500 });
   const lsn = world.set('a', 'x', 1);
   world.store.commit();
@@ -235,7 +235,7 @@ test('interval: a timer syncs written records', (t) => {
   t.is(world.get('a'), 'x');
 });
 
-test('none: no disk is used and every record counts as durable at once', (t) => {
+test('with durability "none" no disk is used and every record counts as durable at once', (t) => {
   const world = new StorageWorld(17, { durability: 'none' });
   for (let key = 0; key < 500; key++) world.set(`key ${key}`, 'v'.repeat(1000), key + 1);
   t.is(world.store.durableLsn, 500);
@@ -250,7 +250,7 @@ test('none: no disk is used and every record counts as durable at once', (t) => 
   t.is(world.get('key 499'), 'v'.repeat(1000));
 });
 
-test('at the memory bound values are refused and tombstones pass', (t) => {
+test('at the memory limit new values are refused but deletions are accepted', (t) => {
   const world = new StorageWorld(18, { memoryBytesMax: 40_000 });
   let count = 0;
   while (world.store.admission(1100, RecordKind.value) !== 'memory-full') {
@@ -263,7 +263,7 @@ test('at the memory bound values are refused and tombstones pass', (t) => {
   t.is(world.get('key 1'), 'v'.repeat(1000));
 });
 
-test('live and dead bytes add up', (t) => {
+test('the store statistics count current records as live bytes and overwritten ones as dead bytes', (t) => {
   const world = new StorageWorld(19);
   world.set('a', 'x'.repeat(100), 1);
   world.set('b', 'x'.repeat(100), 2);
@@ -280,7 +280,7 @@ test('segment sizes that are too small or not a power of two are refused', (t) =
   t.throws(() => new StorageWorld(20, { segmentBytes: SMALL_SEGMENT_BYTES / 2 }), { instanceOf: RangeError });
 });
 
-test('a log is read back under another segment size', (t) => {
+test('a log can be recovered after the configured segment size has changed', (t) => {
   const world = new StorageWorld(21);
   for (let key = 0; key < 300; key++) world.set(`key ${key}`, 'v'.repeat(1000), key + 1);
   world.settle();

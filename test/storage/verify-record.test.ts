@@ -191,7 +191,7 @@ test('a flipped bit never reaches the version lists of anti-entropy', (t) => {
   });
 });
 
-test("a flipped bit in an acceptor's state never reaches its next state", (t) => {
+test("a flipped bit in a stored Paxos state is never copied into the key's next state", (t) => {
   const taken = (name: string, source: RecordRun['source'], flip: (place: Place) => void): SerialState => {
     const store = filled();
     const place = small(store).find(({ key }) => key === name);
@@ -218,7 +218,7 @@ test("a flipped bit in an acceptor's state never reaches its next state", (t) =>
   }
 });
 
-test("a flipped bit in a held stamp never makes a peer's version count as duplicate or superseded", (t) => {
+test("a flipped bit in a stored stamp never makes a peer's version count as duplicate or superseded", (t) => {
   // The stamp of the version that is held becomes 47; both are newer than it was.
   for (const counter of [46, 47]) {
     const store = filled();
@@ -238,7 +238,7 @@ test("a flipped bit in a held stamp never makes a peer's version count as duplic
   }
 });
 
-test('a held record is verified again for each run from a peer', (t) => {
+test('the checksum of a stored record is verified again for each batch that a peer sends', (t) => {
   const store = filled();
   store.world.set('later', 'value', 1000);
   const place = small(store).find(({ key }) => key === 'plain');
@@ -253,7 +253,7 @@ test('a held record is verified again for each run from a peer', (t) => {
   );
 });
 
-test('a long value is verified once for all its older versions in one run', (t) => {
+test('the checksum of a large stored value is verified only once when a peer sends many older versions in one batch', (t) => {
   const store = new CounterStore(1, 1, { partitions: 1 });
   store.world.set('key', 'x'.repeat(50_000), 1000);
   store.world.settle();
@@ -292,7 +292,7 @@ test('a long value is verified once for all its older versions in one run', (t) 
   t.true(words < 2 * 12_500, `${words} words`);
 });
 
-test('a flipped bit in a held stamp never makes a replica skip a repair', (t) => {
+test('a flipped bit in a stored stamp never makes a replica skip a repair', (t) => {
   const store = filled();
   const { world } = store;
   world.set('later', 'value', 1000);
@@ -359,7 +359,7 @@ test('a flipped bit never reaches the version lists of a partition transfer', (t
   t.deepEqual(lists(0xffffffff, 0), sound);
 });
 
-test('continuing a transfer list does not read the whole partition', (t) => {
+test('listing a later page of versions for a partition transfer does not read the whole partition', (t) => {
   const store = new CounterStore(1, 1, { partitions: 1 });
   for (let index = 0; index < 2000; index++) store.world.set(`key ${index}`, 'value', ++store.clock);
   store.world.settle();

@@ -2,9 +2,14 @@ import { COMPACTED_OVERHEAD_BYTES } from '../log/compacted-segment.js';
 import type { Segment } from '../log/segment.js';
 import { LSN_SPAN_MAX } from '../log/segment.js';
 
-/** A segment with a larger live share is never worth compacting: 9 bytes would move for each byte freed. */
+/**
+ * A segment with more than this fraction of live data is never compacted: over 9 bytes would be copied per byte freed.
+ */
 export const BUSY_LIVE_SHARE_MAX = 0.9;
-/** The same limit for an idle log: at most 3 bytes move for each byte freed. */
+/**
+ * While the log is idle, only segments with less than this fraction of live data are compacted, so at most 3 bytes are
+ * copied per byte freed.
+ */
 export const IDLE_LIVE_SHARE_MAX = 0.75;
 
 /**
@@ -43,8 +48,8 @@ export function chooseSegments(
 }
 
 /**
- * Purged tombstones cannot be dropped while another segment may hold versions that they hide, even a nearly live one.
- * Returns the next such blocking segment to compact, and the cost of compacting all of them: moved / (moved + freed).
+ * Finds the next segment that blocks compaction from dropping purged tombstones, because it may hold old versions
+ * that they hide. `share` is the cost of compacting all such segments, in bytes: copied / (copied + freed).
  */
 function blockerOf(
   ordered: readonly Segment[],
@@ -74,7 +79,7 @@ function deadFromLsn(segment: Segment): number {
   return segment.deadBytes === 0 ? Number.POSITIVE_INFINITY : segment.cleanLsn + 1;
 }
 
-/** For each segment, the lowest `deadFromLsn` of the older ones. */
+/** For each segment, the lowest LSN of a record that may have superseded a version in an older segment. */
 function blockedLsns(ordered: readonly Segment[]): number[] {
   let lowest = Number.POSITIVE_INFINITY;
   return ordered.map((segment) => {
@@ -84,7 +89,9 @@ function blockedLsns(ordered: readonly Segment[]): number[] {
   });
 }
 
-/** The first two neighbours that are both small. */
+/**
+ * Returns the first two adjacent segments that are compactable and smaller than `smallBytes`; empty if there are none.
+ */
 function smallNeighbours(ordered: readonly Segment[], atRest: readonly boolean[], smallBytes: number): Segment[] {
   const isSmall = (index: number): boolean => atRest[index] && ordered[index].tail < smallBytes;
   for (let first = 0; first + 1 < ordered.length; first++) {
@@ -112,8 +119,8 @@ export function mayDropPurged(ordered: readonly Segment[], group: readonly Segme
 }
 
 /**
- * Whether recovery might find an older version after a newer one here. Until a compacted segment is durable, recovery
- * reads its sources, including the records that compaction dropped.
+ * Whether recovery might read an outdated version from this segment after the key's newer one. This includes a
+ * compacted segment that is not durable yet: recovery would read its sources, with the records that it omits.
  */
 function mayRevealOlderVersion(segment: Segment): boolean {
   return segment.hasLateVersion || segment.awaitsFile;

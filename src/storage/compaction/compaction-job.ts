@@ -16,9 +16,9 @@ export const SLICE_UNITS = 3000;
 const UNITS_PER_CLOCK_CHECK = 250;
 const UNITS_PER_RECORD = 3;
 const UNIT_BYTES = 1024;
-/** Dead records are skipped by the live bitmap, without being read. */
+/** Bytes of dead records that compaction skips per work unit. Skipping is cheap: it reads only the liveness bitmap. */
 const SKIPPED_BYTES_PER_UNIT = 8192;
-/** A long record is copied in pieces. */
+/** Compaction copies a longer record in pieces of this size, so that it does not block the event loop. */
 const PIECE_BYTES: number = 256 * 1024;
 
 /**
@@ -29,20 +29,23 @@ const PIECE_BYTES: number = 256 * 1024;
  */
 export class CompactionJob {
   readonly group: readonly Segment[];
-  /** The output. Has a slot in the segment table from the start, but joins `ordered` only when it is complete. */
+  /**
+   * The segment that the kept records are copied into. The index can point into it at once, but it joins the log's
+   * ordered segments only when it is complete.
+   */
   readonly output: Segment;
   readonly #directory: KeyDirectory;
-  /** Whether purged versions may still hide older ones. */
+  /** Returns whether purged tombstones must still be copied, because they may hide older versions in other segments. */
   readonly #keepsPurged: () => boolean;
   readonly #prefetcher: CompactionPrefetcher;
-  /** Offset up to which records were prefetched. */
+  /** Offset in the current source segment up to which records were prefetched into the CPU cache. */
   #prefetchedTo = 0;
   #index = 0;
   #next: number = SEGMENT_HEADER_BYTES;
-  /** Bytes of the record at `#next` that were copied already. */
+  /** Bytes already copied of the current record, if it is long enough to be copied in pieces. */
   #piece = 0;
 
-  /** `memory`: at least `outputBytesMax(group)`. */
+  /** `memory` is the buffer for the output segment, and must have at least `outputBytesMax(group)` bytes. */
   constructor(
     directory: KeyDirectory,
     group: readonly Segment[],
@@ -60,12 +63,15 @@ export class CompactionJob {
     directory.segments.reserve(this.output);
   }
 
-  /** Whether nothing was kept. */
+  /** Whether the output segment has no records. */
   get isEmpty(): boolean {
     return this.output.tail === COMPACTED_OVERHEAD_BYTES;
   }
 
-  /** Does about `unitsMax` of work, or less if `isOver` says so. True when the output is ready for `sealCompactedSegment`. */
+  /**
+   * Copies records for about `unitsMax` work units, or until `isOver` returns true. Returns true once all source
+   * segments are done.
+   */
   step(unitsMax: number, isOver: () => boolean): boolean {
     const { group } = this;
     const keepsPurged = this.#keepsPurged();
@@ -158,7 +164,7 @@ export class CompactionJob {
     return UNITS_PER_RECORD + bytes / UNIT_BYTES;
   }
 
-  /** Finishes a record whose bytes are all in the output. */
+  /** Completes the copy of a record: adjusts its checksum, and points the index to the copy if the record is live. */
   #finishRecord(segment: Segment, offset: number, size: number, fate: number): void {
     const { output } = this;
     const to = output.tail;

@@ -4,7 +4,7 @@ import type { KeyDirectory } from '../index/key-directory.js';
 import { LIVE_UNIT_BYTES, type Segment } from '../log/segment.js';
 import { headerIsPlausible } from '../log/verify-record.js';
 
-/** Records prefetched together: a few times the cache misses that a CPU can have outstanding. */
+/** Number of records prefetched at once: a few times the number of cache misses that a CPU can have outstanding. */
 const AHEAD_MAX = 32;
 const CACHE_LINE_BYTES = 64;
 
@@ -15,20 +15,25 @@ const CACHE_LINE_BYTES = 64;
  */
 export class CompactionPrefetcher {
   readonly #directory: KeyDirectory;
-  /** For each record: its 16-byte unit, its likely offset, and the hash of the key at that offset. */
+  /**
+   * For each prefetched record, the offset of the 16-byte block in which it begins, according to the liveness bitmap.
+   */
   readonly #units: Int32Array = new Int32Array(AHEAD_MAX);
   readonly #offsets: Int32Array = new Int32Array(AHEAD_MAX);
   readonly #hashes: Float64Array = new Float64Array(AHEAD_MAX);
   #count = 0;
   #at = 0;
-  /** Meaningless. It depends on every read, so that the compiler cannot remove the reads. */
+  /** XOR of all prefetched words. Never used: it only keeps the compiler from optimizing the prefetching reads away. */
   #warmed = 0;
 
   constructor(directory: KeyDirectory) {
     this.#directory = directory;
   }
 
-  /** Prefetches from offset `from`; returns the offset up to which it did. */
+  /**
+   * Prefetches the next live records from offset `from` on, and their index slots. Returns the offset at which it
+   * stopped.
+   */
   prefetch(segment: Segment, from: number): number {
     const units = this.#units;
     const { view, tail } = segment;
@@ -56,8 +61,8 @@ export class CompactionPrefetcher {
   }
 
   /**
-   * The offset of the live record in `unit` if the index confirms the guess, else 0. On success the index is positioned
-   * at the record. Pass units in ascending order.
+   * Returns the offset that `prefetch` guessed for the live record beginning in the 16-byte block at `unit`, or 0 if
+   * the index does not point there. On success the index remembers the record's slot. Pass blocks in ascending order.
    */
   confirmedOffset(segment: Segment, unit: number): number {
     const { index, segments } = this.#directory;

@@ -13,26 +13,39 @@ import { BUSY_LIVE_SHARE_MAX, chooseSegments, IDLE_LIVE_SHARE_MAX, mayDropPurged
 import { CompactionJob, outputBytesMax, SLICE_UNITS } from './compaction-job.js';
 import { SegmentCompression } from './segment-compression.js';
 
-/** Longest duration of a slice. Other work runs between slices. */
+/** Longest time for which compaction holds the event loop at once (one slice). */
 const SLICE_MS = 0.5;
 const SLICE_PAUSE_MS = 1;
-/** Compacted segments that may wait for the disk at once. On a full disk, compaction stops at this limit. */
+/**
+ * Maximum number of compacted segments waiting to be written to disk. On a full disk, compaction stops at this limit.
+ */
 const WRITING_MAX = 4;
 /** How often an idle compactor looks for work. */
 const POLL_MS = 250;
-/** Work units per appended record. In a segment that is 40 % live, each costs 1 record skipped and 0.7 copied. */
+/**
+ * Compaction work units (about 100 ns each) done per appended record. Sized for segments that are 40 % live, where
+ * each append requires skipping 1 record and copying 0.7.
+ */
 const UNITS_PER_APPENDED = 6;
-/** Work per event-loop turn: two slices, 0.6 ms. The appends that trigger this much work take several times as long. */
+/**
+ * Maximum compaction work units per event-loop turn, about 0.6 ms. The appends that trigger this much work take
+ * several times as long.
+ */
 const WORK_PER_TURN_MAX: number = 2 * SLICE_UNITS;
-/** Less work than this is left to the timer. */
+/**
+ * If the appends of one event-loop turn call for fewer compaction work units than this, the work is left to the timer.
+ */
 const WORK_PER_TURN_MIN = 256;
-/** Most bytes copied per byte appended. With the log 67 % live, chosen segments are 40 % live: 0.7 copied frees 1. */
+/**
+ * Bytes that compaction may copy per byte appended. That suffices: when the log is 67 % live, the emptiest segments
+ * are 40 % live, so copying 0.7 bytes frees 1.
+ */
 const COPIED_PER_APPENDED = 0.85;
-/** The unused copy budget accumulates up to this many segments. */
+/** Cap on compaction's unused budget of bytes to copy, in segments. */
 const BUDGET_SEGMENTS_MAX = 4;
-/** While more than this share of the log is live, appends do not trigger copying. */
+/** While more than this fraction of the log is live data, appends do not trigger compaction. */
 const LIVE_SHARE_GOAL = 0.61;
-/** Copy rate when nothing is appended. */
+/** Rate at which compaction copies records while nothing is appended. */
 const IDLE_BYTES_PER_SECOND: number = 8 * 1024 * 1024;
 /**
  * An output smaller than this fraction of a segment is allocated outside the pool, where odd sizes would leave holes
@@ -42,16 +55,19 @@ const OUTPUT_FILL_MIN = 0.75;
 const OUTPUT_FILL_MIN_UNDER_PRESSURE = 0.97;
 /** Above this fraction of the memory bound, compaction runs as fast as it can. */
 const MEMORY_PRESSURE_SHARE = 0.85;
-/** Segments below 1/4 of a full one are merged even if fully live. Restarts leave such segments behind. */
+/**
+ * Segments smaller than a full segment divided by this are merged even if all their records are live. Restarts leave
+ * such segments behind.
+ */
 const SMALL_SEGMENT_DIVISOR = 4;
-/** The segment table has plenty of slots until this fraction is in use. */
+/** Once this fraction of the segment table's slots is in use, compaction merges small segments more eagerly. */
 const SLOTS_PLENTY_SHARE = 0.25;
 const MS_PER_SECOND = 1000;
 
 export interface CompactorOptions {
   readonly directory: KeyDirectory;
   readonly log: ActiveLog;
-  /** Undefined with durability `none`. */
+  /** The files of the sealed segments; undefined with durability `none`. */
   readonly files: SealedFiles | undefined;
   readonly timers: Timers;
   readonly clock: Clock;
@@ -78,12 +94,12 @@ export class Compactor {
   #job: CompactionJob | undefined;
   #stopped = false;
   #nextCompactedId: number;
-  /** Bytes that may be copied; negative after a compaction that exceeded the budget. */
+  /** Bytes that compaction may still copy, earned by appends. Negative after a compaction that exceeded the budget. */
   #budgetBytes = 0;
   #idleUntilMs = 0;
-  /** A segment was sealed since the last search for segments to compact. */
+  /** Whether a segment was sealed since the last search for segments to compact. */
   #sealed = false;
-  /** Number of outputs that are complete in memory and being written to disk. */
+  /** Number of compacted segments that are complete in memory and still being written to disk. */
   #writing = 0;
   /** Number of callers of `pause` that have not called `resume` yet. */
   #pauses = 0;
@@ -115,12 +131,12 @@ export class Compactor {
     this.#schedule(POLL_MS);
   }
 
-  /** Files or memory are about to become free. */
+  /** Whether a compaction is running or being written to disk, so that memory or files will soon be freed. */
   get isBusy(): boolean {
     return this.#job !== undefined || this.#writing > 0;
   }
 
-  /** Memory of the unfinished output, which the log does not count yet. */
+  /** Bytes allocated for the output segment of the running compaction, which the log does not count yet. */
   get outputBytes(): number {
     return this.#job?.output.capacity ?? 0;
   }
@@ -146,7 +162,7 @@ export class Compactor {
     if (this.#pauses === 0 && this.#isIdle) this.#schedule(SLICE_PAUSE_MS);
   }
 
-  /** Discards the unfinished output. The caller must rebuild the index, which points into it. */
+  /** Aborts the running compaction and discards its output. The caller must rebuild the index, which points into it. */
   abandon(): void {
     if (this.#job === undefined) return;
     this.#releaseOutput(this.#job);
@@ -257,7 +273,10 @@ export class Compactor {
     this.#schedule(SLICE_PAUSE_MS);
   }
 
-  /** Takes the output's memory from the pool, unless much of it would stay empty. */
+  /**
+   * Allocates the output segment for compacting `group`: from the pool, or exactly sized if a pooled buffer would be
+   * too empty.
+   */
   #memoryFor(group: readonly Segment[]): Uint8Array {
     const { pool, sizes } = this.#options;
     const bytesMax = outputBytesMax(group);
@@ -272,8 +291,8 @@ export class Compactor {
   }
 
   /**
-   * The size below which neighbours are merged. Segments grow with the data, so old ones are small beside new ones.
-   * Merging those frees only table slots, so it waits until slots get scarce.
+   * The size below which adjacent segments are merged. It is raised when the segment table gets short of slots: old
+   * segments are smaller than new ones, but merging them frees nothing except slots.
    */
   #smallBytes(): number {
     const { directory, sizes } = this.#options;

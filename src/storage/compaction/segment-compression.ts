@@ -8,7 +8,7 @@ import { IDLE_LIVE_SHARE_MAX } from './choose-segments.js';
 
 /** How often to look for a segment to compress. */
 const POLL_MS = 1000;
-/** Pause after the disk was found full. */
+/** Delay before compression is tried again after the disk was full. */
 const RETRY_MS = 10_000;
 /** A file that does not shrink to this fraction stays uncompressed. */
 const COMPRESSED_SHARE_MAX = 0.9;
@@ -19,7 +19,9 @@ export interface SegmentCompressionOptions {
   readonly files: SealedFiles;
   readonly timers: Timers;
   readonly telemetry: Telemetry;
-  /** Whether compaction is running. It uses the disk, and may be about to release the segment. */
+  /**
+   * Whether compaction is running. Compression then waits, since compaction needs the disk and may delete the segment.
+   */
   readonly isBusy: () => boolean;
 }
 

@@ -32,7 +32,10 @@ import type { AppendVersion } from './append-version.js';
 import type { KeyDirectory } from './key-directory.js';
 
 const PREFIX = 'counters/';
-/** Generations that a node may open between restarts. A generation is `starts * GENERATIONS_PER_RESTART_MAX + opened`. */
+/**
+ * How many times between restarts a node may start a new generation (a fresh set) of its counter entries. Generations
+ * are numbered `starts * GENERATIONS_PER_RESTART_MAX + opened`.
+ */
 const GENERATIONS_PER_RESTART_MAX: number = 2 ** 20;
 
 /** The part of the store that `CounterEntries` appends through. */
@@ -42,7 +45,8 @@ export interface EntryAppender {
 }
 
 /**
- * Counter entries in the index and the log, and which of them this node may add to (docs/design/quorum.md#counters).
+ * Stores counter entries: each is one node's sums of additions to and subtractions from a counter, tagged with a
+ * generation number. Also tracks which entries this node may add to (docs/design/quorum.md#counters).
  *
  * Invariants: this node adds to an entry only in a generation for which its log holds every state that it ever sent.
  * It opens a new generation when a partition is dropped, or when a peer sends a state of its own entry that it lacks,
@@ -55,19 +59,22 @@ export class CounterEntries {
   #self = 0;
   #starts = 0;
   #opened = 0;
-  /** By partition; 0 until `open` is called for it. */
+  /** For each partition, the generation number of the counter entries that this node may add to; initially 0. */
   #generations: Float64Array = new Float64Array(0);
-  /** Key and value of the record that is appended next. */
+  /** Scratch buffer for the key and value of the next counter entry to append. */
   #record: Uint8Array = new Uint8Array(256);
   #recordView: DataView = viewOf(this.#record);
-  /** Arguments of the running `collect`. */
+  /** Buffer with the name of the counter that the running `collect` call looks for. */
   #name: DataView = this.#recordView;
   #nameStart = 0;
   #nameLength = 0;
   #into: CounterEntryList | undefined;
-  /** After `collect`: the highest LSN among what it found. */
+  /** Highest LSN among the records that the last `collect` call found. */
   lastLsn = 0;
-  /** After `collect`: whether the counter's register has an accepted value here, and that value. */
+  /**
+   * Whether the last `collect` call found an accepted value in the counter's Paxos register. If so, `registerHigh` and
+   * `registerLow` hold it.
+   */
   hasRegister = false;
   registerHigh = 0;
   registerLow = 0;
@@ -77,7 +84,10 @@ export class CounterEntries {
     this.#appender = appender;
   }
 
-  /** Call once this node is a member with number `self` and the placement is known. `starts` is its restart count. */
+  /**
+   * Loads each partition's current generation from the log. Call once the node has its cluster member number, `self`,
+   * and the partition count is known. `starts` is the node's restart count.
+   */
   begin(self: number, starts: number): void {
     this.#self = self;
     this.#starts = starts;
@@ -96,7 +106,7 @@ export class CounterEntries {
     return this.#self;
   }
 
-  /** The generation in which this node may add to its entries of a partition. */
+  /** Returns the generation number of the counter entries that this node may currently add to in a partition. */
   generationOf(partition: number): number {
     return this.#generations[partition];
   }
@@ -161,7 +171,9 @@ export class CounterEntries {
     this.lastLsn = Math.max(this.lastLsn, segment.lsnAt(offset));
   };
 
-  /** A register with only a promise has no value. */
+  /**
+   * Reads the value of a counter's Paxos register into `registerHigh` and `registerLow`, if it has an accepted value.
+   */
   #noteRegister(segment: Segment, offset: number): void {
     const { view } = segment;
     const body = serialBodyAt(view, offset);
@@ -225,7 +237,10 @@ export class CounterEntries {
     return this.mergeRecord(hash, this.#record, this.#recordView, 0, keyLength, list.counter(index), list.node(index));
   }
 
-  /** As `merge`, for an entry encoded as a record's key, `bytes[keyStart, +keyLength)`, followed by its value. */
+  /**
+   * Stores a peer's counter entry if it is newer than the local one, and returns whether it was. The entry is given as
+   * a record's key, `bytes[keyStart, +keyLength)`, followed by its value.
+   */
   mergeRecord(
     hash: number,
     bytes: Uint8Array,
@@ -270,7 +285,10 @@ export class CounterEntries {
     view.setUint32(keyLength + 12, list.subtractedHigh(index), true);
   }
 
-  /** Checks each counter entry of a verified run (a peer's records). Call before any of the run is stored. */
+  /**
+   * Throws if a counter entry among a peer's records contradicts the local one. Call before any of the records is
+   * stored.
+   */
   checkIncomingRun(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     let size = 0;
     for (let at = start; at < end; at += size) {
@@ -290,7 +308,10 @@ export class CounterEntries {
     }
   }
 
-  /** Whether an entry from another node, its value following its key, is newer than the held one. */
+  /**
+   * Whether a peer's counter entry is newer than the local one; throws if their sums contradict each other. Starts a
+   * new generation if the peer has a state of this node's own entry that this node has lost.
+   */
   #checkIsNewer(
     hash: number,
     view: DataView,
@@ -331,7 +352,10 @@ export class CounterEntries {
   }
 }
 
-/** Whether both sums at `at` are at least (`order` 1), at most (-1), or equal to (0) those at `otherAt`. */
+/**
+ * Whether a counter entry's added and subtracted sums, at `at`, are both at least (`order` 1), at most (-1), or equal
+ * to (0) those of the entry at `otherAt`.
+ */
 function haveGrown(view: DataView, at: number, other: DataView, otherAt: number, order: number): boolean {
   const added = compareSum(view, at, other, otherAt);
   const subtracted = compareSum(view, at + 8, other, otherAt + 8);

@@ -10,12 +10,12 @@ import type { KeyDirectory } from './key-directory.js';
  */
 export class EvictionCandidates {
   readonly #directory: KeyDirectory;
-  /** Position of the clock hand (`KeyIndex.trackUse`) in the partition. */
+  /** The index slot, within the current partition, at which the clock (approximate LRU) eviction sweep continues. */
   slot = 0;
   segment: Segment | undefined;
   hash = 0;
   offset = 0;
-  /** Whether serial keys are evicted too. */
+  /** Whether serial (Paxos-managed) keys may be evicted too. */
   readonly includesSerial: boolean;
 
   constructor(directory: KeyDirectory, includesSerial: boolean) {
@@ -23,7 +23,7 @@ export class EvictionCandidates {
     this.includesSerial = includesSerial;
   }
 
-  /** The keys that may be evicted. */
+  /** Number of keys that may be evicted. */
   get keys(): number {
     const { keys, serialKeys, serialTombstones } = this.#directory;
     return this.includesSerial ? keys : keys - (serialKeys - serialTombstones);
@@ -34,20 +34,21 @@ export class EvictionCandidates {
     return this.#directory.segments.liveBytes + this.#directory.index.bytes;
   }
 
-  /** Bytes of an average version with its place in the index; at least 1. */
+  /** Average memory per stored record, including its share of the index; at least 1. */
   get versionBytes(): number {
     const { keys, tombstones, entries, registers } = this.#directory;
     const versions = keys + tombstones + entries + registers;
     return versions === 0 ? 1 : Math.max(1, this.heldBytes / versions);
   }
 
-  /** Whether the clock hand has passed the last slot of a partition. */
+  /** Whether the eviction sweep has passed the last index slot of a partition. */
   isAtEnd(partition: number): boolean {
     return this.slot >= this.#directory.index.slotsOf(partition);
   }
 
   /**
-   * Moves the clock hand over at most `slots` slots, to the next value unused since its last pass. False if none is.
+   * Advances the eviction sweep by at most `slots` index slots, to the next value that was not used recently. Returns
+   * false if it finds none.
    */
   next(partition: number, slots: number): boolean {
     const { index, segments } = this.#directory;

@@ -4,24 +4,27 @@ import type { Segment } from '../log/segment.js';
 import { IndexWalk } from './index-walk.js';
 import type { KeyDirectory } from './key-directory.js';
 
-/** The record of an expired value; it is not verified. */
+/** Location of an expired value's record in the log. Its checksum has not been verified. */
 export interface ExpiredRecord {
   readonly segment: Segment;
   readonly offset: number;
 }
 
-/** Decay factor of the moving sums: each step of the walk multiplies the earlier samples by it. */
+/** Decay factor of the moving sums that estimate expired bytes: each scan step multiplies the earlier samples by it. */
 const SAMPLE_DECAY = 0.6;
 
 /** Finds expired values, one slice of the index at a time. They already read as absent, but still take memory. */
 export class ExpiredKeys {
   readonly #directory: KeyDirectory;
   readonly #walk: IndexWalk;
-  /** Number of expired values that the last complete pass found. */
+  /** Number of expired values that the last complete scan of the index found. */
   count = 0;
   #counted = 0;
   #nowMs = 0;
-  /** Moving sums over the recent steps: keys visited, and bytes of the short and the long expired records. */
+  /**
+   * Exponentially decaying count of the keys scanned. The next two fields sum the bytes of small and of large expired
+   * records in the same way.
+   */
   #keys = 0;
   #shortBytes = 0;
   #longBytes = 0;
@@ -36,7 +39,7 @@ export class ExpiredKeys {
     });
   }
 
-  /** An estimate of the bytes of all expired records, or with `onlyLong` of those above `EXPIRED_LONG_BYTES`. */
+  /** Estimates the total size of expired records; with `onlyLong`, of those larger than `EXPIRED_LONG_BYTES`. */
   bytes(onlyLong: boolean): number {
     const { keys, tombstones } = this.#directory;
     const sampled = this.#longBytes + (onlyLong ? 0 : this.#shortBytes);

@@ -20,15 +20,19 @@ import type { Watermarks } from './watermarks.js';
 
 /** The result of `Store.lookup`. The object is reused, so read it before the next lookup. */
 export class FoundRecord {
-  /** Memory of the segment; valid until the next turn (segments are recycled). */
+  /**
+   * Memory of the log segment that holds the record. Valid only in this event-loop turn, since segments are recycled.
+   */
   bytes: Uint8Array = new Uint8Array(0);
   view: DataView = new DataView(new ArrayBuffer(0));
   segment: Segment | undefined;
   offset = 0;
   kind = 0;
-  /** The key is serial. The other fields then describe its content as if it were a plain version. */
+  /**
+   * Whether the key is serial (managed by Paxos). If so, the other fields describe the value inside its Paxos state.
+   */
   serial = false;
-  /** The state of a serial key, and the offset of its list of recently applied operations. */
+  /** For a serial (Paxos-managed) key, the decoded header of its acceptor state. */
   readonly head: SerialHead = new SerialHead();
   operationsStart = 0;
   keyStart = 0;
@@ -37,7 +41,10 @@ export class FoundRecord {
   valueLength = 0;
   /** Expiry in Unix milliseconds; 0 if the value never expires. */
   expiresAtMs = 0;
-  /** The version's stamp; after a miss, the partition's purge watermark. */
+  /**
+   * Lamport counter of the found version. If the key is absent, that of its partition's purge watermark (the stamp up
+   * to which tombstones are erased).
+   */
   counter = 0;
   node = 0;
   lsn = 0;
@@ -49,7 +56,9 @@ export class FoundRecord {
     if (this.segment !== undefined) verifyRecord(this.segment, this.offset);
   }
 
-  /** Describes an absent key, whose stamp is the purge watermark of its partition. Hot path. */
+  /**
+   * Records that the lookup found nothing. The key then counts as deleted at its partition's purge watermark. Hot path.
+   */
   miss(watermarks: Watermarks, partition: number): false {
     this.serial = false;
     this.counter = watermarks.counters[partition];
@@ -57,7 +66,7 @@ export class FoundRecord {
     return false;
   }
 
-  /** Describes the record at `offset`. The caller sets `durable`. Hot path. */
+  /** Fills this object's fields from the record at `offset`, except `durable`, which the caller sets. Hot path. */
   read(segment: Segment, offset: number, keyLength: number): void {
     const { view } = segment;
     const kindLength = recordKindLength(view, offset);
@@ -80,7 +89,9 @@ export class FoundRecord {
     if (isConsensus(this.kind)) this.#readSerial(view, offset);
   }
 
-  /** Replaces kind, value and stamp by those of the serial state's content. A state without a value is a tombstone. */
+  /**
+   * Sets kind, value and stamp from the Paxos state in the record. A state without a value is reported as a tombstone.
+   */
   #readSerial(view: DataView, offset: number): void {
     const { head } = this;
     this.serial = true;

@@ -22,15 +22,18 @@ const CACHE_LINE_BYTES = 64;
 const HEADER_AND_KEY_BYTES: number = RECORD_HEADER_BYTES + 12;
 /** Most keys that `warm` prefetches in one call; more than any caller passes. */
 const WARMED_TOGETHER_MAX = 256;
-/** Undoes `MIX`: their product is 1 modulo 2^32. */
+/** Multiplicative inverse of the hash-mixing constant `MIX` modulo 2^32. Recovers a key's hash from its mixed hash. */
 const UNMIX = 0x0e8b2f51;
-/** The first position after the last mixed hash of a partition. */
+/** Scan position that marks the end of a partition: 2^32, one more than the largest hash. */
 export const PARTITION_END = 4294967296;
 
-/** For how many passes the clock hand spares a key. A tombstone is skipped until its slot is written again. */
+/**
+ * For how many eviction sweeps a key is spared after a write or a read. `never` marks a key that cannot be evicted,
+ * such as a tombstone, until it is written again.
+ */
 const USE = { written: 1, read: 2, never: 255 } as const;
 
-/** Called for each key that `KeyIndex.window` finds. */
+/** Callback of an index scan. Receives a key's mixed (scrambled) hash and the log location of its record. */
 export type VisitKey = (mixed: number, location: number) => void;
 
 /**
@@ -47,19 +50,21 @@ export class KeyIndex {
   readonly #segments: SegmentTable;
   #partitions = 0;
   #reserved = 0;
-  /** By partition: pairs of (mixed hash, location), found by range mapping and linear probing. */
+  /**
+   * One linear-probing hash table per partition. Each slot is a pair: the key's mixed hash, and its record's location.
+   */
   readonly #tables: Int32Array[] = [];
   #counts: Int32Array = new Int32Array(0);
   #foundPartition = 0;
   #foundSlot = 0;
   #foundMixed = 0;
-  /** By partition and slot: `USE`; undefined unless uses are tracked. */
+  /** For each partition and slot, how many more eviction sweeps spare the key; undefined unless eviction is enabled. */
   #uses: Uint8Array[] | undefined;
   #handSlot = 0;
-  /** Scratch space of `warm`: each key's partition, and its slot, which is later replaced by a location. */
+  /** Scratch space for prefetching: the partition of each key in the batch. */
   readonly #warmPartitions: Uint16Array = new Uint16Array(WARMED_TOGETHER_MAX);
   readonly #warmSlots: Int32Array = new Int32Array(WARMED_TOGETHER_MAX);
-  /** Meaningless. It depends on every read of `warm`, so that the compiler cannot remove the reads. */
+  /** XOR of all prefetched words. Never used: it only keeps the compiler from optimizing the prefetching reads away. */
   #warmed = 0;
   /** Bytes of all tables. */
   bytes = 0;
@@ -106,7 +111,7 @@ export class KeyIndex {
     this.reset(this.#partitions);
   }
 
-  /** Forgets everything. */
+  /** Empties the index and creates new tables for `partitions` partitions. */
   reset(partitions: number): void {
     this.#partitions = partitions;
     this.#tables.length = 0;
@@ -182,7 +187,7 @@ export class KeyIndex {
     this.#warmed ^= sum;
   }
 
-  /** As `warm`, for the slots only. For callers that already have the records. */
+  /** Prefetches the index slots of these hashes into the CPU cache, but not the records that they point to. */
   warmSlots(hashes: Float64Array, count: number): void {
     const tables = this.#tables;
     let sum = 0;
@@ -225,7 +230,10 @@ export class KeyIndex {
     return 0;
   }
 
-  /** Like `find`, but searches for a location and so reads no key. True if the index points there. Hot path. */
+  /**
+   * Whether a slot for `hash` points to `location`. Compares no key bytes, and remembers the slot as `find` does. Hot
+   * path.
+   */
   findLocation(hash: number, location: number): boolean {
     const partition = partitionOfHash(hash, this.#partitions);
     const slots = this.#tables[partition];
@@ -272,7 +280,10 @@ export class KeyIndex {
     this.#tables[this.#foundPartition][this.#foundSlot + 1] = location;
   }
 
-  /** Moves the entry that `findLocation` has just found. Throws if another search came in between. Hot path. */
+  /**
+   * Repoints the slot that `findLocation` just found from one log location to another. Throws if another lookup came
+   * in between. Hot path.
+   */
   moveFound(from: number, to: number): void {
     const slots = this.#tables[this.#foundPartition];
     if (slots[this.#foundSlot + 1] !== from) throw new Error('the index was asked for another record since');
@@ -368,14 +379,14 @@ export class KeyIndex {
     return this.#tables[partition].length >>> 1;
   }
 
-  /** The clock hand's position after `unusedFrom`: the slot to continue from. */
+  /** The slot at which the eviction sweep should continue after the last `unusedFrom` call. */
   get handSlot(): number {
     return this.#handSlot;
   }
 
   /**
-   * Moves the clock hand from `slot` over at most `slots` slots of a partition, without wrapping. Returns the location
-   * of the first key unused since the hand last passed it, or 0. Hot path: 1 to 2 ns a slot.
+   * Sweeps at most `slots` slots of a partition from `slot` on, for eviction by the clock algorithm, without wrapping.
+   * Returns the log location of the first key that was not used recently, or 0. Hot path: 1 to 2 ns a slot.
    */
   unusedFrom(partition: number, slot: number, slots: number): number {
     const uses = this.#uses?.[partition];
@@ -400,12 +411,15 @@ export class KeyIndex {
     return 0;
   }
 
-  /** Hash of the key that `unusedFrom` found. */
+  /** Hash of the eviction candidate that `unusedFrom` last returned. */
   handHash(partition: number): number {
     return hashOfMixed(this.#tables[partition][(this.#handSlot - 1) * 2]);
   }
 
-  /** Marks the key that `unusedFrom` found as not evictable: the hand skips its slot until it is written again. */
+  /**
+   * Marks the candidate that `unusedFrom` last returned as not evictable, so that sweeps skip it until it is written
+   * again.
+   */
   markNotEvictable(partition: number): void {
     if (this.#uses !== undefined) this.#uses[partition][this.#handSlot - 1] = USE.never;
   }
@@ -452,7 +466,7 @@ export class KeyIndex {
   }
 }
 
-/** The key hash that a mixed hash was made from. */
+/** Recovers a key's hash from the mixed (multiplied by `MIX`) form that the index stores. */
 export function hashOfMixed(mixed: number): number {
   return Math.imul(mixed, UNMIX) >>> 0;
 }

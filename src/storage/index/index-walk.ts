@@ -1,6 +1,6 @@
 import { type KeyIndex, PARTITION_END, type VisitKey } from './hash-table.js';
 
-/** Cost of skipping a partition, in slots. */
+/** Skipping a whole partition is charged to a step's budget like scanning this many index slots. */
 const SKIP_SLOTS = 16;
 
 /** Visits all keys of the index, a slice per call, and starts over at the end. The index may change between calls. */
@@ -8,7 +8,7 @@ export class IndexWalk {
   readonly #index: KeyIndex;
   readonly #skips: (partition: number) => boolean;
   #partition = 0;
-  /** The mixed hash at which the next slice of the partition begins. */
+  /** Position (a mixed hash) in the current partition at which the next step continues. */
   #from = 0;
 
   constructor(index: KeyIndex, skips: (partition: number) => boolean) {

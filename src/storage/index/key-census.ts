@@ -12,10 +12,10 @@ import type { SegmentTable } from '../log/segment-table.js';
 import type { KeyIndex } from './hash-table.js';
 import type { VersionTable } from './partition-digests.js';
 
-/** The keys of one Redis database that have a value. */
+/** Key counts of one Redis database, without deleted and expired keys. */
 export interface DatabaseCount {
   readonly keys: number;
-  /** Those among them that have an expiry, and their mean time to live. */
+  /** Number of the database's keys that have an expiry. */
   readonly expiring: number;
   readonly averageTtlMs: number;
 }
@@ -28,14 +28,19 @@ interface Sampled {
   readonly keys: number;
 }
 
-/** Weights of the sampled values with an expiry, of those that have not expired, and of their times to live. */
+/**
+ * Weighted totals over a sample of values with an expiry: their number, the number not yet expired, and the sum of the
+ * remaining times to live.
+ */
 interface Sample {
   all: number;
   alive: number;
   ttlMs: number;
 }
 
-/** Index slots in the sample: 3 ms when they are not in the cache. */
+/**
+ * Number of index slots sampled to estimate how many keys have expired. Takes 3 ms if they are not in the CPU cache.
+ */
 const SAMPLE_SLOTS = 16_384;
 const SAMPLE_PARTITIONS_MAX = 256;
 /** Above this many keys the sample is cached briefly, since many clients send INFO whenever they connect. */
@@ -62,7 +67,7 @@ export class KeyCensus {
     this.#withExpiry.fill(0);
   }
 
-  /** Counts a value that entered the index (`by` 1) or left it (-1). Hot path. */
+  /** Adjusts a Redis database's key count for a value that entered the index (+1) or left it (-1). Hot path. */
   count(isSerial: boolean, view: DataView, offset: number, by: number): void {
     const hasExpiry = isSerial ? valueExpiresAtMs(view, offset) !== 0 : recordFlags(view, offset) !== 0;
     (hasExpiry ? this.#withExpiry : this.#withoutExpiry)[databaseOf(view, offset)] += by;
@@ -92,7 +97,10 @@ export class KeyCensus {
     return samples;
   }
 
-  /** Samples expiring values from many partitions, which are purged at different times. Each represents `weight`. */
+  /**
+   * Calls `visit` for a sample of the values with an expiry; each stands for `weight` keys. Samples many partitions,
+   * because they are purged at different times.
+   */
   #sample(visit: (database: number, expiresAtMs: number, weight: number) => void): void {
     if (this.#withExpiry.every((count) => count === 0)) return;
     const { index, segments, versions } = this.#directory;

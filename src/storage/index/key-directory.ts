@@ -48,12 +48,12 @@ export class KeyDirectory {
   readonly versions: VersionTable = new VersionTable();
   readonly watermarks: Watermarks = new Watermarks();
   readonly census: KeyCensus = new KeyCensus(this);
-  /** By partition: records up to this LSN were dropped with the partition; 0 if it was never dropped. */
+  /** For each partition, the LSN up to which its records were discarded by dropping it; 0 if it was never dropped. */
   dropped: Float64Array = new Float64Array(0);
   hashSeed: number;
   keys = 0;
   tombstones = 0;
-  /** Serial keys in the index, and how many of them have no value. */
+  /** Number of serial (Paxos-managed) keys in the index, including the deleted ones that `serialTombstones` counts. */
   serialKeys = 0;
   serialTombstones = 0;
   /** Number of counter entries, and of counter registers (the Paxos state of a counter). */
@@ -61,13 +61,22 @@ export class KeyDirectory {
   registers = 0;
   /** The highest Lamport counter of any stamp or ballot that was indexed. */
   highestLamportCounter = 0;
-  /** After a verdict other than `newest`: the stamp that the index holds, and whether it is that of a serial key. */
+  /**
+   * Lamport counter of the local version, after `judge` has found an incoming record not to be newer. `heldNode`
+   * completes the stamp, and `heldSerial` says whether the key is managed by Paxos.
+   */
   heldCounter = 0;
   heldNode = 0;
   heldSerial = false;
-  /** Location of the record with that stamp; 0 when it is the watermark. */
+  /**
+   * Log location of the local record that `judge` last compared against; 0 if the key had none and the purge watermark
+   * rejected the incoming record.
+   */
   #held = 0;
-  /** The location that `verifyHeld` verified last for the current run of a peer's records. */
+  /**
+   * Location of the local record whose checksum was last verified, so that one batch from a peer does not verify it
+   * repeatedly.
+   */
   #verified = 0;
 
   constructor(segments: SegmentTable, placement: Placement) {
@@ -86,7 +95,7 @@ export class KeyDirectory {
     return this.index.partitions === placement.partitions && this.hashSeed === placement.hashSeed;
   }
 
-  /** Changes the placement and forgets everything. Unless the index was empty, the caller rebuilds it. */
+  /** Sets the partition count and hash seed, and clears the index. If it had keys, the caller must rebuild it. */
   place(placement: Placement): void {
     // An empty index with the same number of partitions can stay, which saves 40 ms at start-up.
     if (!this.isEmpty || this.index.partitions !== placement.partitions) this.index.reset(placement.partitions);
@@ -120,7 +129,10 @@ export class KeyDirectory {
     return verdict;
   }
 
-  /** As `admit`, for a record that replaces whatever the last search has found for its key. Hot path. */
+  /**
+   * Indexes the record at `offset` without comparing stamps, replacing its key's current record if there is one. The
+   * key must be the one last looked up. Hot path.
+   */
   admitFound(segment: Segment, offset: number, hash: number): void {
     const { index, segments } = this;
     const { view } = segment;
@@ -144,8 +156,8 @@ export class KeyDirectory {
   }
 
   /**
-   * As `admit`, for a value or tombstone of the key of the last `locate`, with a stamp above the one found. Neither
-   * searches the index again nor compares stamps. Hot path: nearly every write.
+   * Indexes a new value or tombstone for the key last passed to `locate`, without looking it up again. The caller
+   * guarantees that the stamp is above the key's current one. Hot path: nearly every write.
    */
   admitNext(segment: Segment, offset: number, bytes: number, kind: number, counter: number, hash: number): void {
     const { index, versions, segments } = this;
@@ -179,8 +191,8 @@ export class KeyDirectory {
   }
 
   /**
-   * As `KeyIndex.find`, for results that leave the node. A key whose record was damaged in memory must not be reported
-   * as absent, so a miss verifies the records with the same hash.
+   * Returns the log location of a key's record, or 0. Unlike `KeyIndex.find`, a miss verifies the checksums of records
+   * with the same hash, so that a key damaged in memory is never reported as absent to a client or peer.
    */
   locate(hash: number, view: DataView, keyStart: number, keyLength: number, namespace: number): number {
     const location = this.index.find(hash, view, keyStart, keyLength, namespace);
@@ -188,7 +200,10 @@ export class KeyDirectory {
     return location;
   }
 
-  /** Searches the key of the record at `view[offset]`, and compares their stamps. Returns a `Verdict`. Hot path. */
+  /**
+   * Looks up the key of the record at `view[offset]`, and returns a `Verdict`: whether the record is newer than, equal
+   * to or older than the indexed version. Hot path.
+   */
   judge(view: DataView, offset: number, hash: number): number {
     const kind = kindOf(recordKindLength(view, offset));
     const keyStart = offset + RECORD_HEADER_BYTES;
@@ -200,14 +215,17 @@ export class KeyDirectory {
     return this.#compare(this.segments.segmentAt(held).view, this.segments.offsetAt(held), view, offset);
   }
 
-  /** Call before each run of a peer's records. A record verified earlier may have been damaged or moved since. */
+  /**
+   * Forgets which local record was last verified, since it may have been damaged or moved. Call before each batch of
+   * records from a peer.
+   */
   beginRun(): void {
     this.#verified = 0;
   }
 
   /**
-   * Verifies the held record after a verdict other than `newest`, before its stamp is sent to another node. Does so
-   * once per run, because a run may bring thousands of older versions of one long value.
+   * Verifies the checksum of the local record that made `judge` reject a peer's record, before its stamp is sent back.
+   * Skips repeats, because one batch may bring thousands of older versions of one long value.
    */
   verifyHeld(): void {
     const held = this.#held;
@@ -216,7 +234,7 @@ export class KeyDirectory {
     this.#verified = held;
   }
 
-  /** The `Fate` of the record at `offset` when its segment is compacted. Hot path: once per record compacted. */
+  /** Decides whether compaction drops or copies the record at `offset`. Returns a `Fate`. Hot path: once per record. */
   fate(segment: Segment, offset: number): number {
     const { view } = segment;
     const kind = kindOf(recordKindLength(view, offset));
@@ -264,7 +282,9 @@ export class KeyDirectory {
     return true;
   }
 
-  /** As `relocate`, for a record of `bytes` that `findLocation` has just found. Hot path. */
+  /**
+   * Points the index to the compacted copy of a record, whose slot `KeyIndex.findLocation` has just found. Hot path.
+   */
   relocateFound(from: Segment, fromOffset: number, to: Segment, toOffset: number, bytes: number): void {
     const { segments } = this;
     this.index.moveFound(segments.locationOf(from, fromOffset), segments.locationOf(to, toOffset));
@@ -314,12 +334,18 @@ export class KeyDirectory {
     return hashes.length;
   }
 
-  /** Accounts for a copied record that is not in the index but may still hide older versions. */
+  /**
+   * If a copied, unindexed record is a tombstone or expiring value, adds its size to the bytes that compaction may
+   * have to keep in its segment to hide older versions.
+   */
   noteHiding(segment: Segment, offset: number): void {
     this.#noteHiding(segment, offset, 1);
   }
 
-  /** Undoes `noteHiding` for a record that is cut off its segment. Otherwise `deadBytes` would be too low. */
+  /**
+   * Subtracts an unindexed tombstone or expiring value from its segment's byte counts when recovery truncates it away.
+   * Otherwise the segment's `deadBytes` would be too low.
+   */
   noteHidingGone(segment: Segment, offset: number): void {
     this.#noteHiding(segment, offset, -1);
   }
@@ -331,7 +357,10 @@ export class KeyDirectory {
     return recordHash(kind, bytes, view, keyStart, recordKeyLength(view, offset), this.hashSeed);
   }
 
-  /** Verifies every record with this hash. Nearly always the cause is a hash collision, not damage. */
+  /**
+   * Verifies the checksum of every record with this hash, after a lookup matched the hash but not the key. Nearly
+   * always that is a hash collision, not damage.
+   */
   #verifyHash(hash: number): void {
     const { segments } = this;
     this.index.eachOfHash(hash, (location) => {
@@ -362,7 +391,10 @@ export class KeyDirectory {
     return order === 0 ? Verdict.duplicate : Verdict.superseded;
   }
 
-  /** The verdict for a version of an absent key at or below the watermark: the key counts as deleted at that stamp. */
+  /**
+   * Returns `Verdict.superseded` for an incoming version at or below the purge watermark, whose key is absent here.
+   * Such a key counts as deleted at the watermark.
+   */
   #belowWatermark(partition: number): number {
     this.heldCounter = this.watermarks.counters[partition];
     this.heldNode = this.watermarks.nodes[partition];
@@ -378,7 +410,10 @@ export class KeyDirectory {
     this.#noteHiding(segment, offset, 1);
   }
 
-  /** Counts (`by` 1) or uncounts (-1) a record outside the index that compaction may have to carry along. */
+  /**
+   * Adds (+1) or subtracts (-1) an unindexed tombstone or expiring value in its segment's byte counts. Compaction may
+   * have to keep such records to hide older versions.
+   */
   #noteHiding(segment: Segment, offset: number, by: number): void {
     const { view } = segment;
     const kindLength = recordKindLength(view, offset);
@@ -389,13 +424,13 @@ export class KeyDirectory {
     else if (absentFromMs(kind, view, offset) !== NEVER_ABSENT) segment.expiringBytes += bytes;
   }
 
-  /** Accounts for a record that entered the index. */
+  /** Updates the digests and key counts for a record that was added to the index. */
   #enter(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
     this.versions.add(partition, hash, kind, view, offset);
     this.#count(kind, view, offset, 1);
   }
 
-  /** Accounts for a record that left the index. */
+  /** Updates the digests and key counts for a record that was removed from the index, and marks the record dead. */
   #retire(segment: Segment, offset: number, partition: number, hash: number): void {
     const { view } = segment;
     const kind = segment.kindAt(offset);
@@ -405,13 +440,16 @@ export class KeyDirectory {
     segment.markDead(offset, paddedRecordBytes(lengthOf(recordKindLength(view, offset))));
   }
 
-  /** Only for plain versions: an acceptor judges serial states, and counters are never deleted. */
+  /**
+   * Whether the record's stamp is at or below the partition's purge watermark. Always false for Paxos states, which
+   * the acceptor checks, and for counters, which are never deleted.
+   */
   #isBelowWatermark(partition: number, view: DataView, offset: number): boolean {
     if (kindOf(recordKindLength(view, offset)) >= RecordKind.serial) return false;
     return this.watermarks.covers(partition, recordCounter(view, offset), recordNode(view, offset));
   }
 
-  /** Counts a record that entered the index (`by` 1) or left it (-1). */
+  /** Adjusts the counts of keys, tombstones and counters for a record that entered the index (+1) or left it (-1). */
   #count(kind: number, view: DataView, offset: number, by: number): void {
     if (kind === RecordKind.counterEntry) {
       this.entries += by;

@@ -3,31 +3,37 @@ import { isNewer, type VersionIdentity } from '../../model/acceptor-rules.js';
 import { SERIAL_LAGGING_KEYS_MAX } from '../../model/limits.js';
 import type { SerialStates } from './serial-states.js';
 
-/** A serial key or counter register for which a newer relayed state was refused because of this node's promise. */
+/**
+ * A key or counter that is out of date here, because this node's Paxos promise made it refuse a newer state from
+ * another replica.
+ */
 export interface LaggingKey {
-  /** A `Namespace`. */
+  /** Whether `key` names an ordinary key or a counter; a `Namespace` value. */
   readonly namespace: number;
   readonly key: Uint8Array;
   readonly hash: number;
-  /** The refused state. For a bare promise (nothing accepted), a placeholder for the Accept that never arrived. */
+  /**
+   * Identifies the newer state that was refused. If the key has only a Paxos promise, a placeholder for the Accept
+   * that never arrived.
+   */
   readonly refused: VersionIdentity;
 }
 
 /**
- * Keys for which this acceptor's promise made it refuse a newer state (`relay`). While the proposer lives, that lasts
- * milliseconds. If it died, only a round above the promise can update this replica
+ * Keys that are out of date here because a Paxos promise made this node refuse a newer state. Normally the proposer's
+ * Accept ends that in milliseconds. If the proposer died, only a round with a higher ballot can update this replica
  * (docs/design/serial-keys.md#replicas-that-lag). Kept in memory only, since anti-entropy finds them again.
  */
 export class LaggingKeys {
   readonly #states: SerialStates;
-  /** By namespace and the bytes of the key as Latin-1. */
+  /** The lagging keys, indexed by their namespace followed by their bytes as a Latin-1 string. */
   readonly #keys: Map<string, LaggingKey> = new Map();
 
   constructor(states: SerialStates) {
     this.#states = states;
   }
 
-  /** Read on every tick. */
+  /** Number of keys noted as lagging. Must be cheap, since it is read on every timer tick. */
   get size(): number {
     return this.#keys.size;
   }

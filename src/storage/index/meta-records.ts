@@ -10,7 +10,9 @@ interface MetaEntry {
 
 const UTF_8 = new TextDecoder();
 
-/** The locations of the node's meta records. For each name, the record with the highest LSN is live. */
+/**
+ * Index of the log's meta records (named node-local metadata). For each name, the record with the highest LSN is live.
+ */
 export class MetaRecords {
   readonly #entries: Map<string, MetaEntry> = new Map();
 
@@ -29,7 +31,7 @@ export class MetaRecords {
     return name;
   }
 
-  /** A copy of the current value; undefined when there is none of this name. */
+  /** Returns a copy of the value of the meta record called `name`; undefined if there is none. */
   value(name: string): Uint8Array | undefined {
     const entry = this.#entries.get(name);
     if (entry === undefined) return undefined;
@@ -39,12 +41,12 @@ export class MetaRecords {
     return segment.bytes.slice(start, offset + lengthOf(recordKindLength(segment.view, offset)));
   }
 
-  /** LSN of the live record; 0 when there is none. */
+  /** LSN of the newest meta record called `name`; 0 if there is none. */
   lsnOf(name: string): number {
     return this.#entries.get(name)?.lsn ?? 0;
   }
 
-  /** Whether the record at `offset` is live. */
+  /** Whether the meta record at `offset` is the newest one with its name. */
   holds(segment: Segment, offset: number): boolean {
     const held = this.#entries.get(nameAt(segment, offset));
     return held?.segment === segment && held.offset === offset;

@@ -6,7 +6,7 @@ import type { Watermark } from './watermarks.js';
 /**
  * The peer's versions in a bucket that this replica lacks: newer ones, and those of keys that it does not hold. Keys
  * are identified by hash; if two share one, on either side, each version is judged alone. An absent key at or below
- * this replica's watermark is not missing, since it counts as purged.
+ * this replica's purge watermark (up to which tombstones are erased) is not missing, since it counts as deleted.
  */
 export function missingVersions<V extends AuditVersion>(
   own: readonly AuditVersion[],

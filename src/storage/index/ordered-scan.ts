@@ -18,8 +18,8 @@ import type { Watermark } from './watermarks.js';
 /** Index slots scanned in one slice: a cache miss or two each, 0.03 to 0.08 ms (`bench/micro/storage.ts`). */
 const SCAN_SLICE_SLOTS = 256;
 /**
- * Keys held for one slice. Only thousands of keys with the same 32-bit hash can exceed it. Then the lowest half is
- * kept, and the rest is left to a later slice.
+ * Maximum number of keys that one step of a scan buffers. Only thousands of keys with the same 32-bit hash can exceed
+ * it. Then the half that sorts first is kept, and the rest is left to a later step.
  */
 const ENTRIES_MAX: number = SCAN_SLICE_SLOTS * 4;
 const KEPT: number = ENTRIES_MAX / 2;
@@ -39,11 +39,11 @@ export class ScanWindow {
   #from = 0;
   #namespace: number | undefined = Namespace.key;
   count = 0;
-  /** Keys examined, including those with other prefixes. */
+  /** Number of keys that the last `collect` call examined, including those that did not match the prefix. */
   seen = 0;
-  /** The window ends before this mixed hash; 2^32 is the end of the partition. */
+  /** Exclusive end of the collected range of mixed hashes; 2^32 at the end of the partition. */
   end = 0;
-  /** There were too many keys, so the window ends at its last key and not at `end`. */
+  /** Whether `collect` found more keys than fit. If so, the collected range ends at its last key and not at `end`. */
   truncated = false;
 
   constructor(directory: KeyDirectory) {
@@ -87,7 +87,7 @@ export class ScanWindow {
     verifyRecord(this.segmentOf(place), this.offsetOf(place));
   }
 
-  /** Called by the index. Hot path. */
+  /** Index scan callback: adds a key to the window if it matches the scan's namespace, prefix and start. Hot path. */
   readonly #add = (mixed: number, location: number): void => {
     this.seen++;
     const { segments } = this.#directory;
@@ -115,7 +115,7 @@ export class ScanWindow {
     this.count++;
   };
 
-  /** Location and mixed hash of the key at index `place` of the scan order. */
+  /** The log segment that holds the record at index `place` of the scan order. */
   segmentOf(place: number): Segment {
     return this.#directory.segments.segmentAt(this.#locations[this.#order[place]]);
   }
@@ -129,13 +129,14 @@ export class ScanWindow {
   keyLengthOf(place: number): number {
     return this.#keyLength(this.segmentOf(place).view, this.offsetOf(place));
   }
-  /** A copy of the key. */
+  /** Returns a copy of the key at index `place` of the scan order. */
   keyOf(place: number): Uint8Array {
     return this.#keyAt(this.#locations[this.#order[place]]).slice();
   }
 
   /**
-   * Whether the record belongs to the namespace. A counter has a value once it has an entry, or its register has one.
+   * Whether the record belongs to the scanned namespace (keys or counters). A counter's Paxos register counts only if
+   * it has a value.
    */
   #isWanted(kind: number, segment: Segment, offset: number): boolean {
     if (this.#namespace === undefined) return true;
@@ -147,7 +148,7 @@ export class ScanWindow {
     return false;
   }
 
-  /** The key of a counter entry is the counter's name followed by an id. */
+  /** Length of the record's key. In a scan of counters, only of the counter's name, without the entry id after it. */
   #keyLength(view: DataView, offset: number): number {
     const isEntry = kindOf(recordKindLength(view, offset)) === RecordKind.counterEntry;
     return recordKeyLength(view, offset) - (isEntry && this.#namespace === Namespace.counter ? ENTRY_ID_BYTES : 0);

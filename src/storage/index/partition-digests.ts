@@ -1,7 +1,10 @@
 import { RecordKind } from '../../model/record.js';
 import { absentFromMs, NEVER_ABSENT } from '../../model/serial-record.js';
 
-/** Buckets of a partition: 512 bytes of tables each, 128 KiB for 256 partitions; 60 keys a bucket at a million keys. */
+/**
+ * Number of hash buckets per partition, each with its own digest. That takes 128 KiB for 256 partitions, and gives 60
+ * keys per bucket at a million keys.
+ */
 export const ANTI_ENTROPY_BUCKETS = 64;
 /** Length of a partition's table: two 32-bit words per bucket. */
 export const ANTI_ENTROPY_TABLE_WORDS: number = ANTI_ENTROPY_BUCKETS * 2;
@@ -17,20 +20,26 @@ const COUNTER_HIGH_MASK: number = 2 ** 21 - 1;
  * `bench/micro/version-table.ts` watches it.
  */
 export class VersionTable {
-  /** By partition × bucket × word. */
+  /** All digests in one flat array: two 32-bit words for each hash bucket of each partition. */
   words: Int32Array = new Int32Array(0);
   /** By partition: the number of deleted and expiring keys, which may eventually be purged. */
   purgeableKeys: Int32Array = new Int32Array(0);
-  /** By partition: a lower bound on their expiry in Unix milliseconds, 0 for a deletion. A survey refreshes it. */
+  /**
+   * For each partition, a lower bound on the earliest expiry of any key, in Unix milliseconds; a deleted key counts as
+   * 0. Recomputed when a purge scans the partition.
+   */
   firstGoneMs: Float64Array = new Float64Array(0);
   /** How many deleted and expiring versions were indexed since start-up. */
   purgeablesAdded = 0;
-  /** By partition: serial keys. */
+  /** Number of serial (Paxos-managed) keys in each partition. */
   serial: Int32Array = new Int32Array(0);
-  /** By partition: counter entries, and counter registers. */
+  /** Number of counter entries (one node's share of a counter) in each partition. */
   entries: Int32Array = new Int32Array(0);
   registers: Int32Array = new Int32Array(0);
-  /** By partition: 1 when a version at or below the watermark may have arrived after it was raised. */
+  /**
+   * For each partition, 1 if the index may still hold a version at or below the purge watermark, such as one that
+   * arrived after the purge.
+   */
   hasLateArrival: Uint8Array = new Uint8Array(0);
 
   reset(partitions: number): void {
@@ -53,7 +62,10 @@ export class VersionTable {
     this.#update(partition, hash, kind, view, offset, -1);
   }
 
-  /** `remove` and `add` for two values of one key that do not expire, so no count changes. */
+  /**
+   * Updates the digest when one non-expiring value of a key replaces another. Faster than `remove` plus `add`, since
+   * no count changes.
+   */
   replace(
     partition: number,
     hash: number,
@@ -81,7 +93,7 @@ export class VersionTable {
   }
 }
 
-/** A set of the 64 buckets, as bits. */
+/** A set of a partition's 64 hash buckets, as a bit mask in two 32-bit words. */
 export interface Buckets {
   readonly low: number;
   readonly high: number;
@@ -101,7 +113,7 @@ export function hasNoBucket({ low, high }: Buckets): boolean {
   return low === 0 && high === 0;
 }
 
-/** The buckets in which the tables are not all equal. */
+/** Returns the hash buckets in which the given digest tables are not all equal. */
 export function differingBuckets([first, ...others]: readonly Int32Array[]): Buckets {
   let low = 0;
   let high = 0;

@@ -4,7 +4,10 @@ import { hashOfMixed, PARTITION_END } from './hash-table.js';
 import type { KeyDirectory } from './key-directory.js';
 
 const PREFIX = 'dropped/';
-/** Index slots per slice. Each erased key costs a cache miss or two, so a slice takes half a millisecond. */
+/**
+ * Index slots scanned per event-loop turn while a dropped partition is erased. Takes about half a millisecond, since
+ * each erased key costs a cache miss or two.
+ */
 const SLICE_SLOTS = 2048;
 
 /** Name of the meta record that says up to which LSN a partition was dropped. */
@@ -12,7 +15,7 @@ export function dropMetaName(partition: number): string {
   return `${PREFIX}${partition}`;
 }
 
-/** The partition in the name of a drop's meta record; undefined for any other name. */
+/** Parses the partition number from a meta record name of the form `dropped/N`; undefined for any other name. */
 export function partitionOfDropMeta(name: string): number | undefined {
   return name.startsWith(PREFIX) ? Number(name.slice(PREFIX.length)) : undefined;
 }
@@ -56,7 +59,10 @@ export class PartitionDrops {
     this.#timers = timers;
   }
 
-  /** Call after the drop was logged. `done` is called once the dropped versions are out of the index. */
+  /**
+   * Starts erasing a dropped partition's keys from the index, and calls `done` when they are gone. Call after logging
+   * the drop.
+   */
   begin(partition: number, done: () => void): void {
     this.#jobs.push({ partition, done, position: 0 });
     this.#timer ??= this.#timers.start(0, this.#slice);

@@ -2,7 +2,7 @@ import { viewOf } from '@memdb/protocol';
 
 /** How keys are divided into partitions. It is chosen once, when the cluster is bootstrapped. */
 export interface Placement {
-  /** A power of two. */
+  /** Number of partitions; a power of two. */
   readonly partitions: number;
   readonly hashSeed: number;
 }
@@ -11,7 +11,7 @@ export interface Placement {
 export const PLACEMENT_META = 'placement';
 const PLACEMENT_BYTES = 8;
 
-/** The value of the meta record `placement`: two u32. */
+/** Encodes the partition count and hash seed as two u32, the value of the `placement` meta record. */
 export function encodePlacement(placement: Placement): Uint8Array {
   const bytes = new Uint8Array(PLACEMENT_BYTES);
   const view = new DataView(bytes.buffer);

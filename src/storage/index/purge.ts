@@ -16,43 +16,60 @@ import {
 } from './partition-digests.js';
 import type { Watermark } from './watermarks.js';
 
-/** Size of the meta records of a purge, to pass to `Store.admission`. */
+/** Log space needed to record a new purge watermark, to pass to `Store.admission`. */
 export const WATERMARK_RECORD_BYTES = 128;
 
-/** The request that precedes a purge. A partition's first replica sends it to each replica, itself included. */
+/**
+ * Asks a replica for its digests of a partition, to check that all replicas agree before tombstones are purged. The
+ * partition's first replica sends it to every replica, itself included.
+ */
 export interface SurveyRequest {
   readonly partition: number;
-  /** Only records whose stamp and ballot are below this Lamport counter are surveyed. */
+  /** The digests cover only records whose stamp and Paxos ballot are below this Lamport counter. */
   readonly counter: number;
   readonly buckets: Buckets;
-  /** The highest watermark of any replica. Records that it covers are skipped, since some replicas have erased them. */
+  /**
+   * The highest purge watermark of any replica. Records that it covers are skipped, since some replicas have erased
+   * them.
+   */
   readonly watermark: Watermark;
 }
 
 /** This replica's limits on what may be purged. */
 export interface SurveyBounds {
-  /** Unix milliseconds: now, and the latest expiry of a value that may be purged. */
+  /** The current time in Unix milliseconds. */
   readonly wallMs: number;
+  /** Only values that expired by this time, in Unix milliseconds, may be purged. */
   readonly cutoffMs: number;
-  /** The ids of serial operations up to this sequence number are no longer needed to detect retries. */
+  /**
+   * Ids of Paxos operations up to this sequence number may be purged, since they are no longer needed to detect
+   * retries.
+   */
   readonly forgettableSequence: number;
-  /** Deletions above this LSN are kept for watchers. */
+  /** Deletions above this LSN must not be purged yet, because change-feed watchers may not have seen them. */
   readonly keptLsn: number;
-  /** The LSN of the oldest plain write that this node has yet to answer. */
+  /**
+   * LSN of the oldest plain (non-Paxos) write that this node has not answered yet. Newer Paxos states must not be
+   * purged.
+   */
   readonly pendingLsn: number;
 }
 
 export interface Survey {
   /** Digests of the requested buckets. */
   readonly table: Int32Array;
-  /** The highest counter to which this replica lets the watermark rise. */
+  /** The highest Lamport counter up to which this replica allows tombstones to be purged. */
   readonly limit: number;
-  /** How many records a purge would erase, and the highest sequence number among their operation ids. */
+  /** Number of records that a purge would erase. */
   readonly erasable: number;
+  /** The highest sequence number among the operation ids that a purge would erase. */
   readonly forgotten: number;
 }
 
-/** One walk over a partition that prepares a purge (docs/design/replication.md#purging-deletions). 50 ns a key. */
+/**
+ * Scans a partition before its tombstones are purged, to compute its digests and how far the purge may go
+ * (docs/design/replication.md#purging-deletions). Takes 50 ns a key.
+ */
 export class PartitionSurvey implements Survey {
   readonly table: Int32Array = new Int32Array(ANTI_ENTROPY_TABLE_WORDS);
   limit: number;
@@ -111,8 +128,9 @@ export class PartitionSurvey implements Survey {
   }
 
   /**
-   * For a bare promise or a recent opening (a first proposal without Prepare), digests the underlying plain version.
-   * Paxos rounds rank them by that version, so a replica's watermark may pass it only if the replica has seen it.
+   * Adds to the digest the plain (non-Paxos) version underlying a key that has only a promise, or a recent first
+   * proposal made without Prepare. Paxos rounds rank such states by that version, so a replica's purge watermark may
+   * pass the version only if the replica has seen it.
    */
   #toggleBase(hash: number): void {
     const isBare = HEAD.acceptedCounter === 0;

@@ -5,7 +5,7 @@ import type { KeyDirectory } from './key-directory.js';
 import { decodeDrop, eraseDropped, partitionOfDropMeta } from './partition-drop.js';
 import { decodeWatermark, partitionOfWatermarkMeta } from './watermarks.js';
 
-/** Builds the index again from the segments, after `KeyDirectory.place`. */
+/** Rebuilds the index from the log's segments, after a change of partition count or hash seed has cleared it. */
 export function rebuild(directory: KeyDirectory): void {
   directory.metas.clear();
   for (const segment of directory.segments.ordered) {

@@ -36,7 +36,7 @@ export class SerialIntake {
   readonly #states: SerialStates;
   readonly #proposal: SerialHead = new SerialHead();
   readonly lagging: LaggingKeys;
-  /** After `handleAccept` returned false: the counter of the promised ballot. */
+  /** Lamport counter of the promised ballot that made the last `handleAccept` call refuse a proposal. */
   promisedCounter = 0;
 
   constructor(directory: KeyDirectory, states: SerialStates) {
@@ -90,8 +90,8 @@ export class SerialIntake {
   }
 
   /**
-   * Stores another replica's verified record at `at`. It cannot simply be copied, because this acceptor must keep its
-   * own promise (docs/design/serial-keys.md#relayed-states-obey-promises).
+   * Merges the Paxos state in a peer's verified record at `at` into the local one. It cannot simply be copied, because
+   * this acceptor must keep its own promise (docs/design/serial-keys.md#relayed-states-obey-promises).
    */
   storePeerState(records: Records, at: number, hash: number, isTransfer: boolean): void {
     const { namespace, key } = nameAt(records, at);
@@ -111,7 +111,10 @@ export class SerialIntake {
     }
   }
 
-  /** Stores a state that was transferred to this node as a new replica. A purged state counts as absent. */
+  /**
+   * Merges a key's Paxos state, transferred to this node as a new replica, into the local one. A state that the purge
+   * watermark covers counts as absent.
+   */
   takeTransferred(namespace: number, hash: number, key: Uint8Array, sent: SerialState): void {
     const watermark = this.#states.watermarkOf(namespace, hash);
     const unlessPurged = (state: SerialState): SerialState =>
@@ -126,14 +129,20 @@ export class SerialIntake {
     if (next !== undefined) this.#states.keep(namespace, hash, key, next, held);
   }
 
-  /** Call when a plain version of a serial key was refused. If only a promise blocked it, notes the key as lagging. */
+  /**
+   * Call when a plain (non-Paxos) write was refused because its key is managed by Paxos. If the key has only a promise
+   * and nothing accepted, notes it as lagging behind the other replicas.
+   */
   onPlainRefused(records: Records, at: number, hash: number): void {
     const { key } = nameAt(records, at);
     const own = this.#own(Namespace.key, hash, key);
     if (own.accepted.counter === 0) this.#noteRefused(Namespace.key, hash, key, own, stateAt(records, at));
   }
 
-  /** Notes a key with only a promise as lagging: it differs from the other replicas, for good if the proposer died. */
+  /**
+   * Notes a key that has a Paxos promise but nothing accepted as lagging. If its proposer died, it would otherwise
+   * differ from the other replicas forever.
+   */
   onBarePromise(hash: number, records: Records, at: number): void {
     const { namespace, key } = nameAt(records, at);
     this.lagging.note(namespace, key, hash, { ...FRESH_SERIAL_STATE, accepted: stateAt(records, at).promised });
@@ -155,7 +164,10 @@ function nameAt({ bytes, view }: Records, at: number): { readonly namespace: num
   return { namespace: namespaceOf(kindOf(recordKindLength(view, at))), key };
 }
 
-/** Whether a received state replaces the held one. For an absent key, a plain version must be above the watermark. */
+/**
+ * Whether a state from a peer is newer than the local one. If the key is absent here, a plain (non-Paxos) version must
+ * be above the purge watermark.
+ */
 function replacesHeld(received: SerialState, held: SerialState): boolean {
   if (received.accepted.counter === 0 && received.content === SerialContent.never) return false;
   if (held.accepted.counter !== 0 || held.content !== SerialContent.never) return outranks(received, held);

@@ -39,7 +39,7 @@ import type { KeyDirectory } from './key-directory.js';
 import { NO_WATERMARK, type Watermark } from './watermarks.js';
 
 /**
- * This node's acceptor state for each key, stored in the log like any version (docs/design/serial-keys.md#rounds).
+ * This node's Paxos acceptor state for each key, stored in the log like any value (docs/design/serial-keys.md#rounds).
  *
  * Invariants, asserted: a promise never regresses, and one ballot of one key has one content.
  */
@@ -54,7 +54,7 @@ export class SerialStates {
     this.#append = append;
   }
 
-  /** Number of serial keys, and of those without a value. */
+  /** Number of serial (Paxos-managed) keys, deleted ones included. */
   get keys(): number {
     return this.#directory.serialKeys;
   }
@@ -62,27 +62,33 @@ export class SerialStates {
     return this.#directory.serialTombstones;
   }
 
-  /** The purge watermark that applies to a key with this hash. Registers are never purged. */
+  /** The purge watermark (the stamp up to which tombstones are erased) for a key with this hash. Counters have none. */
   watermarkOf(namespace: number, hash: number): Watermark {
     const { watermarks, index } = this.#directory;
     return namespace === Namespace.key ? watermarks.of(partitionOfHash(hash, index.partitions)) : NO_WATERMARK;
   }
 
-  /** `watermarkOf(…).serial.forgotten`, or 0, for a key. Hot path. */
+  /**
+   * The highest sequence number of any operation id that was purged from the partition of this key hash, or 0. Hot
+   * path.
+   */
   forgottenOf(hash: number): number {
     const { watermarks, index } = this.#directory;
     return watermarks.forgotten[partitionOfHash(hash, index.partitions)];
   }
 
-  /** As `peek`, but returns a copy that may be kept. */
+  /**
+   * Returns a copy of the Paxos state of a key or counter. Unlike the result of `peek`, it stays valid after
+   * compaction.
+   */
   read(namespace: number, hash: number, view: DataView, keyStart: number, keyLength: number): SerialState {
     return ownSerialState(this.peek(namespace, hash, view, keyStart, keyLength));
   }
 
   /**
-   * The state of the key or counter register `view[keyStart, +keyLength)`. Use it at once: its operations and value are
+   * The Paxos state of the key or counter `view[keyStart, +keyLength)`. Use it at once: its operations and value are
    * views of the log, which compaction moves. A plain key gives a state without a promise, with the plain version as
-   * its content. An absent key has the watermark of its partition as the stamp.
+   * its content. An absent key has the purge watermark of its partition as the stamp.
    */
   peek(namespace: number, hash: number, view: DataView, keyStart: number, keyLength: number): SerialState {
     const { index, segments, watermarks } = this.#directory;
@@ -98,12 +104,15 @@ export class SerialStates {
     return viewAt(segment, offset);
   }
 
-  /** Size of the state's record, to pass to `Store.admission` before `keep`. */
+  /** Size of the log record for a Paxos state, to check for space with `Store.admission` before calling `keep`. */
   bytesOf(keyLength: number, state: SerialState): number {
     return recordBytes(keyLength, serialStateBytes(state));
   }
 
-  /** Appends the next state and returns its LSN. A caller that has just called `peek` passes the result as `held`. */
+  /**
+   * Appends a key's new Paxos state to the log and returns its LSN. `held` is the current state, if the caller has
+   * just read it.
+   */
   keep(
     namespace: number,
     hash: number,
@@ -139,7 +148,10 @@ export class SerialStates {
     return this.#append(kind, counter, node, hash, key, 0, key.length, body.bytes, 0, length, 0);
   }
 
-  /** Appends a plain version that is newer than the held one. */
+  /**
+   * Appends the content of `plain` as an ordinary value or tombstone, without Paxos state. It must be the key's newest
+   * version.
+   */
   keepPlain(hash: number, key: Uint8Array, plain: SerialState): void {
     const { content, stamp, value, expiresAtMs } = plain;
     const kind = content === SerialContent.value ? RecordKind.value : RecordKind.tombstone;
@@ -148,12 +160,17 @@ export class SerialStates {
   }
 }
 
-/** A copy of the state in a record. A plain version gives a state without a promise. */
+/**
+ * Decodes the record at `offset` into a Paxos state that owns its bytes. An ordinary value or tombstone gives a state
+ * without a promise.
+ */
 export function stateAt(segment: Pick<Segment, 'bytes' | 'view'>, offset: number): SerialState {
   return ownSerialState(viewAt(segment, offset));
 }
 
-/** As `stateAt`, but operations and value are views of the segment. */
+/**
+ * Decodes the record at `offset` into a Paxos state without copying: its operations and value point into the segment.
+ */
 function viewAt({ bytes, view }: Pick<Segment, 'bytes' | 'view'>, offset: number): SerialState {
   const kindLength = recordKindLength(view, offset);
   const kind = kindOf(kindLength);
@@ -176,7 +193,10 @@ function isSame(one: SerialState, other: SerialState): boolean {
   return Buffer.compare(strip(one), strip(other)) === 0;
 }
 
-/** A key that was never written is stored without a stamp. The stamp it arrives with is the sender's watermark. */
+/**
+ * Clears the stamp of a state whose key was never written. Such a stamp is only the sender's purge watermark, and is
+ * not stored.
+ */
 function withoutWatermarkStamp(state: SerialState): SerialState {
   return state.content === SerialContent.never ? { ...state, stamp: NO_BALLOT } : state;
 }

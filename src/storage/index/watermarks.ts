@@ -2,8 +2,8 @@ import { BodyReader, BodyWriter, compareStamps, type SerialWatermark, viewOf, ty
 import { readWireWatermark, writeWireWatermark } from '@memdb/protocol/internal';
 
 /**
- * The purge watermark of a partition (docs/design/replication.md#purging-deletions). `model/purge-rules.ts` says which
- * records it erases.
+ * The stamp up to which a partition's tombstones and expired values are garbage-collected
+ * (docs/design/replication.md#purging-deletions). `model/purge-rules.ts` has the exact rules.
  */
 export type Watermark = WireFloor;
 
@@ -12,8 +12,9 @@ export const NO_WATERMARK: Watermark = { counter: 0, node: 0, cutoffMs: 0 };
 const PREFIX = 'floor/';
 
 /**
- * The meta record that precedes the first purge of serial keys. After it, a plain version replaces an earlier serial
- * state of its key, since that one was purged. Before it, version 0.1.0 may have logged such a version and refused it.
+ * Name of a marker record, logged before Paxos states are first purged. It tells recovery how to treat a plain write
+ * that follows a Paxos state of the same key. After the marker the write wins, since the state must have been purged.
+ * Before the marker the state wins, since MemDB 0.1.0 also logged writes that it refused.
  */
 export const SERIAL_PURGES_META = 'serial-purges';
 
@@ -30,16 +31,16 @@ const NEVER_PURGED: StoredWatermark = { ...NO_WATERMARK, lsn: 0 };
 
 /** The purge watermarks of all partitions. They only rise. */
 export class Watermarks {
-  /** By partition. Read on every miss and insertion: hot. */
+  /** Lamport counter of each partition's purge watermark. Hot: read on every lookup miss and insertion. */
   counters: Float64Array = new Float64Array(0);
   nodes: Uint16Array = new Uint16Array(0);
-  /** `Watermark.serial`, or 0. */
+  /** For each partition, the ballot counter up to which deleted Paxos states are purged; 0 if none were. */
   serialCounters: Float64Array = new Float64Array(0);
   forgotten: Float64Array = new Float64Array(0);
   #watermarks: StoredWatermark[] = [];
-  /** The highest counter of any watermark. A stamp above it needs no check against its partition. */
+  /** The highest Lamport counter of any partition's watermark. A stamp above it needs no per-partition check. */
   highestLamportCounter = 0;
-  /** No purge has erased a record above this LSN. */
+  /** Upper bound on the LSNs of all records that purging has erased. */
   highestLsn = 0;
 
   reset(partitions: number): void {
@@ -55,7 +56,7 @@ export class Watermarks {
     return this.#watermarks[partition];
   }
 
-  /** The caller writes the meta record. Throws if the watermark would fall. */
+  /** Raises a partition's purge watermark in memory; the caller must log it. Throws if the new one is lower. */
   raise(partition: number, watermark: StoredWatermark): void {
     if (risesAbove(this.of(partition), watermark)) throw new Error(`purge watermark of partition ${partition} falls`);
     this.#set(partition, watermark);
@@ -83,7 +84,7 @@ export class Watermarks {
   }
 }
 
-/** The lowest watermark that is at or above both. */
+/** Returns the component-wise maximum of two purge watermarks. */
 export function higherWatermark(one: Watermark, other: Watermark): Watermark {
   const { counter, node } = compareStamps(one.counter, one.node, other.counter, other.node) >= 0 ? one : other;
   const watermark = { counter, node, cutoffMs: Math.max(one.cutoffMs, other.cutoffMs) };
@@ -114,7 +115,7 @@ export function watermarkMetaName(partition: number): string {
   return `${PREFIX}${partition}`;
 }
 
-/** The partition in the name of a watermark's meta record; undefined for any other name. */
+/** Parses the partition number from the name of a watermark's meta record; undefined for any other name. */
 export function partitionOfWatermarkMeta(name: string): number | undefined {
   return name.startsWith(PREFIX) ? Number(name.slice(PREFIX.length)) : undefined;
 }

@@ -20,13 +20,13 @@ export interface LogFiles {
 
 export interface ActiveLogOptions {
   readonly segments: SegmentTable;
-  /** Undefined with durability `none`. */
+  /** The objects that manage the log's files; undefined with durability `none`. */
   readonly files: LogFiles | undefined;
   readonly pool: BufferPool;
   readonly sizes: SegmentSizes;
   /** The lowest LSN that a reader may still access by segment and offset. */
   readonly readLsn: () => number;
-  /** Keys in the index, for the header of a new segment. */
+  /** Returns the number of keys in the index. A new segment's header stores it, so that recovery can size the index. */
   readonly keysHint: () => number;
   /** LSN of the last record in the log. */
   readonly lastLsn: number;
@@ -69,12 +69,12 @@ export class ActiveLog {
     this.active = continued ?? this.#open(previous.id, previous.end, 0);
   }
 
-  /** Segment memory that was touched and so is resident, spare buffers included. */
+  /** Resident (touched) memory of all segments, including the pool's spare buffers. */
   get touchedBytes(): number {
     return this.#sealedBytes + touchedBytes(this.active) + this.#pool.bytes;
   }
 
-  /** Whether `bytes`, padded, can be appended. Hot path. */
+  /** Whether a record of `bytes`, padding included, can be appended now, and if not, why. Hot path. */
   admission(bytes: number): Admission {
     const { active } = this;
     const files = this.#files;
@@ -96,7 +96,10 @@ export class ActiveLog {
     return files.supply.full ? 'disk-full' : 'busy';
   }
 
-  /** A record that ends beyond its file makes the file grow, and is refused while the disk has no space for that. */
+  /**
+   * Returns `disk-full` if a record would extend past the preallocated file and the disk has no space for the file to
+   * grow.
+   */
   #admissionForGrowth(fileBytes: number, end: number, bytes: number): Admission {
     const files = this.#files;
     if (files === undefined || end <= fileBytes) return 'ok';
@@ -124,7 +127,8 @@ export class ActiveLog {
 
   /**
    * Returns the offset in `active` for the next record of `bytes`. Rolls over to a new segment if needed, and opens a
-   * batch. Call `advance` afterwards. For a run, `following` is its remaining size, this record included. Hot path.
+   * batch. Call `advance` afterwards. When a peer's records are appended, `following` is the size of those still to
+   * come, this one included. Hot path.
    */
   place(bytes: number, following: number = bytes): number {
     let segment = this.active;
@@ -162,7 +166,10 @@ export class ActiveLog {
     return active.tail > active.fileBytes && active.openHeader === 0 && this.#isNextReady();
   }
 
-  /** Call before closing. Ends a segment that outgrew its file, for the reason given at `#shouldRollOutgrown`. */
+  /**
+   * Rolls over if the active segment has outgrown its preallocated file, so that the next segment's header records its
+   * length and recovery can detect truncation. Call before closing.
+   */
   rollIfOutgrown(): void {
     if (this.active.tail > this.active.fileBytes && this.#isNextReady()) this.#roll(0);
   }
@@ -180,7 +187,7 @@ export class ActiveLog {
     return this.#segments.mayGrow && (this.#files === undefined || this.#files.supply.count > 0);
   }
 
-  /** Gives the active segment the file that it waits for. */
+  /** Attaches a preallocated file to the active segment if it has none yet, as happens right after start-up. */
   attachFile(): void {
     const { active } = this;
     const files = this.#files;

@@ -1,4 +1,4 @@
-/** Pieces are page-aligned. */
+/** Size of a memory page. An arena's allocations are aligned to it. */
 const PAGE_BYTES = 4096;
 
 /** Rounds `bytes` up to whole pages. */
@@ -27,7 +27,7 @@ export class Arena {
     this.#free = [{ start: 0, end: this.memory.byteLength }];
   }
 
-  /** A piece of `bytes`, zeroed unless `recycled`; undefined when no free range is large enough. */
+  /** Allocates `bytes`; undefined if no free range is large enough. The memory is zeroed unless `recycled` is true. */
   take(bytes: number): { readonly memory: Uint8Array; readonly recycled: boolean } | undefined {
     const size = pageBytes(bytes);
     const at = this.#free.findIndex(({ start, end }) => end - start >= size);
@@ -66,7 +66,7 @@ export class Arena {
     this.#free.splice(from, count, joined);
   }
 
-  /** Whether no piece is in use. */
+  /** Whether nothing is allocated from this arena. */
   get isFree(): boolean {
     return this.#free.length === 1 && this.#free[0].end - this.#free[0].start === this.memory.byteLength;
   }

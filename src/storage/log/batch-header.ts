@@ -2,11 +2,19 @@ import { writeCounter } from '@memdb/protocol';
 import { contentHash } from '../../model/content-hash.js';
 import { RecordKind, recordSalt, writeRecordHeader } from '../../model/record.js';
 
-/** A record header, u64 LSN of the next record, and the position synced so far: u32 segment, u32 offset. */
+/**
+ * Size of the header that precedes each batch of log writes. It holds a record header, the next record's LSN (u64),
+ * and the position synced so far (u32 segment, u32 offset).
+ */
 export const BATCH_HEADER_BYTES = 40;
-/** The third word of every batch header. `ProofScan` searches for it. */
+/**
+ * The constant third word (kind and length) of every batch header, by which recovery finds headers after damaged bytes.
+ */
 export const BATCH_HEADER_WORD: number = (RecordKind.batchHeader << 28) | BATCH_HEADER_BYTES;
-/** Zeros written after the last record of a batch. They cover the lsnLow, checksum and kindLength of a header. */
+/**
+ * Number of zero bytes written after a batch's last record to mark the end of the log. They overwrite the LSN,
+ * checksum and length of any stale record there.
+ */
 export const TERMINATOR_BYTES = 12;
 
 const LSN_AT = 24;
@@ -20,7 +28,10 @@ export function reserveBatchHeader(view: DataView, offset: number, nextLsn: numb
   writeCounter(view, offset + LSN_AT, nextLsn);
 }
 
-/** Records that everything before (`provenSegment`, `provenOffset`) was synced, and sets the checksum. */
+/**
+ * Finishes a batch header: stores the position (`provenSegment`, `provenOffset`) up to which the log is synced, and
+ * sets the checksum.
+ */
 export function completeBatchHeader(
   view: DataView,
   offset: number,

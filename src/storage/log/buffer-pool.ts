@@ -1,10 +1,10 @@
 import { Arena, pageBytes } from './arena.js';
 
-/** Eight huge pages. A larger segment has an arena of its own. */
+/** Size of an arena, a buffer that several segments share: eight huge pages. A larger segment gets its own arena. */
 const ARENA_BYTES: number = 16 * 1024 * 1024;
 /**
- * A segment smaller than this also has its own arena. While all data fits into a few dozen such segments, huge pages
- * gain nothing, and the gaps in shared arenas would be large beside the data.
+ * Segments smaller than this get a buffer of their own instead of sharing an arena. They are used only while there is
+ * little data, when huge pages gain nothing and the gaps in shared arenas would waste relatively much memory.
  */
 const SHARING_BYTES_MIN: number = 4 * 1024 * 1024;
 /**
@@ -21,14 +21,17 @@ const SPARE_SEGMENTS = 4;
  * Large segments share arenas, which are big enough for huge pages (docs/decisions/huge-pages.md).
  */
 export class BufferPool {
-  /** The oldest first: they are filled first, so that the youngest become free. */
+  /**
+   * All arenas (large buffers), oldest first. Allocation prefers the oldest, so that the newest empty out and can be
+   * released.
+   */
   readonly #arenas: Map<ArrayBufferLike, Arena> = new Map();
   #spareBytesMax = 0;
   #underPressure = false;
   /** Bytes of spare memory that occupy RAM. */
   bytes = 0;
 
-  /** While memory is short, every free arena is released. */
+  /** Sets whether memory is short. While it is, the pool releases every unused arena instead of keeping spares. */
   set underPressure(underPressure: boolean) {
     this.#underPressure = underPressure;
     this.#trim();

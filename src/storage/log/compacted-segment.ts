@@ -16,7 +16,10 @@ export function beginCompactedSegment(id: number, generation: number, memory: Ui
   return output;
 }
 
-/** Call after copying the record at `offset` of `source` to the output's tail. Salts its checksum for that position. */
+/**
+ * Adds a record to a compacted segment once its bytes were copied from `source` to the output's tail: adjusts the
+ * position-dependent checksum, and advances the tail.
+ */
 export function addCopiedRecord(output: Segment, source: Segment, offset: number, size: number): void {
   const lsnLow = recordLsnLow(source.view, offset);
   const content = recordChecksum(source.view, offset) - recordSalt(source.generation, offset, lsnLow);

@@ -29,7 +29,7 @@ import { verifyRecord } from './verify-record.js';
 export class LogCursor {
   readonly #segments: SegmentTable;
   #nextOffset: number;
-  /** The current record's location and padded size. */
+  /** The segment that holds the current record, at `offset`, with the padded size `bytes`. */
   segment: Segment;
   offset = 0;
   bytes = 0;
@@ -58,7 +58,7 @@ export class LogCursor {
     return recordKeyLength(this.segment.view, this.offset);
   }
 
-  /** Moves to the next record; false at the end, for now. Hot path. */
+  /** Moves to the next record. Returns false at the end of the log; call it again after more is appended. Hot path. */
   next(): boolean {
     if (this.segment.retired && !this.#moveOn()) return false;
     for (;;) {

@@ -5,7 +5,7 @@ import type { SegmentTable } from './segment-table.js';
 /** The part of a segment that belongs to a snapshot. */
 export interface SnapshotSegment {
   readonly segment: Segment;
-  /** The bytes before this offset are durable and immutable. */
+  /** Length of the segment's prefix that belongs to the snapshot. That prefix is durable and immutable. */
   readonly bytes: number;
 }
 
@@ -17,7 +17,7 @@ export interface SnapshotSegment {
  * reader unpins each segment once it has read it.
  */
 export class LogSnapshot {
-  /** The segments that are still pinned. */
+  /** The segments that this snapshot still pins, which protects them from compaction and recycling. */
   segments: readonly SnapshotSegment[];
 
   constructor(segments: readonly SnapshotSegment[]) {

@@ -11,16 +11,19 @@ const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 2000;
 const MS_PER_SECOND = 1000;
 
-/** A position in the chain of segments before which everything is durable. Segment 0 is before the chain. */
+/**
+ * A log position (segment id and offset) before which everything is known to be durable. Segment 0 means that nothing
+ * is known yet.
+ */
 export interface ProvenPoint {
   readonly segment: number;
   readonly offset: number;
 }
 
 export interface LogWriterEvents {
-  /** Records up to `lsn` are durable. */
+  /** Called when the records up to `lsn` have become durable. */
   readonly onDurable: (lsn: number) => void;
-  /** A write succeeded after the disk had been full. */
+  /** Called when a write succeeds after the disk had been full. */
   readonly onSpace: () => void;
   readonly onFatal: (error: Error) => void;
 }
@@ -40,7 +43,7 @@ interface SyncWaiter {
 export class LogWriter {
   readonly #options: StoreOptions;
   readonly #events: LogWriterEvents;
-  /** Segments with bytes that are not written, and with bytes that are not synced, in log order. */
+  /** Segments with appended bytes that are not yet written to their files, in log order. */
   readonly #unwritten: Segment[] = [];
   #unsynced: Segment[] = [];
   #syncing: Segment[] = [];
@@ -48,7 +51,7 @@ export class LogWriter {
   #syncMark: { lsn: number; point: ProvenPoint } = { lsn: 0, point: { segment: 0, offset: 0 } };
   #syncStartedMs = 0;
   #proven: ProvenPoint;
-  /** A sync was requested while one was running or nothing could be written. */
+  /** Whether a requested sync is still to be started, because another was running or the write had to wait. */
   #syncRequested = false;
   #waiters: SyncWaiter[] = [];
   #intervalTimer: Timer | undefined;
@@ -59,16 +62,19 @@ export class LogWriter {
   #closing: (() => void) | undefined;
   #onClosed: ((error?: Error) => void) | undefined;
   #failure: Error | undefined;
-  /** Whether any batch was written. If so, no later header proves the last one durable. */
+  /**
+   * Whether any batch was written since start-up. If so, `close` must write one more header to record that the last
+   * batch is durable.
+   */
   #unproven = false;
   readonly #syncSeconds: Histogram;
   readonly #batches: Counter;
   readonly #writtenBytes: Counter;
-  /** LSN of the newest record in memory, in the files, and on the device. */
+  /** LSN of the newest record in memory. `writtenLsn` is the newest in the files, and `syncedLsn` the newest synced. */
   lastLsn: number;
   writtenLsn: number;
   syncedLsn: number;
-  /** The last write found no space; the batch is kept and tried again. */
+  /** Whether the last write failed because the disk was full. Its batch is kept and retried. */
   full = false;
   lastBatchBytes = 0;
 
@@ -100,7 +106,10 @@ export class LogWriter {
     return this.#unwritten.reduce((sum, { tail, fileBytes }) => sum + Math.max(0, tail - fileBytes), 0);
   }
 
-  /** Call at the end of a turn. Writes what was appended; mode `sync` also syncs it, `interval` starts the timer. */
+  /**
+   * Writes the appended records; call at the end of each event-loop turn. In mode `sync` it also syncs them, and in
+   * mode `interval` it starts the sync timer.
+   */
   commit(): void {
     if (this.#stopped || this.#unwritten.length === 0) return;
     if (this.#options.durability === 'sync') this.flush();
@@ -123,13 +132,13 @@ export class LogWriter {
     if (waits) this.flush();
   }
 
-  /** As `syncNow`, but waits for the next regular sync. */
+  /** Calls `done` once everything appended so far is synced, without forcing an early sync. */
   whenSynced(done: () => void): void {
     if (this.lastLsn <= this.syncedLsn) done();
     else this.#waiters.push({ lsn: this.lastLsn, done });
   }
 
-  /** Call when the active segment has got its file. Writes what was waiting for it. */
+  /** Writes the records that were waiting for the active segment to get its file. Call once it has one. */
   resume(): void {
     if (this.#syncRequested) this.flush();
     else this.commit();
@@ -207,7 +216,7 @@ export class LogWriter {
     return true;
   }
 
-  /** Bytes written; 0 when that was not possible. */
+  /** Writes a segment's pending batch to its file. Returns the bytes written, or 0 if the write failed. */
   #writeSegment(segment: Segment): number {
     const { view, tail, writtenOffset } = segment;
     completeBatchHeader(view, segment.openHeader, segment.generation, this.#proven.segment, this.#proven.offset);

@@ -15,30 +15,39 @@ const ENTRY_BYTES = 24;
 const COMPRESSED_FLAG = 1;
 const CHECKSUM_BYTES = 4;
 
-/** A complete segment. All of `[64, end)` is durable, and bytes after `end` are ignored. */
+/** The manifest's entry for a sealed segment. Its records up to offset `end` are durable; later bytes are ignored. */
 export interface ManifestSegment {
   readonly id: number;
   readonly generation: number;
   readonly firstLsn: number;
   readonly end: number;
-  /** The file holds `[0, end)` compressed. */
+  /** Whether the segment's file is compressed. */
   readonly compressed: boolean;
 }
 
-/** Lists the complete segments of the log. The chain of newer segments is found by their headers. */
+/**
+ * Contents of the MANIFEST file, which lists the log's sealed segments. Newer segments are not listed: their headers
+ * link them into a chain.
+ */
 export interface Manifest {
-  /** In the order of their LSNs, which do not overlap. */
+  /** The sealed segments, in LSN order. Their LSN ranges do not overlap. */
   readonly segments: readonly ManifestSegment[];
-  /** The chain begins with this file. Files with a lower id that are not in `segments` are leftovers to remove. */
+  /** Id of the first segment written after those listed. Unlisted files with a lower id are leftovers to remove. */
   readonly nextSegmentId: number;
-  /** The predecessor that this file's header names. It may have been removed since. */
+  /**
+   * Id and end offset of the predecessor that the header of segment `nextSegmentId` names. It may have been removed
+   * since.
+   */
   readonly previous: { readonly id: number; readonly end: number };
-  /** LSN of this file's first record. `segments` may end earlier if their newest records were superseded. */
+  /**
+   * LSN of the first record of segment `nextSegmentId`. The listed segments may end earlier, if their newest records
+   * were superseded.
+   */
   readonly nextLsn: number;
-  /** The placement that the index was built for; 0 partitions when it is not known yet. */
+  /** Number of partitions that the index was built for; 0 if it is not known yet. */
   readonly partitions: number;
   readonly hashSeed: number;
-  /** Keys in the index when this was written, see `SegmentHeader.keysHint`. */
+  /** Number of keys in the index when the manifest was written. Only used to size the index during recovery. */
   readonly keysHint: number;
 }
 
@@ -55,7 +64,7 @@ export const EMPTY_MANIFEST: Manifest = {
   keysHint: 0,
 };
 
-/** docs/log-format.md, "Manifest". */
+/** Serializes a manifest in the format described in docs/log-format.md, "Manifest". */
 export function encodeManifest(manifest: Manifest): Uint8Array {
   const bytes = new Uint8Array(HEADER_BYTES + manifest.segments.length * ENTRY_BYTES + CHECKSUM_BYTES);
   const view = new DataView(bytes.buffer);
@@ -83,7 +92,10 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   return bytes;
 }
 
-/** Undefined when the bytes are not a whole, undamaged manifest. Throws `unsupported-format` for another version's. */
+/**
+ * Parses a manifest; undefined if it is truncated or damaged. Throws `unsupported-format` if it has another format
+ * version.
+ */
 export function decodeManifest(bytes: Uint8Array): Manifest | undefined {
   const view = viewOf(bytes);
   const end = bytes.length - CHECKSUM_BYTES;
@@ -128,5 +140,8 @@ export function readManifest(disk: Disk): Manifest | undefined {
   throw new StorageError('corrupt', MANIFEST_PATH, 0, `${MANIFEST_PATH} is damaged. ${CORRUPTION_VERDICT}`);
 }
 
-/** Gives no advice, because that depends on whether other nodes have the data, which the log does not know. */
+/**
+ * Last sentence of error messages about a corrupt log. It gives no advice, because the remedy depends on whether other
+ * nodes have the data.
+ */
 export const CORRUPTION_VERDICT = 'Acknowledged data may be lost here, so the node does not start.';

@@ -23,8 +23,8 @@ import { headAt, serialBodyAt } from '../../model/serial-record.js';
 import type { Segment } from './segment.js';
 
 /**
- * Appends a copy of the record `segment.bytes[offset, offset + bytes)` to a run for a peer, salted for its offset in
- * the run and generation 0. The checksum is adjusted, not recomputed, so damage stays detectable.
+ * Copies the record at `offset` into `run`, a buffer of records for a peer. The position-dependent checksum is
+ * adjusted to the new offset and generation 0, not recomputed, so that earlier damage stays detectable.
  */
 export function appendToRun(run: OutgoingBuffer, segment: Segment, offset: number, bytes: number): void {
   const at = run.reserve(bytes);
@@ -35,9 +35,9 @@ export function appendToRun(run: OutgoingBuffer, segment: Segment, offset: numbe
 }
 
 /**
- * If the verified record at `offset` is a serial state with a promise above its accepted ballot, appends a record
- * with only that promise to the run. An opening (a first proposal without Prepare) is appended whole, since version
- * lists name only the plain version under it.
+ * Adds a key's Paxos promise to `run`, a buffer of records for a peer, if the verified record at `offset` has one above
+ * its accepted ballot. A first proposal made without Prepare is added whole instead, since version lists name only
+ * the plain version that it is based on, and the peer would not fetch it.
  */
 export function appendPromise(run: OutgoingBuffer, segment: Segment, offset: number): void {
   const { view } = segment;

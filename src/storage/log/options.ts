@@ -30,14 +30,17 @@ export interface StoreOptions {
   readonly fileBytesMin?: number;
   /** Compress the files of sealed segments. Needs an LZ4 codec. */
   readonly compression?: boolean;
-  /** Used until `configurePlacement` is called, unless the log already holds a placement. */
+  /** Initial number of partitions. A count stored in the log, or set later by `configurePlacement`, overrides it. */
   readonly partitions: number;
   readonly hashSeed: number;
-  /** Bound on `accountedBytes`; 0 for none. */
+  /** Limit on the memory of log segments and index, in bytes; 0 for no limit. */
   readonly memoryBytesMax: number;
-  /** Bound on keys with a value; 0 for none. */
+  /** Limit on the number of keys with a value; 0 for no limit. */
   readonly entriesMax: number;
-  /** With `lru` the store only tracks which keys are used; its caller evicts them. */
+  /**
+   * The policy when a limit is reached. In the LRU modes the store only tracks which keys are used; its caller evicts
+   * them.
+   */
   readonly eviction: EvictionMode;
   /**
    * The lowest LSN that a reader may still access, through a cursor or a segment kept from an append; by default there
@@ -51,25 +54,25 @@ export interface StoreOptions {
   readonly onDurable: (lsn: number) => void;
   /** Called when there may be free space again after `admission` refused a record. */
   readonly onCapacity: () => void;
-  /** A sync failed or an invariant broke: nothing more may be acknowledged, and the node exits. */
+  /** Called when a sync fails or an invariant breaks. Nothing more may be acknowledged, and the node must exit. */
   readonly onFatal: (error: Error) => void;
 }
 
 export interface StoreStats {
-  /** Keys with a value, and keys whose newest version is a tombstone. */
+  /** Number of keys that have a value (deleted keys do not count). */
   readonly keys: number;
   readonly tombstones: number;
-  /** Entries of counters. */
+  /** Number of counter entries. An entry is one node's share of a distributed counter. */
   readonly entries: number;
-  /** Record bytes that the index points to, and those it no longer does. */
+  /** Bytes of the records that the index points to. `deadBytes` is the rest of the log. */
   readonly liveBytes: number;
   readonly deadBytes: number;
-  /** Memory allocated for segments, touched or not. */
+  /** Memory allocated for segments, whether resident or not. */
   readonly segmentBytes: number;
   readonly indexBytes: number;
-  /** What the memory bound counts: touched segment memory and the index. */
+  /** Bytes that count against the memory limit: the resident memory of segments, plus the index. */
   readonly accountedBytes: number;
-  /** Sizes of the log's files, prepared ones included. */
+  /** Total size of the log's files, preallocated ones included. */
   readonly logBytesOnDisk: number;
   readonly segments: number;
   readonly preparedSegments: number;
@@ -84,7 +87,7 @@ export interface Appended {
   bytes: number;
 }
 
-/** The current values of the bounds in `StoreOptions`. */
+/** The current limits on a store's memory and number of keys, which may change at run time. */
 export interface StorageBounds {
   memoryBytesMax: number;
   entriesMax: number;

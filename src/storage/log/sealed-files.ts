@@ -28,15 +28,18 @@ const RETRY_MS_MAX = 8000;
 /** Pause between two slices of verifying a compacted segment. */
 const VERIFY_PAUSE_MS = 1;
 
-/** A file that recovery reads. */
+/** The file of a sealed segment, and the LSNs between which recovery needs it. */
 interface SealedFile {
   readonly segment: Segment;
   readonly compressed: boolean;
   /** Size of the file, which may exceed that of its records. */
   readonly bytes: number;
-  /** A compacted segment replaces its sources once the log is synced to here: these records supersede what it omits. */
+  /**
+   * The manifest may list this compacted file only once the log is synced up to this LSN, so that the records
+   * superseding those it omits are durable. 0 for an ordinary segment.
+   */
   readonly validFromLsn: number;
-  /** The file can be removed once the log is synced up to here; infinity while it is needed. */
+  /** The file may be removed once the log is synced up to this LSN; infinity while the file is still needed. */
   droppedAtLsn: number;
 }
 
@@ -46,7 +49,7 @@ export interface SealedFilesOptions {
   readonly telemetry: Telemetry;
   readonly writer: LogWriter;
   readonly supply: SegmentSupply;
-  /** The segment that takes appends. The chain after the manifest begins there at the latest. */
+  /** Returns the segment that is being appended to. A manifest lists only segments before it. */
   readonly active: () => Segment;
   readonly placement: () => ManifestPlacement;
   readonly onFatal: (error: Error) => void;
@@ -61,9 +64,12 @@ export interface SealedFilesOptions {
  */
 export class SealedFiles {
   readonly #options: SealedFilesOptions;
-  /** In LSN order. A manifest lists either a compacted segment or its sources, never both. */
+  /**
+   * The files of all sealed segments, in LSN order. A manifest lists either a compacted segment or its sources, never
+   * both.
+   */
   #files: SealedFile[];
-  /** A manifest is being written, or waits for a sync or for space. */
+  /** Whether a new manifest is being written, or is waiting for a log sync or for disk space. */
   #replacing = false;
   #timers = new Set<Timer>();
   #running = 0;
@@ -84,7 +90,7 @@ export class SealedFiles {
     return this.#files.reduce((sum, file) => sum + file.bytes, this.#removingBytes + this.#writingBytes);
   }
 
-  /** Files are about to become free. */
+  /** Whether the manifest is being replaced, after which obsolete files will be recycled or removed. */
   get isReclaiming(): boolean {
     return this.#replacing;
   }
@@ -148,7 +154,10 @@ export class SealedFiles {
     for (const file of this.#files) if (segments.includes(file.segment) && isNeeded(file)) file.droppedAtLsn = lsn;
   }
 
-  /** Starts nothing more. Calls `done` once no disk operation is running that could disturb the next process. */
+  /**
+   * Stops starting disk operations, and calls `done` once the running ones have ended, so that none disturbs the next
+   * process.
+   */
   close(done: () => void): void {
     this.#closed = true;
     for (const timer of this.#timers) this.#options.timers.stop(timer);

@@ -5,14 +5,15 @@ import { contentHash } from '../../model/content-hash.js';
 export const SEGMENT_HEADER_BYTES = 64;
 const LOG_FORMAT_VERSION = 1;
 /**
- * Ids from here on belong to compacted segments, which are part of the log only while the manifest lists them. All
- * other segments form the chain and have consecutive ids, so that a lost file is noticed.
+ * The lowest id of a compacted segment. Such segments are part of the log only while the manifest lists them. All
+ * other segments have consecutive ids, so that a lost file is noticed.
  */
 export const COMPACTED_ID_FIRST = 0x80000000;
 
 /**
- * The generation of a compacted segment begun when the log ends at `lastLsn`. A restart may reuse the ids of removed
- * ones, but the log has grown by then, so (id, generation) stays unique. No chain segment has such a generation.
+ * Returns the generation (checksum salt) for a new compacted segment, derived from the log's last LSN. A restart may
+ * reuse the id of a removed segment, but the log has grown by then, so (id, generation) stays unique. Ordinary
+ * segments have lower generations.
  */
 export function compactedGeneration(lastLsn: number): number {
   return COMPACTED_ID_FIRST + (lastLsn % COMPACTED_ID_FIRST);
@@ -28,9 +29,9 @@ export interface SegmentHeader {
   readonly generation: number;
   /** LSN of the first record. */
   readonly firstLsn: number;
-  /** Bytes of the file. */
+  /** Size of the segment's file when the segment was begun. */
   readonly capacity: number;
-  /** The segment before it in the chain and where that one ends; 0 and 0 for the first. */
+  /** Id of the preceding segment, which ends at offset `previousEnd`. Both are 0 for the first segment. */
   readonly previousId: number;
   readonly previousEnd: number;
   /** Keys in the index when the segment was begun. Only used to size the index during recovery. */
@@ -53,7 +54,7 @@ export function writeSegmentHeader(view: DataView, header: SegmentHeader): void 
   view.setInt32(CHECKSUM_AT, contentHash(view, 0, CHECKSUM_AT), true);
 }
 
-/** The segment before this one in the chain, and where that one ends. */
+/** Reads the id and end offset of the preceding segment from a segment's header. */
 export function previousOf(view: DataView): { readonly id: number; readonly end: number } {
   return { id: view.getUint32(36, true), end: view.getUint32(40, true) };
 }

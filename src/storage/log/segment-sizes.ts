@@ -3,19 +3,22 @@ import { SEGMENT_HEADER_BYTES } from './segment-header.js';
 import { slotsFor } from './segment-table.js';
 
 /**
- * Reserved for meta records in the last segment that has a file. On a full disk it lasts for 600 extensions of the
- * Lamport clock's lease, at 100 bytes each, or a few topologies.
+ * Log space reserved for meta records (node-local metadata), so that they can still be written on a full disk. Enough
+ * for 600 records that persist an upper bound of the Lamport clock, at 100 bytes each, or for a few topologies.
  */
 export const META_RESERVE_BYTES: number = 64 * 1024;
-/** The batch header before a record, and the closing one after it. */
+/** Space that a record may need in addition to its own: a batch header before it, and the closing header after it. */
 export const BATCH_OVERHEAD_BYTES: number = 2 * BATCH_HEADER_BYTES;
 export const SEGMENT_OVERHEAD_BYTES: number = SEGMENT_HEADER_BYTES + BATCH_OVERHEAD_BYTES + META_RESERVE_BYTES;
 
 /** Segments are sized so that live data fills at least this many. Partly filled ones then waste little. */
 const SEGMENTS_PER_LIVE = 24;
-/** Fewer if the `SegmentTable` has few slots: an eighth of them, since up to twice as many are in use. */
+/**
+ * Segments are sized so that live data needs only about one in this many slots of the `SegmentTable`, since up to
+ * twice as many segments are in use.
+ */
 const SLOTS_PER_LIVE_SEGMENT = 8;
-/** Below this a buffer of its own costs more than it saves. */
+/** Smallest segment size. For a smaller segment, the overhead of a separate buffer would outweigh the memory saved. */
 const SEGMENT_BYTES_MIN: number = 512 * 1024;
 
 /**
@@ -27,7 +30,7 @@ const SEGMENT_BYTES_MIN: number = 512 * 1024;
  * when it is written (`ActiveLog`).
  */
 export class SegmentSizes {
-  /** Powers of two. */
+  /** Largest segment size. It and `bytesMin` are powers of two. */
   readonly bytesMax: number;
   readonly bytesMin: number;
   readonly #liveBytes: () => number;
@@ -49,12 +52,15 @@ export class SegmentSizes {
     return bytes;
   }
 
-  /** As `bytes`, for a segment that must hold a record of `recordBytes`. */
+  /** Size of the next segment, enlarged if necessary to hold a record of `recordBytes`. */
   bytesFor(recordBytes: number): number {
     return Math.max(this.bytes, segmentBytesMin(this.bytesMax, recordBytes));
   }
 
-  /** As `bytesFor`, when a file of `fileBytes` exists. Larger than the file only if the record does not fit. */
+  /**
+   * Size of a segment whose preallocated file has `fileBytes`. Larger than the file only if a record of `recordBytes`
+   * does not fit.
+   */
   bytesIn(fileBytes: number, recordBytes: number): number {
     return Math.max(fileBytes, segmentBytesMin(this.bytesMax, recordBytes));
   }

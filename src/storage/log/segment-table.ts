@@ -1,9 +1,14 @@
 import { strict as assert } from 'node:assert';
 import type { Segment } from './segment.js';
 
-/** A location addresses one of 2^32 words of 4 bytes, so all segments together have at most 16 GiB. */
+/**
+ * Width of a log location, the index's pointer to a record. It addresses 4-byte words, so the log is limited to 16 GiB.
+ */
 const LOCATION_BITS = 32;
-/** One slot in 64, plus two, is reserved for compaction and recovery. Without one, nothing could be freed. */
+/**
+ * One slot of the segment table in this many, plus two, is reserved for compaction and recovery, which need a free
+ * slot for their output.
+ */
 const SLOTS_PER_RESERVED_SLOT = 64;
 
 /** How many segments there may be at once, where none exceeds `segmentBytesMax`, a power of two. */
@@ -37,7 +42,7 @@ export class SegmentTable {
     this.#slotsToFill = this.slotsMax - 2 - Math.floor(this.slotsMax / SLOTS_PER_RESERVED_SLOT);
   }
 
-  /** Whether another segment fits. */
+  /** Whether the table has a slot for another segment, counting the slots reserved for compaction and recovery. */
   get hasFreeSlot(): boolean {
     return this.#slotsUsed < this.slotsMax;
   }
@@ -47,7 +52,7 @@ export class SegmentTable {
     return this.#slotsUsed < this.#slotsToFill;
   }
 
-  /** Bytes of the segments that may still be opened for appends. */
+  /** Total capacity of the further segments that the table still allows to be opened for appends. */
   get unusedBytes(): number {
     return Math.max(0, this.#slotsToFill - this.#slotsUsed) * this.segmentBytesMax;
   }
@@ -57,13 +62,16 @@ export class SegmentTable {
     return this.#slots.reduce((sum, segment) => sum + (segment?.liveBytes ?? 0), 0);
   }
 
-  /** Gives the segment a slot and the last place in the order. */
+  /** Assigns the segment a slot in the table, and appends it to the log's ordered list of segments. */
   add(segment: Segment): void {
     this.reserve(segment);
     this.ordered.push(segment);
   }
 
-  /** Gives the segment a slot, so that it can have locations. `replace` later puts it into `ordered`. */
+  /**
+   * Assigns the segment a slot, so that the index can point into it, without yet adding it to the ordered list of
+   * segments.
+   */
   reserve(segment: Segment): void {
     assert(this.hasFreeSlot, 'the segment table has a free slot');
     let slot = 0;

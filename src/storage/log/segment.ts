@@ -22,18 +22,18 @@ export class Segment {
   readonly firstLsn: number;
   readonly firstLsnLow: number;
   lastLsn: number;
-  /** Where the next record goes; where the chain ends in a sealed segment. */
+  /** Offset of the end of the segment's records, where the next one would be appended. */
   tail: number = SEGMENT_HEADER_BYTES;
-  /** Bytes before this offset are in the file; before `durableOffset`, on the device. */
+  /** Offset up to which the segment is written to its file. `durableOffset` is how far it is synced. */
   writtenOffset = 0;
   durableOffset = 0;
   /** Offset of the header of the batch that is not written yet; 0 when there is none. */
   openHeader = 0;
   /** Offset of the closing header from a clean stop, which the next batch overwrites; 0 when there is none. */
   closingHeaderAt = 0;
-  /** No more appends: the next segment is in use. */
+  /** Whether the segment is closed to appends. */
   sealed = false;
-  /** Number of snapshots that read it. While there are any, its memory and its file stay. */
+  /** Number of snapshots that are reading this segment. While there are any, its memory and file are kept. */
   pins = 0;
   /** Record bytes that the index points to. */
   liveBytes = 0;
@@ -46,21 +46,32 @@ export class Segment {
    */
   tombstoneBytes = 0;
   expiringBytes = 0;
-  /** Holds a value that was already superseded when it was appended. */
+  /** Whether the segment holds a value that was already superseded by a newer one when it was appended. */
   hasLateVersion = false;
-  /** For a compacted segment: the log's last LSN when it was begun. It holds no version superseded up to that LSN. */
+  /**
+   * For a compacted segment, the log's last LSN when its compaction began. It holds no version that was superseded by
+   * then.
+   */
   cleanLsn = 0;
-  /** A compacted segment whose file is not durable yet. Until it is, recovery reads the files of its sources. */
+  /**
+   * Whether this is a compacted segment whose file is not durable yet. Until it is, recovery reads the files of its
+   * sources.
+   */
   awaitsFile = false;
-  /** The scrub found its file damaged, and the manifest still lists it. Compaction rewrites this segment next. */
+  /**
+   * Whether the background scrub found the segment's file damaged, and it is not replaced yet. Compaction rewrites
+   * such a segment first.
+   */
   fileIsDamaged = false;
   /** The segment is being compacted. */
   isCompacting = false;
-  /** Not part of the log any more: its memory may hold something else by now. */
+  /** Whether the segment was removed from the log. If so, its memory may have been reused. */
   retired = false;
-  /** Memory is in RAM up to here even if `tail` is lower, as in a recycled buffer or a file that was read whole. */
+  /** Bytes of the segment's buffer known to be resident in RAM. May exceed `tail`, as in a recycled buffer. */
   touchedBytes = 0;
-  /** Where locations in this segment begin (see `SegmentTable`). */
+  /**
+   * The 32-bit log location of offset 0 of this segment: its slot in the `SegmentTable`, shifted into the upper bits.
+   */
   locationBase = 0;
   file: DiskFile | undefined;
   /** Size of the file, and whether it is compressed. */
@@ -86,7 +97,7 @@ export class Segment {
     this.liveBytes += bytes;
   }
 
-  /** Marks it as dead. Hot path. */
+  /** Marks the record of `bytes` at `offset` as dead: the index no longer points to it. Hot path. */
   markDead(offset: number, bytes: number): void {
     this.#live[offset >>> LIVE_WORD_SHIFT] &= ~(1 << (offset >>> LIVE_UNIT_SHIFT));
     this.liveBytes -= bytes;
@@ -103,8 +114,8 @@ export class Segment {
   }
 
   /**
-   * Offset of the next 16-byte unit, from that of `from` on, in which a live record begins; `tail` if there is none.
-   * Reads only the bitmap. Hot path.
+   * Finds the next live record from offset `from` on, and returns its offset rounded down to 16 bytes; `tail` if there
+   * is none. Reads only the liveness bitmap. Hot path.
    */
   nextLive(from: number): number {
     const live = this.#live;
@@ -138,7 +149,9 @@ export class Segment {
     return this.#live.byteLength;
   }
 
-  /** The full LSN for the low half that a record here carries. A segment spans fewer than 2^32 LSNs. */
+  /**
+   * Expands the low 32 bits of an LSN, as a record stores them, to the full LSN. A segment spans fewer than 2^32 LSNs.
+   */
   lsnOf(lsnLow: number): number {
     return this.firstLsn + ((lsnLow - this.firstLsnLow) >>> 0);
   }

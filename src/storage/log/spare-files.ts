@@ -25,24 +25,35 @@ export interface SegmentSupplyOptions {
   /** The id of the next file to be made. */
   readonly nextId: number;
   readonly prepared: PreparedFile[];
-  /** Whether spare files will be offered soon. If so, no new file is made while half of the target is ready. */
+  /**
+   * Whether compaction will soon free files for reuse. If so, no new file is created while at least half of the wanted
+   * number are ready.
+   */
   readonly expectsSpare: () => boolean;
   readonly onReady: () => void;
   readonly onFatal: (error: Error) => void;
 }
 
-/** Files kept ready. While one is filled at disk speed, the next must exist and another be in preparation. */
+/**
+ * Minimum number of preallocated files kept ready. While one file fills at disk speed, the next must exist and another
+ * be in preparation.
+ */
 const READY_MIN = 2;
 /**
- * Bytes kept ready while segments are below their largest size: 6 MiB for clients, since the disk may stall for 0.1 s
- * at 60 MB/s, and 3 MiB for other nodes.
+ * Preallocated file space kept ready while segments are below their largest size: 6 MiB for client writes, enough for
+ * a disk stall of 0.1 s at 60 MB/s, and 3 MiB for records from other nodes.
  */
 const READY_BYTES_MIN: number = 9 * 1024 * 1024;
-/** A third of the ready bytes is reserved for records from other nodes, whose writes are already in flight. */
+/**
+ * One part in this many of the preallocated space is reserved for records from other nodes, whose writes are already
+ * in flight.
+ */
 const RESERVED_PARTS = 3;
-/** Spare files kept in addition to the ready ones. */
+/** Maximum number of released segment files kept for reuse, beyond those needed to have enough files ready. */
 const SPARE_MAX = 1;
-/** Extra space that a file system may need when a file grows: whole blocks, and their lists. */
+/**
+ * Extra disk space that a file system may need when a file grows, for rounding up to blocks and for its own metadata.
+ */
 const GROWTH_RESERVE_BYTES: number = 64 * 1024;
 /** First and longest delay before a full disk is tried again. The delay doubles. */
 const RETRY_MS_MIN = 250;
@@ -69,9 +80,9 @@ export class SegmentSupply {
   #onIdle: (() => void) | undefined;
   readonly #made: Counter;
   readonly #recycled: Counter;
-  /** The last attempt found no space. */
+  /** Whether the last attempt to preallocate a file failed because the disk was full. */
   full = false;
-  /** Called after each such attempt. */
+  /** Called each time that preallocating a file fails because the disk is full. */
   onFull: (() => void) | undefined;
 
   constructor(options: SegmentSupplyOptions) {
@@ -93,14 +104,14 @@ export class SegmentSupply {
     return this.#ready.length > 0 ? this.#ready[0].id : this.#nextId;
   }
 
-  /** Bytes of that file. */
+  /** Size of the file that the next segment will get, whether that file is ready or not. */
   get nextBytes(): number {
     if (this.#ready.length > 0) return this.#ready[0].bytes;
     this.#pendingBytes ??= this.#options.sizes.bytes;
     return this.#pendingBytes;
   }
 
-  /** Bytes of the files that are ready or kept for later. */
+  /** Total size of the preallocated files and of the released files kept for reuse. */
   get bytes(): number {
     return [...this.#ready, ...this.#spare].reduce((sum, { bytes }) => sum + bytes, 0);
   }
@@ -130,7 +141,7 @@ export class SegmentSupply {
     return this.#ready.shift();
   }
 
-  /** Bytes of prepared space that writes of this node's clients may not use. */
+  /** Bytes of preallocated space reserved for records from other nodes. Client writes may not use them. */
   readonly reservedBytes: number;
 
   #readyTarget(): number {
@@ -146,7 +157,10 @@ export class SegmentSupply {
     this.#prepare();
   }
 
-  /** Starts nothing more. Calls `done` once no disk operation is running that could disturb the next process. */
+  /**
+   * Stops starting disk operations, and calls `done` once the running ones have ended, so that none disturbs the next
+   * process.
+   */
   close(done: () => void): void {
     this.#closed = true;
     if (this.#retryTimer !== undefined) this.#options.timers.stop(this.#retryTimer);

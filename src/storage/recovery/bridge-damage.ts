@@ -15,9 +15,9 @@ import {
 import { SEGMENT_HEADER_BYTES, type SegmentHeader } from '../log/segment-header.js';
 import { isSoundAt } from '../log/verify-record.js';
 
-/** The shortest record: a header and a word. */
+/** Size of the smallest filler, a dummy record that overwrites damaged bytes: a record header and a 4-byte name. */
 const FILLER_BYTES_MIN: number = RECORD_HEADER_BYTES + 4;
-/** "lost": a filler is a meta record of this name. */
+/** The ASCII bytes "lost" as a u32: the name of the dummy meta records that overwrite damaged bytes. */
 const FILLER_NAME = 0x74736f6c;
 
 interface BridgedPlace {
@@ -66,7 +66,7 @@ function nextSound(view: DataView, start: number, end: number, generation: numbe
   return undefined;
 }
 
-/** Fills `[start, end)` with one filler per lost LSN, or with a batch header if none was lost. */
+/** Overwrites `[start, end)` with one dummy record per lost LSN, or with a batch header if no LSN was lost. */
 function fill(bytes: Uint8Array, start: number, end: number, generation: number, lsn: number, records: number): void {
   const view = viewOf(bytes);
   const kind = records === 0 ? RecordKind.batchHeader : RecordKind.meta;

@@ -20,11 +20,14 @@ import type { Segment } from '../log/segment.js';
 import { COMPACTED_ID_FIRST, SEGMENT_HEADER_BYTES, segmentPath } from '../log/segment-header.js';
 import { StorageError } from '../log/storage-error.js';
 
-/** A few more than the cache misses that a CPU can have outstanding. */
+/**
+ * Number of records that recovery prefetches and indexes at once: more than the cache misses that a CPU can have
+ * outstanding.
+ */
 const ADMITTED_TOGETHER = 64;
 /**
- * Bytes read per call of `#readPiece`. The engine compiles a function that is called often only once, but recompiles a
- * long-running loop whenever it exits in a new way.
+ * Bytes of a segment that recovery parses per call of `#readPiece`. Many short calls are faster than one long loop,
+ * which the JIT compiler would recompile whenever it exits in a new way.
  */
 const PIECE_BYTES: number = 64 * 1024;
 
@@ -43,7 +46,7 @@ export class ChainReader {
   #waiting = 0;
   /** LSN that the next record must have. */
   nextLsn = 1;
-  /** The furthest point that a batch header has proved durable so far. */
+  /** Segment id of the furthest log position that any batch header read so far records as synced. */
   provenSegment = 0;
   provenOffset = 0;
 
@@ -59,7 +62,10 @@ export class ChainReader {
     segment.lastLsn = this.nextLsn - 1;
   }
 
-  /** Reads one piece from `tail` on. False when no record follows. Hot path. */
+  /**
+   * Verifies and indexes about `PIECE_BYTES` of records from the segment's `tail` on. False when no valid record
+   * follows. Hot path.
+   */
   #readPiece(segment: Segment, end: number): boolean {
     const { view, generation } = segment;
     const directory = this.#directory;
@@ -128,7 +134,10 @@ export class ChainReader {
     }
   }
 
-  /** The placement usually precedes the first key, so the index can be built for it from the start. */
+  /**
+   * Applies the logged partition count and hash seed if the index is still empty. They usually precede the first key,
+   * which saves a rebuild.
+   */
   #placeIfEmpty(): void {
     const placement = decodePlacement(this.#directory.metas.value(PLACEMENT_META));
     if (placement !== undefined && this.#directory.isEmpty) this.#directory.place(placement);
@@ -141,7 +150,7 @@ export class ChainReader {
   }
 }
 
-/** Whether the first position is later in the chain than the second. */
+/** Whether the log position (`segment`, `offset`) comes after (`otherSegment`, `otherOffset`). */
 export function isAfter(segment: number, offset: number, otherSegment: number, otherOffset: number): boolean {
   return segment > otherSegment || (segment === otherSegment && offset > otherOffset);
 }

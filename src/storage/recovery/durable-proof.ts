@@ -16,13 +16,18 @@ const WORD_AT = 8;
  * it was written, which distinguishes damage from a torn tail.
  */
 export class ProofScan {
-  /** The furthest point that any header found so far proves durable; segment 0 when there was none. */
+  /**
+   * Segment id of the furthest log position that any batch header found so far records as synced; 0 if none was found.
+   */
   segment = 0;
   offset = 0;
   /** Whether any scanned byte was not zero. */
   sawBytes = false;
 
-  /** `start` is a multiple of 4. */
+  /**
+   * Searches `view[start, end)` for valid batch headers, and keeps the furthest synced position. `start` must be a
+   * multiple of 4.
+   */
   scan(view: DataView, start: number, end: number, generation: number): void {
     const words = new Int32Array(view.buffer, view.byteOffset, Math.floor(view.byteLength / 4));
     const last = Math.floor(end / 4);
@@ -44,7 +49,10 @@ export class ProofScan {
   }
 }
 
-/** Whether the records end at `end` with zeros or with the file, and not with bytes that fail to verify. */
+/**
+ * Whether the last record, which ends at `end`, is followed by zeros or by the end of the file, and not by invalid
+ * bytes.
+ */
 export function endsCleanly(view: DataView, end: number): boolean {
   const stop = Math.min(end + TERMINATOR_BYTES, view.byteLength);
   for (let at = end; at < stop; at += 4) if (view.getInt32(at, true) !== 0) return false;

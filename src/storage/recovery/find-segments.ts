@@ -18,7 +18,7 @@ import type { PreparedFile } from '../log/spare-files.js';
 import { StorageError } from '../log/storage-error.js';
 import type { SegmentFileLoader } from './segment-file-loader.js';
 
-/** A file whose header says that it was in use. */
+/** A log file with a valid segment header, as opposed to a preallocated one that was never used. */
 export interface UsedFile {
   readonly header: SegmentHeader;
   readonly file: DiskFile;
@@ -28,15 +28,18 @@ export interface UsedFile {
 
 /** The files in the log's folder, classified by the manifest and their headers. Each list is ordered by id. */
 export interface LogFilesFound {
-  /** Younger than the manifest, with a valid header. */
+  /** Files newer than those in the manifest that have a valid header. */
   readonly used: UsedFile[];
-  /** Younger than the manifest, with a header of zeros: prepared, or the header never reached the device. */
+  /**
+   * Files newer than those in the manifest whose header is all zeros: only preallocated, or the header was never
+   * synced.
+   */
   readonly unused: PreparedFile[];
-  /** Younger than the manifest, with a header that does not verify. */
+  /** Files newer than those in the manifest whose header is damaged. */
   readonly damaged: PreparedFile[];
   /** Paths of files that are not part of the log: a crash came before their removal. */
   readonly leftovers: string[];
-  /** The ids for the next file in the chain and for the next compacted segment. */
+  /** Id for the next ordinary (not compacted) segment file. */
   readonly nextId: number;
   readonly nextCompactedId: number;
 }
@@ -45,7 +48,10 @@ export function corrupt(file: string, offset: number, what: string): StorageErro
   return new StorageError('corrupt', file, offset, `${file}: ${what} at byte ${offset}. ${CORRUPTION_VERDICT}`);
 }
 
-/** Throws `corrupt` for a missing or truncated file, and `unsupported-format` for a later version's. */
+/**
+ * Lists and classifies the files in the log directory. Throws `corrupt` for a missing or truncated file, and
+ * `unsupported-format` for one written by a later version.
+ */
 export function findLogFiles(disk: Disk, manifest: Manifest): LogFilesFound {
   const named = new Map(manifest.segments.map((segment) => [segment.id, segment.compressed] as const));
   const found = { used: [], unused: [], damaged: [], leftovers: [] as string[] };
@@ -175,7 +181,7 @@ function isHeaderOf(header: ReturnType<typeof readSegmentHeader>, segment: Manif
   );
 }
 
-/** A power of two that neither the configured size nor any existing segment exceeds. */
+/** Returns a power of two that is at least the configured segment size and the size of every existing segment. */
 export function largestSegment(segmentBytes: number, manifest: Manifest, used: readonly UsedFile[]): number {
   let largest = segmentBytes;
   for (const { bytes } of used) while (largest < bytes) largest *= 2;

@@ -40,42 +40,45 @@ export interface LogProblem {
 export interface SegmentReport {
   /** Undefined for a prepared file that was not used yet, and for one whose header is damaged. */
   readonly header: SegmentHeader | undefined;
-  /** Records in the chain, batch headers not counted. */
+  /** Number of valid records, not counting batch headers. */
   readonly records: number;
   readonly batches: number;
-  /** Where the chain ends. */
+  /** Offset of the end of the last valid record. */
   readonly bytes: number;
-  /** 0 when there are no records. */
+  /** LSN of the first record; 0 if the file has no records. */
   readonly firstLsn: number;
   readonly lastLsn: number;
   readonly problem?: LogProblem;
 }
 
-/** One record of a segment, described. Keys and values are views of the file's bytes. */
+/** A decoded log record, for inspection tools. Its key and value point into the file's bytes. */
 export interface DescribedRecord {
   readonly offset: number;
-  /** Padded. */
+  /** Size of the record, including padding. */
   readonly bytes: number;
   readonly kind: 'batch' | 'value' | 'tombstone' | 'meta' | 'serial' | 'counterEntry' | 'register';
-  /** For a batch header, the LSN of the next record. */
+  /** The record's LSN. For a batch header, the LSN of the next record. */
   readonly lsn: number;
   readonly counter: number;
   readonly node: number;
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** Set for a serial key or counter register. `counter` and `node` above are then the stamp of its content. */
+  /**
+   * The Paxos acceptor state, if the record holds one. The record's `counter` and `node` are then the stamp of its
+   * value.
+   */
   readonly serial?: {
-    /** Counter 0 means a bare promise over a plain version. */
+    /** The accepted Paxos ballot. Its counter is 0 if the key has only a promise and nothing was accepted. */
     readonly accepted: WireStamp;
     readonly hasValue: boolean;
-    /** The acceptor refuses all lower ballots. */
+    /** The promised Paxos ballot: the acceptor refuses all lower ones. */
     readonly promised: Ballot;
     /** Set for an opening (a key's first proposal, without Prepare): the plain version that it is based on. */
     readonly base: SerialBase | undefined;
   };
   /** Expiry in Unix milliseconds; undefined if the value never expires. */
   readonly expiresAtMs?: number;
-  /** For a batch header: everything before this point was durable when the batch was written. */
+  /** For a batch header, the log position up to which everything was durable when the batch was written. */
   readonly proven?: { readonly segment: number; readonly offset: number };
 }
 
@@ -138,7 +141,7 @@ export function describeRecordAt(bytes: Uint8Array, offset: number): DescribedRe
   return describe(bytes, view, header, offset, lsn);
 }
 
-/** The header, `unused`, or the reason why it is invalid. */
+/** Parses a segment file's header. Returns `unused` if it is all zeros, or a message that says why it is invalid. */
 function headerOf(view: DataView): SegmentHeader | string {
   if (view.byteLength < SEGMENT_HEADER_BYTES) return 'the file ends inside the header';
   const header = readSegmentHeader(view);
@@ -159,7 +162,10 @@ function* walk(bytes: Uint8Array, view: DataView, header: SegmentHeader): Genera
   }
 }
 
-/** The LSN of the record at `offset` if it is the expected `lsn`, or a later one in a compacted segment (has gaps). */
+/**
+ * Returns the LSN of the record at `offset` if it is the expected `lsn`, or else undefined. In a compacted segment,
+ * whose LSNs have gaps, a higher one is valid too.
+ */
 function lsnAt(view: DataView, header: SegmentHeader, offset: number, lsn: number): number | undefined {
   const lsnLow = recordLsnLow(view, offset);
   if (lsnLow === lsn >>> 0) return lsn;

@@ -4,17 +4,23 @@ import type { KeyDirectory } from '../index/key-directory.js';
 import { LOG_DIRECTORY } from '../log/segment-header.js';
 import { StorageError } from '../log/storage-error.js';
 
-/** Meta records in which earlier versions noted acceptors that had forgotten their promises, by partition. */
+/**
+ * Name prefix of the meta records in which earlier releases listed, per partition, the keys whose Paxos promises were
+ * lost to damage.
+ */
 const PREFIX = 'forgotten/';
-/** An entry holds the key's hash and a ballot counter above all that the acceptor may have promised. */
+/**
+ * Size of one entry in a list of lost Paxos promises: the key's hash, and a ballot counter above any that may have
+ * been promised.
+ */
 const ENTRY_BYTES = 16;
 
 const MESSAGE =
   'Damage has cost this node what it promised for a serial key. Start version 0.1.0 on this data directory, wait until its metric memdb_lost_keys is 0, and upgrade then. Where that is not possible, start this version with an empty data directory, and run "memdb replace NODE".';
 
 /**
- * Throws if an earlier version lost a serial key's promises to damage, and has accepted nothing for it since. This
- * version would vote as if it had promised nothing, and a decided value could be lost. Dropped partitions are exempt.
+ * Throws if an earlier release lost a key's Paxos promises to damage, and has accepted nothing for it since. This
+ * release would vote as if it had promised nothing, and a decided value could be lost. Dropped partitions are exempt.
  */
 export function refuseLostPromises(directory: KeyDirectory): void {
   const { metas, dropped } = directory;

@@ -34,12 +34,15 @@ import { copyRecords, hasRecordsAfter } from './log-rewriter.js';
 import { SegmentFileLoader } from './segment-file-loader.js';
 
 /**
- * Recovery merges small segments up to a quarter of a segment, so that many crashes do not leave many files. On a
- * nearly full disk it copies only what it must.
+ * Recovery merges small segments into one of up to the full segment size divided by this, so that many crashes do not
+ * leave many files. It does not merge on a nearly full disk.
  */
 const MERGE_DIVISOR = 4;
 
-/** Cap on the hint of how many keys there are. 2^27 keys of at least 24 bytes already fill 3 GiB of log. */
+/**
+ * Cap on the estimated key count with which recovery sizes the index. 2^27 keys of at least 24 bytes already fill 3
+ * GiB of log.
+ */
 const KEYS_HINT_MAX: number = 2 ** 27;
 
 export interface RecoveryOptions {
@@ -54,14 +57,14 @@ export interface RecoveryOptions {
 export interface RecoveredLog {
   readonly directory: KeyDirectory;
   readonly lastLsn: number;
-  /** The segment to append to after a clean stop. Otherwise a new one follows `previous`. */
+  /** After a clean stop, the existing segment to go on appending to; undefined if a new segment must be started. */
   readonly continued: Segment | undefined;
   readonly previous: { readonly id: number; readonly end: number };
   readonly proven: ProvenPoint;
   readonly prepared: PreparedFile[];
   readonly nextId: number;
   readonly nextCompactedId: number;
-  /** Bytes that were copied to new files because nothing proved them durable. */
+  /** Bytes that recovery copied to new files because no batch header showed that they had been synced. */
   readonly rewrittenBytes: number;
 }
 
@@ -103,7 +106,7 @@ class Recovery {
   readonly #directory: KeyDirectory;
   readonly #fileLoader: SegmentFileLoader = new SegmentFileLoader();
   readonly #reader: ChainReader;
-  /** The linked segments that are newer than the manifest. */
+  /** The segments written after those in the manifest, in order. The header of each names its predecessor. */
   readonly #chain: Segment[] = [];
   #previous: { id: number; end: number } = { id: 0, end: 0 };
   #nextId: number;
@@ -241,7 +244,10 @@ class Recovery {
     return kept && !rest.sawBytes && strays.length === 0 && (last === undefined || this.#canBeContinued(last));
   }
 
-  /** A segment that outgrew its file cannot be continued: it ends with that batch (`ActiveLog`). */
+  /**
+   * Whether appending may resume in the last segment. Not if its size is unusable or it has outgrown its preallocated
+   * file.
+   */
   #canBeContinued(last: Segment): boolean {
     return this.#canBeWritten(last.capacity) && segmentCapacity(last.view) === last.capacity;
   }
@@ -253,7 +259,10 @@ class Recovery {
     return bytes >= least && bytes <= segmentBytes && Number.isInteger(Math.log2(bytes));
   }
 
-  /** Keeps the zeroed files after `afterId`, provided that all sizes are usable. False if any is discarded. */
+  /**
+   * Keeps the preallocated files with an id above `afterId`, or none if any has an unusable size. Returns false if it
+   * discards any.
+   */
   #keepPrepared(afterId: number): boolean {
     const possible = this.#prepared.every(({ bytes }) => this.#canBeWritten(bytes));
     const kept = possible ? this.#prepared.filter((prepared) => prepared.id > afterId) : [];
@@ -290,7 +299,10 @@ class Recovery {
     return index < 0 ? { index: 0, offset: SEGMENT_HEADER_BYTES } : { index, offset: provenOffset };
   }
 
-  /** Copies the unproven records, and small segments before them, to new files. Then replaces the manifest. */
+  /**
+   * Copies the records not known to be synced, and small segments before them, to new files, then replaces the
+   * manifest. Returns the bytes written.
+   */
   #rewrite(chainIndex: number, chainOffset: number): number {
     const { segments } = this.#directory;
     const { segmentBytes, pool, disk } = this.#options;
@@ -378,7 +390,10 @@ class Recovery {
     }
   }
 
-  /** Applies the purge watermarks. If the placement was found only after the first keys, rebuilds the index first. */
+  /**
+   * Repeats the logged purges of tombstones. First rebuilds the index if it was built for another partition count or
+   * hash seed than the log specifies.
+   */
   #applyPlacement(): void {
     const placement = decodePlacement(this.#directory.metas.value(PLACEMENT_META));
     if (placement === undefined || this.#directory.isPlacedAs(placement)) {
@@ -423,8 +438,8 @@ export function manifestPlacement({ metas, keys, tombstones }: KeyDirectory): Ma
 }
 
 /**
- * Estimates the number of keys. Each hint is the count when a file was begun. The growth since the last hint is assumed
- * to equal that between the last two.
+ * Estimates the keys in the log. Each hint is the key count when a file began. The growth since the last hint is
+ * assumed to equal that between the last two.
  */
 function keysExpected(hints: readonly number[]): number {
   const [before, last] = hints.slice(-2);

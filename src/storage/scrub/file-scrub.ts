@@ -7,10 +7,10 @@ import type { SegmentTable } from '../log/segment-table.js';
 export interface FileScrubOptions {
   readonly disk: Disk;
   readonly segments: SegmentTable;
-  /** Bytes of a file were compared with memory. */
+  /** Called after `bytes` of a file were found to match the segment in memory. */
   readonly onCompared: (bytes: number) => void;
   readonly onDamaged: (file: string, offset: number, why: string) => void;
-  /** The live records of the file were copied to another, which replaces it in the manifest. */
+  /** Called once a damaged file has been replaced by a new one with its live records. */
   readonly onReplaced: (file: string) => void;
 }
 
@@ -22,11 +22,14 @@ export class FileScrub {
   readonly #options: FileScrubOptions;
   #segment: Segment | undefined;
   #position = 0;
-  /** Where the check of this segment stops. It is fixed, so that a growing segment does not starve the others. */
+  /**
+   * Offset at which the check of the current segment stops. Fixed at the start, so that a growing segment does not
+   * starve the others.
+   */
   #end = 0;
   /** The active segment's `durableOffset` at the last check. */
   #activeEnd = 0;
-  /** `#position` in a compressed file. */
+  /** The position from which to continue reading, if the current file is compressed. */
   #place: CompressedPlace = COMPRESSED_START;
   #isCompressed = false;
   #isReading = false;
@@ -102,7 +105,10 @@ export class FileScrub {
     return next;
   }
 
-  /** Skips the active segment while appends continue: the disk is busy, and the segment will be sealed soon. */
+  /**
+   * Whether a segment is sealed or has not grown since the last check. A growing one is skipped, because the disk is
+   * busy and it will be sealed soon.
+   */
   #isQuiet({ sealed, durableOffset }: Segment): boolean {
     if (sealed) return true;
     const isUnchanged = durableOffset === this.#activeEnd;

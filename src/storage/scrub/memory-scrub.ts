@@ -3,7 +3,7 @@ import { SEGMENT_HEADER_BYTES } from '../log/segment-header.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { verifyRecords } from '../log/verify-record.js';
 
-/** Verifies all records in memory, over and over. */
+/** Verifies the checksums of all log records in memory, in an endless cycle, to detect flipped bits. */
 export class MemoryScrub {
   readonly #segments: SegmentTable;
   #segment: Segment | undefined;

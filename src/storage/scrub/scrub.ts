@@ -14,7 +14,7 @@ import { MemoryScrub } from './memory-scrub.js';
 
 export interface ScrubOptions {
   readonly segments: SegmentTable;
-  /** Undefined with durability `none`. */
+  /** The disk whose log files are checked; undefined with durability `none`. */
   readonly disk: Disk | undefined;
   readonly timers: Timers;
   readonly telemetry: Telemetry;
