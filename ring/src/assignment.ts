@@ -16,22 +16,22 @@ export interface Assignment {
   readonly replicas: number;
   readonly nodes: number;
   readonly hosts: number;
-  /** Host and zone of nodes and placeholders; "nobody" is on a host and in a zone beyond the last. */
+  /** Host and zone index of each node and placeholder. The "no owner" placeholder has indexes past the last. */
   readonly hostOf: Uint32Array;
   readonly zoneOf: Uint32Array;
   readonly domains: FailureDomains;
-  /** Slots that each node should hold; 0 for placeholders. */
+  /** For each node, the number of replica slots that it should hold; 0 for placeholders (owners of unfilled slots). */
   readonly quotas: Int32Array;
-  /** Slots that each node or placeholder holds. */
+  /** For each node or placeholder (owner of unfilled slots), the number of replica slots that it holds now. */
   readonly load: Int32Array;
-  /** `partitions × replicas` owners. */
+  /** The node or placeholder that holds each of the `partitions × replicas` replica slots. */
   readonly owners: Int32Array;
   /** The previous owners of each partition, `formerReplicas` entries each; -1 for nodes that are gone. */
   readonly former: Int32Array;
   readonly formerReplicas: number;
 }
 
-/** A table in which placeholders own every slot. */
+/** Creates a placement table with no node assigned yet: placeholders hold all replica slots. */
 export function emptyAssignment(
   partitions: number,
   replicas: number,
@@ -77,7 +77,7 @@ export function formerOwners(previous: NamedPlacement, ids: readonly string[]): 
   return Int32Array.from(previous.placement.owners, (owner) => translated[owner]);
 }
 
-/** Slots that each of `nodes` nodes held in the former table. */
+/** Counts, for each node, the replica slots that it held in the previous placement table. */
 export function formerLoads(former: Int32Array, nodes: number): Int32Array {
   const loads = new Int32Array(nodes);
   for (const node of former) if (node >= 0) loads[node]++;
@@ -92,7 +92,7 @@ export function ownedBefore(assignment: Assignment, partition: number, owner: nu
   return false;
 }
 
-/** Whether `slot` may go to another host, without its current host falling below its minimum of replicas. */
+/** Whether a replica slot may move to another host and still leave its host the minimum replicas of the partition. */
 export function mayLeaveHost(assignment: Assignment, slot: number): boolean {
   const { owners, replicas, hostOf, hosts, domains } = assignment;
   const host = hostOf[owners[slot]];
@@ -125,7 +125,7 @@ export function mayTake(assignment: Assignment, slot: number, node: number): boo
   return host === hostOf[owners[slot]] || domains.hostCap === 1 || mayLeaveHost(assignment, slot);
 }
 
-/** The slots of each node and placeholder. */
+/** Lists, for each node and placeholder, the indexes of the replica slots that it holds. */
 export function slotsByOwner(assignment: Assignment): number[][] {
   return membersOf(assignment.owners, assignment.load.length);
 }
@@ -136,7 +136,7 @@ export interface Step {
   readonly node: number;
 }
 
-/** Gives `slot` to `owner`. */
+/** Reassigns a replica slot to `owner`, and updates the slot counts of the old and the new owner. */
 export function swap(assignment: Assignment, slot: number, owner: number): void {
   assignment.load[assignment.owners[slot]]--;
   assignment.load[owner]++;

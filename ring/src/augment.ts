@@ -34,7 +34,7 @@ function cheapestPath(assignment: Assignment): Step[] | undefined {
   const nodesOfZone = membersOf(domains.zoneOf, domains.zones);
   const everyNode = Array.from({ length: nodes }, (_, node) => node);
 
-  /** The vertices at the current cost. An owner is stored as its index, a slot as ~slot. */
+  /** The search frontier: vertices reached at the current path cost. A node is stored as its index, a slot as ~slot. */
   let level: number[] = [];
   for (let owner = 0; owner < load.length; owner++) {
     if (load[owner] <= quotas[owner]) continue;
@@ -93,6 +93,6 @@ function cheapestPath(assignment: Assignment): Step[] | undefined {
   }
 }
 
-/** Marks in `reachedBy`: a node that the search has not reached yet, and a node where it starts. */
+/** Sentinels in the path search's predecessor array: -1 for a node not reached yet, -2 for a start node. */
 const unreached = -1;
 const source = -2;

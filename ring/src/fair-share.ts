@@ -59,10 +59,10 @@ export function nestedShares(
 }
 
 /**
- * For each of `count` independent groups, finds the lowest level from 0 to `highest` at which it reaches its target.
- * Bisects all their intervals at once.
+ * Water-filling by bisection: for each of `count` independent groups (zones or hosts), finds the lowest water level
+ * from 0 to `highest` at which the group's share of the partitions reaches its target.
  *
- * @param fill how much each holds at given levels; never falls as a level rises
+ * @param fill computes each group's share at the given levels; a share never falls as its level rises
  */
 function levelsFor(
   count: number,
@@ -84,8 +84,8 @@ function levelsFor(
   return high;
 }
 
-/** 64 halvings leave 2^-64 of the highest level: below a millionth of a slot for any weights that differ by < 10^9. */
+/** Bisection steps when computing shares. 64 leave an error below a millionth of a slot for weight ratios < 10^9. */
 const halvings = 64;
 
-/** Sums of up to 65,535 doubles below 1 are accurate to about 10^-12 of a share. */
+/** Rounding error allowed when comparing shares: a sum of up to 65,535 doubles below 1 is accurate to about 10^-12. */
 const tolerance = 1e-12;

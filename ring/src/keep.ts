@@ -27,7 +27,7 @@ export function keepFormerOwners(assignment: Assignment): void {
   }
 }
 
-/** A placeholder's slot that the node may take, preferably one reserved for its host; -1 if there is none. */
+/** Finds an unfilled replica slot of the partition for the node, preferably one reserved for its host; -1 if none. */
 function placeholderFor(assignment: Assignment, partition: number, node: number): number {
   const { owners, replicas, nodes, hostOf } = assignment;
   let found = -1;

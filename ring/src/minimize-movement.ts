@@ -44,7 +44,7 @@ function negativeCycle(assignment: Assignment): Step[] {
   }
   return [];
 
-  /** Records a cheaper path to a node. Returns whether it closes a cycle. */
+  /** Bellman-Ford relaxation: records the path to `node` if it is cheaper. Returns whether the path closes a cycle. */
   function reach(node: number, slot: number, cost: number): boolean {
     if (cost >= costs[node] || !mayTake(assignment, slot, node)) return false;
     costs[node] = cost;

@@ -4,7 +4,7 @@ import { checkTable, type Placement } from './topology.js';
 export interface Movement {
   /** Slots whose owner did not hold the partition before. Each requires copying one partition. */
   readonly moved: number;
-  /** The fewest slots that any table with these loads would move: the sum of the nodes' gains. */
+  /** Lower bound on the replicas to move: the sum, over all nodes that gain replica slots, of their net gain. */
   readonly necessary: number;
 }
 

@@ -33,8 +33,9 @@ function rankLoads(assignment: Assignment, rank: number): Int32Array {
 }
 
 /**
- * A quick first pass: in each partition, an owner that has the rank more often than `wanted` swaps with the owner that
- * is furthest below. This leaves only a handful of chains to search for, instead of one per slot.
+ * Greedy first pass at balancing one rank (position in the preference lists). In each partition, a node that has the
+ * rank more often than `wanted` swaps places with the later replica that is furthest below its own `wanted` count.
+ * This leaves only a handful of swap chains to search for, instead of one per slot.
  */
 function exchangeDirectly(assignment: Assignment, rank: number, held: Int32Array, wanted: Int32Array): void {
   const { owners, partitions, replicas } = assignment;
@@ -54,7 +55,7 @@ function exchangeDirectly(assignment: Assignment, rank: number, held: Int32Array
   }
 }
 
-/** Exchanges the owner at a rank with a later owner of the same partition. */
+/** Swaps two nodes in a partition's preference list, and updates `held`, each node's count of the earlier position. */
 function exchange(assignment: Assignment, held: Int32Array, first: number, slot: number): void {
   const { owners } = assignment;
   held[owners[first]]--;
@@ -63,8 +64,9 @@ function exchange(assignment: Assignment, held: Int32Array, first: number, slot:
 }
 
 /**
- * Moves the rank, along a shortest chain of exchanges, from a node above its upper bound to one below it. If no node is
- * above its upper bound, it does the same with the lower bounds.
+ * One step in balancing how often each node has `rank` (a position in the preference lists). A shortest chain of swaps
+ * passes the rank from a node that has it more than `most` times to one that has it less. If no node exceeds `most`,
+ * the same is done with `least`.
  *
  * @returns false when every node is within bounds
  */
@@ -90,7 +92,7 @@ function rebalanceRank(
 
 interface Exchange {
   readonly partition: number;
-  /** The slot whose owner moves up to the rank. */
+  /** The replica slot whose node moves up to the preference-list position that is being balanced. */
   readonly slot: number;
 }
 

@@ -4,16 +4,16 @@ import { membersOf, sumBy } from './groups.js';
 /** A share within this distance of a whole number of slots counts as that number. */
 const tolerance = 1e-6;
 
-/** One level of the hierarchy: all zones, all hosts or all nodes. The arrays are indexed by member. */
+/** Slot counts for one level of the zone/host/node hierarchy. The arrays have one entry per zone, host or node. */
 interface Level {
-  /** Slots that each member should have. */
+  /** The fractional number of replica slots that each zone, host or node should have. */
   readonly shares: Float64Array;
-  /** Slots that it holds now. */
+  /** The number of replica slots that each zone, host or node holds now. */
   readonly held: ArrayLike<number>;
-  /** The fewest and the most slots that it can have. */
+  /** The minimum and maximum number of replica slots that a zone, host or node can have. */
   readonly least: (member: number) => number;
   readonly most: (member: number) => number;
-  /** Output: the slots assigned to each member. */
+  /** Output: the whole number of replica slots assigned to each zone, host or node. */
   readonly quotas: Int32Array;
 }
 
@@ -66,7 +66,7 @@ export function slotQuotas(
   return nodes.quotas;
 }
 
-/** Gives every member of a group its share rounded down, and one slot more to as many as `total` needs. */
+/** Rounds the fractional slot shares of a group of zones, hosts or nodes down or up, so that they sum to `total`. */
 function apportion(level: Level, group: readonly number[], total: number): void {
   const { shares, held, least, most, quotas } = level;
   let left = total;

@@ -1,17 +1,17 @@
 import { type Assignment, mayTake, swap } from './assignment.js';
 import { partitionStarts, type TokenRing } from './token-ring.js';
 
-/** The state of one round of walks along the ring. */
+/** State of one pass over all partitions, in which each walks the token ring to find nodes for its replicas. */
 interface Walk {
   readonly assignment: Assignment;
   readonly ring: TokenRing;
-  /** First token of each partition. */
+  /** For each partition, the index of the first ring token at or after its start. */
   readonly starts: Uint32Array;
-  /** For each token, a later token to skip to; the nodes in between are at their quota. Skips lengthen with use. */
+  /** Skip pointers with path compression: for each ring token, a later one such that all nodes in between are full. */
   readonly skip: Uint32Array;
-  /** By node: the last partition whose walk visited it. */
+  /** For each node, the last partition whose ring walk visited it, so that one walk considers a node only once. */
   readonly visitedBy: Int32Array;
-  /** Nodes below their quota. */
+  /** Number of nodes that still hold fewer replica slots than their quota. */
   belowQuota: number;
 }
 
@@ -42,7 +42,7 @@ export function walkRing(assignment: Assignment, ring: TokenRing): void {
   }
 }
 
-/** Walks clockwise from a partition's start until it has no slot to give away, or `reach` nodes were visited. */
+/** Walks the ring clockwise from a partition's start, over at most `reach` nodes, giving slots to those below quota. */
 function walkFrom(walk: Walk, partition: number, reach: number): void {
   const { assignment, ring, visitedBy } = walk;
   const { load, quotas } = assignment;

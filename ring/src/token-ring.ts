@@ -1,12 +1,12 @@
 import type { RingNode } from './topology.js';
 
-/** Tokens of a node of weight 1. Quotas balance the load, so tokens only have to mix the neighbours well. */
+/** Ring tokens (virtual nodes) per unit of node weight. Few are enough, since quotas, not tokens, balance the load. */
 const tokensPerWeight = 32;
 
 /** Bounds the ring: 1,000 nodes of any weight have at most 1,024,000 tokens (8 MiB while sorting). */
 const tokensPerNodeMax = 1_024;
 
-/** Positions are 32 bits; with 16 bits of node below them a token is an exact double. */
+/** A token is packed for sorting as position × this + node index. Its 32 + 16 bits fit exactly into a double. */
 const nodeSpan = 65_536;
 
 /** The points of all nodes on the ring of 32-bit positions, sorted by position, then node. */

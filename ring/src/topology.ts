@@ -10,7 +10,7 @@ export interface RingNode {
   readonly host: string;
 }
 
-/** A table: for each partition its owners in order of preference. */
+/** A placement table: for each partition, the nodes that hold its replicas, in order of preference. */
 export interface Placement {
   /** How many partitions the ring is cut into. */
   readonly partitions: number;
@@ -23,7 +23,7 @@ export interface Placement {
   readonly owners: Uint16Array;
 }
 
-/** A table together with the names its indexes stand for. */
+/** A placement table together with the node ids that its node indexes refer to. */
 export interface NamedPlacement {
   /** The ids of the nodes in the order in which they were given to {@link place}. */
   readonly ids: readonly string[];
@@ -44,14 +44,14 @@ export interface PlacementInput {
   readonly previous?: NamedPlacement;
 }
 
-/** Uint16 indexes, and one value beyond the last node stands for "nobody". */
+/** Maximum number of nodes: node indexes are 16 bits, and one value is reserved to mean "no node". */
 const nodesMax = 65_535;
 
 /** Maximum number of partitions; a table of 3 replicas is then 384 KiB. */
 const partitionsMax = 65_536;
 
 /**
- * Rejects an input for which no table exists.
+ * Validates the input of `place`: node ids and weights, the counts of partitions and replicas, and the previous table.
  *
  * @throws RangeError that names what is wrong.
  */

@@ -14,7 +14,7 @@ function running(seed: number) {
   return { world, cluster, until, n1, link: n1.membership?.links[3] };
 }
 
-test("a write from a node's earlier run is not stored once its next run is known", (t) => {
+test("a delayed write from a node's old process is not stored once the node's restart is known", (t) => {
   const { world, cluster, until, n1, link } = running(1);
   const { uuid } = cluster.node('n3');
   t.is(link?.generation, 1);
@@ -43,7 +43,7 @@ test("a write from a node's earlier run is not stored once its next run is known
   t.is(n1.store?.stats().keys, 0);
 });
 
-test('a copy of a running node, which is never admitted, does not fence that node', (t) => {
+test('a clone of a running node is never admitted, and does not get the original node fenced off', (t) => {
   const { world, cluster, until, link } = running(2);
   const connections = () => [...(cluster.node('n1').server?.sessions ?? [])];
   const before = connections().filter(({ identity }) => identity === cluster.node('n3').uuid);

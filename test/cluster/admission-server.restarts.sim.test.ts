@@ -61,7 +61,7 @@ function assertUnaffected(t: ExecutionContext, run: Running, names: readonly str
   }
 }
 
-test('a directory that was copied while its node ran, and is put back after a crash, does not start', (t) => {
+test('a node refuses to start from a stale copy of its data directory that was restored after a crash', (t) => {
   for (const seed of [1, 2, 3]) {
     const run = running(seed);
     const { cluster, world } = run;
@@ -76,7 +76,7 @@ test('a directory that was copied while its node ran, and is put back after a cr
   }
 });
 
-test('a restored directory does not start either when the others were all restarted in between', (t) => {
+test('a node with a restored stale data directory is refused even if all other nodes have restarted since', (t) => {
   const run = running(4);
   const { cluster, world } = run;
   const copy = world.disk('n1').backup();
@@ -87,7 +87,7 @@ test('a restored directory does not start either when the others were all restar
   assertRefused(t, run, 'n1', /was restored from a copy/);
 });
 
-test('a copy of a running node ends with a message, and the cluster is unaffected', (t) => {
+test('a clone of a running node exits with an error message, and the cluster is unaffected', (t) => {
   for (const seed of [5, 6, 7]) {
     const run = running(seed);
     const { cluster, world } = run;
@@ -116,7 +116,7 @@ test('two copies of one directory with the same restart count never both serve',
   }
 });
 
-test('a paused node ends when it resumes, if a copy of it was started meanwhile', (t) => {
+test('a paused node exits when it resumes, if a clone of it was started meanwhile', (t) => {
   const run = running(11);
   const { cluster, world } = run;
   world.pause('n1');
@@ -132,7 +132,7 @@ test('a paused node ends when it resumes, if a copy of it was started meanwhile'
   assertUnaffected(t, run, ['n4', 'n2', 'n3'], 'after');
 });
 
-test('a node that advertises the address of a live node ends, and the cluster is unaffected', (t) => {
+test('a node that advertises the address of a live node exits, and the cluster is unaffected', (t) => {
   const run = running(12);
   const { cluster } = run;
   cluster.crash('n3', { powerLoss: false });
@@ -156,7 +156,7 @@ test('an address is free for another node once the one that had it is gone', (t)
   cluster.awaitReady(['n1', 'n2', 'n3']);
 });
 
-test('a starting node serves nothing until a majority has confirmed that it is not a copy', (t) => {
+test('a starting node serves nothing until a majority confirms that its data directory is not a stale copy', (t) => {
   const run = running(14);
   const { cluster, world, session } = run;
   session.set('n1', 'k', 'v');
@@ -176,12 +176,12 @@ test('a starting node serves nothing until a majority has confirmed that it is n
   t.is(session.get('n1', 'k').value, 'v');
 });
 
-test('under random restarts genuine nodes serve, copies end without serving, and the cluster is unaffected', (t) => {
+test('under random restarts genuine nodes serve, clones exit without serving, and the cluster is unaffected', (t) => {
   for (let seed = 1; seed <= 6; seed++) {
     t.deepEqual(simulateStarts({ seed }).broken, [], `npm run sim -- --workload starts --seed ${seed}`);
   }
 });
 
-test('a node with a duplicate address does not end the rightful node during admission (seed 1340000000)', (t) => {
+test('a starting node with a duplicate address does not make the owner of that address exit (seed 1340000000)', (t) => {
   t.deepEqual(simulateStarts({ seed: 1340000000 }).broken, [], 'npm run sim -- --workload starts --seed 1340000000');
 });

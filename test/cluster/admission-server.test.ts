@@ -37,7 +37,7 @@ function withLog(member: Member, logEnd: number): Member {
   return { ...member, profile: { ...member.profile, logEnd } };
 }
 
-test('admission accepts a later run with a complete log, and a run that is already known', (t) => {
+test('admission accepts a restarted node whose log is complete, and a process that is already known', (t) => {
   t.is(answer({ generation: 4 }), undefined);
   t.is(answer({ generation: 9, logEnd: 2000 }), undefined);
   t.is(answer({ generation: 3, logEnd: 0 }), undefined);
@@ -65,7 +65,7 @@ test('admission refuses a node that claims the address of the answering node', (
   );
 });
 
-test('a node defers an address conflict until it is admitted itself, or for five seconds', (t) => {
+test('a node that is not yet admitted waits up to five seconds before refusing a peer that claims its address', (t) => {
   let isAdmitted = false;
   const admissions = new AdmissionServer({
     self: () => startOf('n2', 1, 0),
@@ -104,7 +104,7 @@ class LinkToEarlier {
   }
 }
 
-test('only an answer to a ping proves that an earlier run is alive, not bytes that arrive late', (t) => {
+test('only a ping reply, not late bytes, proves that the previous process of a restarted node is still alive', (t) => {
   for (const lives of [false, true]) {
     const link = new LinkToEarlier();
     const admissions = new AdmissionServer({

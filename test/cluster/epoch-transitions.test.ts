@@ -126,7 +126,7 @@ test('under any requests epochs increase, node numbers are never reused, and rem
   );
 });
 
-test('a replica that loses a partition is named as a former replica until it has released it', (t) => {
+test('a node that loses a partition stays listed as its former replica until it has handed the data over', (t) => {
   const before = bootstrapped(3, 1);
   const joined = commitReconfiguration(beginReconfiguration(before, [{ kind: 'join', record: record(4) }]));
   const lost = [...before.owners].flatMap((replica, partition) =>
@@ -163,7 +163,7 @@ test('a replaced node hands its partitions to the newcomer, and nothing else mov
   t.deepEqual(after.removed, [{ number: 2, uuid: before.nodes[1].uuid }]);
 });
 
-test('a node that leaves owns nothing and votes no more, and is gone once it is retired', (t) => {
+test('a node that has left holds no partitions and no vote, and a later epoch removes it from the topology', (t) => {
   const left = commitReconfiguration(beginReconfiguration(bootstrapped(4, 3), [{ kind: 'leave', node: 3 }]));
   t.is(left.nodes.find(({ number }) => number === 3)?.standing, 'departing');
   t.deepEqual(votersOf(left), [1, 2, 4]);

@@ -5,7 +5,7 @@ import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /** A second departure would count as a removal, with exit code 1 (seed 6 of the load `moves`). */
-test('a node that has left departs only once, even if it learns of another epoch while its log closes', (t) => {
+test('a node that has left the cluster shuts down only once, even if another epoch arrives meanwhile', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4 });
   let departures = 0;

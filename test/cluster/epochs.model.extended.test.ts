@@ -21,7 +21,7 @@ const BREAKS: readonly (readonly [string, Partial<PlainRules>])[] = [
   ['a source that still accepts in the old epoch when its stream begins', { isSourceLogged: false }],
 ];
 for (const [what, rules] of BREAKS) {
-  test(`the reconfiguration model loses a write with ${what}`, (t) => {
+  test(`model checking finds a lost write if reconfiguration is deliberately broken by ${what}`, (t) => {
     const { states, broken, trace } = explore(plainModel({ ...PLAIN_RULES, ...rules }));
     t.log(`${states} states, then:`, trace.join('; '));
     t.truthy(broken);
@@ -40,7 +40,7 @@ const ROUND_BREAKS: readonly (readonly [string, Partial<RoundsRules>])[] = [
   ['fast reads from the old acceptors alone', { isFastReadJoint: false }],
 ];
 for (const [what, rules] of ROUND_BREAKS) {
-  test(`the acceptor model loses a chosen value with ${what}`, (t) => {
+  test(`model checking finds a lost Paxos value if a change of acceptors is deliberately broken by ${what}`, (t) => {
     const { states, broken, trace } = explore(roundsModel({ ...ROUNDS_RULES, ...rules }));
     t.log(`${states} states, then:`, trace.join('; '));
     t.truthy(broken);
@@ -59,7 +59,7 @@ const BALLOT_BREAKS: readonly (readonly [string, Partial<BallotRules>])[] = [
   ['a proposer that ignores what was accepted', { isHighestTaken: false }],
 ];
 for (const [what, rules] of BALLOT_BREAKS) {
-  test(`the epoch model decides two values with ${what}`, (t) => {
+  test(`model checking finds two values for one epoch if Paxos is deliberately broken by ${what}`, (t) => {
     const { states, broken, trace } = explore(ballotsModel({ ...BALLOT_RULES, ...rules }));
     t.log(`${states} states, then:`, trace.join('; '));
     t.truthy(broken);

@@ -58,7 +58,7 @@ test('when all nodes propose an epoch at once, all decide on the same one', (t) 
   }
 });
 
-test('nodes agree on one epoch whenever its proposer dies, and whichever node continues', (t) => {
+test('nodes agree on the next epoch no matter when its proposer dies or which node takes over', (t) => {
   for (let afterMs = 0; afterMs <= 20; afterMs++) {
     const { cluster, world } = running(100 + afterMs);
     propose(cluster, 'n1', 'first');

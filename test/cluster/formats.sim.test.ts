@@ -49,7 +49,7 @@ function ends(t: ExecutionContext, { cluster, until }: ReturnType<typeof running
   t.deepEqual([...cluster.fatal], []);
 }
 
-test('the first epoch has the highest format that all initial members offer', (t) => {
+test('a new cluster starts with the highest format version that all initial members support', (t) => {
   for (const older of [[], ['n1'], ['n3']]) {
     const { cluster } = running(1, older);
     const { topology } = cluster;
@@ -60,7 +60,7 @@ test('the first epoch has the highest format that all initial members offer', (t
   }
 });
 
-test('one epoch raises the format when the last node is upgraded, and the data stays', (t) => {
+test('upgrading the last node raises the cluster format version in a single epoch, and no data is lost', (t) => {
   for (const initialMembers of [INITIAL_MEMBERS, INITIAL_MEMBERS.slice(0, 1)]) {
     const run = running(2, initialMembers, initialMembers);
     const session = new SimSession(run.cluster);
@@ -89,7 +89,7 @@ test('an unreachable node blocks a format upgrade until it returns or is removed
   }
 });
 
-test('a joining node that offers only the first format blocks a format upgrade', (t) => {
+test('a joining node that supports only the oldest format version keeps the cluster from upgrading its format', (t) => {
   const run = running(4, ['n2']);
   const { cluster, until } = run;
   run.restart('n4', FORMAT_FIRST);
@@ -104,14 +104,14 @@ test('a joining node that offers only the first format blocks a format upgrade',
   t.is(cluster.topology?.nodes[3].standing, 'joining');
 });
 
-test('a voter that reaches all nodes raises the format when the driver does not reach them', (t) => {
+test('another voter upgrades the cluster format version if the usual proposer cannot reach all nodes', (t) => {
   const run = running(5, ['n3']);
   run.world.cut('n1', 'n3');
   run.restart('n3', FORMAT_HIGHEST);
   t.true(run.switches(INITIAL_MEMBERS, LONG_MS));
 });
 
-test('the format rises after a network partition that hid the last upgrade has healed', (t) => {
+test('if the last node is upgraded during a network partition, the cluster format is upgraded once that heals', (t) => {
   const run = running(10, ['n3']);
   for (const other of ['n1', 'n2']) run.world.cut('n3', other);
   run.restart('n3', FORMAT_HIGHEST);
@@ -129,7 +129,7 @@ test('a node of an older format cannot join until it is upgraded', (t) => {
   run.cluster.awaitReady(run.cluster.names);
 });
 
-test('the join request of an older node is dropped when the format rises, and its next one is refused', (t) => {
+test('a cluster format upgrade drops the queued join request of an older node, and its retry is refused', (t) => {
   const run = running(7, ['n3']);
   const { cluster, until } = run;
   cluster.crash('n3');
@@ -142,7 +142,7 @@ test('the join request of an older node is dropped when the format rises, and it
   t.false(until(() => cluster.topology?.nodes.length !== 3));
 });
 
-test('a node that is downgraded while the format rises is disconnected until it is upgraded', (t) => {
+test('a node that is downgraded during a cluster format upgrade stays disconnected until it is upgraded again', (t) => {
   const run = running(8, ['n3']);
   const { cluster, world, until } = run;
   run.restart('n3', FORMAT_HIGHEST);
@@ -169,7 +169,7 @@ test('a node that is downgraded while the format rises is disconnected until it 
   t.is(session.set('n3', 'other', 'value', LEVEL.all).error, undefined);
 });
 
-test('a node ends when its log, or a peer, has an epoch with a higher format than it offers', (t) => {
+test('a node exits when its log or a peer shows a newer cluster format version than it supports', (t) => {
   const alone = running(9, [], ['n1']);
   alone.restart('n1', FORMAT_FIRST);
   ends(t, alone, 'n1', 'unsupported-version');

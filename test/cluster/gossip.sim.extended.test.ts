@@ -47,7 +47,7 @@ for (const loss of [0, 0.05]) {
   });
 }
 
-test('one node of 8 at a tenth of its speed causes no false death in 100 node-hours', (t) => {
+test('one node of 8 at a tenth of its speed gets no live node declared dead in 100 node-hours', (t) => {
   const world = GossipWorld.formed(1, 8);
   const slow = world.node('n3');
   slow.slowness = 10;
@@ -131,7 +131,7 @@ test('two nodes that cannot reach each other are not declared dead while others 
   }
 });
 
-test('under random faults gossip declares no healthy node dead, never regresses, and converges', (t) => {
+test('under random faults gossip declares no healthy node dead, never reverts to older state, and converges', (t) => {
   for (let seed = 1; seed <= 40; seed++) {
     t.deepEqual(simulateGossip({ seed }).broken, [], `npm run sim -- --workload gossip --seed ${seed}`);
   }

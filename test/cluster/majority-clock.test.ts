@@ -45,7 +45,7 @@ test('one wrong clock among three or more has no effect, whether local or remote
   }
 });
 
-test('one wrong clock of two makes values live longer, never shorter', (t) => {
+test('with two nodes, one wrong clock can make values expire later but never earlier', (t) => {
   for (const wrongMs of [-HOUR_MS, HOUR_MS]) {
     for (const clock of [clockOf(wrongMs, [0]), clockOf(0, [wrongMs])]) {
       const [over, begin] = errors(clock);
@@ -82,7 +82,7 @@ function lateClockOf(aheadMs: number, lateMs: number, takenMs: number, isRecent:
   return clockOf(aheadMs, [-takenMs, -takenMs], { requestedMs: NOW_MS - lateMs, isRecent });
 }
 
-test('late clock readings do not affect a correct clock, whichever direction was slow', (t) => {
+test('delayed clock readings from peers do not alter a correct local clock, whether request or reply was slow', (t) => {
   for (const isRecent of [true, false]) {
     for (const takenMs of [0, 1500, 4000]) {
       const clock = lateClockOf(0, 4000, takenMs, isRecent);

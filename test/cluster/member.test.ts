@@ -54,7 +54,7 @@ test('merging member entries is idempotent, and returns the same object when not
   t.pass();
 });
 
-test('a merged entry never goes back in run, claim or version', (t) => {
+test('merging gossip entries never yields an older restart count, liveness state or profile version', (t) => {
   const property = fc.property(member, member, (held, heard) => {
     const merged = mergeMembers(held, heard);
     const later = compareRuns(merged, held);
@@ -67,7 +67,7 @@ test('a merged entry never goes back in run, claim or version', (t) => {
   t.pass();
 });
 
-test('a refutation overrides accusations of earlier incarnations, and a later run overrides a death', (t) => {
+test('in gossip, a higher incarnation overrides a suspicion, and a restart overrides being declared dead', (t) => {
   const property = fc.property(member, (accused) => {
     const { claim } = accused;
     const alive = { incarnation: claim.incarnation + 1, state: 'alive', by: '', sinceMs: 9 } as const;

@@ -42,7 +42,7 @@ test('members find each other after all have moved, one by one, away from the se
   t.is(session.get('n2-moved', 'k').value, 'v');
 });
 
-test('nodes that all moved at once find each other through the one live seed', (t) => {
+test('nodes that all changed their addresses at once find each other through the one live seed', (t) => {
   const { cluster, session } = running(2, 4);
   session.set('n1', 'k', 'v');
   for (const name of cluster.names) cluster.crash(name, { powerLoss: true });
@@ -52,7 +52,7 @@ test('nodes that all moved at once find each other through the one live seed', (
   t.is(session.get('n1', 'k').value, 'v');
 });
 
-test('a node that was away learns of the epochs, moves and deaths that it missed, from any member', (t) => {
+test('a node that was away learns of the epochs, address changes and deaths that it missed, from any member', (t) => {
   const run = running(3, 5);
   const { cluster, world } = run;
   cluster.crash('n1', { powerLoss: false });

@@ -66,7 +66,7 @@ const request: fc.Arbitrary<WireRequest> = fc.oneof(
   fc.record({ kind: fc.constant('set'), name: fc.constantFrom('a', 'b'), value: fc.constantFrom('1', '2', undefined) }),
 ) as fc.Arbitrary<WireRequest>;
 
-test('any set of requests leads to a settled epoch that reflects every valid join, leave and removal', (t) => {
+test('any set of requests ends in a stable topology with every valid join, leave and removal applied', (t) => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 6 }), fc.array(request, { maxLength: 8 }), (initialMembers, asked) => {
       // Deduplicate as the queue does: only the latest request of a kind per node.
@@ -110,7 +110,7 @@ test('a reconfiguration is committed only when all new replicas are complete, an
   );
 });
 
-test('an abort takes priority, and queued requests begin after it', (t) => {
+test('an abort of the pending reconfiguration is applied first, and other queued requests begin after it', (t) => {
   const pending = next(bootstrapped(3), [join(9)]);
   if (pending === undefined) throw new Error('nothing began');
   const aborted = next(pending, [{ kind: 'leave', node: 2 }, { kind: 'abort' }], true);
@@ -139,7 +139,7 @@ test('if the last two nodes both ask to leave, only one does', (t) => {
   t.is(last.nodes.length, 1);
 });
 
-test('the request queue keeps the latest request per subject, and is bounded', (t) => {
+test('a newer request about the same node or setting replaces the queued one, and the queue is bounded', (t) => {
   const topology = bootstrapped(3);
   const queue = new RequestQueue();
   queue.add(topology, { kind: 'weigh', node: 1, weight: 2 }, false, 0);
@@ -157,7 +157,7 @@ test('the request queue keeps the latest request per subject, and is bounded', (
   t.is(queue.size, 0);
 });
 
-test('an operator request outlasts a pending reconfiguration; join and forwarded requests must be repeated', (t) => {
+test('operator requests stay queued during a reconfiguration; join and forwarded ones expire unless repeated', (t) => {
   const settled = bootstrapped(4);
   const changing = beginReconfiguration(settled, [{ kind: 'leave', node: 3 }]);
   const queue = new RequestQueue();
@@ -183,7 +183,7 @@ test('an operator request outlasts a pending reconfiguration; join and forwarded
   t.is(queue.size, 0);
 });
 
-test('a queued abort expires with its reconfiguration', (t) => {
+test('a queued abort request is dropped when its reconfiguration ends, so it cannot abort the next one', (t) => {
   const first = beginReconfiguration(bootstrapped(3), [{ kind: 'leave', node: 3 }]);
   const queue = new RequestQueue();
   queue.add(first, { kind: 'abort' }, false, 0);
@@ -194,7 +194,7 @@ test('a queued abort expires with its reconfiguration', (t) => {
   t.is(queue.size, 0);
 });
 
-test('a preview matches what the reconfiguration moves', (t) => {
+test('the preview of a reconfiguration predicts the replicas that it actually moves', (t) => {
   fc.assert(
     fc.property(fc.integer({ min: 2, max: 8 }), fc.integer({ min: 1, max: 8 }), (initialMembers, node) => {
       const topology = bootstrapped(initialMembers);
@@ -296,7 +296,7 @@ test('in a diskless cluster a node that joins at the address of a dead node repl
   t.is(nextEpoch(bootstrapped(3), { ...facts, reachable: () => true })?.pending?.changes.length, 1, 'it is there');
 });
 
-test('a diskless node that dies while joining blocks nothing once it is back', (t) => {
+test('a diskless node that dies while joining and is restarted does not leave the reconfiguration stuck', (t) => {
   const joining = nextEpoch(bootstrapped(3), { ...NOTHING_KNOWN, requests: [join(9)], isDiskless: true });
   if (joining === undefined) throw new Error('nothing began');
   const again: WireRequest = { kind: 'join', record: { ...record(10), address: 'h9:1' } };

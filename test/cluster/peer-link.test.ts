@@ -95,7 +95,7 @@ function send({ link }: { readonly link: PeerLink }, bytes: number): void {
   link.flush();
 }
 
-test('a link buffers two stream windows with the largest values, and resets when much more piles up', (t) => {
+test('a link to a slow peer buffers two replication windows of the largest values, and resets far beyond that', (t) => {
   const peer = stuck();
   // A new epoch begins while they are in flight, so all are sent again.
   for (let time = 0; time < 2; time++) send(peer, STREAM_WINDOW_BYTES + VALUE_BYTES_HARD_MAX);

@@ -67,7 +67,7 @@ test('unknown or invalid settings are refused with a message', (t) => {
   t.regex(submit(cluster, 'n1', { kind: 'remove', node: 2 }) ?? '', /is alive/);
 });
 
-test('other voters carry out requests while the driver is dead or hangs', (t) => {
+test('other voters carry out reconfiguration requests while the usual proposer is dead or hangs', (t) => {
   for (const how of ['crash', 'pause'] as const) {
     const { cluster, world } = running(3);
     world[how]('n1');
@@ -119,7 +119,7 @@ function join(cluster: SimCluster, name: string): void {
   }
 }
 
-test('a node that starts with an empty directory joins by itself, is filled, and serves', (t) => {
+test('a node that starts with an empty directory joins by itself, receives its partitions, and serves', (t) => {
   const { cluster } = running(4);
   const session = new SimSession(cluster);
   fill(session, 'n1', 'a');
@@ -137,7 +137,7 @@ test('a node that starts with an empty directory joins by itself, is filled, and
   t.deepEqual(missing(session, 'n4', 'b'), []);
 });
 
-test('nodes that start together join together', (t) => {
+test('new nodes that start at the same time join in a single reconfiguration', (t) => {
   const world = new SimWorld(5);
   const cluster = new SimCluster(world, { nodes: 6, initialMembers: 3 });
   cluster.start();
@@ -275,7 +275,7 @@ test('a dead node that is back before its removal can begin is not removed', (t)
   t.is(cluster.node('n1').topology?.nodes.length, 3);
 });
 
-test('a dead node is replaced by the next that joins', (t) => {
+test('after a replace request, the next node that joins takes the place of the dead node', (t) => {
   const { cluster, world } = running(8);
   const session = new SimSession(cluster);
   fill(session, 'n1', 'a');
@@ -426,7 +426,7 @@ test('data moves when weights, zones and hosts, or the replication factor change
   world.run(world.nowMs + 1000);
 });
 
-test('requests made during a reconfiguration begin together after it', (t) => {
+test('requests made during a reconfiguration are queued, and then carried out together in the next one', (t) => {
   const { cluster } = running(13);
   cluster.start(['n4']);
   t.true(shows(cluster, INITIAL_MEMBERS, (name) => cluster.node(name).topology?.pending !== undefined));

@@ -36,7 +36,7 @@ test('dead nodes that are queued for removal stay if they are restarted, togethe
   }
 });
 
-test('a removal that waits for another dead node begins once only that node is back', (t) => {
+test('with two nodes dead, the queued removal of one proceeds once the other is restarted', (t) => {
   const { cluster, world } = withTwoDead(2);
   t.is(cluster.node('n1').reconfigurer?.submit({ kind: 'remove', node: 3 }, false), undefined);
   cluster.start(['n2']);
@@ -44,7 +44,7 @@ test('a removal that waits for another dead node begins once only that node is b
   t.true(world.runUntil(isGone, world.nowMs + 30_000), cluster.log());
 });
 
-test('when operators change their requests, nodes that return stay and the last request wins', (t) => {
+test('when operators revise queued requests, the last one wins, and dead nodes that come back are not removed', (t) => {
   for (const seed of [3, 5]) {
     t.deepEqual(simulateObsoleteRequests({ seed }).broken, [], `npm run sim -- --workload wishes --seed ${seed}`);
   }

@@ -68,7 +68,7 @@ test('a node reported as suspect or dead refutes with a higher incarnation, in i
   }
 });
 
-test('accusations of an earlier incarnation or an earlier run are not refuted', (t) => {
+test('a node does not refute suspicions about its earlier incarnation, or from before its restart', (t) => {
   const { swim } = new LoneNode(['n2']);
   swim.merge([said(swim.self, { incarnation: 0, state: 'suspect', by: 'n3' })]);
   swim.merge([said(swim.self, { incarnation: 0, state: 'dead', by: 'n3' })]);
@@ -77,7 +77,7 @@ test('accusations of an earlier incarnation or an earlier run are not refuted', 
   t.is(swim.counts.refutations, 1);
 });
 
-test('a later run of this node is reported as superseding it, and is not refuted', (t) => {
+test('a node that hears of a newer process with its own identity reports that it is superseded', (t) => {
   for (const later of [startOf('n1', 3, 0), { ...startOf('n1', 2, 0), bootNonce: 'ffffffffffffffff' }]) {
     const { swim } = new LoneNode(['n2']);
     swim.merge([said(later, { state: 'suspect', by: 'n3' })]);
@@ -113,7 +113,7 @@ test('members that answer probes or send other traffic are never suspected', (t)
   t.is(alone.swim.counts.probesFailed, 0);
 });
 
-test('a silent target is probed indirectly before it is suspected, and one successful relay clears it', (t) => {
+test('a silent member is probed indirectly first, and one successful indirect probe prevents its suspicion', (t) => {
   const alone = new LoneNode(['n2', 'n3', 'n4']);
   const answering = ['n3', 'n4'];
   let asked = 0;
@@ -133,7 +133,7 @@ test('a silent target is probed indirectly before it is suspected, and one succe
   t.is(alone.held('n2')?.state, 'alive');
 });
 
-test('silent relays worsen the local health score, and relays that report a failed probe do not', (t) => {
+test('unanswered indirect-probe requests worsen the local health score, and negative answers do not', (t) => {
   for (const isAnswering of [true, false]) {
     const alone = new LoneNode(['n2', 'n3', 'n4', 'n5']);
     for (let tick = 0; tick < 40; tick++) {
@@ -148,7 +148,7 @@ test('silent relays worsen the local health score, and relays that report a fail
   }
 });
 
-test('a relay reports in time whether it reached the target', (t) => {
+test('a member that is asked for an indirect probe reports in time whether it reached the target', (t) => {
   const alone = new LoneNode(['n2', 'n3']);
   alone.swim.receive('n2', { kind: 'relay', sequence: 9, target: 'n3', members: [] });
   alone.take();
@@ -168,7 +168,7 @@ test('a relay reports in time whether it reached the target', (t) => {
   t.like(refusal, { to: 'n2', message: { kind: 'relayed', reached: false } });
 });
 
-test('a ping to a suspect carries the accusation to refute', (t) => {
+test('a ping to a suspected member includes the suspicion, so that the member can refute it', (t) => {
   const alone = new LoneNode(['n2', 'n3']);
   alone.swim.merge([said(ALIVE, { state: 'suspect', by: 'n3' })]);
   alone.sent.length = 0;
@@ -214,7 +214,7 @@ test('time in which a node was paused does not count towards its suspicion timeo
   t.is(alone.swim.counts.probesFailed, 0);
 });
 
-test('a full exchange that reports a locally alive member as dead only makes it suspect', (t) => {
+test('a member believed alive becomes only suspect when a full state exchange reports it as dead', (t) => {
   const alone = new LoneNode(['n2', 'n3']);
   alone.swim.receive('n3', { kind: 'exchanged', members: [said(ALIVE, { state: 'dead', by: 'n9' })] });
   t.like(alone.held('n2'), { state: 'suspect', by: 'n9' });

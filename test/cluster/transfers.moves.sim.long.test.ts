@@ -5,7 +5,7 @@ import { Journal } from '../harness/simulator/checks/journal.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
-test('the simulator does not consider a cluster at rest until every running node has joined', (t) => {
+test('the simulator does not consider a cluster stable until every running node has joined', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
   const mover = new Mover(world, cluster, new Journal(world, false), { intervalMs: 100, onWiped: () => {} });
@@ -17,7 +17,7 @@ test('the simulator does not consider a cluster at rest until every running node
   t.is(cluster.members.length, 4);
 });
 
-test('the simulator does not consider a cluster at rest while a decided epoch is unannounced', (t) => {
+test('the simulator does not consider a cluster stable while a decided epoch is not yet announced', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3 });
   const mover = new Mover(world, cluster, new Journal(world, false), { intervalMs: 100, onWiped: () => {} });

@@ -50,7 +50,7 @@ test('a joining node receives its partitions, and reads find the data there', (t
   for (const name of ['n1', 'n2', 'n3']) reconfiguration.awaitDrained(name);
 });
 
-test('the count of received bytes covers the pending reconfiguration, and afterwards the last one', (t) => {
+test('transfer progress counts the bytes received for the pending reconfiguration, and then keeps that count', (t) => {
   const { cluster, session, reconfiguration } = staged(3);
   const { names } = cluster;
   const bytesTaken = (): number => reconfiguration.transfers('n4').progress().bytesTaken;
@@ -148,7 +148,7 @@ test('transfers stop while a reconfiguration is paused, and continue when it is 
   reconfiguration.awaitComplete(names);
 });
 
-test('data filled for an aborted reconfiguration is dropped, and does not count for the next one', (t) => {
+test('data copied for an aborted reconfiguration is dropped, and does not count for the next one', (t) => {
   const { cluster, session, reconfiguration, world } = staged(5, 5);
   const { names } = cluster;
   const keys = fill(session, 100);
@@ -204,7 +204,7 @@ test('a node that lost its partitions while it was down hands over writes that o
   for (const key of lost) t.is(session.get('n1', key).value, `only ${key}`);
 });
 
-test('the partitions of an unreachable former replica are not purged until it has dropped them', (t) => {
+test('tombstones of a partition are not purged while an unreachable former replica still holds its data', (t) => {
   const { cluster, session, reconfiguration, world } = staged(7, 4);
   const keys = fill(session, 60);
   cluster.crash('n3');

@@ -25,7 +25,7 @@ function running(processes: readonly number[], options: Partial<SimClusterOption
   return { world, servers, cluster, resize, session: new SimSession(cluster) };
 }
 
-test('all invariants hold while servers grow, shrink, die and are replaced', (t) => {
+test('all invariants hold while servers gain or lose processes, die and are replaced', (t) => {
   t.deepEqual(simulateServers({ seed: 3 }).broken, [], 'npm run sim -- --workload servers --seed 3');
 });
 
@@ -40,14 +40,14 @@ test('the processes of a server join in one reconfiguration, however far apart t
   t.is(cluster.topology?.epoch, 3);
 });
 
-test('a process whose siblings never ask joins without them', (t) => {
+test('a process eventually joins alone if the other processes of its server never ask to join', (t) => {
   const { world, servers, cluster } = running([1]);
   servers.processes[0] = 3;
   cluster.start(['n2']);
   t.true(world.runUntil(() => cluster.node('n2').ready() === undefined, world.nowMs + 60_000));
 });
 
-test('no process joins while a member runs a release that would give its server two replicas of a partition', (t) => {
+test('a multi-process server cannot join while a member runs an older release without multi-process support', (t) => {
   const features = new Map([['n2', FEATURES_KNOWN & ~Feature.servers]]);
   const { world, servers, cluster } = running([1, 1], { features });
   servers.processes[0] = 2;
@@ -66,7 +66,7 @@ test('no process joins while a member runs a release that would give its server 
   t.true(servers.settle());
 });
 
-test('the wrong clock of a server counts once, however many processes read it', (t) => {
+test('a server with a wrong clock has one vote in the majority clock, however many processes it runs', (t) => {
   const { world, servers, session } = running([4, 1, 1]);
   session.set('n2', 'k', 'v', LEVEL.quorum, 3_600_000);
   for (const name of servers.namesOf(0)) world.jumpWallClock(name, 7_200_000);
@@ -74,7 +74,7 @@ test('the wrong clock of a server counts once, however many processes read it', 
   for (const name of [...servers.namesOf(0), 'n2']) t.is(session.get(name, 'k').value, 'v', name);
 });
 
-test('max_entries is the total of a server, before and after it grows or shrinks', (t) => {
+test('max_entries limits all processes of a server together, also after their number changes', (t) => {
   const { world, session, resize } = running([1], { entriesMax: 240 });
   let next = 0;
   /** How many of `count` new keys are accepted. */
@@ -89,7 +89,7 @@ test('max_entries is the total of a server, before and after it grows or shrinks
   t.is(session.get('n1', 'k0').value, 'v');
 });
 
-test('a server that grows evicts nothing while it is within max_entries', (t) => {
+test('adding processes to a server evicts no keys while the server is within max_entries', (t) => {
   const { world, session, resize } = running([1], { entriesMax: 400, eviction: 'lru', dropMs: () => 500 });
   const keys = Array.from({ length: 200 }, (_, index) => `k${index}`);
   for (const key of keys) session.set('n1', key, 'v');
@@ -98,7 +98,7 @@ test('a server that grows evicts nothing while it is within max_entries', (t) =>
   t.is(keys.filter((key) => session.contains('n1', key)).length, keys.length);
 });
 
-test('max_memory is the total of a server, and growing the server causes no refusal or eviction', (t) => {
+test('max_memory limits all processes of a server together, and adding one causes no refusal or eviction', (t) => {
   for (const eviction of ['reject', 'lru'] as const) {
     const total = 192 * MiB;
     const { world, servers, cluster, session } = running([1], { memoryBytesMax: total, eviction });

@@ -66,7 +66,7 @@ test("a node's UUID encodes its server and process, and a standalone node gets a
   t.deepEqual(servers, [[{ uuid: alone }, { uuid: further }], [{ uuid: other }]]);
 });
 
-test('separately started nodes are placed by the ring alone, even with several replicas on one host', (t) => {
+test('separately started nodes on one host are not grouped into a server, and may share a partition', (t) => {
   const topology = bootstrapped(4);
   const nodes = topology.nodes.map(({ uuid, weight, zone, host }) => ({ id: uuid, weight, zone, host }));
   const { owners } = place({ nodes, partitions: PARTITIONS, replicas: 3 });
@@ -77,7 +77,7 @@ test('separately started nodes are placed by the ring alone, even with several r
   );
 });
 
-test('added processes share the replicas of their server evenly, take none from other servers, and move a minimum', (t) => {
+test('adding processes to a server splits its replicas evenly, with minimal movement and none between servers', (t) => {
   fc.assert(
     fc.property(shapes, shapes, fc.integer({ min: 1, max: 4 }), (first, more, replicationFactor) => {
       const before = grown(bootstrapped(first.length, replicationFactor), first);
@@ -101,7 +101,7 @@ test('added processes share the replicas of their server evenly, take none from 
   );
 });
 
-test('the processes of a server are first replicas about equally often', (t) => {
+test('each process of a server comes first in the preference lists about equally often', (t) => {
   const topology = grown(bootstrapped(3), [8, 8, 8]);
   const firsts = topology.owners.filter((_, at) => at % 3 === 0);
   const counts = topology.nodes.map(({ number }) => firsts.filter((replica) => replica === number).length);
@@ -120,7 +120,7 @@ test('weight, zone and host belong to the server, and a process that joins later
   );
 });
 
-test('a server leaves with its first node, and is removed as a whole only when all its nodes are unreachable', (t) => {
+test('all nodes of a server leave when its first one does, and are removed together only if all are down', (t) => {
   const topology = grown(bootstrapped(3), [3, 1, 1]);
   const meant = (request: ReconfigurationRequest, away: readonly number[]): string =>
     withSiblings(topology, [request], (node) => !away.includes(node))

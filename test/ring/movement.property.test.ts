@@ -48,7 +48,7 @@ test('growing node by node from 3 to 20, every join copies exactly the slots of 
   }
 });
 
-test('a join moves at most 1.1 times the necessary share, whatever the weights', (t) => {
+test('a join moves at most 1.1 times the necessary number of replicas, whatever the node weights', (t) => {
   fc.assert(
     fc.property(separateNodes(8, 16), (nodes) => {
       const before = nodes.slice(1);
@@ -72,7 +72,7 @@ test('a leave moves at most 1.1 times what the node held, whatever the weights',
   t.pass();
 });
 
-test('with any hosts, zones and weights a join or leave copies the fewest slots that any table could', (t) => {
+test('with any hosts, zones and weights a join or leave moves the minimum possible number of replicas', (t) => {
   fc.assert(
     fc.property(arbitraryNodes(crowded, 3), arbitraryReplicas, fc.boolean(), (nodes, replicas, join) => {
       const [before, after] = join ? [nodes.slice(1), nodes] : [nodes, nodes.slice(1)];
@@ -84,7 +84,7 @@ test('with any hosts, zones and weights a join or leave copies the fewest slots 
   t.pass();
 });
 
-test('many joins and leaves at once copy the fewest slots that any table could', (t) => {
+test('many joins and leaves at once move the minimum possible number of replicas', (t) => {
   fc.assert(
     fc.property(arbitraryNodes(crowded), arbitraryNodes(crowded), arbitraryReplicas, (before, fresh, replicas) => {
       const after = changedNodes(before, fresh);
@@ -95,7 +95,7 @@ test('many joins and leaves at once copy the fewest slots that any table could',
   t.pass();
 });
 
-test('no table moves fewer slots than the loads demand', (t) => {
+test('the number of replicas moved is never below the reported lower bound, the net gain of the nodes', (t) => {
   fc.assert(
     fc.property(arbitraryNodes(crowded), arbitraryNodes(crowded), arbitraryReplicas, (before, after, replicas) => {
       const { moved, necessary } = reconfigure(before, after, 64, replicas);

@@ -5,15 +5,15 @@ function table(replicas: number, ...owners: number[]): Placement {
   return { partitions: owners.length / replicas, replicas, owners: Uint16Array.from(owners) };
 }
 
-test('a new order of the same owners copies nothing', (t) => {
+test('reordering the same replicas in a preference list counts as no data movement', (t) => {
   t.deepEqual(movement(table(2, 0, 1, 1, 0), ['a', 'b'], table(2, 1, 0, 0, 1), ['a', 'b']), { moved: 0, necessary: 0 });
 });
 
-test('nodes are compared by name, not by index', (t) => {
+test('movement between two placement tables matches nodes by id, not by index', (t) => {
   t.deepEqual(movement(table(1, 0, 1), ['a', 'b'], table(1, 1, 0), ['b', 'a']), { moved: 0, necessary: 0 });
 });
 
-test('slots that two nodes swap count as moved, but not as necessary', (t) => {
+test('replicas that two nodes swap count as moved, but not towards the minimum necessary movement', (t) => {
   t.deepEqual(movement(table(1, 0, 1), ['a', 'b'], table(1, 1, 0), ['a', 'b']), { moved: 2, necessary: 0 });
 });
 

@@ -58,7 +58,7 @@ test('load stays balanced after any sequence of joins and leaves', (t) => {
   t.pass();
 });
 
-test('a node is first in the preference lists of its share of its partitions, and likewise second', (t) => {
+test('each node is first, and second, in a fair share of the preference lists that include it', (t) => {
   fc.assert(
     fc.property(separateNodes(3, 16), (nodes) => {
       const placement = place({ nodes, partitions: 256, replicas: 3 });
@@ -75,7 +75,7 @@ test('a node is first in the preference lists of its share of its partitions, an
   t.pass();
 });
 
-test('a share is proportional to weight until a node, a host or a zone is full', (t) => {
+test('fair shares of partitions are proportional to weight, up to the replica limit of a node, host or zone', (t) => {
   fc.assert(
     fc.property(arbitraryNodes(crowded), arbitraryReplicas, (nodes, replicas) => {
       const shares = fairShares(nodes, replicas);

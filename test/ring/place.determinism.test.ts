@@ -31,7 +31,7 @@ test('the table does not depend on the order in which nodes are given, before or
   t.pass();
 });
 
-test('a topology that did not change keeps its table', (t) => {
+test('recomputing the placement for unchanged nodes returns the same table', (t) => {
   fc.assert(
     fc.property(arbitraryNodes(crowded), (nodes) => {
       const placement = place({ nodes, partitions: 64, replicas: 3 });

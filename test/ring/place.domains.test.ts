@@ -39,7 +39,7 @@ function checkSpread(nodes: readonly RingNode[], replicas: number, rows: readonl
   });
 }
 
-test('owners are distinct nodes, on distinct machines while there are others, spread evenly over zones', (t) => {
+test('replicas of a partition are on distinct nodes, on distinct machines if possible, and spread over zones', (t) => {
   fc.assert(
     fc.property(arbitraryNodes(crowded), arbitraryPartitions, arbitraryReplicas, (nodes, partitions, replicas) => {
       return checkSpread(nodes, replicas, ownersOf(place({ nodes, partitions, replicas }), nodes));

@@ -12,20 +12,20 @@ function countBy<T>(items: Iterable<T>): Map<T, number> {
   return counts;
 }
 
-test('one node owns every partition once, however many replicas are asked for', (t) => {
+test('a single node holds exactly one replica of every partition, whatever the replication factor', (t) => {
   const placement = place({ nodes: [node('a')], partitions: 8, replicas: 3 });
   t.is(placement.replicas, 1);
   t.deepEqual([...placement.owners], new Array(8).fill(0));
 });
 
-test('with fewer nodes than replicas every node holds every partition, and each of two is first for half', (t) => {
+test('with fewer nodes than replicas every node holds every partition, and each of two is primary for half', (t) => {
   const placement = place({ nodes: [node('a'), node('b')], partitions: 256, replicas: 3 });
   t.is(placement.replicas, 2);
   t.deepEqual([...countBy(placement.owners).values()], [256, 256]);
   t.is(placement.owners.filter((owner, slot) => slot % 2 === 0 && owner === 0).length, 128);
 });
 
-test('a fourth node takes 192 of 768 slots and nothing else moves', (t) => {
+test('a fourth node that joins takes 192 of the 768 partition replicas, and nothing else moves', (t) => {
   const nodes = ['a', 'b', 'c', 'd'].map((id) => node(id));
   const ids = ['a', 'b', 'c'];
   const before = place({ nodes: nodes.slice(0, 3), partitions: 256, replicas: 3 });
@@ -33,7 +33,7 @@ test('a fourth node takes 192 of 768 slots and nothing else moves', (t) => {
   t.deepEqual(movement(before, ids, after, [...ids, 'd']), { moved: 192, necessary: 192 });
 });
 
-test('a new node that gets every partition causes no exchanges among the other nodes', (t) => {
+test('a new node that gets every partition causes no replicas to move between the other nodes', (t) => {
   const weigh = (weights: Record<string, number>) =>
     Object.entries(weights).map(([id, weight]) => node(id, { weight }));
   const on = (key: 'host' | 'zone', where: string, nodes: RingNode[]) => {
@@ -53,7 +53,7 @@ test('a new node that gets every partition causes no exchanges among the other n
   }
 });
 
-test('a node of twice the weight holds twice the slots', (t) => {
+test('a node of twice the weight holds twice as many partition replicas', (t) => {
   const nodes = [node('a', { weight: 2 }), ...['b', 'c', 'd', 'e', 'f', 'g'].map((id) => node(id))];
   const placement = place({ nodes, partitions: 256, replicas: 3 });
   t.deepEqual(
@@ -62,7 +62,7 @@ test('a node of twice the weight holds twice the slots', (t) => {
   );
 });
 
-test('a node can hold no partition twice, so weight beyond that goes to the others', (t) => {
+test('a very heavy node holds at most one replica of each partition, and its excess share goes to the others', (t) => {
   const nodes = [node('a', { weight: 100 }), node('b'), node('c'), node('d')];
   const counts = countBy(place({ nodes, partitions: 64, replicas: 2 }).owners);
   t.is(counts.get(0), 64);
@@ -98,7 +98,7 @@ test('one process per core: the four nodes of a machine share no partition while
   }
 });
 
-test('a machine whose nodes name different zones still holds a partition once', (t) => {
+test('a machine holds at most one replica of a partition, even if its nodes claim different zones', (t) => {
   const nodes = [
     node('a', { zone: 'x', host: 'm' }),
     node('b', { zone: 'y', host: 'm' }),
@@ -111,7 +111,7 @@ test('a machine whose nodes name different zones still holds a partition once', 
   }
 });
 
-test('nodes that die spread their load over many others', (t) => {
+test('a node shares partitions with all other nodes, so that its failure spreads its load widely', (t) => {
   const nodes = Array.from({ length: 12 }, (_, index) => node(`n${index}`));
   const { owners } = place({ nodes, partitions: 256, replicas: 3 });
   const companions = new Set<number>();
@@ -122,7 +122,7 @@ test('nodes that die spread their load over many others', (t) => {
   t.is(companions.size, 12);
 });
 
-test('four thousand partitions on a thousand nodes in three zones are placed by the same rules', (t) => {
+test('four thousand partitions on a thousand nodes in three zones are placed within the placement rules', (t) => {
   const nodes = Array.from({ length: 1000 }, (_, index) => {
     return node(`n${index}`, { zone: `z${index % 3}`, host: `h${index % 501}` });
   });
@@ -131,7 +131,7 @@ test('four thousand partitions on a thousand nodes in three zones are placed by 
   t.true(Math.max(...counts.values()) - Math.min(...counts.values()) <= 1);
 });
 
-test('the table of a known topology is stable', (t) => {
+test('the placement table of a fixed topology matches its recorded checksum', (t) => {
   // A different table would not break a cluster, since epochs carry their tables, but the next epoch would move data.
   const nodes = Array.from({ length: 7 }, (_, index) => {
     return node(`node ${index}`, { weight: 1 + (index % 2), zone: `z${index % 4}` });

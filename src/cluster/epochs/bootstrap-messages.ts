@@ -12,7 +12,7 @@ export interface Pledge {
   readonly initialMembers: readonly string[];
 }
 
-/** A node's description of itself when it pledges or asks to join. */
+/** A node's description of itself (UUID, addresses, zone, host, weight), sent to bootstrap or join a cluster. */
 export type NodeRecord = WireNodeRecord;
 
 const CLUSTER_ID_BYTES = 16;
@@ -32,7 +32,7 @@ export function decodePledge(bytes: Uint8Array): Pledge {
   return { leader, clusterId: prefix, initialMembers };
 }
 
-/** Layout: u32 weight in hundredths, then texts as above: uuid, address, http, zone, host. */
+/** Layout: u32 weight in hundredths, u16 count of strings, then length-prefixed uuid, address, http, zone, host. */
 export function encodeInitialMember(initialMember: NodeRecord): Uint8Array {
   const prefix = new BodyWriter().u32(Math.round(initialMember.weight * 100)).finish();
   return encodeTexts(prefix, [

@@ -37,12 +37,12 @@ import type { PlacementSettings } from './place-nodes.js';
 export interface BootstrapOptions {
   readonly self: NodeRecord;
   readonly seeds: readonly Address[];
-  /** How many of the first seeds form epoch 1. */
+  /** Number of initial members: this many seeds, from the start of the list, bootstrap the cluster. */
   readonly initialMembers: number;
   /** `cluster.name`. A diskless cluster embeds it in its id, so that clients recognise the cluster after a restart. */
   readonly name: string;
   readonly placing: PlacementSettings;
-  /** The highest format that this node offers. */
+  /** The highest cluster format version that this node supports. */
   readonly format: number;
   readonly store: Store;
   readonly timers: Timers;
@@ -51,7 +51,7 @@ export interface BootstrapOptions {
   readonly onBootstrapped: (topology: WireTopology) => void;
   /** Called if the cluster has removed this node, now or in an earlier run. */
   readonly onRemoved: (topology: WireTopology) => void;
-  /** Called if the cluster has a higher format than this node offers. The process must end. */
+  /** Called if the cluster's format version is newer than this node supports. The process must exit. */
   readonly onRefused: (error: MemDbError) => void;
 }
 
@@ -59,9 +59,9 @@ type BootstrapState =
   | { readonly kind: 'idle' }
   /** A sole initial member first queries the other seeds: it may have lost its disk while the cluster lives on. */
   | { readonly kind: 'inquiring'; readonly unanswered: Set<PeerLink> }
-  /** The leader collects pledges; `pledged` is keyed by address. `format` is the highest that they all offered. */
+  /** This node leads the bootstrap. `pledged`: members that agreed, by address. `format`: newest that all support. */
   | { readonly kind: 'leading'; readonly pledge: Pledge; readonly pledged: Map<string, NodeRecord>; format: number }
-  /** Epoch 1 is composed and not yet durable. This state keeps it from being composed twice. */
+  /** The first topology (epoch 1) is built but not yet synced. This state keeps it from being built twice. */
   | { readonly kind: 'composed' }
   /** An initial member other than the leader, or a node that is waiting to discover a cluster. */
   | { readonly kind: 'following' }
@@ -70,7 +70,7 @@ type BootstrapState =
   | { readonly kind: 'founded' };
 
 const PLEDGE_META = 'pledge';
-/** Meta record with the id of the cluster that this node asked to join. With it the node never bootstraps one. */
+/** Names the meta record with the id of the cluster that this node asked to join. It rules out a later bootstrap. */
 const JOINING_META = 'joining';
 /** Interval at which a node without a cluster repeats its requests. */
 const RETRY_MS = 300;
@@ -138,7 +138,7 @@ export class Bootstrap {
     for (const link of this.#links.splice(0)) link.close();
   }
 
-  /** Handles the leader's request to pledge. */
+  /** Handles the bootstrap leader's request for a pledge: a durable promise to form a cluster only with that leader. */
   onPledgeRequest(request: PeerRequest, body: Uint8Array): void {
     const { store, self } = this.#options;
     const asked = decodePledge(body);
@@ -172,7 +172,7 @@ export class Bootstrap {
     else request.refuse('wrong-cluster', refusal);
   }
 
-  /** Queries the other seeds for an existing cluster before bootstrapping alone. Silent seeds only delay that. */
+  /** Asks the other seeds whether a cluster exists. If none reports one before a timeout, bootstraps alone. */
   #querySeeds(names: readonly string[]): void {
     const unanswered = new Set<PeerLink>();
     this.#state = { kind: 'inquiring', unanswered };
@@ -225,7 +225,7 @@ export class Bootstrap {
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
   }
 
-  /** Sends the contacts the requests that the current state needs. */
+  /** Sends the connected peers the requests of the current bootstrap phase: for a pledge, the topology, or to join. */
   #sendRequests(): void {
     switch (this.#state.kind) {
       case 'leading':
@@ -349,7 +349,7 @@ export class Bootstrap {
     });
   }
 
-  /** Adopts a peer's epoch if it names this node, and otherwise asks to join. Returns the reason if it does neither. */
+  /** Adopts a peer's topology if it lists this node, else asks to join. Returns an error text for a wrong cluster. */
   #adoptOrJoin(encoded: Uint8Array): string | undefined {
     const state = this.#state;
     if (state.kind === 'founded' || state.kind === 'composed') return undefined;
@@ -377,7 +377,7 @@ export class Bootstrap {
     return undefined;
   }
 
-  /** Ends the process if the epoch has a higher format than this node offers. Returns whether it did. */
+  /** Ends the process if the cluster's format version is newer than this node supports. Returns whether it did. */
   #exitIfFormatUnsupported(topology: WireTopology): boolean {
     const refusal = formatRefusal(topology, this.#options.format);
     if (refusal !== undefined) this.#options.onRefused(new MemDbError('unsupported-version', refusal));

@@ -4,19 +4,19 @@ import type { Timer, Timers } from '../../ports/timers.js';
 import { readEpoch, votersOf } from './epoch-roles.js';
 import { beginRound, onAccepted, onPromise, onRefused, propose, type Round } from './paxos.js';
 
-/** Timeout of one attempt. */
+/** Timeout of one Paxos attempt (prepare and accept) to decide the next epoch. */
 const ATTEMPT_MS = 1500;
-/** The pause between attempts is 50 to 100 % of this × the attempts so far. The jitter separates rival proposers. */
+/** Backoff step between Paxos attempts: the wait is this × the attempts so far, jittered to separate proposers. */
 const PAUSE_MS = 100;
 const PAUSES_MAX = 8;
 
 export interface EpochProposerOptions {
   readonly self: number;
-  /** Restart count. It is part of each ballot, so that no ballot of an earlier run is reused. */
+  /** This node's restart count. It is part of each ballot, so that no ballot from before a restart is reused. */
   readonly generation: number;
   readonly timers: Timers;
   readonly random: Random;
-  /** Sends to a voter, this node included. Answers come to `onPromise` and `onAcceptance`, with `attempt`. */
+  /** Sends a Paxos prepare to a voter, possibly this node. The reply must be passed to `onPromise` with `attempt`. */
   readonly sendPrepare: (voter: number, attempt: number, epoch: number, ballot: Ballot) => void;
   readonly sendAccept: (voter: number, attempt: number, epoch: number, ballot: Ballot, value: Uint8Array) => void;
   /** Called with the decided value, which may be another proposer's. */
@@ -61,7 +61,7 @@ export class EpochProposer {
     return this.#state.kind === 'idle' ? 0 : this.#state.wanted.epoch;
   }
 
-  /** Whether this attempt is still in progress. Answers to any other attempt are too late. */
+  /** Whether the Paxos attempt with this number is still in progress. Replies to any other attempt are stale. */
   isTrying(attempt: number): boolean {
     return this.#state.kind === 'trying' && attempt === this.#attempt;
   }
@@ -91,7 +91,7 @@ export class EpochProposer {
     this.#counter = Math.max(this.#counter, ballot.counter);
   }
 
-  /** Handles a voter's answer to the prepare of that attempt. */
+  /** Handles a voter's reply to a Paxos prepare. Ignores it unless `attempt` is the current attempt. */
   onPromise(voter: number, attempt: number, answer: EpochAnswer, accepted: EpochAccepted | undefined): void {
     const state = this.#state;
     if (state.kind !== 'trying' || !this.isTrying(attempt)) return;
@@ -99,7 +99,7 @@ export class EpochProposer {
     else this.#onRoundUpdated(state, onPromise(state.round, voter, accepted));
   }
 
-  /** Handles a voter's answer to the accept of that attempt. */
+  /** Handles a voter's reply to a Paxos accept. Ignores it unless `attempt` is the current attempt. */
   onAcceptance(voter: number, attempt: number, answer: EpochAnswer): void {
     const state = this.#state;
     if (state.kind !== 'trying' || !this.isTrying(attempt)) return;
@@ -131,7 +131,7 @@ export class EpochProposer {
     this.#state = { kind: 'pausing', wanted, timer: timers.start(pauseMs, () => this.#startAttempt(wanted)) };
   }
 
-  /** Acts on the new state of the round. */
+  /** Continues the Paxos round after a reply: sends accepts once prepared, backs off if outbid, reports a decision. */
   #onRoundUpdated(state: ProposerState & { readonly kind: 'trying' }, round: Round<Uint8Array>): void {
     const { wanted } = state;
     switch (round.kind) {

@@ -8,7 +8,7 @@ export function readEpoch(encoded: Uint8Array): WireTopology {
   return decodeTopology(encoded, viewOf(encoded), 0, encoded.length);
 }
 
-/** The nodes that vote on the next epoch: the first committed member of each server (docs/design/membership.md#epochs). */
+/** The Paxos voters for the next epoch: the first full member of each server (docs/design/membership.md#epochs). */
 export function votersOf(topology: WireTopology): number[] {
   const members = topology.nodes.filter(({ standing }) => standing === 'member');
   return serversOf(members).map(([first]) => first.number);

@@ -15,7 +15,7 @@ import { readEpoch } from './epoch-roles.js';
 import { type AcceptorState, accept, FRESH_ACCEPTOR, prepare } from './paxos.js';
 
 const META = 'epoch-vote';
-/** u32 epoch, ballot promised, ballot accepted (none: zeros), value. */
+/** Size of a stored vote before its value: u32 epoch, promised ballot, accepted ballot (zeros if none). */
 const HEADER_BYTES: number = 4 + 16 + 16;
 
 /** Called with the voter's answer once it is durable. Never called if the log has no space for the vote. */

@@ -33,7 +33,7 @@ import { EPOCH_META, nodeOf, readEpoch, votersOf } from './epoch-roles.js';
 import { EpochVote } from './epoch-vote.js';
 import { formatRefusal } from './formats.js';
 
-/** Minimum interval between sending or requesting the epoch, per peer. Stale frames arrive by the thousand. */
+/** Rate limit per peer on sending or requesting the topology, which every frame of another epoch would trigger. */
 const RESEND_INTERVAL_MS = 200;
 
 export interface EpochsOptions {
@@ -47,13 +47,13 @@ export interface EpochsOptions {
   readonly telemetry: Telemetry;
   /** The epoch in force when the node starts; already durable. */
   readonly topology: WireTopology;
-  /** By member number. */
+  /** Connections to the other members, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
-  /** The highest format that this node offers. */
+  /** The highest cluster format version that this node supports. */
   readonly format: number;
-  /** An epoch with a higher format was decided. It is not logged, and the process must end. */
+  /** Called when a decided epoch needs a newer format version than this node supports. The process must exit. */
   readonly onRefused: (error: MemDbError) => void;
-  /** Whether the node may enter an epoch now; if not, `onPrepared` is called when it may. */
+  /** Whether the node may switch to this topology now. If it must drop stale data first, `onPrepared` follows later. */
   readonly isPrepared: (topology: WireTopology, onPrepared: () => void) => boolean;
   /** Called just before an epoch is logged, to append records that must precede it. `lsn` is the end of the log. */
   readonly onLogging: (topology: WireTopology, lsn: number) => void;
@@ -88,7 +88,7 @@ export class Epochs {
   #logged: { readonly epoch: number; readonly encoded: Uint8Array };
   /** The last epoch that was decided with this node as the proposer. */
   #decided = 0;
-  /** By member: the epoch last sent to it, and when its epoch was last requested. */
+  /** For each member, the epoch that this node last sent to it and when; used to limit the rate of resends. */
   readonly #announced: Map<number, Announcement> = new Map();
   readonly #requestedMs: Map<number, number> = new Map();
 
@@ -158,8 +158,8 @@ export class Epochs {
   }
 
   /**
-   * Proposes the value that this node has accepted. It may have been decided by a proposer that died before announcing
-   * it. The cluster would then stay in the old epoch until the next reconfiguration is requested.
+   * Re-proposes the next-epoch value that this node accepted as a Paxos voter, in case its proposer died before
+   * announcing the decision. Otherwise the cluster would stay in the old epoch until the next reconfiguration.
    */
   proposeAccepted(): void {
     const value = this.#vote.acceptedAs(this.#current.epoch + 1);

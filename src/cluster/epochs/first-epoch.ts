@@ -2,7 +2,7 @@ import type { WireNode, WireTopology } from '@memdb/protocol';
 import type { NodeRecord } from './bootstrap-messages.js';
 import { type PlacementSettings, placeNodes } from './place-nodes.js';
 
-/** Epoch 1: the initial members in the order of the seeds, numbered from 1. */
+/** Builds a new cluster's first topology (epoch 1), with the initial members numbered from 1 in seed order. */
 export function composeFirstEpoch(
   clusterId: Uint8Array,
   initialMembers: readonly NodeRecord[],

@@ -3,24 +3,24 @@ import { FORMAT_SETTING, formatOfFeatures } from '@memdb/protocol/internal';
 import { FORMAT_FIRST } from '../../model/cluster-format.js';
 import type { PeerLink } from '../links/peer-link.js';
 
-/** The rules for a cluster's format (docs/design/membership.md#formats). */
+/** Negotiation of the cluster-wide format version for rolling upgrades (docs/design/membership.md#formats). */
 
 /**
- * The highest format that this node and the peers of all these links offer. A disconnected peer counts as offering the
- * first format, whatever it offered before: it may have been stopped for a downgrade.
+ * The highest format version that this node and all the linked peers support. A disconnected peer counts as supporting
+ * only the oldest version, whatever it reported before: it may have been stopped for a downgrade.
  */
 export function commonFormat(offered: number, links: readonly (PeerLink | undefined)[]): number {
   return links.reduce((lowest, link) => Math.min(lowest, formatOfFeatures(link?.features ?? 0)), offered);
 }
 
-/** The topology with that format, in the same epoch. The first format has no setting, as in version 0.1.0. */
+/** Copies the topology with its format version set. The oldest version is stored as no setting, as in release 0.1.0. */
 export function withFormat(topology: WireTopology, format: number): WireTopology {
   const settings = topology.settings.filter(({ name }) => name !== FORMAT_SETTING);
   if (format > FORMAT_FIRST) settings.push({ name: FORMAT_SETTING, value: String(format) });
   return { ...topology, settings: settings.sort((a, b) => (a.name < b.name ? -1 : 1)) };
 }
 
-/** An operator message if a node that offers this format cannot be part of that epoch; otherwise undefined. */
+/** An error message if the topology's format version exceeds `offered`, the newest a node supports; else undefined. */
 export function formatRefusal(topology: WireTopology, offered: number, node = 'this node'): string | undefined {
   const format = formatOf(topology);
   if (format <= offered) return undefined;

@@ -75,7 +75,7 @@ export function onPromise<V>(round: Round<V>, voter: number, accepted: Accepted<
   return { ...round, promises, highest };
 }
 
-/** `value` must be the highest accepted one, if there is one. The caller sends accept to every voter. */
+/** Starts the accept phase. If any promise reported an accepted value, `value` must be that of the highest ballot. */
 export function propose<V>(round: Round<V>, value: V): Round<V> {
   if (round.kind !== 'prepared') throw new Error(`a value was proposed in a round that is ${round.kind}`);
   return { kind: 'accepting', ballot: round.ballot, voters: round.voters, value, acceptances: [] };

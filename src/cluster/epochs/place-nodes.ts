@@ -11,7 +11,7 @@ export interface PlacementSettings {
 /** The current placement, which the new one changes as little as possible. */
 export interface PreviousPlacement {
   readonly topology: WireTopology;
-  /** By the number of a node that is replaced: the UUID of the node that takes its place. */
+  /** Maps the number of each node that is being replaced to the UUID of its replacement. */
   readonly replaced: ReadonlyMap<number, string | undefined>;
 }
 
@@ -69,7 +69,7 @@ interface Share {
   readonly quota: number;
 }
 
-/** Divides a server's replicas evenly among its nodes, moving as few as possible. */
+/** Divides a server's partition replicas evenly among its nodes (processes), moving as few as possible. */
 function divideSlots(slots: readonly ReplicaSlot[], server: readonly WireNode[]): Share[] {
   const kept = server.map(({ number }) => ({ node: number, held: [] as ReplicaSlot[] }));
   const free: ReplicaSlot[] = [];
@@ -100,7 +100,7 @@ function countsByRank(slots: readonly ReplicaSlot[]): (number | undefined)[] {
   return counts;
 }
 
-/** The current replica table by server instead of by node. A replaced server already has its successor's id. */
+/** Converts the current placement from nodes to their servers. A server being replaced gets its replacement's id. */
 function serversBefore({ topology, replaced }: PreviousPlacement, next: readonly WireNode[][]): NamedPlacement {
   const { nodes, partitions, replicas } = topology;
   const servers = serversOf(nodes);

@@ -1,7 +1,7 @@
 import { Consistency } from '@memdb/protocol';
 import type { ReplicaSet } from './replica-sets.js';
 
-/** How many of the current replicas an operation waits for and, during a reconfiguration, how many of the next. */
+/** How many replies an operation needs from the current replicas and, during a reconfiguration, the future ones. */
 export interface Quorum {
   readonly current: number;
   readonly next: number;

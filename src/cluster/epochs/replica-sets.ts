@@ -13,12 +13,12 @@ export interface ReplicaSet {
   readonly members: readonly number[];
   /** Position of this node in `members`; -1 if it is not a replica. */
   readonly selfIndex: number;
-  /** Whether this node may coordinate: it is a current replica, not just a next one. */
+  /** Whether this node may coordinate requests: it is a replica now, not only after the pending reconfiguration. */
   readonly coordinates: boolean;
-  /** Bit masks of the current and the next replicas' positions. `nextMask` is 0 unless these replicas are changing. */
+  /** Bit mask of the positions in `members` that are replicas now. `nextMask`: the future ones, or 0 if the same. */
   readonly currentMask: number;
   readonly nextMask: number;
-  /** floor(replicas / 2) + 1, and likewise of the next replicas; 0 when there are none. */
+  /** Size of a majority of the current replicas. `nextMajority`: of the future replicas, or 0 if they are the same. */
   readonly majority: number;
   readonly nextMajority: number;
 }
@@ -29,7 +29,7 @@ export interface ReplicaSet {
  */
 export class ReplicaSets {
   epoch = 0;
-  /** The cluster's format in this epoch. */
+  /** The cluster-wide format version in the current epoch. */
   format: number = FORMAT_FIRST;
   partitions = 0;
   replicationFactor = 0;
@@ -43,7 +43,7 @@ export class ReplicaSets {
     this.update(topology);
   }
 
-  /** Switches to a new epoch. Sets that were returned earlier still describe the old one. */
+  /** Rebuilds the replica sets for a new epoch. `ReplicaSet` objects returned earlier still describe the old epoch. */
   update(topology: WireTopology): void {
     const { partitions, replicas, owners, pending } = topology;
     this.epoch = topology.epoch;

@@ -22,7 +22,7 @@ import type { SwimMessage } from './message.js';
 import { Swim, type SwimCounts } from './swim.js';
 
 export interface GossipOptions {
-  /** This node, in its current run. */
+  /** This node's own gossip entry at startup. */
   readonly self: Member;
   readonly random: Random;
   readonly telemetry: Telemetry;
@@ -31,7 +31,7 @@ export interface GossipOptions {
   /** An open link to a member. If there is none, the message is dropped like a lost datagram. */
   readonly linkTo: (uuid: string) => PeerLink | undefined;
   readonly onChanged: (member: Member, before: Member | undefined) => void;
-  /** Called when gossip reports a later run of this same node. */
+  /** Called when gossip reports that a newer process was started with this node's identity. */
   readonly onSuperseded: (by: Member) => void;
 }
 
@@ -55,12 +55,12 @@ const COUNTER_METRICS: Readonly<Record<keyof SwimCounts, readonly [name: string,
  */
 export class Gossip {
   readonly swim: Swim;
-  /** False until this node is admitted. */
+  /** Whether this node gossips. False until a majority of the voters has admitted it after its start. */
   isActive = false;
   readonly #options: GossipOptions;
   /** The request that the running `onRequest` call is answering. */
   #currentRequest: PeerRequest | undefined;
-  /** Open requests to probe for another member, by that member's UUID and sequence number. */
+  /** Unanswered requests for an indirect probe (SWIM ping-req), keyed by the requester's UUID and sequence number. */
   readonly #relays: Map<string, PeerRequest> = new Map();
   readonly #counters: (readonly [name: keyof SwimCounts, counter: Counter])[];
   readonly #sentBytes: Counter;
@@ -103,7 +103,7 @@ export class Gossip {
     this.#performActions();
   }
 
-  /** Notes that other traffic has arrived from a member. */
+  /** Notes that bytes of any kind arrived from a member, which counts as a sign of life. */
   onTraffic(uuid: string): void {
     if (!this.isActive) return;
     this.swim.heard(uuid);

@@ -1,4 +1,4 @@
-/** At this score a node waits nine times as long for its peers. */
+/** The worst local health score. At this score a node's probe timeouts are nine times as long as normal. */
 const HEALTH_SCORE_MAX = 8;
 
 /**

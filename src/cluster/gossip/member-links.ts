@@ -21,9 +21,9 @@ export interface MemberLinksOptions {
   readonly memberOf: (uuid: string) => Member | undefined;
   /** `onUp` and `onDown` are called when a link starts and stops being usable for data. */
   readonly events: PeerLinkEvents;
-  /** Called after the handshake, before the link is known to be usable for data. */
+  /** Called after a link's handshake, before gossip has confirmed that the peer is admitted and may carry data. */
   readonly onLinked: (link: PeerLink) => void;
-  /** Called when a connection ends, usable or not. `uuid` is undefined if the node is no longer a member. */
+  /** Called when any authenticated connection ends. `uuid` is undefined if the peer is no longer a member. */
   readonly onLost: (link: PeerLink, uuid: string | undefined) => void;
   readonly onRefused: (link: PeerLink, error: MemDbError, peer: ClientHandshakeResult | undefined) => void;
   readonly onLiveness: (number: number, reachable: boolean) => void;
@@ -31,17 +31,17 @@ export interface MemberLinksOptions {
 
 /**
  * Keeps a link to every member of the topology, and tracks which members are reachable. A link is usable for data once
- * gossip knows the peer's current run, which proves that this run was admitted.
+ * gossip knows the peer's current process (restart count and boot nonce), which proves that the cluster admitted it.
  */
 export class MemberLinks {
-  /** By member number; holes where there is no member, or it is this node. Indexed on hot paths. */
+  /** Connections to the other members, indexed by member number; undefined for this node and unused numbers. */
   readonly links: (PeerLink | undefined)[] = [];
   readonly #options: MemberLinksOptions;
   readonly #watch: LinkWatch = new LinkWatch();
   readonly #members: Map<number, TopologyMember> = new Map();
   readonly #numbers: Map<string, number> = new Map();
   readonly #reachable: boolean[] = [];
-  /** By UUID: the address that a restarted member gave in its handshake, until gossip knows of the restart. */
+  /** Maps a restarted member's UUID to the address from its handshake, which is dialed until gossip catches up. */
   readonly #hints: Map<string, string> = new Map();
   /** Dial attempts per member since it was last reached or its address changed. */
   readonly #dials: Map<number, number> = new Map();
@@ -125,7 +125,7 @@ export class MemberLinks {
     this.updateUsability(number);
   }
 
-  /** Marks a member's link as usable if it qualifies. Called whenever the link or the member's entry changes. */
+  /** Marks a member's link as usable for data once the process at its other end is the one that gossip knows. */
   updateUsability(number: number): void {
     const link = this.links[number];
     const peer = link?.peer;
@@ -170,7 +170,7 @@ export class MemberLinks {
     link.open();
   }
 
-  /** The address to dial next. Attempts rotate through the hint, gossip's address and the epoch's. */
+  /** A member's address to dial next, rotating through those from its last handshake, from gossip and the topology. */
   #nextAddress(number: number): Address {
     const member = this.#members.get(number);
     if (member === undefined) throw new Error(`there is no member ${number} to dial`);

@@ -6,9 +6,9 @@ import type { Member } from '../links/member.js';
 const PREFIX = 'member/';
 
 /**
- * A member's log end is saved again only after it grew by `GROWTH_PER_MEMBER` records per member plus `GROWTH_MIN`.
- * Saving grows this node's log, which the others save in turn, so without a threshold an idle cluster would write for
- * ever.
+ * A peer's gossiped last LSN is saved again only once it has grown by this much per member, plus `GROWTH_MIN`. Each
+ * save raises this node's own last LSN, which its peers then save, so without a threshold an idle cluster would write
+ * for ever.
  */
 const GROWTH_PER_MEMBER = 4;
 const GROWTH_MIN = 64;
@@ -48,7 +48,7 @@ export class MemberRecords {
     }
   }
 
-  /** False when the log is full. The next update of the entry tries again. */
+  /** Writes a member's gossip entry to the log. Returns false if the log is full; the entry's next update retries. */
   #put(uuid: string, members: readonly Member[]): boolean {
     const name = `${PREFIX}${uuid}`;
     const value = encodeMembers(members);

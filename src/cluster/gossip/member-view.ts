@@ -13,34 +13,34 @@ export interface MemberView {
    * its shutdown; `unknown`: no information since this node started.
    */
   readonly state: MemberState | 'unknown';
-  /** When it entered that state, in Unix milliseconds; 0 if unknown. */
+  /** When the member entered its current gossip state, in Unix milliseconds; 0 if unknown. */
   readonly sinceMs: number;
-  /** The reason for that state, as a sentence. */
+  /** A sentence for operators that explains the member's gossip state (alive, suspect, dead or left). */
   readonly why: string;
-  /** Whether this node has a usable, responsive link to it. */
+  /** Whether this node has a usable, responsive link to the member. */
   readonly reachable: boolean;
   /** "host:port" that nodes and clients dial. */
   readonly address: string;
-  /** "host:port" of its http listener; empty for none. */
+  /** "host:port" of the member's HTTP listener; empty for none. */
   readonly http: string;
   readonly zone: string;
   readonly host: string;
   readonly weight: number;
-  /** The release it runs; empty when not known. */
+  /** The MemDB release that the member runs; empty when not known. */
   readonly version: string;
-  /** Restart count of its data directory; 0 when not known. */
+  /** How many times the member has been started with its data directory; 0 when not known. */
   readonly generation: number;
-  /** The highest epoch that it has reported. */
+  /** The highest epoch that the member has reported. */
   readonly epoch: number;
-  /** Client requests per second that it answered recently. */
+  /** Client requests per second that the member answered recently. */
   readonly load: number;
-  /** Its `LocalHealth` score, from 0 (healthy) to 8. */
+  /** The member's own estimate of how slow it is (`LocalHealth`), from 0 (healthy) to 8. */
   readonly health: number;
-  /** LSN up to which it has reported its log as synced. */
+  /** LSN up to which the member has reported its log as synced. */
   readonly logEnd: number;
 }
 
-/** Builds the status entry of a member. `nameOf` gives the accuser's name for `why`. */
+/** Builds a member's entry for the `status` reply. `nameOf` names the node that suspected it, for the explanation. */
 export function viewOfMember(
   member: Member,
   number: number,

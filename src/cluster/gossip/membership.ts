@@ -28,14 +28,14 @@ export interface MembershipOptions {
   /** Receives the clock readings of the members. */
   readonly clock: MajorityClock;
   readonly events: PeerLinkEvents & {
-    /** A link is up, but the peer may not be admitted yet. Precedes `onUp`, which reports that the link is usable. */
+    /** Called when a link's handshake is done. `onUp` follows once the peer is known to be admitted to the cluster. */
     onLinked(link: PeerLink): void;
-    /** A link went down, usable or not. Follows `onDown`. */
+    /** Called when any authenticated link goes down, after `onDown` if the link was carrying data. */
     onUnlinked(link: PeerLink): void;
   };
   readonly self: NodeRun & { readonly number: number };
   readonly describe: () => SelfDescription;
-  /** Contacted while a member is unreachable at its last known address. */
+  /** Seed addresses, contacted while a member is unreachable at its last known address. */
   readonly seeds: readonly Address[];
   /** Member entries saved before the restart. */
   readonly known: readonly Member[];
@@ -44,7 +44,7 @@ export interface MembershipOptions {
   /** Called when a member's entry has changed. The caller saves it and checks its epoch. */
   readonly onMemberUpdated: (member: Member, number: number) => void;
   /**
-   * Called when gossip learns of a new run of a node. The callee closes the connections that `refusalOf` now refuses.
+   * Called when gossip learns that a node has started or restarted, so that connections to its old process are closed.
    */
   readonly onNewRun: () => void;
   /** A peer became reachable or unreachable. */
@@ -62,10 +62,10 @@ export interface MembershipOptions {
  * Gossip spreads which members are alive. `MemberLinks` tracks which of them this node itself can reach.
  */
 export class Membership {
-  /** By member number; holes where there is no member, or it is this node. Indexed on hot paths. */
+  /** Connections to the other members, indexed by member number; undefined for this node and unused numbers. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly swim: Swim;
-  /** Whether this node may answer requests (`AdmissionClient`). Never returns to false. Hot path. */
+  /** Whether a majority of voters has admitted this node, so that it may serve requests. Stays true. Hot path. */
   admitted = false;
   readonly #options: MembershipOptions;
   readonly #gossip: Gossip;
@@ -155,7 +155,7 @@ export class Membership {
     });
   }
 
-  /** What admission still waits for, as text that completes "waiting for …". */
+  /** Status text that follows "waiting for": how many more voters must admit this starting node. */
   get waitingFor(): string {
     return this.#admissionClient.waitingFor;
   }
@@ -169,8 +169,8 @@ export class Membership {
   }
 
   /**
-   * Dials new members, calls `onReached`, and then closes the links to former members. `onReached` moves running
-   * operations to the new members first, because they would fail when a link that they wait on is closed
+   * Applies a new member list: dials new members, calls `onReached`, then closes the links to former members. The
+   * callback must move in-flight operations to the new members, or closing the old links would fail them
    * (test/replicas/quorum-reads.sim.test.ts).
    */
   setMembers(members: readonly TopologyMember[], onReached: () => void = () => {}): void {
@@ -224,7 +224,7 @@ export class Membership {
     return this.#admissionServer.refusalOf(start);
   }
 
-  /** A peer authenticated on an incoming connection. Its advertised address is a hint until gossip catches up. */
+  /** Called when a peer has connected to this node. If it restarted at a new address, that address is dialed next. */
   onPeer(start: NodeRun & { readonly advertisedAddress: string }): void {
     const { uuid, generation, advertisedAddress } = start;
     if (this.#members.numberOf(uuid) === 0 || advertisedAddress === '') return;
@@ -270,7 +270,7 @@ export class Membership {
     return uuid === this.#options.self.uuid ? this.swim.self : this.swim.others.get(uuid);
   }
 
-  /** A link came up, to a member or a contact. */
+  /** Called when a link to any node comes up: pings the peer, asks it to admit this node, and starts to gossip. */
   #onLinked(link: PeerLink): void {
     const { turn } = this.#options.context;
     link.ping();
@@ -281,7 +281,7 @@ export class Membership {
     if (uuid !== undefined && link.number === 0 && this.admitted) this.#gossip.exchangeWith(uuid);
   }
 
-  /** An open link to a member, or a contact link to a node that only gossip knows. */
+  /** An open link for gossip with a node: its member link, or a temporary one if it is not in the topology. */
   #gossipLink(uuid: string): PeerLink | undefined {
     const number = this.#members.numberOf(uuid);
     const link = number === 0 ? this.#contactTo(uuid) : this.links[number];
@@ -332,7 +332,7 @@ export class Membership {
     this.#options.onRefused(new MemDbError('duplicate-node', message));
   }
 
-  /** Only an authenticated node of this cluster can stop this process. Once it is admitted, a copy of it cannot. */
+  /** Stops this process if an authenticated peer refuses it as a duplicate. Once admitted, it ignores its own clone. */
   #onHandshakeRefused(link: PeerLink, error: MemDbError, peer: string | undefined): void {
     if (error.code === 'same-node') this.#ownAddresses.add(formatAddress(link.address));
     if (error.code !== 'duplicate-node' || peer === undefined) return;

@@ -8,7 +8,7 @@ export type SwimMessage =
   /** A direct probe. Answered by `ack`. */
   | { readonly kind: 'ping'; readonly sequence: number; readonly members: readonly Member[] }
   | { readonly kind: 'ack'; readonly sequence: number; readonly members: readonly Member[] }
-  /** Requests a probe of `target`. Always answered by `relayed`, so silence suggests that the requester is at fault. */
+  /** SWIM's ping-req: asks the receiver to probe `target`. Always answered, so silence hints at a faulty requester. */
   | {
       readonly kind: 'relay';
       readonly sequence: number;
@@ -21,7 +21,7 @@ export type SwimMessage =
       readonly reached: boolean;
       readonly members: readonly Member[];
     }
-  /** All entries that the sender has. Answered by `exchanged`, with all entries of the receiver. */
+  /** Full state exchange: the sender's whole member list. Answered by `exchanged`, with the receiver's whole list. */
   | { readonly kind: 'exchange'; readonly members: readonly Member[] }
   | { readonly kind: 'exchanged'; readonly members: readonly Member[] };
 
@@ -30,5 +30,5 @@ export type SwimAction =
   | { readonly kind: 'send'; readonly to: string; readonly message: SwimMessage }
   /** Something about another member changed; `before` is undefined when it was not known. */
   | { readonly kind: 'changed'; readonly member: Member; readonly before: Member | undefined }
-  /** A later run of this same node is known, so this process must stop. */
+  /** A newer process was started with this node's identity, so this process must stop. */
   | { readonly kind: 'superseded'; readonly by: Member };

@@ -4,17 +4,17 @@
  * tenth of its speed gives its peers ten times as long.
  */
 export class PauseAwareClock {
-  /** Milliseconds; advanced by `tick` only. */
+  /** Elapsed milliseconds, excluding time in which this process was paused. Advanced only by `tick`. */
   nowMs = 0;
   readonly #tickMs: number;
   #monotonicMs: number | undefined;
 
-  /** `tickMs`: the interval between ticks when the node keeps up. */
+  /** `tickMs` is the expected interval between calls of `tick`; a much longer gap counts as a pause. */
   constructor(tickMs: number) {
     this.#tickMs = tickMs;
   }
 
-  /** Called every `tickMs`, or later. Returns the milliseconds since the last call that were not counted. */
+  /** Advances the clock by the elapsed time, but by at most 1.5 tick intervals. Returns the milliseconds left out. */
   tick(monotonicMs: number): number {
     const elapsedMs = monotonicMs - (this.#monotonicMs ?? monotonicMs);
     this.#monotonicMs = monotonicMs;

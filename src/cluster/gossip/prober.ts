@@ -1,7 +1,7 @@
 import { DIRECT_MS, RELAY_MS, RELAYS, ROUND_MS } from '../links/timing.js';
 import type { LocalHealth } from './local-health.js';
 
-/** The probe of this round. Changed by `Prober` only. */
+/** State of the probe in the current SWIM round. Changed only by `Prober`. */
 type Probe =
   | { readonly kind: 'none' }
   | { readonly kind: 'direct'; readonly target: string; readonly sequence: number; readonly relaysAtMs: number }
@@ -23,13 +23,13 @@ interface RelayedProbe {
   readonly untilMs: number;
 }
 
-/** Most concurrent probes on behalf of others. Each lasts `RELAY_MS`; in a cluster of 1,000 a node gets 3 a round. */
+/** Maximum number of indirect probes that this node runs for others at once. Among 1,000 nodes it gets 3 a round. */
 const RELAYED_MAX = 64;
 
 export interface ProberOptions {
   readonly health: LocalHealth;
   readonly firstRoundMs: number;
-  /** Unique among all probes of this node. Starts at 1, because messages that are not probes carry 0. */
+  /** Returns a sequence number unique among this node's probes. Starts at 1, because other messages carry 0. */
   readonly nextSequence: () => number;
   /** The member to probe next; undefined when there is none. */
   readonly next: () => string | undefined;
@@ -38,7 +38,7 @@ export interface ProberOptions {
   readonly ping: (target: string, sequence: number) => void;
   readonly requestRelay: (relay: string, sequence: number, target: string) => void;
   readonly answerRelay: (replyTo: string, sequence: number, reached: boolean) => void;
-  /** Neither the target nor any relay answered within the round. */
+  /** Called when a probe failed: the target answered neither directly nor through another member within the round. */
   readonly failed: (target: string) => void;
 }
 
@@ -54,7 +54,7 @@ export class Prober {
     this.#roundEndsMs = options.firstRoundMs;
   }
 
-  /** The member that has to answer in this round; undefined once it has. */
+  /** UUID of the member that is being probed in this round; undefined once it has answered. */
   get target(): string | undefined {
     const probe = this.#probe;
     return probe.kind === 'direct' || probe.kind === 'relayed' ? probe.target : undefined;
@@ -66,7 +66,7 @@ export class Prober {
     else if (this.#probe.kind === 'direct' && nowMs >= this.#probe.relaysAtMs) this.#requestRelays(this.#probe);
   }
 
-  /** A member answered a ping or, without `sequence`, sent other traffic. */
+  /** Records a sign of life from a member: its ack of the ping `sequence`, or other traffic if that is omitted. */
   answered(from: string, sequence?: number): void {
     if (from === this.target) {
       this.#probe = { kind: 'answered' };

@@ -3,7 +3,7 @@ import { retransmitLimit } from '../links/timing.js';
 
 interface Rumor {
   readonly member: Member;
-  /** How many messages have carried it. */
+  /** How many gossip messages have carried this rumor so far. */
   sentCount: number;
   readonly number: number;
 }
@@ -14,7 +14,7 @@ interface Rumor {
  * next full exchange.
  */
 export class Rumors {
-  /** By member UUID, then by the UUID of the accuser. */
+  /** The rumors still to spread, keyed by the member's UUID and then by the UUID of the node that suspects it. */
   readonly #rumors: Map<string, Map<string, Rumor>> = new Map();
   #nextNumber = 0;
 
@@ -24,7 +24,7 @@ export class Rumors {
     this.add(member);
   }
 
-  /** Adds an accusation, and keeps those of other accusers. */
+  /** Adds a rumor about a member, and keeps the rumors about it that other suspecting nodes started. */
   add(member: Member): void {
     let byAccuser = this.#rumors.get(member.uuid);
     if (byAccuser === undefined) {

@@ -8,7 +8,7 @@ interface Suspicion {
   readonly startedMs: number;
   readonly minMs: number;
   readonly maxMs: number;
-  /** Number of further accusers that bring the timeout down to `minMs`. */
+  /** How many more nodes must confirm the suspicion for its timeout to shrink to the minimum, `minMs`. */
   readonly confirmationsNeeded: number;
   readonly accusers: Set<string>;
   /** When traffic from the suspect last arrived. */
@@ -22,7 +22,7 @@ interface Suspicion {
 export class Suspicions {
   readonly #byMember: Map<string, Suspicion> = new Map();
 
-  /** Records the accusation by `suspect.claim.by`. True if it is new and should be passed on. */
+  /** Records that the node `suspect.claim.by` suspects this member. True if that is news and should be gossiped on. */
   accuse(suspect: Member, present: number, nowMs: number): boolean {
     const { uuid, generation, bootNonce, claim } = suspect;
     const known = this.#byMember.get(uuid);
@@ -52,7 +52,7 @@ export class Suspicions {
     return true;
   }
 
-  /** The suspect sent something, so it is only slow. It gets at least `minMs` from now, within `maxMs` in all. */
+  /** Notes traffic from a suspected member, which postpones declaring it dead, up to the maximum suspicion timeout. */
   onTraffic(uuid: string, nowMs: number): void {
     const suspicion = this.#byMember.get(uuid);
     if (suspicion !== undefined) suspicion.heardMs = nowMs;

@@ -19,14 +19,14 @@ import { Rumors } from './rumors.js';
 import { Suspicions } from './suspicions.js';
 
 export interface SwimOptions {
-  /** This node, in its current run. */
+  /** This node's own gossip entry at startup. */
   readonly self: Member;
   readonly random: Random;
   /** Whether a member must be remembered however long it has been dead. */
   readonly isKept: (uuid: string) => boolean;
 }
 
-/** Average number of members that probe a suspect at once when they hear the accusation. */
+/** Average number of members that, on hearing that a node is suspected, probe it next to confirm the suspicion. */
 const CONFIRMING_PROBERS = 2 * CONFIRMATIONS;
 
 /** Event counts since the start, for metrics. */
@@ -34,9 +34,9 @@ export interface SwimCounts {
   probes: number;
   probesFailed: number;
   relaysAsked: number;
-  /** Members that this node was the first to suspect. */
+  /** How many times this node was the first to suspect a member. */
   suspicions: number;
-  /** Accusations of this node that it refuted. */
+  /** How many times this node refuted a rumor that it is suspect or dead. */
   refutations: number;
   /** Members that this node declared dead. */
   deaths: number;
@@ -161,7 +161,7 @@ export class Swim {
     }
   }
 
-  /** Notes that other traffic has arrived from a member. */
+  /** Notes that bytes of any kind arrived from a member, which counts as a sign of life. */
   heard(uuid: string): void {
     this.#suspicions.onTraffic(uuid, this.#clock.nowMs);
     this.#answered(uuid);
@@ -180,18 +180,18 @@ export class Swim {
     }
   }
 
-  /** Starts an exchange of all entries with a member. */
+  /** Starts a full state exchange with a member, in which each side sends its whole member list. */
   exchangeWith(uuid: string): void {
     this.counts.exchanges++;
     this.#send(uuid, { kind: 'exchange', members: this.#allEntries() });
   }
 
-  /** The entries that a message to this member carries. */
+  /** The member entries to piggyback on a message to `uuid`: this node's, the recipient's if not alive, and rumors. */
   entriesFor(uuid: string): Member[] {
     return this.#messageEntries(this.#others.get(uuid));
   }
 
-  /** Updates this node's profile. With `spread` it becomes a rumor; without, only this node's messages carry it. */
+  /** Updates this node's gossiped details. With `spread` peers pass them on; without, only its own messages do. */
   updateProfile(profile: Omit<Profile, 'version' | 'health'>, spread: boolean): void {
     const { version, health } = this.#self.profile;
     this.#self = { ...this.#self, profile: { ...profile, health, version: version + 1 } };
@@ -278,7 +278,7 @@ export class Swim {
     }
   }
 
-  /** Whether both entries mark the member as suspect, in the same run and incarnation. */
+  /** Whether two gossip entries describe the same suspicion: both `suspect`, for the same process and incarnation. */
   #isSuspectIn(held: Member, heard: Member): boolean {
     return (
       held.claim.state === 'suspect' &&
@@ -324,8 +324,8 @@ export class Swim {
   }
 
   /**
-   * The entries for a message: this node's own, then `about` unless it is alive (so a suspect learns at once what to
-   * refute), then rumors.
+   * Builds the member entries to piggyback on a gossip message: this node's own, then `about`, then rumors. Unless
+   * `always` is set, `about` is included only if it is not alive, so that a suspect learns at once what to refute.
    */
   #messageEntries(about?: Member, always = false): Member[] {
     const news = [this.self];
@@ -376,7 +376,7 @@ export class Swim {
   }
 }
 
-/** Whether an update needs a rumor. Load and health change constantly, and travel with the member's own messages. */
+/** Whether a change to a member's entry must be gossiped on. Load and health are not: they change constantly. */
 function needsRumor(member: Member, before: Member | undefined): boolean {
   if (before === undefined || compareRuns(member, before) !== 0 || member.claim !== before.claim) return true;
   const a = member.profile;

@@ -11,7 +11,7 @@ import {
 import type { Member } from './member.js';
 import type { PeerLink } from './peer-link.js';
 
-/** A member that has not answered is asked again after this time. */
+/** An admission request that a member has not answered is sent again after this time. */
 const REQUEST_TIMEOUT_MS = 1500;
 /** A member that answered that it is not ready is asked again after this time. */
 const RETRY_MS = 300;
@@ -24,9 +24,9 @@ export interface AdmissionClientOptions {
   readonly voters: () => readonly string[];
   /** Called with the member list of a peer that accepted this node. */
   readonly onMemberList: (members: readonly Member[]) => void;
-  /** Called once, when a majority of the voters has accepted this run. */
+  /** Called once, when a majority of the voters has accepted this newly started process. */
   readonly onAdmitted: () => void;
-  /** Called when a member refuses this run. The process must end. */
+  /** Called when a member refuses this process as a duplicate or as having stale data. The process must exit. */
   readonly onRefused: (error: MemDbError) => void;
 }
 
@@ -50,7 +50,7 @@ export class AdmissionClient {
     this.#options = options;
   }
 
-  /** What admission still waits for, as text that completes "waiting for …". */
+  /** Status text that follows "waiting for": how many more voters must admit this starting node. */
   get waitingFor(): string {
     const voters = this.#options.voters();
     const missing = majorityOf(voters.length) - this.#votes();

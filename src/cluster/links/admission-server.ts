@@ -3,12 +3,12 @@ import type { PeerLink } from './peer-link.js';
 
 /** Time that a possibly conflicting process (`Rival`) has to answer a ping. */
 const ALIVE_WITHIN_MS = 1000;
-/** When a newcomer claims this node's address, the answer waits this long for this node's own admission. */
+/** How long a node that is not yet admitted itself waits before refusing a starting peer that claims its address. */
 const ADMITTED_WITHIN_MS = 5000;
 /** Most admission requests that wait at once. Further ones are decided immediately, from what is known. */
 const WAITING_MAX = 64;
 
-/** One run of a node, as identified in a handshake. */
+/** Identifies one process lifetime of a node by UUID, restart count and boot nonce, as sent in a handshake. */
 export interface NodeRun extends RunId {
   readonly uuid: string;
 }
@@ -26,16 +26,16 @@ export interface AdmissionServerOptions {
   readonly linkTo: (uuid: string) => PeerLink | undefined;
 }
 
-/** A process that may be running with the newcomer's UUID or address. If it answers, the newcomer gets `refusal`. */
+/** A process that may still run with a starting node's UUID or address. If it answers a ping, that node is refused. */
 interface Rival {
   readonly uuid: string;
   readonly link: PeerLink;
   readonly refusal: string;
-  /** Number of the first ping sent to it; 0 while none could be sent. */
+  /** Sequence number of the first ping sent to the possibly conflicting process; 0 while none could be sent. */
   pingNumber: number;
 }
 
-/** An admission request whose answer waits until the rivals have answered or timed out. */
+/** An admission request that waits while processes with the same UUID or address are pinged to see if they live. */
 interface PendingAdmission {
   readonly self: Member;
   readonly rivals: readonly Rival[];
@@ -44,9 +44,9 @@ interface PendingAdmission {
 }
 
 /**
- * Answers the admission requests (`introduce`) of starting nodes (docs/design/membership.md#copied-directories). A run
- * is accepted if it is the node's latest, its log has lost nothing, the previous process is gone, and no live node has
- * its address.
+ * Answers the admission requests (`introduce`) of starting nodes (docs/design/membership.md#copied-directories). A node
+ * is accepted if its restart count is the latest, its log has lost nothing, its previous process is gone, and no live
+ * node has its address.
  */
 export class AdmissionServer {
   readonly #options: AdmissionServerOptions;
@@ -56,7 +56,7 @@ export class AdmissionServer {
     this.#options = options;
   }
 
-  /** A message that says why this run is stale or a copy; undefined if it is neither. */
+  /** An error message if a peer's restart count and boot nonce reveal a stale or cloned data directory. */
   refusalOf({ uuid, generation, bootNonce }: NodeRun): string | undefined {
     const held = this.#options.memberOf(uuid);
     if (held === undefined || generation > held.generation) return undefined;
@@ -67,7 +67,7 @@ export class AdmissionServer {
     return `Another process was started as start ${generation} of node ${uuid}: one of their data directories is a copy of the other. ${REMEDY}`;
   }
 
-  /** Calls `decide` with a refusal, or with undefined to accept: at once, or within a few seconds. */
+  /** Handles a starting node's admission request. Within seconds, `decide` gets a refusal, or undefined to accept. */
   onIntroduced(self: Member, nowMs: number, decide: (refusal: string | undefined) => void): void {
     const refusal = this.refusalOf(self) ?? this.#logRefusal(self);
     const taken = refusal ?? this.#addressRefusal(self);
@@ -87,7 +87,7 @@ export class AdmissionServer {
     this.#waiting.push({ self, rivals, untilMs: nowMs + ALIVE_WITHIN_MS, decide });
   }
 
-  /** Decides the waiting requests whose rivals have answered, disconnected or timed out. */
+  /** Decides the admission requests whose possibly conflicting processes have answered, disconnected or timed out. */
   tick(nowMs: number): void {
     this.#waiting = this.#waiting.filter(({ self, rivals, untilMs, decide }) => {
       const taken = this.#addressRefusal(self);
@@ -118,7 +118,7 @@ export class AdmissionServer {
     return profile.address === own.profile.address ? addressTaken(own) : undefined;
   }
 
-  /** The processes that may be running with the UUID or the address of the newcomer `self`. */
+  /** Finds other processes that may be running with the UUID or address of `self`, the node that asks for admission. */
   #rivals(self: Member): Rival[] {
     const rivals: Rival[] = [];
     const add = (uuid: string, refusal: string): void => {
@@ -139,8 +139,8 @@ export class AdmissionServer {
 }
 
 /**
- * Pings the connected rivals, on every tick because a link may have reconnected. Only an answer to a ping proves life:
- * other bytes may arrive after their sender has died.
+ * Pings the processes that may share a starting node's UUID or address. Repeated on every tick, because a link may have
+ * reconnected. Only an answer to a ping proves life: other bytes may arrive after their sender has died.
  */
 function pingRivals(rivals: readonly Rival[]): void {
   for (const rival of rivals) {
@@ -157,7 +157,7 @@ function addressTaken({ uuid, profile }: Member): string {
 const REMEDY =
   'Stop the other process if it is the wrong one and start this one again; or empty the data directory of this node: it joins as a new one.';
 
-/** Whether the link may lead to a process of node `uuid` other than the newcomer `self`. */
+/** Whether the link may lead to a process of node `uuid` other than `self`, the process that asks for admission. */
 function mayReachOtherRun(uuid: string, { state }: PeerLink, self: Member): boolean {
   switch (state.kind) {
     case 'up':

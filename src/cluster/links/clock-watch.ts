@@ -13,7 +13,7 @@ export interface ClockWatchOptions {
   readonly self: string;
   readonly clock: MajorityClock;
   readonly context: PeerLinkContext;
-  /** By member number. */
+  /** Connections to the other members, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
 }
@@ -23,7 +23,7 @@ export class ClockWatch {
   readonly #options: ClockWatchOptions;
   #isWrong = false;
   #lastTickMs = 0;
-  /** The last tick followed a pause. Values do not expire until enough members have sent new readings. */
+  /** Whether this process was paused before the last tick. Expiry then waits for fresh clock readings from members. */
   #hasPaused = false;
 
   constructor(options: ClockWatchOptions) {
@@ -45,7 +45,7 @@ export class ClockWatch {
     if (!wasRecent || this.#hasPaused) this.updateClock();
   }
 
-  /** Called every `TICK_MS`. After a pause all readings are stale, so it waits for the next answers. */
+  /** Updates the majority clock every `TICK_MS`, except after a process pause, when the peers' readings are stale. */
   tick(nowMs: number): void {
     this.#hasPaused = nowMs - this.#lastTickMs > PAUSE_MS;
     this.#lastTickMs = nowMs;

@@ -4,9 +4,9 @@ import { PeerLink, type PeerLinkContext, type PeerLinkEvents } from './peer-link
 
 /** Maximum number of temporary links. */
 const CONTACTS_MAX = 8;
-/** An unused contact is closed after this time. */
+/** A temporary link is closed after being unused for this time. */
 const IDLE_MS = 10_000;
-/** A contact that does not connect is closed after this time, to free its slot. */
+/** A temporary link that does not connect is closed after this time, to make way for another. */
 const CONNECT_TIMEOUT_MS = 3000;
 
 interface Contact {
@@ -26,7 +26,7 @@ export class Contacts {
     this.#events = events;
   }
 
-  /** The contact at that address, dialed now if it is new; undefined if there are too many contacts. */
+  /** Returns the temporary link to an address, dialing it if there is none; undefined if there are too many links. */
   dial(address: Address, nowMs: number): PeerLink | undefined {
     const name = formatAddress(address);
     const known = this.#contacts.get(name);
@@ -51,7 +51,7 @@ export class Contacts {
     return [...this.#contacts.values()].map(({ link }) => link);
   }
 
-  /** Closes contacts that did not connect or are idle. */
+  /** Closes the temporary links that failed to connect in time or are idle. */
   tick(nowMs: number): void {
     for (const [name, { link, sinceMs, usedMs }] of this.#contacts) {
       const hasTimedOut = !link.isUp && nowMs - sinceMs > CONNECT_TIMEOUT_MS;

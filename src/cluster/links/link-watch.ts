@@ -5,7 +5,7 @@ import { TICK_MS } from './timing.js';
 const QUIET_MS = 300;
 /**
  * A peer counts as unreachable, and is tried last, when a ping is unanswered for this long. That is 1.1 to 1.5 s after
- * its last bytes. SWIM takes several rounds, during which requests would wait for a dead peer.
+ * its last bytes: much sooner than SWIM's verdict, so that requests do not keep waiting for a dead peer.
  */
 const SILENT_MS = 800;
 /**
@@ -14,8 +14,8 @@ const SILENT_MS = 800;
  */
 const GIVE_UP_MS = 4500;
 /**
- * Most pings per tick: 250 a second, 36 bytes each way. With up to 100 members each link is pinged as soon as it is
- * quiet; a thousand take four seconds.
+ * Maximum number of keep-alive pings per tick, which makes 250 a second of 36 bytes each way. With up to 100 members
+ * each idle link is pinged without delay; pinging 1,000 members takes four seconds.
  */
 const PINGS_PER_TICK_MAX = 50;
 /** A longer gap between ticks means that this process was paused. That time does not count against any peer. */

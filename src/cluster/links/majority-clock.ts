@@ -2,18 +2,18 @@ import type { Clock } from '../../ports/clock.js';
 
 /** The last reading of a member's clock. */
 export interface ReportedClock {
-  /** Unix milliseconds; 0 from a release that does not report its clock. */
+  /** The member's wall-clock time in Unix milliseconds; 0 if it runs an older release that does not report it. */
   readonly wallMs: number;
-  /** The member read its clock between these two times of this node's monotonic clock. */
+  /** Local monotonic time at which the reading was requested. The member read its clock between this and `heardMs`. */
   readonly requestedMs: number;
   readonly heardMs: number;
   /** True while the member answers, so that the reading is only a moment old. */
   readonly isRecent: boolean;
 }
 
-/** While the local clock is within this distance of the majority's, it is used as it is. A reading may be a second old. */
+/** Skew from the majority's clock up to which the local clock is used uncorrected. Allows for readings a second old. */
 export const CLOCKS_AGREE_MS = 2000;
-/** A longer round trip is treated as a jump of the local monotonic clock, and must not widen the tolerance. */
+/** Cap on the measured round trip of a clock reading, so that a local clock jump cannot widen the tolerated skew. */
 const ROUND_TRIP_MS_MAX = 5000;
 
 /**
@@ -32,16 +32,16 @@ const ROUND_TRIP_MS_MAX = 5000;
  */
 export class MajorityClock {
   readonly #own: Clock;
-  /** The correction for `wallMs`, in Unix milliseconds. */
+  /** Bounds, in Unix milliseconds, that keep the time used to expire values close to the majority's clock. */
   #expiryCorrection: Correction = NONE;
-  /** The correction for `beginMs`, as offsets from the local monotonic clock. */
+  /** Bounds that keep the start of a new time to live close to the majority's clock, as offsets from monotonic time. */
   #ttlStartCorrection: Correction = NONE;
 
   constructor(own: Clock) {
     this.#own = own;
   }
 
-  /** The agreed time. Values whose expiry is at or before it have expired. */
+  /** Wall-clock time, corrected by the majority of the cluster's clocks. Values expire when it reaches their expiry. */
   wallMs(): number {
     return corrected(this.#expiryCorrection, this.#own.wallMs());
   }
@@ -52,7 +52,7 @@ export class MajorityClock {
     return nowMs + corrected(this.#ttlStartCorrection, this.#own.wallMs() - nowMs);
   }
 
-  /** Reads the local monotonic clock. The time cached for the turn may be from before a pause of the process. */
+  /** Reads the monotonic clock afresh, since the time cached per event-loop turn may predate a process pause. */
   monotonicMs(): number {
     return this.#own.monotonicMs();
   }
@@ -65,7 +65,7 @@ export class MajorityClock {
     return ownMs < fromMs - CLOCKS_AGREE_MS ? ownMs - fromMs : 0;
   }
 
-  /** Recomputes the bounds from the readings of the connected members. `nowMs` is monotonic. */
+  /** Recomputes the corrections of the local clock from the connected members' clock readings. `nowMs` is monotonic. */
   update(clocks: readonly ReportedClock[], nowMs: number): void {
     const readings = clocks.filter(({ wallMs }) => wallMs !== 0);
     const majority = Math.floor((readings.length + 1) / 2) + 1;

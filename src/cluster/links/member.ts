@@ -1,17 +1,17 @@
 /** At the same incarnation, a later state in this list overrides an earlier one. */
 export const MEMBER_STATES = ['alive', 'suspect', 'dead', 'left'] as const;
 /**
- * `suspect`: it missed direct and indirect probes, and may still refute that. `dead`: it did not refute in time.
- * `left`: it announced its shutdown.
+ * A member's state in gossip. `suspect`: it missed direct and indirect probes, and may still refute that. `dead`: it
+ * did not refute in time. `left`: it announced its shutdown.
  */
 export type MemberState = (typeof MEMBER_STATES)[number];
 
-/** A statement about a member's state, by the member itself or by an accuser. */
+/** A gossiped statement of a member's state (alive, suspect, dead, left), by itself or by a node that suspects it. */
 export interface Claim {
-  /** Only the member itself raises it, to refute an accusation. */
+  /** SWIM incarnation number. Only the member itself raises it, to refute a rumor that it is suspect or dead. */
   readonly incarnation: number;
   readonly state: MemberState;
-  /** UUID of the accuser; empty in a member's claim about itself. */
+  /** UUID of the node that declared the member suspect or dead; empty if the member reported its own state. */
   readonly by: string;
   /** Start of the state, in Unix milliseconds by the clock of the node that made the claim. Shown to operators. */
   readonly sinceMs: number;
@@ -19,24 +19,24 @@ export interface Claim {
 
 /** A member's description of itself. Gossip only carries it. */
 export interface Profile {
-  /** Raised by the member with every change, so that one version never has two contents. */
+  /** Version of this profile. The member raises it with every change, and the higher version wins in a merge. */
   readonly version: number;
   /** "host:port" that nodes and clients dial. */
   readonly address: string;
-  /** "host:port" of its http listener, empty for none. */
+  /** "host:port" of the member's HTTP listener, empty for none. */
   readonly http: string;
   readonly zone: string;
-  /** The machine it runs on. */
+  /** Name of the machine that the member runs on. */
   readonly host: string;
   /** Share of the data relative to others. */
   readonly weight: number;
-  /** The release it runs. */
+  /** The MemDB release that the member runs. */
   readonly release: string;
-  /** The highest epoch that it knows durably; 0 before it knows one. */
+  /** The highest epoch that the member has stored durably; 0 before it knows one. */
   readonly epoch: number;
-  /** Client requests per second that it answered recently. */
+  /** Client requests per second that the member answered recently. */
   readonly load: number;
-  /** Its `LocalHealth` score, 0 to 8. A node that reports itself as slow gets more time to refute. */
+  /** The member's `LocalHealth` score, 0 (healthy) to 8. A slow member gets more time to refute a suspicion. */
   readonly health: number;
   /**
    * LSN up to which its log is synced. If the node restarts with a shorter log, its directory is a copy and has lost
@@ -45,29 +45,29 @@ export interface Profile {
   readonly logEnd: number;
 }
 
-/** Identifies one run of a node. */
+/** Identifies one run of a node: the lifetime of one process, from start to exit. */
 export interface RunId {
-  /** Restart count of its data directory. */
+  /** How many times the node has been started with its data directory. */
   readonly generation: number;
-  /** Random for each run, 16 hexadecimal digits. Distinguishes two runs with the same restart count. */
+  /** 16 random hexadecimal digits chosen at process start. Distinguishes two processes with the same restart count. */
   readonly bootNonce: string;
 }
 
-/** Gossip's entry for one run of a node. */
+/** An entry in gossip's member list: a node's identity and restart count, its liveness state and its details. */
 export interface Member extends RunId {
   readonly uuid: string;
   readonly claim: Claim;
   readonly profile: Profile;
 }
 
-/** Positive when `a` is the later run of a node. */
+/** Orders two processes of one node by restart count, then by boot nonce. Positive when `a` is the later one. */
 export function compareRuns(a: RunId, b: RunId): number {
   return a.generation - b.generation || compareTexts(a.bootNonce, b.bootNonce);
 }
 
 /**
- * Positive when claim `a` overrides `b`, for the same run. The incarnation decides, then the state. The remaining
- * keys only make the order total, so that merging does not depend on arrival order: the earlier claim stays.
+ * Orders two gossiped claims about the state of one process; positive when `a` overrides `b`. The higher incarnation
+ * wins, then the graver state. Ties go to the earlier claim, so that merging does not depend on arrival order.
  */
 export function compareClaims(a: Claim, b: Claim): number {
   return (

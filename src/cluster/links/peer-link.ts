@@ -54,7 +54,7 @@ export interface PeerLinkContext {
   readonly handshake: () => ClientHandshakeOptions;
   /** Why this node refuses a connection with that authenticated peer; undefined if it accepts one. */
   readonly refusalOf: (peer: ClientHandshakeResult) => string | undefined;
-  /** A link is in this set from `open` until it is ended for good. The node flushes these at the end of each turn. */
+  /** All links that were opened and not yet closed for good. The node flushes them after each event-loop turn. */
   readonly openLinks: Set<PeerLink>;
 }
 
@@ -83,11 +83,11 @@ export class PeerLink implements ConnectionHandler {
   #clockPing: { readonly ping: number; readonly atMs: number } | undefined;
   /** Monotonic milliseconds of the first ping since bytes last arrived; 0 if there was none. */
   pingedMs = 0;
-  /** Number of the member at the other end; 0 while it is only an address. */
+  /** Member number of the peer; 0 for a link to a mere address, such as a seed. */
   readonly number: number;
   /**
    * The restart count of the member at the other end while the link is usable for data, and otherwise 0. While it is
-   * not 0, all replies on this link come from that run, and the member's earlier runs are fenced for good: none of
+   * not 0, all replies on this link come from one process, and the member's earlier ones are fenced for good: none of
    * their frames is handled any more, on any connection (docs/design/membership.md#fencing-earlier-processes).
    */
   generation = 0;
@@ -121,7 +121,7 @@ export class PeerLink implements ConnectionHandler {
     return this.#state.kind === 'up';
   }
 
-  /** Features that both sides have; none while the link is down. */
+  /** Bit mask of the protocol features that both sides support; 0 while the link is down. */
   get features(): number {
     return this.#state.kind === 'up' ? this.#state.peer.features : 0;
   }
@@ -173,7 +173,7 @@ export class PeerLink implements ConnectionHandler {
     if (previous.kind === 'up') this.#events.onDown(this, 'closed by this node');
   }
 
-  /** Drops the connection if its handshake would be refused now. */
+  /** Drops the connection if this node would now refuse the peer, for example because a newer process replaced it. */
   resetIfRefused(): void {
     const refusal = this.peer && this.#context.refusalOf(this.peer);
     if (refusal !== undefined) this.reset(refusal);
@@ -194,8 +194,8 @@ export class PeerLink implements ConnectionHandler {
   }
 
   /**
-   * Begins a frame of `bodyBytes` and returns the offset of its body in `out`, to be filled at once; it leaves at the
-   * end of the turn. Only while the link is up.
+   * Writes a frame header to `out`, reserves `bodyBytes` after it, and returns the body's offset for the caller to fill
+   * at once. The frame is sent at the end of the event-loop turn. Call only while the link is up.
    */
   begin(opcode: number, flags: number, correlation: number, deadlineMs: number, bodyBytes: number): number {
     const { turn, lamport, epoch } = this.#context;
@@ -243,7 +243,7 @@ export class PeerLink implements ConnectionHandler {
     return ping;
   }
 
-  /** Handles the answer to a ping, received by `heardMs`. An older release echoes the zeros in place of its clock. */
+  /** Handles a ping's reply, received at `heardMs`, and stores the peer's clock from it (0 from older releases). */
   onPingReply(ping: number, view: DataView, start: number, end: number, heardMs: number): void {
     this.lastAnsweredPing = Math.max(this.lastAnsweredPing, ping);
     const asked = this.#clockPing;

@@ -13,20 +13,20 @@ export const PROBES_AT_ONCE = 2;
 /** Timeout of a direct probe. Indirect probes then have the rest of the round. */
 export const DIRECT_MS = 400;
 
-/** A relay reports within this time whether it reached the target: well before the requester's round ends. */
+/** Timeout of an indirect probe made for another member: short enough to reply before that member's round ends. */
 export const RELAY_MS = 400;
 
 /** Number of members that are asked for an indirect probe (SWIM, section 3.1). */
 export const RELAYS = 3;
 
 /**
- * Rounds that a suspect has to refute when other members confirm the suspicion: enough for a node at a tenth of its
- * speed. `suspicionMs` adds one round for each tenfold cluster size, since rumors then travel longer.
+ * Minimum suspicion timeout in SWIM rounds, reached when other members confirm the suspicion. It lets a node at a tenth
+ * of its speed refute in time. `suspicionMs` adds one round per tenfold cluster size, since rumors then travel longer.
  */
 const SUSPICION_ROUNDS = 4.5;
-/** Factor on that time while no other member confirms the suspicion (Lifeguard, LHA-Suspicion). */
+/** The suspicion timeout is this many times longer while no other member confirms it (Lifeguard, LHA-Suspicion). */
 const UNCONFIRMED_SUSPICION_FACTOR = 6;
-/** Number of further independent accusers that bring the suspicion timeout down to its minimum. */
+/** How many other members must confirm a suspicion for its timeout to shrink to the minimum. */
 export const CONFIRMATIONS = 3;
 
 /** A rumor is retransmitted this many times for each doubling of the cluster size. */
@@ -42,8 +42,8 @@ export const CONTACT_DEAD_MS: number = 5 * ROUND_MS;
 export const FORGET_MS: number = 24 * 3600 * 1000;
 
 /**
- * Shortest and longest time that a suspect has to refute, with `present` live members. `healthScore` is the health score that
- * it last reported; the worst score makes the shortest time five times as long.
+ * Minimum and maximum suspicion timeout: the time in which a suspected member must refute, or be declared dead.
+ * `present` is the number of live members. The suspect's last reported `healthScore` raises the minimum up to fivefold.
  */
 export function suspicionMs(present: number, healthScore: number): { readonly min: number; readonly max: number } {
   const min = (SUSPICION_ROUNDS + Math.log10(present)) * ROUND_MS;

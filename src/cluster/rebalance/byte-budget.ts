@@ -1,4 +1,4 @@
-/** Size of the bucket, as a fraction of one second's bytes. */
+/** Capacity of the token bucket, in seconds' worth of bytes at the configured rate. */
 const BURST_SECONDS = 0.25;
 
 /** A token bucket for transferred bytes. An answer may overdraw it, and the next request then waits. */

@@ -16,7 +16,7 @@ export class FillLedger {
     this.#store = store;
   }
 
-  /** The partitions that were filled for the reconfiguration that began with that epoch. */
+  /** Reads which partitions this node has finished copying for the reconfiguration that began in epoch `begun`. */
   read(begun: number): number[] {
     const kept = this.#store.meta(META);
     if (kept === undefined) return [];
@@ -29,7 +29,7 @@ export class FillLedger {
     return filled;
   }
 
-  /** Logs the filled partitions, after their records. Calls `done` once all of that is synced. */
+  /** Logs which partitions this node has finished copying. Calls `done` once this record and their data are synced. */
   write(begun: number, filled: Iterable<number>, partitions: number, done: () => void): void {
     const bytes = new Uint8Array(4 + Math.ceil(partitions / 8));
     viewOf(bytes).setUint32(0, begun, true);

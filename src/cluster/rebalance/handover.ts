@@ -35,7 +35,7 @@ export interface HandoverOptions {
   readonly isPending: (partition: number) => boolean;
 }
 
-/** The next step with the replica that is being served. */
+/** The next phase in handing a partition to one replica: await its acks, compare digests, list versions, send them. */
 type Step =
   | { readonly kind: 'stream' }
   | { readonly kind: 'compare' }
@@ -53,14 +53,14 @@ type Step =
 export class Handover {
   readonly partition: number;
   readonly #options: HandoverOptions;
-  /** Replicas that may lack something. */
+  /** The partition's replicas that are not yet known to hold all of this node's data for it. */
   readonly #replicas: number[];
   #step: Step = { kind: 'stream' };
-  /** The log's end at the time when this node had no more pending writes to the partition; 0 until then. */
+  /** LSN that each replica must acknowledge: the log's end once this node's writes to the partition ended; 0 before. */
   #streamTargetLsn = 0;
   #inFlight = 0;
   #failed = false;
-  /** No request is sent before this time. */
+  /** Backoff after a failure: the handover sends no request before this monotonic time. */
   #dueMs = 0;
 
   constructor(partition: number, replicas: readonly number[], options: HandoverOptions) {
@@ -77,7 +77,7 @@ export class Handover {
     return this.#inFlight > 0;
   }
 
-  /** Takes steps until it has to wait for an answer or for `#dueMs`. */
+  /** Continues the handover until it is done, or has to wait for a reply or for a backoff to end. */
   advance(nowMs: number): void {
     const { store, isPending } = this.#options;
     if (this.#streamTargetLsn === 0) {
@@ -136,7 +136,7 @@ export class Handover {
     else this.#failed = true;
   }
 
-  /** After a failure, moves this replica to the end of the list and pauses. */
+  /** After a failure, moves the current replica to the end of the queue, and backs off before trying the next. */
   #rotate(nowMs: number): void {
     const replica = this.#replicas.shift();
     if (replica !== undefined) this.#replicas.push(replica);

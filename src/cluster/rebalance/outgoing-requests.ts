@@ -27,7 +27,7 @@ interface OutgoingRequest {
   readonly dueMs: number;
 }
 
-/** Low 16 bits of the correlation id of a handover's repairs. Reads never use it (`replicas/quorum-requests.ts`). */
+/** Low 16 bits of a handover's `repair` correlation ids, reserved so that they never clash with quorum reads'. */
 export const REPAIR_SLOT = 0xffff;
 
 /**
@@ -39,7 +39,7 @@ export const REPAIR_SLOT = 0xffff;
 export class OutgoingRequests {
   readonly #links: readonly (PeerLink | undefined)[];
   readonly #epoch: () => number;
-  /** By member, opcode and correlation id. */
+  /** The requests that await a reply, keyed by member number, opcode and correlation id. */
   readonly #requests: Map<string, OutgoingRequest> = new Map();
   #repairs = 0;
 
@@ -53,7 +53,7 @@ export class OutgoingRequests {
     return ((this.#links[member]?.features ?? 0) & feature) !== 0;
   }
 
-  /** Returns false, and never calls `done`, if the link to the member is down. */
+  /** Sends a request to a member; `done` gets the reply. Returns false, and never calls `done`, if the link is down. */
   request(member: number, opcode: number, body: Uint8Array, nowMs: number, done: OnPeerAnswer): boolean {
     const link = this.#links[member];
     if (link?.isUp !== true) return false;
@@ -64,7 +64,7 @@ export class OutgoingRequests {
     return true;
   }
 
-  /** Handles a peer's reply; false if it answers none of these requests. Hot up to the check of the opcode. */
+  /** Handles a peer's reply; false if it answers no request tracked here. Hot path, up to the check of the opcode. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     const opcode = frameOpcode(view, start);
     if (opcode < Opcode.repair || this.#requests.size === 0) return false;

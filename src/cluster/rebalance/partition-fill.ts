@@ -33,14 +33,14 @@ export interface FillOptions {
   readonly onRecordsStored: (view: DataView, start: number, end: number) => void;
 }
 
-/** The next request to the current source. */
+/** The next phase in copying a partition from one of its current replicas (the source). */
 type Step =
   | { readonly kind: 'compare' }
   | { readonly kind: 'page' }
   | { readonly kind: 'list'; readonly low: number; readonly high: number; readonly position: number }
-  /** Fetch versions that the source listed and this node lacks. `then` continues the list, if it has more. */
+  /** Fetches the key versions that the source replica listed and this node lacks. `then` resumes an unfinished list. */
   | { readonly kind: 'fetch'; readonly lacking: readonly TransferVersion[]; readonly then: Step | undefined }
-  /** The fetch returned nothing, because the source has newer versions by now. Wait for those to arrive. */
+  /** A fetch returned nothing because the keys were overwritten at the source. Waits for replication to bring them. */
   | { readonly kind: 'wait'; readonly lacking: readonly TransferVersion[]; readonly then: Step | undefined }
   | { readonly kind: 'promises'; readonly place: TransferPlace };
 
@@ -57,29 +57,29 @@ type Step =
 export class PartitionFill {
   readonly plan: FillPlan;
   readonly verified: Set<number> = new Set();
-  /** No request is sent before this time. */
+  /** Backoff: no request for this partition is sent before this monotonic time. */
   dueMs = 0;
   readonly #options: FillOptions;
   readonly #failedMs: Map<number, number> = new Map();
-  /** Where the next page begins; undefined once no more pages are needed. */
+  /** Cursor of the next page of records in the initial bulk copy; undefined once no more pages are needed. */
   #nextPage: TransferPlace | undefined;
   #source = 0;
   #step: Step = { kind: 'compare' };
-  /** The purge watermark that the source sent with its digests. */
+  /** The source replica's purge watermark (up to which it has erased tombstones), as sent with its digests. */
   #sourceWatermark: WireFloor = NO_WATERMARK;
   #isAwaitingReply = false;
   #polls = 0;
-  /** The partition's `droppedLsn` at the first request of this epoch. */
+  /** LSN of the partition's last local drop, as of this epoch's first request. Replies are ignored after a new drop. */
   #droppedLsn: number | undefined;
 
-  /** `isEmpty`: this node has no keys of the partition yet, so it starts with whole pages. */
+  /** If `isEmpty`, this node has no keys of the partition yet, and starts with a bulk copy of all its records. */
   constructor(plan: FillPlan, isEmpty: boolean, options: FillOptions) {
     this.plan = plan;
     this.#options = options;
     if (isEmpty) this.#nextPage = firstPlace(plan);
   }
 
-  /** Whether this node holds the data of enough replicas. If it is a current replica, it counts itself. */
+  /** Whether this node has the data of enough current replicas (itself included) to overlap every write majority. */
   get hasEnoughSources(): boolean {
     const own = this.plan.isReplica ? 1 : 0;
     return this.verified.size + own >= this.plan.needed;
@@ -89,14 +89,14 @@ export class PartitionFill {
     return this.#isAwaitingReply;
   }
 
-  /** Called for a new epoch of the same reconfiguration. Open requests were dropped; the copied data still counts. */
+  /** Restarts at the digest comparison, because a new epoch dropped the requests in flight. Copied data is kept. */
   onEpoch(): void {
     this.#isAwaitingReply = false;
     this.#droppedLsn = undefined;
     this.#restart();
   }
 
-  /** Sends the next request to a source. False if no source can be asked now. */
+  /** Sends the next request to a replica that the partition is copied from. False if none can be asked now. */
   advance(nowMs: number, reachable: (member: number) => boolean): boolean {
     if (this.#source === 0 || !reachable(this.#source)) {
       this.#source = this.#chooseSource(nowMs, reachable);
@@ -186,7 +186,7 @@ export class PartitionFill {
     if (!this.#isAwaitingReply) this.#fail(source, nowMs);
   }
 
-  /** Gives up on this source for a while. */
+  /** After a failed request, stops copying from this source replica for a while, so that another is tried. */
   #fail(source: number, nowMs: number): void {
     this.#failedMs.set(source, nowMs);
     this.#source = 0;
@@ -245,7 +245,7 @@ export class PartitionFill {
     else this.#step = { kind: 'wait', lacking: rest, then };
   }
 
-  /** Continues the list if it has more, and otherwise moves on to the promises. */
+  /** Continues with `then`, the rest of the source's version list; without it, moves on to copying Paxos promises. */
   #continueWith(then: Step | undefined): void {
     this.#step = then ?? { kind: 'promises', place: firstPlace(this.plan) };
   }
@@ -257,7 +257,7 @@ export class PartitionFill {
     else this.#step = { kind: 'promises', place: next };
   }
 
-  /** Marks the source as verified. A new replica first adopts the source's purge watermark. */
+  /** Records that this node has all data of the source replica. A new replica first adopts its tombstone watermark. */
   #markSourceVerified(nowMs: number): void {
     const { isReplica, partition } = this.plan;
     if (isReplica || this.#options.store.partitionVersions.adoptWatermark(partition, this.#sourceWatermark)) {
@@ -277,7 +277,7 @@ export class PartitionFill {
     return true;
   }
 
-  /** Which of these versions are neither held here nor superseded. */
+  /** Selects the key versions that this node still needs: it holds neither them nor anything that supersedes them. */
   #missingOf(versions: readonly TransferVersion[]): TransferVersion[] {
     const { partitionVersions } = this.#options.store;
     const { partition } = this.plan;

@@ -30,27 +30,27 @@ export interface PartitionReceiverOptions {
 }
 
 /**
- * The receiving side of a reconfiguration. Fills the partitions that this node gains, and verifies those that it keeps
+ * The receiving side of a reconfiguration. Copies the partitions that this node gains, and verifies those that it keeps
  * while their other replicas change. It works on several partitions at once, with one source each, at a limited rate.
  *
- * Invariants: a partition counts as full only when it has the data of enough replicas (`FillPlan`), that data is
- * synced, and so is a lease of the Lamport clock above every stamp that those replicas had seen. They may have purged
- * deletions up to there, so this node must never stamp a write below it. "Full" holds for one reconfiguration only.
+ * Invariants: a partition counts as full (completely copied), for one reconfiguration only, once this node has synced
+ * the data of enough replicas (`FillPlan`). It must also have durably advanced its Lamport clock past every timestamp
+ * that those replicas had seen: they may have purged tombstones up to there, so it must never stamp a write below that.
  */
 export class PartitionReceiver {
   readonly budget: ByteBudget = new ByteBudget(TRANSFER_BYTES_PER_SECOND);
   readonly #options: PartitionReceiverOptions;
   readonly #ledger: FillLedger;
   readonly #bytes: Counter;
-  /** The value of `#bytes` when the pending reconfiguration, or the last one, began. */
+  /** Total bytes received by transfers at the time when the pending reconfiguration, or the last one, began. */
   #bytesBefore = 0;
   readonly #filled: Counter;
   #topology: WireTopology;
   /** The epoch that began the pending reconfiguration; 0 if none is pending. */
   #begun = 0;
-  /** All fills of this reconfiguration, by partition. */
+  /** The copy task of each partition that this node must receive or verify for the pending reconfiguration. */
   #fills: Map<number, PartitionFill> = new Map();
-  /** Partitions that count as full. */
+  /** Partitions that are completely and durably copied for the pending reconfiguration. */
   #full: Set<number> = new Set();
   readonly #active: Set<PartitionFill> = new Set();
   #waiting: PartitionFill[] = [];
@@ -109,7 +109,7 @@ export class PartitionReceiver {
     } else for (const fill of this.#fills.values()) fill.onEpoch();
   }
 
-  /** Starts waiting fills and sends the requests that are due. */
+  /** Starts copying queued partitions, sends the requests that are due, and logs the partitions that are complete. */
   step(nowMs: number): void {
     if (this.#topology.pending === undefined || this.#topology.pending.isPaused) return;
     while (this.#active.size < TRANSFER_FILLS_MAX) {
@@ -141,7 +141,7 @@ export class PartitionReceiver {
     this.#waiting = [...this.#fills.values()].filter(({ plan }) => !this.#full.has(plan.partition));
   }
 
-  /** A node that never owned a partition has no purge watermark for it (docs/design/replication.md#purging-deletions). */
+  /** Asserts that a newly gained partition has no purge watermark (docs/design/replication.md#purging-deletions). */
   #assertNoWatermark({ partition, isReplica }: FillPlan): void {
     const { store, self } = this.#options;
     const isFormer = this.#topology.former.some((entry) => entry.partition === partition && entry.node === self);
@@ -161,7 +161,7 @@ export class PartitionReceiver {
     this.#waiting.push(fill);
   }
 
-  /** Logs the finished partitions as full. They count once that record is synced. */
+  /** Logs which partitions are completely copied. They are reported as complete only once that record is synced. */
   #logFull(): void {
     const { lamport, store } = this.#options;
     const taken = [...this.#active].filter((fill) => fill.hasEnoughSources);

@@ -25,11 +25,11 @@ export class PartitionReleaser {
   readonly #options: PartitionReleaserOptions;
   readonly #dropped: Counter;
   #topology: WireTopology;
-  /** In round-robin order. */
+  /** The unfinished handovers of partitions that this node no longer replicates, served in round-robin order. */
   readonly #handovers: Set<Handover> = new Set();
   /** Partitions that are being erased from the index. Their drop is already logged. */
   readonly #dropping: Set<number> = new Set();
-  /** Called once when nothing is being dropped any more. */
+  /** Callback of an epoch that waits for partitions to be erased; called once, when the last erasure has finished. */
   #onClean: (() => void) | undefined;
 
   constructor(options: PartitionReleaserOptions, topology: WireTopology, filling: number) {
@@ -54,7 +54,7 @@ export class PartitionReleaser {
     return former.map(({ partition }) => partition);
   }
 
-  /** `filling`: the epoch that began the reconfiguration for which this node fills partitions; 0 for none. */
+  /** Restarts the handovers for a new epoch. `filling`: first epoch of the reconfiguration being copied for, or 0. */
   onEpoch(topology: WireTopology, filling: number): void {
     this.#topology = topology;
     const { owners, replicas } = topology;
@@ -66,8 +66,8 @@ export class PartitionReleaser {
   }
 
   /**
-   * Whether the node may enter `next`. It may not while it has stale data that it would then serve as a replica. In that
-   * case the data is being dropped, and `onClean` is called when it is gone.
+   * Whether the node may switch to the topology `next`. False while it holds stale partition data that it might then
+   * serve as a replica. In that case the data is being erased, and `onClean` is called when it is gone.
    */
   isPrepared(next: WireTopology, filling: number, onClean: () => void): boolean {
     this.#onClean = undefined;
@@ -87,7 +87,7 @@ export class PartitionReleaser {
     }
   }
 
-  /** An epoch may have to wait for running drops, so there are few, and no new one begins while an epoch waits. */
+  /** Whether another partition may be erased now: only a few at once, and none while a new epoch waits for them. */
   get #mayDrop(): boolean {
     return this.#dropping.size < HANDOVERS_MAX && this.#onClean === undefined;
   }
@@ -97,7 +97,7 @@ export class PartitionReleaser {
     return [...this.#dropping].some((partition) => isReplicaOf(next, this.#options.self, partition));
   }
 
-  /** Starts to drop the leftovers of aborted reconfigurations. True if there are none. */
+  /** Starts to erase the partitions that were copied here for aborted reconfigurations. True if there are none. */
   #dropLeftovers(topology: WireTopology, filling: number): boolean {
     const leftovers = leftoversBefore(topology, this.#options.self, filling);
     const held = leftovers.filter((partition) => !this.#isClean(partition));
@@ -113,7 +113,7 @@ export class PartitionReleaser {
     );
   }
 
-  /** False when the log has no space for the drop record. */
+  /** Starts to erase this node's data of a partition. Returns false if the log has no space to record that. */
   #drop(partition: number): boolean {
     const { store } = this.#options;
     if (this.#dropping.has(partition)) return true;

@@ -1,18 +1,18 @@
 import type { WireTopology } from '@memdb/protocol';
 import { isSameSet, nodeOf, preferenceListOf } from '../epochs/epoch-roles.js';
 
-/** A partition whose replicas are changing, as one of the next replicas sees it. */
+/** Where this node, a future replica of a partition whose replica set is changing, must copy that partition from. */
 export interface FillPlan {
   readonly partition: number;
   /** The current replicas, except this node. */
   readonly sources: readonly number[];
   /**
-   * How many current replicas' data this node needs, so that every majority of them includes one
+   * Number of current replicas whose data this node must copy, so that it overlaps every write majority
    * (docs/design/membership.md#moving-partitions). For an even number half is enough. That matters with replication
    * factor 2, where removing a dead replica leaves only one source.
    */
   readonly needed: number;
-  /** Whether this node is a current replica. Its own data then counts towards `needed`. */
+  /** Whether this node already is a replica of the partition. It then counts as one of the `needed` sources. */
   readonly isReplica: boolean;
 }
 
@@ -44,12 +44,12 @@ export function formerPartitions(topology: WireTopology, self: number): number[]
 }
 
 /**
- * The partitions that a node must have dropped before it enters `topology`. Any data in them is left from an aborted
- * reconfiguration and must not be served later, since deletions that hide it may have been purged. `filling` is the
- * epoch that began the reconfiguration for which the node is filling partitions; 0 for none.
+ * The partitions that a node must erase before it switches to `topology`. Any data in them was copied for an aborted
+ * reconfiguration, and could resurrect deleted keys whose tombstones have since been purged. `filling` is the first
+ * epoch of the reconfiguration for which the node is copying partitions; 0 for none.
  *
- * Partitions of which it is a listed former replica are kept, because they are not purged. A removed node never owns
- * anything again, and keeps all its data for inspection.
+ * Partitions that the node still has to hand over are kept, because their tombstones are not purged. A removed node
+ * never serves again, and keeps all its data for inspection.
  */
 export function leftoversBefore(topology: WireTopology, self: number, filling: number): number[] {
   const { pending, owners, replicas, partitions } = topology;

@@ -45,14 +45,14 @@ export interface TransferSourceOptions {
 
 interface Job {
   readonly request: PeerRequest;
-  /** The epoch of the request. */
+  /** The epoch in which the request arrived. The request is refused if the epoch changes during the scan. */
   readonly epoch: number;
-  /** Where the next slice begins. */
+  /** Cursor at which the scan of the partition's index resumes. */
   place: TransferPlace;
-  /** Whether the page carries only the Paxos promises of serial keys. */
+  /** Whether the reply carries only the promised ballots of serial (Paxos-managed) keys instead of whole records. */
   readonly isPromises: boolean;
   slices: number;
-  /** For a list: its buckets, and the requester's purge watermark. */
+  /** For a `transferList` request: the hash buckets whose key versions are to be listed. */
   readonly buckets: Buckets;
   readonly watermark: Watermark;
   readonly records: OutgoingBuffer;
@@ -136,7 +136,7 @@ export class TransferSource {
     if (this.#jobs.length > 0) this.#timer = this.#options.timers.start(0, this.#run);
   };
 
-  /** Processes one slice of the index. True when the request is answered or refused. */
+  /** Scans the next bounded part of the partition's index for a request. True once it is answered or refused. */
   #slice(job: Job): boolean {
     const { store } = this.#options;
     const { partition, position, after } = job.place;
@@ -161,8 +161,9 @@ export class TransferSource {
   }
 
   /**
-   * Lists the window's versions in the requested buckets. Each record is verified in full, because a damaged stamp that
-   * looks older would never be fetched. Yields to the event loop after `TRANSFER_PAGE_BYTES`.
+   * Adds the scanned keys in the requested hash buckets, with their versions, to the reply. Each record's checksum is
+   * verified, because the requester would never fetch a record whose damaged timestamp looks old. Yields to the event
+   * loop after `TRANSFER_PAGE_BYTES`.
    */
   #list(job: Job, window: ScanWindow): boolean {
     const { versions } = job;
@@ -187,7 +188,7 @@ export class TransferSource {
     return this.#advanceTo(job, window.end);
   }
 
-  /** Advances the job to `position`. Finishes it, and returns true, if the answer is complete or long enough. */
+  /** Moves the scan cursor to `position`. Sends the reply, and returns true, if the scan is done or long enough. */
   #advanceTo(job: Job, position: number): boolean {
     if (position === TWO_32) return this.#finish(job, undefined);
     job.place = { partition: job.place.partition, position, after: NO_BYTES };

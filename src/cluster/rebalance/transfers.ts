@@ -29,7 +29,7 @@ export interface TransfersOptions {
   readonly turn: Turn;
   readonly timers: Timers;
   readonly telemetry: Telemetry;
-  /** By member number. */
+  /** Connections to the other members, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
   /** LSN in this node's log up to which a member has acknowledged the write stream. */
@@ -38,7 +38,7 @@ export interface TransfersOptions {
   readonly isPending: (partition: number) => boolean;
   /** Called when fetched records include writes that this node coordinated and then lost in a crash. */
   readonly onOwnWritesRecovered: () => void;
-  /** Called when a former replica has dropped a partition, so that purging need not wait for that node. */
+  /** Called when a former replica has erased a partition, so that purging tombstones need not wait for that node. */
   readonly onReleased: (partition: number, node: number) => void;
 }
 
@@ -61,7 +61,7 @@ export class Transfers {
   #topology: WireTopology;
   #timer: Timer | undefined;
   #lastReportMs = Number.NEGATIVE_INFINITY;
-  /** The holdings that were last reported in this epoch. */
+  /** The partitions still to hand over, joined by spaces, as last reported to the members in this epoch. */
   #lastReport: string | undefined;
 
   constructor(options: TransfersOptions) {
@@ -75,7 +75,7 @@ export class Transfers {
     this.#tick();
   }
 
-  /** This node's progress with filling and with handing over. */
+  /** This node's progress in copying the partitions that it gains, and in handing over those that it lost. */
   progress(): TransferProgress {
     const { partitions, filled, bytesTaken } = this.#receiver;
     return { partitions, filled, bytesTaken, isDrained: this.isDrained };
@@ -86,7 +86,7 @@ export class Transfers {
     return this.#receiver.filled === this.#receiver.partitions;
   }
 
-  /** Whether a partition that this node fills for the pending reconfiguration is complete. */
+  /** Whether this node has completely copied the partition for the pending reconfiguration. */
   isFull(partition: number): boolean {
     return this.#receiver.isFull(partition);
   }
@@ -112,7 +112,7 @@ export class Transfers {
     this.#receiver.budget.bytesPerSecond = value;
   }
 
-  /** Whether the node may enter that epoch now; if not, `onPrepared` is called when it may. */
+  /** Whether the node may switch to `next` now. If it must erase stale data first, `onPrepared` is called later. */
   isPrepared(next: WireTopology, onPrepared: () => void): boolean {
     return this.#releaser.isPrepared(next, this.#receiver.begun, onPrepared);
   }

@@ -7,7 +7,7 @@ import { placeNodes } from '../epochs/place-nodes.js';
 /** A request that changes partition ownership. It comes from an operator, or from a node about itself. */
 export type ReconfigurationRequest = Exclude<WireRequest, { readonly kind: 'set' | 'pause' | 'resume' | 'abort' }>;
 
-/** A weight is encoded in hundredths, in 16 bits. */
+/** Maximum weight of a node, because a weight is encoded in hundredths in 16 bits. */
 const WEIGHT_MAX = 655.35;
 
 /** A sentence that says why the request is invalid in this epoch; undefined if it is valid. */
@@ -46,7 +46,7 @@ function weightRefusal(weight: number): string | undefined {
   return weight >= 0.01 && weight <= WEIGHT_MAX ? undefined : `a weight is 0.01 to ${WEIGHT_MAX}`;
 }
 
-/** The topology without the `former` entries whose partitions have been handed over. */
+/** Copies the topology, dropping from its list of former replicas those that have handed their partition over. */
 export function withoutReleased(topology: WireTopology, isReleased: (entry: WireFormerOwner) => boolean): WireTopology {
   return { ...topology, former: topology.former.filter((entry) => !isReleased(entry)) };
 }
@@ -65,7 +65,7 @@ export function beginReconfiguration(
   return proposeReconfiguration(topology, [], requests);
 }
 
-/** `before`: steps carried over from the pending reconfiguration. Their joining nodes are already in `topology`. */
+/** Builds the next topology from new requests plus `before`, the changes kept from a pending reconfiguration. */
 function proposeReconfiguration(
   topology: WireTopology,
   before: readonly WireChange[],
@@ -188,7 +188,7 @@ function withoutNodes(topology: WireTopology, gone: readonly WireNode[]): WireTo
   };
 }
 
-/** The list of former replicas once `owners` is committed. */
+/** The (partition, node) pairs in which the node has lost the partition, once the placement `owners` is committed. */
 function formerAfter(topology: WireTopology, owners: Uint16Array, replicas: number): WireFormerOwner[] {
   const owns = (partition: number, node: number): boolean =>
     preferenceListOf(owners, replicas, partition).includes(node);
@@ -249,7 +249,7 @@ function nextNodes(topology: WireTopology, steps: readonly WireChange[]): WireNo
     .map((node) => reconfiguredNode(topology, node, steps));
 }
 
-/** Weight, zone and host belong to the server, so changing them for one of its nodes changes them for all. */
+/** The node with its new weight, zone and host. A change to one node applies to all nodes (processes) of its server. */
 function reconfiguredNode(topology: WireTopology, node: WireNode, steps: readonly WireChange[]): WireNode {
   let { weight, zone, host } = node;
   const isSibling = (number: number): boolean => serverOf(nodeOf(topology, number)?.uuid ?? '') === serverOf(node.uuid);

@@ -19,23 +19,23 @@ import { withSiblings } from './whole-servers.js';
 export interface NextEpochFacts {
   /** Queued requests, in order of arrival. */
   readonly requests: readonly WireRequest[];
-  /** Every new replica has reported, in the current epoch, that it holds all its partitions. */
+  /** Whether every future replica has reported, in the current epoch, that it has copied all its partitions. */
   readonly isComplete: boolean;
   /** Nodes that have reported, in the current epoch, that they have handed over all their data. */
   readonly drained: ReadonlySet<number>;
   /**
-   * A reconfiguration waits for each of its replicas, so none begins that needs an unreachable one. The operator has to
-   * restart, remove or replace that node.
+   * Whether a node is reachable. A reconfiguration waits for all its replicas, so it does not begin while one of them
+   * is unreachable: the operator has to restart, remove or replace that node.
    */
   readonly reachable: (node: number) => boolean;
   /** True with `durability = "none"`: a restarted node is a new node, and the old one never comes back. */
   readonly isDiskless: boolean;
-  /** The highest format that every node of the epoch offers now. */
+  /** The highest cluster format version that every node in the topology supports now. */
   readonly format: number;
 }
 
 /**
- * Computes the next epoch, or undefined when there is nothing to do. It takes one step, by priority: raise the format;
+ * Computes the next epoch, or undefined when there is nothing to do. Takes one step, by priority: upgrade the format;
  * abort, pause, resume or amend the pending reconfiguration; commit it; retire drained nodes; change a setting; begin
  * the next reconfiguration. A pure function: the result is only a proposal until Paxos decides it.
  */
@@ -69,7 +69,7 @@ export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTo
   return next === undefined || blockingNodes(topology, next, facts).length > 0 ? undefined : next;
 }
 
-/** A node that asks to join at the address of an unreachable node replaces that node. */
+/** For a diskless cluster: generates requests to replace each unreachable node at whose address a new node joins. */
 function implicitReplacements(
   topology: WireTopology,
   requests: readonly WireRequest[],
@@ -94,7 +94,7 @@ function isBack(topology: WireTopology, node: number, { reachable }: NextEpochFa
   return nodeOf(topology, node) !== undefined && reachable(node);
 }
 
-/** The pending reconfiguration without the dead replicas that an operator removes, which would block it for ever. */
+/** Amends the pending reconfiguration to exclude dead replicas that an operator removes, so that it can finish. */
 function amendForRemovals(
   topology: WireTopology,
   requests: readonly WireRequest[],

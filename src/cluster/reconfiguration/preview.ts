@@ -16,7 +16,7 @@ export interface PreviewFacts {
   /** Estimated bytes of one replica of a partition. */
   readonly bytesOf: (partition: number) => number;
   readonly reachable: (node: number) => boolean;
-  /** Stands in for the replacement node, which does not exist yet. */
+  /** A placeholder UUID for the new node when previewing a `replace`, since that node does not exist yet. */
   readonly freshUuid: string;
 }
 
@@ -32,15 +32,15 @@ export interface PreviewOfNode {
 
 /** The effect that a reconfiguration would have. Sent as JSON to operators and tools. */
 export interface ReconfigurationPreview {
-  /** The epoch that it is computed from. */
+  /** The epoch from which the preview was computed. */
   readonly epoch: number;
-  /** Another reconfiguration is pending, and this one begins when that is committed. */
+  /** True if the previewed reconfiguration would have to wait for a pending one to be committed. */
   readonly waits: boolean;
   /** Number of partition replicas that move, and their bytes. */
   readonly copies: number;
   readonly bytes: number;
   readonly nodes: readonly PreviewOfNode[];
-  /** Replicas per partition afterwards, and the configured number. */
+  /** Replicas per partition after the reconfiguration; fewer than `replicationFactor` if there are too few servers. */
   readonly replicas: number;
   readonly replicationFactor: number;
   /** Partitions whose current or next replicas lack a live majority. */
@@ -93,7 +93,7 @@ function reconfigured(
   return beginReconfiguration(topology, [...requests, { kind: 'join', record }]);
 }
 
-/** The preview of a request that changes no replicas shows the pending reconfiguration. */
+/** The topology to preview for set, pause, resume or abort: the current one. The last three need a pending change. */
 function pendingOf(topology: WireTopology, request: WireRequest): WireTopology {
   if (request.kind !== 'set' && topology.pending === undefined) throw new RangeError('no change is pending');
   return topology;

@@ -32,17 +32,17 @@ import { departingOf, newReplicasOf, ProgressPoll } from './progress-poll.js';
 import { controlsPending, type QueuedRequest, RequestQueue } from './request-queue.js';
 import { lacksSiblings, olderMemberRefusal } from './whole-servers.js';
 
-/** Interval between steps while this node has work to do for the next epoch. No timer runs while it is idle. */
+/** Interval of the timer that forwards requests, polls progress and proposes epochs. It does not run while idle. */
 const STEP_MS = 100;
 /** Reconfiguration requests are batched for this long, so that nodes that start together join together. */
 const COLLECT_MS = 250;
-/** Longest wait of a joining process for the other processes of its server, since one of them may never ask. */
+/** How long a join request waits for those of its server's other processes, before the process joins without them. */
 const SIBLINGS_MS = 30_000;
-/** Interval at which waiting requests are forwarded to the driver, until an epoch reflects them. */
+/** Interval at which queued requests are forwarded again to the driver (the voter that proposes epochs). */
 const FORWARD_INTERVAL_MS = 500;
 /**
- * A voter that is not the driver acts as one for `TAKEOVER_DURATION_MS`, once in `TAKEOVER_INTERVAL_MS` × the number of voters.
- * So a stuck driver delays a reconfiguration by seconds only, and the other voters together send few requests.
+ * Normally one voter, the driver, proposes epochs. In case it is stuck, each other voter also proposes for a short
+ * while, about once in this interval × the number of voters. So a stuck driver costs only seconds, at little traffic.
  */
 const TAKEOVER_INTERVAL_MS = 5000;
 const TAKEOVER_DURATION_MS = 1500;
@@ -54,10 +54,10 @@ const UNDECIDED_MS = 3000;
 export interface ReconfigurerOptions {
   readonly self: number;
   readonly epochs: Epochs;
-  /** By member number. */
+  /** Connections to the other members, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
-  /** The highest format that this node offers. */
+  /** The highest cluster format version that this node supports. */
   readonly format: number;
   /** The current "host:port" of a member. */
   readonly addressOf: (node: WireNode) => string;
@@ -67,9 +67,9 @@ export interface ReconfigurerOptions {
   readonly telemetry: Telemetry;
   /** This node's progress with the pending reconfiguration. */
   readonly progress: () => TransferProgress;
-  /** True if this node is a surplus process of its server. It then keeps asking to leave. */
+  /** True if this node's server is now configured with fewer processes, so that this node keeps asking to leave. */
   readonly isSurplus: boolean;
-  /** See `NextEpochFacts`. */
+  /** True with `durability = "none"`: a restarted node is a new node, which replaces the old one at its address. */
   readonly isDiskless: boolean;
   /** Whether a former replica has handed the partition over. */
   readonly isReleased: (entry: WireFormerOwner) => boolean;
@@ -91,7 +91,7 @@ export class Reconfigurer {
   /** Tracked while requests wait: the unreachable nodes, and the last time that one of them returned. */
   readonly #unreachable: Set<number> = new Set();
   #returnedMs: number = Number.NEGATIVE_INFINITY;
-  /** When this node next proposes although it is not the driver. */
+  /** When this node next proposes epochs itself, in case the voter that normally does so (the driver) is stuck. */
   #takeoverAtMs: number = Number.POSITIVE_INFINITY;
   /** When this node accepted a value for the next epoch, or found it in its log. */
   #acceptedMs: number;
@@ -108,7 +108,7 @@ export class Reconfigurer {
     this.onEpoch();
   }
 
-  /** Requests queued at this node that no epoch reflects yet. */
+  /** Reconfiguration requests that are queued at this node and not yet applied to the topology. */
   get waiting(): readonly WireRequest[] {
     return this.#queue.all.map(({ request }) => request);
   }
@@ -127,8 +127,8 @@ export class Reconfigurer {
   }
 
   /**
-   * Queues a request until an epoch reflects it. Returns a sentence if it is refused; undefined if it is queued or
-   * already reflected. `isForwarded`: the request was forwarded by another node, which keeps it queued too.
+   * Queues a request until an epoch applies it. Returns an error message if it is refused; undefined if it is queued or
+   * already applied. `isForwarded`: the request was forwarded by another node, which keeps it queued too.
    */
   submit(request: WireRequest, isForwarded: boolean): string | undefined {
     const { current } = this.#options.epochs;
@@ -153,13 +153,13 @@ export class Reconfigurer {
     return formatRefusal(this.#options.epochs.current, formatOfFeatures(features));
   }
 
-  /** This node accepted a value for the next epoch. */
+  /** Called when this node accepts a Paxos value for the next epoch, so that it can re-propose it if undecided. */
   onAccepted(): void {
     this.#acceptedMs = this.#options.turn.nowMs;
     this.#wake();
   }
 
-  /** A member can be reached again. It may be the last one to offer a higher format. */
+  /** Called when a member becomes reachable. If all nodes now support a newer format version, starts the upgrade. */
   onReachable(): void {
     if (this.#mayRaiseFormat()) this.#wake();
   }
@@ -212,7 +212,8 @@ export class Reconfigurer {
   }
 
   /**
-   * With no reconfiguration pending, an abort withdraws the queued requests. A forwarded abort is stale, and does not.
+   * Handles an operator's abort while no reconfiguration is pending: drops the queued requests except joins, and
+   * returns whether there were any. An abort that another node forwarded is stale, and is ignored.
    */
   #withdraws({ kind }: WireRequest, isForwarded: boolean): boolean {
     if (kind !== 'abort' || isForwarded) return false;
@@ -244,7 +245,7 @@ export class Reconfigurer {
     }
   }
 
-  /** The queued requests that may go into an epoch now. */
+  /** The queued requests that may be proposed now. Removals of dead nodes wait if another dead node just came back. */
   #due(nowMs: number): QueuedRequest[] {
     const areReturning = nowMs - this.#returnedMs < RETURN_MS;
     return this.#queue.all.filter(({ request }) => !areReturning || !targetsDeadNode(request));
@@ -296,7 +297,7 @@ export class Reconfigurer {
     return format > current && this.#commonFormat() > current;
   }
 
-  /** The highest format that every node of the epoch offers now, including joining and departing nodes. */
+  /** The highest format version that every node in the topology supports now, including joining and departing ones. */
   #commonFormat(): number {
     const { self, epochs, format, links, reachable } = this.#options;
     const others = epochs.current.nodes.filter(({ number }) => number !== self);

@@ -1,15 +1,15 @@
 import { formatOf, isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
 
-/** Most queued requests per node: far more than operators make, or than nodes join through one contact at a time. */
+/** Maximum number of reconfiguration requests queued at one node; far above what operators and joining nodes send. */
 export const QUEUED_REQUESTS_MAX = 256;
 
 /** Lifetime of a join request. A joining node repeats it every second; one that stops is gone and must not join. */
 const JOIN_KEPT_MS = 5000;
 /** Lifetime of a forwarded request. The other node repeats it twice a second while it is wanted. */
 const FORWARDED_KEPT_MS = 5000;
-/** Lifetime of a request that the very next epoch can reflect. Applied later, it might undo a newer request. */
+/** Lifetime of a queued set, pause, resume or abort request. Short, since applying it late might undo a newer one. */
 const IMMEDIATE_KEPT_MS = 15_000;
-/** Lifetime of an operator's reconfiguration request. It counts from the end of the pending one, if any. */
+/** Lifetime of an operator's queued request, counted from its arrival or from the end of a pending reconfiguration. */
 const OPERATOR_KEPT_MS = 600_000;
 
 export interface QueuedRequest {
@@ -17,11 +17,11 @@ export interface QueuedRequest {
   /** Arrival and expiry, in monotonic milliseconds. */
   readonly sinceMs: number;
   readonly untilMs: number;
-  /** The epoch that began the reconfiguration which was pending at arrival; 0 for none. */
+  /** The first epoch of the reconfiguration that was pending when the request arrived; 0 if none was. */
   readonly begun: number;
-  /** The cluster's format at arrival. */
+  /** The cluster's format version when the request arrived. */
   readonly format: number;
-  /** A reconfiguration request that came directly from an operator, who need not repeat it. */
+  /** True if the request came directly from an operator. It is then kept longer, because no node repeats it. */
   readonly isFromOperator: boolean;
 }
 
@@ -31,7 +31,7 @@ export interface QueuedRequest {
  * pending.
  */
 export class RequestQueue {
-  /** By subject, in order of first arrival. A newer request replaces an older one with the same subject. */
+  /** Queued requests in arrival order, keyed by what they affect (e.g. one node's weight), so the newest one wins. */
   readonly #requests: Map<string, QueuedRequest> = new Map();
   /** When a reconfiguration was last seen pending. */
   #pendingMs: number = Number.NEGATIVE_INFINITY;
@@ -40,7 +40,7 @@ export class RequestQueue {
     return this.#requests.size;
   }
 
-  /** In order of arrival. */
+  /** All queued requests, in order of arrival. */
   get all(): QueuedRequest[] {
     return [...this.#requests.values()];
   }
@@ -75,7 +75,7 @@ export class RequestQueue {
     return before - this.#requests.size;
   }
 
-  /** Drops requests that the current epoch reflects, that no longer apply, or that have expired. */
+  /** Drops the queued requests that are already applied to the topology, are obsolete, or have expired. */
   sweep(topology: WireTopology, nowMs: number): void {
     if (topology.pending !== undefined) this.#pendingMs = nowMs;
     for (const [subject, { request, untilMs, begun, format, isFromOperator }] of this.#requests) {

@@ -30,8 +30,8 @@ export function withSiblings(
 }
 
 /**
- * Whether this is a join request of a process whose siblings have not all asked yet. They must join together, because
- * the first alone would be given the server's whole share, which may not fit into its memory.
+ * Whether a join request must wait because other processes of the same server have not asked to join yet. They must
+ * join together, or the first would be given the server's whole share of the data, which may not fit into its memory.
  */
 export function lacksSiblings(
   topology: WireTopology,
@@ -46,7 +46,7 @@ export function lacksSiblings(
   return joining.length + there.length < processesOf(uuid);
 }
 
-/** Refuses a multi-process server while a member of an older release would give each process a replica and a vote. */
+/** An error message if a multi-process server asks to join while a member's release is too old to support those. */
 export function olderMemberRefusal(uuid: string, links: readonly (PeerLink | undefined)[]): string | undefined {
   if (processesOf(uuid) === 1) return undefined;
   const older = links.find((link) => link?.isUp === true && (link.features & Feature.servers) === 0);
