@@ -2,7 +2,10 @@ import { formatAddress } from '../ports/address.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { NodeState } from './status.js';
 
-/** Failed checks in a row before the problem is reported. A running member dials at least every four seconds. */
+/**
+ * Consecutive failed checks (one per second) before this node's address is reported unreachable. A running member
+ * dials at least every four seconds.
+ */
 const CHECKS_MIN = 6;
 
 /**
@@ -10,11 +13,11 @@ const CHECKS_MIN = 6;
  * ports. Every member connects to every other, so a member that answers this node must also have connected to it.
  */
 export class AddressWatch {
-  /** What is wrong and what to do; undefined while all is well. */
+  /** A message for the operator if peers cannot dial this node's address; otherwise undefined. */
   problem: string | undefined;
   readonly #node: NodeState;
   readonly #telemetry: Telemetry;
-  /** By reachable member: for how many checks in a row it has had no connection to this node. */
+  /** For each reachable member, the number of consecutive checks in which it had no connection to this node. */
   #absent: ReadonlyMap<number, number> = new Map();
 
   constructor(node: NodeState, telemetry: Telemetry) {
@@ -22,7 +25,7 @@ export class AddressWatch {
     this.#telemetry = telemetry;
   }
 
-  /** Called once a second. */
+  /** Warns if a reachable member keeps failing to connect to this node. Called once a second. */
   check(): void {
     const { topology, membership, server, uuid: self, address } = this.#node;
     const connected = new Set([self, ...[...(server?.sessions ?? [])].map(({ identity }) => identity)]);

@@ -10,7 +10,7 @@ const MEMORY_LIMITS: readonly string[] = ['max_memory', 'log', 'container'];
 
 /** Estimates how long the memory lasts while deleted and expired keys cannot be purged. */
 export class BlockedPurgeForecast {
-  /** Undefined while purging is not blocked. */
+  /** The forecast of when memory will be full; undefined unless the purging of tombstones is blocked. */
   block: PurgeBlock | undefined;
   /** The memory readings of the last checks since purging became blocked, oldest first. */
   #history: (readonly LimitReading[])[] = [];
@@ -20,7 +20,7 @@ export class BlockedPurgeForecast {
     telemetry.gauge('purge_blocked_full_in_seconds', help, () => this.block?.fullInSeconds ?? -1);
   }
 
-  /** Called once a second. */
+  /** Updates the forecast of when memory will be full, from the current usage. Called once a second. */
   check(isBlocked: boolean, readings: readonly LimitReading[]): void {
     const now = readings.filter(({ name }) => MEMORY_LIMITS.includes(name));
     this.#history = isBlocked ? [...this.#history, now].slice(-CHECKS_MAX) : [];

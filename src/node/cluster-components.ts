@@ -27,7 +27,7 @@ export interface ClusterComponents {
   readonly watches: Watches;
   readonly reconfigurer: Reconfigurer;
   readonly transfers: Transfers;
-  /** Undefined where the node is the only one of its server. */
+  /** Computes this process's share of a multi-process server's storage limits; undefined if the node runs alone. */
   readonly share: StorageShare | undefined;
   /** A sentence about this node's progress with joining; undefined once it is a member. */
   readonly joining: () => string | undefined;
@@ -40,13 +40,15 @@ export interface ClusterOptions {
   readonly topology: WireTopology;
   /** Number of this node in the topology. */
   readonly number: number;
-  /** This node's gossip profile, except for its epoch and log end. */
+  /** Returns what this node gossips about itself, except for its topology epoch and last LSN. */
   readonly describe: () => Omit<SelfDescription, 'epoch' | 'logEnd'>;
   readonly link: PeerLinkContext;
   readonly operations: Operations;
-  /** Called when an epoch comes into force, before any of these components is notified. */
+  /** Called when a new topology epoch takes effect, before the cluster components are notified of it. */
   readonly onEpoch: (topology: WireTopology) => void;
-  /** See `MembershipOptions`. */
+  /**
+   * Called when gossip reports that a node has restarted, so that connections to its earlier incarnation are closed.
+   */
   readonly onNewRun: () => void;
 }
 
@@ -55,7 +57,7 @@ export function memberNumber(topology: WireTopology | undefined, uuid: string): 
   return topology?.nodes.find((node) => node.uuid === uuid)?.number ?? 0;
 }
 
-/** Builds and wires the cluster components for that topology, and starts to dial its members. */
+/** Builds and wires the cluster components for `options.topology`, and starts to dial the other members. */
 export function joinCluster(options: ClusterOptions): ClusterComponents {
   const { ports, components, topology, number: self, link } = options;
   const { timers, random, telemetry, config, part } = ports;

@@ -5,7 +5,7 @@ import { nodeOf } from '../cluster/epochs/epoch-roles.js';
 export interface Departure {
   /** True if the node left after handing over all its data; false if it was removed. */
   readonly isOrderly: boolean;
-  /** It holds no data. */
+  /** Whether the departed node holds no data. */
   readonly isEmpty: boolean;
   readonly message: string;
 }
@@ -32,6 +32,8 @@ export function departureOf(number: number, last: WireTopology | undefined, isEm
 }
 
 const START_OVER = 'empty its data directory to join as a new node';
-/** At consistency `one` a write may have been acknowledged by this node alone. */
+/**
+ * Advice to keep a removed node's data directory, since it may hold the only copy of writes made at consistency `one`.
+ */
 const KEEP =
   'it did not hand over what it has, and its data directory may hold writes that no other node has: keep it until you have looked for them (memdb log dump FILE prints a file of its log)';

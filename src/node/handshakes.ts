@@ -29,12 +29,14 @@ export function dialingHandshake(node: NodeState, identity: Identity, options: N
   };
 }
 
-/** Long enough for a link to be up again before the next one goes down. */
+/** Pause between redials of peer links after a key rotation, so that one link is up again before the next goes down. */
 const REDIAL_PAUSE_MS = 200;
-/** Limit on the sum of all redial pauses. Below the time for which peers keep a connection whose key was removed. */
+/**
+ * Limit on the total of all pauses between redials, so that they finish before peers close links with a removed key.
+ */
 const REDIALS_MS = 2000;
 
-/** Redials the links whose key was removed, one at a time, so that the node keeps its quorum. */
+/** Redials the links whose authentication key was removed, one at a time, so that the node keeps its quorum. */
 export function redialWithCurrentKey(links: ReadonlySet<PeerLink>, options: NodeOptions): void {
   const link = [...links].find(({ state, dialledWith }) => {
     if (dialledWith === undefined || (state.kind !== 'up' && state.kind !== 'handshaking')) return false;
@@ -58,8 +60,8 @@ export function acceptingHandshake(node: NodeState, identity: Identity, options:
 }
 
 /**
- * Why this node refuses connections with an authenticated peer, in either direction: a later run of the peer is known,
- * or the peer is a member and lacks the cluster's format. Undefined if the peer is accepted.
+ * Why this node refuses connections with an authenticated peer, in either direction: a later incarnation of the peer is
+ * known, or the peer is a member that does not support the cluster's format version. Undefined if it is accepted.
  *
  * A non-member that lacks the format is refused only when it asks to join. If it could not see the cluster, it might
  * bootstrap another one.
@@ -76,8 +78,8 @@ export function peerRefusal(
 }
 
 /**
- * A URL does not say which role its key has, so commands first dial as a client, and an administrator's key is refused
- * in that role. The node still verifies the key, so that it does not raise an alarm about a caller with a valid one.
+ * Looks up the secret of an authentication key; for role `client` it also tries the administrators' keys. CLI commands
+ * do not know their key's role and dial as a client first. That is refused, but a valid key should raise no alarm.
  */
 function secretOf(keys: NodeKeys, role: Role, keyId: string): Uint8Array | undefined {
   return keys.secret(roleName(role), keyId) ?? (role === Role.client ? keys.secret('admin', keyId) : undefined);

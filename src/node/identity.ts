@@ -6,9 +6,9 @@ import { IDENTITY_FILE, readIdentity } from '../storage/recovery/identity-file.j
 /** A node's identity is created with its data directory, so a node that lost its directory is a new node. */
 export interface Identity {
   readonly uuid: string;
-  /** Restart count: the number of runs on this directory, including this one. */
+  /** How many times a node has been started on this data directory, including the current start. */
   readonly generation: number;
-  /** Random for each run. Distinguishes two processes on copies of one directory. */
+  /** Random bytes chosen at each start. They distinguish two processes that run on copies of one data directory. */
   readonly bootNonce: Uint8Array;
 }
 

@@ -5,13 +5,15 @@ import type { Store } from '../storage/store.js';
 
 /** Estimated key counts of the whole cluster. */
 export interface Keyspace {
-  /** By the number of the Redis database. */
+  /** Estimated key counts of each Redis database, indexed by database number. */
   readonly databases: readonly DatabaseCount[];
-  /** What a scan has to visit: the keys of all databases, deleted and expired ones too, and counters. */
+  /**
+   * Estimated number of entries that a full scan visits: keys of all databases (deleted and expired too), and counters.
+   */
   readonly versions: number;
 }
 
-/** The estimate that DBSIZE needs. */
+/** The estimated key count of one Redis database, and the cost of scanning it, as the DBSIZE command needs them. */
 export function estimateOf({ databases, versions }: Keyspace, database: number): KeyEstimate {
   return { keys: databases[database].keys, versions };
 }

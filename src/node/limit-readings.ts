@@ -9,14 +9,14 @@ import type { Store } from '../storage/store.js';
 
 /** The current usage of one limit. `LimitWatch` adds the history. */
 export interface LimitReading extends Pick<LimitReport, 'name' | 'unit' | 'used' | 'max' | 'evicts'> {
-  /** The limit, as the subject of a sentence. */
+  /** How messages name the limit, such as "storage.max_entries (1000)". */
   readonly subject: string;
   readonly remedy: string;
-  /** An ordinary request would be refused now. */
+  /** Whether the limit is reached, so that an ordinary request would be refused now. */
   readonly isFull: boolean;
   /** The error code of refused writes, if this limit can be their cause now. */
   readonly refusal?: 'memory-full' | 'storage-full' | undefined;
-  /** With less than this left, the limit is near whatever its size. */
+  /** The limit counts as nearly reached when less than this amount remains, however large the limit is. */
   readonly leftMin?: number;
 }
 
@@ -31,12 +31,15 @@ export interface LimitedComponents {
   readonly connectionsMax: () => number;
 }
 
-/** Other programs may fill a disk quickly, and compaction needs space for its output. */
+/**
+ * Free disk space below which the node warns. It is generous, since other programs may fill the disk quickly and
+ * compaction needs space.
+ */
 const DISK_LEFT_BYTES_MIN = 1e9;
 const NOT_EVICTED =
   'eviction frees too little, since counters and deletions that a dead node has not confirmed stay, and serial keys unless storage.eviction = "allkeys-lru"';
 
-/** All limits that apply to the node. */
+/** Reads the current usage of every resource limit that applies to the node. */
 export function readLimits(node: LimitedComponents): LimitReading[] {
   const readings = [memory(node), entries(node), log(node), disk(node), container(node), connections(node)];
   return readings.filter((reading) => reading !== undefined);
@@ -82,7 +85,7 @@ function storageRemedy(evicts: boolean): string {
   return evicts ? `${NOT_EVICTED}; ${raise}` : `${raise}; for a cache, set storage.eviction = "lru" or "allkeys-lru"`;
 }
 
-/** The log can address a fixed number of segments. */
+/** Reads the usage of the log's maximum size, which follows from the fixed number of segments that it can address. */
 function log({ store }: LimitedComponents): LimitReading {
   const { accountedBytes: used, unusedBytes } = store;
   return {
@@ -118,7 +121,10 @@ function container({ process }: LimitedComponents): LimitReading | undefined {
   };
 }
 
-/** The limit applies to the native port and the Redis port separately. */
+/**
+ * Reads the usage of the connection limit. It applies to the native and the Redis port separately, so the busier
+ * counts.
+ */
 function connections({ server, redis, connectionsMax }: LimitedComponents): LimitReading {
   const clients = server.clientSessions.filter(({ role }) => role === Role.client).length;
   const used = Math.max(clients, redis()?.connections ?? 0);

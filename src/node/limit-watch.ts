@@ -6,10 +6,12 @@ import { type LimitedComponents, type LimitReading, readLimits } from './limit-r
 
 type State = LimitReport['state'];
 
-/** A limit becomes `near` at the first fraction, and stays so until its use falls below the second. */
+/** A limit becomes `near` when this fraction of it is used, and stays so until usage falls below `CLEAR_FRACTION`. */
 const NEAR_FRACTION = 0.8;
 const CLEAR_FRACTION = 0.75;
-/** A refused write counts for this many checks, so that the state does not change with every request. */
+/**
+ * After a refused write a limit stays `reached` for this many checks (one per second), so that its state does not flap.
+ */
 const REFUSAL_CHECKS = 10;
 const STATES: readonly State[] = ['ok', 'near', 'reached'];
 const LEVELS = { ok: 'info', near: 'warn', reached: 'error' } as const;
@@ -19,12 +21,12 @@ export class LimitWatch {
   readonly #node: LimitedComponents;
   readonly #failures: FailureCounts;
   readonly #telemetry: Telemetry;
-  /** By name, as of the last check. */
+  /** Each limit's report from the last periodic check, by the limit's name. */
   readonly #checked: Map<string, LimitReport> = new Map();
   /** By error code: how many writes had been refused at each of the last checks, oldest first. */
   readonly #refused = { 'memory-full': [0], 'storage-full': [0] };
   #checkedLsn = 0;
-  /** Nothing was appended between the last two checks. */
+  /** Whether nothing was appended to the log between the last two periodic checks. */
   #isLogIdle = false;
 
   constructor(node: LimitedComponents, failures: FailureCounts, telemetry: Telemetry) {

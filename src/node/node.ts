@@ -57,31 +57,34 @@ export class Node {
   #config: NodeConfig;
   /** The cluster-wide settings of the current epoch. */
   #clusterSettings: ClusterSettings = clusterSettings([]);
-  /** The limits in force, computed anew whenever `#config` or `#agreed` changes. */
+  /** The effective request limits, recomputed whenever the configuration or the cluster-wide settings change. */
   #limits: NodeConfig['limits'];
   /** The wall clock for expiry and for times shown to operators. */
   readonly #clock: MajorityClock;
   readonly #turn: Turn;
-  /** All outgoing links: to members, seeds and initial members. */
+  /** All outgoing connections: to members, seed nodes, and the initial members of a new cluster. */
   readonly #openLinks: Set<PeerLink> = new Set();
   #phase: Phase = 'new';
-  /** Undefined until the data directory is recovered. */
+  /** The store, the Lamport clock and other local components; undefined until the data directory is recovered. */
   #components: NodeComponents | undefined;
   #serving: Serving | undefined;
-  /** Undefined if the Redis endpoint is off. */
+  /** The server for Redis clients; undefined if the Redis endpoint is off. */
   #redis: RedisServer | undefined;
   #checks: SelfChecks | undefined;
   #bootstrap: Bootstrap | undefined;
-  /** Undefined until the cluster is bootstrapped. */
+  /** Membership, replication and the other cluster components; undefined until the cluster is bootstrapped. */
   #cluster: ClusterComponents | undefined;
   #topology: WireTopology | undefined;
   #number = 0;
   #address: Address;
   #drainTimer: Timer | undefined;
-  /** Callbacks of the `stop` calls that wait until everything is closed, since any of them may end the process. */
+  /**
+   * Callbacks of all pending `stop` calls. None runs before everything is closed, since any of them may exit the
+   * process.
+   */
   #stopping: ((error?: Error) => void)[] | undefined;
   #hasDeparted = false;
-  /** Set when a lease of the Lamport clock was logged. Called after the sync at the end of this turn. */
+  /** Callback to run once the newly logged lease (a reserved range of Lamport counters) is synced to disk. */
   #leaseDone: (() => void) | undefined;
 
   constructor(options: NodeOptions) {
@@ -101,7 +104,7 @@ export class Node {
     return this.#components?.identity.uuid ?? '';
   }
 
-  /** Number in the topology; 0 before bootstrap. */
+  /** This node's member number in the topology; 0 before the cluster is bootstrapped. */
   get number(): number {
     return this.#number;
   }
@@ -191,7 +194,10 @@ export class Node {
     this.#turn.wake();
   }
 
-  /** Calls `begin` once the node can issue stamps and the log is writable, or the disk is full and it can only read. */
+  /**
+   * Calls `begin` once the node can issue Lamport stamps and its log is writable, or once the disk turns out to be
+   * full (the node then serves only reads).
+   */
   #whenStarted(begin: () => void): void {
     const { lamport, store } = this.#recovered();
     let hasStamps = false;
@@ -213,7 +219,7 @@ export class Node {
     poll();
   }
 
-  /** Why the node does not serve; undefined while it does. */
+  /** Returns the reason why the node is not ready to serve; undefined if it is ready. */
   ready(): string | undefined {
     if (this.#phase !== 'running') return `the node is ${this.#phase}`;
     if (this.#cluster?.membership.admitted === true) {
@@ -229,7 +235,7 @@ export class Node {
     return nodeStatus(this);
   }
 
-  /** Applies the keys and the limits of a configuration that was read again. Its other sections need a restart. */
+  /** Applies the authentication keys and the limits of a reloaded configuration. Other sections need a restart. */
   reload({ limits }: NodeConfig): void {
     redialWithCurrentKey(this.#openLinks, this.#options);
     this.#config = { ...this.#config, limits };
@@ -450,7 +456,10 @@ export class Node {
     if (memberNumber(topology, this.uuid) === 0) this.#depart(last);
   }
 
-  /** Called whenever `peerRefusal` may have changed for a peer that is connected. */
+  /**
+   * Closes the connections to peers whose handshake would now be refused, as after a peer's restart or a format
+   * upgrade.
+   */
   #closeRefusedPeers(): void {
     for (const link of this.#openLinks) link.resetIfRefused();
     this.#serving?.server.closeRefusedPeers();
@@ -468,7 +477,10 @@ export class Node {
     this.#setTransferRate();
   }
 
-  /** Cluster-wide settings override the configuration, and the processes of a server share its connections. */
+  /**
+   * Computes the effective limits: cluster-wide settings override the configuration, and the connection limit is
+   * divided among a server's processes.
+   */
   #limitsInForce(): NodeConfig['limits'] {
     const { requestTimeoutMs, inflightMax, connectionsMax } = this.#clusterSettings;
     const configured = this.#config.limits;
@@ -486,7 +498,7 @@ export class Node {
     if (transfers !== undefined) transfers.bytesPerSecond = bytesPerSecond || Number.MAX_SAFE_INTEGER;
   }
 
-  /** Ends this node, because the cluster no longer lists it. */
+  /** Shuts this node down because the cluster no longer lists it. `last` is the previous topology, if known. */
   #depart(last: WireTopology | undefined): void {
     // Until its log is closed the node may learn of later epochs, which do not list it either.
     if (this.#hasDeparted) return;
@@ -506,7 +518,9 @@ export class Node {
     this.#turn.wake();
   }
 
-  /** Sends and writes all output of this turn. Peers come first, so that they sync while this node does. */
+  /**
+   * Flushes the network and disk output of this event-loop iteration. Peers come first, so that they sync in parallel.
+   */
   #endOfTurn(): void {
     this.#cluster?.replication.flush();
     for (const link of this.#openLinks) link.flush();

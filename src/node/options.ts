@@ -17,25 +17,28 @@ import type { Departure } from './departure.js';
 /** The part of `MemDbConfig` that a node needs. */
 export interface NodeConfig {
   readonly node: Omit<MemDbConfig['node'], 'dataDir' | 'processes'>;
-  /** `format` is "auto" by default. */
+  /** The cluster section of the configuration; its `format` defaults to "auto". */
   readonly cluster: Omit<MemDbConfig['cluster'], 'format'> & Partial<Pick<MemDbConfig['cluster'], 'format'>>;
-  /** `compression` is off by default. */
+  /** The storage section of the configuration; its `compression` defaults to off. */
   readonly storage: Omit<MemDbConfig['storage'], 'compression'> & { readonly compression?: Compression };
   readonly limits: MemDbConfig['limits'] & {
-    /** Most operations that a serial key remembers, 63 to 1023. Not a setting; the simulator lowers it. */
+    /**
+     * Most operation ids (63 to 1023) that a serial (Paxos-managed) key remembers to recognize retries. Only the
+     * simulator sets it.
+     */
     readonly serialOperationsMax?: number;
-    /** Like `serialOperationsMax`, not configurable by users. */
+    /** Overrides the internal limits of watches, for tests and the simulator. Users cannot configure it. */
     readonly watch?: WatchLimits;
     readonly purge?: PurgePace;
   };
 }
 
-/** The highest format that a node with this configuration lets its cluster have. */
+/** The highest data format version to which a node with this configuration lets its cluster upgrade. */
 export function offeredFormat({ cluster: { format = 'auto' } }: NodeConfig): number {
   return format === 'auto' ? FORMAT_HIGHEST : format;
 }
 
-/** The shared keys. They may change at any time, so they are looked up for each handshake. */
+/** The shared authentication keys. They may change at any time, so they are looked up for each handshake. */
 export interface NodeKeys {
   secret(role: KeyRole, id: string): Uint8Array | undefined;
   /** The key with which this node authenticates in a role. */
@@ -55,13 +58,13 @@ export interface NodePorts {
   readonly telemetry: Telemetry;
 }
 
-/** The endpoint for Redis clients: its address, and the keys that it accepts. */
+/** Options of the endpoint for Redis clients, such as its address and the authentication keys that it accepts. */
 export interface RedisOptions {
   readonly listen: Address;
   readonly transport: Transport;
   readonly clientKeys: () => readonly { readonly id: string; readonly secret: Uint8Array }[];
   readonly lua: Lua;
-  /** Resolves when the other processes of the server know a script that a client has loaded. */
+  /** Sends a Lua script that a client has loaded to the server's other processes; resolves once they have it. */
   readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
 }
 
@@ -81,9 +84,11 @@ export interface NodeOptions extends NodePorts {
   readonly keyAgreement?: KeyAgreement;
   /** The protocol versions that the node speaks; default: only that of this program. */
   readonly protocolVersions?: { readonly min: number; readonly max: number };
-  /** Bits of `Feature` that it offers to nodes and clients; default: all that this program knows. */
+  /**
+   * Bit mask of the protocol features that the node offers to peers and clients; default: all that this release knows.
+   */
   readonly features?: number;
-  /** Undefined turns the Redis endpoint off. */
+  /** Options of the Redis endpoint; undefined turns the endpoint off. */
   readonly redis?: RedisOptions | undefined;
   /**
    * Which process of a multi-process server this node is; undefined if it runs alone. The configured limits on memory,

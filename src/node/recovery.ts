@@ -22,15 +22,15 @@ export interface NodeComponents {
   readonly operationLog: OperationLog;
 }
 
-/** Callbacks from those components to the node. */
+/** Callbacks through which the store, the Lamport clock and the reply writer reach their node. */
 export interface RecoveryWiring {
-  /** The epoch every reply carries; 0 before bootstrap. */
+  /** Returns the current topology epoch, which every reply carries; 0 before the cluster is bootstrapped. */
   readonly epoch: () => number;
   readonly number: () => number;
-  /** The lowest LSN that is still read from the log. */
+  /** Returns the lowest LSN whose record replication still refers to, so that compaction does not move it. */
   readonly readLsn: () => number;
   readonly onDurable: (lsn: number) => void;
-  /** Called when a lease of the Lamport clock was logged. The node calls `done` once it is synced. */
+  /** Called when a lease (a reserved range of Lamport counters) was logged. The node calls `done` once it is synced. */
   readonly onLease: (done: () => void) => void;
 }
 
@@ -75,7 +75,7 @@ export function recoverComponents(options: NodeOptions, turn: Turn, wiring: Reco
   return { identity, store, lamport, replies, failures, held: new HeldReplies(replies), operationLog };
 }
 
-/** Gauges of free disk space and the memory limit, which alerts compare with the node's usage. */
+/** Registers gauges for free disk space and the memory limit, which alerts compare with the node's usage. */
 function registerBounds({ disk, telemetry }: NodeOptions, { bounds }: Store): void {
   if (disk !== undefined) {
     const help = 'Bytes that the file system of the data directory has left.';
@@ -87,13 +87,15 @@ function registerBounds({ disk, telemetry }: NodeOptions, { bounds }: Store): vo
 
 const LEASE = 'clock-lease';
 
-/** The saved lease: earlier runs used only stamps below it. 0 in a new directory. */
+/**
+ * Reads the persisted upper bound of the Lamport counters that were used before this start; 0 in a new data directory.
+ */
 function leaseMark(store: Store): number {
   const value = store.meta(LEASE);
   return value === undefined ? 0 : readCounter(viewOf(value), 0);
 }
 
-/** Logs a lease, which is valid once it is synced. */
+/** Logs a new upper bound for the Lamport clock. Counters up to it may be used once the record is synced. */
 function saveMark(store: Store, mark: number): void {
   const value = new Uint8Array(8);
   writeCounter(viewOf(value), 0, mark);

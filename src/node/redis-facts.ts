@@ -13,7 +13,10 @@ export interface FactSources {
 
 const DAY_SECONDS = 86_400;
 
-/** The sections of INFO, with the names that Redis tools expect. What MemDB does not measure is left out. */
+/**
+ * Builds the sections of Redis's INFO reply, with the field names that Redis tools expect. Unmeasured fields are
+ * omitted.
+ */
 export function factsOf(sources: FactSources): InfoSections {
   const { node, server, ports, limits } = sources;
   return {
@@ -76,12 +79,12 @@ function memoryLimit({ node }: FactSources): number {
   return node.store?.bounds.memoryBytesMax ?? 0;
 }
 
-/** The closest of Redis's eviction policies. */
+/** The name of the Redis eviction policy that is closest to this node's configured one. */
 function evictionPolicy({ ports }: FactSources): string {
   return ports.config.storage.eviction === 'reject' ? 'noeviction' : 'allkeys-lru';
 }
 
-/** An INFO field in bytes, and its human-readable twin, as in `1.50M`. */
+/** Builds two INFO fields for a size: `name` in bytes, and `name_human` in a form like `1.50M`. */
 function inBytes(name: string, bytes: number): Fields {
   const power = [1, 2, 3, 4].filter((one) => bytes >= 1024 ** one).length;
   const human = power === 0 ? `${bytes}B` : `${(bytes / 1024 ** power).toFixed(2)}${'BKMGT'[power]}`;

@@ -25,9 +25,9 @@ export interface ServingOptions {
   readonly bootstrap: Bootstrap;
   readonly handshake: () => ServerHandshakeOptions;
   readonly limits: () => NodeConfig['limits'];
-  /** Why no request is accepted any more; undefined while the node serves. */
+  /** Returns the error for all requests while the node is shutting down; undefined while it serves. */
   readonly closing: () => ReplyError | undefined;
-  /** Undefined until the cluster is bootstrapped. */
+  /** Returns the node's cluster components; undefined until the cluster is bootstrapped. */
   readonly cluster: () => ClusterComponents | undefined;
 }
 
@@ -43,7 +43,10 @@ export function makeServer(node: NodeState, options: ServingOptions): Serving {
   const { ports, turn, components, bootstrap, handshake, limits, closing, cluster } = options;
   const { transport, timers, telemetry, random, clock, process } = ports;
   const { identity, store, lamport, replies, held, operationLog } = components;
-  /** No data is served before a majority has admitted this run (`AdmissionClient`). Hot path. */
+  /**
+   * Returns the cluster components once a majority has admitted this node since its start (`AdmissionClient`); no data
+   * is served before then. Hot path.
+   */
   const admitted = (): ClusterComponents | undefined => {
     const joined = cluster();
     return joined?.membership.admitted === true ? joined : undefined;

@@ -6,7 +6,10 @@ import type { Store } from '../storage/store.js';
 import type { NodeConfig } from './options.js';
 
 const STEP_MS = 1000;
-/** Each step lowers the memory limit to no less than this fraction, since compaction frees handed-over data late. */
+/**
+ * The memory limit normally shrinks by no more than this factor per update, since compaction is slow to free the data
+ * that was handed over to other nodes.
+ */
 const DECAY_PER_STEP = 0.97;
 /** While the limit is being lowered step by step, it stays at most this factor above the memory in use. */
 const HEADROOM_FACTOR = 1.5;
@@ -18,7 +21,7 @@ export interface StorageShareOptions {
   readonly store: Store;
   readonly timers: Timers;
   readonly topology: () => WireTopology;
-  /** Partitions that the node owned, and has not handed over yet. */
+  /** Returns the partitions that this node used to replicate, and has not handed over to their new replicas yet. */
   readonly holdings: () => readonly number[];
 }
 
@@ -37,7 +40,9 @@ export class StorageShare {
     this.update();
   }
 
-  /** Recomputes the limits. Runs on a timer, and for each new epoch once `holdings` reflects it. */
+  /**
+   * Recomputes this process's share of the memory and entry limits. Runs every second, and after each topology change.
+   */
   update(): void {
     const { totals, store, timers } = this.#options;
     const share = this.#share();

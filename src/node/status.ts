@@ -36,7 +36,7 @@ export interface NodeState {
   readonly checks:
     | { readonly limits: { report(): LimitReport[] }; readonly purges: { readonly block: PurgeBlock | undefined } }
     | undefined;
-  /** Why the node does not serve; undefined while it does. */
+  /** Returns the reason why the node is not ready to serve; undefined if it is ready. */
   ready(): string | undefined;
 }
 
@@ -73,7 +73,7 @@ export function nodeStatus(node: NodeState): object {
   };
 }
 
-/** Undefined fields are left out of the JSON. */
+/** The status fields that describe the operating-system process. Those that are undefined are left out of the JSON. */
 function processStatus(process: HostProcess | undefined): object {
   return {
     release: process?.release,
@@ -85,7 +85,7 @@ function processStatus(process: HostProcess | undefined): object {
   };
 }
 
-/** Gauges that are read when metrics are collected. */
+/** Registers the node's gauges, whose values are computed whenever metrics are collected. */
 export function registerGauges(node: NodeState, telemetry: Telemetry): void {
   const { store } = node;
   if (store === undefined) return;
@@ -134,7 +134,7 @@ export function registerGauges(node: NodeState, telemetry: Telemetry): void {
   });
 }
 
-/** Numbers of the members that answer. */
+/** The member numbers of all nodes that this node can reach. */
 function reachableOf({ topology, membership }: NodeState): number[] {
   const numbers = (topology?.nodes ?? []).map(({ number }) => number);
   return numbers.filter((number) => membership?.reachable(number));

@@ -2,7 +2,9 @@ import { readCounter, writeCounter } from '@memdb/protocol';
 import type { Store } from '../storage/store.js';
 import type { OutgoingStream } from './outgoing-stream.js';
 
-/** How often cursors that moved are written to the log. Lost progress only repeats idempotent records. */
+/**
+ * How often the peers' replication cursors are persisted. A stale cursor only causes harmless resending after a crash.
+ */
 export const CURSOR_SAVE_INTERVAL_MS = 1000;
 
 const PREFIX = 'cursor/';
@@ -27,7 +29,7 @@ export class Cursors {
     return this.#saved.get(peer) ?? 0;
   }
 
-  /** Starts a new member's cursor at `lsn`: no record up to there was coordinated for it. */
+  /** Creates the replication cursor of a new member at `lsn`, since no earlier record is meant for that member. */
   begin(peer: number, lsn: number): void {
     if (!this.#saved.has(peer)) this.#put(peer, lsn);
   }
@@ -38,8 +40,8 @@ export class Cursors {
   }
 
   /**
-   * Writes cursors that moved. Never beyond what is synced here: after a crash the LSNs above are given to other
-   * records, which the peer does not have.
+   * Persists each peer's replication cursor if it has advanced. A cursor is capped at the local synced LSN, because
+   * after a crash higher LSNs are reused for other records, which the peer does not have.
    */
   save(streams: readonly (OutgoingStream | undefined)[]): void {
     for (const [peer, stream] of streams.entries()) {

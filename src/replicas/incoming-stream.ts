@@ -24,10 +24,12 @@ import { StorageError } from '../storage/log/storage-error.js';
 import type { Store } from '../storage/store.js';
 
 const TWO_32 = 4294967296;
-/** Most traced records that are awaited at once; one record in 64 is traced. */
+/** Most traced records whose arrival is awaited at once. By default one record in 64 is traced. */
 const TRACED_MAX = 64;
 
-/** A refused record, by its LSN at the sender, and the stamp of the newer version that is held here. */
+/**
+ * A streamed record that was refused as stale: its LSN at the sender, and the Lamport stamp of the newer local version.
+ */
 interface Refusal {
   readonly lsn: number;
   readonly counter: number;
@@ -45,13 +47,13 @@ export class IncomingStream {
   readonly #replies: Replies;
   readonly #target: ReplyTarget;
   readonly #turn: Turn;
-  /** For each unacknowledged run: the local LSN that must be durable, and the sender's LSN to acknowledge then. */
+  /** For each unacknowledged batch of records: the local LSN that must become durable before it is acknowledged. */
   readonly #ownLsns: number[] = [];
   readonly #senderLsns: number[] = [];
-  /** For each unacknowledged run: whether it must also be synced. */
+  /** For each unacknowledged batch of records: whether it must be synced to disk before it is acknowledged. */
   readonly #needsSync: boolean[] = [];
   readonly #refusals: Refusal[] = [];
-  /** Traced records that were announced and have not arrived yet. */
+  /** Traces that the sender has announced for records which have not arrived yet. */
   #traced: { readonly trace: WireTrace; readonly arrivedMs: number; readonly traces: Traces }[] = [];
   #streamId = 0;
   #refusedStreamId = -1;
@@ -64,7 +66,7 @@ export class IncomingStream {
     this.#target = target;
   }
 
-  /** Handles a streamRun frame. Throws `ProtocolError` when it is malformed or its checksums do not match. */
+  /** Stores one streamed batch of log records. Throws `ProtocolError` when it is malformed or fails its checksums. */
   onRun(epoch: number, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const body = start + FRAME_HEADER_BYTES;
     if (end - body < STREAM_RUN_HEADER_BYTES) throw new ProtocolError('bad-request', start, 'streamRun is cut');
@@ -109,7 +111,7 @@ export class IncomingStream {
     this.#traced = this.#traced.filter(({ trace }) => trace.place > lastLsn);
   }
 
-  /** False when the store is full. */
+  /** Appends the records of a streamed batch to the local store; returns false if the store is full. */
   #ingest(bytes: Uint8Array, view: DataView, body: number, end: number): boolean {
     try {
       return this.#store.ingestRun(
@@ -134,7 +136,7 @@ export class IncomingStream {
     }
   }
 
-  /** Acknowledges the runs that are durable, now that this node's log is durable up to `lsn`. */
+  /** Acknowledges the received batches that are durable, now that this node's log is durable up to `lsn`. */
   onDurable(lsn: number): void {
     let count = 0;
     const { syncedLsn } = this.#store;
@@ -185,7 +187,7 @@ export class IncomingStream {
     this.#sendAck(lsn, refusals, from, count);
   }
 
-  /** One streamAck, which names `refusals[from, to)`. */
+  /** Sends one acknowledgement of the stream up to `lsn`, which lists the refused records `refusals[from, to)`. */
   #sendAck(lsn: number, refusals: readonly Refusal[], from: number, to: number): void {
     this.#target.inflight++;
     const bodyBytes = STREAM_ACK_HEADER_BYTES + (to - from) * STREAM_REFUSAL_BYTES;

@@ -27,15 +27,17 @@ type StreamState =
   | { readonly kind: 'down' }
   /** The peer lacks records that this node coordinated; they are read from the log. */
   | { readonly kind: 'catching-up'; readonly cursor: LogCursor }
-  /** The peer was sent everything; each turn's records follow. */
+  /** The peer is caught up, and new records are sent to it as they are appended. */
   | { readonly kind: 'live' }
-  /** The peer could not store; the stream starts again from the cursor when the timer fires. */
+  /** The peer refused a batch of records. When the timer fires, the stream restarts after the last acknowledged LSN. */
   | { readonly kind: 'refused'; readonly timer: Timer };
 
-/** Why gathering stopped: the frame is full, the log has ended, or a record may not be sent yet. */
+/**
+ * Why filling a catch-up frame stopped: it is full (`more`), the log ended (`end`), or a record awaits a sync (`held`).
+ */
 type GatherResult = 'more' | 'end' | 'held';
 
-/** Wait before a stream that was refused starts again. */
+/** Delay before a replication stream restarts after the peer refused it. */
 const REFUSED_RETRY_MS = 100;
 
 export interface OutgoingStreamOptions {
@@ -45,7 +47,10 @@ export interface OutgoingStreamOptions {
   readonly cursor: number;
   /** Whether a record in the log is one that this node coordinated for the peer. */
   readonly isForPeer: (bytes: Uint8Array, view: DataView, cursor: LogCursor) => boolean;
-  /** The peer holds a version newer than the record with this LSN. Called before `onProgress` of the same frame. */
+  /**
+   * Called when the peer refused the record at `lsn` because it holds the newer version `held`. Precedes the
+   * `onProgress` call for the same acknowledgement.
+   */
   readonly onRefused: (peer: number, lsn: number, held: WireStamp, serial: boolean) => void;
   readonly onProgress: () => void;
 }
@@ -58,26 +63,26 @@ export interface OutgoingStreamOptions {
  * Invariant: `acknowledgedLsn` is below every LSN coordinated for the peer that it has not acknowledged.
  */
 export class OutgoingStream {
-  /** Everything coordinated for the peer up to here is acknowledged. Read whenever writes are released. Hot path. */
+  /** The LSN up to which the peer has acknowledged every record that is meant for it. Hot path. */
   acknowledgedLsn: number;
   readonly #peer: number;
   readonly #options: OutgoingStreamOptions;
   #link: PeerLink | undefined;
   #state: StreamState = { kind: 'down' };
   #streamId = 0;
-  /** Runs of the live stream not sent yet: parallel lists, contiguous records merged. */
+  /** With the next lists, the queue of unsent runs (contiguous ranges of log records): the segment of each run. */
   readonly #runSegments: Segment[] = [];
   readonly #runStarts: number[] = [];
   readonly #runEnds: number[] = [];
   readonly #runLastLsns: number[] = [];
-  /** The LSN that must be synced before the run is sent; 0 for none. */
+  /** For each queued run (range of log records), the LSN that must be synced before it is sent; 0 for none. */
   readonly #runSyncLsns: number[] = [];
   #queuedBytes = 0;
-  /** Frames sent and not acknowledged, oldest first. */
+  /** The last LSN of each frame that was sent and is not acknowledged yet, oldest first. */
   readonly #sentLastLsns: number[] = [];
   readonly #sentBytes: number[] = [];
   #unacknowledgedBytes = 0;
-  /** Bytes that may be sent and not acknowledged. */
+  /** The flow-control window: most bytes that may be sent and still unacknowledged. */
   #windowBytes = STREAM_WINDOW_BYTES;
   #sentLsn = 0;
 
@@ -97,7 +102,8 @@ export class OutgoingStream {
   }
 
   /**
-   * The lowest LSN that queued runs refer to by offset, so compaction must not move it. A cursor needs no such care.
+   * The lowest LSN of a record that is queued for sending, or infinity. The queue refers to records by offset, so
+   * compaction must not move them.
    */
   get readLsn(): number {
     return this.#runSegments.length === 0 ? Number.POSITIVE_INFINITY : this.#sentLsn + 1;
@@ -108,13 +114,16 @@ export class OutgoingStream {
     return this.#state.kind === 'live' && this.#sentLastLsns.length === 0 && this.#runSegments.length === 0;
   }
 
-  /** The LSN to save. On an idle stream it is the end of the log, including what other nodes coordinated. */
+  /**
+   * The LSN to persist as the peer's replication cursor: the acknowledged LSN, or the log's end if the peer lacks
+   * nothing.
+   */
   get cursor(): number {
     if (this.idle) this.acknowledgedLsn = this.#options.store.lastLsn;
     return this.acknowledgedLsn;
   }
 
-  /** The link came up: stream from the cursor. */
+  /** Starts streaming over a newly connected link, from the last LSN that the peer acknowledged. */
   open(link: PeerLink): void {
     this.close();
     this.#link = link;
@@ -122,8 +131,8 @@ export class OutgoingStream {
   }
 
   /**
-   * Another epoch is in force. Unacknowledged records, and all from `lowestPending` on, are sent again, so that every
-   * acknowledgement that counts was given in this epoch. The peer skips the records that it holds.
+   * Restarts the stream in a new topology epoch. Unacknowledged records, and all from LSN `lowestPending` on, are sent
+   * again, since only acknowledgements from the new epoch count. The peer skips the records that it already holds.
    */
   onEpoch(lowestPending: number): void {
     this.acknowledgedLsn = Math.min(this.acknowledgedLsn, lowestPending - 1);
@@ -160,7 +169,7 @@ export class OutgoingStream {
   }
 
   /**
-   * As `enqueue`, for this node's own entry of a counter, which must be synced before it is sent
+   * Queues a record with this node's share of a counter, which must be synced to disk before it is sent
    * (docs/design/quorum.md#counters). Later records wait behind it, since an acknowledgement covers a prefix.
    */
   enqueueOwnEntry(segment: Segment, offset: number, bytes: number, lsn: number): void {
@@ -177,7 +186,7 @@ export class OutgoingStream {
     if (this.#state.kind === 'live') this.#switchToCatchUp();
   }
 
-  /** End of turn: sends what may be sent now. */
+  /** Sends as many pending records as the flow-control window allows. */
   flush(): void {
     if (this.#state.kind === 'live') this.#flushLive();
     else if (this.#state.kind === 'catching-up') this.#flushCatchUp(this.#state.cursor);
@@ -217,8 +226,8 @@ export class OutgoingStream {
   }
 
   /**
-   * The peer refused a run, and drops the rest of this stream. The stream restarts with a small window, so that little
-   * is wasted while the peer is short of space.
+   * Called when the peer refused a batch of records, after which it ignores the rest of the stream. Restarts the stream
+   * after a delay with a small window, so that little is wasted while the peer is short of space.
    */
   onStreamRefused(streamId: number): void {
     if (streamId !== this.#streamId || this.#state.kind === 'down' || this.#state.kind === 'refused') return;
@@ -301,7 +310,10 @@ export class OutgoingStream {
     if (found === 'end') this.#state = { kind: 'live' };
   }
 
-  /** Gathers records for the peer into one frame, with checksums as if they began at offset 0 of generation 0. */
+  /**
+   * Sends one catch-up frame of log records meant for the peer. Their position-dependent checksums are adjusted as if
+   * the frame were a segment of generation 0.
+   */
   #sendGathered(link: PeerLink, cursor: LogCursor): GatherResult {
     const { syncedLsn } = this.#options.store;
     let frame = -1;

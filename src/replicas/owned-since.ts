@@ -19,7 +19,7 @@ interface Entry {
  */
 export class OwnedSince {
   readonly #store: Store;
-  /** By node, then by partition. */
+  /** The LSN after which writes are streamed to a new replica, by node number and then by partition. */
   readonly #lsns: Map<number, Map<number, number>> = new Map();
 
   constructor(store: Store) {
@@ -34,15 +34,15 @@ export class OwnedSince {
     }
   }
 
-  /** The records up to this LSN are not streamed to that replica. Hot path while a peer catches up. */
+  /** The LSN after which a partition's writes are streamed to `node`; 0 means all. Hot path while a peer catches up. */
   of(node: number, partition: number): number {
     return this.#lsns.get(node)?.get(partition) ?? 0;
   }
 
   /**
-   * Called before an epoch is logged after `lsn`: records that LSN for each replica that `next` adds. Writes in flight
-   * need the new replicas too, so a partition in `oldest` (its lowest unanswered LSN) begins before that write. Entries
-   * up to `passed(node)` are dropped, since the stream to that node is beyond them.
+   * Records where streaming starts for each replica that the topology `next` adds: after `lsn` (the log's end), or just
+   * before the partition's oldest unanswered write in `oldest`, which needs the new replicas too. Drops entries up to
+   * `passed(node)`, which that node's stream has already passed. Called before `next` is logged.
    */
   onLogging(
     current: WireTopology,

@@ -23,13 +23,13 @@ export class PendingWrites {
   #deadlineMs: Float64Array = new Float64Array(INITIAL_CAPACITY);
   #correlation: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
   #opcode: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
-  /** Bit per position in the replica set: that replica refused this stamp as superseded. */
+  /** For each write, a bit mask of the replicas that refused it because they hold a newer version. */
   #refused: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
-  /** The highest Lamport counter among the newer versions that replicas reported when refusing. */
+  /** For each write, the highest Lamport counter among the newer versions for which replicas refused it. */
   #supersedingCounter: Float64Array = new Float64Array(INITIAL_CAPACITY);
-  /** 1: the first serial round of the key may adopt this write under an earlier stamp. */
+  /** For each write, 1 if the key's first Paxos round may adopt the write under one of its earlier Lamport stamps. */
   #mayBeAdopted: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
-  /** Where the record is stored in the log, in case it needs a new stamp. */
+  /** For each write, the log segment of its record, which is read again if the write needs a newer Lamport stamp. */
   #segment: (Segment | undefined)[] = new Array(INITIAL_CAPACITY).fill(undefined);
   #offset: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
   #bytes: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
@@ -45,7 +45,9 @@ export class PendingWrites {
     return this.#size;
   }
 
-  /** Adds the write of `request`, which was appended as `record` with this node's stamp `counter`. Hot path. */
+  /**
+   * Queues the write of `request`, which was appended to the log as `record` with Lamport counter `counter`. Hot path.
+   */
   push(request: Request, lsn: number, counter: number, record: Appended): void {
     if (this.#size > this.#mask) this.#grow();
     const slot = (this.#head + this.#size) & this.#mask;
@@ -66,11 +68,11 @@ export class PendingWrites {
     this.#load.add(record.bytes);
   }
 
-  /** Slot of the oldest entry; only while `size` > 0. */
+  /** Ring-buffer slot of the oldest pending write; valid only while the queue is not empty. */
   get headSlot(): number {
     return this.#head;
   }
-  /** Slot of the entry `index` places after the oldest. */
+  /** Ring-buffer slot of the write that is `index` places after the oldest. */
   slotAt(index: number): number {
     return (this.#head + index) & this.#mask;
   }
@@ -92,7 +94,7 @@ export class PendingWrites {
   refused(slot: number): number {
     return this.#refused[slot];
   }
-  /** Undefined when the entry was answered already and only waits to be popped. */
+  /** Where the reply to the write in this slot goes; undefined if the write was answered already. */
   target(slot: number): ReplyTarget | undefined {
     return this.#target[slot];
   }
@@ -111,7 +113,7 @@ export class PendingWrites {
   mayBeAdopted(slot: number): boolean {
     return this.#mayBeAdopted[slot] === 1;
   }
-  /** Sets `mayBeAdopted` for the newest entry. */
+  /** Marks the newest write as one that its key's first Paxos round may adopt under an earlier Lamport stamp. */
   noteMayBeAdopted(): void {
     this.#mayBeAdopted[this.slotAt(this.#size - 1)] = 1;
   }
@@ -127,7 +129,7 @@ export class PendingWrites {
     );
   }
 
-  /** Takes over a write from a queue of the previous epoch, without its refusals. */
+  /** Copies a pending write from a queue of the previous topology epoch, forgetting which replicas refused it. */
   takeOver(queue: PendingWrites, slot: number): void {
     const target = queue.target(slot);
     const segment = queue.segment(slot);
@@ -179,7 +181,7 @@ export class PendingWrites {
     return false;
   }
 
-  /** Whether the write in this slot is to that key. */
+  /** Whether the pending write in `slot` is a write to the given key. */
   isWriteTo({ hash, view, keyStart, keyLength }: KeyValue, slot: number): boolean {
     const segment = this.#segment[slot];
     if (this.#hash[slot] !== hash || segment === undefined) return false;

@@ -16,7 +16,7 @@ export interface QuorumReadsOptions extends QuorumRequestsOptions {
   readonly traces: Traces;
 }
 
-/** A client's request, and what the replicas have answered. */
+/** The state of one quorum read: the client's request, and what the replicas have answered so far. */
 export class QuorumRead extends QuorumRequest {
   target: ReplyTarget | undefined;
   opcode = 0;
@@ -27,11 +27,11 @@ export class QuorumRead extends QuorumRequest {
   requestedMs = 0;
   /** A quorum has answered, and read repair of the replicas that lack the result has begun. */
   isRepairing = false;
-  /** Replicas that durably hold the merged result. */
+  /** Bit mask of the replicas that durably hold the read's merged result. */
   holders = 0;
-  /** Replicas that were sent a read repair. */
+  /** Bit mask of the replicas that were sent a read repair. */
   repairSent = 0;
-  /** This node's own answer waits until its log is durable up to here; 0: it does not wait. */
+  /** The LSN that must be durable locally before this node's own answer counts; 0 if it is not waiting. */
   awaitedLsn = 0;
   /** The error for the client when too few replicas answer. */
   refusal: ReplyError = READ_UNAVAILABLE;
@@ -84,7 +84,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   /** Sends the read request over the link. */
   protected abstract query(read: R, link: PeerLink): void;
 
-  /** Counts this node's own answer, at once or later. */
+  /** Reads the local replica and counts its answer toward the quorum, at once or later. */
   protected abstract querySelf(read: R): void;
 
   /** Merges what a replica answered: the body is `bytes[start, end)`. Throws `ProtocolError` when it is malformed. */
@@ -99,12 +99,12 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   /** Applies the read repair to this node's store. */
   protected repairSelf(_read: R): void {}
 
-  /** The log is durable up to the LSN that `read` waited for. */
+  /** Called once the local log is durable up to the LSN that `read` was waiting for. */
   protected onOwnDurable(read: R): void {
     this.querySelf(read);
   }
 
-  /** Further replicas were asked, because the first ones have not answered. */
+  /** Called when a read was hedged: sent to further replicas because the first ones have not answered. */
   protected onHedged(): void {}
 
   /** Called when the deadline has passed or the client has disconnected. */
@@ -112,24 +112,27 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     this.fail(read, READ_TIMEOUT);
   }
 
-  /** Whether the answers suffice. */
+  /** Whether enough replicas have answered the read to determine its result. */
   protected hasEnoughAnswers(read: R): boolean {
     return read.isQuorum(read.answered);
   }
 
   /**
-   * The replicas that are worth waiting for. By default all, since one that is down may be back before the deadline.
+   * Bit mask of the replicas whose answers may still arrive. By default all, since one that is down may be back before
+   * the read's deadline.
    */
   protected awaitable({ set }: R): number {
     return set.currentMask | set.nextMask;
   }
 
-  /** Reads that are not answered yet. */
+  /** Number of quorum reads that are not answered yet. */
   get pending(): number {
     return this.inFlightCount;
   }
 
-  /** Queries the replicas of the current epoch. Earlier answers do not count. */
+  /**
+   * Starts or restarts a read by querying the replicas of the current topology epoch. Earlier answers are discarded.
+   */
   protected start(read: R): void {
     const { sets, turn } = this.#options;
     const set = sets.ofPartition(read.partition);
@@ -182,7 +185,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     this.advance(read);
   }
 
-  /** This node's log is durable up to `lsn`. */
+  /** Called when this node's log is durable up to `lsn`; continues the reads that waited for that. */
   onDurable(lsn: number): void {
     if (this.#awaiting.length === 0) return;
     for (const read of this.#awaiting.splice(0)) {
@@ -219,7 +222,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     if (read.id !== 0 && read.isQuorum(read.holders)) this.finish(read);
   }
 
-  /** Sends the result to those of `replicas` (a bit mask) that lack it. */
+  /** Sends the read's merged result to each replica in the bit mask `replicas` that lacks it. */
   protected readRepair(read: R, replicas: number): void {
     const { id, set } = read;
     for (let at = 0; at < set.members.length && read.id === id; at++) {
@@ -261,7 +264,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     read.awaitedLsn = 0;
   }
 
-  /** The timeout to put into a frame. */
+  /** Milliseconds left until the read's deadline (at least 1), sent to replicas as the request's timeout. */
   protected remainingMs(read: R): number {
     return Math.max(1, Math.ceil(read.deadlineMs - this.#options.turn.nowMs));
   }

@@ -21,14 +21,14 @@ const NO_QUORUM: Quorum = { current: 0, next: 0 };
  * replica's index in the replica set, and a group of replicas is a bit mask of those indexes.
  */
 export class QuorumRequest {
-  /** Correlation id of its frames; 0 while it is not in flight. */
+  /** Correlation id of the frames sent for this request; 0 while the request is not in flight. */
   id = 0;
   set: ReplicaSet = NO_REPLICAS;
-  /** How many answers it needs. */
+  /** How many replicas must answer this request. */
   quorum: Quorum = NO_QUORUM;
   queried = 0;
   answered = 0;
-  /** Replicas that refused, or were lost. A late answer from them still counts. */
+  /** Bit mask of the replicas that refused the request or became unreachable. A late answer from them still counts. */
   failed = 0;
 
   /** Resets the request to unsent. */
@@ -38,12 +38,12 @@ export class QuorumRequest {
     this.failed = 0;
   }
 
-  /** Replicas that have completed the current phase of the request. */
+  /** Bit mask of the replicas that have completed the current phase of the request. */
   get done(): number {
     return this.answered;
   }
 
-  /** Marks the replica as not asked, so that it is asked again later. */
+  /** Marks the replica at index `at` as not yet queried, so that it is queried again later. */
   postpone(at: number): void {
     this.queried &= ~(1 << at);
   }
@@ -58,12 +58,12 @@ export class QuorumRequest {
 
 export interface QuorumRequestsOptions {
   readonly sets: ReplicaSets;
-  /** By member number. */
+  /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
 }
 
-/** Initial size of the table, a power of two. It grows so that half of the slots stay free. */
+/** Initial size of the table of in-flight requests, a power of two. The table grows to keep half of its slots free. */
 const SLOTS_MIN = 64;
 
 /**
@@ -84,10 +84,10 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
     this.#options = options;
   }
 
-  /** A replica that was asked will not answer, or not soon. */
+  /** Called when the queried replica at index `at` has refused the request or become unreachable. */
   protected abstract onReplicaFailed(request: Q, at: number): void;
 
-  /** A replica answered with an error, whose body begins at `body`. */
+  /** Called when the replica at index `at` answered with an error, whose body begins at offset `body`. */
   protected onRefused(request: Q, at: number, _view: DataView, _body: number, _end: number): void {
     this.onReplicaFailed(request, at);
   }
@@ -125,12 +125,12 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
     return request?.id === id ? request : undefined;
   }
 
-  /** A snapshot, so that requests may end or restart while the caller iterates. */
+  /** Returns a copy of the list of in-flight requests, so that they may end or restart while the caller iterates. */
   protected all(): Q[] {
     return this.#size === 0 ? [] : this.#slots.filter((request) => request !== undefined);
   }
 
-  /** The replicas that can be reached, this node included, as bits. */
+  /** Bit mask of the replicas in the set that are reachable, including this node. */
   reachable({ members, selfIndex }: ReplicaSet): number {
     let replicas = 0;
     for (let at = 0; at < members.length; at++) {
@@ -158,7 +158,7 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
     return undefined;
   }
 
-  /** The link to a member went down, or the member became suspect. */
+  /** Called when a member disconnects or is suspected down; requests that await its answer count it as failed. */
   onLost(member: number): void {
     for (const request of this.all()) {
       const at = request.set.members.indexOf(member);
@@ -166,7 +166,7 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
     }
   }
 
-  /** Ids that do not collide in the old table do not collide in one of twice the size. */
+  /** Doubles the request table. Ids that did not collide in the old table cannot collide in the new one. */
   #grow(): void {
     const requests = this.#slots;
     this.#slots = emptySlots(requests.length * 2);

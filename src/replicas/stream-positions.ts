@@ -5,10 +5,10 @@ import { Cursors } from './cursors.js';
 import type { OutgoingStream } from './outgoing-stream.js';
 import { OwnedSince } from './owned-since.js';
 
-/** An epoch that is in the log, and may not be in force yet. */
+/** A topology epoch that was written to the log, and may not have taken effect yet. */
 interface LoggedEpoch {
   readonly epoch: number;
-  /** The LSN from which all streams start again once it is in force. */
+  /** The LSN from which all replication streams restart once the epoch takes effect. */
   readonly restartLsn: number;
 }
 
@@ -34,7 +34,7 @@ export class StreamPositions {
     this.#ownedSince = new OwnedSince(store);
   }
 
-  /** The saved cursor of a peer, where a stream to it begins. */
+  /** The persisted LSN up to which a peer has acknowledged everything; its replication stream resumes there. */
   cursorOf(peer: number): number {
     return this.#cursors.of(peer);
   }
@@ -49,8 +49,8 @@ export class StreamPositions {
   }
 
   /**
-   * An epoch is about to be logged after `lsn`, and after the records that this method writes. `oldest` has the lowest
-   * LSN of an unanswered write by partition; those writes will need the replicas of the new epoch.
+   * Rewinds the persisted stream positions just before the topology `next` is logged; `lsn` is the log's end. `oldest`
+   * has each partition's lowest unanswered LSN: those writes must be acknowledged again by the replicas of `next`.
    */
   onLogging(current: WireTopology, next: WireTopology, lsn: number, oldest: ReadonlyMap<number, number>): void {
     const lowest = Math.min(lsn + 1, ...oldest.values());
@@ -67,7 +67,9 @@ export class StreamPositions {
     }
   }
 
-  /** Restarts all streams in the new epoch, early enough for the writes that must be acknowledged again. */
+  /**
+   * Restarts all replication streams in a new topology epoch, rewound so that pending writes are acknowledged again.
+   */
   onEpoch(epoch: number, streams: readonly (OutgoingStream | undefined)[]): void {
     assert(this.#logged !== undefined, `epoch ${epoch} is in force and was not logged`);
     const { restartLsn } = this.#logged;
@@ -79,7 +81,9 @@ export class StreamPositions {
     }
   }
 
-  /** Writes cursors that moved to the log, unless an epoch is logged and not in force yet. */
+  /**
+   * Persists the replication cursors that have advanced, except while a logged topology epoch has yet to take effect.
+   */
   save(streams: readonly (OutgoingStream | undefined)[]): void {
     if (this.#logged === undefined) this.#cursors.save(streams);
   }

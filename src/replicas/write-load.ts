@@ -1,19 +1,27 @@
 import { SWEEP_INTERVAL_MS } from '../model/limits.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
 
-/** A write is late if it still waits after this many sweeps: 60 ms, ten times what a quorum usually takes. */
+/**
+ * A write counts as late if it is still unanswered after this many periodic checks: 60 ms, ten times a usual quorum
+ * wait.
+ */
 const LATE_SWEEPS = 3;
-/** The limit on waiting bytes while writes are late. It is not lower, since replicas may just be slow or far away. */
+/**
+ * Limit on the bytes of unanswered writes while some are late. It is not lower, since replicas may just be far away.
+ */
 const PENDING_BYTES_MIN: number = 1024 * 1024;
-/** The limit otherwise. Each log reserves this much for each of two other nodes (`SegmentSupply`). */
+/**
+ * Limit on the bytes of unanswered writes while none is late. Each log reserves this much for each of two other nodes
+ * (`SegmentSupply`).
+ */
 const PENDING_BYTES_MAX: number = 4 * 1024 * 1024;
-/** A write is short up to this length. Refusing it would cost about as much as performing it. */
+/** A write of up to this many bytes counts as short: refusing it would cost about as much as performing it. */
 const SHORT_BYTES = 4096;
-/** A sweep that is this late shows that the event loop is overloaded. */
+/** The event loop counts as overloaded if the periodic check runs more than this many milliseconds late. */
 const BUSY_MS = 10;
-/** The bound for long writes never falls below this. */
+/** The adaptive limit on the bytes of unanswered long writes never falls below this. */
 const LONG_BYTES_MIN: number = 256 * 1024;
-/** The bound for long writes grows by this factor with each sweep that is on time. */
+/** The adaptive limit on the bytes of unanswered long writes grows by this factor at each check that runs on time. */
 const GROWTH = 1.1;
 
 const OVERLOADED: ReplyError = refusal(
@@ -30,27 +38,30 @@ const OVERLOADED: ReplyError = refusal(
  */
 export class WriteLoad {
   #bytes = 0;
-  /** Of these, the bytes of long writes. */
+  /** Total bytes of the unanswered writes that are longer than `SHORT_BYTES`. */
   #longBytes = 0;
   #isLate = false;
-  /** The log's last LSN at each of the latest sweeps, oldest first. */
+  /** The log's last LSN at each of the latest periodic checks, oldest first; used to detect late writes. */
   readonly #ends: number[] = new Array(LATE_SWEEPS).fill(-1);
   #sweptMs: number = Number.POSITIVE_INFINITY;
   #longBytesMax: number = PENDING_BYTES_MAX;
 
-  /** A record begins to wait for its replicas. Hot path. */
+  /** Counts the bytes of a write that begins to wait for its replicas. Hot path. */
   add(bytes: number): void {
     this.#bytes += bytes;
     if (bytes > SHORT_BYTES) this.#longBytes += bytes;
   }
 
-  /** A record has stopped waiting. Hot path. */
+  /** Stops counting the bytes of a write that no longer waits for its replicas. Hot path. */
   remove(bytes: number): void {
     this.#bytes -= bytes;
     if (bytes > SHORT_BYTES) this.#longBytes -= bytes;
   }
 
-  /** Called every `SWEEP_INTERVAL_MS`, with the LSN of the oldest waiting write and the end of the log. */
+  /**
+   * Adapts the admission limits to late writes and event-loop delay. Called every `SWEEP_INTERVAL_MS`, with the LSN of
+   * the oldest unanswered write and the log's last LSN.
+   */
   sweep(oldestLsn: number, lastLsn: number, nowMs: number): void {
     this.#isLate = oldestLsn <= this.#ends[0];
     this.#ends.shift();
@@ -62,7 +73,9 @@ export class WriteLoad {
       : Math.min(this.#longBytesMax * GROWTH, PENDING_BYTES_MAX);
   }
 
-  /** Whether a write is short, and its connection's only request. Such a write may use the log's reserve. Hot path. */
+  /**
+   * Whether a write may use the log's reserved space: only if it is short and its connection's only request. Hot path.
+   */
   static mayUseReserve(inflight: number, bytes: number): boolean {
     return inflight <= 1 && bytes <= SHORT_BYTES;
   }

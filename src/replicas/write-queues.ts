@@ -12,7 +12,7 @@ export interface WriteQueuesOptions {
   readonly self: number;
   readonly sets: ReplicaSets;
   readonly replies: Replies;
-  /** By member number; no stream for this node itself. */
+  /** The outgoing replication stream to each peer, indexed by member number. */
   readonly streams: readonly (OutgoingStream | undefined)[];
   readonly reachable: (member: number) => boolean;
 }
@@ -34,9 +34,9 @@ export abstract class WriteQueues {
   protected queues: PendingWrites[] = [];
   protected quorums: Quorum[] = [];
   protected load: WriteLoad = new WriteLoad();
-  /** By replica set: the replicas that can be reached, as bits. */
+  /** For each replica set, a bit mask of its reachable replicas. */
   #reachable: Uint32Array = new Uint32Array(0);
-  /** By lane: 1 if enough replicas can be reached. */
+  /** For each lane (pair of replica set and consistency level), 1 if enough replicas are reachable for a write. */
   #available: Uint8Array = new Uint8Array(0);
   /** Scratch space for the replicas' acknowledged LSNs, the highest first. */
   readonly #acknowledged: Float64Array = new Float64Array(REPLICAS_MAX);
@@ -45,7 +45,7 @@ export abstract class WriteQueues {
     this.#options = options;
   }
 
-  /** The LSN up to which this node itself counts as a holder. */
+  /** The LSN up to which the local log is durable enough to count toward a write's quorum. */
   protected abstract get ownLsn(): number;
 
   /** The error for a write that is not acknowledged by its deadline. */
@@ -55,7 +55,7 @@ export abstract class WriteQueues {
   /** Called when a write misses its quorum because replicas with a newer version refused it. */
   protected supersede(_queue: PendingWrites, _slot: number, _lane: number): void {}
 
-  /** The write with this LSN was acknowledged. */
+  /** Called after the write with this LSN was acknowledged to its client. */
   protected onAcknowledged(_lsn: number): void {}
 
   protected laneOf(set: ReplicaSet, consistency: number): number {
@@ -85,7 +85,7 @@ export abstract class WriteQueues {
     this.onLiveness();
   }
 
-  /** A member became reachable or suspect. */
+  /** Recomputes which quorums are reachable, after a member became reachable or was suspected down. */
   onLiveness(): void {
     const { sets, reachable } = this.#options;
     this.#reachable = Uint32Array.from(sets.sets, ({ members }) => {
@@ -104,7 +104,7 @@ export abstract class WriteQueues {
     return unavailable(this.#reachable[set.index], this.quorums[lane], set);
   }
 
-  /** Writes that are not answered yet. */
+  /** Number of writes that are not answered yet. */
   get pending(): number {
     return this.queues.reduce((sum, queue) => sum + queue.size, 0);
   }
@@ -116,7 +116,7 @@ export abstract class WriteQueues {
     return lowest;
   }
 
-  /** Notes by partition the lowest LSN of a write that is not answered. */
+  /** Lowers each partition's entry in `oldest` to the LSN of its oldest unanswered write. */
   collectOldestLsns(oldest: Map<number, number>): void {
     for (const queue of this.queues) {
       for (const slot of queue.unanswered()) {
@@ -194,7 +194,7 @@ export abstract class WriteQueues {
     return quorum.next === 0 ? lsn : Math.min(lsn, this.#commitPointAmong(set, set.nextMask, quorum.next));
   }
 
-  /** The `needed`-th highest LSN that these replicas (as bits) have acknowledged. */
+  /** The highest LSN that at least `needed` of the replicas in the bit mask `replicas` have acknowledged. */
   #commitPointAmong(set: ReplicaSet, replicas: number, needed: number): number {
     const sorted = this.#acknowledged;
     let count = 0;
@@ -208,7 +208,7 @@ export abstract class WriteQueues {
     return sorted[needed - 1];
   }
 
-  /** The replicas that hold exactly the record with this LSN durably, as bits. */
+  /** Bit mask of the replicas that have acknowledged the record with this LSN, and did not refuse it. */
   #holders(set: ReplicaSet, lsn: number, refused: number): number {
     let holders = 0;
     for (let at = 0; at < set.members.length; at++) {

@@ -26,7 +26,7 @@ export class FailureCounts {
     }
   }
 
-  /** Counts only operations on the data of clients. */
+  /** Counts a failed operation by its error code and outcome. Opcodes that do not access client data are ignored. */
   count(opcode: number, { code, outcome }: { readonly code: string; readonly outcome: string }): void {
     const operation = operationName(opcode);
     if (operation === undefined) return;

@@ -35,22 +35,25 @@ export interface ForwarderOptions {
   readonly traces: Traces;
 }
 
-/** What the forwarder needs to know of a serial operation. */
+/** The fields of a serial (Paxos) operation that are needed to forward it to another node. */
 export interface SerialForwarded extends Omit<ReplyContext, 'target'> {
   readonly target: ReplyTarget | undefined;
   readonly hash: number;
   readonly isWrite: boolean;
-  /** It may have been applied already, so no refusal may say `not-applied`. */
+  /** Whether an earlier attempt may have applied the operation, so that no error may report it as `not-applied`. */
   readonly isRepeated: boolean;
 }
 
-/** Sends serial operations through the forwarder. If a replica is lost, they continue at another under the same id. */
+/**
+ * Callbacks for forwarding serial (Paxos) operations. If a replica is lost, they are retried at another under the same
+ * id.
+ */
 export interface SerialSender<Operation> {
-  /** Appends the body of the request. */
+  /** Encodes the operation as a request body, and appends it to `out`. */
   write(operation: Operation, out: OutgoingBuffer): void;
   /** Called when the client has been answered; `isAnswered` is false if the reply was an error. */
   onEnded(operation: Operation, isAnswered: boolean): void;
-  /** The node at which the operation can continue if `lost` fails, possibly this one; 0 for none. */
+  /** The member (possibly this node) at which to retry the operation if member `lost` fails; 0 if there is none. */
   nextReplica(operation: Operation, lost: number): number;
   onLost(operation: Operation, next: number): void;
 }
@@ -69,31 +72,36 @@ export interface Forwarded<Operation> {
   following: Forwarded<Operation> | undefined;
   deadlineMs: number;
   replicas: Uint16Array | undefined;
-  /** Kept for a plain read, which may be sent again to another replica. */
+  /** The request's body, kept only for a plain (non-Paxos) read, so that it can be resent to another replica. */
   body: Uint8Array | undefined;
-  /** Length of the body, kept or not. */
+  /** Length of the request's body in bytes, even if the body itself is not kept. */
   bytes: number;
   /** Sequence number, so that requests keep their order when they move to another replica. */
   order: number;
-  /** Set for a serial operation. */
+  /** The serial (Paxos) operation that was forwarded; undefined for other requests. */
   operation: Operation | undefined;
 }
 
 /** Most requests forwarded at once: a slot number is the low half of the correlation id. */
 const FORWARDED_MAX = 65_536;
 /**
- * A replica is silent when it has owed an answer for half a second and sent no byte; clients use the same rule. Sweeps
- * are counted instead of time, so that a pause of this node does not count against the replica.
+ * Number of periodic checks (half a second) after which a replica that owes an answer and has sent nothing counts as
+ * silent; clients use the same rule. Checks are counted, not time, so that a pause of this node is not blamed on it.
  */
 const SILENT_SWEEPS: number = 500 / SWEEP_INTERVAL_MS;
-/** This many bytes may take long on a slow link. Then only the node's usual failure detection applies. */
+/**
+ * A replica with this many bytes of unanswered requests is not considered silent, since a slow link may explain the
+ * delay.
+ */
 const SLOW_BYTES: number = 256 * 1024;
 const NO_REPLICAS = new Uint16Array(0);
-/** A power of two. */
+/** Number of buckets in the hash table of forwarded requests; must be a power of two. */
 const BUCKETS = 2048;
-/** The reply to an applied write has at most a stamp and a number. A longer reply carries a value. */
+/**
+ * Longest reply that holds only a Lamport stamp and a number, as for an applied write. A longer reply carries a value.
+ */
 const CHANGE_REPLY_BYTES_MAX: number = STAMP_BYTES + 8;
-/** Errors that a Paxos round has decided, so they hold for every attempt of the operation. */
+/** Error codes that are the decided result of a Paxos round, and so are definite even if the operation was retried. */
 const DECIDED_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode['counter-overflow'],
   ErrorCode['no-number'],
@@ -107,19 +115,19 @@ const DECIDED_ERRORS: ReadonlySet<number> = new Set([
  * another client (docs/design/quorum.md#a-sent-write-is-never-sent-again). Reads fail over freely.
  */
 export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
-  /** Set once, before the first serial operation. */
+  /** Callbacks that encode and retry serial (Paxos) operations. Set once, before the first one is forwarded. */
   sender!: SerialSender<Operation>;
   readonly #options: ForwarderOptions;
   readonly #slots: Forwarded<Operation>[] = [];
   readonly #free: number[] = [];
   /** Unanswered requests by the hash of their key. */
   readonly inFlight: HashChains<Forwarded<Operation>> = new HashChains(BUCKETS);
-  /** How many of them are serial operations. */
+  /** Number of unanswered forwarded requests that are serial (Paxos) operations. */
   serialInFlight = 0;
-  /** By member: when it was last heard, and for how many sweeps since then it has owed an answer. */
+  /** For each member: when it last sent anything, and for how many periodic checks since then it has owed an answer. */
   readonly #silences: ({ readonly heardMs: number; readonly sweeps: number } | undefined)[] = [];
   #order = 0;
-  /** Size of the bodies of the serial operations, and the buffer in which each is encoded. */
+  /** Total bytes of the bodies of the unanswered serial (Paxos) operations that were forwarded. */
   #serialBytes = 0;
   readonly #body: OutgoingBuffer = new OutgoingBuffer();
 
@@ -171,7 +179,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     body.clearAndShrink();
   }
 
-  /** Fills a free slot; undefined if there is none. */
+  /** Records a forwarded request in a free slot; returns undefined if all slots are in use. */
   #allocateSlot(
     { opcode, correlation, deadlineMs }: Omit<ReplyContext, 'target'>,
     target: ReplyTarget,
@@ -262,7 +270,9 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     return sent.sort((a, b) => a.order - b.order);
   }
 
-  /** Continues a read or serial operation on this node, or at `next`. False if that is not possible. */
+  /**
+   * Retries a read or a serial (Paxos) operation at member `next`. Returns false for a plain write, or if `next` is 0.
+   */
   #failOver(forwarded: Forwarded<Operation>, next: number): boolean {
     const { body, operation } = forwarded;
     if (next === 0) return false;
@@ -317,7 +327,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     return this.#options.reachable(member) && !this.#isSilent(member);
   }
 
-  /** The first of these replicas that answers, or else that can be reached; 0 if there is none. */
+  /** Picks the first responsive replica other than `except`, or else the first reachable one; 0 if there is none. */
   choose(replicas: Uint16Array, except = 0): number {
     for (const member of replicas) if (member !== except && this.isResponsive(member)) return member;
     for (const member of replicas) if (member !== except && this.#options.reachable(member)) return member;

@@ -2,7 +2,7 @@ import { copyBytes, Opcode, OutgoingBuffer, STAMP_BYTES } from '@memdb/protocol'
 import { HELD_REPLY_BYTES_MAX } from '../model/limits.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from './replies.js';
 
-/** The lists are compacted only after this many entries, or bytes, were released, which amortises the move. */
+/** The queue of held replies is compacted only after this many were released, which amortises the copying. */
 const COMPACT_AFTER_ENTRIES = 1024;
 const COMPACT_AFTER_BYTES: number = 1024 * 1024;
 
@@ -19,7 +19,7 @@ export class HeldReplies {
   #bodies = new OutgoingBuffer();
   #released = 0;
   readonly #lsns: number[] = [];
-  /** Undefined where the reply has timed out. */
+  /** The destination of each held reply; undefined for a reply that has timed out. */
   readonly #targets: (ReplyTarget | undefined)[] = [];
   readonly #deadlines: number[] = [];
   /** The earliest deadline of a held reply. */
@@ -39,7 +39,7 @@ export class HeldReplies {
     return this.#bodies.end > HELD_REPLY_BYTES_MAX;
   }
 
-  /** The buffer in which a held body is built; the offset comes from `begin`. */
+  /** The buffer into which callers write a held reply's body, at the offset that `begin` returned. */
   get out(): OutgoingBuffer {
     return this.#bodies;
   }

@@ -20,7 +20,10 @@ export class OperationLog {
     this.#telemetry = telemetry;
   }
 
-  /** Logs an operation, or this node's part in another node's. `fields` is only called if a line is written. */
+  /**
+   * Logs a sampled operation: as a warning if it was slow, else at debug level. `fields` is called only if a line is
+   * written.
+   */
   note(fields: () => LogFields, tookMs: number): void {
     if (tookMs < this.slowMs) {
       if (this.#telemetry.isVerbose === false) return;

@@ -20,19 +20,19 @@ import type { Trace } from './traces.js';
 /** Where replies go: a connection, or a batch that collects the replies of its items. */
 export interface ReplyTarget {
   readonly out: OutgoingBuffer;
-  /** Requests accepted and not answered yet. */
+  /** Number of requests that were accepted and are not answered yet. */
   inflight: number;
   /** The connection is gone, and replies are dropped. */
   closed: boolean;
-  /** Already listed to be flushed at the end of this turn. */
+  /** Whether the target is already queued to be flushed at the end of this event-loop iteration. */
   dirty: boolean;
-  /** Backpressure: while too much output is buffered, the error that replaces replies with a value; else undefined. */
+  /** Backpressure: the error to send instead of a value while too much output is buffered; otherwise undefined. */
   readonly saturation: ReplyError | undefined;
   /** Identifies the connection. Operations of one session on one key keep their order. */
   readonly session: object;
-  /** Set if the operation is sampled. */
+  /** The operation's trace, if it was sampled for tracing. */
   readonly trace?: Trace | undefined;
-  /** The read asked when the value expires, so the reply ends with that time. */
+  /** Whether the client asked for the value's expiry time, which is then appended to the read's reply. */
   readonly returnsExpiry?: boolean;
   /** Sends the contents of `out`. Called at the end of the turn. */
   flush(): void;
@@ -92,7 +92,7 @@ export class Replies {
     return offset + FRAME_HEADER_BYTES;
   }
 
-  /** A reply whose body is one stamp. */
+  /** Sends a reply whose body is just a Lamport stamp (`counter` and `node`). */
   stamp(target: ReplyTarget, opcode: number, flags: number, correlation: number, counter: number, node: number): void {
     if (target.closed) {
       target.inflight--;
@@ -102,7 +102,7 @@ export class Replies {
     writeStamp(target.out.view, at, counter, node);
   }
 
-  /** The reply to a get: stamp and value, and the time of expiry if the client asked for it. */
+  /** Sends the reply to a get: the Lamport stamp, the value, and the expiry time if the client asked for it. */
   value(target: ReplyTarget, opcode: number, correlation: number, version: ValueVersion): void {
     const { counter, node, expiresAtMs } = version;
     const { bytes, view, length } = version.value;
@@ -136,7 +136,8 @@ export class Replies {
   }
 
   /**
-   * Notifies a client that this node is about to stop. The client moves to others, and closes once it has its replies.
+   * Notifies a client that its connection is about to be closed, as at shutdown. The client sends new requests
+   * elsewhere, and disconnects once it has its outstanding replies.
    */
   goodbye(target: ReplyTarget, error: ReplyError): void {
     if (target.closed) return;
@@ -146,7 +147,7 @@ export class Replies {
     this.#answered(target);
   }
 
-  /** A reply with a ready-made body. */
+  /** Sends a reply whose body is already encoded. */
   body(target: ReplyTarget, opcode: number, flags: number, correlation: number, bytes: Uint8Array): void {
     if (target.closed) {
       target.inflight--;
@@ -156,14 +157,16 @@ export class Replies {
     target.out.bytes.set(bytes, at);
   }
 
-  /** As `body`, for a request that changed nothing: it is refused if too much output waits already. */
+  /**
+   * Sends the encoded reply to a read-only request, or an `overloaded` error if too much output is already buffered.
+   */
   report(target: ReplyTarget, opcode: number, correlation: number, bytes: Uint8Array): void {
     const { saturation } = target;
     if (saturation === undefined) this.body(target, opcode, 0, correlation, bytes);
     else this.error(target, opcode, correlation, saturation);
   }
 
-  /** The reply to a quorumGet, with each replica's answer. */
+  /** Sends the reply to a quorumGet, which lists each replica's answer. */
   quorumGet(target: ReplyTarget, correlation: number, reply: QuorumGetReply): void {
     if (target.closed) {
       target.inflight--;
@@ -187,7 +190,7 @@ export class Replies {
     this.#turn.wake();
   }
 
-  /** Last stage of a turn: sends the buffered replies. */
+  /** Sends all buffered replies. Called last in each event-loop iteration. */
   flush(): void {
     // A flush may answer a batch, whose reply makes its own connection dirty: hence a loop over a growing list.
     const dirty = this.#dirty;
@@ -199,7 +202,7 @@ export class Replies {
   }
 }
 
-/** The time of expiry that ends the reply to a read; 0 if there is none, or the client did not ask. Hot path. */
+/** The expiry time to append to a read's reply; 0 if the value has none, or the client did not ask for it. Hot path. */
 export function returnedExpiryMs(target: ReplyTarget, expiresAtMs: number): number {
   return expiresAtMs !== 0 && target.returnsExpiry === true ? expiresAtMs : 0;
 }

@@ -9,32 +9,34 @@ import type { Trace } from './traces.js';
  * nothing: a callee must copy whatever it needs after it returns. Hot path.
  */
 export class Request {
-  /** An `Opcode`. */
+  /** The requested operation, as an `Opcode` value. */
   opcode = 0;
   /** Where the answer goes; `correlation` identifies the request within the target. */
   target!: ReplyTarget;
   correlation = 0;
-  /** A `Consistency`; for a quorumGet, the number of replies to wait for. */
+  /** The requested `Consistency` level; for a quorumGet, the number of replies to wait for. */
   consistency = 0;
-  /** Monotonic milliseconds by which it must be answered. */
+  /** The time by which the request must be answered, in milliseconds on the monotonic clock. */
   deadlineMs = 0;
-  /** The client's Lamport counter: it may have seen every version up to there. */
+  /** The client's session token: the highest Lamport counter among the versions that it may have seen. */
   token = 0;
-  /** Another node forwarded it to this one as a replica of the key, so it is not forwarded again. */
+  /** Whether another node forwarded the request here; if so, it is not forwarded again. */
   isForwarded = false;
   /** The epoch of the forwarding node; 0 if the request was not forwarded. */
   epoch = 0;
-  /** The client of a read wants to know when the value expires. */
+  /** Whether the reply to this read should include the value's expiry time. */
   returnsExpiry = false;
-  /** The read begins a read-modify-write, so like a write it waits for the earlier reads of its connection. */
+  /**
+   * Whether this read begins a read-modify-write, and so must wait for its connection's earlier reads as a write would.
+   */
   precedesWrite = false;
   /** Time to live of a written value, 0 for none. The coordinator turns it into `keyValue.expiresAtMs`. */
   ttlMs = 0;
-  /** Instead of `ttlMs`: when the written value expires, in Unix milliseconds; 0 for never. */
+  /** Absolute expiry time of the written value in Unix milliseconds, as an alternative to `ttlMs`; 0 for none. */
   expiresAtMs = 0;
   readonly keyValue: KeyValue = new KeyValue();
 
-  /** A copy that owns its key and value, for an operation that has to wait. */
+  /** Copies the request, including its key and value bytes, so that it can be queued. */
   copy(): Request {
     const copy = new Request();
     copy.keyValue.copyFrom(this.keyValue);
@@ -62,7 +64,10 @@ export class RequestTarget implements ReplyTarget {
   get inflight(): number {
     return this.#target.inflight;
   }
-  /** The count falls exactly when the request is answered or dropped, so this is where `onAnswer` is called. */
+  /**
+   * Sets the wrapped target's count of unanswered requests. A decrease means that this request has ended, so it calls
+   * `onAnswer`.
+   */
   set inflight(value: number) {
     if (value < this.#target.inflight) this.#onAnswer?.();
     this.#target.inflight = value;

@@ -2,7 +2,10 @@ import { type ReplyError, refusal } from './replies.js';
 
 /** Errors of serial operations: refusals, and failures with an unknown outcome. */
 
-/** A replica's answer to a coordinator that treats a serial key as plain. The coordinator then begins a round. */
+/**
+ * The error for a plain operation on a key that is serial (managed by Paxos). The coordinator then retries through
+ * Paxos.
+ */
 export const SERIAL_KEY: ReplyError = refusal(
   'serial-key',
   'the key takes serial operations only: this replica has promised or accepted in a round on it',
@@ -42,7 +45,10 @@ export const FORGOTTEN: ReplyError = {
     'so many operations followed on this key, or it was deleted so long ago, that the key no longer remembers whether this one was applied; read the key to find out',
 };
 
-/** As `FORGOTTEN`, for a first attempt: it is not applied, so the client may try again under a new id. */
+/**
+ * The error for a first attempt whose operation id is older than the ids that the key remembers. Nothing was applied,
+ * so the client may retry under a new id.
+ */
 export const STALE: ReplyError = refusal(
   'operation-forgotten',
   'the id of this operation is older than what the key remembers; try again with a new one',

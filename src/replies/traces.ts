@@ -17,14 +17,14 @@ export type RequestId = Pick<WireTrace, 'node' | 'start' | 'sequence'>;
 export class Trace {
   readonly id: RequestId;
   readonly opcode: number;
-  /** First byte of the request: its consistency, or the replies of a quorumGet. */
+  /** First byte of the request's body: its consistency level or, for a quorumGet, the number of replies to wait for. */
   readonly selector: number;
   readonly keyHash: number;
   readonly startedMs: number;
   readonly #clock: Clock;
   readonly #stages: string[] = [];
   readonly #atMs: number[] = [];
-  /** It was answered, so later stages are ignored. */
+  /** Whether the traced operation has been answered; stages after that are ignored. */
   isOver = false;
 
   constructor(clock: Clock, id: RequestId, opcode: number, selector: number, keyHash: number) {
@@ -36,14 +36,17 @@ export class Trace {
     this.startedMs = clock.monotonicMs();
   }
 
-  /** Notes that a stage is reached now. */
+  /** Records that the traced operation has reached the named stage now. */
   mark(stage: string): void {
     if (this.isOver || this.#stages.length === STAGES_MAX) return;
     this.#stages.push(stage);
     this.#atMs.push(this.#clock.monotonicMs() - this.startedMs);
   }
 
-  /** As in "log 1, node 3 2, node 2 180": milliseconds from the beginning. */
+  /**
+   * The stages as text, each with its milliseconds since the start. "log 1, node 3 2" means that the local log was
+   * durable after 1 ms, and node 3 answered after 2 ms.
+   */
   get stages(): string {
     return this.#stages.map((stage, at) => `${stage} ${Math.round(this.#atMs[at])}`).join(', ');
   }
@@ -61,11 +64,11 @@ export function traceFields(id: RequestId, { opcode, selector, keyHash }: Trace 
 
 export interface TracesOptions {
   readonly self: number;
-  /** Restart count of the data directory. */
+  /** How many times a node has been started on this data directory. */
   readonly generation: number;
   readonly clock: Clock;
   readonly store: Store;
-  /** By member number. */
+  /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly log: OperationLog;
 }
@@ -73,14 +76,14 @@ export interface TracesOptions {
 interface TracedWrite {
   readonly trace: Trace;
   readonly lsn: number;
-  /** Numbers of the members that have not acknowledged it yet; 0 stands for this node. */
+  /** Numbers of the members that have not acknowledged the traced write yet; 0 stands for this node. */
   readonly awaited: Set<number>;
 }
 
 interface ReplicaSpan {
   readonly remoteTrace: WireTrace;
   readonly arrivedMs: number;
-  /** This node's part ends when its log is durable up to here. */
+  /** The local LSN that must be durable before this replica's part of the traced operation is complete. */
   readonly lsn: number;
 }
 
@@ -98,7 +101,7 @@ export class Traces {
     this.#options = options;
   }
 
-  /** The id for an operation that begins on this node. */
+  /** Creates the trace id for an operation that begins on this node. */
   nextId(): RequestId {
     const { self, generation } = this.#options;
     this.#sequence = (this.#sequence + 1) >>> 0;
@@ -114,12 +117,14 @@ export class Traces {
     writeTrace(link.out.view, at, { ...id, about, opcode, selector, keyHash, place });
   }
 
-  /** Notifies a member that a request to its acceptor belongs to a traced operation. */
+  /** Notifies a member that a Paxos request sent to it belongs to a traced operation. */
   traceRound(member: number, trace: Trace): void {
     this.propagate(member, trace, TraceAbout.round, 0);
   }
 
-  /** Traces the write that was just appended, unless it was refused: each acknowledgement of it is a stage. */
+  /**
+   * Starts tracing the replication of the write that was just appended: each replica's acknowledgement becomes a stage.
+   */
   traceWrite(trace: Trace, set: ReplicaSet): void {
     const { self, store } = this.#options;
     const lsn = store.lastLsn;
@@ -130,12 +135,14 @@ export class Traces {
     this.#writes.push({ trace, lsn, awaited: new Set([0, ...others]) });
   }
 
-  /** A peer has everything up to `lsn` of this node's log. */
+  /** Called when a peer has acknowledged this node's log up to `lsn`; records that stage in the traced writes. */
   onAcknowledged(member: number, lsn: number): void {
     if (this.#writes.length !== 0) this.#reached(member, lsn, `node ${member}`);
   }
 
-  /** This node's log is durable up to `lsn`. */
+  /**
+   * Called when this node's log is durable up to `lsn`; records that stage in traces, and logs finished replica spans.
+   */
   onDurable(lsn: number): void {
     if (this.#writes.length !== 0) this.#reached(0, lsn, 'log');
     if (this.#spans.length === 0) return;
@@ -143,7 +150,7 @@ export class Traces {
     this.#spans = this.#spans.filter((span) => span.lsn > lsn);
   }
 
-  /** Logs this node's part in another node's operation once the log is durable up to its present end. */
+  /** Logs this replica's span of another node's traced operation, once everything now in the local log is durable. */
   awaitDurable(remoteTrace: WireTrace, arrivedMs: number): void {
     const { store } = this.#options;
     const span = { remoteTrace, arrivedMs, lsn: store.lastLsn };

@@ -13,9 +13,9 @@ export interface AdminRequestsOptions {
   readonly telemetry: Telemetry;
   /** UUID of this node. */
   readonly node: string;
-  /** Undefined where the node does not own its process (tests). */
+  /** The operating-system process; undefined if the node does not have one to itself, as in tests. */
   readonly process: HostProcess | undefined;
-  /** Undefined before the node belongs to a cluster. */
+  /** Returns the log of recent write conflicts; undefined before the node belongs to a cluster. */
   readonly conflicts: () => ConflictLog | undefined;
 }
 
@@ -27,7 +27,7 @@ export class AdminRequests {
     this.#options = options;
   }
 
-  /** One request frame of an administrator with an admin opcode. Throws `ProtocolError` when it is malformed. */
+  /** Handles a kill, metrics or conflicts request. Throws `ProtocolError` when the frame is malformed. */
   onRequest(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const { replies } = this.#options;
     const opcode = frameOpcode(view, start);

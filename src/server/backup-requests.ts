@@ -26,7 +26,7 @@ export class BackupRequests {
     this.#node = node;
   }
 
-  /** One request frame. Throws `ProtocolError` when it is malformed. */
+  /** Handles a request to open, read or close a backup snapshot. Throws `ProtocolError` when it is malformed. */
   onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const opcode = frameOpcode(view, start);
     const correlation = frameCorrelation(view, start);

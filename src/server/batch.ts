@@ -41,7 +41,7 @@ export class Batch implements ReplyTarget {
   readonly #results: (Uint8Array | undefined)[];
   #unanswered: number;
   readonly #memory: BatchMemory;
-  /** Size of the results so far. */
+  /** Total bytes of the item results that this batch has collected so far. */
   #bytes = 0;
 
   constructor(replies: Replies, memory: BatchMemory, { target, opcode, correlation }: Request, count: number) {
@@ -55,7 +55,10 @@ export class Batch implements ReplyTarget {
     this.#unanswered = count;
   }
 
-  /** Each reply is bounded, and so are all waiting replies together. The client retries excess items singly. */
+  /**
+   * The error for further items once this batch's reply, or all pending batch replies together, exceed their size
+   * limit. The client retries those items singly.
+   */
   get saturation(): ReplyError | undefined {
     const added = this.out.end;
     const isFull = this.#bytes + added > BATCH_REPLY_BYTES_MAX || this.#memory.bytes + added > BATCH_RESULTS_BYTES_MAX;
@@ -87,13 +90,13 @@ export class Batch implements ReplyTarget {
     this.#collectResults();
   }
 
-  /** End of turn: sends the reply if this was the last answer. */
+  /** Collects the replies of finished items, and sends the batch's reply once all items are answered. */
   flush(): void {
     this.#collectResults();
     if (this.#unanswered === 0) this.#answer();
   }
 
-  /** Moves the replies in `out` to the results. */
+  /** Moves the reply frames of finished items from the output buffer into the batch's list of results. */
   #collectResults(): void {
     const { bytes, view } = this.out;
     for (let at = 0; at < this.out.end; at += frameBytes(view, at)) {

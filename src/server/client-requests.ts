@@ -61,20 +61,20 @@ export interface ClientRequestsOptions {
   readonly operations: Operations;
   readonly replies: Replies;
   readonly lamport: LamportClock;
-  /** Undefined until the cluster is bootstrapped. */
+  /** Returns the components that read and write data; undefined until the cluster is bootstrapped. */
   readonly replication: () => ReplicationComponents | undefined;
   readonly topology: () => WireTopology | undefined;
   readonly limits: () => RequestLimits;
-  /** The error for all requests while the node stops; undefined while it serves. */
+  /** Returns the error for all requests while the node is shutting down; undefined while it serves. */
   readonly closing: () => ReplyError | undefined;
   readonly status: () => object;
   readonly backups: BackupRequests;
   readonly reconfigurer: ReconfigurationRequests;
 }
 
-/** Fixed bytes of the body of a batch, as of a request on one key: consistency, options, number of items. */
+/** Size of the fixed fields that begin a batch request's body: consistency, options, number of items. */
 const BATCH_FIXED_BYTES = 4;
-/** Fixed bytes of the body of a counterGet: consistency, options, bytes of the name. */
+/** Size of the fixed fields that begin a counterGet request's body: consistency, options, name length. */
 const COUNTER_FIXED_BYTES = 4;
 
 /** Decodes the request frames of clients, and those that other nodes forward, and dispatches them. */
@@ -88,7 +88,7 @@ export class ClientRequests {
     this.#options = options;
   }
 
-  /** One request frame. Throws `ProtocolError` when it is malformed. Hot path. */
+  /** Decodes and dispatches one request frame. Throws `ProtocolError` when it is malformed. Hot path. */
   onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const request = this.#begin(target, view, start);
     const refusal = this.#generalRefusal(request) ?? this.#run(request, bytes, view, start, end);
@@ -108,7 +108,7 @@ export class ClientRequests {
     this.#options.operations.refuse(this.#begin(target, view, start), error);
   }
 
-  /** Fills the reused request from the header of a frame, and counts it as in flight. */
+  /** Fills the reused `Request` object from a frame's header, and counts the request as in flight. */
   #begin(target: ReplyTarget, view: DataView, start: number): Request {
     const request = this.#request;
     target.inflight++;
@@ -125,7 +125,7 @@ export class ClientRequests {
     return request;
   }
 
-  /** The refusals that do not depend on the operation. */
+  /** Returns an error if any request must be refused: too many in flight, shutdown, or a client clock far ahead. */
   #generalRefusal({ target, token }: Request): ReplyError | undefined {
     const { inflightMax } = this.#options.limits();
     if (target.inflight > inflightMax) return tooManyInFlight(inflightMax);
@@ -180,7 +180,7 @@ export class ClientRequests {
     }
   }
 
-  /** A get, set, delete, contains or quorumGet. Hot path. */
+  /** Decodes and runs a get, set, delete, contains or quorumGet; returns an error if it is refused. Hot path. */
   #onKey(request: Request, bytes: Uint8Array, view: DataView, start: number, end: number): ReplyError | undefined {
     checkKeyRequest(view, start, end);
     const { opcode, keyValue } = request;
@@ -206,7 +206,7 @@ export class ClientRequests {
     return undefined;
   }
 
-  /** An operation on one key at consistency `serial`. Hot path. */
+  /** Decodes and runs a single-key operation at consistency `serial` (through Paxos). Hot path. */
   #onSerial(request: Request, bytes: Uint8Array, view: DataView, body: number, end: number): ReplyError | undefined {
     readOperation(this.#operation, request, bytes, view, body, end);
     return this.#runSerially(request, this.#operation);
@@ -219,7 +219,10 @@ export class ClientRequests {
     return undefined;
   }
 
-  /** A serial write, or a resolve, needs an id from a client whose sequence is not above the frame's counter. */
+  /**
+   * Checks the operation id of a serial (Paxos) write, or of a query for its outcome: a client must have issued it,
+   * with a sequence number no higher than the request's Lamport counter.
+   */
   #isValidId({ token }: Request, { task, sequence, isFromClient }: SerialOperation): boolean {
     // A resolve may come from another process than the operation did, and no node may have seen that sequence yet.
     return isFromClient && (sequence <= token || (task === 'resolve' && this.#options.lamport.observeClient(sequence)));
@@ -250,7 +253,7 @@ export class ClientRequests {
     return undefined;
   }
 
-  /** A getMany or setMany. */
+  /** Decodes and runs a getMany or setMany; returns an error if the whole batch is refused. */
   #onBatch(request: Request, bytes: Uint8Array, view: DataView, body: number, end: number): ReplyError | undefined {
     const { operations, replies } = this.#options;
     const { opcode, keyValue } = request;

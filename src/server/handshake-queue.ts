@@ -1,12 +1,12 @@
 import type { Timers } from '../ports/timers.js';
 
-/** Hellos answered in one turn of the event loop. Each takes 0.3 ms, during which everything else waits. */
+/** Most handshake hello messages answered per event-loop iteration. Each blocks the loop for 0.3 ms. */
 const HELLOS_PER_TURN = 4;
 
-/** A connection whose hello has arrived. */
+/** A connection whose hello (the first handshake message) has arrived and is not answered yet. */
 export interface PendingHello {
   readonly closed: boolean;
-  /** Derives the keys, and answers. */
+  /** Derives the connection's session keys, and replies to its hello message. */
   answerHello(): void;
 }
 
@@ -30,7 +30,7 @@ export class HandshakeQueue {
     this.#schedule();
   }
 
-  /** Sockets are read between two batches, which reveals the clients that have given up. */
+  /** Schedules the next batch of handshakes. Sockets are read between batches, so closed connections are noticed. */
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;

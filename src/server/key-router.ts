@@ -37,20 +37,20 @@ export interface KeyRouterOptions {
   readonly coordinator: SerialCoordinator;
   readonly router: SerialRouter;
   readonly forwarder: Forwarder<SerialOperation>;
-  /** Undefined when nothing is evicted. */
+  /** Evicts keys to free memory; undefined if eviction is turned off. */
   readonly evictor: Evictor | undefined;
   readonly store: Store;
   readonly replies: Replies;
   readonly traces: Traces;
 }
 
-/** An operation that cannot begin yet. */
+/** An operation that is queued behind an earlier one on the same key, or until eviction has freed memory. */
 interface WaitingOperation {
   readonly target: ReplyTarget;
   readonly deadlineMs: number;
-  /** Size of its key and values. */
+  /** Bytes of the operation's key and values. */
   readonly bytes: number;
-  /** Tries to begin it; false if an earlier operation has to end first. */
+  /** Tries to begin the operation; returns false if it must keep waiting. */
   readonly begin: () => boolean;
   readonly fail: (error: ReplyError) => void;
 }
@@ -63,7 +63,7 @@ interface KeyQueue {
   waiting: WaitingOperation[];
 }
 
-/** A power of two. */
+/** Number of buckets in the hash table of per-key queues; must be a power of two. */
 const QUEUE_BUCKETS = 256;
 /** Memory that a waiting operation takes beside its key and values. */
 const FIXED_BYTES = 500;
@@ -81,19 +81,22 @@ export class KeyRouter {
   readonly #options: KeyRouterOptions;
   readonly #queues: HashChains<KeyQueue> = new HashChains(QUEUE_BUCKETS);
   #waitingBytes = 0;
-  /** The body of a request that is forwarded. */
+  /** Reused buffer in which a request's body is encoded for forwarding to another node. */
   readonly #body: OutgoingBuffer = new OutgoingBuffer();
 
   constructor(options: KeyRouterOptions) {
     this.#options = options;
   }
 
-  /** Operations that have not begun. */
+  /** Number of queued operations that have not begun yet. */
   get pending(): number {
     return this.#queues.all().reduce((sum, { waiting }) => sum + waiting.length, 0);
   }
 
-  /** A get, set, delete, contains or quorumGet without an operation id; `set` has the replicas of its key. Hot path. */
+  /**
+   * Runs or queues a get, set, delete, contains or quorumGet that has no operation id. `set` is the replica set of its
+   * key. Hot path.
+   */
   run(request: Request, set: ReplicaSet): void {
     // The usual case: no earlier operation can conflict.
     const isPlain = request.consistency !== Consistency.serial;
@@ -103,14 +106,17 @@ export class KeyRouter {
     else this.#runInOrder(request);
   }
 
-  /** For a plain operation on an idle key that this node coordinates. Hot path. */
+  /**
+   * Whether a plain (non-Paxos) operation may have to wait: a set for eviction, or a quorum read for a write to its
+   * key that is in flight. Hot path.
+   */
   #mayHaveToWait(request: Request, set: ReplicaSet): boolean {
     const { opcode, keyValue } = request;
     if (opcode === Opcode.set) return this.#awaitsEviction(request);
     return opcode !== Opcode.delete && !isLocalRead(request, set) && this.#options.writes.mayBeInFlight(keyValue, set);
   }
 
-  /** Hot path. */
+  /** Whether the request is a set that must wait until eviction has freed memory. Hot path. */
   #awaitsEviction({ opcode, keyValue }: Request): boolean {
     const { evictor } = this.#options;
     const { bytes, view, keyStart, keyLength, valueLength } = keyValue;
@@ -131,7 +137,9 @@ export class KeyRouter {
     this.#wait(keyValue.hash, { target, deadlineMs, bytes, begin: () => this.#begin(copy), fail });
   }
 
-  /** An operation at consistency `serial`, whose key and values point into the request. Hot path. */
+  /**
+   * Runs or queues a serial (Paxos) operation. `template` points into the request's buffer, and is copied. Hot path.
+   */
   runSerially(template: SerialOperation, { target, isForwarded, epoch }: Request): void {
     const { router, coordinator } = this.#options;
     const operation = coordinator.pool.copyOf(template);
@@ -144,7 +152,10 @@ export class KeyRouter {
     }
   }
 
-  /** Begins a pooled operation; false if it must wait for an earlier one of its session, or for eviction. Hot path. */
+  /**
+   * Begins a serial (Paxos) operation; returns false if it must wait for an earlier operation of its connection, or
+   * for eviction. Hot path.
+   */
   #beginSerially(operation: SerialOperation, { session }: ReplyTarget, isForwarded: boolean, epoch: number): boolean {
     const { self, router, evictor } = this.#options;
     const { key, hash, isWrite } = operation;
@@ -170,8 +181,9 @@ export class KeyRouter {
   }
 
   /**
-   * Continues a plain read as a serial one, because its key turned out to be serial. Earlier plain writes of its
-   * session may become rounds at another node, so the read waits for them, in front of the operations that wait for it.
+   * Retries a plain read through Paxos, because its key turned out to be serial (managed by Paxos). Earlier writes of
+   * its connection may be retried likewise at another node, so the read waits for them, at the front of the key's
+   * queue.
    */
   onSerial(replyTo: ReplyContext, key: Uint8Array, hash: number): void {
     const operation = this.#options.router.readOf(replyTo, Namespace.key, key, hash);
@@ -179,7 +191,9 @@ export class KeyRouter {
       this.#waitSerially(operation, replyTo.target, false, 0, true);
   }
 
-  /** Begins the operation; false if an earlier one of its session has to end first. Hot path. */
+  /**
+   * Begins a request; returns false if it must wait for an earlier one of its connection, or for eviction. Hot path.
+   */
   #begin(request: Request): boolean {
     const { opcode, consistency, isForwarded, keyValue } = request;
     const { self, sets, forwarder, router, coordinator } = this.#options;
@@ -212,7 +226,7 @@ export class KeyRouter {
     return store.lookup(hash, view, keyStart, keyLength) && store.found.serial;
   }
 
-  /** Hot path. */
+  /** Begins a plain (non-Paxos) read or write here, or forwards it if this node is not a replica. Hot path. */
   #beginPlain(request: Request, set: ReplicaSet): void {
     const { opcode } = request;
     if (!set.coordinates) this.#forward(request);
@@ -254,7 +268,7 @@ export class KeyRouter {
     );
   }
 
-  /** Whether earlier operations of the session on this hash wait here, so that a later one has to wait too. Hot path. */
+  /** Whether the connection has operations queued on this key hash, behind which a new one must wait. Hot path. */
   #hasQueue(session: object, hash: number): boolean {
     return this.#queues.size !== 0 && this.#queueOf(session, hash) !== undefined;
   }
@@ -298,7 +312,7 @@ export class KeyRouter {
     else this.#queues.add({ session, hash, following: undefined, waiting: [operation] });
   }
 
-  /** End of turn: begins the waiting operations that are no longer blocked. */
+  /** Begins the queued operations that are no longer blocked. Called at the end of each event-loop iteration. */
   flush(): void {
     for (const queue of this.#queues.all()) {
       // Dequeue it first: a read that begins may find its key serial, and rejoin the queue at the front.
@@ -333,7 +347,10 @@ export class KeyRouter {
   }
 }
 
-/** Whether the local replica alone answers a read. A sole replica is a quorum, outside a reconfiguration. Hot path. */
+/**
+ * Whether a read needs only the local replica: at consistency `one`, or if the key has a single replica and no
+ * reconfiguration is pending. Hot path.
+ */
 function isLocalRead({ opcode, consistency }: Request, { majority, nextMajority }: ReplicaSet): boolean {
   return opcode !== Opcode.quorumGet && ((majority === 1 && nextMajority === 0) || consistency === Consistency.one);
 }

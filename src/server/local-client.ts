@@ -34,7 +34,10 @@ import { Request } from '../replies/request.js';
 import { SerialOperation } from '../serial/operation.js';
 import type { Operations } from './operations.js';
 
-/** Gets the result of one call. It is not a promise, because the simulator runs watches without promises. */
+/**
+ * Callbacks for the result of one `LocalClient` call. Not a promise, because the simulator runs watches without
+ * promises.
+ */
 export interface Receiver<Result> {
   readonly resolve: (result: Result) => void;
   readonly reject: (error: MemDbError) => void;
@@ -54,11 +57,14 @@ interface Call {
 }
 
 const NO_BYTES = new Uint8Array(0);
-/** Shared by all clients, since an operation copies what it keeps before its call returns. */
+/** Scratch object shared by all local clients. That is safe, since the callee copies what it needs before returning. */
 const OPERATION = new SerialOperation();
 const KEY_AND_VALUE = new OutgoingBuffer();
 
-/** The operations of this node as typed calls, for callers in the same process. Results arrive at the end of a turn. */
+/**
+ * An in-process client: offers this node's operations as typed calls. Results arrive at the end of an event-loop
+ * iteration.
+ */
 export class LocalClient implements ReplyTarget {
   readonly out: OutgoingBuffer = new OutgoingBuffer();
   readonly session: LocalSession;
@@ -113,7 +119,7 @@ export class LocalClient implements ReplyTarget {
     this.#operations.run(withKey(this.#begin(Opcode.contains, isPresent, receiver), consistency, key, NO_BYTES));
   }
 
-  /** At quorum. `expiresAtMs` is Unix milliseconds, or 0 for never. */
+  /** Writes a value at consistency `quorum`. `expiresAtMs` is in Unix milliseconds, or 0 for no expiry. */
   set(key: Uint8Array, value: Uint8Array, expiresAtMs: number, receiver: Receiver<void>): void {
     const request = this.#begin(Opcode.set, nothing, receiver);
     request.expiresAtMs = expiresAtMs;
@@ -121,7 +127,7 @@ export class LocalClient implements ReplyTarget {
     KEY_AND_VALUE.clearAndShrink();
   }
 
-  /** At quorum. */
+  /** Deletes a key at consistency `quorum`. */
   delete(key: Uint8Array, receiver: Receiver<void>): void {
     this.#operations.run(withKey(this.#begin(Opcode.delete, nothing, receiver), Consistency.quorum, key, NO_BYTES));
   }
@@ -133,7 +139,7 @@ export class LocalClient implements ReplyTarget {
     this.#operations.runSerially(request, OPERATION);
   }
 
-  /** At quorum. */
+  /** Reads a counter at consistency `quorum`. */
   getCounter(name: Uint8Array, receiver: Receiver<bigint>): void {
     const request = this.#begin(Opcode.counterGet, counterValueOf, receiver);
     this.#operations.runCounter(withKey(request, Consistency.quorum, name, NO_BYTES), undefined);
@@ -144,7 +150,7 @@ export class LocalClient implements ReplyTarget {
     this.#operations.scan(this.#begin(Opcode.scan, decodeScanReply, receiver), body, viewOf(body), 0, body.length);
   }
 
-  /** See `Scans.scanCandidates`. */
+  /** Scans one page, returning every key that may have a value, for a caller that then reads each of them at quorum. */
   scanCandidates(namespace: number, place: ScanPlace, prefix: Uint8Array, receiver: Receiver<ScanReply>): void {
     const opcode = namespace === Namespace.key ? Opcode.scan : Opcode.counterScan;
     this.#operations.scanCandidates(this.#begin(opcode, decodeScanReply, receiver), place, prefix);
@@ -157,7 +163,7 @@ export class LocalClient implements ReplyTarget {
     this.#operations.watch(request, poll);
   }
 
-  /** Called at the end of a turn: hands each reply that has arrived to its receiver. */
+  /** Passes each buffered reply to the callbacks of its call. Runs at the end of an event-loop iteration. */
   flush(): void {
     const { out } = this;
     for (let at = 0; at < out.end; at += frameBytes(out.view, at)) this.#settle(out.bytes, out.view, at);

@@ -1,16 +1,16 @@
 import { FRAME_HEADER_BYTES, frameOpcode, keyHash, Opcode } from '@memdb/protocol';
 import { LOOKAHEAD_FRAMES_MAX, LOOKAHEAD_FRAMES_MIN } from '../model/limits.js';
 
-/** The part of `ReplicationComponents` that `Lookahead` uses. */
+/** What `Lookahead` needs in order to prefetch keys into the processor's cache. */
 export interface Warmable {
   readonly hashSeed: number;
   /** Whether the store is large enough for its lookups to miss the processor's cache. */
   readonly worthWarming: boolean;
-  /** See `Store.warm`. */
+  /** Prefetches the first `count` keys of `hashes` into the processor's cache, with their values if `values` is set. */
   warm(hashes: Float64Array, count: number, values: boolean): void;
 }
 
-/** consistency 1 + options 1, before the length of the key. */
+/** Offset of the key length in a request's body, after one byte each for consistency and options. */
 const KEY_LENGTH_AT = 2;
 const KEY_AT = 4;
 

@@ -5,7 +5,7 @@ import type { OperationLog } from '../replies/operation-log.js';
 import { type Request, RequestTarget } from '../replies/request.js';
 import { type RequestId, Trace, traceFields } from '../replies/traces.js';
 
-/** Metrics are indexed by opcode and consistency. Consistencies are below `LEVEL_SLOTS`, a power of two. */
+/** Slots per opcode in the arrays of metrics, one for each consistency level; a power of two. */
 const LEVEL_SLOTS = 8;
 const SLOTS: number = 256 * LEVEL_SLOTS;
 /** Time constant of the moving average of the request rate. */
@@ -22,7 +22,7 @@ export class OperationMetrics {
   readonly #log: OperationLog;
   readonly #counters: (Counter | undefined)[] = new Array(SLOTS).fill(undefined);
   readonly #histograms: (Histogram | undefined)[] = new Array(SLOTS).fill(undefined);
-  /** Operations since the last sampled one. */
+  /** Number of operations since the last one that was sampled for timing and tracing. */
   #sinceLastSample = 0;
   #nextId: RequestId | undefined;
   #ratedCount = 0;
@@ -64,13 +64,16 @@ export class OperationMetrics {
     return true;
   }
 
-  /** Samples the next operation, because the node that forwarded it traces it under this id. */
+  /** Forces tracing of the next operation under `id`, the trace id given by the node that forwarded it. */
   sampleNextAs(id: RequestId): void {
     this.#sinceLastSample = this.#log.sampleEvery;
     this.#nextId = id;
   }
 
-  /** Times and traces this operation, under `ownId()` unless another node traces it. `path` names its route. */
+  /**
+   * Starts to time and trace a request. It keeps the trace id of a forwarding node, or else gets `ownId()`. `path`
+   * labels its route in the log, such as "forwarded".
+   */
   sample(request: Request, path: string, ownId: () => RequestId): void {
     const id = this.#nextId ?? ownId();
     this.#nextId = undefined;

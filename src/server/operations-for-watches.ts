@@ -21,7 +21,10 @@ import { LocalClient, type LocalSession } from './local-client.js';
 import type { Operations } from './operations.js';
 import type { ReplicationComponents } from './replication-components.js';
 
-/** A position of the listing is `partition * POSITIONS + position in the partition`. */
+/**
+ * Number of scan positions per partition. A watch's initial scan encodes its progress as one number: `partition *
+ * POSITIONS + position in the partition`.
+ */
 const POSITIONS: number = 2 ** 32;
 const NO_BYTES = new Uint8Array(0);
 const NO_STAMP = { counter: 0, node: 0 };
@@ -47,7 +50,7 @@ export class OperationsForWatches implements WatchReads {
       },
     });
     let missing = names.length;
-    /** `version` is undefined if the read failed, or its value did not fit. */
+    /** Records the result of reading one key. `version` is undefined if the read failed, or its value did not fit. */
     const end = (name: NameRead, version: WatchedVersion | undefined): void => {
       if (version === undefined) name.hasFailed = client.saturation === undefined;
       else {

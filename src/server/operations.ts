@@ -44,7 +44,7 @@ export interface OperationsOptions {
   readonly clock: Clock;
   readonly telemetry: Telemetry;
   readonly operationLog: OperationLog;
-  /** Undefined until the cluster is bootstrapped. */
+  /** Returns the components that read and write data; undefined until the cluster is bootstrapped. */
   readonly replication: () => ReplicationComponents | undefined;
   readonly watches: () => Watches | undefined;
   readonly limits: () => RequestLimits;
@@ -77,12 +77,14 @@ export class Operations {
     return this.#options.turn.nowMs + timeout;
   }
 
-  /** See `KeyWrites.isThrottled`. Hot path. */
+  /**
+   * Whether backpressure would refuse a write of `bytes` on a connection with `inflight` unanswered requests. Hot path.
+   */
   isThrottled(inflight: number, bytes: number): boolean {
     return this.#options.replication()?.writes.isThrottled(inflight, bytes) === true;
   }
 
-  /** Serial operations that this node drives, or has forwarded. Hot path. */
+  /** Number of unanswered serial (Paxos) operations that this node coordinates or has forwarded. Hot path. */
   get serialInFlight(): number {
     const replication = this.#options.replication();
     return replication === undefined
@@ -95,7 +97,7 @@ export class Operations {
     return this.#options.replication()?.forwarder.carriesExpiry !== false;
   }
 
-  /** See `KeyWrites.canAdmit`. */
+  /** Whether `count` writes of `bytes` in total would all pass admission control now. */
   canAdmit(count: number, bytes: number): boolean {
     return this.#options.replication()?.writes.canAdmit(count, bytes) === true;
   }
@@ -106,7 +108,7 @@ export class Operations {
     this.#options.replies.error(target, opcode, correlation, error);
   }
 
-  /** A get, set, delete, contains or quorumGet, alone or as an item of a batch. Its key is not hashed yet. Hot path. */
+  /** Validates and runs a get, set, delete, contains or quorumGet, alone or as an item of a batch. Hot path. */
   run(request: Request): void {
     const refusal = this.#run(request);
     if (refusal !== undefined) this.refuse(request, refusal);
@@ -137,8 +139,8 @@ export class Operations {
   }
 
   /**
-   * An operation at consistency `serial` on a key or counter. `request` says where the answer goes, and when a value
-   * expires. Its key is not hashed yet. Hot path.
+   * Validates and runs a serial (Paxos) operation on a key or counter, and hashes its key. `request` says where the
+   * answer goes, and when a written value expires. Hot path.
    */
   runSerially(request: Request, operation: SerialOperation): void {
     const refusal = this.#runSerially(request, operation);
@@ -178,7 +180,7 @@ export class Operations {
     return undefined;
   }
 
-  /** A counterAdd, or without `amount` a counterGet. The name of the counter is the key of the request. */
+  /** Adds `amount` to the counter that the request's key names, or reads that counter if `amount` is undefined. */
   runCounter(request: Request, amount: CounterAdd | undefined): void {
     const refusal = this.#runCounter(request, amount);
     if (refusal !== undefined) this.refuse(request, refusal);
@@ -232,14 +234,14 @@ export class Operations {
     else replication.scans.scan(request, bytes, view, start, end);
   }
 
-  /** See `Scans.scanCandidates`. */
+  /** Scans one page, returning every key that may have a value, for a caller that then reads each of them at quorum. */
   scanCandidates(request: Request, place: ScanPlace, prefix: Uint8Array): void {
     const replication = this.#options.replication();
     if (replication === undefined) this.refuse(request, NOT_BOOTSTRAPPED);
     else replication.scans.scanCandidates(request, place, prefix);
   }
 
-  /** Long-polls for the changes since a token. */
+  /** Handles a watch request: a long poll for the keys that changed since the client's resume token. */
   watch(request: Request, asked: WatchRequest): void {
     const watches = this.#options.watches();
     if (watches === undefined) this.refuse(request, NOT_BOOTSTRAPPED);

@@ -55,22 +55,24 @@ export interface PeerRequestsOptions {
   readonly clientRequests: ClientRequests;
   readonly operations: Operations;
   readonly bootstrap: Bootstrap;
-  /** Undefined until the cluster is bootstrapped. */
+  /** Returns the component that keeps the cluster's topology epochs; undefined until the cluster is bootstrapped. */
   readonly epochs: () => Epochs | undefined;
   readonly transfers: () => Transfers | undefined;
-  /** 0 until the cluster is bootstrapped and has admitted this node. No request about data is answered before. */
+  /**
+   * Returns the current topology epoch; 0 until the cluster has admitted this node, which serves no data before then.
+   */
   readonly epoch: () => number;
   /** Number of the member with that UUID; 0 if it is not a member. */
   readonly numberOf: (uuid: string) => number;
   readonly membership: () => Membership | undefined;
-  /** Undefined until this node is admitted. */
+  /** Returns the handler of peers' reads and read repairs; undefined until the cluster has admitted this node. */
   readonly replica: () => Replica | undefined;
   readonly counters: () => CounterReplica | undefined;
   readonly acceptor: () => SerialAcceptor | undefined;
   readonly antiEntropy: AntiEntropyResponder;
   readonly scanPages: () => ScanPages | undefined;
   readonly logPages: () => LogPages | undefined;
-  /** A member reports by how many keys it exceeds its limits. */
+  /** Called when a member reports memory pressure: the number of keys by which it exceeds its storage limits. */
   readonly onPressure: (member: number, keys: number) => void;
   readonly clock: Clock;
   readonly turn: Turn;
@@ -94,7 +96,7 @@ export class PeerRequests {
     this.#options = options;
   }
 
-  /** One request frame of a peer node. Throws `ProtocolError` when it is malformed. Hot path. */
+  /** Dispatches one request frame from a peer node. Throws `ProtocolError` when it is malformed. Hot path. */
   onRequest(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const { lamport, replies, store, bootstrap } = this.#options;
     lamport.observe(frameCounter(view, start));
@@ -185,7 +187,7 @@ export class PeerRequests {
     }
   }
 
-  /** The reply to a `ping` echoes its body. A body of eight zeros asks for this node's wall clock instead. */
+  /** Builds the reply to a `ping`: an echo of its body, or this node's wall clock if the body is eight zero bytes. */
   #pong(body: Uint8Array): Uint8Array {
     if (body.length !== CLOCK_BYTES || body.some((byte) => byte !== 0)) return body;
     const clockBytes = new Uint8Array(CLOCK_BYTES);
@@ -199,7 +201,9 @@ export class PeerRequests {
     this.#options.replies.body(session, Opcode.ping, 0, 0, NO_BYTES);
   }
 
-  /** A peer traces an operation: this node logs its own part in it under the same id. */
+  /**
+   * Handles a peer's notice that it traces an operation, so that this node logs its own part under the same trace id.
+   */
   #onTrace(session: Session, trace: WireTrace): void {
     const { clock } = this.#options;
     const traces = this.#options.traces();
@@ -222,13 +226,15 @@ export class PeerRequests {
     membership.onRequest(from, request, bytes, view, start + FRAME_HEADER_BYTES, end);
   }
 
-  /** The peer is in another epoch. Of the two nodes, the one that is behind learns of the newer epoch. */
+  /** Handles a request from a peer in a different topology epoch, so that whichever node is behind catches up. */
   #onOtherEpoch(session: Session, epoch: number): void {
     const { epochs, numberOf } = this.#options;
     if (session.state.kind === 'open') epochs()?.onPeerEpoch(numberOf(session.state.peer.identity), epoch);
   }
 
-  /** Peers get the epoch exactly as it was decided, because they log and compare it. */
+  /**
+   * Sends a peer the current topology exactly as it was agreed (no updated addresses), since peers log and compare it.
+   */
   #onTopology(session: Session, correlation: number): void {
     session.inflight++;
     const epochs = this.#options.epoch() === 0 ? undefined : this.#options.epochs();
@@ -277,7 +283,10 @@ export class PeerRequests {
     this.#request(session, view, start).refuse('wrong-epoch', message);
   }
 
-  /** Counts the request, and refuses it when it was made in another epoch or the disk is far behind. */
+  /**
+   * Counts a request as in flight. Refuses it and returns false if it is from another topology epoch, or if too many
+   * replies are waiting for the disk.
+   */
   #admits(session: Session, view: DataView, start: number): boolean {
     session.inflight++;
     const epoch = this.#options.epoch();
@@ -290,7 +299,7 @@ export class PeerRequests {
     return false;
   }
 
-  /** Makes this replica's page for the node that coordinates a scan. */
+  /** Answers a scan's coordinator with one page of this replica's keys. */
   #scan(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const opcode = frameOpcode(view, start);
     const correlation = frameCorrelation(view, start);

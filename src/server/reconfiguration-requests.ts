@@ -15,7 +15,7 @@ import { Session } from './session.js';
 
 export interface ReconfigurationRequestsOptions {
   readonly replies: Replies;
-  /** Undefined until this node belongs to a cluster. */
+  /** Returns the component that carries out reconfigurations; undefined until this node belongs to a cluster. */
   readonly reconfigurer: () => Reconfigurer | undefined;
   /** Number of the member with that UUID; 0 if it is not a member. */
   readonly numberOf: (uuid: string) => number;
@@ -34,7 +34,7 @@ export class ReconfigurationRequests {
     this.#options = options;
   }
 
-  /** An epochChange or epochPreview. Throws `ProtocolError` when it is malformed. */
+  /** Handles a request to perform or preview a reconfiguration. Throws `ProtocolError` when it is malformed. */
   onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const opcode = frameOpcode(view, start);
     const correlation = frameCorrelation(view, start);

@@ -5,7 +5,7 @@ import { type ReplyError, refusal } from '../replies/replies.js';
 export interface RequestLimits {
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
-  /** Unanswered requests per connection. */
+  /** Most unanswered requests that one connection may have. */
   readonly inflightMax: number;
   /** Timeout of a request that brings none of its own. */
   readonly requestTimeoutMs: number;
@@ -60,7 +60,7 @@ export function valueTooLarge(bytes: number, limits: RequestLimits): ReplyError 
   const limit = limits.valueBytesMax;
   return refusal('value-too-large', `the value has ${bytes} bytes and the limit is ${limit} (limits.max_value)`);
 }
-/** For a set, cas or change whose whole frame, of `bytes`, is too long to be read. */
+/** The error for a write request whose frame, `bytes` long, exceeds the size that this node reads. */
 export function requestTooLarge(bytes: number, limits: RequestLimits): ReplyError {
   const limit = limits.valueBytesMax;
   return refusal(
@@ -77,7 +77,7 @@ export function frameTooLarge(bytes: number): ReplyError {
 export function batchTooLarge(count: number): ReplyError {
   return refusal('batch-too-large', `the batch has ${count} items and the limit is ${BATCH_ITEMS_MAX}; split it`);
 }
-/** For an item whose value does not fit into the reply to its batch. */
+/** The error for a batch item whose value does not fit into the batch's reply. */
 export const BATCH_FULL: ReplyError = refusal(
   'batch-too-large',
   'the values of this batch do not fit into one reply; ask for this key alone',

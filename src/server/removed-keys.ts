@@ -5,15 +5,18 @@ import type { Telemetry } from '../ports/telemetry.js';
 import { type Replies, type ReplyError, refusal } from '../replies/replies.js';
 import type { Session } from './session.js';
 
-/** Clients retry after this code on a new connection, which succeeds if they have another key by then. */
+/**
+ * The error for a connection whose authentication key was removed. Its code makes clients reconnect and retry, which
+ * succeeds if they have a valid key by then.
+ */
 export const KEY_REMOVED: ReplyError = refusal(
   'shutting-down',
   "the key of this connection was removed from the node's keys file, or changed; connect with a current key",
 );
 
 /**
- * Grace period for a peer whose key was removed. It redials, one link at a time, once its own keys file lacks the key.
- * If all its peers closed at once instead, it would lose its quorum for a moment in every rotation.
+ * How long a peer node's connection stays open after its authentication key was removed. This lets the peer redial its
+ * links one at a time; closing them all at once would cost it its quorum for a moment in every key rotation.
  */
 const PEER_GRACE_MS = 3000;
 
@@ -21,7 +24,7 @@ const PEER_GRACE_MS = 3000;
 export class RemovedKeys {
   readonly #replies: Replies;
   readonly #telemetry: Telemetry;
-  /** When each connection with a removed key is closed. */
+  /** For each connection whose authentication key was removed, the time at which it will be closed. */
   readonly #closesAtMs: WeakMap<Session, number> = new WeakMap();
 
   constructor(replies: Replies, telemetry: Telemetry) {

@@ -60,15 +60,15 @@ export interface ReplicationComponentsOptions {
   readonly telemetry: Telemetry;
   readonly clock: Clock;
   readonly operationLog: OperationLog;
-  /** Undefined when nothing is evicted. */
+  /** The storage limits that trigger eviction; undefined if eviction is turned off. */
   readonly eviction: EvictionLimits | undefined;
   readonly random: Random;
-  /** Restart count of the data directory. */
+  /** How many times a node has been started on this data directory. */
   readonly generation: number;
-  /** The most operations that a serial key remembers. */
+  /** Most operation ids that a serial (Paxos-managed) key remembers in order to recognize retries. */
   readonly operationsMax: number;
   readonly purgePace: PurgePace;
-  /** By member number. */
+  /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
 }
@@ -98,10 +98,10 @@ export class ReplicationComponents {
   readonly purger: Purger;
   readonly #expiry: Expiry;
   readonly #evictor: Evictor | undefined;
-  /** Makes this replica's pages of scans. */
+  /** Builds the pages of local keys that this replica contributes to scans. */
   readonly scanPages: ScanPages;
   readonly scans: Scans;
-  /** By member number. */
+  /** The outgoing replication stream to each peer, indexed by member number. */
   readonly streams: (OutgoingStream | undefined)[] = [];
   readonly #options: ReplicationComponentsOptions;
   readonly #positions: StreamPositions;
@@ -181,7 +181,10 @@ export class ReplicationComponents {
     this.#saveCursors();
   }
 
-  /** Called before an epoch is logged after `lsn`. Logs the stream positions that a restart in that epoch needs. */
+  /**
+   * Called just before a new topology epoch is appended to the log after `lsn`. Persists the replication stream
+   * positions that a restart in that epoch would need.
+   */
   onLogging(next: WireTopology, lsn: number): void {
     const oldest = new Map<number, number>();
     this.writes.collectOldestLsns(oldest);
@@ -226,7 +229,10 @@ export class ReplicationComponents {
     this.counters.adds.release();
   }
 
-  /** Versions that this node coordinated, and lost in a crash, came back from a peer and were appended to the log. */
+  /**
+   * Called when writes that this node coordinated, and lost in a crash, were fetched back from a peer. Makes the
+   * replication streams send them to the other replicas.
+   */
   onOwnWritesRecovered(): void {
     for (const stream of this.streams) stream?.onOwnWritesRecovered();
   }
@@ -236,26 +242,28 @@ export class ReplicationComponents {
     return this.streams[member]?.cursor ?? 0;
   }
 
-  /** Whether a write, a round or an add to a counter is in flight here in the partition. */
+  /** Whether this node has a write, a Paxos round or a counter increment in flight in the partition. */
   hasPendingIn(partition: number): boolean {
     const { writes, counters, serial } = this;
     const hasRound = serial.coordinator.oldestIn(partition) !== undefined;
     return hasRound || writes.hasPendingIn(partition) || counters.adds.hasPendingIn(partition);
   }
 
-  /** The LSN after which a replica of a partition gets this node's writes by stream. The simulator checks it. */
+  /**
+   * The LSN after which this node must stream its writes in a partition to the given replica. Used by the simulator.
+   */
   owedFrom(replica: number, partition: number): number {
     return this.#positions.streamStartLsn(replica, partition);
   }
 
-  /** Requests of clients that are not answered yet. */
+  /** Number of client requests that are not answered yet. */
   get pending(): number {
     const { writes, reads, counters, forwarder, scans, serial, keys } = this;
     const parts = [writes, reads, counters.adds, counters.reads, forwarder, scans, serial.coordinator, keys];
     return parts.reduce((sum, { pending }) => sum + pending, serial.router.waiting);
   }
 
-  /** Whether there are so many keys that lookups miss the processor's cache. */
+  /** Whether prefetching pays off: the store has so many keys that lookups miss the processor's cache. */
   get worthWarming(): boolean {
     return this.#options.store.keys >= WARM_KEYS_MIN;
   }
@@ -265,7 +273,9 @@ export class ReplicationComponents {
     this.#options.store.warm(hashes, count, values);
   }
 
-  /** The lowest LSN that is still read from the log. */
+  /**
+   * The lowest LSN whose record pending writes or replication streams still refer to, so compaction must not move it.
+   */
   get readLsn(): number {
     const pending = Math.min(this.writes.readLsn, this.serial.coordinator.streamed.readLsn);
     return this.streams.reduce((lowest, stream) => Math.min(lowest, stream?.readLsn ?? lowest), pending);
@@ -299,7 +309,7 @@ export class ReplicationComponents {
     this.serial.coordinator.onLost(link.number);
   }
 
-  /** A member became reachable or suspect. */
+  /** Called when the failure detector finds a member reachable again, or suspects that it is down. */
   onLiveness(member: number, reachable: boolean): void {
     this.writes.onLiveness();
     this.counters.adds.onLiveness();
@@ -313,7 +323,7 @@ export class ReplicationComponents {
     if (this.#options.links[member]?.isUp !== true) this.forwarder.onLost(member);
   }
 
-  /** This node's log is durable up to `lsn`. */
+  /** Called when this node's log is durable up to `lsn`; continues the operations that waited for that. */
   onDurable(lsn: number): void {
     // Traces first: an answer ends its trace, which would then lack the time of the sync.
     this.traces.onDurable(lsn);
@@ -324,7 +334,10 @@ export class ReplicationComponents {
     this.#releaseCounters();
   }
 
-  /** Counters wait for the sync of the log, whatever `storage.durability` is. */
+  /**
+   * Continues the counter operations whose records are synced. Counters always wait for a sync, whatever
+   * `storage.durability` is.
+   */
   #releaseCounters(): void {
     this.counters.adds.release();
     this.counters.reads.onDurable(this.#options.store.syncedLsn);
@@ -336,12 +349,14 @@ export class ReplicationComponents {
     this.#options.turn.wake();
   };
 
-  /** A member reports by how many keys it exceeds its limits. */
+  /** Called when a member reports memory pressure: the number of keys by which it exceeds its storage limits. */
   onPressure(member: number, keys: number): void {
     this.#evictor?.onPressure(member, keys);
   }
 
-  /** Dispatches a reply on a peer link; false if it belongs to no part here. */
+  /**
+   * Passes a peer's reply to the component that sent the request; returns false if it is for none of these components.
+   */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     const opcode = frameOpcode(view, start);
     switch (operationOf(opcode)?.part) {
@@ -390,7 +405,9 @@ export class ReplicationComponents {
     }
   }
 
-  /** End of turn: the records of this turn leave for the peers. */
+  /**
+   * Begins queued operations and sends new log records to the peers. Called at the end of each event-loop iteration.
+   */
   flush(): void {
     this.keys.flush();
     this.serial.coordinator.flush();
@@ -398,7 +415,7 @@ export class ReplicationComponents {
     for (const stream of this.streams) stream?.flush();
   }
 
-  /** Saves the cursors now; part of an orderly stop. */
+  /** Persists how far each peer has acknowledged its replication stream. Called during a graceful shutdown. */
   saveCursors(): void {
     this.#positions.save(this.streams);
   }
@@ -430,7 +447,9 @@ export class ReplicationComponents {
     }
   }
 
-  /** The gauges vanish when the peer is no longer a member, or alerts about it would never end. */
+  /**
+   * Registers a peer's replication gauges. They vanish once the peer leaves the cluster, so that alerts about it end.
+   */
   #registerPeerGauges(peer: number): void {
     const { telemetry } = this.#options;
     const labels = { peer };
@@ -488,7 +507,9 @@ export class ReplicationComponents {
   };
 }
 
-/** Whether a record is a proposal for the replication streams, and not a bare promise or a relayed state. */
+/**
+ * Whether a log record is a Paxos proposal that must be streamed to replicas, not a mere promise or a relayed state.
+ */
 function isProposal(view: DataView, { kind, offset }: LogCursor): boolean {
   const head = isConsensus(kind) ? headAt(view, offset) : undefined;
   return head?.isVote === true && head.promisesNext;

@@ -40,7 +40,7 @@ export interface ServerOptions {
   readonly adminRequests: AdminRequests;
   readonly lookahead: Lookahead;
   readonly peerRequests: PeerRequests;
-  /** A peer node proved its key on an incoming connection. */
+  /** Called when a peer node has authenticated on an incoming connection. */
   readonly onPeer: (peer: ServerHandshakeResult) => void;
 }
 
@@ -48,7 +48,7 @@ export interface ServerOptions {
 export class Server {
   readonly #options: ServerOptions;
   readonly #sessions = new Set<Session>();
-  /** Sessions that have not proved a key yet. */
+  /** Connections that have not authenticated yet. */
   readonly #handshaking = new Set<Session>();
   readonly #clients = new Set<Session>();
   readonly #accepted: Counter;
@@ -110,7 +110,7 @@ export class Server {
     }
   }
 
-  /** This node's log is durable up to `lsn`: acknowledges the streams of peers. */
+  /** Called when this node's log is durable up to `lsn`; acknowledges the records that peers have streamed to it. */
   onDurable(lsn: number): void {
     for (const session of this.#sessions) session.stream?.onDurable(lsn);
   }
@@ -167,7 +167,8 @@ export class Server {
   }
 
   /**
-   * The limit applies to clients only. So members still reach each other, and an administrator can connect to raise it.
+   * Returns the refusal message for a new client once `limits.max_connections` is reached. Nodes and administrators are
+   * exempt, so that the cluster keeps working and the limit can be raised.
    */
   readonly #refusesClients = (): string | undefined => {
     const { connectionsMax } = this.#options.limits();

@@ -46,20 +46,23 @@ export interface SessionContext {
   readonly telemetry: Telemetry;
   readonly handshake: () => ServerHandshakeOptions;
   readonly maxFrameBytes: (role: number) => number;
-  /** A request of an authenticated peer. Throws `ProtocolError` when it is malformed. */
+  /** Handles a request frame on an authenticated connection. Throws `ProtocolError` when it is malformed. */
   readonly onRequest: (session: Session, bytes: Uint8Array, view: DataView, start: number, end: number) => void;
-  /** Previews buffered requests before they are handled; returns the offset it reached (see `FrameReader`). */
+  /** Looks ahead at buffered requests to prefetch their keys; returns the offset up to which it has looked. */
   readonly onAhead: (session: Session, bytes: Uint8Array, view: DataView, start: number, end: number) => number;
-  /** A request too long to be read; its header is at `start`. */
+  /** Called for a request frame that exceeds the size limit; its header is at `start`. */
   readonly onTooLarge: (session: Session, view: DataView, start: number, frameBytes: number) => void;
-  /** A long frame of a peer is arriving slowly, and the peer needs a keep-alive. */
+  /** Called while a long frame from a peer node arrives slowly, so that the peer can be sent a keep-alive. */
   readonly onSlowFrame: (session: Session) => void;
   readonly onOpen: (session: Session, peer: ServerHandshakeResult) => void;
   readonly onClosed: (session: Session) => void;
   readonly onAuthenticationFailed: () => void;
 }
 
-/** Idle buffers kept: about as many as connections get replies in one turn under load. */
+/**
+ * Most idle output buffers that the pool keeps: about the number of connections answered per event-loop iteration
+ * under load.
+ */
 const KEPT_MAX = 64;
 
 /** Shares output buffers, so that memory grows with the active connections and not with the open ones. */
@@ -70,7 +73,7 @@ export class OutgoingPool {
     return this.#idle.pop() ?? new OutgoingBuffer();
   }
 
-  /** Takes back an empty buffer. */
+  /** Returns an empty output buffer to the pool. */
   give(buffer: OutgoingBuffer): void {
     if (this.#idle.length < KEPT_MAX) this.#idle.push(buffer);
   }
@@ -82,29 +85,32 @@ export class OutgoingPool {
  */
 export class Session implements ConnectionHandler, ReplyTarget {
   readonly id: number;
-  /** The features that both sides have; 0 before the handshake is over. */
+  /** Bit mask of the protocol features that both sides support; 0 until the handshake is complete. */
   features = 0;
   inflight = 0;
   closed = false;
   dirty = false;
-  /** Never traced itself: a traced operation wraps it in a `RequestTarget`. */
+  /** Always undefined: a traced operation keeps its trace in a `RequestTarget` that wraps the session. */
   readonly trace: undefined = undefined;
-  /** The stream of a peer node; undefined for clients. */
+  /** The replication stream that a peer node sends over this connection; undefined for clients. */
   stream: IncomingStream | undefined;
-  /** The secret that the handshake asks the peer to prove. */
+  /** The shared secret with which the other side has to authenticate in the handshake. */
   secret: Uint8Array | undefined;
-  /** Its key was removed: no further request is served. */
+  /** Set once the connection's authentication key was removed; all further requests are refused. */
   isRefused = false;
   #state: SessionState;
-  /** The first frame, while it waits in the `HandshakeQueue`. */
+  /** The connection's first handshake message, while it waits in the `HandshakeQueue` to be answered. */
   #hello: Uint8Array | undefined;
   #hasReceivedHello = false;
   #out: OutgoingBuffer | undefined;
   #paused = false;
-  /** The peer's byte count, received or sent, at the last sweep, and for how many sweeps it has not moved. */
+  /**
+   * Stall detection: the bytes transferred as of the last periodic check, and for how many checks that count has not
+   * moved.
+   */
   #progress = 0;
   #quietSweeps = 0;
-  /** When an incomplete frame began, or its sender last got a keep-alive; 0 between frames. */
+  /** When the partly received frame began to arrive, or its sender last got a keep-alive; 0 between frames. */
   #partialFrameMs = 0;
   readonly #connection: Connection;
   readonly #context: SessionContext;
@@ -148,12 +154,12 @@ export class Session implements ConnectionHandler, ReplyTarget {
     return `${host}:${port}`;
   }
 
-  /** The role proved in the handshake; 0 before. */
+  /** The role (client, admin or node) that the other side authenticated as; 0 until the handshake is complete. */
   get role(): number {
     return this.#state.kind === 'open' ? this.#state.peer.role : 0;
   }
 
-  /** Taken from the pool while something is to be sent: an idle connection holds no buffer. */
+  /** The output buffer. It is borrowed from a pool only while there is output, so an idle connection holds none. */
   get out(): OutgoingBuffer {
     this.#out ??= this.#context.buffers.take();
     return this.#out;
@@ -185,8 +191,8 @@ export class Session implements ConnectionHandler, ReplyTarget {
   }
 
   /**
-   * The peer's pings are queued behind its long frame. Without a keep-alive it would take this node for dead, close
-   * the connection, and send the same frame again, for ever.
+   * Sends periodic keep-alives while a peer's long frame arrives. The peer's pings are stuck behind that frame, so it
+   * would otherwise take this node for dead, reconnect, and send the same frame again, for ever.
    */
   #keepAlive(): void {
     const { nowMs } = this.#context.turn;
@@ -222,7 +228,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
 
   /**
    * Closes the connection if it has not authenticated in time, or is stuck in reading or sending. Also applies the
-   * present limit on frames.
+   * current limit on frame size, which a reload may have changed.
    */
   sweep(nowMs: number): void {
     if (this.#state.kind === 'open') this.#reader.setMaxFrameBytes(this.#context.maxFrameBytes(this.role));
@@ -240,7 +246,10 @@ export class Session implements ConnectionHandler, ReplyTarget {
     } else this.#quietSweeps = 0;
   }
 
-  /** Counts sweeps and not time, so that a pause of this process is not blamed on the peer. */
+  /**
+   * Whether the byte count `progress` has not moved for too long. Counts periodic checks instead of time, so that a
+   * pause of this process is not blamed on the peer.
+   */
   #isStuckAt(progress: number): boolean {
     if (progress !== this.#progress) {
       this.#progress = progress;
@@ -297,7 +306,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
     this.#onHandshake(handshake, hello, new DataView(hello.buffer), 0, hello.length);
   }
 
-  /** The frame is refused and skipped, so that the other requests of the connection continue. */
+  /** Refuses and skips an oversized frame, so that the connection's other requests continue. */
   #onFrameTooLarge(view: DataView, start: number, frameBytes: number): void {
     if (this.#state.kind === 'open') this.#context.onTooLarge(this, view, start, frameBytes);
     else this.#malformed(view, start, `a frame of ${frameBytes} bytes before authentication`);

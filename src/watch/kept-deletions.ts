@@ -8,7 +8,7 @@ import type { Store } from '../storage/store.js';
 export class KeptDeletions {
   readonly #store: Store;
   readonly #keptMs: number;
-  /** Samples of the log's last LSN over time, the oldest first. Empty while the log is not followed. */
+  /** Samples of the log's last LSN over time, oldest first. Empty while no watcher reads this log. */
   #marks: { readonly atMs: number; readonly lsn: number }[] = [];
   #followedMs = 0;
 
@@ -22,7 +22,7 @@ export class KeptDeletions {
     if (this.#marks.length === 0) this.#mark(nowMs);
   }
 
-  /** Allows the purge of deletions that are old enough. Returns false once none are held back. */
+  /** Lets tombstones be purged once they are older than the retention time. Returns false once none are retained. */
   tick(nowMs: number): boolean {
     if (this.#marks.length === 0) return false;
     const keptMs = this.#keptNowMs;

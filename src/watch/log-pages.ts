@@ -47,12 +47,12 @@ class Walk {
     this.#prefixes = new PrefixSet(request.prefixes);
   }
 
-  /** The walk has used up the budget of one request. */
+  /** Whether this log scan has examined the most records or bytes that one request may. */
   get isBudgetSpent(): boolean {
     return this.#recordsLeft === 0 || this.#bytes >= LOG_WALK_BYTES;
   }
 
-  /** Moves to the next record with a matching name; false at the end of the log, or of the budget. Hot path. */
+  /** Moves to the next record whose key matches a prefix; false at the log's end or the scan's work limit. Hot path. */
   next(): boolean {
     const { cursor } = this;
     const { afterLsn, namespace } = this.#request;
@@ -82,11 +82,14 @@ interface LongPoll {
 const SWEEP_MS = 250;
 const NO_BYTES = new Uint8Array(0);
 
-/** Reports to nodes with watchers which keys have records in this node's log (docs/design/watch.md#logs-name-keys). */
+/**
+ * Serves pages of the keys that changed in this node's log to nodes that have watchers
+ * (docs/design/watch.md#logs-name-keys).
+ */
 export class LogPages {
   readonly #options: LogPagesOptions;
   readonly #deletions: KeptDeletions;
-  /** Cursors at the ends of recent pages, by LSN. A new cursor would have to walk from the start of its segment. */
+  /** Cached log cursors at the ends of recently served pages, by LSN. They save rescanning a segment from its start. */
   readonly #cursors: Map<number, LogCursor> = new Map();
   #waiting: LongPoll[] = [];
   /** The highest LSN at which this node dropped a partition that it now replicates again; cached per epoch. */
@@ -98,7 +101,10 @@ export class LogPages {
     this.#deletions = new KeptDeletions(options.store, options.limits.deletionsKeptMs);
   }
 
-  /** Calls `done` with the body of the reply, in this turn or a later one. `requester` identifies the connection. */
+  /**
+   * Answers a query or long poll for the keys changed in this log, by calling `done` with the reply's body now or
+   * later. `requester` identifies the connection.
+   */
   answer(requester: object, request: LogNamesRequest, done: (body: Uint8Array) => void): void {
     const { turn, timers, limits } = this.#options;
     const { namespace } = request;
@@ -145,7 +151,8 @@ export class LogPages {
   }
 
   /**
-   * The highest LSN up to which records may be erased, by a dropped partition or a purge. Counters are never purged.
+   * The LSN up to which records may be missing from the log, because a partition was dropped or tombstones were purged
+   * (counters never are). A watcher below this LSN may have missed changes.
    */
   #erasedLsn(namespace: number): number {
     const { store, sets } = this.#options;
@@ -160,7 +167,7 @@ export class LogPages {
     return Math.max(this.#dropped.lsn, namespace === Namespace.key ? store.partitionVersions.purgedLsn : 0);
   }
 
-  /** A cursor at this LSN, or not far before it. */
+  /** Returns a log cursor positioned at `afterLsn`, or not far before it. */
   #cursorAt(afterLsn: number): LogCursor {
     const { store } = this.#options;
     let nearest = -1;

@@ -22,14 +22,14 @@ export interface MemberLogsOptions {
   readonly self: number;
   readonly sets: ReplicaSets;
   readonly timers: Timers;
-  /** Makes the pages of this node's own log. */
+  /** Answers queries for the changed keys in this node's own log. */
   readonly pages: LogPages;
-  /** By member number. */
+  /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
 }
 
-/** A query of the logs of `members`, each from its own position in `after`. */
+/** A query for the keys that changed in the logs of `members`, each after its corresponding LSN in `after`. */
 export interface LogsRequest extends Pick<LogNamesRequest, 'namespace' | 'prefixes'> {
   readonly members: readonly number[];
   readonly after: readonly number[];
@@ -45,9 +45,9 @@ interface PendingRequest {
 /** Queries the logs of all members, including this node, for the keys that have new records. */
 export class MemberLogs {
   readonly #options: MemberLogsOptions;
-  /** By correlation id. */
+  /** Unanswered log queries to other members, by correlation id. */
   readonly #pending: Map<number, PendingRequest> = new Map();
-  /** Members that answered too slowly for a step. They are not asked again until they have answered. */
+  /** Members whose answer to a log query is overdue. They are not queried again until that answer arrives. */
   readonly #late: Set<number> = new Set();
   #correlation = 0;
 
@@ -104,7 +104,7 @@ export class MemberLogs {
     }
   }
 
-  /** A reply on a peer link. Throws `ProtocolError` when it is malformed. */
+  /** Handles a peer's reply to a query for changed keys. Throws `ProtocolError` when it is malformed. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const correlation = frameCorrelation(view, start);
     const pending = this.#pending.get(correlation);
@@ -116,14 +116,14 @@ export class MemberLogs {
     if (counts || !pending.waits) pending.done(page);
   }
 
-  /** The link to a member went down, or the member became suspect. */
+  /** Abandons the pending log queries to a member that has disconnected or is suspected down. */
   onLost(member: number): void {
     const lost = [...this.#pending].filter(([, pending]) => pending.member === member);
     for (const [correlation] of lost) this.#pending.delete(correlation);
     for (const [, { waits, done }] of lost) if (!waits) done(undefined);
   }
 
-  /** Sends the request; false if the member cannot be queried now. */
+  /** Queries one member's log for changed keys; returns false if the member cannot be queried now. */
   #query(member: number, request: LogNamesRequest, done: PendingRequest['done']): boolean {
     const { self, pages, links, reachable } = this.#options;
     const { waits } = request;

@@ -5,8 +5,8 @@ import { LOG_PREFIXES_MAX } from '@memdb/protocol';
 const PREFIX_BYTES_MAX = 64;
 
 /**
- * A few short prefixes that cover all the given ones (`byteText`s). They may match more names, which the caller filters
- * out.
+ * Reduces key prefixes to a bounded number of short ones that match every key the originals match. They may match
+ * additional keys, which the caller filters out.
  */
 export function coveringPrefixes(prefixes: Iterable<string>): string[] {
   const sorted = [...prefixes].sort();
@@ -29,7 +29,7 @@ export function commonPrefix([first = '', ...others]: Iterable<string>): string 
   return common;
 }
 
-/** Prefixes of which none begins with another, as `coveringPrefixes` gives them. */
+/** A set of key prefixes for fast matching. No prefix may begin with another; `coveringPrefixes` ensures that. */
 export class PrefixSet {
   readonly #sorted: readonly Uint8Array[];
 
@@ -37,7 +37,7 @@ export class PrefixSet {
     this.#sorted = [...prefixes].sort(Buffer.compare);
   }
 
-  /** Whether the name `bytes[start, start + length)` begins with one of them. Hot path. */
+  /** Whether the key in `bytes[start, start + length)` begins with any prefix of the set. Hot path. */
   matches(bytes: Uint8Array, start: number, length: number): boolean {
     let low = 0;
     let high = this.#sorted.length;

@@ -4,53 +4,54 @@ import type { ListedPage, NameRead, WatchReads } from './watch-reads.js';
 import { LISTING_DONE, type Positions, UNKNOWN_POSITION } from './watch-tokens.js';
 import type { Watcher } from './watcher.js';
 
-/** The LSNs of the first and of the last record of a key in the page of one log. */
+/** The LSNs of a key's first and last record within one page of changes from one member's log. */
 interface LsnRange {
   readonly log: number;
   readonly first: number;
   last: number;
 }
 
-/** A key that appears in at least one page. */
+/** A key that at least one member's log reported as changed, or that the initial scan found. */
 interface ChangedKey extends NameRead {
   readonly places: LsnRange[];
-  /** The groups of watchers whose prefix matches it. */
+  /** The groups of watchers whose prefix matches this key. */
   readonly groups: readonly PrefixGroup[];
   isQueued: boolean;
 }
 
 /** The watchers of one prefix, and the keys that match it. */
 interface PrefixGroup {
-  /** By log: the lowest position of these watchers. */
+  /** For each member's log, the lowest position that any watcher of this group has reached. */
   readonly lowest: number[];
   readonly names: ChangedKey[];
 }
 
-/** The result of a step for one watcher. */
+/** What one watcher gets from one step (one round of polling the logs and reading the changed keys). */
 export type Outcome =
-  /** Changes may have been missed. The watcher continues from the ends of the logs. */
+  /** The watcher may have missed changes, and continues from the current ends of the members' logs. */
   | { readonly kind: 'gap'; readonly positions: Positions }
   | {
       readonly kind: 'changes';
       readonly positions: Positions;
       readonly versions: readonly NameRead[];
-      /** A key that the watcher has not received yet could not be read at quorum. */
+      /** Whether the watcher is blocked because a changed key could not be read at quorum. */
       readonly isStuck: boolean;
-      /** The watcher has reached the ends of all logs that answered. */
+      /** Whether the watcher has caught up with the end of every member's log that answered. */
       readonly isAtEnd: boolean;
     };
 
 const WAVE_GROWTH = 8;
 
 /**
- * One step for all waiting watchers: each key in the logs' pages is read once at quorum, and each watcher receives
- * those above its own positions. The listing (the initial scan of existing keys) counts as one more log.
+ * One round of serving all waiting watchers. Each member's log supplies a page of changed keys, each key is read once
+ * at quorum, and each watcher receives the keys beyond its own position in each log. The listing (the initial scan of
+ * existing keys) counts as one more log.
  *
  * Invariants (docs/design/watch.md#positions): a position passes a record only with a version that was read after the
  * page of that record was made. Every read begins after the request that it answers has arrived.
  */
 export class Step {
-  /** The versions that were read, encoded as in replies. */
+  /** The key versions that were read for the watchers, encoded as in watch replies. */
   readonly versions: OutgoingBuffer = new OutgoingBuffer();
   readonly #after: Positions;
   readonly #logs: readonly (LogNames | undefined)[];
@@ -58,10 +59,13 @@ export class Step {
   readonly #groups: Map<string, PrefixGroup> = new Map();
   readonly #prefixLengths: readonly number[];
   readonly #names: Map<string, ChangedKey> = new Map();
-  /** In the order in which they are read. */
+  /** The changed keys to read at quorum, in reading order. */
   readonly #queue: ChangedKey[] = [];
 
-  /** `after` has the positions after which the pages begin. */
+  /**
+   * Collects the keys to read from the pages of the logs and of the initial scan. Each page begins after its position
+   * in `after`.
+   */
   constructor(
     watchers: readonly Watcher[],
     after: Positions,
@@ -81,7 +85,10 @@ export class Step {
     for (const { request } of followers) for (const key of request.due) this.#enqueue(this.#nameOf(byteText(key)));
   }
 
-  /** Reads the keys until all are read or the step is full. The waves start small, since values may be long. */
+  /**
+   * Reads the changed keys at quorum, up to `keysMax` keys or a byte limit. Batches start small, since values may be
+   * long.
+   */
   read(reads: WatchReads, namespace: number, keysMax: number, done: (count: number) => void): void {
     let count = 0;
     const wave = (most: number): void => {
@@ -99,7 +106,9 @@ export class Step {
     wave(WATCH_READS_FIRST);
   }
 
-  /** Call it after `read` is done. */
+  /**
+   * The changes or gap to report to a watcher, and its new log positions. Valid only after the changed keys were read.
+   */
   outcomeOf(watcher: Watcher): Outcome {
     const from = this.#resumePositions(watcher);
     if (from === undefined) return { kind: 'gap', positions: this.#ends(watcher) };
@@ -128,7 +137,10 @@ export class Step {
     return { kind: 'changes', positions: to, versions, isStuck, isAtEnd };
   }
 
-  /** The watcher's positions; undefined if a log has erased records above its position, or ends before it. */
+  /**
+   * The log positions from which a watcher resumes; undefined (a gap) if a log has erased later records, or ends
+   * earlier.
+   */
   #resumePositions({ positions }: Watcher): Positions | undefined {
     const isLost = (page: LogNames | undefined, log: number): boolean =>
       page !== undefined &&
@@ -137,13 +149,16 @@ export class Step {
     return this.#logs.some(isLost) ? undefined : positions;
   }
 
-  /** Positions at the ends of the logs, and at the start of the listing. A log without a page keeps its position. */
+  /**
+   * Positions for a watcher that starts afresh: the end of each log that answered, and the start of the initial key
+   * scan (or its end, for a new watch "from now").
+   */
   #ends({ positions, request }: Watcher): Positions {
     const ends = this.#logs.map((page, log) => page?.endLsn ?? positions?.[log] ?? UNKNOWN_POSITION);
     return [...ends, request.isFromNow && request.token.length === 0 ? LISTING_DONE : 0];
   }
 
-  /** The page of a log, unless it begins beyond the position. */
+  /** The page of changes from one log; undefined if it begins beyond the watcher's position and would skip records. */
   #pageFor(positions: Positions, log: number): ListedPage | undefined {
     return positions[log] >= this.#after[log] ? this.#pages[log] : undefined;
   }
@@ -156,7 +171,7 @@ export class Step {
     }
   }
 
-  /** The keys in a page that some watcher has not received yet, in the order of their first records. */
+  /** Returns the keys in a log's page that some watcher has not received yet, in the order of their first records. */
   #gather({ names, lsns }: ListedPage, log: number): ChangedKey[] {
     const named: ChangedKey[] = [];
     for (let index = 0; index < names.length; index++) {
@@ -194,7 +209,7 @@ export class Step {
   }
 }
 
-/** Whether the move from `from` to `to` may pass a record of the key, in any log. */
+/** Whether advancing a watcher's log positions from `from` to `to` may pass one of a key's records (`places`). */
 function isBetween(places: readonly LsnRange[], from: Positions, to: Positions): boolean {
   return places.some(({ log, first, last }) => last > from[log] && first <= to[log] && to[log] > from[log]);
 }

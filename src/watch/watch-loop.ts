@@ -30,22 +30,24 @@ export interface WatchLoopOptions {
 }
 
 /**
- * Runs one step after the other for the watchers that wait (docs/design/watch.md#steps). A watcher is part of one step
- * at a time, so the versions of a key that it receives were read in sequence.
+ * Serves the waiting watchers in steps: each polls the members' logs and reads the changed keys
+ * (docs/design/watch.md#steps). Steps never overlap, so a watcher receives the versions of a key in order.
  */
 export class WatchLoop {
   readonly waiting: Set<Watcher> = new Set();
   readonly #options: WatchLoopOptions;
   readonly #namespace: number;
-  /** The number of the latest step. Callbacks of earlier steps are ignored. */
+  /** Sequence number of the latest step (round of polling the logs). Callbacks of earlier steps are ignored. */
   #number = 0;
   #isStepping = false;
-  /** Another step is to follow the one in progress. */
+  /** Whether another step (round of polling the logs) should follow the one in progress. */
   #isStepRequested = false;
-  /** The last step began at the lowest positions, and did not bring all watchers to the ends of the logs. */
+  /**
+   * Whether the last poll of the logs began at the slowest watcher's positions, and left some watchers behind the ends.
+   */
   #hasLaggingWatchers = false;
   #timer: Timer | undefined;
-  /** When the last step ended, and the earliest time for the next one. */
+  /** When the last step (round of polling the logs) ended. */
   #endedMs = 0;
   #pausedUntilMs = 0;
 
@@ -60,7 +62,9 @@ export class WatchLoop {
     this.#scheduleStep();
   }
 
-  /** Answers watchers that have waited long enough, and starts a step now and then so that idle positions move too. */
+  /**
+   * Answers watchers whose long poll has timed out, and polls the logs now and then so that idle watchers advance too.
+   */
   sweep(nowMs: number): void {
     const { answers } = this.#options;
     for (const watcher of this.waiting) {
@@ -73,7 +77,7 @@ export class WatchLoop {
     if (this.waiting.size !== 0 && nowMs - this.#endedMs >= WATCH_IDLE_MS) this.#scheduleStep();
   }
 
-  /** Aborts the step in progress, and removes and returns all watchers. */
+  /** Abandons the current poll of the logs, and removes and returns all waiting watchers. */
   clear(): Watcher[] {
     const watchers = [...this.waiting];
     this.waiting.clear();
@@ -124,7 +128,10 @@ export class WatchLoop {
     });
   }
 
-  /** Queries from `from`, or from the watchers' lowest positions. Without any, the logs only report their ends. */
+  /**
+   * Builds the log query for these watchers, starting at `from` or else at their lowest positions. If no watcher has a
+   * position, the logs only report where they end.
+   */
   #requestOf(watchers: readonly Watcher[], from?: Positions): LogsRequest {
     const { members } = this.#options.answers.tokens;
     const lowest = Array.from({ length: members.length + 1 }, () => LISTING_DONE);
@@ -171,7 +178,7 @@ export class WatchLoop {
     else this.#wait(pages);
   }
 
-  /** Long-polls the logs that have answered. The next step begins when one of them has a matching record. */
+  /** Long-polls the members' logs that answered the last query, and resumes the loop once one has a matching record. */
   #wait(pages: readonly unknown[]): void {
     const number = this.#number;
     const { namespace, prefixes, members, after } = this.#requestOf([...this.waiting]);

@@ -3,23 +3,27 @@ import type { OutgoingBuffer } from '@memdb/protocol';
 /** A page of key names, from a log or from the listing (the initial scan of existing keys). */
 export interface ListedPage {
   readonly names: readonly string[];
-  /** The position of each name: its LSN, or its place in the listing. */
+  /** For each key in the page, its LSN in the log, or its position in the initial scan. */
   readonly lsns: readonly number[];
   readonly reachLsn: number;
 }
 
 /** A key that is read for watchers, and the result. */
 export interface NameRead {
-  /** The `byteText` of the key. */
+  /** The key as a string with one character per byte. */
   readonly name: string;
-  /** Where its version is stored in the step's buffer; `end` is 0 while it has none. */
+  /**
+   * The key's encoded version is at `[start, end)` of the shared result buffer; `end` is 0 until the key has been read.
+   */
   start: number;
   end: number;
-  /** No quorum answered. */
+  /** Whether the read of this key failed because no quorum answered. */
   hasFailed: boolean;
 }
 
-/** How watches read and list keys. `done` is called at the end of this turn at the earliest. */
+/**
+ * The key reads and scans that watches need. `done` is never called before the end of the current event-loop iteration.
+ */
 export interface WatchReads {
   /** Reads keys at quorum, and appends their encoded versions to `out`. Some are left out if `out` grows too long. */
   read(namespace: number, names: readonly NameRead[], out: OutgoingBuffer, done: () => void): void;

@@ -14,11 +14,11 @@ import type { WatchTokens } from './watch-tokens.js';
 import type { Watcher } from './watcher.js';
 
 /**
- * Answers watchers, each with the token of its positions. A waiting watcher does not count as in flight, so `inflight`
- * is raised just before each reply lowers it.
+ * Writes the replies to watch requests, each with a token from which the watch can resume. A waiting watcher does not
+ * count as in flight on its connection, so `inflight` is raised just before each reply lowers it.
  */
 export class WatchReplies {
-  /** For the replica assignment of the current epoch. */
+  /** Encodes and decodes watch resume tokens for the current assignment of partitions to replicas. */
   tokens: WatchTokens;
   readonly #replies: Replies;
   readonly #turn: Turn;
@@ -31,13 +31,16 @@ export class WatchReplies {
     this.#gaps = gaps;
   }
 
-  /** Answers a watcher that was moved to the ends of the logs. That is a gap, unless it asked to start there. */
+  /**
+   * Answers a watcher that skipped to the ends of the logs. The reply reports a gap, unless the watch asked to start
+   * now.
+   */
   sendStartOrGap(watcher: Watcher): void {
     if (watcher.request.token.length !== 0) this.#gaps.value++;
     this.#writeHead(watcher, watcher.isListing, 0);
   }
 
-  /** Answers with these versions, whose bytes are in `read`, and returns their size. */
+  /** Sends a watcher the given key versions, whose encoded bytes are in `read`, and returns their total size. */
   sendVersions(watcher: Watcher, versions: readonly NameRead[] = [], read?: OutgoingBuffer): number {
     const bytes = versions.reduce((sum, { start, end }) => sum + end - start, 0);
     let at = this.#writeHead(watcher, false, bytes);
@@ -55,7 +58,10 @@ export class WatchReplies {
     this.#replies.error(target, Opcode.watch, correlation, error);
   }
 
-  /** Returns the offset for the versions; undefined if the connection is closed or saturated. */
+  /**
+   * Writes a watch reply's header, and returns the offset for its key versions; undefined if the connection is closed
+   * or has too much output buffered.
+   */
   #writeHead(watcher: Watcher, isGap: boolean, versionsBytes: number): number | undefined {
     const { target, correlation, request, positions = [], isListing } = watcher;
     const { saturation } = target;

@@ -6,20 +6,22 @@ import { keyHash, readCounter, viewOf, type WatchRequest, type WireTopology, wri
  */
 export type Positions = readonly number[];
 
-/** The position of a listing that is at its end. */
+/** Position value meaning that a watch's initial scan of existing keys is complete. */
 export const LISTING_DONE: number = Number.MAX_SAFE_INTEGER;
 
 /**
- * The position in a log that was unreachable when the watch began. It is beyond the end, so that log's return causes a
- * gap.
+ * A watcher's position in the log of a member that was unreachable when the watch began. It is beyond any real LSN, so
+ * the watcher is notified of a gap (possibly missed changes) when that member returns.
  */
 export const UNKNOWN_POSITION: number = Number.MAX_SAFE_INTEGER;
 
 const FORMAT = 1;
-/** format 1 + zero 1 + number of positions 2 + hash of its scope 8. */
+/**
+ * Size of a watch token's header: format (1 byte), padding (1), number of positions (2), hash of the watch's scope (8).
+ */
 const FIXED_BYTES = 12;
 
-/** Whether these bytes are laid out as a token, of whatever cluster. */
+/** Whether the bytes are a well-formed watch resume token, from this or any other cluster. */
 export function isToken(token: Uint8Array): boolean {
   if (token.length < FIXED_BYTES || token[0] !== FORMAT) return false;
   const view = viewOf(token);
@@ -37,7 +39,7 @@ function positionsIn(token: Uint8Array): number[] {
  * cluster, the replicas, the prefix and the namespace. If that hash differs, the watch continues with a gap.
  */
 export class WatchTokens {
-  /** Numbers of the members whose logs are followed, in the order of the positions: all that hold a replica. */
+  /** Numbers of all members that hold a replica, in the order in which a token lists their log positions. */
   readonly members: readonly number[];
   readonly #seeds: readonly number[];
 
@@ -54,7 +56,10 @@ export class WatchTokens {
     return this.#seeds.every((seed, index) => seed === other.#seeds[index]);
   }
 
-  /** Undefined if the request has no token, or one of another scope. */
+  /**
+   * Decodes the log positions in the request's resume token; undefined if it has none, or if the token is for another
+   * cluster, replica assignment, prefix or namespace.
+   */
   positionsOf(request: WatchRequest): Positions | undefined {
     const { token } = request;
     if (token.length !== FIXED_BYTES + 8 * (this.members.length + 1)) return undefined;

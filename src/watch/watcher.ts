@@ -5,18 +5,20 @@ import { LISTING_DONE, type Positions } from './watch-tokens.js';
 /** One pending watch request (a long poll). A node keeps no other state for a watch. */
 export class Watcher {
   readonly request: WatchRequest;
-  /** The `byteText` of its prefix. */
+  /** The watched key prefix, as a string with one character per byte. */
   readonly prefix: string;
   readonly target: ReplyTarget;
   readonly correlation: number;
-  /** Monotonic times: from `untilMs` on it is answered even without a change, and by `deadlineMs` in any case. */
+  /** Monotonic time at which the long poll is answered even if nothing changed. `deadlineMs` is the hard limit. */
   untilMs = 0;
   deadlineMs = 0;
-  /** Undefined without a valid token: the watch begins, or continues with a gap. */
+  /** How far the watcher has read each member's log; undefined if its request has no valid resume token. */
   positions: Positions | undefined;
-  /** Whether it was part of a step that has ended. */
+  /** Whether at least one step (round of polling the logs) has been completed for this watcher. */
   hasStepped = false;
-  /** The number of the last step that began at its positions, or moved them. */
+  /**
+   * Number of the last step (round of polling the logs) that served this watcher. The lowest number is served first.
+   */
   servedAt = 0;
 
   constructor(request: WatchRequest, target: ReplyTarget, correlation: number) {

@@ -19,19 +19,25 @@ export interface WatchesOptions extends LogPagesOptions, Omit<MemberLogsOptions,
   readonly telemetry: Telemetry;
 }
 
-/** Estimated memory of a watcher, and of each key in its request, beside their own bytes. */
+/** Estimated memory overhead of one watcher, not counting the bytes of its prefix, token and keys. */
 const WATCHER_BYTES = 1024;
 const DUE_KEY_BYTES = 256;
 
-/** The change feed at one node (docs/design/watch.md). It holds waiting watchers, and serves this log to all nodes. */
+/**
+ * The change feed at one node (docs/design/watch.md). Holds waiting watchers, and answers all nodes' queries of its
+ * log.
+ */
 export class Watches {
   readonly pages: LogPages;
   readonly logs: MemberLogs;
   readonly #options: WatchesOptions;
   readonly #answers: WatchReplies;
-  /** Two per namespace, so that slow pages of a listing do not delay the watchers that are past theirs. */
+  /**
+   * Two polling loops per namespace (keys, counters), so that watchers in their slow initial scan do not delay the
+   * others.
+   */
   readonly #loops: readonly WatchLoop[];
-  /** Memory of the waiting watchers: recounted at each sweep, and raised for each new one. */
+  /** Estimated memory of the waiting watchers: recounted periodically, and raised for each new watcher. */
   #bytes = 0;
   #timer: Timer | undefined;
 
@@ -49,7 +55,7 @@ export class Watches {
     telemetry.gauge('watchers', 'Watches that wait at this node for a change.', () => this.waiting);
   }
 
-  /** Requests that are not answered yet. */
+  /** Number of watch requests that are not answered yet. */
   get waiting(): number {
     return this.#loops.reduce((sum, { waiting }) => sum + waiting.size, 0);
   }

@@ -64,7 +64,7 @@ test('a node warns before max_entries, reports when it refuses new keys, and rep
   t.deepEqual(logged('max_entries'), ['limit-near', 'limit-reached', 'limit-ok']);
 });
 
-test('max_memory stays reached while values of the usual size do not fit, even without writes', (t) => {
+test('max_memory is reported as reached while a value of average size would not fit, even if nothing is written', (t) => {
   const { session, limit, logged, health, wait } = started({ ...SMALL, memoryBytesMax: 4 * MiB });
   let keys = 0;
   while (session.set('n1', `k${keys}`, 'x'.repeat(50_000)).error?.code !== 'memory-full') {
@@ -150,7 +150,7 @@ test('the addressable size of the log is reported as a limit, without any settin
   t.regex(health().problems.join(), /the most that one node can hold .* is reached, .* raise node.processes/);
 });
 
-test('a node that admits no more clients is degraded', (t) => {
+test('a node at its connection limit reports its health as degraded', (t) => {
   const { cluster, session, health } = started(SMALL);
   const node = cluster.node('n1');
   node.reload({ ...node.config, limits: { ...node.config.limits, connectionsMax: 1 } });
@@ -175,7 +175,7 @@ test('a node that the others cannot dial names the address to open, in its log a
   t.is(lone.ports('n2').telemetry.logged('address-unreachable'), 1);
 });
 
-test('while a member is away, status and a metric say how long the memory lasts', (t) => {
+test('while a member is down and blocks tombstone purging, status and a metric forecast when memory will be full', (t) => {
   const { cluster, session, health, wait, telemetry, limit } = started({
     ...SMALL,
     nodes: 3,

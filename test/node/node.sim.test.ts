@@ -12,7 +12,7 @@ function running(seed: number, nodes = 3): { cluster: SimCluster; world: SimWorl
   return { cluster, world, session: new SimSession(cluster) };
 }
 
-test('initial members started in any order, far apart, form one cluster exactly once', (t) => {
+test('initial members started in any order, with long delays, form one cluster exactly once', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start(['n3']);
@@ -172,7 +172,7 @@ test('reads of keys on which all replicas agree do not count as repairs', (t) =>
   t.is(repairs(), 0);
 });
 
-test('a write that a newer version superseded is stamped again and wins', (t) => {
+test('a write that replicas refuse as older than their version is retried with a newer timestamp and wins', (t) => {
   const { cluster, session, world } = running(11);
   // n3 is cut off, so its Lamport clock falls behind while n1 and n2 write the same key.
   world.cut('n3', 'n1');
@@ -209,7 +209,7 @@ test('empty keys and over-long keys and values are refused with the limit in the
   t.true(session.get('n1', 'k').absent);
 });
 
-test('a node that holds no replica forwards, and answers are the same', (t) => {
+test('a node that is not a replica of a key forwards requests, and returns the same answers as a replica', (t) => {
   const { session } = running(14, 5);
   for (let index = 0; index < 40; index++) {
     t.is(session.set(`n${(index % 5) + 1}`, `key-${index}`, `value-${index}`).error, undefined);
@@ -275,7 +275,7 @@ test('a simulated cluster is deterministic for a given seed', (t) => {
   t.is(hash(), hash());
 });
 
-test('a connection to a machine that vanished is given up, so that its return is not missed', (t) => {
+test('a node closes its connection to a machine that vanished silently, and reconnects when the machine returns', (t) => {
   const { cluster, world } = running(17);
   world.crash('n3', { machineDown: true });
   const links = ['n1', 'n2'].map((name) => cluster.node(name).membership?.links[3]);

@@ -21,7 +21,7 @@ function running(seed: number, nodes = 3): { cluster: SimCluster; world: SimWorl
   return { cluster, world, session: new SimSession(cluster) };
 }
 
-test('anti-entropy spreads versions that only one replica holds and no stream carries', (t) => {
+test('anti-entropy spreads versions that only one replica holds and that normal replication does not deliver', (t) => {
   const { cluster, session, world } = running(1);
   for (let index = 0; index < 100; index++) session.set('n1', `key-${index}`, `old-${index}`);
   for (let index = 0; index < 150; index++) {

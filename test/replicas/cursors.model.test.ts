@@ -2,7 +2,7 @@ import test from 'ava';
 import { CURSOR_RULES, type CursorRules, cursorModel } from '../harness/models/cursor-model.js';
 import { explore, stuckStates } from '../harness/models/explore.js';
 
-test('a cursor stays below every record that the peer may lack, and the peer can always catch up', (t) => {
+test('a replication cursor never passes a record that the peer may lack, and the peer can always catch up', (t) => {
   const model = cursorModel(CURSOR_RULES);
   const { states, broken, trace } = explore(model);
   t.log(`${states} states`);
@@ -16,7 +16,7 @@ const BREAKS: readonly (readonly [string, Partial<CursorRules>])[] = [
   ['a saved cursor beyond the end of the recovered log', { kept: 'aside' }],
 ];
 for (const [what, rules] of BREAKS) {
-  test(`the cursor model loses a record for good with ${what}`, (t) => {
+  test(`the model checker finds a record that is never replicated, given ${what}`, (t) => {
     const { states, broken, trace } = explore(cursorModel({ ...CURSOR_RULES, ...rules }));
     t.log(`${states} states, then:`, trace.join('; '));
     t.truthy(broken);

@@ -13,7 +13,7 @@ import { ReplySink, testReplies } from '../harness/support/reply-sink.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
 /** A StorageError from the socket's callback would let one flipped bit at a sender end every receiver's process. */
-test('a run whose checksums do not match ends the connection that brought it, not the node', (t) => {
+test('a replicated batch with a bad checksum closes its connection, and does not crash the receiving node', (t) => {
   const world = new StorageWorld(1);
   const sink = new ReplySink();
   const { timers, clock } = world.world.createPorts('receiver');

@@ -77,7 +77,7 @@ test('a request timeout above the maximum is capped at the maximum, and not rese
   );
 });
 
-test('a serial value that takes longer than the round timeout over slow links arrives, and is sent once', (t) => {
+test('a Paxos write whose value needs longer than the round timeout to cross slow links arrives, and is sent once', (t) => {
   const { world, cluster } = running();
   const client = new SimSession(cluster).to('n1');
   world.run(world.nowMs + 2000);
@@ -185,7 +185,7 @@ class Contest {
   }
 }
 
-test('an outbid round is retried without waiting for its request to cross a slow link', (t) => {
+test('a Paxos round that lost to a higher ballot is retried without waiting for its request to cross a slow link', (t) => {
   const contest = new Contest(running());
   const { world } = contest;
   contest.begin();
@@ -197,7 +197,7 @@ test('an outbid round is retried without waiting for its request to cross a slow
   t.true(world.nowMs - sinceMs < 1000, `${world.nowMs - sinceMs} ms`);
 });
 
-test('the round timeout of a busy serial key returns to normal once disks are fast again', (t) => {
+test('the Paxos round timeout of a busy key returns to normal once disks are fast again', (t) => {
   const scene = running();
   const contest = new Contest(scene);
   const { world, cluster } = scene;
@@ -229,7 +229,7 @@ test('the round timeout of a busy serial key returns to normal once disks are fa
   t.true(world.nowMs - sinceMs < 1000, `${world.nowMs - sinceMs} ms`);
 });
 
-test('a round that deletes an expired value ends when its slow links break', (t) => {
+test('a Paxos round that deletes an expired value ends, and does not hang, when its slow links break', (t) => {
   const scene = running();
   const contest = new Contest(scene);
   const { world, cluster } = scene;
@@ -258,7 +258,7 @@ test('a round that deletes an expired value ends when its slow links break', (t)
   t.is(pending(), 0);
 });
 
-test('a round whose operations have timed out is discarded when its key moves to other replicas', (t) => {
+test('a Paxos round whose operations have timed out is discarded when its key moves to other replicas', (t) => {
   const contest = new Contest(running());
   const { world } = contest;
   contest.clogAll();

@@ -11,7 +11,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
  * An anti-entropy answer arrives while the next epoch is being synced. It must not lead to a purge in that epoch, in
  * which the node no longer owns the partition (seed 1956102916 of the load `moves`).
  */
-test('a former replica does not purge a partition on an anti-entropy result from the previous epoch', (t) => {
+test('a former replica does not purge tombstones based on an anti-entropy reply from the previous topology epoch', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
   const reconfiguration = new SimReconfiguration(cluster);

@@ -18,7 +18,7 @@ const BREAKS: readonly (readonly [string, Partial<PurgeRules>])[] = [
   ['a stamp below what its coordinator holds', { isStampAboveHeld: false }],
 ];
 for (const [what, rules] of BREAKS) {
-  test(`the purge model loses a write or resurrects a value with ${what}`, (t) => {
+  test(`the model checker finds that purging loses a write or resurrects a value, given ${what}`, (t) => {
     const { states, broken, trace } = explore(purgeModel({ ...PURGE_RULES, ...rules }));
     t.log(`${states} states, then:`, trace.join('; '), '→', broken);
     t.truthy(broken);
@@ -37,7 +37,7 @@ const COMPACTION_BREAKS: readonly (readonly [string, Partial<CompactionRules>])[
   ['a log that accepts versions below the watermark', { isBelowWatermarkKeptOut: false }],
 ];
 for (const [what, rules] of COMPACTION_BREAKS) {
-  test(`the compaction model resurrects a deleted value after a restart with ${what}`, (t) => {
+  test(`the model checker finds a deleted value resurrected after a restart, given ${what}`, (t) => {
     const { states, broken, trace } = explore(compactionModel({ ...COMPACTION_RULES, ...rules }));
     t.log(`${states} states, then:`, trace.join('; '));
     t.truthy(broken);

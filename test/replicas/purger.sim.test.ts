@@ -73,7 +73,7 @@ test('deleted keys are purged on every node once all hold the deletions, and sta
   t.deepEqual([...cluster.fatal], []);
 });
 
-test('a purged key can be written and deleted again, and every write is stamped above the purge watermark', (t) => {
+test('a purged key can be written and deleted again, and new writes get timestamps above all purged tombstones', (t) => {
   const run = running(2);
   const { cluster, session, world } = run;
   session.set('n1', 'k', '1');
@@ -133,7 +133,7 @@ test('a node that was down during a deletion does not bring the key back', (t) =
   for (const name of cluster.names) t.true(session.get(name, 'k', LEVEL.one).absent);
 });
 
-test('purged keys stay deleted through power losses of all nodes and catch-up from old cursors', (t) => {
+test('purged keys stay deleted after all nodes lose power and replication resends old log records', (t) => {
   for (let seed = 10; seed < 18; seed++) {
     const { cluster, session, world } = running(seed);
     for (let index = 0; index < 40; index++) session.set('n1', `key-${index}`, 'dead');
@@ -153,7 +153,7 @@ test('purged keys stay deleted through power losses of all nodes and catch-up fr
   }
 });
 
-test('a node keeps its data when only a peer has purged, and an acknowledged write stays readable', (t) => {
+test('an acknowledged write stays readable when one replica has purged tombstones and the others have not', (t) => {
   const run = running(20);
   const { cluster, session, world } = run;
   session.delete('n1', 'd', LEVEL.all);
@@ -178,7 +178,7 @@ test('a node keeps its data when only a peer has purged, and an acknowledged wri
   for (const name of cluster.names) t.is(session.get(name, key, LEVEL.one).value, 'r');
 });
 
-test('the purge watermark never passes an acknowledged write that one replica lacks', (t) => {
+test('tombstones are never purged past the timestamp of an acknowledged write that one replica still lacks', (t) => {
   for (const lacking of [0, 1, 2]) {
     const run = running(21);
     const { cluster, session, world } = run;

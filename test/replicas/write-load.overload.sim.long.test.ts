@@ -27,7 +27,7 @@ function busyCluster(): SimCluster {
  * Clients must not use up the log space that replication needs. Refused streams would be resent again and again while
  * more writes without a quorum are appended, until every request times out.
  */
-test('at three times their capacity nodes keep their throughput, and refuse the excess at once', (t) => {
+test('nodes offered three times their write capacity keep their throughput, and refuse the excess at once', (t) => {
   t.deepEqual(simulateOverload({ seed: 1 }).broken, []);
 });
 

@@ -11,7 +11,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
  * A forwarded write is still in flight when the node becomes a replica. The next write of the connection must wait for
  * it, or the earlier write could be stamped later and win (seed 206 of the load `moves`).
  */
-test('a write at a new replica does not overtake an earlier write that the node forwarded for the same connection', (t) => {
+test('a node that has just become a replica orders a write after one it forwarded earlier for that connection', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
   const initialMembers = ['n1', 'n2', 'n3'];

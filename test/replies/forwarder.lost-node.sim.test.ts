@@ -13,7 +13,7 @@ for (const [where, nodes] of [
   ['an owner', 3],
   ['a node that holds no replica', 5],
 ] as const) {
-  test(`serial writes that a lost node had not answered are completed by another, in order (sent to ${where})`, (t) => {
+  test(`Paxos writes forwarded to a node that fails are completed in order by another node (sent to ${where})`, (t) => {
     const world = new SimWorld(1);
     const cluster = new SimCluster(world, { nodes });
     cluster.start();

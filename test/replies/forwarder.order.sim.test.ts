@@ -9,7 +9,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
  * A write is forwarded to a replica that does not answer. If the next write of the connection went to another replica,
  * the first could be stamped later and win (`npm run sim -- --seed 2 --workload bare`).
  */
-test('a write is not forwarded past an earlier one of its connection that waits for another replica', (t) => {
+test('a write is not forwarded to a second replica while an earlier write of its connection to that key is pending', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4 });
   cluster.start();

@@ -76,7 +76,7 @@ test('a held reply past its deadline is answered once, with a timeout, and the o
   t.is(sink.inflight, 0);
 });
 
-test('released replies free their buffer space, however few replies there are', (t) => {
+test('the buffer of held replies frees the space of sent ones, even if it holds few replies and is never empty', (t) => {
   const replies = testReplies();
   const held = new HeldReplies(replies);
   const sink = new ReplySink();

@@ -155,7 +155,7 @@ test('a forwarded request keeps its trace id at the node that executes it', (t) 
   }
 });
 
-test('a slow replica shows in its own log, and in the trace stages of the coordinator', (t) => {
+test('the delay of a slow replica is visible in its own log lines and in the trace at the coordinator', (t) => {
   const traced = running(3, 5);
   for (let at = 0; at < SAMPLED - 1; at++) traced.session.set('n1', `key-${at}`, 'value', LEVEL.all);
   Object.assign(traced.world.disk('n3').behaviour, { slowChance: 1, slowMs: 300 });

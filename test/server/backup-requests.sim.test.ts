@@ -100,7 +100,7 @@ test('a segment in a later snapshot begins with the same bytes as in an earlier 
   await settle(db.close());
 });
 
-test('an idle snapshot is released, an excess one is refused, and reading an ended one fails', async (t) => {
+test('a node releases an idle backup snapshot, refuses snapshots beyond its limit, and fails reads of an ended one', async (t) => {
   const { world, db, settle, cluster } = await running(3);
   await settle(write(db, 0, 20));
   const open = [];

@@ -44,7 +44,7 @@ function valuesIn({ items = [] }: BareReply): number {
 }
 
 for (const nodes of [1, 4]) {
-  test(`${nodes} nodes: a getMany is answered in one frame of bounded length, and excess items are marked`, (t) => {
+  test(`${nodes} nodes: a getMany is answered in one frame of bounded length, and items that do not fit get an error`, (t) => {
     const { cluster, world, session } = running(1, nodes);
     t.is(session.set('n1', 'big', 'x'.repeat(VALUE_BYTES)).error, undefined);
     // With four nodes and three replicas one of them forwards.
@@ -107,7 +107,7 @@ const ASKED: Readonly<Record<string, Ask>> = {
 };
 
 for (const [name, ask] of Object.entries(ASKED)) {
-  test(`${name}: a client that does not read is sent a bounded amount of local and forwarded values`, (t) => {
+  test(`${name}: a node buffers a bounded amount of values, local or forwarded, for a client that does not read`, (t) => {
     const { cluster, world, session } = running(1, 4, 1);
     const keys = cluster.names.map((replica) => keyOf(cluster, replica));
     for (const key of keys) t.is(session.set('n1', key, 'x'.repeat(VALUE_BYTES)).error, undefined);

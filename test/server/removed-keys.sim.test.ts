@@ -67,7 +67,7 @@ for (const [what, change] of Object.entries(CHANGES)) {
   });
 }
 
-test('a rotation of the key of the nodes fails no write, and leaves no connection with the old key', (t) => {
+test('rotating the authentication key between nodes fails no write, and leaves no connection with the old key', (t) => {
   const { cluster, writeKeys, pass } = running(3, 2);
   const session = new SimSession(cluster);
   const clients = cluster.names.map((name) => session.to(name));
@@ -94,7 +94,7 @@ test('a rotation of the key of the nodes fails no write, and leaves no connectio
   }
 });
 
-test('a node that has only a removed key can neither query the others nor receive their writes', (t) => {
+test('a node whose only authentication key was removed can neither query its peers nor receive their writes', (t) => {
   const { cluster, writeKeys, pass } = running(3, 3);
   const session = new SimSession(cluster);
   writeKeys(['n1', 'n2'], [NEW_PEERS, APP]);

@@ -34,13 +34,13 @@ function reloaded(names: readonly string[]): Reloaded {
   return { world, cluster, session, long: 'x'.repeat(valueBytesMax) };
 }
 
-test('values may be longer once the limit was raised, on connections that are open already', (t) => {
+test('a value size limit raised by a reload also applies to connections that are already open', (t) => {
   const { session, long } = reloaded(['n1', 'n2', 'n3']);
   t.is(session.set('n1', 'long', long).error, undefined);
   t.is(session.get('n2', 'long').value?.length, long.length);
 });
 
-test('a node whose value limit is raised first keeps accepting writes, and all nodes can read them', (t) => {
+test('when only one node has raised its value size limit, it keeps accepting writes, and all nodes can read them', (t) => {
   const { cluster, session, long } = reloaded(['n1']);
   t.is(session.set('n1', 'long', long).error, undefined);
   t.is(session.set('n1', 'short', 'y').error, undefined);

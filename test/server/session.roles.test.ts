@@ -62,7 +62,7 @@ test('an administrator may reconfigure the cluster, but may not request a join f
 const refusals = (node: RealNode, level: string): number =>
   node.log.filter((line) => line.event === 'session-refused' && line.level === level).length;
 
-test("an administrator's key is refused for a client, as by earlier releases, and no warning is logged", async (t) => {
+test("a handshake in the client role with an administrator's key is refused without a logged warning", async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
   await t.throwsAsync(() => clientOf(t, node, 'client', TEST_KEYS.admin), { code: 'authentication-failed' });
@@ -70,7 +70,7 @@ test("an administrator's key is refused for a client, as by earlier releases, an
   t.is(refusals(node, 'warn'), 0);
 });
 
-test('a wrong secret, and the key of a client or node where another role is asked for, are refused and counted', async (t) => {
+test('handshakes with a wrong secret, or with a client or node key used in another role, are refused and counted', async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
   const wrong = { id: TEST_KEYS.admin.id, secret: TEST_KEYS.client.secret };

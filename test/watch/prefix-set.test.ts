@@ -11,7 +11,7 @@ function matcherOf(prefixes: readonly string[]): (name: string) => boolean {
   return (name) => set.matches(textBytes(`..${name}a`), 2, name.length);
 }
 
-test('a few prefixes match exactly the names that begin with one of them', (t) => {
+test('a small prefix set matches exactly the keys that begin with one of its prefixes', (t) => {
   fc.assert(
     fc.property(fc.array(text(4), { maxLength: 12 }), text(5), (prefixes, name) => {
       t.is(
@@ -23,7 +23,7 @@ test('a few prefixes match exactly the names that begin with one of them', (t) =
   );
 });
 
-test('many prefixes, and long ones, are truncated so that they still match all their names', (t) => {
+test('too many or too long prefixes are shortened, and still match every key that the originals match', (t) => {
   const prefixes = Array.from({ length: 5000 }, (_, index) => `user:${index}:`.padEnd(index % 100, '-'));
   const covering = coveringPrefixes(prefixes);
   t.true(covering.length <= LOG_PREFIXES_MAX && covering.every(({ length }) => length <= 64));

@@ -2,7 +2,7 @@ import test from 'ava';
 import { explore } from '../harness/models/explore.js';
 import { WATCH_RULES, type WatchRules, watchModel } from '../harness/models/watch-model.js';
 
-test('a watcher of a key that turns serial receives only decided values, in order, including the last', (t) => {
+test('a watcher of a key that switches to Paxos receives only decided values, in order, including the last', (t) => {
   const { states, broken, trace } = explore(watchModel(WATCH_RULES));
   t.log(`${states} states`);
   t.is(broken, undefined, trace.join('\n'));
@@ -16,7 +16,7 @@ const BREAKS: readonly (readonly [string, Partial<WatchRules>])[] = [
   ['a changed key that shares a read already in flight', { isReadAgain: false }],
 ];
 for (const [what, rules] of BREAKS) {
-  test(`the model finds a missed or wrong watch event with ${what}`, (t) => {
+  test(`the model checker finds a missed or wrong watch event, given ${what}`, (t) => {
     const { states, broken, trace } = explore(watchModel({ ...WATCH_RULES, ...rules }));
     t.log(`${states} states, then:`, trace.join('; '), '→', broken);
     t.truthy(broken);

@@ -126,7 +126,7 @@ test('a watch continues without a gap when its node crashes, hangs or stops', as
   t.is(total('watch_gaps_total'), 0);
 });
 
-test('a watch token is good for a minute; after a purge it yields a gap and a fresh listing', async (t) => {
+test('a watch resumes from its token within a minute; after tombstones are purged it reports a gap and relists keys', async (t) => {
   const { db, settle, pass, total } = running(5);
   await settle(db.setMany(['a', 'b', 'c'].map((key) => [key, '1'])));
   const first = db.watch();
@@ -160,7 +160,7 @@ test('deletions that no watcher needs are purged promptly, and purges cause no g
   t.deepEqual(said(await settle(next)), ['put quiet no more']);
 });
 
-test('new replicas or a token of another prefix or cluster cause a gap, and a new setting does not', async (t) => {
+test('a watch reports a gap when replicas change or its token is of another prefix or cluster, but not when a setting changes', async (t) => {
   const { db, settle, pass, cluster } = running(7, { nodes: 4 });
   await settle(db.set('a', '1'));
   const watch = db.watch();
@@ -183,7 +183,7 @@ test('new replicas or a token of another prefix or cluster cause a gap, and a ne
   t.deepEqual(said(await settle(again)), ['gap', 'put a 2', 'synced']);
 });
 
-test('a watch listing includes a key deleted on only a minority, and the quorum read decides its state', async (t) => {
+test('the initial scan of a watch considers a key deleted on only a minority, and a quorum read decides its state', async (t) => {
   const { db, settle, cluster, connect } = running(9);
   await settle(db.set('a', '1', { consistency: 'all' }));
   // The deletion is stored on one replica only, as after a coordinator died before it could send it.
@@ -314,7 +314,7 @@ test('an invalid watch is refused with advice, and the connection stays usable',
   t.deepEqual(said(heard), ['put key value'], 'one that has begun goes on');
 });
 
-test('a watch begun while a node is down gets a gap when the node returns, not a replay of its log', async (t) => {
+test('a watch begun while a node is down reports a gap when the node returns, instead of replaying its log', async (t) => {
   const { db, settle, cluster, pass } = running(16);
   await settle(db.set('old', '1', { consistency: 'all' }));
   cluster.shutDown('n3');

@@ -17,7 +17,7 @@ export interface AntiEntropyOptions {
   readonly turn: Turn;
   readonly timers: Timers;
   readonly telemetry: Telemetry;
-  /** By member number. */
+  /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   /** Called when fetched versions include writes that this node coordinated and then lost in a crash. */
   readonly onOwnWritesRecovered: () => void;
@@ -25,7 +25,7 @@ export interface AntiEntropyOptions {
 
 /** Anti-entropy: keeps a `PeerAntiEntropy` for each other member. */
 export class AntiEntropy {
-  /** By member number. */
+  /** The state of anti-entropy with each peer, indexed by member number. */
   readonly peers: (PeerAntiEntropy | undefined)[] = [];
   readonly #options: AntiEntropyOptions;
   readonly #counters: AntiEntropyMetrics;

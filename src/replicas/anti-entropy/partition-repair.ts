@@ -4,21 +4,21 @@ import { ANTI_ENTROPY_BUCKETS_LISTED_MAX, ANTI_ENTROPY_UNSTABLE_CHECKS_MAX } fro
 /** The state of the repair of one partition that differs from a peer's. */
 export class PartitionRepair {
   readonly partition: number;
-  /** When the bucket digests (the "tables") are compared next. */
+  /** When the partition's bucket digests are next compared with the peer's. */
   dueMs: number;
   /** Correlation id of the request in flight; 0 for none. */
   correlation = 0;
   requestedMs = 0;
-  /** Buckets still to be listed before the tables are compared again. */
+  /** Differing hash buckets whose versions have yet to be listed by the peer, before digests are compared again. */
   buckets: number[] = [];
-  /** Versions still to be fetched. */
+  /** Versions that the peer has and this node lacks, and that have yet to be fetched. */
   missing: AuditVersion[] = [];
-  /** Some of the requested versions were coordinated by this node. */
+  /** Whether the current fetch includes writes that this node itself coordinated (and lost in a crash). */
   includesOwnWrites = false;
-  /** A version was fetched since the tables were last compared. */
+  /** Whether any version was fetched from the peer since the bucket digests were last compared. */
   fetched = false;
   checks = 0;
-  /** XOR of the two tables at the last check, two words per bucket. */
+  /** XOR of this node's and the peer's bucket digests at the last comparison, two 32-bit words per bucket. */
   #difference: Int32Array | undefined;
 
   constructor(partition: number, dueMs: number) {

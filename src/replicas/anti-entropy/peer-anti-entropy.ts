@@ -38,14 +38,16 @@ import { PartitionRepair } from './partition-repair.js';
 export interface PeerAntiEntropyOptions {
   readonly store: Store;
   readonly counters: AntiEntropyMetrics;
-  /** Partitions that this node and the peer both own. */
+  /** Partitions of which both this node and the peer are replicas. */
   readonly shared: readonly number[];
-  /** Versions were appended; `returned` when some are this node's own, lost in a crash. */
+  /**
+   * Called after fetched versions were stored. `returned`: some are this node's own writes, which it lost in a crash.
+   */
   readonly onFetched: (returned: boolean) => void;
   readonly self: number;
 }
 
-/** An open request to compare roots, the digests of whole partitions. */
+/** An unanswered request to compare root digests (one per partition) with the peer. */
 interface RootsRequest {
   readonly correlation: number;
   readonly partitions: readonly number[];
@@ -74,7 +76,7 @@ export class PeerAntiEntropy {
     this.#options = options;
   }
 
-  /** Partitions that were found to differ. */
+  /** Number of partitions that differ from the peer's and are being repaired or waiting for repair. */
   get differing(): number {
     return this.#repairs.size + this.#waiting.size;
   }
@@ -91,7 +93,7 @@ export class PeerAntiEntropy {
     this.#waiting.clear();
   }
 
-  /** Takes the next steps that are due. */
+  /** Sends the anti-entropy requests that are due, and abandons those that have timed out. */
   tick(nowMs: number): void {
     const link = this.#link;
     if (link === undefined || this.#options.shared.length === 0) return;

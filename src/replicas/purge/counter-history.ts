@@ -1,6 +1,6 @@
 /** Recent values of this node's Lamport clock, used to estimate the age of a stamp. */
 export class CounterHistory {
-  /** The oldest first. */
+  /** Timestamped samples of the Lamport clock, oldest first. */
   readonly #samples: { readonly atMs: number; readonly counter: number }[] = [];
   readonly #keptMs: number;
 
@@ -14,7 +14,7 @@ export class CounterHistory {
     while (samples.length > 1 && nowMs - samples[1].atMs >= this.#keptMs) samples.shift();
   }
 
-  /** A counter that the clock had reached at `atMs`; 0 if that is before the first sample. */
+  /** The last sampled value of the Lamport clock at or before `atMs`; 0 if there is no such sample. */
   at(atMs: number): number {
     return this.#samples.findLast((sample) => sample.atMs <= atMs)?.counter ?? 0;
   }

@@ -15,11 +15,13 @@ import type { Watermark } from '../../storage/index/watermarks.js';
 
 /** A replica's answer to a survey, the check of all replicas that precedes a purge. */
 export interface SurveyReply extends Survey {
-  /** Its own watermark. */
+  /** The answering replica's current purge watermark, up to which it has erased tombstones. */
   readonly watermark: Watermark;
-  /** The sum of the restart counts of all replicas, as known to this one. */
+  /**
+   * The sum of all replicas' restart counts as the answering replica knows them. A purge needs all sums to be equal.
+   */
   readonly restartSum: number;
-  /** The survey covers its log up to here. */
+  /** The last LSN of the replica's log when it computed this answer. */
   readonly lsn: number;
   /** The replica allows purging values whose expiry is at or before this time. */
   readonly cutoffMs: number;
@@ -28,11 +30,13 @@ export interface SurveyReply extends Survey {
 export interface PurgeCommit {
   readonly partition: number;
   readonly watermark: Watermark;
-  /** The LSN of the receiver's first answer in this purge. */
+  /**
+   * The end of the receiver's log when it first reported its digests for this purge. Later records were not compared.
+   */
   readonly lsn: number;
 }
 
-/** A body in `bytes[start, end)`. */
+/** The body of a frame, located at `bytes[start, end)`. */
 export interface Body {
   readonly bytes: Uint8Array;
   readonly view: DataView;

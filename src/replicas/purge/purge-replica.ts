@@ -11,7 +11,7 @@ import type { PurgeCommit, SurveyReply } from './messages.js';
 
 export interface PurgeReplicaOptions {
   readonly self: number;
-  /** Restart count of the data directory. */
+  /** How many times a node has been started on this data directory. */
   readonly generation: number;
   readonly sets: ReplicaSets;
   readonly store: Store;
@@ -19,18 +19,23 @@ export interface PurgeReplicaOptions {
   readonly turn: Turn;
   readonly telemetry: Telemetry;
   readonly purgePace: PurgePace;
-  /** By member number. */
+  /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
-  /** The LSN of the oldest plain write to these replicas that this node has yet to answer; infinity for none. */
+  /**
+   * Returns the LSN of this node's oldest unanswered plain (non-Paxos) write to a replica set; infinity if there is
+   * none.
+   */
   readonly pendingLsn: (set: ReplicaSet) => number;
   /**
-   * Makes this node abandon its ballots below `counter`, except on values that expire after `cutoffMs`. Returns a
-   * counter that is at or below every version of the serial operations that are in flight in the partition.
+   * Makes this node abandon its Paxos ballots below `counter`, except on values that expire after `cutoffMs`. Returns a
+   * Lamport counter that is at or below the version of every Paxos operation in flight in the partition.
    */
   readonly closeBallots: (partition: number, counter: number, cutoffMs: number) => number;
 }
 
-/** This node's part in agreeing on a purge, as a replica (docs/design/replication.md#purging-deletions). */
+/**
+ * A replica's side of the protocol that agrees on erasing tombstones (docs/design/replication.md#purging-deletions).
+ */
 export class PurgeReplica {
   readonly history: CounterHistory;
   readonly #options: PurgeReplicaOptions;
@@ -43,7 +48,8 @@ export class PurgeReplica {
   }
 
   /**
-   * Answers a survey; undefined if this node cannot take part now. The reply may be sent once the log is synced.
+   * Computes this replica's digests for a survey (the comparison of replicas that precedes a purge); undefined if it
+   * cannot take part now. The reply must not be sent before the log is synced.
    *
    * From here on this node stamps nothing below the request's counter, not even after a restart, and proposes nothing
    * in a ballot that the purge could end. So the survey covers all its writes below that counter.
@@ -80,7 +86,9 @@ export class PurgeReplica {
     };
   }
 
-  /** Applies an agreed purge. False if the log has no space for the watermark. */
+  /**
+   * Erases the tombstones that all replicas agreed to purge. Returns false if the log has no space to record the purge.
+   */
   commit({ partition, watermark, lsn }: PurgeCommit): boolean {
     const erased = this.#options.store.partitionVersions.purge(partition, watermark, lsn);
     this.#purged.value += erased ?? 0;

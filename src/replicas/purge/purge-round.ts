@@ -10,9 +10,9 @@ import type { SurveyReply } from './messages.js';
  */
 export class PurgeRound {
   readonly partition: number;
-  /** Whether a survey is in flight. */
+  /** Whether the replicas have been asked for their digests, and some have not answered yet. */
   isAwaitingReplies = false;
-  /** By replica: the LSN of its first answer. Later records were not compared in every bucket. */
+  /** For each replica, the end of its log at its first answer in this round. Later records were not fully compared. */
   lsns: readonly number[] = [];
   readonly #counter: number;
   #watermark: Watermark;
@@ -23,7 +23,9 @@ export class PurgeRound {
   #forgotten = 0;
   #erasable = 0;
 
-  /** A round that tries to raise the purge watermark from `watermark` to `counter`. */
+  /**
+   * Creates a round that tries to raise the purge watermark, up to which tombstones are erased, to Lamport `counter`.
+   */
   constructor(partition: number, counter: number, watermark: Watermark) {
     this.partition = partition;
     this.#counter = counter;
@@ -36,7 +38,10 @@ export class PurgeRound {
     return { partition: this.partition, counter, buckets: this.#buckets, watermark };
   }
 
-  /** Processes the answers of all replicas to `request`. They must always be in the same order. */
+  /**
+   * Compares the digests that all replicas returned, and says whether the purge is agreed, needs another query, or is
+   * abandoned (`over`). `replies` must list the replicas in the same order each time.
+   */
   onReplies(replies: readonly SurveyReply[]): 'agreed' | 'again' | 'over' {
     const [own, ...others] = replies;
     if (++this.#attempts > PURGE_ATTEMPTS_MAX || others.some(({ restartSum }) => restartSum !== own.restartSum))
@@ -61,7 +66,7 @@ export class PurgeRound {
     return hasNoBucket(this.#buckets) ? 'agreed' : 'again';
   }
 
-  /** The purge watermark on which the replicas have agreed. */
+  /** The new purge watermark (up to which tombstones are erased) on which the replicas have agreed. */
   get agreed(): Watermark {
     const { serial, cutoffMs } = this.#watermark;
     const counter = Math.max(this.#limit, serial?.counter ?? 0);

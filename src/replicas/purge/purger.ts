@@ -26,21 +26,21 @@ export interface PurgerOptions extends PurgeReplicaOptions {
   readonly replies: Replies;
 }
 
-/** A partition that this node owns. */
+/** The purge state of one partition of which this node is a replica. */
 interface OwnedPartition {
   readonly partition: number;
-  /** The other replicas, and the former replicas that may still hold something. */
+  /** Member numbers of the partition's other replicas. `former` lists former replicas that may still hold its data. */
   readonly others: readonly number[];
   former: readonly number[];
-  /** When it was last surveyed, and when it was last purged or seen with nothing to purge. */
+  /** When a purge of the partition was last attempted. `cleanMs` is when it was last purged or had nothing to purge. */
   surveyedMs: number;
   cleanMs: number;
-  /** Another replica has asked for a purge. */
+  /** Whether another replica has requested a purge of this partition. */
   isWanted: boolean;
 }
 
 const CANNOT_PURGE_NOW = refusal('unavailable', 'this node cannot take part in a purge of the partition now');
-/** The other replicas request a purge when there has been none for this many intervals. */
+/** A replica asks the partition's first replica for a purge after this many purge intervals without one. */
 const WANTED_AFTER_INTERVALS = 3;
 const MS_PER_SECOND = 1000;
 
@@ -55,12 +55,12 @@ export class Purger {
   readonly #options: PurgerOptions;
   readonly #replica: PurgeReplica;
   readonly #requests: OutgoingRequests;
-  /** In the order in which they are served. */
+  /** The partitions of which this node is a replica, in the order in which they get their next purge. */
   #owned: Map<number, OwnedPartition> = new Map();
   readonly #rounds: Map<number, PurgeRound> = new Map();
-  /** Members that have a gauge already. */
+  /** Members for which the `purge_blocked_partitions` gauge is already registered. */
   readonly #membersWithGauge: Set<number> = new Set();
-  /** Rate limit: how many keys may still be surveyed in this tick. */
+  /** Rate limit on purging: how many more keys may be examined in the current timer tick. */
   #budget = 0;
   #mortalsAdded = 0;
   #timer: Timer | undefined;
@@ -78,7 +78,7 @@ export class Purger {
     this.#tick();
   }
 
-  /** Another epoch is in force, which ends every round. There may be new replicas, which hold nothing yet. */
+  /** Abandons all purges in progress when the topology epoch changes, since new replicas may hold no data yet. */
   onEpoch(topology: WireTopology): void {
     const { self, sets, turn, telemetry } = this.#options;
     this.#requests.forget();
@@ -103,13 +103,13 @@ export class Purger {
     }
   }
 
-  /** A former replica reports in this epoch that it has dropped the partition, so purges no longer wait for it. */
+  /** Called when a former replica reports that it has dropped the partition, so that purges no longer wait for it. */
   onReleased(partition: number, node: number): void {
     const owned = this.#owned.get(partition);
     if (owned !== undefined) owned.former = owned.former.filter((former) => former !== node);
   }
 
-  /** The number of partitions with something to purge that wait for this member. */
+  /** The number of partitions whose tombstones cannot be purged because they wait for this member. */
   blockedBy(member: number): number {
     const isAway = this.#options.links[member]?.isUp !== true;
     const waits = ({ others, former }: OwnedPartition): boolean =>
@@ -134,7 +134,9 @@ export class Purger {
     this.#requests.onReply(link, bytes, view, start, end);
   }
 
-  /** Handles a purgeSurvey of this epoch. Throws `ProtocolError` when it is malformed. */
+  /**
+   * Answers the request for this replica's digests that precedes a purge. Throws `ProtocolError` when it is malformed.
+   */
   onSurvey(target: ReplyTarget, correlation: number, body: Body): void {
     const { store, replies, turn } = this.#options;
     const request = decodeSurveyRequest(body);
@@ -148,7 +150,10 @@ export class Purger {
     store.whenSynced(() => replies.body(target, Opcode.purgeSurvey, 0, correlation, encodeSurveyReply(reply)));
   }
 
-  /** Handles a purgeCommit or purgeWanted of this epoch. Throws `ProtocolError` when it is malformed. */
+  /**
+   * Handles a peer's notice that a purge was agreed, or its request for one. Throws `ProtocolError` when it is
+   * malformed.
+   */
   onNotice(opcode: number, body: Body): void {
     const commit = opcode === Opcode.purgeCommit ? decodePurgeCommit(body) : undefined;
     const owned = this.#ownedOf(commit?.partition ?? decodePurgeWanted(body), body);
@@ -196,7 +201,9 @@ export class Purger {
     return isSettled && sets.format >= FORMAT_SERIAL_STREAMS && others.every((member) => links[member]?.isUp === true);
   }
 
-  /** Begins a round, or asks the first replica for one. */
+  /**
+   * Starts a purge of the partition if this node is its first replica; otherwise asks the first replica to start one.
+   */
   #startOrRequestRound(owned: OwnedPartition, nowMs: number): void {
     const { self, sets, store, links, purgePace } = this.#options;
     const { partition } = owned;
