@@ -19,8 +19,8 @@ export interface CounterAddsOptions extends WriteQueuesOptions {
 }
 
 /**
- * Coordinates adds to counters: raises this node's own entry, streams it to the other replicas, and answers when enough
- * of them have it (docs/design/quorum.md#counters).
+ * Coordinates adds to counters: updates this node's own entry (its share of the PN-counter), streams it to the other
+ * replicas, and answers when enough of them have it (docs/design/quorum.md#counters).
  *
  * Invariants: this node's entry is neither sent nor acknowledged before it is synced, whatever `storage.durability` is.
  * An add is refused as not-applied only before anything is appended.
@@ -29,7 +29,7 @@ export class CounterAdds extends WriteQueues {
   readonly #options: CounterAddsOptions;
   readonly #entries: CounterEntryList = new CounterEntryList();
   readonly #sum: CounterSum = new CounterSum();
-  /** Something was appended since the last `flush`. */
+  /** Whether a counter entry was appended to the log since the last `flush()`. */
   #appended = false;
   protected override readonly timeout: ReplyError = ADD_TIMEOUT;
   protected override readonly timeouts: Counter;
@@ -49,8 +49,9 @@ export class CounterAdds extends WriteQueues {
   }
 
   /**
-   * Coordinates an add to the counter named by the request's key; `set` has its replicas, this node too. Answers now
-   * or later. Hot path: it allocates only when the reused list of entries grows.
+   * Coordinates an add to the counter named by the request's key. `set` is the counter's replica set, which includes
+   * this node. Replies at once, or when enough replicas have acknowledged. Hot path: it allocates only when the reused
+   * list of entries grows.
    */
   add(request: Request, set: ReplicaSet, amount: CounterAdd): void {
     const refusal = this.#add(request, set, amount);
@@ -89,7 +90,10 @@ export class CounterAdds extends WriteQueues {
     return undefined;
   }
 
-  /** End of turn: syncs new entries where the commit would not. `done` is called after such a sync only. */
+  /**
+   * Called at the end of each event-loop turn. In durability mode `interval`, syncs newly appended counter entries and
+   * then calls `done`; in the other modes it does neither.
+   */
   flush(done: () => void): void {
     if (!this.#appended) return;
     this.#appended = false;

@@ -1,13 +1,16 @@
 import { type ReplyError, refusal } from '../replies/replies.js';
 
-/** Why an add to a counter, or a read of one, is refused. */
+/** The error for an add that would take a counter's value out of the signed 64-bit range. */
 
 export const OVERFLOW: ReplyError = refusal(
   'counter-overflow',
   'the value of the counter would leave the 64-bit range; nothing was added',
 );
 
-/** The value would fit, but one of the two sums of this node's entry would not: they only grow. */
+/**
+ * The error for an add that would overflow this node's running total of additions or of subtractions, although the
+ * counter's value would fit. Both totals only grow.
+ */
 export const ENTRY_FULL: ReplyError = refusal(
   'counter-overflow',
   'all that this node has ever added to the counter, or subtracted from it, would pass 2^64; nothing was added: add with consistency serial, which has no such bound',

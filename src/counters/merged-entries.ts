@@ -1,12 +1,12 @@
 import { CounterEntryList } from '@memdb/protocol';
 
 /**
- * The merged entries of one counter from several replicas: for each entry its newest state, which has the larger sums
- * (docs/design/quorum.md#counters), and the replicas that hold that state, as bits.
+ * Merges the per-node entries of one PN-counter as reported by several replicas (docs/design/quorum.md#counters). Keeps
+ * the newest state of each entry, and tracks which replicas hold that state.
  */
 export class MergedEntries {
   readonly list: CounterEntryList = new CounterEntryList();
-  /** By entry: the replicas that hold exactly this state. */
+  /** For each merged entry, the bit mask of the replicas that hold its newest state. */
   readonly #holders: number[] = [];
 
   clear(): void {
@@ -14,17 +14,20 @@ export class MergedEntries {
     this.#holders.length = 0;
   }
 
-  /** Merges what the replica `bit` holds. Throws when states of one entry contradict each other. */
+  /**
+   * Merges the counter entries of one replica, identified by its mask `bit`. Throws if two states of an entry
+   * contradict each other.
+   */
   add(entries: CounterEntryList, bit: number): void {
     for (let index = 0; index < entries.count; index++) this.#merge(entries, index, bit);
   }
 
-  /** The replicas that hold every merged entry. */
+  /** Bit mask of the replicas that hold the newest state of every merged entry, and so need no read repair. */
   get holders(): number {
     return this.#holders.reduce((all, holders) => all & holders, -1);
   }
 
-  /** Whether `entries` has every merged entry, in that state or a newer one. */
+  /** Whether `entries` contains every merged entry, in its merged state or a newer one. */
   isHeldIn(entries: CounterEntryList): boolean {
     const { list } = this;
     for (let index = 0; index < list.count; index++) {
@@ -34,7 +37,10 @@ export class MergedEntries {
     return true;
   }
 
-  /** The entries that the replica `bit` lacks, or holds in an older state. */
+  /**
+   * Fills `into` with the merged entries that a replica, identified by its mask `bit`, lacks or holds in an older
+   * state.
+   */
   lackedBy(bit: number, into: CounterEntryList): void {
     into.clear();
     for (const [index, holders] of this.#holders.entries()) if ((holders & bit) === 0) into.pushFrom(this.list, index);
@@ -64,7 +70,10 @@ export class MergedEntries {
   }
 }
 
-/** Both sums of an entry only grow, and equal stamps mean equal sums. */
+/**
+ * Throws unless two states of a counter entry are consistent: the newer state's totals of additions and subtractions
+ * must be at least the older one's, and equal timestamps must have equal totals.
+ */
 function assertGrown(left: CounterEntryList, at: number, right: CounterEntryList, other: number, order: number): void {
   const added = compare(left.addedHigh(at), left.addedLow(at), right.addedHigh(other), right.addedLow(other));
   const subtracted = compare(

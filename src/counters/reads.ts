@@ -27,9 +27,12 @@ export interface CounterReadsOptions extends QuorumReadsOptions {
   readonly store: Store;
   readonly held: HeldReplies;
   readonly telemetry: Telemetry;
-  /** Entries that this node had lost came back from a peer, and were appended to the log. */
+  /** Called when a peer has restored counter entries that this node once wrote and then lost. */
   readonly onOwnWritesRecovered: () => void;
-  /** Finishes the read of a counter that has a register: its value is to be added to `entries`, the entries' sum. */
+  /**
+   * Called to finish reading a counter that also has a register (a part managed by Paxos). The callee adds the
+   * register's value to `entries`, the sum of the counter's non-Paxos adds.
+   */
   readonly onRegister: (replyTo: ReplyContext, name: Uint8Array, hash: number, entries: bigint) => void;
 }
 
@@ -38,9 +41,9 @@ class CounterRead extends QuorumRead {
   name: Uint8Array = NO_BYTES;
   hash = 0;
   readonly merged: MergedEntries = new MergedEntries();
-  /** Some replica reported that the counter has a register. */
+  /** Whether any replica reported that the counter has a register, which holds the adds made through Paxos. */
   hasRegister = false;
-  /** This node's own answer, kept until it is synced. */
+  /** This node's own entries of the counter, held back until they are synced to disk. */
   readonly own: CounterEntryList = new CounterEntryList();
 
   override clear(): void {
@@ -58,8 +61,9 @@ class CounterRead extends QuorumRead {
 }
 
 /**
- * Reads counters: merges the entries of a quorum, with read repair unless a quorum holds all of them
- * (docs/design/quorum.md#counters). If the counter has a register (for serial adds), a serial read of it follows.
+ * Coordinates counter reads: merges the per-node entries from a quorum of replicas, with read repair unless a quorum
+ * holds all of them (docs/design/quorum.md#counters). If the counter also had adds through Paxos, a Paxos read of their
+ * total follows.
  */
 export class CounterReads extends QuorumReads<CounterRead> {
   readonly #options: CounterReadsOptions;
@@ -77,7 +81,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     );
   }
 
-  /** Reads the value from this replica alone. The name of the counter is the key of the request. */
+  /** Reads a counter's value from the local store alone. The request's key is the counter's name. */
   readLocal({ target, correlation, deadlineMs, keyValue }: Request): void {
     const { store, replies, held } = this.#options;
     this.#entries.clear();
@@ -96,7 +100,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
     }
   }
 
-  /** Reads the value at consistency `quorum` or `all`. */
+  /** Reads a counter's value at consistency `quorum` or `all`. */
   read({ target, opcode, correlation, consistency, deadlineMs, keyValue }: Request): void {
     const { replies, sets } = this.#options;
     if (this.pending >= COUNTER_READS_MAX) {
@@ -133,7 +137,10 @@ export class CounterReads extends QuorumReads<CounterRead> {
     else this.onOwnDurable(read);
   }
 
-  /** Entries are synced before they are reported, whatever `storage.durability` is. */
+  /**
+   * Makes the read wait until the log is synced up to `lsn`. Counter entries must be on disk before they are reported,
+   * whatever `storage.durability` is.
+   */
   #awaitSynced(read: CounterRead, lsn: number): void {
     const { store } = this.#options;
     this.awaitDurable(read, lsn);
@@ -208,7 +215,9 @@ export class CounterReads extends QuorumReads<CounterRead> {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** Stores the entries that are newer than those held here. Returns false as soon as the log is full. */
+/**
+ * Stores those of a counter's `entries` that are newer than the local ones. Returns false as soon as the log is full.
+ */
 export function mergeInto(
   store: Store,
   hash: number,

@@ -13,7 +13,8 @@ import { TOO_MANY_HELD } from './errors.js';
 import { mergeInto } from './reads.js';
 
 /**
- * This node as a replica of counters: reports its entries to coordinators, and stores those that it lacks.
+ * The replica side of counter reads: reports a counter's per-node entries to coordinators, and stores entries that this
+ * node lacks.
  *
  * Invariant: an answer leaves only after its entries are synced, whatever `storage.durability` is.
  */
@@ -23,7 +24,7 @@ export class CounterReplica {
   readonly #hashSeed: number;
   readonly #onOwnWritesRecovered: () => void;
   readonly #entries: CounterEntryList = new CounterEntryList();
-  /** Answers that wait for a log sync. */
+  /** Number of replies that are waiting for a log sync. */
   #held = 0;
 
   constructor(store: Store, replies: Replies, hashSeed: number, onOwnWritesRecovered: () => void) {
@@ -33,7 +34,10 @@ export class CounterReplica {
     this.#onOwnWritesRecovered = onOwnWritesRecovered;
   }
 
-  /** counterEntries, with the body `[body, end)`. Throws ProtocolError when it is malformed. */
+  /**
+   * Handles a `counterEntries` request: replies with the local entries of the named counter. Throws `ProtocolError` if
+   * the body, `bytes[body, end)`, is malformed.
+   */
   onEntries(
     target: ReplyTarget,
     correlation: number,
@@ -52,7 +56,10 @@ export class CounterReplica {
     this.#answer(target, Opcode.counterEntries, correlation, answer, own.lastLsn);
   }
 
-  /** counterMerge, with the body `[body, end)`. Throws ProtocolError when it is malformed. */
+  /**
+   * Handles a `counterMerge` request (read repair): stores the sent counter entries that are newer than the local ones.
+   * Throws `ProtocolError` if the body, `bytes[body, end)`, is malformed.
+   */
   onMerge(
     target: ReplyTarget,
     correlation: number,

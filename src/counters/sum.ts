@@ -9,15 +9,15 @@ const HIGH_END: number = 2 ** 31;
  *
  * ```ts
  * sum.of(entries);
- * if (!sum.mayTake(amountHigh, amountLow, subtracts)) refuse();
+ * if (!sum.canAdd(amountHigh, amountLow, subtracts)) refuse();
  * ```
  */
 export class CounterSum {
-  /** After `of`: the value is high × 2^32 + low, with low from 0 to 2^32 - 1. */
+  /** The upper part of the computed sum, which equals `high` × 2^32 + `low`, with `low` from 0 to 2^32 - 1. */
   high = 0;
   low = 0;
 
-  /** Sets the value to the sum of these entries. */
+  /** Sets this sum to the total of a counter's entries: all their additions minus all their subtractions. */
   of(entries: CounterEntryList): void {
     let high = 0;
     let low = 0;
@@ -28,12 +28,12 @@ export class CounterSum {
     this.#set(high, low);
   }
 
-  /** Adds the value of the register, high × 2^32 + low with a signed high. */
+  /** Adds the signed 64-bit number `high` × 2^32 + `low` to this sum. Used for the Paxos-managed part of a counter. */
   plus(high: number, low: number): void {
     this.#set(this.high + high, this.low + low);
   }
 
-  /** As a bigint, in range or not. Not hot. */
+  /** The sum as a bigint, even if it exceeds the 64-bit range. Allocates, so it is not for the hot path. */
   get value(): bigint {
     return BigInt(this.high) * 4294967296n + BigInt(this.low);
   }
@@ -43,14 +43,17 @@ export class CounterSum {
     return this.high >= -HIGH_END && this.high < HIGH_END;
   }
 
-  /** Whether an add, of an amount from 0 to 2^63, keeps the value in the range, or brings it back towards it. */
+  /**
+   * Whether adding or subtracting an amount (0 to 2^63) keeps the sum within the signed 64-bit range, or moves an
+   * overflowed sum back towards that range.
+   */
   canAdd(amountHigh: number, amountLow: number, subtracts: boolean): boolean {
     const sign = subtracts ? -1 : 1;
     const high = this.high + sign * amountHigh + Math.floor((this.low + sign * amountLow) / TWO_32);
     return subtracts ? high >= -HIGH_END : high < HIGH_END;
   }
 
-  /** Writes the value at `at`, as an i64. It must be in range. */
+  /** Writes the sum at offset `at`, as a signed 64-bit integer. The caller has checked `isInRange`. */
   write(view: DataView, at: number): void {
     view.setUint32(at, this.low, true);
     view.setInt32(at + 4, this.high, true);
@@ -64,8 +67,8 @@ export class CounterSum {
 }
 
 /**
- * Applies an add to the entry at `index`, and sets the counter of its stamp. Returns false, and changes nothing, if the
- * entry's sum would not fit into 64 bits.
+ * Adds an amount to the total of additions (or of subtractions) of the counter entry at `index`, and sets the entry's
+ * Lamport timestamp to `counter`. Returns false, and changes nothing, if the total would exceed 64 bits.
  */
 export function addToEntry(
   entries: CounterEntryList,

@@ -7,25 +7,25 @@ import {
 import { RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 
-/** One of the two versions of a conflict. */
+/** The winning or the losing version in a write conflict. */
 export interface ConflictVersion {
   readonly counter: number;
   readonly node: number;
-  /** Undefined for a deletion. A long value is truncated. */
+  /** The version's value, truncated if it is long; undefined for a deletion. */
   readonly value: Uint8Array | undefined;
   readonly valueBytes: number;
 }
 
 /** A version that was replaced by a write that had not seen it. */
 export interface Conflict {
-  /** Unix milliseconds. */
+  /** When the conflict was recorded, in Unix milliseconds. */
   readonly atMs: number;
   readonly key: Uint8Array;
   readonly winner: ConflictVersion;
   readonly loser: ConflictVersion;
 }
 
-/** A version whose value is stored in some buffer. */
+/** A version of a key: its timestamp, its record kind, and the location of its value in a buffer. */
 export interface VersionBytes {
   readonly counter: number;
   readonly node: number;
@@ -38,12 +38,12 @@ export interface VersionBytes {
 export interface RememberedConflicts {
   /** The list has every conflict recorded since this time, in Unix milliseconds. */
   readonly sinceMs: number;
-  /** The newest first. */
+  /** The recorded conflicts, newest first. */
   readonly conflicts: readonly Conflict[];
 }
 
 interface LoggedConflict {
-  /** On the monotonic clock, since the wall clock may be set. */
+  /** When the conflict was recorded, by the monotonic clock, because the wall clock may jump. */
   readonly notedMs: number;
   readonly conflict: Conflict;
 }
@@ -54,9 +54,9 @@ interface LoggedConflict {
  */
 export class ConflictLog {
   readonly #turn: Turn;
-  /** The oldest first. */
+  /** The conflicts currently in the log, oldest first. */
   readonly #kept: LoggedConflict[] = [];
-  /** Monotonic time of the latest forgotten conflict; at first, of the start of this log. */
+  /** Monotonic time of the newest conflict dropped from the log; until one is dropped, the time the log was created. */
   #forgottenMs: number;
   #windowMs = 0;
   #inWindow = 0;
@@ -66,7 +66,7 @@ export class ConflictLog {
     this.#forgottenMs = turn.nowMs;
   }
 
-  /** Whether the rate allows another conflict to be noted. Hot where every write is a conflict. */
+  /** Whether the per-second limit allows recording another conflict. On the hot path if every write conflicts. */
   isWithinRate(): boolean {
     const { nowMs } = this.#turn;
     if (nowMs - this.#windowMs >= 1000) {

@@ -39,21 +39,29 @@ export interface EvictorOptions {
   readonly telemetry: Telemetry;
   readonly remover: Remover;
   readonly expiry: Expiry;
-  /** By member number. */
+  /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
 }
 
-/** Pause between two steps, so that other work has its turn. */
+/** Pause between two batches of evictions, so that other work can run. */
 const STEP_PAUSE_MS = 1;
-/** A longer pause between two steps earns no more allowance than this one. */
+/** Caps the elapsed time used to compute how many keys to evict next, so that a long pause does not cause a burst. */
 const ELAPSED_MS_MAX = 20;
-/** A peer's report of its excess is valid this long: ten times the interval between reports. */
+/** How long a peer's report of being over its limits stays valid: ten times the interval between reports. */
 const PRESSURE_KEPT_MS = 200;
-/** After writes have waited for memory this many sweeps (a second), eviction stops counting on expired values. */
+/**
+ * Once writes have waited for memory for this many periodic checks (one second), the evictor stops assuming that
+ * expired values will free enough, and evicts live keys instead.
+ */
 const AWAITED_SWEEPS_MAX = 50;
-/** Skipping a partition is charged as this many index slots. */
+/**
+ * Work charged for moving to the next partition, in index slots, against the search budget of one batch of evictions.
+ */
 const PARTITION_SLOTS = 16;
-/** Per tick, the ceiling falls by this fraction of the excess, or rises by the next fraction of `max_memory`. */
+/**
+ * While memory use is too high, each tick lowers the eviction threshold by this fraction of the overshoot. While it is
+ * low, each tick raises the threshold by `CEILING_INCREASE_FRACTION` of `max_memory`.
+ */
 const CEILING_DECREASE_FRACTION = 0.05;
 const CEILING_INCREASE_FRACTION = 0.001;
 
@@ -61,8 +69,9 @@ const CEILING_INCREASE_FRACTION = 0.001;
  * Evicts the least recently used keys when the node holds too much (docs/design/quorum.md#expiry-and-eviction). The
  * memory that expired values are about to free is discounted, so they are removed before any live key.
  *
- * The replicas report their excess to each other, and each evicts its share of the greatest. If each went by its own
- * excess, the fullest node would do all the evicting, and only among the keys of which it is the first replica.
+ * The replicas report to each other how far they exceed their limits, and each evicts its share of the greatest excess.
+ * If each went by its own excess, the fullest node would do all the evicting, and only among the keys of which it is
+ * the first replica.
  *
  * `#ceiling` bounds the bytes of live versions and index. It is lowered while the memory in use, which includes what
  * compaction has not reclaimed yet, stays too near to `max_memory`.
@@ -71,19 +80,19 @@ export class Evictor {
   readonly #options: EvictorOptions;
   readonly #evictions: Counter;
   #ceiling: number;
-  /** The `max_memory` for which the ceiling was computed. */
+  /** The `max_memory` setting for which the eviction threshold (`#ceiling`) was last computed. */
   #memoryBytesMax: number;
   /** Fraction of this node's keys that it evicts itself. The other replicas see the same excess and evict the rest. */
   #share = 0;
-  /** How many keys may be evicted now; the fraction carries over to the next step. */
+  /** How many keys may be evicted now. The fractional part carries over to the next batch of evictions. */
   #allowance = 0;
-  /** By member number: its excess in keys, and when it reported that. */
+  /** For each member, by how many keys it exceeds its memory or entry limit, and when it reported that. */
   readonly #pressures: Map<number, { readonly keys: number; readonly reportedMs: number }> = new Map();
-  /** The longest record that has waited for free memory since the last sweep, and in the interval before. */
+  /** Size of the largest write that has waited for free memory since the last periodic check; 0 if none has. */
   #awaitedBytes = 0;
   #awaitedBytesBefore = 0;
   #awaitedSweeps = 0;
-  /** Bytes that expired values are about to free, as of the last sweep. */
+  /** Bytes that the removal of expired values will soon free, as estimated at the last periodic check. */
   #freeingBytes = 0;
   #hasReportedExcess = false;
   #steppedMs = 0;
@@ -111,7 +120,7 @@ export class Evictor {
     this.#timer = undefined;
   }
 
-  /** A member became reachable or suspect. */
+  /** Recomputes this node's share of the evictions, after a member has become reachable or is suspected to be down. */
   onLiveness(): void {
     const { sets, remover } = this.#options;
     const partitions = Array.from({ length: sets.partitions }, (_, partition) => partition);
@@ -120,13 +129,13 @@ export class Evictor {
       held.length === 0 ? 0 : held.filter((partition) => remover.isFirstReachable(partition)).length / held.length;
   }
 
-  /** A member reports by how many keys it exceeds its limits. */
+  /** Records a peer's report of how many keys it holds beyond its limits. */
   onPressure(member: number, keys: number): void {
     if (keys === 0) this.#pressures.delete(member);
     else this.#pressures.set(member, { keys, reportedMs: this.#options.turn.nowMs });
   }
 
-  /** Whether a write has waited for free memory in this sweep interval or the previous one. */
+  /** Whether a write has waited for free memory during the current or the previous interval between periodic checks. */
   get hasWaitingWrites(): boolean {
     return this.#awaitedBytes + this.#awaitedBytesBefore !== 0;
   }
@@ -151,7 +160,10 @@ export class Evictor {
     return true;
   }
 
-  /** At each sweep: adapts the ceiling, and reports the excess to the peers. */
+  /**
+   * Called periodically: adapts the eviction threshold to the memory in use, reports to the peers how far this node
+   * exceeds its limits, and starts evicting if needed.
+   */
   tick(): void {
     const { limits, store } = this.#options;
     const max = limits.memoryBytesMax;
@@ -190,7 +202,7 @@ export class Evictor {
     }
   }
 
-  /** Evicts a part of the excess, and schedules another step while there is any. */
+  /** Evicts one batch of keys, and schedules the next batch while any node exceeds its limits. */
   #step(): void {
     const excess = this.#greatestExcess();
     if (excess <= 0) {
@@ -233,7 +245,7 @@ export class Evictor {
     }
   }
 
-  /** Whether writes are about to be refused. */
+  /** Whether memory use or the key count is so close to its limit that writes will soon be refused. */
   #isUrgent(): boolean {
     const { limits, store } = this.#options;
     const { memoryBytesMax, entriesMax } = limits;
@@ -241,14 +253,14 @@ export class Evictor {
     return entriesMax !== 0 && store.keys > entriesMax + entriesSlack(entriesMax) / 2;
   }
 
-  /** The greatest excess of any node, this one included. */
+  /** The largest number of keys by which any node, including this one, exceeds its limits. */
   #greatestExcess(): number {
     let greatest = this.#excess();
     for (const { keys } of this.#pressures.values()) greatest = Math.max(greatest, keys);
     return greatest;
   }
 
-  /** Whether any replica of the partition holds too much. */
+  /** Whether any replica of the partition exceeds its memory or entry limit. */
   #hasExcessIn(partition: number): boolean {
     if (this.#excess() > 0) return true;
     return this.#options.sets.preference(partition).some((member) => this.#pressures.has(member));

@@ -12,13 +12,14 @@ export interface ExpiryOptions {
   readonly store: Store;
   readonly turn: Turn;
   readonly remover: Remover;
-  /** Whether purges are blocked, for example by an unreachable member. */
+  /** Whether purging (the cluster-wide erasure of deleted and expired keys) is blocked, as by an unreachable member. */
   readonly isPurgeBlocked: () => boolean;
 }
 
 /**
- * Deletes the expired values that should not wait for a purge (docs/design/quorum.md#expiry-and-eviction): long ones
- * while memory is short, and serial ones while watchers follow the log, since watchers may be waiting for a lock.
+ * Deletes some expired values early, ahead of the periodic purge (docs/design/quorum.md#expiry-and-eviction): large
+ * values while memory is low, and values of Paxos-managed keys while clients watch for changes, since a client may be
+ * waiting for a lock to expire.
  */
 export class Expiry {
   readonly #options: ExpiryOptions;

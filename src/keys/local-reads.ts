@@ -22,7 +22,7 @@ export class LocalReads {
     this.#options = options;
   }
 
-  /** `get` or `contains` from this replica alone. Hot path. */
+  /** Answers a `get` or `contains` request from the local store, without asking other replicas. Hot path. */
   read(request: Request): void {
     const { target, opcode, correlation, deadlineMs, keyValue } = request;
     const { hash, view, keyStart, keyLength } = keyValue;

@@ -8,19 +8,21 @@ import {
   type WireStamp,
 } from '@memdb/protocol';
 
-/** How far the merged pages reach: every one of them covers the keys up to here. */
+/**
+ * Where a merged scan page ends: at the end of the partition, or at the last point that every replica's page covers.
+ */
 export type MergedReach =
   | { readonly kind: 'end' }
   | { readonly kind: 'place'; readonly position: number; readonly after: Uint8Array };
 
-/** A point in the order of scans, which is by position and then by the bytes of the key. */
+/** A point in the scan order, which sorts keys by a position derived from their hash, and then by their bytes. */
 interface Bound {
-  /** 2^32 means the end of the partition. */
+  /** The position in the partition's hash order; 2^32 means the end of the partition. */
   readonly position: number;
   readonly after: Uint8Array;
 }
 
-/** An entry that is not serial, and the purge watermark of its replica. */
+/** A scan entry of a plain (non-Paxos) key, with its replica's purge watermark, up to which tombstones are erased. */
 interface PlainEntry {
   readonly entry: ScanEntry;
   readonly watermark: WireStamp;
@@ -31,13 +33,14 @@ const NO_STAMP: WireStamp = { counter: 0, node: 0 };
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Merges the pages of a majority of replicas, which all begin at the same place. Calls `present`, in order, with every
- * key whose newest version is a value, and returns how far the result reaches.
+ * Merges the scan pages from a majority of replicas, which all begin at the same point of a partition. Calls `present`,
+ * in order, with every key whose newest version is a value, and returns how far the result reaches.
  *
  * Only keys that **all** pages cover are merged. Beyond the shortest page, its replica may have a tombstone, or the
  * only version of a key in this majority. The rest comes with the next page, which begins where this one ends.
  *
- * `includesUncertain`: a value on one page is enough, even if another has a newer deletion, which may not have a quorum yet.
+ * With `includesUncertain`, a key is also reported if any page has a value for it, even if another page has a newer
+ * deletion, since that deletion may not have reached a quorum yet.
  */
 export function mergePages(
   pages: readonly ReplicaPage[],
@@ -114,7 +117,7 @@ class PageCursor {
     this.#read();
   }
 
-  /** How far the page reaches. */
+  /** The point in the scan order up to which this replica's page lists all keys. */
   bound(): Bound {
     const { reach, position, entries } = this.#page;
     if (reach === ScanReach.end) return { position: TWO_32, after: NO_BYTES };
@@ -142,7 +145,7 @@ function order(left: Bound, right: Bound): number {
   return left.position - right.position || Buffer.compare(left.after, right.after);
 }
 
-/** A limit covers a key of its own position only if its `after` is that key or a later one. */
+/** Whether `key` comes at or before `limit` in the scan order. */
 function isWithin(key: Bound, limit: Bound): boolean {
   return order(key, limit) <= 0;
 }
@@ -157,7 +160,11 @@ function replaces(entry: ScanEntry, other: ScanEntry): boolean {
   return absent && !other.absent;
 }
 
-/** An opening has the stamp of its base, which may be that very watermark, and ranks just above it. */
+/**
+ * Whether an entry is newer than a purge watermark (the timestamp up to which tombstones are erased). An ordinary Paxos
+ * state always is. A key's first Paxos proposal carries the timestamp of the version that it replaces, so it also
+ * counts as newer when the two timestamps are equal.
+ */
 function isAbove({ serial, isOpening, stamp }: ScanEntry, watermark: WireStamp): boolean {
   return serial || (isOpening === true ? !isNewer(watermark, stamp) : isNewer(stamp, watermark));
 }

@@ -1,9 +1,15 @@
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import { OVERWRITTEN, WRITE_TIMEOUT } from '../replies/write-errors.js';
 
-/** A write that replicas refused, and that this node has since overwritten. It is answered with the later write. */
+/**
+ * A pending write that replicas refused as stale, and that a later write of this node to the same key has overwritten.
+ * It is acknowledged when the later write is.
+ */
 interface OvertakenWrite {
-  /** LSN of the later write; it changes when that one is stamped again. */
+  /**
+   * LSN of the later write that this write waits for. It changes if the later write is logged again with a new
+   * timestamp.
+   */
   lsn: number;
   readonly hash: number;
   readonly target: ReplyTarget;
@@ -13,7 +19,10 @@ interface OvertakenWrite {
   readonly deadlineMs: number;
 }
 
-/** The overtaken writes of a node. Nearly always empty. */
+/**
+ * Holds pending writes that a later write to the same key has overwritten, until that later write is acknowledged.
+ * Nearly always empty.
+ */
 export class OvertakenWrites {
   readonly #replies: Replies;
   readonly #self: number;
@@ -28,7 +37,9 @@ export class OvertakenWrites {
     return this.#writes.length;
   }
 
-  /** Whether one of them belongs to `session`, and is to a key with this hash. Hot path while there are none. */
+  /**
+   * Whether `session` has an overtaken write waiting on a key with this hash. Hot path, but normally the list is empty.
+   */
   has(session: object, hash: number): boolean {
     return this.size !== 0 && this.#writes.some((write) => write.hash === hash && write.target.session === session);
   }
@@ -37,12 +48,15 @@ export class OvertakenWrites {
     this.#writes.push(write);
   }
 
-  /** The later write got a new LSN, or was overtaken itself. */
+  /** Makes the overtaken writes that wait for the write at LSN `from` wait for the write at LSN `to` instead. */
   move(from: number, to: number): void {
     for (const write of this.#writes) if (write.lsn === from) write.lsn = to;
   }
 
-  /** The later write becomes a serial operation, so the writes that wait for it end with an unknown outcome. */
+  /**
+   * Fails, with an unknown outcome, the overtaken writes that wait for the write at `lsn`. Called when that write is
+   * resubmitted through Paxos.
+   */
   abandon(lsn: number): void {
     this.#writes = this.#writes.filter((write) => {
       if (write.lsn !== lsn) return true;
@@ -51,14 +65,14 @@ export class OvertakenWrites {
     });
   }
 
-  /** Fails all of them. */
+  /** Fails all overtaken writes with the given error. */
   giveUp(why: ReplyError): void {
     for (const { target, opcode, correlation } of this.#writes.splice(0)) {
       this.#replies.error(target, opcode, correlation, why);
     }
   }
 
-  /** Acknowledges the writes that were overtaken by the write at `lsn`. Hot path while there are none. */
+  /** Acknowledges the writes that were overtaken by the write at `lsn`. Hot path, but normally the list is empty. */
   answer(lsn: number): void {
     if (this.#writes.length === 0) return;
     this.#writes = this.#writes.filter((write) => {

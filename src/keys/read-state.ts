@@ -14,7 +14,9 @@ import { compareVersions } from '../model/version-order.js';
 import { QuorumRead } from '../replicas/quorum-reads.js';
 
 const NO_BYTES = new Uint8Array(0);
-/** The current replicas plus those after a pending reconfiguration. */
+/**
+ * The most replicas that one read can involve: a key's current replicas, plus its new ones during a reconfiguration.
+ */
 const MEMBERS_MAX: number = 2 * REPLICAS_MAX;
 
 /** One replica's answer, kept for `quorumGet` only. */
@@ -63,14 +65,17 @@ class Scratch {
   }
 }
 
-/** A larger scratch buffer is freed after use, so that the 65,536 idle reads hold 4 KiB per buffer at most. */
+/** Size above which a scratch buffer is freed after use, so that up to 65,536 pooled read objects stay small. */
 const SCRATCH_KEPT_BYTES = 4096;
 
 /** A version of a key, as a replica reports it. The object is reused. */
 export class ReportedVersion {
-  /** A `VersionKind`, and never `same`. */
+  /** Whether the replica has a value, a tombstone or nothing, as a `VersionKind` (never the shorthand `same`). */
   kind: number = VersionKind.never;
-  /** If the replica holds no version, this is its purge watermark. */
+  /**
+   * The Lamport counter of the version. If the replica holds no version, the counter of its purge watermark, up to
+   * which it has erased tombstones.
+   */
   counter = 0;
   node = 0;
   expiresAtMs = 0;
@@ -83,20 +88,23 @@ export class ReportedVersion {
 /** One quorum read of a plain key, with the newest version reported so far. Reused, so that reads do not allocate. */
 export class KeyRead extends QuorumRead {
   hash = 0;
-  /** See `HashChains`. */
+  /** The next read in the same bucket of the hash table of reads in flight (`HashChains`). */
   following: KeyRead | undefined;
   counter = 0;
   node = 0;
   kind: number = VersionKind.never;
-  /** The replicas that hold no version, as a bit mask. The next two fields have their purge watermarks. */
+  /** Bit mask of the replicas that reported having no version of the key. */
   #absent = 0;
   readonly #watermarkCounters: Float64Array = new Float64Array(MEMBERS_MAX);
   readonly #watermarkNodes: Uint16Array = new Uint16Array(MEMBERS_MAX);
-  /** The newest version is an expired value that a replica has purged. */
+  /** Whether the newest reported version is an expired value that some replica has already erased. */
   #purged = false;
   /** Expiry of the newest version, Unix milliseconds; 0 when it never expires. */
   expiresAtMs = 0;
-  /** The version that this node itself held at the start; replicas that hold the same need not send it. */
+  /**
+   * The Lamport counter of the version that this node held when the read began. Replicas that hold the same version
+   * omit its value from their replies.
+   */
   localCounter = 0;
   localNode = 0;
   localKind: number = RecordKind.value;
@@ -115,7 +123,7 @@ export class KeyRead extends QuorumRead {
     this.value = new Scratch(memory);
   }
 
-  /** A `quorumGet` names the answer of each replica. */
+  /** True for a `quorumGet`, which queries all replicas because its reply lists each replica's answer. */
   override get queriesAll(): boolean {
     return this.answers !== undefined;
   }
@@ -137,7 +145,10 @@ export class KeyRead extends QuorumRead {
     this.value.length = 0;
   }
 
-  /** Counts a replica's version. The newest one is kept, and its expiry is checked at the end. */
+  /**
+   * Records the version reported by the replica at index `at`, and keeps it if it is the newest so far. Expiry is only
+   * checked when the read finishes.
+   */
   vote(at: number, reported: ReportedVersion): void {
     const { kind, counter, node, expiresAtMs, bytes, start, length } = reported;
     const bit = 1 << at;
@@ -184,9 +195,9 @@ export class KeyRead extends QuorumRead {
   }
 
   /**
-   * A replica without the key answers with its purge watermark, which means "deleted up to this stamp". So it counts as
-   * a holder of any deletion up to there. A value at or below a watermark is void: it comes from a disk or a connection
-   * that missed its deletion.
+   * Takes the replicas that lack the key into account. Each reports its purge watermark, which means "deleted up to
+   * this timestamp", so it counts as holding any deletion up to there. A value at or below a watermark is treated as
+   * deleted: it comes from a replica or a delayed message that missed the deletion.
    */
   #applyWatermarks(): void {
     let top = 0;

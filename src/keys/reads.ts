@@ -33,17 +33,17 @@ export interface KeyReadsOptions extends QuorumReadsOptions {
   readonly store: Store;
   readonly replica: Replica;
   readonly telemetry: Telemetry;
-  /** Called when the key turns out to be serial, to continue the read as a serial one. */
+  /** Called when the key turns out to be serial (managed by Paxos), so that the read continues as a Paxos read. */
   readonly onSerial: (replyTo: ReplyContext, key: Uint8Array, hash: number) => void;
 }
 
-/** A power of two. */
+/** Number of buckets in the hash table of reads in flight; a power of two. */
 const BUCKETS = 2048;
 
 /**
- * Quorum reads of plain keys: read repair puts the newest reported version on a majority before it is
- * returned, so that reads are monotonic (docs/design/quorum.md#reads). A serial key is read here too if a majority
- * confirms this node's state of it (docs/design/serial-keys.md#serial-reads).
+ * Coordinates quorum reads of plain (non-Paxos) keys: read repair puts the newest reported version on a majority before
+ * it is returned, so that reads are monotonic (docs/design/quorum.md#reads). A Paxos-managed key is read here too if a
+ * majority confirms this node's state of it (docs/design/serial-keys.md#serial-reads).
  */
 export class KeyReads extends QuorumReads<KeyRead> {
   readonly #options: KeyReadsOptions;
@@ -67,7 +67,9 @@ export class KeyReads extends QuorumReads<KeyRead> {
     );
   }
 
-  /** A read that needs the answers of a quorum. A `quorumGet` asks all replicas at once and names each one's answer. */
+  /**
+   * Starts a read that needs a quorum of replies. A `quorumGet` queries all replicas at once, and lists each answer.
+   */
   read({ target, opcode, correlation, consistency, deadlineMs, keyValue }: Request): void {
     const { replies, sets } = this.#options;
     // Refuse early, before the value of every replica is copied.
@@ -93,7 +95,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     this.start(read);
   }
 
-  /** Whether a read of `session` of a key with this hash is not answered yet. Hot path. */
+  /** Whether `session` has an unanswered read of a key with this hash. Hot path. */
   isInFlight(session: object, hash: number): boolean {
     let read = this.inFlight.first(hash);
     while (read !== undefined && !(read.hash === hash && read.target?.session === session)) read = read.following;
@@ -117,7 +119,10 @@ export class KeyReads extends QuorumReads<KeyRead> {
     super.start(read);
   }
 
-  /** Fast serial read: queries whether the other replicas have voted for the local state in `store.found`. */
+  /**
+   * Starts a fast read of a Paxos-managed key: asks the other replicas whether they accepted the same ballot as the
+   * local record in `store.found`. Falls back to a full Paxos read if the local record does not allow that.
+   */
   #startSerial(read: KeyRead): void {
     const { sets, store, turn } = this.#options;
     const { head, lsn, expiresAtMs } = store.found;
@@ -138,7 +143,10 @@ export class KeyReads extends QuorumReads<KeyRead> {
     return this.#options.store.lookup(hash, key.view, 0, key.length);
   }
 
-  /** Sends a readVersion with the local stamp, so that a replica with the same version need not send its value. */
+  /**
+   * Sends one replica a `readVersion` request. It includes the local version's timestamp, so that a replica with the
+   * same version need not send the value.
+   */
   protected override query(read: KeyRead, link: PeerLink): void {
     const { key, localKind, localCounter, localNode } = read;
     const bodyBytes = VERSION_HEADER_BYTES + key.length;
@@ -187,7 +195,10 @@ export class KeyReads extends QuorumReads<KeyRead> {
     read.vote(at, reported);
   }
 
-  /** Counts the local version once it is durable. It is looked up again after a wait, since it may be replaced. */
+  /**
+   * Adds this node's own version to the read's answers. If that version is not durable yet, waits and then looks the
+   * key up again, since it may have been overwritten meanwhile.
+   */
   protected override querySelf(read: KeyRead): void {
     const { store } = this.#options;
     const has = this.#lookup(read);
@@ -233,7 +244,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     }
   }
 
-  /** A quorumGet that has enough replies still waits up to `READ_HEDGE_MS` for the other replicas. */
+  /** Whether a quorum has answered. A `quorumGet` also waits up to `READ_HEDGE_MS` for the remaining replicas. */
   protected override hasEnoughAnswers(read: KeyRead): boolean {
     if (!read.isQuorum(read.answered)) return false;
     const isAwaited = read.answers !== undefined && (read.queried & ~read.answered & ~read.failed) !== 0;
@@ -245,8 +256,8 @@ export class KeyReads extends QuorumReads<KeyRead> {
   }
 
   /**
-   * If a replica says that the key is serial, in reply to the query or to a read repair, this becomes a serial read
-   * (docs/design/serial-keys.md#a-promise-refuses-plain-writes).
+   * Handles a replica's error reply to a query or a read repair. If the error says that the key is managed by Paxos,
+   * the read continues as a Paxos read (docs/design/serial-keys.md#a-promise-refuses-plain-writes).
    */
   protected override onRefused(read: KeyRead, at: number, view: DataView, body: number, end: number): void {
     const code = end - body >= 2 ? view.getUint16(body, true) : 0;
@@ -268,7 +279,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     if (target !== undefined) this.#options.onSerial({ target, opcode, correlation, deadlineMs }, name, hash);
   }
 
-  /** repair: sends a replica the newest version. */
+  /** Read repair: sends the newest version of the key to a stale replica. */
   protected override sendRepair(read: KeyRead, link: PeerLink): void {
     this.#readRepairs.value++;
     const { key, value, kind, counter, node, expiresAtMs } = read;

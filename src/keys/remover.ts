@@ -12,7 +12,7 @@ import type { OutgoingStream } from '../replicas/outgoing-stream.js';
 import type { Segment } from '../storage/log/segment.js';
 import type { Store } from '../storage/store.js';
 
-/** Deletes the values of serial keys by rounds. */
+/** Deletes expired or evicted values of serial (Paxos-managed) keys, by running Paxos rounds. */
 export interface SerialRemover {
   drives(segment: Segment, offset: number, hash: number): boolean;
   remove(segment: Segment, offset: number, hash: number): boolean;
@@ -22,7 +22,7 @@ export interface RemoverOptions {
   readonly self: number;
   readonly sets: ReplicaSets;
   readonly store: Store;
-  /** By member number. */
+  /** The outgoing replication stream to each peer, indexed by member number. */
   readonly streams: readonly (OutgoingStream | undefined)[];
   readonly reachable: (member: number) => boolean;
   readonly serial: SerialRemover;
@@ -42,7 +42,10 @@ export class Remover {
     this.#options = options;
   }
 
-  /** Whether this node is the first replica of the partition that can be reached, which removes its plain values. */
+  /**
+   * Whether this node is the partition's first reachable replica, and so responsible for deleting its evicted and
+   * expired non-Paxos values.
+   */
   isFirstReachable(partition: number): boolean {
     const { sets, self, reachable } = this.#options;
     for (const member of sets.preference(partition)) {
@@ -52,7 +55,10 @@ export class Remover {
     return false;
   }
 
-  /** Removes the value in the verified record at `offset`, if that is up to this node and the key is not in use. */
+  /**
+   * Deletes, on all replicas, the value in the record at `offset`. Skips it if another replica is responsible, or if
+   * the key has operations in flight. The caller has verified the record's checksum.
+   */
   remove(segment: Segment, offset: number, hash: number): 'removed' | 'skipped' | 'no-capacity' {
     const { store, sets, streams, self, serial } = this.#options;
     const { bytes, view } = segment;

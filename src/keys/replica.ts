@@ -41,14 +41,17 @@ import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../rep
 import { SERIAL_KEY } from '../replies/serial-errors.js';
 import type { Store } from '../storage/store.js';
 
-/** This node as a replica of plain keys: reports its version of a key to coordinators, and stores newer ones. */
+/**
+ * The replica side of quorum reads and repairs: reports this node's version of a key to coordinators, and stores newer
+ * versions that they send.
+ */
 export class Replica {
   readonly #store: Store;
   readonly #replies: Replies;
   readonly #held: HeldReplies;
   readonly #hashSeed: number;
   readonly #version: KeyValue = new KeyValue();
-  /** Called when a version from a repair was stored; `node` is that of its stamp. */
+  /** Called after a repair has stored a version. `node` is the node that originally wrote that version. */
   onStored: (node: number) => void = () => {};
 
   constructor(store: Store, replies: Replies, held: HeldReplies, hashSeed: number) {
@@ -58,7 +61,10 @@ export class Replica {
     this.#held = held;
   }
 
-  /** readVersion: answers with this replica's version, or with `same` if the requester holds it. Hot path. */
+  /**
+   * Handles a `readVersion` request: replies with the local version of the key, or with `same` if the requester already
+   * holds that version. Hot path.
+   */
   readVersion(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const body = start + FRAME_HEADER_BYTES;
     const keyLength = checkedKeyLength(view, body, end, true);
@@ -117,7 +123,11 @@ export class Replica {
       copyBytes(out.bytes, out.view, valueAt, found.bytes, found.view, found.valueStart, valueLength);
   }
 
-  /** Answers `same` if this acceptor has voted for the requester's firm state, otherwise `serial-key`. Hot path. */
+  /**
+   * Answers a fast read of a Paxos-managed key: `same` if this replica has durably accepted the requester's ballot,
+   * otherwise the error `serial-key`, which forces a full Paxos read. A key's first proposal, made without Prepare, is
+   * never confirmed. Hot path.
+   */
   #confirmBallot(target: ReplyTarget, correlation: number, view: DataView, body: number): void {
     const { found, syncedLsn } = this.#store;
     const { head } = found;
@@ -133,7 +143,10 @@ export class Replica {
     writeStamp(target.out.view, at + 4, head.acceptedCounter, head.acceptedNode);
   }
 
-  /** repair: stores a version unless one at least as new is held; answered once that one is durable. */
+  /**
+   * Handles a `repair` request: stores the sent version unless the local one is at least as new, and replies once the
+   * resulting version is durable.
+   */
   repair(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const body = start + FRAME_HEADER_BYTES;
     const keyLength = checkedKeyLength(view, body, end, false);
@@ -176,7 +189,9 @@ export class Replica {
     } else this.#held.begin(this.#store.lastLsn, Number.POSITIVE_INFINITY, target, Opcode.repair, 0, correlation, 0);
   }
 
-  /** Keeps a version unless one at least as new is held, or its key is serial here. */
+  /**
+   * Stores a version of a key, unless the local version is at least as new, or the key is serial (managed by Paxos).
+   */
   store(kind: number, counter: number, node: number, version: KeyValue): StoreOutcome {
     const { bytes, view, keyStart, keyLength, valueStart, valueLength, expiresAtMs } = version;
     const store = this.#store;
@@ -205,7 +220,10 @@ export class Replica {
     return 'stored';
   }
 
-  /** Stores the state of a serial key or register that a former replica hands over, by the rules for a transfer. */
+  /**
+   * Stores the Paxos state of a key or counter that a former replica hands over, merging it with the local state as a
+   * partition transfer does.
+   */
   #repairSerial(
     target: ReplyTarget,
     bytes: Uint8Array,
@@ -247,8 +265,8 @@ const NO_BYTES = new Uint8Array(0);
 const LOG_FULL: ReplyError = refusal('overloaded', 'no free space in the log of this node');
 
 /**
- * The time of expiry that a version frame has at `at`, in front of its value; 0 if its options announce none. Throws
- * `ProtocolError` if the options are unknown, or the version cannot expire.
+ * Reads the optional expiry time that precedes the value in a frame with a key's version; 0 if the frame has none.
+ * Throws `ProtocolError` if the frame's options are unknown, or it has an expiry but no value.
  */
 export function readVersionExpiry(view: DataView, body: number, at: number, end: number, isValue: boolean): number {
   const options = view.getUint8(body + 1);

@@ -29,7 +29,7 @@ import type { Turn } from '../ports/turn.js';
 import type { ScanWindow } from '../storage/index/ordered-scan.js';
 import { NO_WATERMARK, type Watermark } from '../storage/index/watermarks.js';
 
-/** Takes the encoded page of this replica, and the highest LSN among its records (0 if it has none). */
+/** Receives a finished, encoded scan page, and the highest LSN among its records (0 if it has none). */
 export type OnPage = (body: Uint8Array, lsn: number) => void;
 
 interface Job {
@@ -46,16 +46,18 @@ interface Job {
   watermark: Watermark | undefined;
 }
 
-/** Each window of the index is charged as this many extra keys, so that empty partitions are not free. */
+/**
+ * Fixed cost, in keys, charged to the scan budget for each index range visited, so that empty ranges also use it up.
+ */
 const WINDOW_COST = 32;
-/** Verifying 2 KiB is charged as one key. */
+/** Converts checksummed bytes to scan budget by a right shift: 2 KiB cost as much as visiting one key. */
 const VERIFIED_SHIFT = 11;
 const TWO_32 = 4294967296;
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Makes pages of this replica's keys or counters, with their stamps and including deletions. It works in slices: all
- * scans of the node share a budget of `SCAN_KEYS_PER_TICK`, so that other operations never wait long.
+ * Builds scan pages that list this replica's keys or counters with their timestamps, deletions included. It works in
+ * short slices: all scans of the node share a budget of `SCAN_KEYS_PER_TICK`, so that other operations never wait long.
  */
 export class ScanPages {
   readonly #window: ScanWindow;
@@ -63,7 +65,7 @@ export class ScanPages {
   readonly #turn: Turn;
   readonly #jobs: Job[] = [];
   #timer: Timer | undefined;
-  /** Keys that may still be visited before the timer fires. */
+  /** How many more keys all scans together may visit until the next timer tick refills this budget. */
   #budget: number = SCAN_KEYS_PER_TICK;
 
   constructor(window: ScanWindow, timers: Timers, turn: Turn) {
@@ -77,7 +79,7 @@ export class ScanPages {
     return this.#jobs.length >= SCAN_PAGES_MAX;
   }
 
-  /** Makes the page of a `Namespace` that begins at `place`; `done` is called in this turn or a later one. */
+  /** Builds the scan page of keys or counters that begins at `place`. `done` may be called synchronously or later. */
   make(namespace: number, place: ScanPlace, prefix: Uint8Array, done: OnPage): void {
     const { partition, position, after } = place;
     const entries = new OutgoingBuffer();
@@ -103,7 +105,7 @@ export class ScanPages {
     this.#jobs.length = 0;
   }
 
-  /** One slice for each job in turn, while the budget lasts. */
+  /** Works on the pending scan pages round-robin, one slice at a time, until this tick's budget is used up. */
   #run(): void {
     while (this.#budget > 0) {
       const job = this.#jobs.shift();
@@ -117,7 +119,9 @@ export class ScanPages {
     });
   }
 
-  /** Processes one slice. Returns true if the page is complete and was passed to `done`. */
+  /**
+   * Adds the next range of the index to a scan page. Returns true if the page is complete and was passed to `job.done`.
+   */
   #slice(job: Job): boolean {
     const window = this.#window;
     // A page has one purge watermark, which explains its missing keys. So it ends early if the watermark moves.
@@ -148,14 +152,20 @@ export class ScanPages {
     return this.#sliceEnds(job, ScanReach.position);
   }
 
-  /** Ends the page at `reach` if it has had its share of slices; otherwise returns false. */
+  /**
+   * Counts a finished slice of work on a scan page. Once the page has used `SCAN_PAGE_SLICES`, completes it and returns
+   * true.
+   */
   #sliceEnds(job: Job, reach: number): boolean {
     job.slices++;
     if (job.slices < SCAN_PAGE_SLICES || (reach === ScanReach.lastEntry && job.count === 0)) return false;
     return this.#finish(job, reach);
   }
 
-  /** Adds a record of the window to the page, and returns the size of the record. */
+  /**
+   * Adds the record at index `place` of the current index range to the scan page, and returns the record's size in
+   * bytes.
+   */
   #append(job: Job, place: number, nowMs: number): number {
     const segment = this.#window.segmentOf(place);
     const offset = this.#window.offsetOf(place);

@@ -33,22 +33,22 @@ export interface ScansOptions extends QuorumReadsOptions {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** A client's request for one page. Each query to the replicas covers one partition, from one position on. */
+/** The state of a client's request for one scan page. It queries the replicas of one partition at a time. */
 class Scan extends QuorumRead {
   readonly namespace: number;
   readonly prefix: Uint8Array;
   position: number;
   after: Uint8Array;
-  /** The keys found so far, and how many partitions were scanned for them. */
+  /** The encoded keys collected so far for the reply. */
   readonly keys: OutgoingBuffer = new OutgoingBuffer();
   count = 0;
   partitions = 0;
   partitionsMax = 0;
-  /** What the replicas have answered. */
+  /** The pages that replicas have returned for the partition being scanned. */
   pages: ReplicaPage[] = [];
   /** This node's own page, while it waits for a log sync. */
   own: ReplicaPage | undefined;
-  /** See `mergePages`. */
+  /** Whether to also list keys that have a value on one replica and a newer deletion on another. */
   includesUncertain = false;
 
   constructor(opcode: number, { partition, position, after }: ScanPlace, prefix: Uint8Array) {
@@ -97,13 +97,16 @@ export class Scans extends QuorumReads<Scan> {
     this.#answered = options.telemetry.counter('scan_pages_total', 'Pages of scans answered to clients.');
   }
 
-  /** A client's request for the next page: the body is `bytes[start, end)`. Throws `ProtocolError`. */
+  /** Handles a client's request for the next scan page, with the body `bytes[start, end)`. Throws `ProtocolError`. */
   scan(request: Request, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const { place, prefix } = decodeScanRequest(bytes, view, start, end);
     this.#begin(request, new Scan(request.opcode, place, prefix));
   }
 
-  /** As `scan`, but returns every key that may have a value, for a caller that reads each of them at quorum. */
+  /**
+   * Scans one page, but also lists keys on whose deletion the replicas disagree. Meant for callers that then read each
+   * listed key at quorum.
+   */
   scanCandidates(replyTo: ReplyContext, place: ScanPlace, prefix: Uint8Array): void {
     const scan = new Scan(replyTo.opcode, place, prefix);
     scan.includesUncertain = true;
@@ -123,7 +126,10 @@ export class Scans extends QuorumReads<Scan> {
     this.start(scan);
   }
 
-  /** Bounds the work for one reply, however few keys have the prefix. Partition size is estimated locally. */
+  /**
+   * How many partitions one scan reply may cover, so that its work is bounded even if few keys match the prefix. The
+   * size of a partition is estimated from the local store.
+   */
   #partitionsOfReply(): number {
     const { sets, store } = this.#options;
     const { keys, tombstones, entries } = store.stats();
@@ -219,12 +225,18 @@ export class Scans extends QuorumReads<Scan> {
     else this.start(scan);
   }
 
-  /** A scan does not wait for an unreachable replica: the client retries from the same position. */
+  /**
+   * Bit mask of the replicas worth waiting for. Unreachable ones are left out, since a client can simply retry the
+   * page.
+   */
   protected override awaitable({ queried, set }: Scan): number {
     return queried | this.reachable(set);
   }
 
-  /** At the deadline, returns the completed partitions as a short page. */
+  /**
+   * Handles a scan's timeout: replies with the keys of the partitions completed so far, or with an error if there are
+   * none.
+   */
   protected override expire(scan: Scan): void {
     if (scan.partitions > 0) this.#answer(scan, scan);
     else super.expire(scan);
@@ -239,7 +251,7 @@ export class Scans extends QuorumReads<Scan> {
   }
 }
 
-/** Whether the node at the other end can make a page for a scan of this kind. */
+/** Whether the peer's release supports the kind of scan (of keys or of counters) that `opcode` requests. */
 function supportsScan({ features }: PeerLink, opcode: number): boolean {
   const needed = featureOf(opcode);
   return (features & needed) === needed;

@@ -40,23 +40,28 @@ export interface KeyWritesOptions extends WriteQueuesOptions {
   readonly lamport: LamportClock;
   readonly turn: Turn;
   readonly telemetry: Telemetry;
-  /** Continues a write to a serial key as a round. `id` is the stamp of its latest attempt, if one was sent. */
+  /**
+   * Called when the key turns out to be serial (managed by Paxos), to resubmit the write through Paxos. `id` identifies
+   * the write's latest attempt, if one was already sent to replicas.
+   */
   readonly onSerial: (request: Request, id: OperationId | undefined) => void;
 }
 
 /**
- * Coordinates plain writes: stamps and appends a write, streams it to the other replicas, and answers when enough of
- * them have it durably (docs/design/quorum.md#writes). If too many replicas refuse it because they have a newer
- * version, it gets a higher stamp.
+ * Coordinates plain (non-Paxos) writes: timestamps a write, appends it to the log, streams it to the other replicas,
+ * and answers when enough of them have it durably (docs/design/quorum.md#writes). If too many replicas refuse it
+ * because they have a newer version, it gets a higher stamp.
  *
  * Invariant: a write is refused as not-applied only before it is appended.
  */
 export class KeyWrites extends WriteQueues {
   readonly #options: KeyWritesOptions;
   readonly #overtaken: OvertakenWrites;
-  /** By lane (replica set and consistency): the LSN of its latest write. */
+  /** The LSN of the latest write in each queue. There is one queue per replica set and consistency level. */
   #latest: Float64Array = new Float64Array(0);
-  /** Reused for a write that leaves its queue, to be stamped again or to become a round. */
+  /**
+   * Reusable request object, for rebuilding a queued write that gets a new timestamp or is resubmitted through Paxos.
+   */
   readonly #rebuiltRequest: Request = new Request();
   /** The latest writes that were made without knowing the version they replaced. */
   readonly conflicts: ConflictLog;
@@ -95,7 +100,10 @@ export class KeyWrites extends WriteQueues {
     return super.isInFlight(session, hash) || this.#overtaken.has(session, hash);
   }
 
-  /** False if no write to the key waits here. Unlike `isInFlight` it does not search the queues. Hot path. */
+  /**
+   * A quick check for pending writes to the key: false means that there are none, true that there may be some. Unlike
+   * `isInFlight` it does not search the queues. Hot path.
+   */
   mayBeInFlight({ hash, view, keyStart, keyLength }: KeyValue, set: ReplicaSet): boolean {
     const { store } = this.#options;
     const oldestLsn = this.oldestLsnOf(set);
@@ -113,7 +121,7 @@ export class KeyWrites extends WriteQueues {
     );
   }
 
-  /** Whether `count` writes with `bytes` of keys and values in all could begin now. */
+  /** Whether `count` writes, whose keys and values total `bytes`, could start now without being throttled. */
   canAdmit(count: number, bytes: number): boolean {
     const { store, lamport } = this.#options;
     const length = count * RECORD_HEADER_BYTES + bytes;
@@ -124,7 +132,10 @@ export class KeyWrites extends WriteQueues {
     );
   }
 
-  /** Hot path. */
+  /**
+   * Whether the store can accept a write of `length` bytes now. A short, unpipelined write may use the store's reserved
+   * capacity. Hot path.
+   */
   #admission(inflight: number, valueLength: number, length: number, kind: number): Admission {
     const { store } = this.#options;
     return WriteLoad.mayUseReserve(inflight, valueLength)
@@ -133,7 +144,8 @@ export class KeyWrites extends WriteQueues {
   }
 
   /**
-   * Coordinates a set or delete; `set` has the key's replicas, this node too. Answers now or later. Hot path: no allocation.
+   * Coordinates a set or delete request. `set` is the key's replica set, which includes this node. Replies at once, or
+   * when enough replicas have acknowledged. Hot path: no allocation.
    */
   write(request: Request, set: ReplicaSet): void {
     const { target, opcode, correlation, consistency, keyValue } = request;
@@ -223,7 +235,10 @@ export class KeyWrites extends WriteQueues {
     super.expire(nowMs);
   }
 
-  /** A replica refused the record at `lsn`: it holds a newer version with this stamp, or the key is `serial` there. */
+  /**
+   * Handles a replica's refusal of the write logged at `lsn`. Either the replica holds a newer version, with the given
+   * timestamp, or (if `serial`) the key is managed by Paxos there.
+   */
   onRefused(member: number, lsn: number, { counter, node }: WireStamp, serial: boolean): void {
     this.#options.lamport.observe(counter);
     // A later write of this node got there first, by read repair. This one counts as done and overwritten.
@@ -248,8 +263,8 @@ export class KeyWrites extends WriteQueues {
   }
 
   /**
-   * Stamps the write above the version that superseded it, and counts its acknowledgements from zero. A write that a
-   * later one to the same key has overtaken here keeps its stamp.
+   * Retries a write that replicas refused as stale, with a timestamp above their newer version. If this node has since
+   * coordinated a later write to the same key, the refused write is not retried, so that the two keep their order.
    */
   protected override supersede(queue: PendingWrites, slot: number, lane: number): void {
     const request = this.#requestOf(queue, slot);
@@ -311,9 +326,9 @@ export class KeyWrites extends WriteQueues {
   }
 
   /**
-   * Whether the first serial round of the key could adopt the write under its old stamp. That needs a majority without
-   * the replicas that `refused` it and without this node, which all have newer versions. Three or four replicas have no
-   * such majority.
+   * Whether the key's first Paxos round could still pick up a refused write under its old timestamp. That takes a
+   * majority that excludes this node and the replicas in `refused`, which all have newer versions. With three or four
+   * replicas no such majority exists.
    */
   #mayBeAdopted(set: ReplicaSet, refused: number): boolean {
     const own = set.selfIndex === -1 ? 0 : 1 << set.selfIndex;
@@ -345,7 +360,9 @@ export class KeyWrites extends WriteQueues {
     return request;
   }
 
-  /** Resubmits all pending writes to a key as serial operations, in order, because the key has become serial. */
+  /**
+   * Resubmits all pending writes to a key through Paxos, in order, because the key has become serial (Paxos-managed).
+   */
   #convertToSerial(key: KeyValue): void {
     const found = this.queues.flatMap((queue) => {
       const slots = queue.size === 0 ? [] : queue.unanswered().filter((slot) => queue.isWriteTo(key, slot));
@@ -355,9 +372,9 @@ export class KeyWrites extends WriteQueues {
   }
 
   /**
-   * Resubmits a write as a serial one. If a round has adopted it already, it is deduplicated by its stamp
-   * (docs/design/serial-keys.md#a-promise-refuses-plain-writes). An earlier stamp of it would not be found, and then
-   * the outcome is unknown.
+   * Resubmits a pending write through Paxos, with its timestamp as operation id, so that it is deduplicated if a round
+   * has already picked it up (docs/design/serial-keys.md#a-promise-refuses-plain-writes). If a round may have picked it
+   * up under an earlier timestamp, the write fails with an unknown outcome instead.
    */
   #resubmitAsSerial(queue: PendingWrites, slot: number, lsn: number): void {
     const request = this.#requestOf(queue, slot);
@@ -371,7 +388,10 @@ export class KeyWrites extends WriteQueues {
     else this.#options.onSerial(request, id);
   }
 
-  /** LSN of the newest later write to the key that waits here for at least as many replicas; 0 for none. */
+  /**
+   * LSN of the newest pending write to `key` that was made after `lsn`, at the same or a stronger consistency level; 0
+   * if there is none.
+   */
   #laterWrite(lane: number, lsn: number, key: KeyValue): number {
     let later = 0;
     const end = lane - (lane % CONSISTENCIES) + CONSISTENCIES;
@@ -379,7 +399,7 @@ export class KeyWrites extends WriteQueues {
     return later;
   }
 
-  /** Whether a write that needs fewer replicas was made on this replica set after `lsn`. */
+  /** Whether a write at a weaker consistency level was made to the same replica set after `lsn`. */
   #hasWeakerWrite(lane: number, lsn: number): boolean {
     for (let at = lane - (lane % CONSISTENCIES); at < lane; at++) if (this.#latest[at] > lsn) return true;
     return false;

@@ -10,31 +10,34 @@ import { RecordKind } from './record.js';
 import { compareVersions } from './version-order.js';
 
 /**
- * The rules of an acceptor for one key (docs/design/serial-keys.md#rounds; Lamport, "Paxos Made Simple", 2.2). The
+ * The rules of a Paxos acceptor for one key (docs/design/serial-keys.md#rounds; Lamport, "Paxos Made Simple", 2.2). The
  * functions are pure. Each returns the state to make durable before answering, or undefined if nothing changes.
  *
  * `watermark` is the counter below which the partition's serial keys may have been purged. A key without a promise of
  * its own counts as having promised the watermark.
  */
 
-/** The fields of a state that identify its version. */
+/** The fields of a key's Paxos state that determine which of two states is newer. */
 export type VersionIdentity = Pick<SerialState, 'accepted' | 'stamp' | 'content' | 'base'>;
 
-/** Whether the acceptor has promised to refuse the ballot. */
+/**
+ * Whether a Paxos acceptor must refuse `ballot`: it is below the key's promise or, if the key has no promise, below
+ * `watermark`, up to which promises may have been purged.
+ */
 function refuses({ promised }: SerialState, ballot: Ballot, watermark: number): boolean {
   return promised.counter === 0 ? ballot.counter < watermark : compareBallots(ballot, promised) < 0;
 }
 
-/** Prepare: promises the ballot. Undefined if a higher one was promised. */
+/** Handles a Paxos Prepare: returns the state with `ballot` promised, or undefined if a higher ballot was promised. */
 export function promise(state: SerialState, ballot: Ballot, watermark = 0): SerialState | undefined {
   return refuses(state, ballot, watermark) ? undefined : { ...state, promised: ballot };
 }
 
 /**
- * The state as the acceptor reports it at `wallMs`. An expired plain version is reported as a deletion with the stamp
- * of the value, like an eviction. Quorums overlap, so once a quorum has reported the value gone, no later read or round
- * finds it, however far the replicas' clocks differ, as long as none is set back. So this needs no round. An accepted
- * state expires only by a round.
+ * The state as the acceptor reports it at `wallMs`. An expired plain (non-Paxos) version is reported as a deletion with
+ * the stamp of the value, like an eviction. Quorums overlap, so once a quorum has reported the value gone, no later
+ * read or round finds it, however far the replicas' clocks differ, as long as none is set back. So this needs no round.
+ * An accepted state expires only by a round.
  */
 export function reportedAt(state: SerialState, wallMs: number): SerialState {
   const { accepted, expiresAtMs } = state;
@@ -43,8 +46,9 @@ export function reportedAt(state: SerialState, wallMs: number): SerialState {
 }
 
 /**
- * Accept: `proposal.accepted` is the ballot, and `proposal.promised` the proposer's next one, which is promised along
- * with it. Undefined if a higher ballot was promised. The caller checks `hasAccepted` first.
+ * Handles a Paxos Accept: returns the new state, or undefined if a higher ballot was promised. `proposal.accepted` is
+ * the proposal's ballot; `proposal.promised` is the proposer's next ballot, which is promised at the same time. The
+ * caller has ruled out a duplicate with `hasAccepted`.
  */
 export function accept(state: SerialState, proposal: SerialState, watermark = 0): SerialState | undefined {
   return refuses(state, proposal.accepted, watermark) ? undefined : { ...proposal, isVote: true };
@@ -110,8 +114,8 @@ export function mergeTransferred(
 }
 
 /**
- * Whether one state is newer than the other: accepted in a higher ballot or, if neither has accepted anything, the
- * newer plain version. Promises and votes do not matter.
+ * Whether one Paxos state of a key is newer than the other: accepted in a higher ballot or, if neither has accepted
+ * anything, the newer plain version. Promises and votes do not matter.
  */
 export function isNewer(one: VersionIdentity, other: VersionIdentity): boolean {
   const order = compareBallots(one.accepted, other.accepted);
@@ -123,8 +127,10 @@ export function isNewer(one: VersionIdentity, other: VersionIdentity): boolean {
 }
 
 /**
- * Whether a round must prefer one state to the other. A firm state beats all others, and ranks by its ballot. Among the
- * rest stamps decide: an absent key ranks as a deletion at the purge watermark, and an opening just above its base.
+ * Whether a Paxos proposer must build on state `one` rather than `other`. An ordinary accepted state beats all other
+ * kinds, and ranks by its ballot. The rest rank by timestamp: an absent key as a deletion at the purge watermark (up to
+ * which tombstones are erased), and a key's first proposal, made without Prepare, just above the version that it
+ * replaces.
  */
 export function outranks(one: VersionIdentity, other: VersionIdentity): boolean {
   const ballots = compareBallots(one.accepted, other.accepted);
@@ -134,7 +140,7 @@ export function outranks(one: VersionIdentity, other: VersionIdentity): boolean 
   return order > 0 || (order === 0 && other.content === SerialContent.never && one.content !== SerialContent.never);
 }
 
-/** Whether a state is firm: accepted, and not an opening (a key's first proposal, without Prepare). */
+/** Whether a Paxos state is "firm": it holds an accepted proposal other than a key's first one made without Prepare. */
 export function isFirmState({ accepted, base }: VersionIdentity): boolean {
   return accepted.counter !== 0 && base === undefined;
 }
@@ -151,7 +157,7 @@ function comparePlain({ stamp, content }: SerialBase, other: SerialBase): number
   );
 }
 
-/** The plain `RecordKind` for a `SerialContent`; absence without a record counts as a deletion. */
+/** Maps the content type of a Paxos state to a `RecordKind`: `value` for a value, otherwise `tombstone`. */
 export function kindOfContent(content: number): number {
   return content === SerialContent.value ? RecordKind.value : RecordKind.tombstone;
 }

@@ -10,7 +10,7 @@ export interface KeyContent {
   readonly stamp: WireStamp;
 }
 
-/** The result of a change. */
+/** The result of applying a conditional write (a `KeyChange`) to a key. */
 export type ChangeOutcome =
   | { readonly kind: 'applied'; readonly value: Uint8Array | undefined; readonly expiresAtMs: number }
   /** The condition did not hold, or the sum of an add is outside the requested bounds. */
@@ -27,9 +27,9 @@ const SUMS = new Uint8Array(2 * DIGITS_MAX);
 const SUMS_VIEW = viewOf(SUMS);
 
 /**
- * Applies a change to a key whose state is `head` and `value`, and leaves the stamp to the caller. Changes nothing
- * unless it returns `applied`. No value becomes longer than `valueBytesMax`. The result of an add is in a shared
- * buffer, and survives one more call. Hot path.
+ * Applies a conditional write to a key's `head` and `value` in place; the caller assigns the new timestamp. Modifies
+ * nothing unless it returns `applied`. No value becomes longer than `valueBytesMax`. The result of an add is in a
+ * shared buffer, and stays valid through one more call. Hot path.
  */
 export function applyChangeTo(
   head: SerialHead,
@@ -67,7 +67,7 @@ function isConditionMet(change: Change, head: SerialHead, hasValue: boolean, val
     case Condition.otherValue:
       return !(hasValue && value.equals(change.compared));
     case Condition.stamp:
-      // A plain value keeps its stamp when it expires. A put that keeps its deadline would bring it back without one.
+      // A plain value keeps its stamp when it expires. A put that keeps its expiry would bring it back without one.
       if (!hasValue && change.effect === Effect.put && change.expiry === Expiry.keep) return false;
       return head.stampCounter === change.stampCounter && head.stampNode === change.stampNode;
     default:
@@ -92,7 +92,7 @@ function valueAfter(change: Change, hasValue: boolean, value: Span): Span | 'no-
   return wideSum(hasValue ? numberOf(value.subarray()) : 0n, wide);
 }
 
-/** As `numberOf` for at most 15 digits; NaN for everything else. */
+/** Parses a value as a canonical decimal integer of at most 15 digits; NaN for anything else. */
 function smallNumberOf({ bytes, start, length }: Span): number {
   const end = start + length;
   const first = length > 1 && bytes[start] === MINUS ? start + 1 : start;
@@ -143,7 +143,7 @@ const HEAD = new SerialHead();
 const VALUE = new Span();
 const CHANGE = new Change();
 
-/** `applyChangeTo` for a private copy of a key, as held by a transaction or script. */
+/** Computes the outcome of a conditional write on a private copy of a key, as held by a transaction or a script. */
 export function applyChange(content: KeyContent, change: KeyChange, valueBytesMax: number): ChangeOutcome {
   HEAD.content = content.value === undefined ? SerialContent.tombstone : SerialContent.value;
   HEAD.expiresAtMs = content.expiresAtMs;

@@ -1,16 +1,18 @@
 import { serversOf, type WireNode } from '@memdb/protocol';
 
-/** Further nodes are counted, not named. */
+/** The most unreachable nodes that a message lists by name; the rest appear as "N more". */
 const NAMED_MAX = 5;
 
 type AwayNode = Pick<WireNode, 'number' | 'uuid' | 'address' | 'standing'>;
 
-/** The state of the nodes while a reconfiguration waits. */
+/**
+ * The input for explaining why a cluster reconfiguration is blocked: which nodes are unreachable, and which it needs.
+ */
 export interface ReconfigurationWait {
-  /** The nodes of the current epoch. */
+  /** The nodes in the current cluster configuration. */
   readonly nodes: readonly AwayNode[];
   readonly isAway: (node: number) => boolean;
-  /** Whether the reconfiguration cannot proceed without that node. */
+  /** Whether the reconfiguration needs the node with this number in order to proceed. */
   readonly isAwaited: (node: number) => boolean;
   /** Whether the reconfiguration has begun. */
   readonly isPending: boolean;
@@ -19,7 +21,7 @@ export interface ReconfigurationWait {
 /**
  * A message for the operator: which unreachable nodes block a reconfiguration, and what to do. Undefined if none does.
  *
- * @example hindranceText({ … }) // 'node 2 (h:1) cannot be reached: bring it back, or, if it is gone for good, …'
+ * @example blockingNodesText({ … }) // 'node 2 (h:1) cannot be reached: bring it back, or, if it is gone for good, …'
  */
 export function blockingNodesText({ nodes, isAway, isAwaited, isPending }: ReconfigurationWait): string | undefined {
   const lost = lostMajorityText(nodes, isAway);
@@ -29,8 +31,8 @@ export function blockingNodesText({ nodes, isAway, isAwaited, isPending }: Recon
 }
 
 /**
- * Advice for when so many nodes are away that the others cannot decide anything, not even a removal. Undefined while a
- * majority can be reached.
+ * The message for an operator when a majority of the nodes is unreachable, so that the cluster cannot even remove them.
+ * Undefined while a majority is reachable.
  */
 export function lostMajorityText(nodes: readonly AwayNode[], isAway: (node: number) => boolean): string | undefined {
   const voters = serversOf(nodes.filter(({ standing }) => standing === 'member')).map(([first]) => first);

@@ -1,4 +1,4 @@
-/** A size with three digits and a unit, written as in the configuration: `12.3MiB`. */
+/** Formats a byte count with three significant digits and a unit, as in the configuration file: `12.3MiB`. */
 export function formatBytesCompact(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
   let value = bytes;
@@ -10,7 +10,7 @@ export function formatBytesCompact(bytes: number): string {
   return `${unit === 0 ? value : value.toPrecision(3)}${units[unit]}`;
 }
 
-/** As `formatBytesCompact`, for a sentence: `12.3 MiB`, `80 bytes`. */
+/** Formats a byte count for use in a sentence: `12.3 MiB`, `80 bytes`. */
 export function showBytes(bytes: number): string {
   return formatBytesCompact(bytes).replace(/[A-Z]/, ' $&').replace(/ B$/, ' bytes');
 }

@@ -1,11 +1,14 @@
 import { decodeKeyChange, type KeyChange, readCounter, STAMP_BYTES, writeCounter, writeStamp } from '@memdb/protocol';
 import { Span } from './span.js';
 
-/** The kinds of a change's parts, by their numbers on the wire (PROTOCOL.md, "change"). */
+/** Wire codes for the precondition of a `change` request, which is a conditional write (PROTOCOL.md, "change"). */
 export const Condition = { none: 0, absent: 1, present: 2, value: 3, otherValue: 4, stamp: 5 } as const;
 export const Effect = { keep: 0, remove: 1, put: 2, append: 3, add: 4 } as const;
 export const Expiry = { keep: 0, never: 1, at: 2 } as const;
-/** Which value the reply carries. `refused` is for a cas: the value that failed the comparison. It is never sent. */
+/**
+ * Wire codes for which value the reply to a write carries. `refused` is internal, and never sent: it makes a
+ * compare-and-set return the value that failed the comparison.
+ */
 export const Returns = { nothing: 0, before: 1, after: 2, refused: 3 } as const;
 
 export const NUMBER_MIN: bigint = -(2n ** 63n);
@@ -13,7 +16,7 @@ export const NUMBER_MAX: bigint = 2n ** 63n - 1n;
 /** Numbers of up to 15 digits add exactly as doubles. */
 const SMALL_NUMBER_MAX = 999_999_999_999_999;
 
-/** An add whose amount is large, or which has bounds. */
+/** The operands of an add that needs bigint arithmetic, because its amount is large or its result has bounds. */
 export type WideAdd = Omit<KeyChange['effect'] & { readonly kind: 'add' }, 'kind'>;
 
 const FIXED_BYTES = 4;
@@ -24,23 +27,24 @@ const SIGN = 0x80000000;
 const ONES = 0xffffffff;
 
 /**
- * A reusable, zero-copy form of `KeyChange`. It represents every serial write to a key, including `cas` and `set`. Hot path.
+ * A reusable, zero-copy form of `KeyChange`. It represents every write to a key that goes through Paxos, including
+ * `cas` and `set`. Hot path.
  */
 export class Change {
   condition: number = Condition.none;
   effect: number = Effect.keep;
   expiry: number = Expiry.keep;
   returns: number = Returns.nothing;
-  /** For the conditions on a value, and on a stamp. */
+  /** The value that the conditions `value` and `otherValue` compare the key's value with. */
   readonly compared: Span = new Span();
   stampCounter = 0;
   stampNode = 0;
-  /** For `put` and `append`. */
+  /** The bytes that the effects `put` and `append` write. */
   readonly value: Span = new Span();
-  /** For `add`, unless it is `wide`. */
+  /** The amount that the effect `add` adds. Ignored if `wide` holds bigint operands instead. */
   amount = 0;
   wide: WideAdd | undefined = undefined;
-  /** For `Expiry.at`. */
+  /** The key's new expiry in Unix milliseconds, if `expiry` is `Expiry.at`. */
   expiresAtMs = 0;
   unlessSet = false;
 
@@ -71,7 +75,7 @@ export class Change {
     this.unlessSet = other.unlessSet;
   }
 
-  /** Not hot. */
+  /** Fills this object from a decoded `KeyChange`. Not for the hot path. */
   load({ condition, effect, expiry, tells }: KeyChange): this {
     this.reset(Condition[condition.kind], Effect[effect.kind], Expiry[expiry.kind], Returns[tells]);
     if ('value' in condition) this.compared.pointToAll(condition.value);
@@ -92,12 +96,12 @@ export class Change {
     return this;
   }
 
-  /** Reads an encoded change in place. Throws `ProtocolError`. */
+  /** Decodes the change in `bytes[start, end)` into this object, without copying its values. Throws `ProtocolError`. */
   read(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (!this.#readFastPath(bytes, view, start, end)) this.load(decodeKeyChange(bytes.subarray(start, end)));
   }
 
-  /** Fast path of `read`. Returns false for a rare or malformed change. */
+  /** Decodes the common kinds of change without allocating. Returns false for a rare or malformed one. */
   #readFastPath(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     let at = start + FIXED_BYTES;
     if (at > end) return false;

@@ -3,9 +3,12 @@
  * of the epoch, and only rises (docs/design/membership.md#formats).
  */
 
-/** The format of version 0.1.0. */
+/** The first version of the cluster's message and log format, used by release 0.1.0. */
 export const FORMAT_FIRST = 1;
-/** The highest format that this version can read and write. */
+/** The newest version of the cluster's message and log format that this release can read and write. */
 export const FORMAT_HIGHEST = 2;
-/** Adds proposals on the replication streams, first proposals without Prepare, and purges agreed among replicas. */
+/**
+ * The format version that introduced Paxos proposals on the replication streams, first proposals without Prepare, and
+ * purges of deleted keys agreed among replicas.
+ */
 export const FORMAT_SERIAL_STREAMS = 2;

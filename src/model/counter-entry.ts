@@ -15,7 +15,9 @@ export function writeEntryId(view: DataView, at: number, node: number, generatio
   view.setUint16(at, node, true);
   writeCounter(view, at + 2, generation);
 }
-/** The generation of the entry id at `at`, which is the last `ENTRY_ID_BYTES` of the key. */
+/**
+ * Reads the writer's generation number from the id of a counter entry at `at`. The id is the end of the record's key.
+ */
 export function entryGeneration(view: DataView, at: number): number {
   return readCounter(view, at + 2);
 }

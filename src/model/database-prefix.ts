@@ -1,4 +1,6 @@
-/** Redis clients have this many databases. Number 0 has the keys that all other clients use. */
+/**
+ * Number of logical databases that Redis clients can `SELECT`. Database 0 holds the keys that non-Redis clients use.
+ */
 export const DATABASES = 16;
 
 /**
@@ -12,7 +14,7 @@ export function databaseKeyPrefix(database: number): Uint8Array {
   return database === 0 ? new Uint8Array(0) : Uint8Array.of(FIRST, SECOND, THIRD, database);
 }
 
-/** The database of the key of `length` bytes at `start`. Hot path. */
+/** The number of the Redis database that a key belongs to, read from the key's prefix; 0 if it has none. Hot path. */
 export function databaseAt(view: DataView, start: number, length: number): number {
   if (length < DATABASE_PREFIX_BYTES || view.getUint8(start) !== FIRST) return 0;
   const database = view.getUint8(start + 3);

@@ -15,13 +15,15 @@ export class HashChains<T extends Chained<T>> {
   readonly #mask: number;
   size = 0;
 
-  /** `buckets` is a power of two. There may be more items than that. */
+  /**
+   * Creates a table with a fixed number of `buckets`, which must be a power of two. It can hold any number of items.
+   */
   constructor(buckets: number) {
     this.#buckets = Array.from({ length: buckets }, () => undefined);
     this.#mask = buckets - 1;
   }
 
-  /** The first item that may have this hash; the others follow it. */
+  /** The first item in the bucket for `hash`. Walk the bucket through `following`; its items may have other hashes. */
   first(hash: number): T | undefined {
     return this.#buckets[hash & this.#mask];
   }
@@ -31,7 +33,7 @@ export class HashChains<T extends Chained<T>> {
     return this.size === 0 || this.#buckets[hash & this.#mask] === undefined;
   }
 
-  /** `item` must not be in here yet. */
+  /** Inserts an item, which must not already be in the table. */
   add(item: T): void {
     const bucket = item.hash & this.#mask;
     item.following = this.#buckets[bucket];
@@ -39,7 +41,7 @@ export class HashChains<T extends Chained<T>> {
     this.size++;
   }
 
-  /** Does nothing if `item` was removed before. */
+  /** Removes an item from the table; does nothing if it is not there. */
   remove(item: T): void {
     const bucket = item.hash & this.#mask;
     let before = this.#buckets[bucket];

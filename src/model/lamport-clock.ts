@@ -9,21 +9,27 @@
  * every counter stays below 2^53.
  */
 export interface LamportClockOptions {
-  /** The end of the last lease, and at least the highest counter found in the log. */
+  /**
+   * The clock's initial value: the end of the range of timestamps reserved before the restart, and at least the highest
+   * counter found in the log.
+   */
   readonly start: number;
-  /** Makes the end of a new lease durable, then calls `done`. Never called again before `done`. */
+  /** Durably records that timestamps up to `end` are reserved, then calls `done`. Never called again before `done`. */
   readonly lease: (end: number, done: () => void) => void;
 }
 
-/** Number of stamps in one lease: 2^24 is minutes of full load, and 2^53 / 2^24 allows half a billion restarts. */
+/**
+ * How many timestamps the clock reserves on disk at a time (one "lease"). 2^24 last for minutes at full load, and allow
+ * half a billion restarts before counters reach 2^53.
+ */
 export const LEASE_AHEAD = 16_777_216;
-/** A client's counter is accepted only below this, so that a broken client cannot use up the counters. */
+/** Upper limit for a Lamport counter sent by a client, so that a broken client cannot exhaust the clock's range. */
 export const CLIENT_COUNTER_MAX: number = 2 ** 52;
 /** How far one client frame may move the clock. */
 export const CLIENT_COUNTER_JUMP_MAX: number = 2 ** 32;
 
 export class LamportClock {
-  /** The highest counter used or seen; what every outgoing frame carries. */
+  /** The clock's value: the highest Lamport counter used or seen so far. Every outgoing frame carries it. */
   current: number;
   #leaseEnd: number;
   #leasing = false;
@@ -35,7 +41,7 @@ export class LamportClock {
     this.#lease = options.lease;
   }
 
-  /** Whether a stamp can be given right now. */
+  /** Whether the durably reserved range of timestamps (the lease) still has one left to issue. */
   get leased(): boolean {
     return this.current < this.#leaseEnd;
   }
@@ -54,8 +60,9 @@ export class LamportClock {
   }
 
   /**
-   * The counter of a new stamp, above `watermark` and all counters used or seen. Returns 0 if the lease does not reach
-   * that far yet: an extension is then in progress, and the caller refuses the operation as retryable. Hot path.
+   * Issues a new Lamport counter, above `watermark` and all counters used or seen. Returns 0 if the durably reserved
+   * range (the lease) does not reach that far yet: an extension is then in progress, and the caller refuses the
+   * operation as retryable. Hot path.
    */
   next(watermark: number): number {
     const counter = Math.max(watermark, this.current) + 1;
@@ -69,7 +76,9 @@ export class LamportClock {
     return counter;
   }
 
-  /** Whether `count` stamps above `watermark` can be issued now. If not, starts extending the lease. */
+  /**
+   * Whether `count` timestamps above the counter `watermark` can be issued now. If not, starts reserving more on disk.
+   */
   hasStamps(watermark: number, count: number): boolean {
     if (Math.max(watermark, this.current) + count <= this.#leaseEnd) return true;
     this.observe(watermark);
@@ -77,7 +86,10 @@ export class LamportClock {
     return false;
   }
 
-  /** Extends the lease, and calls `done` when a stamp can be given. Does nothing while one is in progress. */
+  /**
+   * Durably reserves more timestamps, and calls `done` once one can be issued. Does nothing if a reservation is already
+   * in progress.
+   */
   extend(done?: () => void): void {
     if (this.#leasing) return;
     this.#leasing = true;

@@ -5,47 +5,59 @@ import { maxFrameBytes, maxReplyFrameBytes, STORED_KEY_BYTES_MAX, VALUE_BYTES_HA
  * `protocol/src/limits.ts`; those that an operator sets are in the configuration.
  */
 
-/** Unacknowledged bytes of log per peer. At 100 MB/s and 50 ms to a durable answer, 5 MB are in flight. */
+/**
+ * The most log bytes sent to one peer and not yet acknowledged. At 100 MB/s and 50 ms until a durable acknowledgement,
+ * 5 MB are in flight.
+ */
 export const STREAM_WINDOW_BYTES: number = 8 * 1024 * 1024;
 
-/** Bytes of log in one streamRun frame, plus one oversized record: enough to amortise, little enough to interleave. */
+/**
+ * The most log bytes in one replication frame (`streamRun`), which one large record may exceed. Large enough to
+ * amortise the overhead per frame, and small enough to interleave with other traffic.
+ */
 export const STREAM_RUN_BYTES_MAX: number = 256 * 1024;
 
 /**
- * The longest frame that a peer may send: a run that ends with the longest possible record, 64.3 MiB (an epoch has 10
- * MB). It ignores this node's limits for clients, since the peer may have higher ones, and a rejected run would block
- * its stream.
+ * The longest frame that a peer may send, 64.3 MiB: a full replication batch that ends with the largest possible record
+ * (a cluster configuration takes only 10 MB). It ignores this node's size limits for clients, since the peer may have
+ * higher ones, and a rejected batch would block replication.
  */
 export const PEER_FRAME_BYTES_MAX: number =
   maxFrameBytes(STORED_KEY_BYTES_MAX, VALUE_BYTES_HARD_MAX) + STREAM_RUN_BYTES_MAX;
 
 /**
- * Bytes waiting for one peer before its link is reset: two stream windows (a new epoch sends the first again), each
- * overrun by the longest frame, and 48 MiB for everything else.
+ * The most output queued for one peer before its connection is reset: two replication windows (a reconfiguration
+ * resends the first), each exceeded by the longest frame, and 48 MiB for everything else.
  */
 export const PEER_RETAINED_BYTES_MAX: number = 64 * 1024 * 1024 + 2 * PEER_FRAME_BYTES_MAX;
 
-/** The longest answer of a peer: to a quorumGet that was forwarded, with seven versions of 64 MiB. */
+/** The longest reply that a peer may send: a forwarded `quorumGet` that returns seven versions of 64 MiB. */
 export const PEER_REPLY_BYTES_MAX: number = maxReplyFrameBytes(VALUE_BYTES_HARD_MAX);
 
-/** With this many unacknowledged streamRun frames, small runs (batches of records) are held back and merged. */
+/**
+ * Once this many replication frames to a peer are unacknowledged, small batches of records are held back and merged.
+ */
 export const STREAM_FRAMES_EAGER = 4;
 
-/** Refusals named in one streamAck: 20 bytes each, so 80 KiB. */
+/** The most refused records that one replication acknowledgement (`streamAck`) lists: 20 bytes each, so 80 KiB. */
 export const STREAM_REFUSALS_MAX = 4096;
 
 /**
- * Refusals per peer that wait for a log sync: one for each record, of 28 bytes at least, in a full window and one more
- * run. With fewer, the same run would be refused over and over. 300,000 of 70 bytes are 21 MB.
+ * The most refusals of one peer's replicated records that may wait for a log sync. It covers a full replication window
+ * plus one batch of minimal (28-byte) records; with a lower limit the same batch would be resent and refused forever.
+ * 300,000 refusals of 70 bytes take 21 MB.
  */
 export const STREAM_REFUSALS_HELD_MAX: number = Math.ceil((STREAM_WINDOW_BYTES + STREAM_RUN_BYTES_MAX) / 28);
 
-/** Output waiting for a client before its requests are no longer read. It fits a full pipeline of small replies. */
+/**
+ * Once this much output is queued for a client, the node stops reading its requests. A full pipeline of small replies
+ * fits.
+ */
 export const SESSION_OUTPUT_PAUSE_BYTES: number = 1024 * 1024;
 
 /**
- * Output waiting for a client above which its reads are refused: one chunk of requests, read before the pause took
- * effect, may ask for thousands of large values.
+ * Once this much output is queued for a client, its reads are refused. Pausing its input is not enough, since requests
+ * already received may ask for thousands of large values.
  */
 export const SESSION_OUTPUT_MAX_BYTES: number = 32 * 1024 * 1024;
 
@@ -55,14 +67,19 @@ export const SESSION_OUTPUT_MAX_BYTES: number = 32 * 1024 * 1024;
  */
 export const BATCH_REPLY_BYTES_MAX: number = 4 * 1024 * 1024;
 
-/** Results that wait for the last item of their batch, for all connections: those of 16 full batches. */
+/**
+ * Memory limit, across all connections, for partial results of unfinished batch requests: enough for 16 full batches.
+ */
 export const BATCH_RESULTS_BYTES_MAX: number = 64 * 1024 * 1024;
 
-/** Requests whose keys are prefetched together: 64 × 4 cache lines are half of a first-level cache. */
+/** The most requests whose keys are prefetched together: 64 × 4 cache lines fill half of the processor's L1 cache. */
 export const LOOKAHEAD_FRAMES_MAX = 64;
 /** Prefetching does not pay for fewer requests than this. */
 export const LOOKAHEAD_FRAMES_MIN = 4;
-/** With fewer keys, lookups hit the processor's cache anyway: 20,000 records of 140 bytes are 3 MB. */
+/**
+ * Keys are prefetched only if the store holds at least this many. Fewer fit in the processor's cache anyway: 20,000
+ * records of 140 bytes are 3 MB.
+ */
 export const WARM_KEYS_MIN = 20_000;
 
 /**
@@ -71,7 +88,10 @@ export const WARM_KEYS_MIN = 20_000;
  */
 export const SESSION_STALL_MS = 30_000;
 
-/** Keep-alive interval to a peer whose frame is still arriving: shorter than its ping interval (`link-watch.ts`). */
+/**
+ * How often to send a keep-alive to a peer while a large frame from it is still arriving. Shorter than the peer's ping
+ * interval (`link-watch.ts`).
+ */
 export const SLOW_FRAME_MS = 250;
 
 /** How often connections are checked for timeouts and stalls. */
@@ -83,7 +103,7 @@ export const SESSION_SWEEP_MS = 500;
  */
 export const GOODBYE_WAIT_MS = 1000;
 
-/** A connection that has not proved a key within this time is closed. */
+/** A connection that has not authenticated within this time is closed. */
 export const HANDSHAKE_TIMEOUT_MS = 5_000;
 
 /**
@@ -92,7 +112,7 @@ export const HANDSHAKE_TIMEOUT_MS = 5_000;
  */
 export const SESSIONS_UNAUTHENTICATED_MIN = 1024;
 
-/** Replies held until their record is durable, in bytes, for all connections: 64 in flight × 1 MiB. */
+/** Memory limit, across all connections, for replies held back until their record is durable: 64 replies of 1 MiB. */
 export const HELD_REPLY_BYTES_MAX: number = 64 * 1024 * 1024;
 
 /** How often requests are checked for passed deadlines, and reads for hedging. */
@@ -102,8 +122,8 @@ export const SWEEP_INTERVAL_MS = 20;
 export const READS_MAX = 65_536;
 
 /**
- * Bytes of long values in running quorum reads above which no further read begins: 128 of 1 MiB. The running ones may
- * receive as much again from other replicas.
+ * New quorum reads are refused while those in flight hold more than this many bytes of values (128 values of 1 MiB).
+ * The reads in flight may still receive as much again from other replicas.
  */
 export const READ_VALUES_BYTES_MAX: number = 128 * 1024 * 1024;
 
@@ -116,14 +136,13 @@ export const ANTI_ENTROPY_ANSWERS_HELD_MAX = 64;
 /** Concurrent quorum reads of counters. */
 export const COUNTER_READS_MAX = 16_384;
 
-/**
- * Replies with counter entries that wait for a log sync, for all peers: typically 4096 × 3 × 36 bytes = 450 KB.
- */
+/** The most replies to peers' counter reads that may wait for a log sync: typically 4096 × 3 × 36 bytes = 450 KB. */
 export const COUNTER_ANSWERS_HELD_MAX = 4096;
 
 /**
- * No node adds a new entry to a counter that has this many. It is half of what a frame carries, so simultaneous
- * additions still fit. A counter has an entry for each node, and another each time its partition returns to a node.
+ * Soft limit on the per-node entries of one counter: at this many, no node creates another. It is half of what a frame
+ * can carry, so entries created concurrently still fit. A counter has an entry for each node that added to it, and
+ * gains another each time its partition moves back to a node.
  */
 export const COUNTER_ENTRIES_SOFT_MAX = 1024;
 
@@ -139,41 +158,60 @@ export const ANTI_ENTROPY_CYCLE_MS = 2000;
  */
 export const ANTI_ENTROPY_RECHECK_MS = 250;
 
-/** Partitions per peer that are repaired at once. Others wait their turn. */
+/** How many partitions anti-entropy repairs concurrently with one peer. */
 export const ANTI_ENTROPY_REPAIRS_MAX = 16;
 
-/** Buckets listed for one partition before its table of bucket digests is compared again. */
+/**
+ * How many differing hash buckets of a partition anti-entropy lists key by key before it compares the digests again.
+ */
 export const ANTI_ENTROPY_BUCKETS_LISTED_MAX = 8;
 
-/** Checks of a partition whose differences keep changing (busy keys) before its buckets are listed anyway. */
+/**
+ * How often anti-entropy rechecks a partition whose differences keep changing (busy keys), before it lists the keys of
+ * the differing buckets anyway.
+ */
 export const ANTI_ENTROPY_UNSTABLE_CHECKS_MAX = 4;
 
-/** Consecutive checks of one partition, each followed by a repair: 16 × 8 buckets list all 64 twice over. */
+/**
+ * The most consecutive compare-and-repair passes on one partition. At 8 buckets a pass, 16 passes cover all 64 hash
+ * buckets twice.
+ */
 export const ANTI_ENTROPY_CHECKS_MAX = 20;
 
 /** Digest tables requested from one peer per tick: each may cost a partition scan, 120 µs at a million keys. */
 export const ANTI_ENTROPY_TABLES_PER_TICK = 4;
 
 /**
- * Versions requested in one auditFetch. Replies are truncated at 256 KiB, which holds 2,000 records of 128 bytes.
+ * The most versions that one anti-entropy fetch (`auditFetch`) requests. Replies are truncated at 256 KiB, which holds
+ * 2,000 records of 128 bytes.
  */
 export const ANTI_ENTROPY_FETCH_MAX = 2048;
 
 /** Timeout of an anti-entropy request. */
 export const ANTI_ENTROPY_TIMEOUT_MS = 5000;
 
-/** Bytes of records in one page of a transfer, plus one record. Storing a page of 140-byte records takes 1 ms. */
+/**
+ * Size limit of one page of records in a partition transfer, which the last record may exceed. Storing a page of
+ * 140-byte records takes 1 ms.
+ */
 export const TRANSFER_PAGE_BYTES: number = 256 * 1024;
 
-/** Transfer pages and lists that a node is building, or holding until a log sync: 16 × 256 KiB = 4 MiB. */
+/**
+ * The most replies to partition-transfer requests that a node builds, or holds for a log sync, at once: 16 × 256 KiB =
+ * 4 MiB.
+ */
 export const TRANSFER_ANSWERS_MAX = 16;
 
 /**
- * A transfer's list ends once it has this many versions. Its last index slice adds at most 4096; a frame holds 8192.
+ * A listing of a partition's versions for a transfer ends once it has this many. The last index range read may add 4096
+ * more, which still fits the 8192 that a frame holds.
  */
 export const TRANSFER_LIST_VERSIONS = 4096;
 
-/** Slices of the index in one page or list: 64 × 0.3 ms = 20 ms of work, spread over as many turns. */
+/**
+ * The most index ranges read for one reply in a partition transfer. Each takes 0.3 ms in its own event-loop turn, 20 ms
+ * in all.
+ */
 export const TRANSFER_LIST_SLICES = 64;
 
 /** Partitions that a node receives at once: one waits for its source's disk while another one's page is in flight. */
@@ -185,30 +223,39 @@ export const TRANSFER_BYTES_PER_SECOND: number = 32 * 1024 * 1024;
 /** How often a node checks for partitions to receive or to hand over. */
 export const TRANSFER_TICK_MS = 20;
 
-/** Wait after a failure, or for newer versions that are in flight: a round trip plus the sync of a slow disk. */
+/**
+ * How long a partition transfer pauses after a failure, or to let newer versions in flight arrive: a round trip plus
+ * the sync of a slow disk.
+ */
 export const TRANSFER_WAIT_MS = 100;
 
-/** How often a node checks for versions in flight before it lists the partition again: 2 seconds in all. */
+/**
+ * How many times a partition transfer polls for versions in flight before it lists the partition again: 2 seconds in
+ * all.
+ */
 export const TRANSFER_POLLS_MAX = 20;
 
 /** Partitions that a former replica hands over at once. */
 export const HANDOVERS_MAX = 4;
 
-/** Handed-over records in flight to a replica that lacks them: 64 × 1 MiB at worst. */
+/** The most records in flight from a former replica to a current one that lacks them: 64 × 1 MiB at worst. */
 export const HANDOVER_REPAIRS_MAX = 64;
 
-/** How often a former replica announces the partitions it still has, for nodes that were away or in another epoch. */
+/**
+ * How often a former replica announces which partitions it still stores. The announcement repeats, since nodes that
+ * were down or had another cluster configuration miss it.
+ */
 export const HOLDINGS_INTERVAL_MS = 500;
 
 /** Scans that a node coordinates at once; one more is refused. Each holds 7 pages of 32 KiB at most: 1.4 MiB in all. */
 export const SCANS_MAX = 6;
 
-/** Pages that a replica makes at once, for its own scans and those of others: 32 × 32 KiB = 1 MiB. */
+/** The most scan pages that a replica builds at once, for all coordinators: 32 × 32 KiB = 1 MiB. */
 export const SCAN_PAGES_MAX = 32;
 
 /**
- * A replica's page, or a reply, ends once it has this many bytes; its last key may add 64 KiB. Two pages of 450 short
- * keys are read and merged in 0.15 ms.
+ * A replica's scan page, or a scan reply, ends once it has this many bytes; its last key may add 64 KiB. Two pages of
+ * 450 short keys are read and merged in 0.15 ms.
  */
 export const SCAN_PAGE_BYTES: number = 16 * 1024;
 
@@ -219,32 +266,41 @@ export const SCAN_PAGE_BYTES: number = 16 * 1024;
 export const SCAN_KEYS_PER_TICK = 256;
 
 /**
- * A slice ends once it has verified this many bytes, which takes 0.1 ms. Its last record may add 8 MiB by default, or 2
- * ms, as a read of it does.
+ * A scan yields to other work once it has checksummed this many bytes, which takes 0.1 ms. The last record may add up
+ * to 8 MiB (the default value limit), or 2 ms, just as reading that record would.
  */
 export const SCAN_SLICE_BYTES: number = 256 * 1024;
 
-/** Index slices per page. With a rare prefix, the page is returned after about 36 ms even if it is empty. */
+/**
+ * The most index ranges read for one scan page. So with a rare prefix a page is returned after about 36 ms, even if
+ * empty.
+ */
 export const SCAN_PAGE_SLICES = 32;
 
 /** Partitions covered by one scan reply, so that small partitions do not take a request each. */
 export const SCAN_PARTITIONS_MAX = 64;
 
-/** Approximate number of versions that one scan reply covers: as many as the index slices of one page hold. */
+/** Approximate number of stored versions examined for one scan reply: about as many as one replica's page can cover. */
 export const SCAN_REPLY_VERSIONS = 8192;
 
-/** Timing of purges, which simulations speed up. The `…ShortMs` values apply while memory is low. */
+/**
+ * Timing of purges, which erase tombstones and expired values. Simulations shorten these times. The `…ShortMs` values
+ * apply while memory is low.
+ */
 export interface PurgePace {
   /** How often a node looks for partitions to purge. */
   readonly tickMs: number;
   /** A partition is purged at most this often, since each purge takes messages and a record. */
   readonly intervalMs: number;
   readonly intervalShortMs: number;
-  /** A purge covers stamps of this age. By then nearly all writes are fully replicated, and their rounds have ended. */
+  /**
+   * Minimum age of the versions that a purge erases. By then nearly all writes are fully replicated, and their Paxos
+   * rounds have ended.
+   */
   readonly ageMs: number;
   /**
-   * A deleted or expired serial key that remembers operations stays until they are this old, so that retries and
-   * `resolve` find them. The value for low memory is a client's default timeout.
+   * How long a deleted or expired Paxos-managed key is kept for the sake of its operation ids, so that retries are
+   * still deduplicated. `remembersShortMs`, used while memory is low, equals a client's default timeout.
    */
   readonly remembersMs: number;
   readonly remembersShortMs: number;
@@ -257,16 +313,22 @@ export const PURGE_PACE: PurgePace = {
   remembersMs: 30_000,
   remembersShortMs: 2000,
 };
-/** Keys surveyed for purging per tick, which one partition may exceed: 100 ns each with erasure, so 2 % of a core. */
+/**
+ * How many keys are examined per tick for tombstones to purge; a single large partition may exceed this. At 100 ns per
+ * key, erasure included, that takes 2 % of a core.
+ */
 export const PURGE_KEYS_PER_TICK = 16_384;
 /**
- * Each tombstone or expiring value written raises the survey budget by this many keys. So purging keeps up with
- * any rate of writes, and at most a quarter of the keys wait for it.
+ * Each tombstone or expiring value written lets purging examine this many more keys. So purging keeps up with any write
+ * rate, and at most a quarter of the keys are waiting to be purged.
  */
 export const PURGE_KEYS_PER_PURGEABLE_WRITE = 4;
 /** Partitions whose purge a node runs at once. */
 export const PURGE_ROUNDS_MAX = 128;
-/** Surveys in one purge. At full load a quarter of the buckets differ in each, by writes in flight. */
+/**
+ * How many times one purge compares the replicas' bucket digests before it gives up. At full load, writes in flight
+ * make a quarter of the buckets differ in each comparison.
+ */
 export const PURGE_ATTEMPTS_MAX = 10;
 
 /** Backups that a node serves at once. Each keeps the segments of its snapshot from being compacted. */
@@ -275,31 +337,37 @@ export const SNAPSHOTS_MAX = 2;
 /** A backup's snapshot is released after this long without a request. */
 export const SNAPSHOT_IDLE_MS = 30_000;
 
-/** Keys evicted in one step: 2 µs each, so about half a millisecond on the loop, and half a million a second. */
+/** The most keys evicted in one batch. At 2 µs each, a batch blocks the event loop for half a millisecond. */
 export const EVICTION_KEYS_PER_STEP_MAX = 256;
-/** Index slots searched for candidates in one step: 2 ns each when nothing is found. */
+/** The most index slots searched for eviction candidates in one batch: 2 ns each when nothing is found. */
 export const EVICTION_SLOTS_PER_STEP = 16_384;
 /**
- * The evictor's ceiling for live versions and index, as a fraction of max_memory; the rest is for garbage that
- * compaction has not reclaimed yet. It starts where a log that is 70 % live fits, and moves between these bounds.
+ * Initial eviction threshold for live data and index, as a fraction of `max_memory`. The rest is left for garbage that
+ * compaction has not reclaimed yet. The threshold then adapts, between the MIN and MAX fractions.
  */
 export const EVICTION_CEILING_START_FRACTION = 0.7;
 export const EVICTION_CEILING_MIN_FRACTION = 0.25;
 export const EVICTION_CEILING_MAX_FRACTION = 0.9;
-/** The ceiling is lowered while more than the first fraction of max_memory is in use, and raised below the second. */
+/**
+ * The eviction threshold is lowered while more than this fraction of `max_memory` is in use, and raised while less than
+ * `EVICTION_LOW_USAGE_FRACTION` is.
+ */
 export const EVICTION_HIGH_USAGE_FRACTION = 0.92;
 export const EVICTION_LOW_USAGE_FRACTION = 0.87;
 /**
- * Decay time of the excess over the ceiling. It is long compared with a tombstone's replication delay, so that
- * each replica sees what the others evict. It is short compared with the time in which writes at full load (100 MB/s)
- * fill the gap between the ceiling and max_memory.
+ * Time constant with which eviction removes the data above its threshold. It is long compared with a tombstone's
+ * replication delay, so that each replica sees what the others evict. It is short compared with the time in which
+ * writes at full load (100 MB/s) fill the gap between the threshold and `max_memory`.
  */
 export const EVICTION_TIME_CONSTANT_MS = 50;
-/** The decay time when a limit is about to be reached. */
+/** The shorter time constant with which eviction removes excess data when a hard limit is about to be reached. */
 export const EVICTION_URGENT_TIME_CONSTANT_MS = 5;
 /** Eviction is urgent while more than this fraction of max_memory is in use. */
 export const EVICTION_URGENT_FRACTION = 0.95;
-/** With eviction, new keys are refused only this far above max_entries: a sixteenth, and two steps' worth. */
+/**
+ * How far the key count may exceed `max_entries`, with eviction on, before new keys are refused: a sixteenth of the
+ * limit, plus two batches of evictions.
+ */
 export function entriesSlack(entriesMax: number): number {
   return Math.ceil(entriesMax / 16) + 2 * EVICTION_KEYS_PER_STEP_MAX;
 }
@@ -308,15 +376,20 @@ export function entriesSlack(entriesMax: number): number {
  * Index slots scanned for expired values per tick: 100 ns each at worst, 0.4 ms; a million keys take 6 s.
  */
 export const EXPIRY_SLOTS_PER_TICK = 4096;
-/** Expired values that a node deletes in one tick, ahead of their purge: 25,000 a second. */
+/** The most expired values that a node deletes early (before the periodic purge) in one tick: 25,000 a second. */
 export const EXPIRY_REMOVED_PER_TICK = 512;
 /** An expired record above this size is worth deleting early, to free its memory. A smaller one waits for its purge. */
 export const EXPIRED_LONG_BYTES = 256;
 
-/** The scrub verifies all memory and files within this time, unless that exceeds its highest rate. */
+/**
+ * Target duration of one background checksum pass (the scrub) over all memory and files. A pass takes longer if the
+ * scrub's rate limit requires it.
+ */
 export const SCRUB_CYCLE_MS = 20_000;
 
-/** Bounds of the pause between two slices of the scrub; it is longer where there is little data. */
+/**
+ * The longest pause between two slices of the background checksum scrub. The less data there is, the longer the pause.
+ */
 export const SCRUB_TICK_MS_MAX = 500;
 export const SCRUB_TICK_MS_MIN = 20;
 
@@ -339,7 +412,10 @@ export const MEMBERS_MAX = 2048;
  */
 export const RUMORS_PER_MESSAGE_MAX = 64;
 
-/** Concurrent write traces, and likewise spans of other nodes' traces, 200 bytes each: 10,000 a second for 100 ms. */
+/**
+ * The most write traces that a node keeps open at once, and also the most spans that it keeps for other nodes' traces.
+ * Each takes 200 bytes; the limit allows 10,000 a second that last 100 ms.
+ */
 export const TRACES_MAX = 1024;
 
 /**
@@ -348,7 +424,10 @@ export const TRACES_MAX = 1024;
  */
 export const SLOW_OPERATION_MS = 100;
 
-/** One operation in this many is sampled, unless `log.sample` says otherwise: 100 ns shared by 64 are negligible. */
+/**
+ * One operation in this many is sampled, unless `log.sample` says otherwise. A sample costs 100 ns, which is negligible
+ * when spread over 64 operations.
+ */
 export const SAMPLED_EVERY = 64;
 
 /** Conflicts that a node remembers: 256 × (4 KiB of key + 2 × 256 bytes of value) = 1.2 MiB at most. */
@@ -356,71 +435,92 @@ export const CONFLICTS_KEPT = 256;
 export const CONFLICT_VALUE_BYTES_MAX = 256;
 /** Rate limit of the conflict log, for workloads where every write conflicts. The metric still counts all. */
 export const CONFLICTS_PER_SECOND_MAX = 32;
-/** Conflicts explain why a value is gone. They are dropped after a day, so that old values do not stay visible. */
+/** How long the conflict log keeps an entry: a day, so that overwritten values do not stay visible in it. */
 export const CONFLICT_AGE_MS_MAX: number = 24 * 3_600_000;
 
 /** Operations in one Paxos round. Building a full proposal takes 0.2 ms. */
 export const SERIAL_BATCH_MAX = 1024;
-/** Operations with an id in one round. A key remembers the ids of four such rounds at most. */
+/** The most operations with a deduplication id in one Paxos round. A key keeps the ids of at most four such rounds. */
 export const SERIAL_BATCH_IDS_MAX = 255;
 /**
- * Operations that a serial key usually remembers (63 × 28 bytes = 1.7 KiB), and how many more for each waiting one.
- * `serial/memory.ts` explains the whole rule.
+ * How many operation ids a Paxos-managed key usually keeps to deduplicate retries (63 × 28 bytes = 1.7 KiB). Each
+ * queued operation allows `SERIAL_REMEMBERED_PER_WAITING` more. `serial/id-retention.ts` has the whole rule.
  */
 export const SERIAL_REMEMBERED = 63;
 export const SERIAL_REMEMBERED_PER_WAITING = 4;
-/** A remembered operation is old after this long, or twice that at most. A key keeps only 8 old ones (224 B). */
+/**
+ * An id in a key's deduplication list counts as old after one to two times this long. A key keeps at most 8 old ids
+ * (224 bytes).
+ */
 export const SERIAL_REMEMBERED_MS = 30_000;
 /**
- * For this long after a lost peer or a retry, keys remember as many operations as they can: five times the default
- * timeout of a client.
+ * For this long after a peer is lost or a retry arrives, keys keep as many operation ids for deduplication as they can.
+ * It is five times a client's default timeout.
  */
 export const SERIAL_RETRY_WINDOW_MS = 10_000;
 /**
- * Extra remembered operations that all rounds of a node may carry between two sweeps (`SWEEP_INTERVAL_MS`): 34 MB/s.
- * That is enough for one key with hundreds of writers, which has a few hundred rounds a second.
+ * How many deduplication ids beyond the usual limit all Paxos rounds of a node may carry per `SWEEP_INTERVAL_MS`: 34
+ * MB/s. That is enough for one key with hundreds of writers, which has a few hundred rounds a second.
  */
 export const SERIAL_EXTRA_IDS_PER_SWEEP = 24_000;
-/** Operations that wait for one key's rounds at a node: 32 rounds if all have an id; one more is refused. */
+/**
+ * The most operations queued at a node for one key's Paxos rounds; more are refused. They fill 32 rounds if all have
+ * ids.
+ */
 export const SERIAL_WAITING_MAX = 8192;
-/** Idle operations, and drivers, that a node keeps for reuse: typically 1 KB each, and the largest buffer kept. */
+/**
+ * The most idle objects kept in each of the pools of Paxos operations and round drivers: typically 1 KB each. A pooled
+ * operation keeps a buffer of at most `SERIAL_POOLED_BYTES_MAX`.
+ */
 export const SERIAL_POOLED_MAX = 4096;
 export const SERIAL_POOLED_BYTES_MAX = 2048;
 /**
- * Bytes of values in unanswered serial operations above which no further one begins. The coordinator and the forwarder
- * each have this limit, as reads have `READ_VALUES_BYTES_MAX`.
+ * New serial (Paxos) operations with values are refused while the unanswered ones hold more than this many bytes. The
+ * limit applies separately to operations proposed here and to those forwarded to other nodes.
  */
 export const SERIAL_VALUES_BYTES_MAX: number = 128 * 1024 * 1024;
 /**
- * Forwarded serial operations that wait for this node to reach the sender's epoch; one more is refused. It is half of a
- * connection's limit on requests in flight, so they do not crowd out others. `SERIAL_VALUES_BYTES_MAX` applies too.
+ * The most forwarded Paxos operations that may wait for this node to reach their sender's epoch (cluster
+ * configuration). It is half of a connection's limit on requests in flight, so they do not crowd out others.
+ * `SERIAL_VALUES_BYTES_MAX` applies too.
  */
 export const SERIAL_AWAITING_EPOCH_MAX = 4096;
 /**
- * Bytes of operations that wait for earlier ones of their session on the same key, each counted as 500 plus its key and
- * values. A hundred thousand short ones fit.
+ * Memory limit for operations queued behind an earlier operation of their connection on the same key. Each counts as
+ * 500 bytes plus its key and values, so a hundred thousand short ones fit.
  */
 export const ORDER_WAITING_BYTES_MAX: number = 64 * 1024 * 1024;
-/** After a Prepare or a failed round, the operations on that key go to its preferred replica for this long. */
+/**
+ * How long a key counts as contended after a Paxos Prepare or a failed round. Meanwhile its operations are routed to
+ * its first live replica, so that proposers do not compete.
+ */
 export const SERIAL_CONTENDED_MS = 1000;
-/** Minimum wait for the other replicas once a majority has accepted an opening: a few syncs of a busy disk. */
+/**
+ * How long a key's first Paxos proposal, which needs all replicas, waits at least for the rest once a majority has
+ * accepted it: a few syncs of a busy disk.
+ */
 export const SERIAL_OPENING_WAIT_MS = 8;
 /** Bounds of a preempted proposer's randomized exponential backoff. A round takes about 1 ms. */
 export const SERIAL_BACKOFF_MS_MIN = 2;
 export const SERIAL_BACKOFF_MS_MAX = 100;
 /**
- * A phase that is unanswered after this long begins again in a new ballot, if another replica can be asked. The timeout
- * then doubles up to the maximum, since disks may take seconds to sync.
+ * A Paxos phase that is unanswered after this long begins again in a new ballot, if another replica can be asked. The
+ * timeout then doubles up to the maximum, since disks may take seconds to sync.
  */
 export const SERIAL_PHASE_MS = 500;
 export const SERIAL_PHASE_MS_MAX = 16_000;
-/** Lagging serial keys that are brought up to date per tick: each takes a round with a Prepare. */
+/**
+ * How many Paxos-managed keys on which this replica is behind are caught up per tick. Each takes a full Paxos round.
+ */
 export const SERIAL_SETTLE_KEYS_PER_TICK = 8;
-/** Lagging serial keys that are tracked at once: usually 200 bytes each, and 4 MiB in all with names of 4 KiB. */
+/**
+ * The most Paxos-managed keys that a replica tracks as needing catch-up: usually 200 bytes each, and 4 MiB in all with
+ * keys of 4 KiB.
+ */
 export const SERIAL_LAGGING_KEYS_MAX = 1024;
 /**
- * A lagging replica starts a round after this long, times its rank in the preference list. By then a live proposer has
- * finished (`SERIAL_PHASE_MS`), and so has the round of a replica of earlier rank.
+ * A replica that is behind on a key starts a catch-up Paxos round after this long, times its rank in the preference
+ * list. By then a live proposer has finished (`SERIAL_PHASE_MS`), and so has the round of a replica of earlier rank.
  */
 export const SERIAL_LAGGING_AFTER_MS = 1000;
 
@@ -430,14 +530,11 @@ export const SERIAL_LAGGING_AFTER_MS = 1000;
  */
 export const LOG_FILE_MIN_DIVISOR = 8;
 
-/**
- * Limits of the change feed. Simulations lower them, so that pages end early, steps leave keys unread, and deletions
- * are purged soon.
- */
+/** Limits of the change feed. Simulations lower them, so that small tests already hit them. */
 export interface WatchLimits {
-  /** Log records scanned for one page of changed keys: each is verified, which takes 2 ms for all. */
+  /** The most log records scanned for one page of changed keys. Verifying the checksums of that many takes 2 ms. */
   readonly walkRecords: number;
-  /** Keys that one step reads. */
+  /** The most changed keys that the change feed reads in one step (one batch of updates for watchers). */
   readonly stepKeys: number;
   /** How long a node keeps tombstones while watchers follow its log. */
   readonly deletionsKeptMs: number;
@@ -446,13 +543,24 @@ export const WATCH_LIMITS: WatchLimits = { walkRecords: 32_768, stepKeys: 32_768
 
 /** A page of changed keys ends once this many bytes of log were scanned. */
 export const LOG_WALK_BYTES: number = 8 * 1024 * 1024;
-/** The page also ends at this many bytes of keys: about as many short keys as a watch step reads. */
+/**
+ * A page of changed keys ends once its keys total this many bytes: about as many short keys as the change feed reads in
+ * one batch.
+ */
 export const LOG_PAGE_BYTES: number = 1024 * 1024;
-/** Log cursors that a node caches at the ends of recent pages: 100 bytes each. */
+/**
+ * How many log cursors a node caches, so that the next page of the change feed resumes without a search: 100 bytes
+ * each.
+ */
 export const LOG_CURSORS_KEPT = 64;
-/** Timeout of a long poll for new log records. The requester has begun another watch step by then. */
+/**
+ * Timeout of the change feed's long poll for a peer's new log records. By then the requester has polled again anyway.
+ */
 export const LOG_LONG_POLL_MS = 2000;
-/** After this long, a watch step proceeds with the logs of a majority: longer than a busy disk takes to sync. */
+/**
+ * How long the change feed waits for slow replicas before it proceeds with the logs of a majority: longer than a busy
+ * disk takes to sync.
+ */
 export const LOG_STRAGGLER_TIMEOUT_MS = 1000;
 /** How long tombstones are kept for watchers while memory is low: still far longer than `WATCH_IDLE_MS`. */
 export const DELETIONS_KEPT_LOW_MEMORY_MS = 5000;
@@ -460,21 +568,30 @@ export const DELETIONS_KEPT_LOW_MEMORY_MS = 5000;
 /** Memory for the watch requests that wait at a node: 60,000 of them, or fewer with long prefixes. */
 export const WATCHERS_BYTES_MAX: number = 64 * 1024 * 1024;
 /**
- * How often waiting watchers are checked, and how often a step moves their positions while no key of theirs changes.
+ * How often the change feed checks its waiting watchers. `WATCH_IDLE_MS` is how often their positions in the feed
+ * advance while none of their keys changes.
  */
 export const WATCH_SWEEP_MS = 50;
 export const WATCH_IDLE_MS = 1000;
-/** A step reads no further keys once it has this many bytes. One wave of reads may overrun that, up to MAX. */
+/**
+ * The change feed stops reading changed keys for one batch once it holds this many bytes. Reads already in flight may
+ * exceed that, up to `WATCH_STEP_BYTES_MAX`.
+ */
 export const WATCH_STEP_BYTES: number = 4 * 1024 * 1024;
 export const WATCH_STEP_BYTES_MAX: number = 32 * 1024 * 1024;
-/** Size of a step's first wave of reads, and of its largest: 8 ms of work. */
+/**
+ * How many keys the change feed reads concurrently at the start of a batch. Later groups of reads grow up to
+ * `WATCH_READS_WAVE`, which is 8 ms of work.
+ */
 export const WATCH_READS_FIRST = 16;
 export const WATCH_READS_WAVE = 2048;
-/** Once the replies of a step have this many bytes, the other watchers wait for the next one. */
+/**
+ * Once the change feed's replies for one batch total this many bytes, the remaining watchers wait for the next batch.
+ */
 export const WATCH_STEP_REPLY_BYTES: number = 32 * 1024 * 1024;
 /**
- * The pause after a step: a minimum, plus some twenty times the cost of each watcher and each reply. So many watchers
- * get more changes per reply, and load a node no more than a few do.
+ * Minimum pause between two batches of the change feed. Each watcher and each reply extends the pause by about twenty
+ * times its CPU cost, so that many watchers get larger replies instead of loading the node more.
  */
 export const WATCH_PAUSE_MS = 1;
 export const WATCH_PAUSE_MS_PER_WATCHER = 0.02;

@@ -35,7 +35,7 @@ export interface Operation {
   readonly requiredRole: RequiredRole;
   readonly part: HandlerComponent;
   /**
-   * What it does to the data of clients; undefined for all other operations. Operations with an effect are counted,
+   * Whether the operation reads or writes client data; undefined if it does neither. Only reads and writes are counted,
    * timed and traced. A read may be sent again to another node. A write without an answer has an unknown outcome.
    */
   readonly effect: 'reads' | 'writes' | undefined;
@@ -138,7 +138,7 @@ export function operationName(opcode: number): string | undefined {
   return operation?.effect === undefined ? undefined : operation.name;
 }
 
-/** Whether it may be sent again to another node, since it changes nothing. Hot path. */
+/** Whether the opcode is a read of client data, and so safe to send again to another node. Hot path. */
 export function isRead(opcode: number): boolean {
   return BY_OPCODE[opcode]?.effect === 'reads';
 }
@@ -150,7 +150,10 @@ export function levelName(level: number): string | undefined {
   return LEVELS[level];
 }
 
-/** The consistency of a request whose first byte is `selector`. A quorumGet has its number of replies there. Hot path. */
+/**
+ * The consistency level of a request, given the first byte of its body (`selector`). A `quorumGet` uses that byte for
+ * its number of replies, and always counts as `quorum`. Hot path.
+ */
 export function levelOf(opcode: number, selector: number): number {
   return opcode === Opcode.quorumGet ? Consistency.quorum : selector;
 }

@@ -1,6 +1,6 @@
-/** What `PLACE_NAME` matches, to end the sentence "… must be". */
+/** The rule for cluster, zone and host names in words, for error messages of the form "a host must be …". */
 export const PLACE_NAME_RULE = '1 to 63 letters, digits, ".", "_" or "-", the first a letter or digit';
-/** Names of clusters, zones and hosts. */
+/** Matches a valid name of a cluster, zone or host. */
 export const PLACE_NAME: RegExp = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
 
 /** A node's location. */
@@ -9,7 +9,10 @@ interface Place {
   readonly host: string;
 }
 
-/** Why a node cannot have this zone and host; undefined if it can. Names that the cluster already has stay valid. */
+/**
+ * Validates a node's zone and host names: returns an error message, or undefined if both are valid. A name that the
+ * cluster already uses is always accepted.
+ */
 export function placeRefusal(
   { nodes }: { readonly nodes: readonly Place[] },
   zone: string,

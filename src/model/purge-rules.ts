@@ -17,7 +17,10 @@ import { absentFromMs, NEVER_ABSENT, readHead } from './serial-record.js';
 
 const HEAD = new SerialHead();
 
-/** Whether the watermark covers the version or state at `view[offset]`. Any replica may treat it as absent then. */
+/**
+ * Whether the record at `view[offset]` is a deletion or an expired value covered by the purge watermark (the bound up
+ * to which tombstones are erased). If so, any replica may treat the key as absent.
+ */
 export function isRecordPurgedBy(watermark: WireFloor, view: DataView, offset: number): boolean {
   const kind = kindOf(recordKindLength(view, offset));
   if (kind === RecordKind.serial) {
@@ -29,14 +32,20 @@ export function isRecordPurgedBy(watermark: WireFloor, view: DataView, offset: n
   return goneMs !== NEVER_ABSENT && goneMs <= watermark.cutoffMs;
 }
 
-/** As `isRecordPurgedBy`, and the watermark also covers the record's promise, so the record can be erased. */
+/**
+ * Whether the record at `view[offset]` can be erased: the purge watermark (the bound up to which tombstones are erased)
+ * covers both its deleted or expired content and any Paxos promise in it.
+ */
 export function isRecordErasableBy(watermark: WireFloor, view: DataView, offset: number): boolean {
   if (!isRecordPurgedBy(watermark, view, offset)) return false;
   const isSerial = kindOf(recordKindLength(view, offset)) === RecordKind.serial;
   return !isSerial || HEAD.promisedCounter < (watermark.serial?.counter ?? 0);
 }
 
-/** `isRecordPurgedBy` for the accepted state of a key. */
+/**
+ * Whether a key's accepted Paxos state is a deletion or an expired value covered by the purge watermark (the bound up
+ * to which tombstones are erased).
+ */
 export function isStatePurgedBy(watermark: WireFloor, state: SerialState): boolean {
   if (watermark.serial === undefined || state.accepted.counter === 0) return false;
   return isHeadPurgedBy(watermark, fillSerialHead(HEAD, state), viewOf(state.operations), 0);
@@ -49,9 +58,9 @@ function isHeadPurgedBy({ serial, cutoffMs }: WireFloor, head: SerialHead, view:
 }
 
 /**
- * The highest sequence among the operations whose retry a state would recognize, or refuse as forgotten; 0 if there are
- * none. Its operations are stored at `view[at]`. The base of an opening counts, since that plain write may still be
- * retried as a serial one.
+ * The highest sequence number of any operation id that a key's Paxos state lists for deduplication, or has marked as
+ * dropped; 0 if there is none. The list is stored at `view[at]`. The non-Paxos write on which a key's first proposal
+ * builds counts too, since it may still be retried through Paxos.
  */
 export function highestKnownSequence(head: SerialHead, view: DataView, at: number): number {
   const hasBase = head.baseContent !== NO_BASE && head.baseContent !== SerialContent.never;

@@ -24,7 +24,7 @@ import {
  * Accessors take a view and the record's offset; they are hot: `bench/micro/storage.ts` measures them.
  */
 export const RECORD_HEADER_BYTES = 24;
-/** A record's length has 28 bits. */
+/** The largest possible record, since the length field has 28 bits. */
 export const RECORD_BYTES_MAX: number = 2 ** 28 - 4;
 
 /** Kinds of records. Numbers are part of the format and are never reused. */
@@ -32,18 +32,24 @@ export const RecordKind = {
   batchHeader: 1,
   value: 2,
   tombstone: 3,
-  /** The node's own state; the key is its name. Never sent to a peer. */
+  /** A record of the node's own metadata, named by the record's key. Never sent to a peer. */
   meta: 4,
-  /** An acceptor's state of a serial key; its stamp is that of the accepted ballot (`serial-record.ts`). */
+  /** A Paxos acceptor's state of a key. The record's timestamp is the accepted ballot (`serial-record.ts`). */
   serial: 5,
-  /** One entry of a counter (`counter-entry.ts`). */
+  /** One node's totals of additions to and subtractions from a counter (`counter-entry.ts`). */
   counterEntry: 6,
-  /** As `serial`, for a counter's register (the sum of its serial adds); the key is the counter's name. */
+  /**
+   * A Paxos acceptor's state of a counter's register (the sum of its adds made through Paxos), keyed by the counter's
+   * name.
+   */
   register: 7,
 } as const;
 export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
 
-/** The namespace of entries of counters, beside the protocol's `Namespace` for keys and registers. */
+/**
+ * The index namespace for the per-node entries of counters. It extends the protocol's `Namespace`, which has values
+ * only for keys and for the Paxos-managed part of counters.
+ */
 export const ENTRY_NAMESPACE = 2;
 
 /**
@@ -61,17 +67,17 @@ export function nameHash(namespace: number, key: Uint8Array, seed: number): numb
   return hash(key, viewOf(key), 0, key.length, seed);
 }
 
-/** Whether a record of this kind holds an acceptor's state, of a key or of the register of a counter. Hot path. */
+/** Whether a record of this kind holds a Paxos acceptor's state, for a key or for a counter. Hot path. */
 export function isConsensus(kind: number): boolean {
   return kind === RecordKind.serial || kind === RecordKind.register;
 }
 
-/** The kind of record for an acceptor's state in this `Namespace`. */
+/** The record kind that stores a Paxos acceptor's state for a key or for a counter, depending on `namespace`. */
 export function consensusKind(namespace: number): RecordKind {
   return namespace === Namespace.counter ? RecordKind.register : RecordKind.serial;
 }
 
-/** Whether a record of this kind is a version of a key, or of a register. Hot path. */
+/** Whether a record of this kind is a value, a tombstone, or the Paxos state of a key or counter. Hot path. */
 export function isVersion(kind: number): boolean {
   return kind === RecordKind.value || kind === RecordKind.tombstone || isConsensus(kind);
 }
@@ -86,7 +92,7 @@ export function isData(kind: number): boolean {
 
 /** Flags of records. A reader refuses a flag that it does not know, and one on a kind that cannot carry it. */
 export const RecordFlag = {
-  /** The value is preceded by its expiry, u64 Unix milliseconds. From then on it counts as absent. */
+  /** Flag: the value is preceded by its expiry time (u64 Unix milliseconds), after which the key counts as absent. */
   expires: 1,
 } as const;
 
@@ -108,7 +114,7 @@ export function recordBytes(keyLength: number, valueLength: number): number {
   return (RECORD_HEADER_BYTES + keyLength + valueLength + 3) & ~3;
 }
 
-/** Bytes in front of a value with this expiry; 0 means that it never expires. */
+/** Bytes needed to store this expiry in front of a value: 8, or none if `expiresAtMs` is 0 (never expires). */
 export function expiryBytes(expiresAtMs: number): number {
   return expiresAtMs === 0 ? 0 : EXPIRY_BYTES;
 }
@@ -119,14 +125,14 @@ export function recordLsnLow(view: DataView, offset: number): number {
 export function recordChecksum(view: DataView, offset: number): number {
   return view.getUint32(offset + 4, true);
 }
-/** Kind and length in one word; 0 where the chain ends. */
+/** Reads the header word that packs a record's kind and length. It is 0 after the last record. */
 export function recordKindLength(view: DataView, offset: number): number {
   return view.getUint32(offset + 8, true);
 }
 export function kindOf(kindLength: number): number {
   return kindLength >>> 28;
 }
-/** Bytes of header, key and value, unpadded. */
+/** Extracts a record's unpadded length (header, key and value) from its packed kind-and-length word. */
 export function lengthOf(kindLength: number): number {
   return kindLength & LENGTH_MASK;
 }
@@ -139,16 +145,22 @@ export function recordNode(view: DataView, offset: number): number {
 export function recordCounter(view: DataView, offset: number): number {
   return view.getUint32(offset + 16, true) + (view.getUint32(offset + 20, true) & COUNTER_HIGH_MASK) * TWO_32;
 }
-/** Flags beside the counter (`RecordFlag`). */
+/** Reads a record's `RecordFlag` bits, which share a header word with the upper part of its Lamport counter. */
 export function recordFlags(view: DataView, offset: number): number {
   return view.getUint32(offset + 20, true) >>> COUNTER_HIGH_BITS;
 }
 
-/** Sizes in an entry of a counter: the id that follows the name in its key, and its value (`counter-entry.ts`). */
+/**
+ * Size of the id (node number and generation) that follows the counter's name in the key of a counter entry
+ * (`counter-entry.ts`).
+ */
 export const ENTRY_ID_BYTES = 10;
 export const ENTRY_VALUE_BYTES = 16;
 
-/** Whether an entry of a counter, stamped by `node`, may have this key and a value of so many bytes. */
+/**
+ * Whether a record is a well-formed counter entry: its key and value have valid lengths, and the node number in its key
+ * equals `node`, the record's writer.
+ */
 export function isEntryShape(
   view: DataView,
   keyStart: number,
@@ -161,7 +173,7 @@ export function isEntryShape(
   return view.getUint16(keyStart + keyLength - ENTRY_ID_BYTES, true) === node;
 }
 
-/** Whether this version understands the flags, and the shape, of a record whose lengths were checked. Hot path. */
+/** Whether this release understands a record's flags and layout. The caller has validated its lengths. Hot path. */
 export function isSupportedRecord(view: DataView, offset: number): boolean {
   const flags = recordFlags(view, offset);
   const kindLength = recordKindLength(view, offset);
@@ -221,7 +233,10 @@ export function writeExpiry(view: DataView, at: number, expiresAtMs: number): vo
   view.setUint32(at + 4, high, true);
 }
 
-/** Writes bytes 8 to 24. `bytes` is the unpadded length. */
+/**
+ * Writes a record's header, except for the LSN and checksum in its first 8 bytes. `bytes` is the unpadded record
+ * length.
+ */
 export function writeRecordHeader(
   view: DataView,
   offset: number,
@@ -240,9 +255,10 @@ export function writeRecordHeader(
 }
 
 /**
- * The salt that is added to the content hash. It makes a record valid only at its offset, in its segment's generation
- * and under its LSN, since recycled memory and files hold old, valid records. It is linear, so moved records get the
- * difference of two salts and are not hashed again. The multipliers are odd, so one flipped bit always shows.
+ * The salt that is added to a record's content hash to form its checksum. It makes a record valid only at its offset,
+ * in its segment's generation and under its LSN, since recycled memory and files hold old, valid records. It is linear,
+ * so moved records get the difference of two salts and are not hashed again. The multipliers are odd, so one flipped
+ * bit always shows.
  */
 export function recordSalt(generation: number, offset: number, lsnLow: number): number {
   return (Math.imul(generation, 0x9e3779b1) + Math.imul(offset, 0x85ebca77) + Math.imul(lsnLow, 0xc2b2ae3d)) | 0;

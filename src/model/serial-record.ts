@@ -12,25 +12,33 @@ import {
   recordNode,
 } from './record.js';
 
-/** Offset of the state in the serial record at `offset`. Clamped to `view`, since the key's length may be damaged. */
+/**
+ * Offset of the Paxos state within the record at `offset`. Clamped to `view`, since the key's length may be corrupted.
+ */
 export function serialBodyAt(view: DataView, offset: number): number {
   return Math.min(offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset), view.byteLength - SERIAL_FIXED_BYTES);
 }
 
-/** Reads the state of the serial record at `offset` into `head`, and returns the offset of its operations. Hot path. */
+/**
+ * Decodes the Paxos state of the record at `offset` into `head`, and returns the offset of the record's list of
+ * operation ids. Hot path.
+ */
 export function readHead(head: SerialHead, view: DataView, offset: number): number {
   return head.read(view, serialBodyAt(view, offset), recordCounter(view, offset), recordNode(view, offset));
 }
 
 const HEAD = new SerialHead();
 
-/** The state of the serial record at `offset`. The object is shared, so use it at once. Hot path. */
+/** Decodes the Paxos state of the record at `offset` into a shared object, which the next call overwrites. Hot path. */
 export function headAt(view: DataView, offset: number): SerialHead {
   readHead(HEAD, view, offset);
   return HEAD;
 }
 
-/** Whether a state is firm: accepted, and not an opening (a key's first proposal, without Prepare). Hot path. */
+/**
+ * Whether a Paxos state is "firm": it holds an accepted proposal other than a key's first one made without Prepare. Hot
+ * path.
+ */
 export function isFirm(head: SerialHead): boolean {
   return head.acceptedCounter !== 0 && head.baseContent === NO_BASE;
 }
@@ -48,7 +56,7 @@ export function valueExpiresAtMs(view: DataView, offset: number): number {
   return serialExpiresAtMs(view, serialBodyAt(view, offset));
 }
 
-/** What `absentFromMs` returns for a record that is never purged. */
+/** Sentinel result of `absentFromMs` for a record that is neither a deletion nor expiring, and so is never purged. */
 export const NEVER_ABSENT = -1;
 
 /** The time from which a record's key has no value: 0 for a deletion, else its expiry, or `NEVER_ABSENT`. Hot path. */

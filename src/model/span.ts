@@ -24,7 +24,7 @@ export class Span {
     return this.point(other.bytes, other.view, other.start, other.length);
   }
 
-  /** Points to all of `bytes`. Not hot. */
+  /** Points this span at the whole of `bytes`. Not for the hot path. */
   pointToAll(bytes: Uint8Array): this {
     return this.point(bytes, viewOf(bytes), 0, bytes.length);
   }
@@ -44,12 +44,12 @@ export class Span {
     return at + this.length;
   }
 
-  /** The range itself, without a copy. Not hot. */
+  /** The span's bytes as a subarray that shares their memory. Allocates an object, so it is not for the hot path. */
   subarray(): Uint8Array {
     return this.bytes.subarray(this.start, this.start + this.length);
   }
 
-  /** Not hot. */
+  /** Copies the span's bytes into a new array. Not for the hot path. */
   copy(): Uint8Array {
     return Uint8Array.prototype.slice.call(this.bytes, this.start, this.start + this.length);
   }

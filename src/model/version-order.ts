@@ -2,9 +2,9 @@ import { compareStamps } from '@memdb/protocol';
 import { isConsensus, RecordKind } from './record.js';
 
 /**
- * Orders two versions of a key: above 0 if the first is newer. A serial version beats every plain one, and its stamp is
- * that of its accepted ballot (docs/design/serial-keys.md#rounds). Otherwise the higher stamp wins. At equal stamps a
- * tombstone beats the value, because an eviction has the stamp of the value that it evicts
+ * Orders two versions of a key: above 0 if the first is newer. A serial (Paxos) version beats every plain one, and its
+ * timestamp is its accepted ballot (docs/design/serial-keys.md#rounds). Otherwise the higher stamp wins. At equal
+ * stamps a tombstone beats the value, because an eviction has the stamp of the value that it evicts
  * (docs/decisions/eviction-at-the-stamp-it-saw.md). The order is total, so replicas end with the same version in
  * whatever order they see them. Every merge of versions uses it. Hot path.
  */

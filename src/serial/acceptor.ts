@@ -29,7 +29,7 @@ import { REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
 import type { Ballots } from './ballots.js';
 
-/** Called with an answer once the state that it reports is on disk, or with an error. */
+/** Receives the Paxos acceptor's answer, once the state that it reports is on disk, or else an error. */
 export type OnAnswer = (answer: SerialAnswer | ReplyError) => void;
 
 export function isReplyError(answer: SerialAnswer | ReplyError): answer is ReplyError {
@@ -90,8 +90,8 @@ export class SerialAcceptor {
   }
 
   /**
-   * Shows a client this node's state of a key. It is for diagnosis, so the epoch does not matter. The state is sent in
-   * format 1, which every client reads.
+   * Sends a client this node's Paxos state of a key. The request is only for diagnosis, so the cluster's epoch is not
+   * checked. The state is encoded in format version 1, which every client can decode.
    */
   inspect(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const correlation = frameCorrelation(view, start);
@@ -106,7 +106,10 @@ export class SerialAcceptor {
     });
   }
 
-  /** Reads the state of a key without the operations that it remembers, which only rounds need. */
+  /**
+   * Reads a key's Paxos state for a linearizable read. Omits the key's list of operation ids, which only proposers
+   * need.
+   */
   read(namespace: number, hash: number, key: Uint8Array, answer: OnAnswer): void {
     const held = this.#stateOf(namespace, hash, key);
     const isRegister = namespace === Namespace.counter && held.content === SerialContent.value;
@@ -133,7 +136,7 @@ export class SerialAcceptor {
     return state.expiresAtMs === 0 ? state : reportedAt(state, this.#turn.wallMs);
   }
 
-  /** Handles an Accept. Keeps no reference to `key` or `proposal`, since their buffers may be reused. */
+  /** Handles a Paxos Accept request. Keeps no reference to `key` or `proposal`, since their buffers may be reused. */
   accept(namespace: number, hash: number, key: Uint8Array, proposal: SerialState, answer: OnAnswer): void {
     const state = this.#stateOf(namespace, hash, key);
     if (hasAccepted(state, proposal.accepted)) {
@@ -153,7 +156,7 @@ export class SerialAcceptor {
     this.#whenSynced(() => answer({ kind: 'accepted' }));
   }
 
-  /** Sends a refusal once the promise that causes it is synced. */
+  /** Refuses a ballot. The refusal names the higher promise, so it is sent only once that promise is on disk. */
   #refuse(state: SerialState, watermark: number | undefined, answer: OnAnswer): void {
     const promised = state.promised.counter === 0 ? { ...state.promised, counter: watermark ?? 0 } : state.promised;
     this.#whenSynced(() => answer({ kind: 'refused', promised }));
@@ -163,7 +166,7 @@ export class SerialAcceptor {
     return this.#store.serial.peek(namespace, hash, viewOf(key), 0, key.length);
   }
 
-  /** Stores the next state. If the store does not admit it, answers with an error and returns false. */
+  /** Stores a key's new Paxos state. If the store has no capacity for it, answers with an error and returns false. */
   #persist(
     namespace: number,
     hash: number,
@@ -192,7 +195,7 @@ export class SerialAcceptor {
   }
 }
 
-/** The sender's clock has passed every counter that it sends, so a higher one was damaged on the way. */
+/** Throws if a Lamport counter in a frame exceeds the sender's own clock, which means that the frame is corrupted. */
 function checkCounter(view: DataView, start: number, counter: number): void {
   if (counter <= frameCounter(view, start)) return;
   throw new ProtocolError('bad-request', start, `counter ${counter} above the sender's clock`);

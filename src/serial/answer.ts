@@ -22,7 +22,7 @@ import {
 } from '../replies/serial-errors.js';
 import type { SerialOperation } from './operation.js';
 
-/** Results of a round that are answered as errors. */
+/** Maps each kind of failed result of a serial (Paxos) operation to the error that the client receives. */
 const FAILURES = {
   'no-number': NO_NUMBER,
   'too-long': VALUE_TOO_LONG,
@@ -32,7 +32,7 @@ const FAILURES = {
   overtaken: OVERTAKEN,
 } as const;
 
-/** The acceptors that hold the state on which an operation is answered. */
+/** The member numbers of the Paxos acceptors that hold the decided state from which a reply is built. */
 export interface Holders {
   readonly holders: readonly number[];
 }
@@ -49,7 +49,7 @@ export function answer(replies: Replies, target: ReplyTarget, operation: SerialO
   else answerNumber(replies, target, operation);
 }
 
-/** See `ChangeReply` and `CasReply`. The latter has no expiry. */
+/** Writes the reply to a `change` or `cas` request (`ChangeReply`, `CasReply`). Only the former includes the expiry. */
 function answerChange(replies: Replies, target: ReplyTarget, { opcode, correlation, result }: SerialOperation): void {
   const isApplied = result.kind === 'applied';
   // A refusal may be replaced by an error if its connection is saturated. A client must learn of an applied change.
@@ -80,7 +80,7 @@ function answerRead(replies: Replies, target: ReplyTarget, operation: SerialOper
   else replies.value(target, opcode, correlation, result);
 }
 
-/** For the operations on a counter, and `resolve`. Not hot. */
+/** Writes a reply that carries a number: the value of a counter, or the status code of a `resolve` request. */
 function answerNumber(
   replies: Replies,
   target: ReplyTarget,

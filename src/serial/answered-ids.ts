@@ -1,14 +1,15 @@
 import type { SerialOperation } from './operation.js';
 
-/** A power of two. With more ids than this in flight the range restarts, as it does after a retry. */
+/** How many operation ids in flight are tracked; a power of two. With more, the range of answered ids starts afresh. */
 const CAPACITY = 16_384;
 
 /**
- * The range of this node's operation ids that were all answered at their only attempt. Each forwarded write carries it,
- * so that its key can drop those ids (docs/design/serial-keys.md#an-operation-has-its-effect-once). Hot path.
+ * Tracks a range of this node's operation ids that were all answered without a retry. Each forwarded write carries the
+ * range, so that its key can drop those ids from its deduplication list
+ * (docs/design/serial-keys.md#an-operation-has-its-effect-once). Hot path.
  */
 export class AnsweredIds {
-  /** A ring of the sequences above `#upTo`, ascending, and whether each is answered. */
+  /** Ring buffer of the sequence numbers of operations that are not yet in the answered range, in ascending order. */
   readonly #sequences: Float64Array = new Float64Array(CAPACITY);
   readonly #isAnswered: Uint8Array = new Uint8Array(CAPACITY);
   #head = 0;
@@ -16,13 +17,13 @@ export class AnsweredIds {
   #above: number;
   #upTo: number;
 
-  /** All ids will be above `counter`. */
+  /** Starts with an empty range. `counter` is the current Lamport clock, so all future operation ids are above it. */
   constructor(counter: number) {
     this.#above = counter;
     this.#upTo = counter;
   }
 
-  /** Tracks an operation that has just got its id, and attaches the current range to it. */
+  /** Starts tracking an operation that has just got its id, and attaches the current range of answered ids to it. */
   begin(operation: SerialOperation): void {
     if (this.#size === CAPACITY) this.#restart();
     const slot = this.#slotAt(this.#size++);
@@ -32,7 +33,10 @@ export class AnsweredIds {
     operation.answeredUpTo = this.#upTo > this.#above ? this.#upTo : 0;
   }
 
-  /** Ends an attempt. Unless it `isAnswered`, it may still arrive or be retried, so a new range begins above it. */
+  /**
+   * Records that the operation with this sequence number has ended. If it was not answered, it may still arrive or be
+   * retried, so the range of answered ids starts afresh above it.
+   */
   end(sequence: number, isAnswered: boolean): void {
     if (sequence <= this.#upTo || this.#size === 0) return;
     if (!isAnswered) {

@@ -7,13 +7,16 @@ import { Span } from '../model/span.js';
 import type { SerialDraft } from './draft.js';
 import type { SerialOperation } from './operation.js';
 
-/** Gives new versions their stamps. The clock is above the draft's stamp, and its lease covers the round. */
+/**
+ * The node number and Lamport clock that timestamp new versions. The caller ensures that the clock is ahead of the
+ * key's current timestamp, and has reserved enough timestamps for the whole Paxos round.
+ */
 export interface Stamper {
   readonly self: number;
   readonly lamport: LamportClock;
 }
 
-/** Deletes the value if it has expired at `wallMs`. Hot path. */
+/** Deletes the key's value in the draft (the Paxos proposal being built) if it has expired at `wallMs`. Hot path. */
 export function expire(draft: SerialDraft, wallMs: number, { self, lamport }: Stamper): void {
   const { head } = draft;
   if (head.expiresAtMs === 0 || head.expiresAtMs > wallMs) return;
@@ -23,7 +26,10 @@ export function expire(draft: SerialDraft, wallMs: number, { self, lamport }: St
   draft.stamp(lamport.next(0), self);
 }
 
-/** Applies an operation to the draft, unless the draft's history has it already, and sets its result. Hot path. */
+/**
+ * Applies an operation to the draft (the Paxos proposal being built), and sets the operation's result. A duplicate of
+ * an earlier operation is not applied again. Hot path.
+ */
 export function apply(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): void {
   const { head } = draft;
   const { result, task } = operation;
@@ -38,8 +44,9 @@ export function apply(draft: SerialDraft, operation: SerialOperation, stamper: S
 }
 
 /**
- * Reuses the result from an earlier proposal of this node, if that is part of the key's history. If evaluated again,
- * the operation would see later operations (docs/design/serial-keys.md#a-repeated-round-keeps-the-order).
+ * If an earlier Paxos proposal with this operation turns out to have been chosen, reuses the result computed then, and
+ * returns true. Evaluating the operation again would wrongly see the effects of later operations
+ * (docs/design/serial-keys.md#a-repeated-round-keeps-the-order).
  */
 function reuseProposedResult({ remembered }: SerialDraft, { proposed, result }: SerialOperation): boolean {
   const earlier = proposed?.find(({ counter, node }) => remembered.hasVersion(counter, node));
@@ -47,7 +54,10 @@ function reuseProposedResult({ remembered }: SerialDraft, { proposed, result }: 
   return earlier !== undefined;
 }
 
-/** Deduplicates a write: sets its result if it is remembered, or may be forgotten. False if it is to be applied. */
+/**
+ * Deduplicates a write by its id. Returns false if the write is new and must be applied. Otherwise sets its result (for
+ * example the original outcome, or "unknown" if the key may have forgotten the id) and returns true.
+ */
 function deduplicate(draft: SerialDraft, operation: SerialOperation): boolean {
   const { remembered, head } = draft;
   const { result, sequence } = operation;
@@ -67,8 +77,9 @@ function deduplicate(draft: SerialDraft, operation: SerialOperation): boolean {
 }
 
 /**
- * Whether the operation began as a plain write that is the draft's base, or that a later write of its coordinator has
- * overwritten. If applied now, it would overtake that later write, which may come from the same connection.
+ * Whether the operation is a plain (non-Paxos) write, resubmitted through Paxos, that already counts as applied: either
+ * the key's Paxos history began from that write, or a later write of the same coordinator has overwritten it. Applying
+ * it again would reorder it after that later write, which may come from the same connection.
  */
 function isCoveredPlainWrite({ head, remembered }: SerialDraft, operation: SerialOperation): boolean {
   const { opcode, sequence, sessionLow, sessionHigh } = operation;
@@ -80,7 +91,7 @@ function isCoveredPlainWrite({ head, remembered }: SerialDraft, operation: Seria
 }
 
 /**
- * Whether an operation that the state does not remember may have been applied, and then forgotten.
+ * Whether an operation whose id is missing from the key's deduplication list may have been applied, and its id dropped.
  *
  * A retry may be forgotten if an earlier attempt can have been applied before the newest forgotten operation: at any
  * time since the id was chosen or, if all attempts came to this node, since its first round here.
@@ -94,7 +105,10 @@ function isForgotten({ forgotten, forgottenRetries }: SerialHead, operation: Ser
   return isRepeated && (isElsewhere ? sequence <= forgottenRetries : since < forgottenRetries);
 }
 
-/** Answers a retry of an applied write. Old values are not kept, so it can return only the one that is current. */
+/**
+ * Sets the result for a retry of a write that was already applied. Old values are not kept, so if the write asks for a
+ * value other than the key's current one, the result is `result-lost`.
+ */
 function answerApplied(draft: SerialDraft, operation: SerialOperation, index: number): void {
   const { remembered, head } = draft;
   const { result, task, change } = operation;
@@ -106,7 +120,10 @@ function answerApplied(draft: SerialDraft, operation: SerialOperation, index: nu
   else if (change.returns === Returns.after || change.returns === Returns.before) result.kind = 'result-lost';
 }
 
-/** Answers a retry of a failed write. The reason is not stored, so a dry run on the current state supplies one. */
+/**
+ * Sets the result for a retry of a write that already failed. The reason for the failure is not stored, so it is
+ * recomputed by a dry run on the key's current state.
+ */
 function answerFailed(draft: SerialDraft, operation: SerialOperation): void {
   const { head } = draft;
   const { result, task, change, valueBytesMax } = operation;
@@ -142,7 +159,10 @@ function add(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): 
   if (index !== -1) draft.remembered.numbers[index] = number;
 }
 
-/** Stamps the new version, and remembers the operation if it has an id. Returns its index then, otherwise -1. */
+/**
+ * Gives the version just written a new Lamport timestamp, and adds the operation to the key's deduplication list.
+ * Returns its index in that list, or -1 if the operation has no id.
+ */
 function recordWrite(draft: SerialDraft, operation: SerialOperation, { self, lamport }: Stamper): number {
   const counter = lamport.next(0);
   draft.stamp(counter, self);
@@ -172,7 +192,10 @@ function rememberFailure({ remembered, head }: SerialDraft, operation: SerialOpe
   remembered.add(operation, SerialVerdict.failed, head.stampCounter, head.stampNode);
 }
 
-/** An operation that was not applied is remembered as cancelled, so that the answer stays true if it arrives late. */
+/**
+ * Handles a `resolve` request, which asks whether the operation with a given id was applied. If it was not, its id is
+ * recorded as cancelled, so that the answer stays true even if the operation arrives later.
+ */
 function resolve({ remembered, head }: SerialDraft, operation: SerialOperation): void {
   const { result } = operation;
   const index = remembered.find(operation);

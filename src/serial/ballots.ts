@@ -2,18 +2,25 @@ import { partitionOfHash, SerialContent } from '@memdb/protocol';
 import type { SerialHead } from '@memdb/protocol/internal';
 import { SERIAL_CONTENDED_MS } from '../model/limits.js';
 
-/** A power of two. */
+/** Size of the tables that are indexed by key hash; a power of two. */
 const SLOTS = 4096;
 
 /**
- * Tracks which ballots a purge has closed, which promises are in doubt, and which keys are contended. None of it needs
- * to be durable: a restarted node continues no earlier ballot, and receives no frame sent to its previous run. Hot path.
+ * Tracks which Paxos ballots may no longer be used because a purge of deleted keys was proposed, which logged promises
+ * may lack a quorum, and which keys have competing proposers. None of this needs to be durable: a restarted node
+ * continues no earlier ballot, and receives no frame sent before its restart. Hot path.
  */
 export class Ballots {
-  /** By partition: the counter and the cutoff (Unix milliseconds) of the latest purge that was proposed. */
+  /**
+   * For each partition, the ballot counter below which the latest proposed purge may erase deleted keys. `#closedMs`
+   * has the same purge's cutoff time for expired values, in Unix milliseconds.
+   */
   readonly #closedCounters: Float64Array;
   readonly #closedMs: Float64Array;
-  /** Records up to these LSNs may hold a promise that no quorum has given: one for all keys, and one per hash slot. */
+  /**
+   * Log records up to this LSN may hold a Paxos promise that no quorum has given, so a proposer must not skip Prepare
+   * because of them. It applies to all keys; `#doubtedLsns` has the same bound for each slot of key hashes.
+   */
   #doubtedLsn: number;
   readonly #doubtedLsns: Float64Array = new Float64Array(SLOTS);
   readonly #contendedHashes: Uint32Array = new Uint32Array(SLOTS);
@@ -25,13 +32,19 @@ export class Ballots {
     this.#doubtedLsn = lastLsn;
   }
 
-  /** Closes the ballots below `counter`, because a purge is proposed (docs/design/serial-keys.md#purging). */
+  /**
+   * Forbids ballots below `counter` for the partition's deleted or expired keys, because a proposed purge may erase
+   * those keys along with their Paxos promises (docs/design/serial-keys.md#purging).
+   */
   close(partition: number, counter: number, cutoffMs: number): void {
     this.#closedCounters[partition] = Math.max(this.#closedCounters[partition], counter);
     this.#closedMs[partition] = Math.max(this.#closedMs[partition], cutoffMs);
   }
 
-  /** Whether other replicas may have purged a key with this state, and so lost their promise of ballot `counter`. */
+  /**
+   * Whether ballot `counter` is unsafe to use for a key, because other replicas may have purged the deleted or expired
+   * key, and so lost their Paxos promise.
+   */
   isClosed(hash: number, counter: number, { acceptedCounter, content, expiresAtMs }: SerialHead): boolean {
     const partition = partitionOfHash(hash, this.#closedCounters.length);
     if (counter >= this.#closedCounters[partition]) return false;
@@ -39,17 +52,26 @@ export class Ballots {
     return acceptedCounter === 0 || !isAlive;
   }
 
-  /** Distrusts the promises in all records up to `lsn`, because they are from an earlier epoch. */
+  /**
+   * Marks the Paxos promises in all log records up to `lsn` as unusable for skipping Prepare. Called when a new epoch
+   * (cluster configuration) begins.
+   */
   doubtAll(lsn: number): void {
     this.#doubtedLsn = lsn;
   }
 
-  /** Distrusts the promise of a key with this hash in records up to `lsn`, because this node gave up a round on it. */
+  /**
+   * Marks the Paxos promise of a key with this hash, in log records up to `lsn`, as unusable for skipping Prepare.
+   * Called when this node gives up a round on the key, or cannot log its own proposal.
+   */
   doubt(hash: number, lsn: number): void {
     this.#doubtedLsns[hash & (SLOTS - 1)] = lsn;
   }
 
-  /** Whether a quorum promised the next ballot of this node's proposal at `lsn`. Valid while no round is in flight. */
+  /**
+   * Whether this node may skip Prepare for a key, because a quorum accepted its proposal logged at `lsn`, and thereby
+   * promised its next ballot. Valid only while no round on the key is in flight.
+   */
   isPromised(hash: number, lsn: number): boolean {
     return lsn > this.#doubtedLsn && lsn > this.#doubtedLsns[hash & (SLOTS - 1)];
   }

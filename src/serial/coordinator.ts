@@ -36,35 +36,37 @@ import { StreamedProposals } from './streamed-proposals.js';
 const KEY_BUCKETS = 4096;
 
 export interface SerialCoordinatorOptions extends RoundOptions, QuorumRequestsOptions {
-  /** The most operations that a key remembers. */
+  /** The most operation ids that a key keeps for deduplicating retries. */
   readonly operationsMax: number;
   readonly replies: Replies;
   readonly telemetry: Telemetry;
 }
 
 /**
- * Keeps a `RoundDriver` for each serial key with waiting operations, and answers the operations
- * (docs/design/serial-keys.md#rounds). Any replica may propose; `SerialRouter` picks one per key at a time.
+ * Runs this node's Paxos rounds: keeps a `RoundDriver` for each key with waiting operations, and replies to the
+ * operations (docs/design/serial-keys.md#rounds). Any replica may propose; `SerialRouter` picks one per key at a time.
  */
 export class SerialCoordinator extends QuorumRequests<RoundDriver> implements SerialContext {
   readonly options: SerialCoordinatorOptions;
   readonly proposer: Proposer;
   readonly streamed: StreamedProposals;
   readonly pool: OperationPool = new OperationPool();
-  /** The keys and registers with operations in flight. */
+  /** The round drivers of all keys and counters that have operations in flight, by hash. */
   readonly inFlight: HashChains<RoundDriver> = new HashChains(KEY_BUCKETS);
-  /** Operations that wait here for a round, or for its end. */
+  /** Number of operations on this node that are queued for a Paxos round, or are part of a round in flight. */
   pending = 0;
   readonly #retention: IdRetention;
   readonly #idle: RoundDriver[] = [];
-  /** The first `#dueCount` drivers begin an attempt at the end of the turn. */
+  /**
+   * Round drivers that begin a Paxos attempt at the end of this event-loop turn. Only the first `#dueCount` are valid.
+   */
   readonly #due: RoundDriver[] = [];
   #dueCount = 0;
-  /** By replica set. */
+  /** The majority quorum of each replica set, indexed by `ReplicaSet.index`. */
   #majorities: Quorum[] = [];
   /** Bytes of the values in the operations in flight. */
   #heldBytes = 0;
-  /** A proposal was appended since the last `flush`. */
+  /** Whether a Paxos proposal was appended to the log since the last `flush()`. */
   #isAppended = false;
   readonly #rounds: Counter;
   readonly #operations: Counter;
@@ -84,7 +86,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.onEpoch();
   }
 
-  /** Queues a pooled operation on a key that this node replicates. Hot path. */
+  /** Queues an operation for the next Paxos round of its key, which this node replicates. Hot path. */
   add(operation: SerialOperation): void {
     if (operation.isRepeated) this.expectRetries();
     let driver = this.driverOf(operation);
@@ -106,7 +108,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     if (isAlone && this.#dueCount === 1) this.#step();
   }
 
-  /** Fails an operation that no driver has, and releases it. */
+  /** Replies with an error to an operation that is not queued for any Paxos round, and returns it to the pool. */
   refuse(operation: SerialOperation, error: ReplyError): void {
     this.fail(operation, error);
     this.pool.release(operation);
@@ -129,7 +131,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     return has && store.found.kind === RecordKind.value ? undefined : ENTRIES_FULL;
   }
 
-  /** The driver that serves the operation's key. Hot path. */
+  /** The `RoundDriver` that runs the Paxos rounds of the operation's key; undefined if the key is idle. Hot path. */
   driverOf({ namespace, key, hash }: SerialOperation): RoundDriver | undefined {
     let found = this.inFlight.first(hash);
     while (found !== undefined && !(found.hash === hash && found.namespace === namespace && found.key.equals(key))) {
@@ -138,7 +140,10 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     return found;
   }
 
-  /** See `RoundDriver.isInFlight`. Hot path. */
+  /**
+   * Whether `session` has an unanswered serial (Paxos) operation on a key with this hash. `reads` and `writes` select
+   * which kinds of operation count. Hot path.
+   */
   isInFlight(session: object, hash: number, reads: boolean, writes: boolean): boolean {
     for (let driver = this.inFlight.first(hash); driver !== undefined; driver = driver.following) {
       if (driver.hash === hash && driver.isInFlight(session, reads, writes)) return true;
@@ -146,7 +151,10 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     return false;
   }
 
-  /** The lowest `RoundDriver.oldestCounter` in the partition; undefined if no operation is in flight there. */
+  /**
+   * The lowest Lamport counter that a Paxos attempt in flight in the partition may have used for a ballot or a version;
+   * undefined if the partition has no operation in flight.
+   */
   oldestIn(partition: number): number | undefined {
     const { partitions } = this.options.sets;
     const drivers = this.inFlight.all().filter(({ hash }) => partitionOfHash(hash, partitions) === partition);
@@ -154,7 +162,9 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     return drivers.reduce((oldest, driver) => Math.min(oldest, driver.oldestCounter), Number.POSITIVE_INFINITY);
   }
 
-  /** End of turn: begins the attempts that are due. Hot path. */
+  /**
+   * Called at the end of each event-loop turn: starts the scheduled Paxos attempts, and syncs new proposals. Hot path.
+   */
   flush(): void {
     const { store } = this.options;
     if (this.#dueCount !== 0) this.#step();
@@ -190,7 +200,10 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     driver.lose(at);
   }
 
-  /** Called on a new epoch. No reply or promise carries over, so every round restarts with a new ballot. */
+  /**
+   * Restarts every Paxos round with a new ballot, because replies and promises from the previous epoch (cluster
+   * configuration) no longer count.
+   */
   onEpoch(): void {
     const { sets, store, ballots } = this.options;
     ballots.doubtAll(store.lastLsn);

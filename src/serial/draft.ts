@@ -8,23 +8,26 @@ import { RememberedOperations } from './remembered-operations.js';
 import { RESULT_COPIED_BYTES_MAX, type SerialResult } from './result.js';
 
 /**
- * The state of a key while a round applies operations to it. One object serves all rounds of a node, each from `load…`
- * to `finish` within one call. The value is not copied: it points into the log, or into the operation that put it. Hot path.
+ * The Paxos proposal being built: a key's state while a round applies its operations. One object is reused for all
+ * rounds of a node, so each use, from `load…` to `finish`, must be synchronous. The value is not copied: it points into
+ * the log, or into the operation that wrote it. Hot path.
  */
 export class SerialDraft {
   readonly head: SerialHead = new SerialHead();
   readonly value: Span = new Span();
   readonly remembered: RememberedOperations = new RememberedOperations();
-  /** The value of a register. */
+  /** For a counter, the value of its register: the sum of the adds that went through Paxos. */
   number = 0n;
-  /** Whether the round has written a new version. */
+  /** Whether the Paxos round being built has written a new version of the key. */
   isWritten = false;
   #isRegister = false;
-  /** A copy of a long value, for the results that return it. */
+  /** One copy of the key's long value, shared by all results of the round that return that value. */
   readonly #sharedValue: Span = new Span();
   #hasSharedValue = false;
 
-  /** Continues from this acceptor's verified record. */
+  /**
+   * Initializes the draft from the key's Paxos record in the local log. The caller has verified the record's checksum.
+   */
   loadRecord(namespace: number, found: FoundRecord): void {
     const { bytes, view } = found;
     const at = readHead(this.head, view, found.offset);
@@ -32,7 +35,7 @@ export class SerialDraft {
     this.#loadOperations(namespace, bytes, view, at);
   }
 
-  /** Continues from the state that a quorum has reported. */
+  /** Initializes the draft from the key's Paxos state as reported by a quorum of acceptors. */
   loadState(namespace: number, state: SerialState): void {
     fillSerialHead(this.head, state);
     this.value.pointToAll(state.value);
@@ -40,8 +43,9 @@ export class SerialDraft {
   }
 
   /**
-   * Begins an opening (a key's first proposal) on the plain version in `found`, or on the absent key if `has` is false.
-   * A value that has expired at `wallMs` counts as a deletion with its stamp, as acceptors report it.
+   * Initializes the draft for a key's first Paxos proposal, from its plain (non-Paxos) version in `found`, or as absent
+   * if `has` is false. A value that has expired at `wallMs` is loaded as a deletion with the same timestamp, which is
+   * how acceptors report it.
    */
   loadPlain(has: boolean, found: FoundRecord, wallMs: number): void {
     const { head } = this;
@@ -74,7 +78,10 @@ export class SerialDraft {
     remembered.loadNumbers(value);
   }
 
-  /** Marks the operations up to this sequence as forgotten, since earlier states of the key may have been purged. */
+  /**
+   * Marks operation ids up to the sequence number `forgotten` as possibly applied but no longer known, because an
+   * earlier state of the key may have been purged along with its deduplication list.
+   */
   inheritForgotten(forgotten: number): void {
     const { head } = this;
     head.forgotten = Math.max(head.forgotten, forgotten);
@@ -82,8 +89,8 @@ export class SerialDraft {
   }
 
   /**
-   * If the state is an opening, makes it firm (an ordinary state). Its base becomes a remembered operation, or that
-   * plain write could be applied, overwritten, and applied again
+   * Turns an opening (a key's first proposal, made without Prepare) into an ordinary Paxos state. The plain write on
+   * which the opening was based joins the deduplication list; otherwise a retry could apply that write a second time
    * (docs/design/serial-keys.md#a-promise-refuses-plain-writes).
    */
   makeFirm(): void {
@@ -92,7 +99,7 @@ export class SerialDraft {
     head.baseContent = NO_BASE;
   }
 
-  /** Sets the stamp after the content has changed. */
+  /** Gives the draft a new Lamport timestamp, after an operation has written or deleted the value. */
   stamp(counter: number, node: number): void {
     this.head.stampCounter = counter;
     this.head.stampNode = node;
@@ -111,7 +118,10 @@ export class SerialDraft {
     result.setValue(isLong ? this.#sharedValue : value, head.expiresAtMs);
   }
 
-  /** Completes `head` and `value`, so that the state can be written. */
+  /**
+   * Fills in the draft's remaining header fields, and encodes a counter's value, so that the draft can be logged or
+   * sent.
+   */
   finish(): void {
     const { head, remembered } = this;
     head.operations = remembered.count;
@@ -126,7 +136,7 @@ export class SerialDraft {
     }
   }
 
-  /** A copy of the finished state. Not hot. */
+  /** Copies the finished draft into a standalone `SerialState`. Allocates, so it is not for the hot path. */
   toState(): SerialState {
     return serialStateOf(this.head, this.remembered.span.copy(), this.value.copy());
   }

@@ -17,14 +17,20 @@ import {
  * - Old operations, of half a minute to a minute ago, are forgotten down to the last 8.
  */
 export class IdRetention {
-  /** Operations whose id and stamp are below this Lamport counter are old. */
+  /**
+   * A Lamport counter sampled 30 to 60 seconds ago. Operations whose id and timestamp are below it count as old, and
+   * keys may drop them from their deduplication lists.
+   */
   oldCounter = 0;
   readonly #operationsMax: number;
-  /** Until this time retries are expected. */
+  /** The time until which client retries are expected, so that keys keep more operation ids for deduplication. */
   #retriesUntilMs = 0;
-  /** How many extra operations all rounds may still carry until the next sweep; 0 while no retries are expected. */
+  /**
+   * How many operation ids beyond the usual limit all Paxos rounds together may still carry until the next periodic
+   * `sweep()`; 0 while no retries are expected.
+   */
   #extraBudget = 0;
-  /** The Lamport clock is sampled every `SERIAL_REMEMBERED_MS`. */
+  /** When the Lamport clock was last sampled. That happens every `SERIAL_REMEMBERED_MS`. */
   #sampledMs = 0;
   #sampledCounter = 0;
 
@@ -45,7 +51,10 @@ export class IdRetention {
     return this.#operationsMax;
   }
 
-  /** `counter` is that of the Lamport clock. */
+  /**
+   * Called periodically: refills the budget for extra operation ids, and updates which ids count as old. `counter` is
+   * the current value of the Lamport clock.
+   */
   sweep(nowMs: number, counter: number): void {
     this.#extraBudget = nowMs < this.#retriesUntilMs ? SERIAL_EXTRA_IDS_PER_SWEEP : 0;
     if (nowMs - this.#sampledMs < SERIAL_REMEMBERED_MS) return;

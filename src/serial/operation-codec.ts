@@ -28,8 +28,8 @@ import type { SerialOperation } from './operation.js';
 const EXPIRY_OPTIONS: number = RequestOption.ttl | RequestOption.expiresAt;
 
 /**
- * Fills `operation` from the body `bytes[start, end)`, and the expiry fields of `request`. `request.opcode` is
- * set already. Throws `ProtocolError`.
+ * Decodes the request body `bytes[start, end)` into `operation`, and sets the expiry fields of `request`. The caller
+ * has set `request.opcode`. Throws `ProtocolError` if the body is malformed.
  */
 export function readOperation(
   operation: SerialOperation,
@@ -50,7 +50,10 @@ export function readOperation(
   throw new ProtocolError('bad-request', start, 'a serial request is malformed');
 }
 
-/** Returns the offset after the id; -1 if the body is malformed. */
+/**
+ * Decodes a request's options, key, expiry and operation id. Returns the offset after them, or -1 if they are
+ * malformed.
+ */
 function readHead(
   operation: SerialOperation,
   request: Request,
@@ -91,7 +94,9 @@ function readHead(
   return at + ANSWERED_BYTES;
 }
 
-/** False if the body is malformed. */
+/**
+ * Decodes a request's expected value and new value into the operation's `change`. Returns false if they are malformed.
+ */
 function readValues(
   { change }: SerialOperation,
   opcode: number,
@@ -120,7 +125,7 @@ function readValues(
   return at === end;
 }
 
-/** Appends the body with which the operation is forwarded. */
+/** Encodes the operation into `out` as a request body, for forwarding to another node. */
 export function writeOperation(operation: SerialOperation, out: OutgoingBuffer): void {
   const { task, opcode, key, change, sequence } = operation;
   if (task === 'add' || task === 'sum') {
@@ -168,7 +173,7 @@ function writeId(operation: SerialOperation, view: DataView, at: number, hasRang
   writeCounter(view, at + OPERATION_ID_BYTES + 8, operation.answeredUpTo);
 }
 
-/** Not hot. */
+/** Encodes the request body for forwarding a counter's add or read. Allocates, so it is not for the hot path. */
 function counterBodyOf({
   task,
   key,

@@ -16,7 +16,7 @@ import { type ProposedResult, SerialResult } from './result.js';
  */
 export type SerialTask = 'read' | 'change' | 'add' | 'sum' | 'resolve' | 'settle';
 
-/** The highest connection number that a node puts into an id's `sessionHigh` (PROTOCOL.md, "Operation ids"). */
+/** The highest connection number that a node embeds in the operation ids it assigns (PROTOCOL.md, "Operation ids"). */
 export const CONNECTIONS_MAX: number = 2 ** 31 - 1;
 
 /** Length of the longest signed 64-bit number in decimal. */
@@ -24,58 +24,70 @@ const NUMBER_TEXT_BYTES = 20;
 const BUFFER_BYTES_MIN = 128;
 
 /**
- * One serial operation. The code that decodes a request fills in an object of its own, whose key and values point into
- * the request. `OperationPool.copyOf` makes the operation that is routed, and answered through `target` exactly once.
- * Hot path.
+ * One serial (linearizable, Paxos-ordered) operation. A decoder first fills in a reusable template, whose key and
+ * values point into the request's buffer. `OperationPool.copyOf` then makes the deep copy that is routed, and answered
+ * through `target` exactly once. Hot path.
  */
 export class SerialOperation {
   task: SerialTask = 'read';
-  /** A `Namespace`. */
+  /** Whether the operation is on a key or on a counter, as a `Namespace` value. */
   namespace: number = Namespace.key;
   readonly key: Span = new Span();
   hash = 0;
   readonly change: Change = new Change();
-  /** No value becomes longer than this. */
+  /** Size limit in bytes for the value that results from this operation. */
   valueBytesMax: number = Number.POSITIVE_INFINITY;
   amount = 0n;
 
-  /** Where the answer goes, and by when. The target is undefined for the node's own maintenance. */
+  /** The connection that receives the reply; undefined for maintenance operations that the node starts itself. */
   target: ReplyTarget | undefined = undefined;
   opcode = 0;
   correlation = 0;
   deadlineMs = 0;
 
   /**
-   * The operation id, with the two halves of its session as signed numbers; sequence 0 means no id. An operation needs
-   * an id once it may be retried or resolved at another node.
+   * The sequence number of the operation's id; 0 if it has no id. The rest of the id is a 64-bit session, stored in
+   * `sessionLow` and `sessionHigh` as signed halves. An operation needs an id once another node may receive a retry of
+   * it, or a query about its outcome.
    */
   sequence = 0;
   sessionLow = 0;
   sessionHigh = 0;
-  /** The sender's operations with sequences in this range were answered at their only attempt, and can be forgotten. */
+  /**
+   * The sender's earlier operations with sequence numbers in (`answeredAbove`, `answeredUpTo`] were answered without a
+   * retry, so the key can drop their ids from its deduplication list.
+   */
   answeredAbove = 0;
   answeredUpTo = 0;
-  /** This is a retry, so an earlier attempt may have been applied. */
+  /** Whether this operation is a retry, so that an earlier attempt may have been applied. */
   isRepeated = false;
   /**
-   * An earlier attempt may have gone to another node. It may have been applied at any time since the client chose the
-   * id, or may still arrive.
+   * Whether an earlier attempt of this operation may have gone to another node. That attempt may have been applied at
+   * any time since the client chose the id, or may still arrive.
    */
   isElsewhere = false;
 
-  /** Every version that this node has proposed for it has a counter above this one; 0 before its first round here. */
+  /**
+   * This node's Lamport counter when it first put the operation into a Paxos round; 0 until then. Every version that
+   * this node has proposed for the operation has a higher counter.
+   */
   since = 0;
-  /** An Accept with its effect was sent, so from now on a failure has an unknown outcome. */
+  /** Whether a Paxos Accept that includes this operation was sent. If so, a failure has an unknown outcome. */
   isSent = false;
-  /** Its result in the proposal in flight, and in earlier ones of this node that may still be decided. */
+  /**
+   * The operation's result if the Paxos proposal in flight is chosen. `proposed` has its results in this node's earlier
+   * proposals, which may still be chosen.
+   */
   readonly result: SerialResult = new SerialResult();
   proposed: ProposedResult[] | undefined = undefined;
-  /** The next one in its `OperationList`, or in the pool. */
+  /** The next operation in the same `OperationList`, or in the pool's free list. */
   next: SerialOperation | undefined = undefined;
   #bytes: Uint8Array = new Uint8Array(0);
   #view: DataView = viewOf(this.#bytes);
 
-  /** Resets this to an operation without an id. The caller sets the key, and for a change its fields. */
+  /**
+   * Resets this object to a new operation without an id. The caller then sets `key`, and for a write fills in `change`.
+   */
   reset(task: SerialTask, namespace: number): this {
     this.task = task;
     this.namespace = namespace;
@@ -88,7 +100,9 @@ export class SerialOperation {
     return this;
   }
 
-  /** Makes it a set or a delete, by the opcode. The caller supplies the value of a set. */
+  /**
+   * Resets this operation to a set or a delete, depending on `opcode`. For a set, the caller then supplies the value.
+   */
   resetToWrite(opcode: number, expiresAtMs: number): this {
     const effect = opcode === Opcode.delete ? Effect.remove : Effect.put;
     this.reset('change', Namespace.key).change.reset(Condition.none, effect, Expiry.at, Returns.nothing);
@@ -104,22 +118,22 @@ export class SerialOperation {
     return this;
   }
 
-  /** Whether it may change the key, or the register. */
+  /** Whether the operation may modify its key or counter. */
   get isWrite(): boolean {
     return this.task === 'change' || this.task === 'add';
   }
 
-  /** Whether its id is one that a client chose. */
+  /** Whether the operation's id was chosen by a client rather than by a node. */
   get isFromClient(): boolean {
     return this.sequence !== 0 && this.sessionHigh < 0;
   }
 
-  /** Total size of the values that it carries. */
+  /** Total bytes of the operation's expected value and new value. */
   get heldBytes(): number {
     return this.change.compared.length + this.change.value.length;
   }
 
-  /** Bytes of value that it may store, at least 1; 0 if it stores no new value. */
+  /** Estimated size of the value that the operation may store, at least 1 byte; 0 if it stores no new value. */
   get writtenBytes(): number {
     if (this.task !== 'change') return this.task === 'add' ? REGISTER_NUMBER_BYTES : 0;
     const { effect, value } = this.change;
@@ -184,7 +198,7 @@ export class SerialOperation {
   }
 }
 
-/** The operations that are not in use. Hot path. */
+/** A pool of `SerialOperation` objects for reuse, so that requests do not allocate. Hot path. */
 export class OperationPool {
   #first: SerialOperation | undefined = undefined;
   #size = 0;
@@ -231,7 +245,7 @@ export class OperationList {
     return first;
   }
 
-  /** Empties the list, and returns what it held. Not hot. */
+  /** Empties the list, and returns its operations as an array. Allocates, so it is not for the hot path. */
   drain(): SerialOperation[] {
     const all: SerialOperation[] = [];
     for (let operation = this.shift(); operation !== undefined; operation = this.shift()) all.push(operation);

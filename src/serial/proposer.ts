@@ -23,17 +23,23 @@ export interface ProposerOptions {
   readonly lamport: LamportClock;
   readonly turn: Turn;
   readonly ballots: Ballots;
-  /** By member number. */
+  /** The outgoing replication stream to each peer, indexed by member number. */
   readonly streams: readonly (OutgoingStream | undefined)[];
 }
 
-/** Stamps that a round may need: one for each operation, for an expiry or absence, and for two ballots. */
+/**
+ * The most Lamport timestamps that one Paxos round can use: one per operation, one for deleting an expired or absent
+ * value, and two for ballots.
+ */
 const STAMPS_PER_ROUND_MAX: number = SERIAL_BATCH_MAX + 3;
-/** Placeholder for a ballot chosen after the state is built, so that it can equal the stamp and need no extra bytes. */
+/**
+ * Placeholder that means "choose a new ballot once the proposal is built". The ballot can then equal the new version's
+ * timestamp, so the record stores only one of the two.
+ */
 const FRESH_BALLOT = 0;
 
 /**
- * Builds the proposals of all rounds of this node (docs/design/serial-keys.md#rounds). Each `make…` moves waiting
+ * Builds the Paxos proposals of all rounds of this node (docs/design/serial-keys.md#rounds). Each `make…` moves waiting
  * operations into the round's batch and leaves the proposal in `draft`, which the caller sends at once. It returns
  * false, and changes nothing, if its preconditions do not hold. Hot path.
  */
@@ -41,7 +47,10 @@ export class Proposer {
   readonly draft: SerialDraft = new SerialDraft();
   readonly #options: ProposerOptions;
   readonly #retention: IdRetention;
-  /** This acceptor has promised no more than the draft's ballot, and its record was the last one looked up. */
+  /**
+   * Whether the local acceptor can accept the proposal being built: it has promised no higher ballot, and the store's
+   * last lookup was for the proposal's key.
+   */
   #canAcceptLocally = false;
 
   constructor(options: ProposerOptions, retention: IdRetention) {
@@ -49,14 +58,20 @@ export class Proposer {
     this.#retention = retention;
   }
 
-  /** Whether the clock's lease covers a round whose state has this stamp. If not, the lease is being extended. */
+  /**
+   * Advances the Lamport clock to `counter`, and returns whether it has reserved enough timestamps for a whole Paxos
+   * round. If not, it starts reserving more.
+   */
   hasStamps(counter: number): boolean {
     const { lamport } = this.#options;
     lamport.observe(counter);
     return lamport.hasStamps(0, STAMPS_PER_ROUND_MAX);
   }
 
-  /** Proposes without Prepare: continues this node's own ballot, or with `mayOpen` makes a plain key serial. */
+  /**
+   * Builds a proposal that skips the Prepare phase: either in the ballot already promised to this node or, if
+   * `mayOpen`, as the first Paxos proposal of a key. Returns false if a Prepare is needed.
+   */
   makeWithoutPrepare(round: Round, mayOpen: boolean): boolean {
     const { store, turn } = this.#options;
     const { set, namespace, hash } = round;
@@ -86,7 +101,10 @@ export class Proposer {
     return true;
   }
 
-  /** Whether the record that was found is this incarnation's own proposal, with its promise unchanged. */
+  /**
+   * Whether the record in `store.found` is a proposal that this node made since its last restart, and the key has
+   * promised no other ballot since.
+   */
   #isOwnProposal(): boolean {
     const { self, generation, store } = this.#options;
     const { head } = store.found;
@@ -95,8 +113,9 @@ export class Proposer {
   }
 
   /**
-   * Proposes the round's opening, which a majority has accepted, again as a firm (ordinary) state with the same batch.
-   * False if another proposer has intervened.
+   * Proposes a key's first proposal (an "opening") again as an ordinary Paxos state, with the same operations. Needed
+   * when only a majority accepted the opening, which takes all replicas to decide. Returns false if another proposer
+   * has intervened.
    */
   makeFirm(round: Round): boolean {
     const { store } = this.#options;
@@ -111,8 +130,9 @@ export class Proposer {
   }
 
   /**
-   * Proposes in a ballot that a quorum has promised, on the state that ranks highest among their answers. `forgotten`
-   * comes from their purge watermarks. `hasStamps` must hold.
+   * Builds a proposal after a successful Prepare for `ballot`. `base` is the highest-ranking state that the acceptors
+   * reported, and `forgotten` the highest operation id that their purges may have erased. The caller has checked that
+   * the Lamport clock has enough timestamps reserved.
    */
   makePrepared(round: Round, ballot: Ballot, base: SerialState, forgotten: number): void {
     const { draft } = this;
@@ -177,8 +197,8 @@ export class Proposer {
   }
 
   /**
-   * Accepts the draft here, and queues its record for the other replicas. Returns its LSN; 0 if this node cannot accept
-   * it, or the cluster's format has no proposals on streams.
+   * Accepts the built proposal locally by appending it to the log, and queues the record on the replication streams.
+   * Returns its LSN; 0 if this node cannot accept it, or the cluster's format version is too old to stream proposals.
    */
   stream({ namespace, hash, key, set }: Round): number {
     const { self, store, streams } = this.#options;

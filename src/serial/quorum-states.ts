@@ -10,12 +10,13 @@ import {
 import { isFirmState, outranks } from '../model/acceptor-rules.js';
 import { isStatePurgedBy } from '../model/purge-rules.js';
 
-/** What an acceptor reports to a read or a Prepare. */
+/** A Paxos acceptor's reply to a read or a Prepare, which carries its state of the key. */
 export type StateAnswer = SerialAnswer & { readonly kind: 'state' };
 
 /**
- * The state that a read may return without a round, given a quorum's answers (docs/design/serial-keys.md#serial-reads).
- * Undefined if there is none, or its value has expired by this node's clock: a round deletes that.
+ * The state that a linearizable read may return without running a Paxos round, given a quorum's answers
+ * (docs/design/serial-keys.md#serial-reads). Undefined if the answers show no decided state, or if the value has
+ * expired by this node's clock, since only a round may delete it.
  */
 export function decidedState(answers: readonly StateAnswer[], wallMs: number): SerialState | undefined {
   const states = answers.map(({ state }) => state);
@@ -29,8 +30,8 @@ export function decidedState(answers: readonly StateAnswer[], wallMs: number): S
 }
 
 /**
- * The plain version on which a quorum of acceptors without promises agrees. A serial read returns it at once, and the
- * key stays plain. Undefined if some have promised, or their versions differ; then a round decides.
+ * The plain (non-Paxos) version on which a quorum of acceptors without promises agrees. A serial read returns it at
+ * once, and the key stays plain. Undefined if some have promised, or their versions differ; then a round decides.
  *
  * Deletions agree even if some acceptors have purged them. An acceptor without a version, whose purge watermark is the
  * highest stamp of all, proves that every replica held the deletions below it
@@ -47,8 +48,9 @@ function agreedVersion(states: readonly SerialState[]): SerialState | undefined 
 }
 
 /**
- * The state from which a round starts after these answers to its Prepare, and the highest sequence that a purge may
- * have forgotten. A state that any of the acceptors has purged is ignored, since plain writes may have followed it.
+ * Picks the state on which a Paxos proposal builds, from the answers to its Prepare. Also returns the highest operation
+ * id that a purge of deleted keys may have erased. A state that any of the acceptors has purged is ignored, since plain
+ * (non-Paxos) writes may have followed it.
  */
 export function baseStateOf(answers: readonly StateAnswer[]): {
   readonly state: SerialState;

@@ -13,9 +13,15 @@ import { SERIAL_BATCH_IDS_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { SerialOperation } from './operation.js';
 
-/** A round forgets at most this many ids per operation in its batch. So 1023 shrink to 63 within 320 operations. */
+/**
+ * A Paxos round drops at most this many old ids from a key's deduplication list for each operation in the round. So a
+ * list of 1023 ids shrinks to 63 within 320 operations.
+ */
 const FORGOTTEN_PER_ADDED = 4;
-/** A round may add an id for each operation that has one, for the version it adopted, and for that version's base. */
+/**
+ * Buffer size, in entries: the longest deduplication list, plus the ids that one Paxos round can add (one per
+ * operation, and two for the versions on which the round builds).
+ */
 const CAPACITY: number = SERIAL_OPERATIONS_MAX + SERIAL_BATCH_IDS_MAX + 2;
 
 const SIZE = APPLIED_OPERATION_BYTES;
@@ -26,20 +32,22 @@ const NODE = 24;
 const VERDICT = 26;
 
 /**
- * The operations that a state remembers, oldest first, while a round works on it
- * (docs/design/serial-keys.md#an-operation-has-its-effect-once). They stay in the format of the log. One object serves
- * all rounds of a node. Hot path.
+ * A key's deduplication list: the ids and outcomes of its recent operations, oldest first, loaded while a Paxos round
+ * edits it (docs/design/serial-keys.md#an-operation-has-its-effect-once). Entries keep their log encoding. One object
+ * is reused for all rounds of a node. Hot path.
  */
 export class RememberedOperations {
   count = 0;
-  /** For a register: its value after each of the operations. */
+  /**
+   * Only for a counter: its value after each remembered operation, so that a retried add returns its original result.
+   */
   readonly numbers: BigInt64Array = new BigInt64Array(CAPACITY);
   #hasNumbers = false;
   readonly #bytes: Uint8Array = new Uint8Array(CAPACITY * SIZE);
   readonly #view: DataView = viewOf(this.#bytes);
   readonly #span: Span = new Span();
 
-  /** The encoded list. */
+  /** The bytes of the remembered operations, encoded as in the log. */
   get span(): Span {
     return this.#span.point(this.#bytes, this.#view, 0, this.count * SIZE);
   }
@@ -51,14 +59,14 @@ export class RememberedOperations {
     if (count !== 0) this.#span.point(bytes, view, start, count * SIZE).copyTo(this.#bytes, this.#view, 0);
   }
 
-  /** Loads `numbers` from the value of a register. */
+  /** Loads the result of each remembered add into `numbers`, from a counter's stored value. */
   loadNumbers({ view, start, length }: Span): void {
     for (let index = 0; index < this.count; index++) {
       this.numbers[index] = length === 0 ? 0n : view.getBigInt64(start + (index + 1) * REGISTER_NUMBER_BYTES, true);
     }
   }
 
-  /** The index of the operation with this one's id; -1 when it is not remembered. */
+  /** The index of the remembered operation that has the same id as the given one; -1 if there is none. */
   find({ sequence, sessionLow, sessionHigh }: SerialOperation): number {
     const view = this.#view;
     const low = sequence | 0;
@@ -74,12 +82,12 @@ export class RememberedOperations {
     return -1;
   }
 
-  /** A `SerialVerdict`. */
+  /** The outcome (a `SerialVerdict`) of the remembered operation at `index`. */
   verdictAt(index: number): number {
     return this.#bytes[index * SIZE + VERDICT];
   }
 
-  /** The stamp of the version that the operation wrote or found. */
+  /** The Lamport counter of the version that the remembered operation at `index` wrote or found. */
   counterAt(index: number): number {
     return readCounter(this.#view, index * SIZE + STAMP);
   }
@@ -88,13 +96,13 @@ export class RememberedOperations {
     return this.#view.getUint16(index * SIZE + NODE, true);
   }
 
-  /** Whether the operation wrote a version. */
+  /** Whether the remembered operation at `index` took effect. */
   isAppliedAt(index: number): boolean {
     const verdict = this.verdictAt(index);
     return verdict === SerialVerdict.applied || verdict === SerialVerdict.repeated;
   }
 
-  /** Records that the operation was retried, so more attempts may still arrive. */
+  /** Marks the applied operation at `index` as retried, since more attempts of it may still arrive. */
   noteRepeated(index: number): void {
     if (this.isAppliedAt(index)) this.#bytes[index * SIZE + VERDICT] = SerialVerdict.repeated;
   }
@@ -124,17 +132,23 @@ export class RememberedOperations {
     return this.#add(sequence, sessionLow, sessionHigh, verdict, counter, node);
   }
 
-  /** Remembers that a serial version is part of the key's history. It needs no id, so its sequence is 0. */
+  /**
+   * Records that the version with this timestamp is part of the key's Paxos history, as an entry without an operation
+   * id.
+   */
   addVersion(counter: number, node: number): void {
     if (!this.hasVersion(counter, node)) this.#add(0, node, 0, SerialVerdict.applied, counter, node);
   }
 
-  /** Remembers the plain version on which the history began, as an operation whose id is its stamp. */
+  /**
+   * Records the plain (non-Paxos) write from which the key's Paxos history began. Its timestamp serves as its operation
+   * id.
+   */
   addPlainWrite(counter: number, node: number): void {
     this.#add(counter, node, 0, SerialVerdict.applied, counter, node);
   }
 
-  /** Whether a later plain write from this operation's coordinator was applied. */
+  /** Whether the list has an applied plain (non-Paxos) write that the given operation's coordinator made after it. */
   hasLaterPlainWrite({ sequence, sessionLow }: SerialOperation): boolean {
     const view = this.#view;
     for (let index = 0; index < this.count; index++) {
@@ -158,7 +172,10 @@ export class RememberedOperations {
     return this.count++;
   }
 
-  /** Drops the operations that this one's sender reports as answered at their only attempt. They are never retried. */
+  /**
+   * Drops the ids that the given operation's sender reports as answered without a retry. No duplicate of them can
+   * arrive.
+   */
   dropAnswered({ answeredAbove, answeredUpTo, sessionLow, sessionHigh }: SerialOperation): void {
     const view = this.#view;
     let kept = 0;
@@ -176,9 +193,9 @@ export class RememberedOperations {
   }
 
   /**
-   * Forgets the oldest operations down to `most`, and those whose id and stamp are below the counter `old`. `head`
-   * records how far, so that none is applied twice. The list shrinks gradually, because a small round may be followed
-   * by the retries of many clients.
+   * Drops the oldest ids while the list is longer than `most`, or while they are older than the Lamport counter `old`.
+   * Records the highest dropped id in `head`, so that a late retry is not applied twice. Each call drops only a few ids
+   * per operation of the round, because a small round may be followed by the retries of many clients.
    */
   forget(head: SerialHead, most: number, old: number, roundSize: number): void {
     const view = this.#view;
@@ -203,9 +220,10 @@ export class RememberedOperations {
   }
 
   /**
-   * Derives `forgottenRetries` for a state of format 1. That format keeps at least `SERIAL_OPERATIONS_MIN` operations,
-   * so a shorter list is complete above `forgotten`. Otherwise the oldest remembered version is the bound: the node
-   * that applied an operation had a clock above its sequence, so all later versions have higher counters.
+   * Computes the highest operation id that a key may have dropped (`forgottenRetries`), for a state in format version
+   * 1, which does not store that bound. That format keeps at least `SERIAL_OPERATIONS_MIN` operations, so a shorter
+   * list is complete above `forgotten`. Otherwise the oldest remembered version is the bound: the node that applied an
+   * operation had a clock above its sequence, so all later versions have higher counters.
    */
   impliedBound({ forgotten, stampCounter }: SerialHead): number {
     if (forgotten === 0 || this.count < SERIAL_OPERATIONS_MIN) return forgotten;

@@ -6,7 +6,7 @@ import { Span } from '../model/span.js';
  *
  * - `applied`: it wrote a version, or read one.
  * - `unmet`, `no-number`, `too-long`, `overflow`: it was evaluated, and had no effect.
- * - `untold`: it was applied earlier, and the value that it was to return is no longer known.
+ * - `result-lost`: it was applied earlier, and the value that it was to return is no longer known.
  * - `cancelled`: a `resolve` cancelled it, or an earlier attempt failed its comparison.
  * - `overtaken`: it was not applied, and never will be, since a later write of its connection was applied first.
  * - `forgotten`: the state has forgotten whether it was applied.
@@ -22,20 +22,25 @@ export type ResultKind =
   | 'overtaken'
   | 'forgotten';
 
-/** A value up to this size is copied into each result. The results of a round share one copy of a longer value. */
+/**
+ * A value up to this size is copied into each operation's result. The results of one Paxos round share a single copy of
+ * a longer value.
+ */
 export const RESULT_COPIED_BYTES_MAX = 256;
 
-/** The result of an operation, which waits until its proposal is decided. The object is reused. Hot path. */
+/** The result of a serial operation, held until its Paxos proposal is decided. The object is reused. Hot path. */
 export class SerialResult {
   kind: ResultKind = 'applied';
-  /** The stamp of the version that it wrote or found. */
+  /**
+   * The Lamport counter of the version that the operation wrote or found; with `node` it forms the version's timestamp.
+   */
   counter = 0;
   node = 0;
-  /** The value that it returns, and when that expires; 0 for never. */
+  /** Whether the operation returns a value. If so, `value` holds it, and `expiresAtMs` its expiry (0 for never). */
   hasValue = false;
   readonly value: Span = new Span();
   expiresAtMs = 0;
-  /** The value of a counter, or a `Resolution`. */
+  /** The numeric result: a counter's value or, for a `resolve` request, a `Resolution` code. */
   number = 0n;
   #bytes: Uint8Array | undefined = undefined;
   #view: DataView | undefined = undefined;
@@ -75,7 +80,10 @@ export class SerialResult {
   }
 }
 
-/** A result that is valid if the version with this stamp, a proposal's last, becomes part of the key's history. */
+/**
+ * An operation's result in an earlier Paxos proposal. `counter` and `node` are the timestamp of that proposal's last
+ * version: if the version appears in the key's history, the proposal was chosen and the result is valid.
+ */
 export interface ProposedResult {
   readonly counter: number;
   readonly node: number;

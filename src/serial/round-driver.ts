@@ -37,7 +37,7 @@ export interface RoundOptions extends ProposerOptions {
   readonly acceptor: SerialAcceptor;
 }
 
-/** What a round driver needs from the `SerialCoordinator`. */
+/** The services that the `SerialCoordinator` provides to each `RoundDriver`, which runs the Paxos rounds of one key. */
 export interface SerialContext {
   readonly options: RoundOptions;
   readonly proposer: Proposer;
@@ -47,50 +47,64 @@ export interface SerialContext {
   /** Starts a new request to the acceptors; replies to this driver's previous request are ignored. */
   begin(driver: RoundDriver): void;
   forget(driver: RoundDriver): void;
-  /** Sends the current request; false if the member is unreachable. */
+  /** Sends the driver's current Paxos request to one acceptor. Returns false if that member is unreachable. */
   send(driver: RoundDriver, member: number, opcode: number, body: Uint8Array): boolean;
-  /** Awaits the acknowledgements of a proposal that was appended just now. */
+  /** Starts counting the replicas' acknowledgements of a proposal that the driver has just appended to the log. */
   onStreamed(driver: RoundDriver): void;
-  /** Retries are likely soon: for a while, keys remember as many operations as they can. */
+  /** Signals that retries are likely soon, so that for a while keys keep as many ids for deduplication as they can. */
   expectRetries(): void;
-  /** Calls `step` at the end of the turn, so that the operations of one turn share a round. */
+  /**
+   * Schedules the driver's next attempt for the end of this event-loop turn, so that operations that arrive in the same
+   * turn share one Paxos round.
+   */
   schedule(driver: RoundDriver): void;
-  /** These three reply to an operation. An error has an unknown outcome if an Accept with the operation was sent. */
+  /**
+   * Replies to an operation with its result. `fail` and `expire` reply with an error or a timeout instead, whose
+   * outcome is unknown if the operation was part of a Paxos Accept.
+   */
   answer(operation: SerialOperation, driver: RoundDriver): void;
   fail(operation: SerialOperation, error: ReplyError): void;
   expire(operation: SerialOperation): void;
-  /** Called when the operation is answered, and the driver no longer refers to it. */
+  /** Returns an answered operation to the pool. The driver must no longer refer to it. */
   release(operation: SerialOperation): void;
-  /** No operation waits for the key any more. */
+  /** Called when the driver's key has no operations left, so that the driver can be reused for another key. */
   done(driver: RoundDriver): void;
 }
 
-/** The phase of the key's current attempt. */
+/** The phase of the current Paxos attempt on a key. `due` means scheduled to start, and `waiting` means backing off. */
 type Phase = 'idle' | 'due' | 'reading' | 'preparing' | 'accepting' | 'waiting';
 
 /**
- * Drives the serial operations on one key, or on the register of one counter. The waiting operations go into one round
- * together (docs/design/serial-keys.md#rounds). A driver serves a key while operations wait, and then another key. Hot
- * for a round that needs no Prepare.
+ * Runs the Paxos rounds for the operations on one key or counter. The waiting operations go into one round together
+ * (docs/design/serial-keys.md#rounds). A driver serves a key while operations wait, and then another key. Hot for a
+ * round that needs no Prepare.
  *
  * Invariant: a result is answered only once its proposal is decided, and one proposal is in flight at a time.
  */
 export class RoundDriver extends Round {
-  /** See `HashChains`. */
+  /** The next driver in the same bucket of the coordinator's hash table (`HashChains`). */
   following: RoundDriver | undefined = undefined;
-  /** How many of its operations are not writes. */
+  /** How many of this driver's queued and in-flight operations are not writes. */
   reads = 0;
   readonly #context: SerialContext;
   #phase: Phase = 'idle';
-  /** The ballot of the last Prepare, and the answers to it or to a read. */
+  /** The ballot of the last Prepare that this driver sent. */
   #ballot: Ballot = NO_BALLOT;
   #answers: StateAnswer[] = [];
-  /** An attempt has failed, so this node's own record may show a promise that no quorum has given. */
+  /**
+   * Whether the next attempt must begin with Prepare: after a failed attempt, the local record may show a promise that
+   * no quorum has given.
+   */
   #isInDoubt = false;
-  /** The counter of the highest promise for which an acceptor refused. */
+  /**
+   * The highest ballot counter that an acceptor has named when refusing this driver. The next ballot must exceed it.
+   */
   #preemptedBy = 0;
   #attempts = 0;
-  /** Timeout of one phase. It doubles after each timeout, so that slow disks can answer at all. */
+  /**
+   * Timeout of one Paxos phase. It doubles after each timeout, so that replicas with slow disks eventually answer in
+   * time.
+   */
   #timeoutMs: number = SERIAL_PHASE_MS;
   /** Traces of the sampled operations on this key. */
   #traces: Trace[] | undefined = undefined;
@@ -101,7 +115,7 @@ export class RoundDriver extends Round {
     this.#context = context;
   }
 
-  /** Begins to serve the key of this operation. */
+  /** Binds this reusable driver to the key of the given operation, and resets its retry state. */
   start({ namespace, hash }: SerialOperation): void {
     this.namespace = namespace;
     this.hash = hash;
@@ -116,7 +130,7 @@ export class RoundDriver extends Round {
     this.quorum = this.#context.majorityOf(this.set);
   }
 
-  /** Whether an operation of `session` is in flight: with `reads` a read, with `writes` a write. */
+  /** Whether `session` has an unanswered operation on this key. `reads` and `writes` select which kinds count. */
   isInFlight(session: object, reads: boolean, writes: boolean): boolean {
     if (!writes && (!reads || this.reads === 0)) return false;
     return (
@@ -125,14 +139,20 @@ export class RoundDriver extends Round {
     );
   }
 
-  /** A counter at or below every ballot and version of its attempts so far; infinity if there were none. */
+  /**
+   * A lower bound on the Lamport counters that this driver has used for ballots and versions of its pending operations;
+   * infinity if it has used none.
+   */
   get oldestCounter(): number {
     const prepared = this.#phase === 'preparing' || this.#phase === 'accepting' ? this.#ballot.counter : 0;
     const since = (this.batch.first ?? this.waiting.first)?.since ?? 0;
     return Math.min(prepared || Number.POSITIVE_INFINITY, since || Number.POSITIVE_INFINITY);
   }
 
-  /** The members that answered the last request. Valid while its operations are being answered. */
+  /**
+   * The member numbers of the acceptors that answered this driver's last request. Valid only while replies are being
+   * sent.
+   */
   get holders(): readonly number[] {
     return this.set.members.filter((_, at) => (this.answered & (1 << at)) !== 0);
   }
@@ -146,9 +166,9 @@ export class RoundDriver extends Round {
   }
 
   /**
-   * Restarts the attempt with the new epoch's replicas, in a new ballot. A proposal sent earlier may still be accepted,
-   * so its operations count as retries. A node that is no longer a replica of the key still completes its
-   * operations, since it alone knows the results that it has proposed.
+   * Called when the epoch (cluster configuration) changes: restarts the Paxos attempt with the new replicas, in a new
+   * ballot. A proposal sent earlier may still be accepted, so its operations count as retries. A node that is no longer
+   * a replica of the key still completes its operations, since it alone knows the results that it has proposed.
    */
   onEpoch(): void {
     this.#abortAttempt();
@@ -156,7 +176,7 @@ export class RoundDriver extends Round {
     this.#scheduleOrRelease();
   }
 
-  /** Fails all operations. */
+  /** Aborts the current Paxos attempt, and fails all operations on this key with `error`. */
   abandon(error: ReplyError): void {
     this.#abortAttempt();
     this.#dropWaiting(() => true, error);
@@ -219,7 +239,7 @@ export class RoundDriver extends Round {
     return this.#phase === 'reading' || this.#phase === 'preparing' || this.#phase === 'accepting';
   }
 
-  /** The replicas that have answered, or still may. */
+  /** Bit mask of the replicas that have answered the current request, or still may. */
   get #expected(): number {
     return this.queried & ~(this.failed & ~this.answered);
   }
@@ -242,7 +262,9 @@ export class RoundDriver extends Round {
     this.#context.release(operation);
   }
 
-  /** Schedules the next attempt, or releases the key if no operation waits. */
+  /**
+   * Schedules the next Paxos attempt or, if no operation is queued, returns this driver to the coordinator for reuse.
+   */
   #scheduleOrRelease(): void {
     const context = this.#context;
     if (this.waiting.size !== 0) {
@@ -257,7 +279,7 @@ export class RoundDriver extends Round {
     context.done(this);
   }
 
-  /** Begins the attempt that is due: a read without a round if the operations only read, otherwise a round. */
+  /** Starts the scheduled attempt: a quorum read if all queued operations are reads, otherwise a Paxos round. */
   step(): void {
     if (this.#phase !== 'due') return;
     const context = this.#context;
@@ -341,7 +363,10 @@ export class RoundDriver extends Round {
     this.#propose(alive);
   }
 
-  /** Sends the proposer's draft: on the streams if this node can accept it, otherwise in frames of its own. */
+  /**
+   * Sends the proposal just built to the acceptors: as a log record on the replication streams if this node can accept
+   * it, otherwise as separate Accept requests.
+   */
   #propose(alive: number): void {
     const context = this.#context;
     const { proposer, options } = context;
@@ -414,7 +439,7 @@ export class RoundDriver extends Round {
     });
   }
 
-  /** Notes a stage of the round in the trace of each traced operation. */
+  /** Records a stage of the Paxos round in the trace of each operation that is being traced. */
   #markTraces(stage: string): void {
     const traces = this.#traces?.filter(({ isOver }) => !isOver) ?? [];
     for (const trace of traces) trace.mark(stage);
@@ -445,7 +470,9 @@ export class RoundDriver extends Round {
     this.#requeueBatch();
   }
 
-  /** Ends the attempt. The batch returns to the front of the queue, without the operations that `sweep` has failed. */
+  /**
+   * Ends the current attempt, and puts its operations back at the front of the queue, except those that have timed out.
+   */
   #requeueBatch(): void {
     this.stop();
     for (const operation of [...this.batch.drain(), ...this.waiting.drain()]) {
@@ -474,7 +501,9 @@ export class RoundDriver extends Round {
   }
 }
 
-/** Sentinel deadline of an operation that was answered with an error while its round continues. */
+/**
+ * Sentinel value for `deadlineMs`: the operation was already answered with an error, though its Paxos round continues.
+ */
 export const ANSWERED: number = Number.POSITIVE_INFINITY;
 
 function hasOperationOf(first: SerialOperation | undefined, session: object, reads: boolean, writes: boolean): boolean {

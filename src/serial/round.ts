@@ -5,30 +5,36 @@ import { OperationList } from './operation.js';
 
 const NO_KEY = new Span();
 
-/** The operations in flight on one key, or on the register of one counter, and the proposal that carries them. */
+/** The state of one key's or counter's Paxos round: its pending operations, and the proposal that carries them. */
 export abstract class Round extends QuorumRequest {
-  /** A `Namespace`. */
+  /** Whether the round is on a key or on a counter, as a `Namespace` value. */
   namespace: number = Namespace.key;
   hash = 0;
-  /** The operations that wait, and those in the attempt in flight. */
+  /** The operations queued for the next Paxos attempt. `batch` has those of the attempt in flight. */
   readonly waiting: OperationList = new OperationList();
   readonly batch: OperationList = new OperationList();
-  /** The counter of the last version that the proposal makes; 0 if it makes none. */
+  /** The Lamport counter of the last version that the current proposal writes; 0 if it writes none. */
   stampCounter = 0;
   isOpening = false;
 
-  /** For a proposal on the streams: the LSN of its record, and the replicas that have refused it, as bits. */
+  /**
+   * The LSN of the proposal's log record, if it is sent on the replication streams. `refused` is the bit mask of the
+   * replicas that have refused that record.
+   */
   lsn = 0;
   refused = 0;
-  /** When the current phase began, and when an opening that a majority holds stops waiting for the other replicas. */
+  /**
+   * When the current Paxos phase began. `dueMs` is when a key's first proposal, once accepted by a majority, stops
+   * waiting for the remaining replicas.
+   */
   beganMs = 0;
   dueMs = 0;
-  /** Its place in a `RoundList`. */
+  /** The linked list that currently contains this round, if any; `earlier` and `later` are its neighbours there. */
   list: RoundList | undefined = undefined;
   earlier: Round | undefined = undefined;
   later: Round | undefined = undefined;
 
-  /** The key; it points into the first operation's buffer. */
+  /** The key of this round. The span points into the buffer of the round's first operation. */
   get key(): Span {
     return (this.batch.first ?? this.waiting.first)?.key ?? NO_KEY;
   }
@@ -37,13 +43,19 @@ export abstract class Round extends QuorumRequest {
     return this.waiting.size + this.batch.size;
   }
 
-  /** The replicas `holders` have the proposal on disk, which decides it. */
+  /** Called when the proposal is decided. `holders` is the bit mask of the replicas that have it on disk. */
   abstract onDecided(holders: number): void;
 
-  /** A majority has the opening on disk, and the other replicas are not worth waiting for. */
+  /**
+   * Called when an opening (a key's first proposal, which needs all replicas to be decided) is on disk at a majority,
+   * and the remaining replicas are not worth waiting for.
+   */
   abstract onOpeningOnMajority(): void;
 
-  /** The replica at `at` has refused the proposal, for a promise with this counter. */
+  /**
+   * Called when the replica at index `at` refuses the proposal, because it has promised a ballot with counter
+   * `promised`.
+   */
   abstract onRefused(at: number, promised: number): void;
 }
 

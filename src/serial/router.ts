@@ -25,11 +25,11 @@ export interface SerialRouterOptions {
   readonly ballots: Ballots;
   readonly forwarder: Forwarder<SerialOperation>;
   readonly coordinator: SerialCoordinator;
-  /** By member number. */
+  /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
 }
 
-/** An operation forwarded by a node that is in a newer epoch than this one. */
+/** A forwarded operation that waits until this node reaches its sender's newer epoch (cluster configuration). */
 interface OperationAwaitingEpoch {
   readonly operation: SerialOperation;
   readonly epoch: number;
@@ -50,7 +50,10 @@ export class SerialRouter implements SerialSender<SerialOperation> {
   #awaitingEpoch: OperationAwaitingEpoch[] = [];
   /** Bytes of the values in `#awaitingEpoch`. */
   #awaitingEpochBytes = 0;
-  /** Connection numbers by session. Ids include one, so that a replica can detect a retry behind a later write. */
+  /**
+   * The number assigned to each client connection. Operation ids include this number, so that a replica can detect a
+   * retry that arrives after a later write of the same connection.
+   */
   readonly #connectionNumbers: WeakMap<object, number> = new WeakMap();
   #lastNumber = 0;
 
@@ -60,19 +63,21 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     options.forwarder.sender = this;
   }
 
-  /** Operations that wait for an epoch. */
+  /** Number of forwarded operations that wait for this node to reach a newer epoch (cluster configuration). */
   get waiting(): number {
     return this.#awaitingEpoch.length;
   }
 
-  /** Resubmits the operations that waited for a newer epoch. */
+  /** Called when the epoch (cluster configuration) changes: resubmits the forwarded operations that waited for that. */
   onEpoch(): void {
     this.#awaitingEpochBytes = 0;
     for (const { operation, epoch } of this.#awaitingEpoch.splice(0))
       this.submit(operation, this.proposerOf(operation, true), epoch);
   }
 
-  /** Fails the operations whose deadline has passed while they waited for an epoch. */
+  /**
+   * Times out forwarded operations that are still waiting for a newer epoch (cluster configuration) at their deadline.
+   */
   sweep(nowMs: number): void {
     if (this.#awaitingEpoch.length === 0) return;
     const { coordinator } = this.#options;
@@ -86,8 +91,8 @@ export class SerialRouter implements SerialSender<SerialOperation> {
   }
 
   /**
-   * Drives a pooled operation here, or forwards it; `member` is its `proposerOf`. `epoch` is that of the node which
-   * forwarded it, or 0. Hot path.
+   * Queues an operation for a local Paxos round if `member`, its chosen proposer, is this node; otherwise forwards it
+   * to `member`. `epoch` is the configuration epoch of the node that forwarded the operation here, or 0. Hot path.
    */
   submit(operation: SerialOperation, member: number, epoch: number): void {
     const { self, sets, coordinator } = this.#options;
@@ -145,7 +150,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     return sequence !== 0 && sessionHigh > 0 && sessionLow === this.#options.self;
   }
 
-  /** A pooled operation for a plain request, which is to run serially. Hot path. */
+  /** Converts an ordinary get, set or delete request into a pooled operation that runs through Paxos. Hot path. */
   operationOf(request: Request): SerialOperation {
     const { opcode, keyValue } = request;
     const { bytes, view, hash } = keyValue;
@@ -159,7 +164,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     return this.#options.coordinator.pool.copyOf(template.answerTo(request));
   }
 
-  /** As `operationOf`, for a read of a key or the sum of a counter. */
+  /** Creates a pooled operation for a linearizable read of a key or of a counter. */
   readOf(replyTo: ReplyContext, namespace: number, key: Uint8Array, hash: number): SerialOperation {
     const template = this.#template.reset(namespace === Namespace.key ? 'read' : 'sum', namespace);
     template.key.pointToAll(key);
@@ -167,7 +172,10 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     return this.#options.coordinator.pool.copyOf(template.answerTo(replyTo));
   }
 
-  /** Turns a plain write into a serial one. `id` is set if it was already replicated and may have taken effect. Hot path. */
+  /**
+   * Resubmits a plain (non-Paxos) write through Paxos. `id` is set if the write was already replicated and may have
+   * taken effect. Hot path.
+   */
   submitWrite(request: Request, id: OperationId | undefined): void {
     const operation = this.operationOf(request);
     if (id !== undefined) {
@@ -180,7 +188,10 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     this.submit(operation, this.proposerOf(operation, false), 0);
   }
 
-  /** Finishes the quorum read of a counter: reads its register, and adds `entries`, the sum of its entries. */
+  /**
+   * Finishes a counter's quorum read: reads the Paxos-managed part of its value, and adds `entries`, the sum of its
+   * non-Paxos adds.
+   */
   submitSum(replyTo: ReplyContext, key: Uint8Array, hash: number, entries: bigint): void {
     const operation = this.readOf(replyTo, Namespace.counter, key, hash);
     operation.amount = entries;
@@ -188,7 +199,10 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     this.submit(operation, this.proposerOf(operation, true), 0);
   }
 
-  /** The member that should drive an operation; `isChosen` if another node chose this one. Hot path. */
+  /**
+   * Chooses the member that should act as Paxos proposer for an operation. `isChosen` is true if the operation was
+   * already routed to this node. Hot path.
+   */
   proposerOf(operation: SerialOperation, isChosen: boolean): number {
     const { self, sets, store, turn, ballots, forwarder, coordinator } = this.#options;
     const { hash, key } = operation;
@@ -215,7 +229,10 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     return at !== -1 && (currentMask & (1 << at)) !== 0 && this.#isLive(member);
   }
 
-  /** The first live replica of a key that this node replicates. */
+  /**
+   * The first live replica in the preference list of the key with this hash. This node must be one of the key's
+   * replicas.
+   */
   preferredReplica(hash: number): number {
     const { self, sets } = this.#options;
     return sets.preferenceOfHash(hash).find((member) => this.#isLive(member)) ?? self;

@@ -21,17 +21,17 @@ export interface SerialSettlerOptions {
   readonly router: SerialRouter;
 }
 
-/** Timeout of a maintenance round. The key is found again later. */
+/** Timeout of a background Paxos round. Nothing is lost on a timeout: a later check finds the key and tries again. */
 const SETTLE_TIMEOUT_MS = 2000;
 
 /**
- * Runs maintenance rounds, which no client asked for. They catch up a lagging replica, whose promise makes it refuse
- * the state that the others have, and delete values that have expired or are evicted.
+ * Runs background Paxos rounds that no client asked for. They delete expired or evicted values, and catch up a replica
+ * that lags because its higher promise makes it refuse the state that the other replicas have.
  */
 export class SerialSettler {
   readonly #options: SerialSettlerOptions;
   readonly #template: SerialOperation = new SerialOperation();
-  /** When the round for each lagging key is due. */
+  /** For each key on which this replica is behind, the time at which to start a catch-up Paxos round. */
   readonly #dueMs: WeakMap<LaggingKey, number> = new WeakMap();
 
   constructor(options: SerialSettlerOptions) {
@@ -39,8 +39,9 @@ export class SerialSettler {
   }
 
   /**
-   * Only a replica itself knows that it lags. If several do, the first in the preference list begins, and its round
-   * brings the others up to date before they are due. After a failure, anti-entropy finds the key again.
+   * Starts catch-up Paxos rounds for keys on which this replica is behind. Replicas wait longer the later they are in
+   * the key's preference list, so that the first one's round usually catches up all of them. If a round fails,
+   * anti-entropy finds the key again.
    */
   tick(nowMs: number): void {
     const { self, store, sets } = this.#options;
@@ -59,7 +60,10 @@ export class SerialSettler {
     }
   }
 
-  /** Whether this node is the one to delete the serial key whose record is at `offset`. */
+  /**
+   * Whether this node is responsible for deleting the Paxos-managed key whose record is at `offset`: it is the key's
+   * current proposer or, if that one is down, the first live replica.
+   */
   drives({ view }: Segment, offset: number, hash: number): boolean {
     const { self, sets, router } = this.#options;
     const driver = headAt(view, offset).promisedNode;
@@ -69,7 +73,10 @@ export class SerialSettler {
     );
   }
 
-  /** Deletes the value in the verified record at `offset`, unless it is replaced first. False if the key is in use. */
+  /**
+   * Starts a Paxos round that deletes the value in the record at `offset`, unless the value is overwritten first. The
+   * caller has verified the record's checksum. Returns false, and does nothing, if the key has operations in flight.
+   */
   remove({ bytes, view }: Segment, offset: number, hash: number): boolean {
     const { change, key } = this.#template.reset('change', Namespace.key);
     const { stampCounter, stampNode } = headAt(view, offset);

@@ -11,21 +11,24 @@ export interface StreamedProposalsOptions {
   readonly store: Store;
   readonly turn: Turn;
   readonly timers: Timers;
-  /** By member number. */
+  /** The outgoing replication stream to each peer, indexed by member number. */
   readonly streams: readonly (OutgoingStream | undefined)[];
 }
 
-/** The proposals to one set of replicas. */
+/** The Paxos proposals in flight to one replica set. */
 interface Lane {
   readonly set: ReplicaSet;
-  /** The proposals that wait for a majority, and the openings that have one and wait for the rest. */
+  /**
+   * The proposals that still wait for a majority. `established` has the keys' first proposals that reached a majority,
+   * but need all replicas to be decided.
+   */
   readonly proposed: RoundList;
   readonly established: RoundList;
 }
 
 /**
- * Counts the acknowledgements of the proposals that travel on the streams. A replica has accepted a proposal if it has
- * acknowledged its LSN without refusing it.
+ * Counts the acknowledgements of Paxos proposals that are sent as log records on the replication streams. A replica has
+ * accepted a proposal if it has acknowledged its LSN without refusing it.
  *
  * Invariant: an opening (a key's first proposal, without Prepare) is decided only by all replicas, and any other
  * proposal by a quorum. Hot path.
@@ -33,7 +36,10 @@ interface Lane {
 export class StreamedProposals {
   readonly #options: StreamedProposalsOptions;
   #lanes: Lane[] = [];
-  /** By member number: the LSN of an opening that it did not acknowledge in time. It is not awaited until it does. */
+  /**
+   * For each member, the LSN of the last proposal that timed out waiting for it. Until the member acknowledges that
+   * LSN, proposals that already have a majority do not wait for it.
+   */
   readonly #missedLsns: number[] = [];
   #timer: Timer | undefined;
 
@@ -42,7 +48,10 @@ export class StreamedProposals {
     this.onEpoch();
   }
 
-  /** Creates the lanes of a new epoch. The rounds remove themselves from the old lanes. */
+  /**
+   * Creates empty proposal lists for the replica sets of a new epoch (cluster configuration). Rounds in flight remove
+   * themselves from the old lists.
+   */
   onEpoch(): void {
     this.#lanes = this.#options.sets.sets.map((set) => ({
       set,
@@ -59,8 +68,8 @@ export class StreamedProposals {
   }
 
   /**
-   * The lowest LSN of a proposal in flight. If compaction dropped its record before a stream has read it, the peer
-   * would acknowledge what it never got.
+   * The lowest LSN of any proposal in flight. Compaction must keep the records from here on; otherwise a replication
+   * stream could skip a proposal, and the peer's acknowledgement would count for a record that it never received.
    */
   get readLsn(): number {
     let lowest = Number.POSITIVE_INFINITY;
@@ -72,7 +81,10 @@ export class StreamedProposals {
     return lowest;
   }
 
-  /** A member has refused the record at `lsn`. Called before `release` for the same acknowledgement. */
+  /**
+   * Handles a member's refusal of the proposal logged at `lsn`. Must be called before the acknowledgement that carried
+   * the refusal is counted.
+   */
   onRefused(member: number, lsn: number, promised: number): void {
     for (const { set, proposed, established } of this.#lanes) {
       const round = find(proposed, lsn) ?? find(established, lsn);
@@ -126,7 +138,7 @@ export class StreamedProposals {
     return reached;
   }
 
-  /** Whether these replicas are likely to accept the opening soon. */
+  /** Whether the replicas in the bit mask `missing` are likely to accept the round's proposal soon. */
   #areWorthAwaiting({ set, queried, failed }: Round, missing: number): boolean {
     if ((missing & ~(queried & ~failed)) !== 0) return false;
     const { members } = set;
@@ -141,7 +153,10 @@ export class StreamedProposals {
     return at === selfIndex ? store.syncedLsn : (streams[members[at]]?.acknowledgedLsn ?? 0);
   }
 
-  /** Waits for the other replicas as long as the majority took, since proposing again would take no less. */
+  /**
+   * Lets a key's first proposal, already accepted by a majority, wait for the remaining replicas. It waits about as
+   * long as the majority took, since the alternative, proposing again, would take at least that long.
+   */
   #awaitRemaining(established: RoundList, round: Round): void {
     const { turn, timers } = this.#options;
     const { nowMs } = turn;

@@ -79,7 +79,7 @@ test('an add succeeds with one live replica, and reaches the others when they co
   for (const node of ['n1', 'n2', 'n3']) t.is(counting.get(node, LEVEL.one).number, 11n);
 });
 
-test('an add acknowledged by one replica survives a power cut of all of them at once, in mode interval too', (t) => {
+test('an add acknowledged by one replica survives a cluster-wide power cut, even with periodic syncing', (t) => {
   for (const durability of ['sync', 'interval'] as const) {
     const counting = new Counting(3, { durability });
     const { cluster } = counting;
@@ -165,7 +165,7 @@ test('an add with an unknown consistency, or a serial add without an id, is refu
   t.like(counting.add('n1', 1n, LEVEL.one, 'x'.repeat(5000)).error, { code: 'key-too-large' });
 });
 
-test('a node whose adds to a counter total 2^64 reports that limit, not an overflow of the value', (t) => {
+test('when one node\'s adds to a counter total 2^64, the error names that limit and not a value overflow', (t) => {
   const counting = new Counting(8);
   for (let round = 0; round < 2; round++) {
     t.is(counting.add('n1', VALUE_MAX, LEVEL.all).error, undefined);

@@ -52,7 +52,7 @@ test('the sum of counter entries and its overflow check match bigint arithmetic,
   fc.assert(property, { numRuns: 400 });
 });
 
-test('raising an entry adds to one of its sums, and refuses a 64-bit overflow', (t) => {
+test('an add increases a counter entry\'s total of additions or subtractions, and refuses a 64-bit overflow', (t) => {
   const property = fc.property(sum, sum, amounts, fc.boolean(), (added, subtracted, amount, subtracts) => {
     const list = listOf([[added, subtracted]]);
     const raised = addToEntry(list, 0, 9, high(amount), low(amount), subtracts);
@@ -163,7 +163,7 @@ const step = fc.record({
   amount: fc.integer({ min: -5, max: 9 }),
 });
 
-test('three stores that count, send each other their logs, crash and drop partitions end with the sum of all adds', (t) => {
+test('three stores converge on the sum of all adds, despite crashes and dropped partitions', (t) => {
   const property = fc.property(fc.nat(1000), fc.array(step, { minLength: 5, maxLength: 50 }), (seed, steps) => {
     const stores = [1, 2, 3].map((self) => new CounterStore(seed + self, self, { partitions: 2 }));
     const model = [0n, 0n, 0n];

@@ -131,7 +131,7 @@ test('a counter read counts the local replica as up to date only once it has eve
   t.is(Buffer.from(reading.sink.received[0].body).readBigInt64LE(), 5n);
 });
 
-test('a read waits for a replica that is away while it may still come back', (t) => {
+test('a counter read keeps waiting for an unreachable replica as long as that replica may still return', (t) => {
   const reading = new Reading();
   const [second, third] = reading.replicas;
   third.isUp = false;

@@ -16,7 +16,7 @@ function version(counter: number, text: string, kind: number = RecordKind.value)
 
 const key = new Uint8Array(Buffer.from('-key-'));
 
-test('both versions of a conflict are kept as copies, and a deletion has no value', (t) => {
+test('the conflict log copies both versions of a conflict, and records a deletion without a value', (t) => {
   const log = new ConflictLog({ nowMs: 5000, wallMs: 9 } as Turn);
   const winner = version(8, 'new');
   log.note(key, 1, 3, winner, version(7, 'old', RecordKind.tombstone));
@@ -47,7 +47,7 @@ test('the conflict log is bounded in number, bytes and rate, and lists the newes
   t.is(list[0]?.winner.valueBytes, 1000);
 });
 
-test('conflicts are forgotten after a day, and the list says since when it is complete, despite clock jumps', (t) => {
+test('the conflict log drops entries after a day and reports the period it covers, despite clock jumps', (t) => {
   const turn = { nowMs: 1000, wallMs: 501_000 };
   const log = new ConflictLog(turn as Turn);
   const at = (nowMs: number): void => {

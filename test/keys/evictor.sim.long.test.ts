@@ -133,7 +133,7 @@ test('lru: keys that are read stay, and unread keys are evicted', (t) => {
   );
 });
 
-test('an acknowledged write that the evictor did not know of survives, though its stamp is low', (t) => {
+test('evicting an old version does not delete a concurrent acknowledged write with a low timestamp', (t) => {
   const { cluster, session, world } = running(3, { eviction: 'lru', entriesMax: 200 });
   write(session, 'n2', 'k', 'old', LEVEL.all);
   write(session, 'n2', 'gone', 'old', LEVEL.all);
@@ -229,7 +229,7 @@ test('a read finds the last acknowledged write or nothing, never an older one, u
   }
 });
 
-test('reject: at max_entries new keys are refused before anything is stored; overwrites, deletes and reads pass', (t) => {
+test('the "reject" policy refuses new keys at max_entries, but allows overwrites, deletes and reads', (t) => {
   const { cluster, session } = running(5, { entriesMax: 100 });
   for (const key of names('k', 100)) t.is(session.set('n1', key, 'v').error, undefined);
   const refused = session.set('n2', 'one more', 'v');
@@ -245,7 +245,7 @@ test('reject: at max_entries new keys are refused before anything is stored; ove
   t.is(total(cluster, 'evictions_total'), 0);
 });
 
-test('reject: serial writes are refused like plain ones, at max_memory and at max_entries; deletes pass', (t) => {
+test('the "reject" policy also refuses Paxos writes at max_memory and max_entries, but allows deletes', (t) => {
   const full = running(6, { memoryBytesMax: 8 * MiB });
   const value = 'v'.repeat(60_000);
   const written = names('k', 400).filter((key) => {

@@ -153,7 +153,7 @@ test('read repair also spreads an expired version, so that the older value does 
   t.true(session.get('n2', 'k').absent);
 });
 
-test('a write with a time to live that is stamped again keeps its expiry', (t) => {
+test('a write that is retried with a higher timestamp keeps its original expiry', (t) => {
   const { session, world, cluster } = running(17);
   const before = cluster.ports('n1').clock.wallMs();
   let answered = 0;

@@ -98,7 +98,7 @@ test('a stale value on one replica is omitted if another replica has already pur
   t.deepEqual(found([page(40, [value('k', 30)]), page(40, [value('k', 30)])]), ['k']);
 });
 
-test('a serial version beats plain ones of any stamp, on any page, unless it is a purged deletion', (t) => {
+test('in merged scan pages a Paxos version beats any non-Paxos one, unless it is a purged deletion', (t) => {
   const entry = (absent: boolean, serial: boolean, counter: number): ScanEntry => {
     return { key: Buffer.from('k'), absent, serial, stamp: { counter, node: 1 } };
   };

@@ -85,7 +85,7 @@ test('nodes of the first release answer without an expiry, and are never asked f
   t.deepEqual([...all.cluster.fatal], []);
 });
 
-test('a read that requests the expiry without the negotiated feature is refused, and the connection stays', (t) => {
+test('a read that asks for the expiry without negotiating that feature is refused, without a disconnect', (t) => {
   const world = new SimWorld(5);
   const cluster = new SimCluster(world, { nodes: 1, features: new Map([['n1', FEATURES_KNOWN & ~Feature.deadline]]) });
   cluster.start();

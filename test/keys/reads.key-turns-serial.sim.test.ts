@@ -12,7 +12,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
  * the key in the meantime, the read continues as a serial one. It must not also be answered as a plain one: the client
  * would disconnect on the second reply, and two later reads would share one pooled object.
  */
-test('a quorumGet is answered once when its key turns serial while it waits', (t) => {
+test('a quorumGet gets exactly one reply when its key comes under Paxos while the read is in flight', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start();

@@ -5,7 +5,7 @@ import { StorageWorld } from '../harness/support/storage-world.js';
  * A version that arrives on a live stream after its key was purged is refused, and must not be appended to the log
  * either. Once compaction has dropped the tombstone, a restart would bring that version back.
  */
-test('a version below the purge watermark is not logged, so a restart does not bring it back', (t) => {
+test('a version older than the last tombstone purge is not logged, so a restart does not resurrect it', (t) => {
   const sender = new StorageWorld(1);
   sender.set('k', 'late', 5);
   sender.settle();

@@ -43,7 +43,7 @@ function setRaw(world: SimWorld, session: SimSession, key: string): void {
   if (!world.runUntil(() => isStored, world.nowMs + 5000)) throw new Error('the long key was not stored');
 }
 
-test('a scan lists stored keys that exceed the key size limit, and no link breaks', async (t) => {
+test('a scan lists stored keys that exceed the key size limit, without dropping a peer connection', async (t) => {
   const { cluster, db, settle, keys } = clusterWithLongKeys(1);
   await settle(db.ready());
   const listed = async (): Promise<string[]> => {

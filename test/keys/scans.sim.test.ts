@@ -118,7 +118,7 @@ test('a scan returns each key that exists throughout exactly once, despite write
   }
 });
 
-test('a scan resumes at another node when its coordinator crashes, and in place after an error', async (t) => {
+test('a scan resumes at another node after a coordinator crash, and at the same position after an error', async (t) => {
   const { world, cluster, db, settle } = await running(3, { partitions: 1 });
   const names = named('k', 5000);
   await settle(fill(db, names));

@@ -121,7 +121,7 @@ for (const older of [['n1'], ['n2', 'n3', 'n4', 'n5']]) {
   });
 }
 
-test('a distant expiry of a Redis command is exact among nodes of an older release too', async (t) => {
+test('a far-future expiry set by a Redis command stays exact in a cluster with older-release nodes', async (t) => {
   const { ask, deadlineOf } = await throughOneNode(['n2', 'n3', 'n4', 'n5']);
   for (const key of keysFor('redis')) {
     t.is(await ask('SET', key, 'v', 'EXAT', '4102444800'), '+OK\r\n');

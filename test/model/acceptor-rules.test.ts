@@ -23,7 +23,7 @@ const OPENING: SerialState = { ...firm(90), base: { stamp: plain(20).stamp, cont
 const WATERMARK = { counter: 50, node: 0, cutoffMs: 1000, serial: { counter: 50, forgotten: 7 } };
 const answers = (...states: SerialState[]) => states.map((state) => ({ kind: 'state', state }) as const);
 
-test('an opening ranks above its base, and below a newer plain version and any firm state', (t) => {
+test('a key\'s first proposal outranks the version it replaces, but not newer writes or later Paxos states', (t) => {
   t.deepEqual(
     [plain(20), plain(21), firm(5)].map((other) => outranks(OPENING, other)),
     [true, false, false],
@@ -42,7 +42,7 @@ test('a replica accepts a first proposal without Prepare unless it has a newer v
   );
 });
 
-test('unlike a firm state, an opening on a majority is neither returned by a read nor relayed', (t) => {
+test('a key\'s first proposal, accepted by only a majority, is neither returned by reads nor spread by repair', (t) => {
   t.deepEqual([decidedState(answers(OPENING, OPENING), 1), acceptRelayed(plain(20), OPENING)], [undefined, undefined]);
   t.like(
     [decidedState(answers(firm(90), firm(90)), 1), acceptRelayed(plain(20), firm(90))],
@@ -50,7 +50,7 @@ test('unlike a firm state, an opening on a majority is neither returned by a rea
   );
 });
 
-test('a key without a promise refuses ballots below the purge watermark', (t) => {
+test('a key without a Paxos promise refuses ballots below the bound up to which keys were purged', (t) => {
   const taken = (counter: number) => [
     promise(FRESH_SERIAL_STATE, ballot(counter), 50) !== undefined,
     accept(FRESH_SERIAL_STATE, firm(counter), 50) !== undefined,
@@ -59,7 +59,7 @@ test('a key without a promise refuses ballots below the purge watermark', (t) =>
   t.deepEqual([taken(49), taken(50)], [Array(3).fill(false), Array(3).fill(true)]);
 });
 
-test('a round ignores a state that one of its acceptors has purged, and inherits the forgotten ids', (t) => {
+test('a proposer ignores a state that an acceptor has purged, and treats the purged operation ids as dropped', (t) => {
   const base = (state: SerialState) =>
     baseStateOf([...answers(state), { kind: 'state', state: plain(60), floor: WATERMARK }]);
   for (const purged of [firm(30, TOMBSTONE), { ...firm(30), expiresAtMs: 1000 }]) {
@@ -68,7 +68,7 @@ test('a round ignores a state that one of its acceptors has purged, and inherits
   for (const kept of [firm(30), { ...firm(30), expiresAtMs: 1001 }, firm(50, TOMBSTONE)]) t.is(base(kept).state, kept);
 });
 
-test('a proposed purge closes the ballots below it, except for keys with a live value', (t) => {
+test('once a tombstone purge is proposed, older ballots are refused, except for keys with a live value', (t) => {
   const ballots = new Ballots(1, 0);
   ballots.close(0, 50, 1000);
   const states = [firm(30, TOMBSTONE), { ...firm(30), expiresAtMs: 1000 }, firm(30), firm(49, TOMBSTONE)];
@@ -78,7 +78,7 @@ test('a proposed purge closes the ballots below it, except for keys with a live 
   t.deepEqual(closed, [true, true, false, false]);
 });
 
-test('a purge agrees on the lowest limit of the replicas, once their digests and restart counts match', (t) => {
+test('a purge uses the lowest bound that any replica reports, once their digests and restart counts match', (t) => {
   const table = new Int32Array(ANTI_ENTROPY_TABLE_WORDS);
   const reply: SurveyReply = {
     table,

@@ -27,7 +27,7 @@ test('with a majority up, a blocked reconfiguration names the missing nodes and 
   t.regex(hindrance(5, [2, 4], [4]), /^node 4 .* memdb remove 4/);
 });
 
-test('without a majority the advice does not suggest removing nodes, which would need one', (t) => {
+test('when a majority is down, the error message does not suggest removing nodes, since that needs a majority', (t) => {
   for (const awaited of [[2], [3], [2, 3]]) {
     const text = hindrance(3, [2, 3], awaited);
     t.regex(text, /^node 2 \(h2:1\), node 3 \(h3:1\) cannot be reached, .* bring 1 of them back\. .* memdb salvage/);

@@ -16,14 +16,14 @@ const initialMember = {
 };
 const first = composeFirstEpoch(new Uint8Array(16), [initialMember], { partitions: 8, replicationFactor: 3 }, 5);
 
-test('replica sets have the format of their epoch, which defaults to format 1', (t) => {
+test('replica sets take their format version from the cluster configuration, with 1 as the default', (t) => {
   const sets = new ReplicaSets(first, 1);
   t.is(sets.format, FORMAT_FIRST);
   sets.update(withSetting(first, FORMAT_SETTING, String(FORMAT_HIGHEST)));
   t.is(sets.format, FORMAT_HIGHEST);
 });
 
-test('the feature bits that two nodes agree on give the lower of their formats', (t) => {
+test('the features that two nodes negotiate correspond to the lower of their format versions', (t) => {
   t.is(formatOfFeatures(FEATURES_KNOWN), FORMAT_FIRST);
   t.is(formatOfFeatures(featuresOfFormat(FORMAT_HIGHEST)), FORMAT_HIGHEST);
   for (let one = 1; one <= 9; one++) {

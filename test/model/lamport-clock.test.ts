@@ -27,7 +27,7 @@ function leased(start: number): { clock: LamportClock; marks: number[]; grant: (
   };
 }
 
-test('no stamp is issued before the lease that covers it is durable', (t) => {
+test('the clock issues no timestamp before its reservation of that timestamp is on disk', (t) => {
   const { clock, grant } = leased(100);
   t.is(clock.next(0), 0);
   t.false(clock.leased);
@@ -46,7 +46,7 @@ test('stamps strictly increase, and exceed every observed counter and the reques
   t.true(first < second && second > 500 && third > 900);
 });
 
-test('a restarted clock begins at the end of the lease, above every stamp of the last run', (t) => {
+test('a restarted clock resumes after its reserved range, above every timestamp that it issued before', (t) => {
   const { clock, marks, grant } = leased(7);
   clock.extend();
   grant();
@@ -58,7 +58,7 @@ test('a restarted clock begins at the end of the lease, above every stamp of the
   t.true(restarted.clock.next(0) > last);
 });
 
-test('the lease is extended well before it is used up', (t) => {
+test('the clock reserves more timestamps well before its reserved range is used up', (t) => {
   const { clock, marks, grant } = leased(0);
   clock.extend();
   grant();
@@ -67,7 +67,7 @@ test('the lease is extended well before it is used up', (t) => {
   t.true(clock.next(0) > 0);
 });
 
-test('a jump beyond the lease refuses stamps until the new lease is durable', (t) => {
+test('after jumping past its reserved range, the clock issues no timestamp until a new range is on disk', (t) => {
   const { clock, grant } = leased(0);
   clock.extend();
   grant();

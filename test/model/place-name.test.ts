@@ -21,7 +21,7 @@ test('a zone or host name is accepted if it is well-formed or already used in th
   for (const host of ['', 'ü', 'a b']) t.regex(placeRefusal({ nodes }, '', host) ?? '', /^a host must be 1 to 63/);
 });
 
-test('memdb move refuses a name before it asks the cluster for anything', async (t) => {
+test('memdb move rejects an invalid zone or host name before it requests a reconfiguration', async (t) => {
   const asked: object[] = [];
   const admin = { topology: async () => ({ nodes }), change: async (request: object) => void asked.push(request) };
   const client = { topology: { nodes }, admin, close: async () => {} } as unknown as Client;

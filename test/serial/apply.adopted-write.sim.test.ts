@@ -13,7 +13,7 @@ const KEY = 'k0';
  * stamped again while its first version still spreads. A compare-and-set may adopt that version, and must not be
  * overwritten when the write is resubmitted as a serial one under its second stamp.
  */
-test('a plain write that a compare-and-set has replaced does not come back under another stamp', (t) => {
+test('a write overwritten by a compare-and-set does not reappear when it is retried with a new timestamp', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 5, replicationFactor: 5 });
   cluster.start();

@@ -31,7 +31,7 @@ function running(seed: number): Running {
   };
 }
 
-test('a change is applied if its condition holds, and returns the previous value', async (t) => {
+test('a conditional write is applied if its condition holds, and returns the previous value', async (t) => {
   const { world, db, change } = running(1);
   t.like(await change('k', { if: 'absent', then: { set: 'one' } }), { applied: true, before: undefined });
   const refused = await change('k', { if: 'absent', then: { set: 'two' } });
@@ -47,7 +47,7 @@ test('a change is applied if its condition holds, and returns the previous value
   t.false((await change('k', { if: 'present', then: { set: 'six' } })).applied);
 });
 
-test('a change adds to a number within bounds, and leaves a non-numeric value unchanged', async (t) => {
+test('a change request adds to a number within bounds, and leaves a non-numeric value unchanged', async (t) => {
   const { world, db, change } = running(2);
   t.is((await change('n', { then: { add: 5 } })).sum, 5n);
   t.is((await change('n', { then: { add: -7n } })).sum, -2n);
@@ -62,7 +62,7 @@ test('a change adds to a number within bounds, and leaves a non-numeric value un
   }
 });
 
-test('a change keeps, sets or clears the time to live', async (t) => {
+test('a change request can keep, set or clear the time to live of a key', async (t) => {
   const { world, change } = running(3);
   const leftOf = async (): Promise<number | undefined> => {
     const { expiresAt } = await change('k', { if: 'present' });
@@ -124,7 +124,7 @@ test('an invalid change is refused with a message that says how to fix it', asyn
   }
 });
 
-test('after a refused serial write to a key without a value, explain says that its replicas agree', async (t) => {
+test('explain reports that the replicas agree after a refused Paxos write to an absent key', async (t) => {
   const { world, db, change } = running(9);
   t.false((await change('never', { if: 'present', then: { set: 'x' } })).applied);
   world.run(world.nowMs + 100);

@@ -108,7 +108,7 @@ test('a serial add answers with the new value, whichever node it is sent to, and
   }
 });
 
-test('plain and serial adds of one counter are counted together, and a key with the same name is independent', (t) => {
+test('a counter sums its Paxos and non-Paxos adds, and is independent of a key with the same name', (t) => {
   const registers = new Registers(2);
   registers.session.set('n1', 'hits', 'a key');
   registers.plain('n2', 100n);
@@ -153,7 +153,7 @@ test('a retried add that overflows, or was cancelled, fails as not applied at ev
   }
 });
 
-test('an add that overflows is refused, and a late attempt of it has no effect even if it would fit by then', (t) => {
+test('an overflowing add is refused, and its delayed duplicate has no effect even once the sum would fit', (t) => {
   const registers = new Registers(4);
   t.is(registers.add('n1', registers.make(MAX)).number, MAX);
   const late = registers.make(1n);
@@ -170,7 +170,7 @@ test('an add that overflows is refused, and a late attempt of it has no effect e
   t.like(registers.get('n3').error, { code: 'counter-overflow' }, 'entries and register together are beyond the range');
 });
 
-test('queued serial adds to a counter share one round', (t) => {
+test('queued serial adds to a counter are batched into one Paxos round', (t) => {
   const registers = new Registers(5);
   registers.add('n1', registers.make(1n));
   const before = registers.rounds();
@@ -208,14 +208,14 @@ test('a serial add on a single node is answered at once', (t) => {
   for (const level of [LEVEL.one, LEVEL.quorum, LEVEL.serial]) t.is(registers.get('n1', level).number, 5n);
 });
 
-test('serial adds need no disk', (t) => {
+test('serial adds to a counter also work on nodes that run without a disk', (t) => {
   const registers = new Registers(8, { durability: 'none' });
   t.is(registers.add('n1', registers.make(3n)).number, 3n);
   t.is(registers.add('n2', registers.make(4n)).number, 7n);
   for (const node of NODES) t.is(registers.get(node).number, 7n);
 });
 
-test('a register stays readable on all nodes when one round adds to it and forgets old operations', (t) => {
+test('a counter stays readable on all nodes after one Paxos round both adds to it and drops old ids', (t) => {
   const registers = new Registers(21);
   const { cluster, world, hash } = registers;
   // The register has no value yet, only the ids of these cancelled adds.

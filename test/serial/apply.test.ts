@@ -37,7 +37,7 @@ function deletes(draft: SerialDraft, sequence: number, node: number): boolean {
   return draft.head.content !== SerialContent.value;
 }
 
-test('a plain write does not overtake a later one of its coordinator that the first round has adopted', (t) => {
+test('a write resubmitted through Paxos does not overwrite a later write of the same coordinator', (t) => {
   for (const isFirm of [false, true]) {
     const outcomes = [
       [49, 2],
@@ -53,7 +53,7 @@ test('a plain write does not overtake a later one of its coordinator that the fi
   }
 });
 
-test('an adopted plain write is remembered by its id, even if a failed operation refers to its version', (t) => {
+test('a plain write picked up by Paxos is deduplicated by id, even if a failed operation saw its version', (t) => {
   const draft = opening();
   const failed = Object.assign(new SerialOperation().reset('change', Namespace.key), {
     sequence: 7,

@@ -90,7 +90,7 @@ test('a hundred clients add to one counter without delay, and no add has an unkn
   await world.settle(Promise.all(clients.map((client) => client.close())), world.nowMs + 20_000);
 });
 
-test('a hundred clients of one counter are all answered while every node proposes', (t) => {
+test('a hundred clients adding to one counter are all answered while all nodes compete as proposers', (t) => {
   for (const seed of [1, 2, 3]) {
     const { world, cluster } = running(seed);
     const ports = world.createPorts('clients');

@@ -12,7 +12,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
  * A node proposes an operation, is no longer a replica of the key in the next epoch, and cannot reach any replica. Its
  * proposal may have been decided, so the outcome must be unknown.
  */
-test('a serial write that was proposed before its replicas changed is not refused as not applied', (t) => {
+test('a Paxos write proposed before a change of replicas is never reported as "not applied"', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4 });
   cluster.start();

@@ -8,7 +8,7 @@ import { operationOf } from '../harness/support/serial-rounds.js';
 
 const USUAL = SERIAL_REMEMBERED + SERIAL_REMEMBERED_PER_WAITING;
 
-test('keys remember more operations while retries are expected, within a budget shared by all rounds', (t) => {
+test('keys keep more ids for deduplication while retries are expected, within a node-wide budget', (t) => {
   const memory = new IdRetention(SERIAL_OPERATIONS_MAX);
   const remembered = (held: number): number => memory.limitFor(1, held);
   t.is(remembered(SERIAL_OPERATIONS_MAX), USUAL, 'nothing is expected');
@@ -25,7 +25,7 @@ test('keys remember more operations while retries are expected, within a budget 
   t.is(remembered(SERIAL_OPERATIONS_MAX), USUAL, 'all is over');
 });
 
-test('a read-only serial operation fails as not applied, even with an error that leaves a write unknown', (t) => {
+test('a failed serial read reports "not applied", even for an error that gives a write an unknown outcome', (t) => {
   const outcomes: string[] = [];
   const coordinator = new SerialCoordinator({
     sets: { sets: [] },

@@ -18,7 +18,7 @@ const many = (count: number, command: (at: number) => string[]) =>
   Array.from({ length: count }, (_, at) => command(at));
 const wait = ({ world }: RedisStage, ms: number) => world.play(world.nowMs + ms);
 
-test('a new key takes one round at any node, and so does each later write', async (t) => {
+test('the first write of a key takes one Paxos round at any node, and so does each later write', async (t) => {
   const stage = new RedisStage({ nodes: 3 });
   for (const name of stage.cluster.names) await stage.call(name, ['SET', `lease of ${name}`, '']);
   await wait(stage, 500);
@@ -44,14 +44,14 @@ test('serial and plain keys that live for a second are purged while their partit
   }
 });
 
-test('nothing is purged while the cluster has format 1', async (t) => {
+test('deleted Paxos keys are not purged while the cluster is on format version 1', async (t) => {
   const stage = new RedisStage({ nodes: 3, partitions: 1, formats: new Map([['n3', 1]]) });
   t.deepEqual(await stage.call('n1', ['SET', 'lock', 'v', 'NX'], ['DEL', 'lock']), [OK, ':1\r\n']);
   await wait(stage, 40_000);
   t.is(sumOf(stage, 'serial_tombstones'), 3);
 });
 
-test('"lru" evicts no lock, and its refusal names the setting that would', async (t) => {
+test('the "lru" policy evicts no Paxos keys, and its out-of-memory error names the policy that does', async (t) => {
   const stage = new RedisStage({ ...CACHE, entriesMax: 20, eviction: 'lru' });
   const replies = [];
   for (const command of many(600, (at) => ['SET', `lock-${at}`, 'held', 'NX']))

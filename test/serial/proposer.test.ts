@@ -4,7 +4,7 @@ import { LoneProposer, operationOf } from '../harness/support/serial-rounds.js';
 import { plainState } from '../harness/support/storage-mix-model.js';
 import { bytesOf } from '../harness/support/storage-world.js';
 
-test('a round that adopts a plain value or deletion remembers its write, so that a retry is not applied again', (t) => {
+test('a Paxos round that builds on a plain write records its id, so that a retry is not applied again', (t) => {
   for (const format of [1, 2]) {
     for (const value of [bytesOf('Ada'), undefined]) {
       const plain = plainState(value, 40, 2, 0);

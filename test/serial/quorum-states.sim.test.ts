@@ -34,7 +34,7 @@ function serialKeys(cluster: SimCluster): number {
   return cluster.names.reduce((sum, name) => sum + storeOf(cluster, name).serial.keys, 0);
 }
 
-test('serial reads leave expiring plain keys plain, before and after the expiry', (t) => {
+test('linearizable reads of an expiring non-Paxos key create no Paxos state, before or after it expires', (t) => {
   const { cluster, world, session } = running(1);
   for (const key of KEYS) t.is(session.set('n1', key, 'v', LEVEL.all, 10_000).error, undefined);
   for (const key of KEYS) for (const name of cluster.names) t.is(session.get(name, key, LEVEL.serial).value, 'v');
@@ -84,7 +84,7 @@ test('a compare-and-set at a replica with a slow clock does not see a value alre
   }
 });
 
-test('serial reads of absent keys create no state while the replicas purge at different times', (t) => {
+test('linearizable reads of absent keys create no Paxos state when replicas purge at different times', (t) => {
   const { cluster, world, session } = running(3);
   const [deleted, ...never] = keysBeside(cluster, 'k', 'beside', 400);
   const partition = partitionOf(cluster, 'k');

@@ -36,7 +36,7 @@ function heads(): SerialHead[] {
 /** 10, 20, … */
 const hundred: readonly number[] = Array.from({ length: 100 }, (_, index) => 10 * (index + 1));
 
-test('a key forgets its oldest operations down to the limit, at most four for each new one', (t) => {
+test('a key\'s deduplication list shrinks to its limit by at most four ids for each new operation', (t) => {
   for (const head of heads()) {
     const remembered = remembering(hundred.map((counter) => operation(counter)));
     for (const counter of [1001, 1002]) {
@@ -54,7 +54,7 @@ test('a key forgets its oldest operations down to the limit, at most four for ea
   }
 });
 
-test('a key remembers all recent operations, and forgets old ones down to the last eight', (t) => {
+test('a key\'s deduplication list keeps all recent ids, and drops old ones until eight remain', (t) => {
   for (const head of heads()) {
     const remembered = remembering(hundred.map((counter) => operation(counter)));
     remembered.forget(head, 1000, 305, 100);
@@ -66,7 +66,7 @@ test('a key remembers all recent operations, and forgets old ones down to the la
   }
 });
 
-test('format 2 forgets all old operations whose id a node chose, since those are never resolved', (t) => {
+test('in format version 2 a key drops all old node-assigned operation ids, which clients never query', (t) => {
   const id = (sequence: number): OperationId => ({ sequence, sessionLow: 2, sessionHigh: 1 });
   const left = heads().map((head) => {
     const remembered = remembering(hundred.map((counter) => ({ ...operation(counter), id: id(counter - 1) })));
@@ -76,7 +76,7 @@ test('format 2 forgets all old operations whose id a node chose, since those are
   t.deepEqual(left, [8, 0]);
 });
 
-test('a failed or cancelled operation ages by its id, however old the version that it found', (t) => {
+test('the age of a failed or cancelled operation comes from its id, not from the old version it saw', (t) => {
   for (const [verdict, counter] of [
     [SerialVerdict.failed, 5],
     [SerialVerdict.cancelled, 0],
@@ -93,14 +93,14 @@ test('a failed or cancelled operation ages by its id, however old the version th
   }
 });
 
-test('a key keeps the highest sequence of forgotten operations whose first attempt may still arrive', (t) => {
+test('a key records the highest dropped operation id whose delayed first attempt may still arrive', (t) => {
   for (const head of heads()) {
     remembering(hundred.map((counter) => operation(counter, SerialVerdict.repeated))).forget(head, 10, 0, 5);
     t.is(head.forgotten, 199);
   }
 });
 
-test('a register remembers the result of each add, and forgets it with the operation', (t) => {
+test('a counter keeps the result of each Paxos add until the id of that add is dropped', (t) => {
   const remembered = remembering([], true);
   const named = (counter: number) => operationOf('add', operation(counter).id);
   for (let count = 1; count <= 20; count++) {
@@ -113,7 +113,7 @@ test('a register remembers the result of each add, and forgets it with the opera
   t.is(remembered.count, 12);
 });
 
-test('a key drops exactly the operations that their own sender has reported as answered at their only attempt', (t) => {
+test('a key drops an operation id early only if its sender reports it as answered without a retry', (t) => {
   const { applied, repeated, failed, cancelled } = SerialVerdict;
   const client = 2 ** 31 + 5;
   // Sequence, the halves of the session, verdict, and who may drop it.

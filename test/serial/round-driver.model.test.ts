@@ -20,7 +20,7 @@ const BREAKS: readonly (readonly [string, Partial<MixedRules>])[] = [
   ['a fast read of one acceptor', { fastReadVotes: 1 }],
 ];
 for (const [what, rules] of BREAKS) {
-  test(`the model finds a lost or duplicated write with ${what}`, (t) => {
+  test(`the model checker finds a lost or duplicated write with ${what}`, (t) => {
     const { states, broken, trace } = explore(mixedModel({ ...MIXED_RULES, ...rules }));
     t.log(`${states} states, then:`, trace.join('; '), '→', broken);
     t.truthy(broken);
@@ -45,7 +45,7 @@ const OPERATION_BREAKS: readonly (readonly [string, Partial<OperationsRules>])[]
   ['a purge that leaves no trace of the operations', { isPurgedKept: false }],
 ];
 for (const [what, rules] of OPERATION_BREAKS) {
-  test(`the model finds a duplicated operation or a false outcome with ${what}`, (t) => {
+  test(`the model checker finds a duplicated operation or a false outcome with ${what}`, (t) => {
     const { states, broken, trace } = explore(operationsModel({ ...OPERATIONS_RULES, ...rules }));
     t.log(`${states} states, then:`, trace.join('; '), '→', broken);
     t.truthy(broken);

@@ -115,7 +115,7 @@ test('quorumGet of a serial key lists the replicas that hold the decided state',
   }
 });
 
-test('batches with the consistency serial are serial operations, key by key', async (t) => {
+test('a batch request at consistency serial runs a separate Paxos operation for each key', async (t) => {
   const { world, cluster, session } = new Serial(8);
   const seeds = cluster.names.map((host) => ({ host, port: SIM_PORT }));
   const db = createClient({ ports: world.createPorts('batches'), seeds, key: TEST_KEYS.client, timeoutMs: 3000 });
@@ -164,7 +164,7 @@ test('a retry at any node is deduplicated, and an operation cancelled by resolve
   );
 });
 
-test('a client can resolve an operation of another client that no node has received', async (t) => {
+test('a client can query the outcome of another client\'s operation that no node has received', async (t) => {
   const { world, cluster, session } = new Serial(12);
   session.set('n1', 'k', 'before');
   const connect = (name: string): Client =>
@@ -189,7 +189,7 @@ test('a client can resolve an operation of another client that no node has recei
   t.is(session.get('n1', 'k').value, 'before', 'late copies have no effect');
 });
 
-test('a serial write waits for a new lease when the Lamport clock has jumped beyond the old one', (t) => {
+test('a serial write waits for more timestamps to be reserved after the Lamport clock jumps far ahead', (t) => {
   const serial = new Serial(15);
   serial.session.to('n1').counter += 2 ** 25;
   t.true(serial.ask('n1', Opcode.cas, serial.cas(undefined, 'a')).cas?.applied);
@@ -205,7 +205,7 @@ test('a delayed first attempt of a compare-and-set has no effect once its retry 
   t.is(serial.session.get('n1', 'k').value, 'b');
 });
 
-test('a retry whose id the key has forgotten ends as unknown, and is never applied again', (t) => {
+test('a retry whose id was dropped from the deduplication list reports "unknown", and is not applied again', (t) => {
   const serial = new Serial(3, { serialOperationsMax: 63 });
   const old = serial.cas(undefined, 'old');
   t.true(serial.ask('n1', Opcode.cas, old).cas?.applied);
@@ -217,7 +217,7 @@ test('a retry whose id the key has forgotten ends as unknown, and is never appli
   t.is(serial.session.get('n3', 'k').value, 'v69');
 });
 
-test('a first attempt delayed behind 63 writes is applied, unless a retry or resolve may have preceded it', (t) => {
+test('a write delayed behind 63 others is applied, unless its retry or cancellation may have come first', (t) => {
   const serial = new Serial(14, { serialOperationsMax: 63 });
   const write63 = (): void => {
     for (let count = 0; count < 63; count++) serial.ask('n2', Opcode.set, serial.cas(undefined, 'v'));
@@ -237,7 +237,7 @@ test('a first attempt delayed behind 63 writes is applied, unless a retry or res
   t.is(serial.session.get('n3', 'k').value, 'v');
 });
 
-test('a first attempt delayed behind 63 writes is also applied when its first round is preempted', (t) => {
+test('a write delayed behind 63 others is still applied when its first Paxos round is preempted', (t) => {
   const serial = new Serial(16, { serialOperationsMax: 63 });
   const { world, cluster, session, hash } = serial;
   // One of the nodes is the key's proposer.
@@ -260,7 +260,7 @@ test('a first attempt delayed behind 63 writes is also applied when its first ro
   }
 });
 
-test('a key remembers its last operations for as long as it has a value, and for 30 seconds once it was deleted', (t) => {
+test('a key keeps its latest operation ids while it has a value, and for 30 seconds after its deletion', (t) => {
   for (const { isDeleted, waitMs, expected } of [
     { isDeleted: false, waitMs: 90_000, expected: Resolution.applied },
     { isDeleted: true, waitMs: 29_000, expected: Resolution.applied },
@@ -278,7 +278,7 @@ test('a key remembers its last operations for as long as it has a value, and for
   }
 });
 
-test('a key that is reused during a purge of many deletions still remembers its new operations', (t) => {
+test('a key rewritten during a large purge of tombstones keeps the ids of its new operations', (t) => {
   const serial = new Serial(13);
   const { world, cluster } = serial;
   const names = Array.from({ length: 300 }, (_, index) => Buffer.from(`lock-${index}`));
@@ -310,7 +310,7 @@ test('a key that is reused during a purge of many deletions still remembers its 
   }
 });
 
-test('a bare promise at one replica turns a plain write into a round, and a plain read into a serial one', (t) => {
+test('a Paxos promise at a single replica makes ordinary reads and writes of that key go through Paxos', (t) => {
   for (const node of ['n1', 'n2', 'n3']) {
     const serial = new Serial(4);
     const ballot = { counter: 50, node: 9, generation: 1 };
@@ -343,7 +343,7 @@ function prepareAt({ cluster, world, hash }: Serial, node: string): void {
   world.run(world.nowMs + 100);
 }
 
-test('a replica whose promise blocks the state that the others accepted catches up without a client request', (t) => {
+test('a replica that refused the chosen state because of a higher promise catches up in the background', (t) => {
   for (const node of ['n1', 'n2', 'n3']) {
     const serial = new Serial(9);
     const { world, cluster } = serial;
@@ -367,7 +367,7 @@ test('a replica whose promise blocks the state that the others accepted catches 
   }
 });
 
-test('a replica whose bare promise blocks a newer plain version catches up without a client request', (t) => {
+test('a replica that refused a newer non-Paxos write because of a promise catches up in the background', (t) => {
   for (const node of ['n1', 'n2', 'n3']) {
     const serial = new Serial(10);
     const { world, cluster, session } = serial;

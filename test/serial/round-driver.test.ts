@@ -84,7 +84,7 @@ class DriverFixture {
   }
 }
 
-test('a driver sends no Accept when less than a quorum is reachable', (t) => {
+test('a proposer sends no Accept when less than a quorum is reachable', (t) => {
   const driven = new DriverFixture();
   driven.write();
   t.deepEqual(driven.asked.splice(0), ['prepare 2', 'prepare 3']);

@@ -14,7 +14,7 @@ const STALL_MS = 1000;
  * The former replica forwards an operation to the new one, which has not logged the epoch yet. If that sent it back,
  * the operation would loop, and take an in-flight slot on both nodes each time until none was left.
  */
-test('a serial operation waits at a new replica that is still in the previous epoch, and is not sent back', (t) => {
+test('a forwarded operation waits at a new replica with an outdated configuration, and is not sent back', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 4, initialMembers: 3 });
   const initialMembers = ['n1', 'n2', 'n3'];

@@ -10,7 +10,7 @@ import { writeOf } from '../harness/support/serial-rounds.js';
 const MiB = 2 ** 20;
 const REPLY_TO = { target: {} as ReplyTarget, opcode: Opcode.set, correlation: 1, deadlineMs: 1000 };
 
-test('operations with long values wait for the next epoch only within a memory budget', (t) => {
+test('forwarded operations waiting for a newer cluster configuration stay within a memory budget', (t) => {
   const refused: ReplyError[] = [];
   const expired: SerialOperation[] = [];
   const forwarded: number[] = [];
