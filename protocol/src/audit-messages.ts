@@ -21,36 +21,43 @@ import { STAMP_BYTES, stampCounter, stampNode } from './stamp.js';
  *   reply      log records as in a streamRun at offset 0 of generation 0
  */
 
-/** A replica's purge watermark for a partition: a stamp for deletions, and a time (Unix ms) for expired values. */
+/**
+ * A replica's purge watermark ("floor") for one partition. Tombstones up to the Lamport timestamp (`counter`, `node`),
+ * and values that expired up to `cutoffMs` (Unix ms), may have been erased.
+ */
 export interface WireFloor {
   readonly counter: number;
   readonly node: number;
   readonly cutoffMs: number;
-  /** Set once the replicas have agreed on a purge, which also erases serial keys. Needs cluster format 2. */
+  /**
+   * The purge watermark for serial (Paxos-managed) keys. Set once the replicas have agreed on a purge, which needs
+   * cluster format version 2.
+   */
   readonly serial?: SerialWatermark | undefined;
 }
 
+/** The part of a purge watermark that says which deleted or expired serial (Paxos-managed) keys may be erased. */
 export interface SerialWatermark {
-  /** Deleted and expired serial states count as purged if their ballot and stamp are below this counter. */
+  /** A deleted or expired key's Paxos state counts as purged if its ballot and timestamp are below this counter. */
   readonly counter: number;
-  /** The highest sequence among the operation ids that the purged states remembered. */
+  /** The highest sequence number among the operation ids that the purged keys had kept to deduplicate retries. */
   readonly forgotten: number;
 }
 
-/** A partition with its purge watermark. */
+/** A partition with its purge watermark (`floor`), up to which tombstones are erased. */
 export interface PartitionFloor {
   readonly partition: number;
   readonly floor: WireFloor;
 }
 
-/** The digest of a whole partition, which anti-entropy compares first. */
+/** The digest of a whole partition, which replicas compare as the first step of anti-entropy ("audit"). */
 export interface AuditRoot extends PartitionFloor {
-  /** Two digest words, combined from all buckets of the table. */
+  /** First 32-bit word of the partition's digest, which combines the digests of all its hash buckets. */
   readonly first: number;
   readonly second: number;
 }
 
-/** Identifies one version of a key. */
+/** Identifies one version of a key in anti-entropy: by key hash, Lamport timestamp and kind of log record. */
 export interface AuditVersion {
   readonly hash: number;
   readonly counter: number;
@@ -58,15 +65,18 @@ export interface AuditVersion {
   readonly kind: number;
 }
 
+/** The reply to `auditTable`: a replica's anti-entropy digests for each hash bucket of one partition. */
 export interface AuditTableReply extends PartitionFloor {
   readonly table: Int32Array;
 }
 
+/** The reply to `auditList`: the key versions that a replica holds in one hash bucket of a partition. */
 export interface AuditListReply extends PartitionFloor {
   readonly bucket: number;
   readonly versions: readonly AuditVersion[];
 }
 
+/** Encodes an `auditRoots` request, which sends one digest per partition to a peer to start anti-entropy. */
 export function encodeAuditRoots(roots: readonly AuditRoot[]): Uint8Array {
   const body = new BodyWriter().u32(roots.length);
   for (const { partition, floor, first, second } of roots)
@@ -74,7 +84,7 @@ export function encodeAuditRoots(roots: readonly AuditRoot[]): Uint8Array {
   return body.finish();
 }
 
-/** Throws `ProtocolError` for a malformed body, like all decoders here. */
+/** Decodes an `auditRoots` request: one anti-entropy digest per partition. Throws ProtocolError if it is malformed. */
 export function decodeAuditRoots(view: DataView, start: number, end: number): AuditRoot[] {
   const body = readerOf('auditRoots', view, start, end);
   return readLastList(body, AUDIT_PARTITIONS_MAX, () => {
@@ -83,21 +93,25 @@ export function decodeAuditRoots(view: DataView, start: number, end: number): Au
   });
 }
 
+/** Encodes the reply to `auditRoots`: the partitions whose digests differ between the two replicas. */
 export function encodeAuditDiffering(partitions: readonly number[]): Uint8Array {
   const body = new BodyWriter().u32(partitions.length);
   for (const partition of partitions) body.u32(partition);
   return body.finish();
 }
 
+/** Decodes the reply to `auditRoots`: the partitions whose digests differ between the two replicas. */
 export function decodeAuditDiffering(view: DataView, start: number, end: number): number[] {
   const body = readerOf('answer to auditRoots', view, start, end);
   return readLastList(body, AUDIT_PARTITIONS_MAX, () => body.u32('partition'));
 }
 
+/** Encodes an `auditTable` request, which asks a replica for the digest of each hash bucket of a partition. */
 export function encodeAuditTableRequest(partition: number, watermark: WireFloor): Uint8Array {
   return writePartitionFloor(new BodyWriter(), partition, watermark).finish();
 }
 
+/** Decodes an `auditTable` request, which asks a replica for the digest of each hash bucket of a partition. */
 export function decodeAuditTableRequest(view: DataView, start: number, end: number): PartitionFloor {
   const body = readerOf('auditTable', view, start, end);
   const request = readPartitionFloor(body, view);
@@ -105,13 +119,14 @@ export function decodeAuditTableRequest(view: DataView, start: number, end: numb
   return request;
 }
 
+/** Encodes the reply to `auditTable`: the anti-entropy digest of each hash bucket of a partition. */
 export function encodeAuditTable({ partition, floor, table }: AuditTableReply): Uint8Array {
   const body = writePartitionFloor(new BodyWriter(), partition, floor);
   for (const word of table) body.u32(word);
   return body.finish();
 }
 
-/** `words`: the length of the table, which is the same on both sides. */
+/** Decodes the reply to `auditTable`: a partition's bucket digests. `words` is their total number of 32-bit words. */
 export function decodeAuditTable(view: DataView, start: number, end: number, words: number): AuditTableReply {
   const body = readerOf('answer to auditTable', view, start, end);
   const reply = { ...readPartitionFloor(body, view), table: new Int32Array(words) };
@@ -120,10 +135,12 @@ export function decodeAuditTable(view: DataView, start: number, end: number, wor
   return reply;
 }
 
+/** Encodes an `auditList` request, which asks a replica for the key versions in one hash bucket of a partition. */
 export function encodeAuditListRequest(partition: number, watermark: WireFloor, bucket: number): Uint8Array {
   return writePartitionFloor(new BodyWriter(), partition, watermark).u32(bucket).finish();
 }
 
+/** Decodes an `auditList` request, which asks a replica for the key versions in one hash bucket of a partition. */
 export function decodeAuditListRequest(
   view: DataView,
   start: number,
@@ -135,19 +152,23 @@ export function decodeAuditListRequest(
   return request;
 }
 
+/** Encodes the reply to `auditList`: the key versions that this replica holds in the requested hash bucket. */
 export function encodeAuditList({ partition, floor, bucket, versions }: AuditListReply): Uint8Array {
   return writeVersions(writePartitionFloor(new BodyWriter(), partition, floor).u32(bucket), versions).finish();
 }
 
+/** Decodes the reply to `auditList`: the key versions that a replica holds in the requested hash bucket. */
 export function decodeAuditList(view: DataView, start: number, end: number): AuditListReply {
   const body = readerOf('answer to auditList', view, start, end);
   return { ...readPartitionFloor(body, view), bucket: body.u32('bucket'), versions: readVersions(body, view) };
 }
 
+/** Encodes an `auditFetch` request, with which anti-entropy asks a replica for the log records of these versions. */
 export function encodeAuditFetch(partition: number, versions: readonly AuditVersion[]): Uint8Array {
   return writeVersions(new BodyWriter().u32(partition), versions).finish();
 }
 
+/** Decodes an `auditFetch` request, with which anti-entropy asks a replica for the log records of some versions. */
 export function decodeAuditFetch(
   view: DataView,
   start: number,
@@ -168,6 +189,7 @@ export function writeWireWatermark(body: BodyWriter, { counter, node, cutoffMs, 
   return serial === undefined ? body : body.u64(serial.counter).u64(serial.forgotten);
 }
 
+/** Reads a purge watermark (up to which tombstones are erased) from a message body. */
 export function readWireWatermark(body: BodyReader, view: DataView): WireFloor {
   const at = body.skip(STAMP_BYTES + 8, 'floor');
   const cutoffMs = readCounter(view, at + STAMP_BYTES);
@@ -176,10 +198,12 @@ export function readWireWatermark(body: BodyReader, view: DataView): WireFloor {
   return { ...watermark, serial: { counter: body.u64('floor of serial keys'), forgotten: body.u64('forgotten') } };
 }
 
+/** Writes a partition number and its purge watermark ("floor"), up to which tombstones are erased. */
 export function writePartitionFloor(body: BodyWriter, partition: number, watermark: WireFloor): BodyWriter {
   return writeWireWatermark(body.u32(partition), watermark);
 }
 
+/** Reads a partition number and its purge watermark ("floor"), up to which tombstones are erased. */
 export function readPartitionFloor(body: BodyReader, view: DataView): PartitionFloor {
   return { partition: body.u32('partition'), floor: readWireWatermark(body, view) };
 }
@@ -199,7 +223,7 @@ function readVersions(body: BodyReader, view: DataView): AuditVersion[] {
   }));
 }
 
-/** Reads a u32 count and that many items, which must end the body. */
+/** Reads a u32 count and that many items. Fails if the count exceeds the limit or bytes follow the last item. */
 function readLastList<Item>(body: BodyReader, most: number, read: () => Item): Item[] {
   const count = body.u32('count');
   if (count > most) body.fail(`${count} items, at most ${most} are accepted`);

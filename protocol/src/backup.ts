@@ -3,14 +3,14 @@ import { BodyWriter } from './body-writer.js';
 import { readCounter } from './frame.js';
 import { BACKUP_CHUNK_BYTES_MAX, BACKUP_SEGMENTS_MAX } from './limits.js';
 
-/** One segment of a snapshot, as `backupOpen` lists it. */
+/** One log segment file of a backup snapshot, as listed in the reply to `backupOpen`. */
 export interface WireSegment {
   readonly id: number;
   readonly generation: number;
   readonly firstLsn: number;
   /** Length of the part of the segment that belongs to the snapshot. */
   readonly bytes: number;
-  /** Size of the segment's file, which is zero after `bytes`. */
+  /** Size of the segment's file in bytes. Beyond its first `bytes` bytes the file holds only zeros. */
   readonly capacity: number;
 }
 
@@ -25,7 +25,7 @@ export interface WireSnapshot {
   readonly segments: readonly WireSegment[];
 }
 
-/** A `backupRead` request. */
+/** A `backupRead` request: it asks for a byte range of one log segment of an open snapshot. */
 export interface WireChunk {
   readonly session: number;
   readonly id: number;
@@ -42,7 +42,9 @@ export function encodeSnapshot({ session, node, lastLsn, segments }: WireSnapsho
   return body.finish();
 }
 
-/** Throws ProtocolError. */
+/**
+ * Decodes the reply to `backupOpen`, which lists a snapshot's log segments. Throws ProtocolError if it is malformed.
+ */
 export function decodeSnapshot(bytes: Uint8Array, view: DataView, start: number, end: number): WireSnapshot {
   const body = new BodyReader('snapshot', bytes, view, start, end);
   const session = body.u32('session');
@@ -64,11 +66,12 @@ export function decodeSnapshot(bytes: Uint8Array, view: DataView, start: number,
   return { session, node, lastLsn, segments };
 }
 
+/** Encodes a `backupRead` request for a byte range of one log segment. */
 export function encodeChunkRequest({ session, id, generation, offset, length }: WireChunk): Uint8Array {
   return new BodyWriter().u32(session).u32(id).u32(generation).u32(offset).u32(length).finish();
 }
 
-/** Throws ProtocolError. */
+/** Decodes a `backupRead` request for a byte range of one log segment. Throws ProtocolError if it is malformed. */
 export function decodeChunkRequest(bytes: Uint8Array, view: DataView, start: number, end: number): WireChunk {
   const body = new BodyReader('backupRead', bytes, view, start, end);
   const session = body.u32('session');
@@ -81,11 +84,12 @@ export function decodeChunkRequest(bytes: Uint8Array, view: DataView, start: num
   return { session, id, generation, offset, length };
 }
 
+/** Encodes a `backupClose` request, whose only field is the session id of the snapshot to close. */
 export function encodeSessionRequest(session: number): Uint8Array {
   return new BodyWriter().u32(session).finish();
 }
 
-/** Throws ProtocolError. */
+/** Decodes a `backupClose` request and returns the snapshot's session id. Throws ProtocolError if it is malformed. */
 export function decodeSessionRequest(bytes: Uint8Array, view: DataView, start: number, end: number): number {
   const body = new BodyReader('backupClose', bytes, view, start, end);
   const session = body.u32('session');

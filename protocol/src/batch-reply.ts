@@ -6,7 +6,7 @@ import { BATCH_ITEMS_MAX } from './limits.js';
 import { Opcode } from './opcodes.js';
 import type { WireStamp } from './stamp.js';
 
-/** The result for one key: `value` and `absent` answer a getMany, `stored` a setMany, `error` both. */
+/** The result for one key of a batch. A getMany yields `value`, `absent` or `error`; a setMany `stored` or `error`. */
 export type BatchItem<Value = Uint8Array> =
   | { readonly kind: 'value'; readonly stamp: WireStamp; readonly bytes: Value }
   | { readonly kind: 'stored'; readonly stamp: WireStamp }

@@ -31,8 +31,8 @@ export function writeGetManyRequest(
 }
 
 /**
- * Writes a setMany; with `ttlMs` or `expiresAtMs` all its values expire, as in `writeSetRequest`. Throws as
- * `writeGetManyRequest` does, and `value-too-large`.
+ * Writes a setMany request. `ttlMs` or `expiresAtMs`, if above 0, sets the expiry of all its values. Throws MemDbError
+ * `batch-too-large`, `key-too-large` or `value-too-large`, and then leaves `out` unchanged.
  */
 export function writeSetManyRequest(
   out: OutgoingBuffer,

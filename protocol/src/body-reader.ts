@@ -13,16 +13,19 @@ import {
 } from './stamp.js';
 import { formatUuid, UUID_BYTES } from './uuid.js';
 
-/** Reads a body field by field, outside the hottest paths. Throws ProtocolError instead of reading past `end`. */
+/**
+ * Reads a message body field by field. Throws ProtocolError instead of reading past `end`. The hottest paths read their
+ * fields directly instead.
+ */
 export class BodyReader {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
   readonly #what: string;
-  /** Where the next field begins. */
+  /** Offset of the next field to read. */
   at: number;
   readonly end: number;
 
-  /** `what` names the message in errors. */
+  /** Creates a reader of `bytes[start, end)`. `what` is the name of the message, for use in error texts. */
   constructor(what: string, bytes: Uint8Array, view: DataView, start: number, end: number) {
     this.#what = what;
     this.#bytes = bytes;
@@ -47,13 +50,13 @@ export class BodyReader {
   u32(field: string): number {
     return this.#view.getUint32(this.skip(4, field), true);
   }
-  /** Fails for a value of 2^53 or more. */
+  /** Reads an unsigned 64-bit integer. Throws ProtocolError for a value of 2^53 or more. */
   u64(field: string): number {
     const value = readCounter(this.#view, this.skip(8, field));
     if (value > Number.MAX_SAFE_INTEGER) this.fail(`${field} of 2^53 or more`);
     return value;
   }
-  /** `count` bytes that must be zero. */
+  /** Skips `count` reserved bytes. Throws ProtocolError unless they are all zero. */
   zeros(count: number): void {
     const at = this.skip(count, 'reserved bytes');
     for (let index = at; index < at + count; index++) {
@@ -65,12 +68,14 @@ export class BodyReader {
     const at = this.skip(count, field);
     return ownCopy(this.#bytes, at, at + count);
   }
-  /** Like `bytes`, but the copy is in pooled memory and must not outlive the request. Hot path. */
+  /**
+   * Returns a short-lived copy of the next `count` bytes, in pooled memory: do not keep it after the request. Hot path.
+   */
   brief(count: number, field: string): Uint8Array {
     const at = this.skip(count, field);
     return briefCopy(this.#bytes, at, at + count);
   }
-  /** Valid UTF-8 without control characters, of at most `maxBytes` bytes. */
+  /** Reads `count` bytes as text. Fails for invalid UTF-8, control characters, or a `count` above `maxBytes`. */
   text(count: number, maxBytes: number, field: string): string {
     if (count > maxBytes) this.fail(`${field} of ${count} bytes, at most ${maxBytes} are accepted`);
     const at = this.skip(count, field);
@@ -86,17 +91,18 @@ export class BodyReader {
     }
     return text;
   }
-  /** A u16 length, then `text`. */
+  /** Reads a UTF-8 string that is prefixed with its length as a u16. */
   string(maxBytes: number, field: string): string {
     return this.text(this.u16(`length of ${field}`), maxBytes, field);
   }
   uuid(field: string): string {
     return formatUuid(this.#bytes, this.skip(UUID_BYTES, field));
   }
-  /** A node's weight, from u16 hundredths. */
+  /** Reads a node's weight (its relative share of the data), which is sent as a u16 number of hundredths. */
   weight(): number {
     return this.u16('weight') / 100;
   }
+  /** Reads and validates a stamp (Lamport timestamp). */
   stamp(): WireStamp {
     const at = this.skip(STAMP_BYTES, 'stamp');
     const counter = stampCounter(this.#view, at);
@@ -104,7 +110,7 @@ export class BodyReader {
     if (this.#view.getUint16(at + 10, true) !== 0) this.fail('a reserved byte is not zero');
     return { counter, node: stampNode(this.#view, at) };
   }
-  /** A byte that is 0 or 1. */
+  /** Reads a boolean from one byte. Throws ProtocolError unless the byte is 0 or 1. */
   flag(field: string): boolean {
     const value = this.u8(field);
     if (value > 1) this.fail(`${field} is ${value}`);
@@ -117,13 +123,14 @@ export class BodyReader {
     if (this.#view.getUint16(at + 10, true) !== 0) this.fail('a reserved byte is not zero');
     return ballot;
   }
+  /** Reads an error that is embedded in the body, and returns it without throwing it. */
   error(): MemDbError {
     const at = this.at;
     const error = decodeErrorBody(this.#bytes, this.#view, at, this.end);
     this.at = at + errorBodyBytes(this.#view, at, this.end);
     return error;
   }
-  /** Fails if bytes are left over. */
+  /** Checks that the whole body was read. Throws ProtocolError if bytes are left over. */
   finish(): void {
     if (this.at !== this.end) this.fail(`${this.end - this.at} bytes too many`);
   }

@@ -31,13 +31,13 @@ export class BodyWriter {
     this.#view.setUint32(at, value, true);
     return this;
   }
-  /** `value` must be below 2^53. */
+  /** Appends an unsigned 64-bit integer. `value` must be below 2^53. */
   u64(value: number): this {
     const at = this.#reserve(8);
     writeCounter(this.#view, at, value);
     return this;
   }
-  /** 64 bits; a negative number is written in two's complement. */
+  /** Appends a 64-bit integer; a negative number is written in two's complement. */
   bigint(value: bigint): this {
     const at = this.#reserve(8);
     this.#view.setBigInt64(at, value, true);
@@ -56,20 +56,20 @@ export class BodyWriter {
     this.#bytes.set(value, at);
     return this;
   }
-  /** Exactly `count` bytes: `value`, cut or padded with zeros. */
+  /** Appends `value` as a field of exactly `count` bytes, truncated or padded with zeros. */
   fixed(count: number, value: Uint8Array): this {
     return this.bytes(value.subarray(0, count)).zeros(Math.max(0, count - value.length));
   }
-  /** A u16 length, then UTF-8. */
+  /** Appends a string as UTF-8, prefixed with its length in bytes as a u16. */
   string(value: string): this {
     const encoded = new TextEncoder().encode(value);
     return this.u16(encoded.length).bytes(encoded);
   }
-  /** Throws RangeError for a malformed UUID. */
+  /** Appends a UUID as 16 bytes. Throws RangeError for a malformed UUID. */
   uuid(value: string): this {
     return this.bytes(parseUuid(value));
   }
-  /** A node's weight, as u16 hundredths. */
+  /** Appends a node's weight (its relative share of the data) as a u16 number of hundredths. */
   weight(value: number): this {
     return this.u16(Math.round(value * 100));
   }
@@ -92,7 +92,9 @@ export class BodyWriter {
     return body;
   }
 
-  /** May replace `#bytes` and `#view`, so call it before reading them. */
+  /**
+   * Reserves `count` bytes and returns their offset. Growing replaces `#bytes` and `#view`, so read those afterwards.
+   */
   #reserve(count: number): number {
     const at = this.#end;
     this.#end += count;

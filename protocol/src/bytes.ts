@@ -41,9 +41,9 @@ export function copyBytes(
 }
 
 /**
- * `length` uninitialised bytes from Node's shared pool, for data that does not outlive a request; keeping them would
- * keep the whole pool alive. An array with its own buffer costs 350 ns (small, at its first view) to 600 ns (large).
- * Hot path: `bench -- cas` watches it.
+ * Allocates a short-lived, uninitialised array from Node's shared buffer pool. Do not keep it after the request, or it
+ * keeps the whole pool alive. It saves the 350 to 600 ns that an array with its own buffer costs. Hot path:
+ * `bench -- cas` measures it.
  */
 export function briefBytes(length: number): Uint8Array {
   const { buffer, byteOffset } = Buffer.allocUnsafe(length);
@@ -57,12 +57,12 @@ export function briefCopy(bytes: Uint8Array, start: number, end: number): Uint8A
   return copy;
 }
 
-/** Bytes as a Latin-1 string, for use as the key of a `Map`. */
+/** Converts bytes to a Latin-1 string, for use as the key of a `Map`. */
 export function byteText(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 }
 
-/** The reverse of `byteText`. */
+/** Converts a Latin-1 string, such as a result of `byteText`, back to bytes. */
 export function textBytes(text: string): Uint8Array {
   return Buffer.from(text, 'latin1');
 }
@@ -78,12 +78,12 @@ export function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** Not constant-time, so not for secrets. */
+/** Whether two byte arrays are equal. It does not run in constant time, so do not compare secrets with it. */
 export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, index) => byte === b[index]);
 }
 
-/** Two hexadecimal digits for each byte. */
+/** Formats bytes as hexadecimal text, two digits for each byte. */
 export function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('hex');
 }

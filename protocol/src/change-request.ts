@@ -17,12 +17,12 @@ export interface WireNodeRecord {
 export type WireRequest =
   | { readonly kind: 'join'; readonly record: WireNodeRecord }
   | { readonly kind: 'leave' | 'remove'; readonly node: number }
-  /** The dead node's data goes straight to the next node that joins. */
+  /** Replaces a dead node: its partitions go straight to the next node that joins. */
   | { readonly kind: 'replace'; readonly node: number }
   | { readonly kind: 'weigh'; readonly node: number; readonly weight: number }
   | { readonly kind: 'move'; readonly node: number; readonly zone: string; readonly host: string }
   | { readonly kind: 'replicate'; readonly replicationFactor: number }
-  /** Without a value the setting is removed, and each node's own configuration applies again. */
+  /** Sets a cluster-wide setting. Without a value it is removed, and each node's own configuration applies again. */
   | { readonly kind: 'set'; readonly name: string; readonly value: string | undefined }
   | { readonly kind: 'pause' | 'resume' | 'abort' };
 
@@ -42,8 +42,9 @@ const KINDS: readonly WireRequest['kind'][] = [
 const TEXTS_MAX = 4;
 
 /**
- * Body of an epochChange: u8 kind, u8 replication factor, u16 node, u16 weight in hundredths, u16 number of texts, 16
- * bytes UUID, then the texts, each u16 bytes and UTF-8. Fields that a kind does not use are 0.
+ * Encodes a request to reconfigure the cluster (opcode `epochChange`). Layout: u8 kind, u8 replication factor, u16
+ * node, u16 weight in hundredths, u16 number of strings, 16-byte UUID, then the strings, each as a u16 length and
+ * UTF-8. Fields that a kind does not use are 0.
  */
 export function encodeRequest(request: WireRequest): Uint8Array {
   const texts = textsOf(request);
@@ -59,7 +60,7 @@ export function encodeRequest(request: WireRequest): Uint8Array {
   return body.finish();
 }
 
-/** Reads what `encodeRequest` wrote. Throws `ProtocolError` when it is malformed. */
+/** Decodes a request to reconfigure the cluster (opcode `epochChange`). Throws ProtocolError if it is malformed. */
 export function decodeRequest(bytes: Uint8Array, view: DataView, start: number, end: number): WireRequest {
   const reader = new BodyReader('epochChange', bytes, view, start, end);
   const kind = KINDS[reader.u8('kind') - 1];

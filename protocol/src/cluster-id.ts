@@ -12,7 +12,7 @@ export function writeClusterName(id: Uint8Array, name: string): void {
   }
 }
 
-/** Whether two cluster ids belong to diskless clusters that were bootstrapped with the same name. */
+/** Whether two cluster ids belong to diskless (memory-only) clusters that were bootstrapped with the same name. */
 export function areNamesakes(a: Uint8Array, b: Uint8Array): boolean {
   return sameBytes(a.subarray(0, NAME_BYTES), b.subarray(0, NAME_BYTES));
 }

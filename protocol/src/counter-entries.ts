@@ -2,7 +2,10 @@ import { ProtocolError } from './errors.js';
 import { readCounter, writeCounter } from './frame.js';
 import { COUNTER_ENTRIES_MAX } from './limits.js';
 
-/** Bytes of one entry in a list: u16 node number, u16 0, u64 generation, u64 counter, u64 added, u64 subtracted. */
+/**
+ * Encoded size of one node's entry in a replicated counter: u16 node number, u16 zero, u64 generation (restart count),
+ * u64 Lamport counter, u64 total added, u64 total subtracted.
+ */
 export const COUNTER_ENTRY_BYTES = 36;
 
 const NODE = 0;
@@ -12,8 +15,8 @@ const ADDED = 20;
 const SUBTRACTED = 28;
 
 /**
- * The entries of one counter, in wire format. `counter` and `node` are the stamp of an entry's newest state. Sums are
- * u64, passed as high and low u32.
+ * The entries of one replicated counter (a PN-counter), in wire format. Each holds the totals that one node added and
+ * subtracted, and the Lamport timestamp (`counter`, `node`) of its last update. Totals are u64, passed as two u32.
  */
 export class CounterEntryList {
   bytes: Uint8Array = new Uint8Array(8 * COUNTER_ENTRY_BYTES);
@@ -34,23 +37,28 @@ export class CounterEntryList {
   generation(index: number): number {
     return readCounter(this.view, index * COUNTER_ENTRY_BYTES + GENERATION);
   }
+  /** The Lamport counter of the last update to the entry at `index`. */
   counter(index: number): number {
     return readCounter(this.view, index * COUNTER_ENTRY_BYTES + COUNTER);
   }
+  /** Upper 32 bits of the total that the entry at `index` has added to the counter. */
   addedHigh(index: number): number {
     return this.view.getUint32(index * COUNTER_ENTRY_BYTES + ADDED + 4, true);
   }
+  /** Lower 32 bits of the total that the entry at `index` has added to the counter. */
   addedLow(index: number): number {
     return this.view.getUint32(index * COUNTER_ENTRY_BYTES + ADDED, true);
   }
+  /** Upper 32 bits of the total that the entry at `index` has subtracted from the counter. */
   subtractedHigh(index: number): number {
     return this.view.getUint32(index * COUNTER_ENTRY_BYTES + SUBTRACTED + 4, true);
   }
+  /** Lower 32 bits of the total that the entry at `index` has subtracted from the counter. */
   subtractedLow(index: number): number {
     return this.view.getUint32(index * COUNTER_ENTRY_BYTES + SUBTRACTED, true);
   }
 
-  /** Index of the entry with this id; -1 when there is none. */
+  /** Index of the entry of this node and generation (restart count); -1 if there is none. */
   find(node: number, generation: number): number {
     for (let index = 0; index < this.count; index++) {
       if (this.node(index) === node && this.generation(index) === generation) return index;
@@ -80,7 +88,7 @@ export class CounterEntryList {
     this.set(this.count - 1, counter, addedHigh, addedLow, subtractedHigh, subtractedLow);
   }
 
-  /** Overwrites the stamp counter and the sums of the entry at `index`. */
+  /** Overwrites the Lamport counter and the added and subtracted totals of the entry at `index`. */
   set(
     index: number,
     counter: number,

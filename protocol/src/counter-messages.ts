@@ -16,7 +16,7 @@ import { MemDbError, ProtocolError } from './errors.js';
 const COUNTER_AMOUNT_BYTES = 8;
 export const COUNTER_VALUE_BYTES = 8;
 export const COUNTER_LIST_HEADER_BYTES = 4;
-/** Where a name begins in a counterAdd, a counterGet and a counterEntries. */
+/** Offset of the counter's name in the body of a counterAdd, counterGet or counterEntries request. */
 const NAME_OFFSET = 4;
 
 /** Option bit of a counterAdd: the amount is subtracted. */
@@ -44,7 +44,7 @@ export function encodeCounterAdd(consistency: number, name: Uint8Array, amount: 
   return body;
 }
 
-/** The body of a counterGet. */
+/** Encodes the body of a counterGet request, which reads the value of the counter `name`. */
 export function encodeCounterGet(consistency: number, name: Uint8Array): Uint8Array {
   const body = new Uint8Array(NAME_OFFSET + name.length);
   new DataView(body.buffer).setUint32(0, consistency | (name.length << 16), true);
@@ -52,7 +52,7 @@ export function encodeCounterGet(consistency: number, name: Uint8Array): Uint8Ar
   return body;
 }
 
-/** A counterAdd whose lengths were checked. */
+/** A decoded and validated counterAdd request. The counter's name stays in the frame, at `nameStart`. */
 export interface CounterAdd {
   readonly consistency: number;
   readonly subtracts: boolean;
@@ -87,7 +87,7 @@ export function decodeCounterValue(view: DataView, body: number, end: number): b
   return view.getBigInt64(body, true);
 }
 
-/** Locates the name in the counterEntries request `[body, end)`. Throws ProtocolError. */
+/** Returns where the counter's name is in the counterEntries request `[body, end)`. Throws ProtocolError. */
 export function decodeCounterName(view: DataView, body: number, end: number): { start: number; length: number } {
   if (end - body < COUNTER_LIST_HEADER_BYTES) throw new ProtocolError('bad-request', body, 'counterEntries is cut');
   const length = view.getUint16(body + 2, true);
@@ -98,7 +98,10 @@ export function decodeCounterName(view: DataView, body: number, end: number): { 
   return { start, length };
 }
 
-/** Reads a counterEntries reply into `into`; returns whether the counter has a register. Throws ProtocolError. */
+/**
+ * Reads a counter's per-node entries from a counterEntries reply into `into`. Returns whether the counter also has a
+ * Paxos register, which holds its linearizable adds. Throws ProtocolError.
+ */
 export function readCounterEntries(view: DataView, body: number, end: number, into: CounterEntryList): boolean {
   if (end - body < COUNTER_LIST_HEADER_BYTES) throw new ProtocolError('bad-request', body, 'list is cut');
   const count = view.getUint16(body, true);
@@ -111,7 +114,7 @@ export function readCounterEntries(view: DataView, body: number, end: number, in
   return register === 1;
 }
 
-/** The body of a counterEntries reply. */
+/** Encodes a counterEntries reply: a counter's per-node entries, and whether it also has a Paxos register. */
 export function encodeCounterEntries(list: CounterEntryList, hasRegister: boolean): Uint8Array {
   const bytes = new Uint8Array(counterListBytes(list, 0));
   new DataView(bytes.buffer).setUint32(0, list.count | (hasRegister ? 1 << 16 : 0), true);
@@ -137,12 +140,12 @@ export function readCounterMerge(
   return { start, length };
 }
 
-/** Bytes of the body of a counterMerge. */
+/** Size of a message body that holds these counter entries and a counter name of `nameLength` bytes. */
 export function counterListBytes(list: CounterEntryList, nameLength: number): number {
   return COUNTER_LIST_HEADER_BYTES + list.count * COUNTER_ENTRY_BYTES + nameLength;
 }
 
-/** Writes the list, followed by the name `name[nameStart, nameStart + nameLength)`. */
+/** Writes a counterMerge body: the counter's entries, then its name `name[nameStart, nameStart + nameLength)`. */
 export function writeCounterList(
   bytes: Uint8Array,
   view: DataView,

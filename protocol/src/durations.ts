@@ -1,6 +1,6 @@
 /** Durations as people write them, in settings, flags, URLs and files. */
 
-/** Keyed by lower-case unit name. Months and years are left out because their length varies. */
+/** Milliseconds per time unit, by lower-case unit name. Months and years are left out because their length varies. */
 const MS_PER_UNIT: ReadonlyMap<string, number> = new Map([
   ...unit(1, 'ms', 'msec', 'millisecond'),
   ...unit(1e3, 's', 'sec', 'second'),
@@ -12,7 +12,7 @@ const MS_PER_UNIT: ReadonlyMap<string, number> = new Map([
 
 const PART = /(\d+(?:\.\d+)?)\s*([a-z]+)\s*/giy;
 
-/** Map entries for each name of a unit, plurals included. */
+/** Returns a [name, milliseconds] pair for each spelling of one time unit, plurals included. */
 function unit(factor: number, ...names: readonly string[]): [string, number][] {
   return names
     .flatMap((name) => (name.length > 1 && name !== 'ms' ? [name, `${name}s`] : [name]))
@@ -40,7 +40,7 @@ export function parseDurationMs(text: string): number | undefined {
   return length > 0 && length === trimmed.length && Number.isSafeInteger(total) ? total : undefined;
 }
 
-/** Milliseconds in the largest unit up to hours that divides them: 2000 → "2s". */
+/** Formats a duration in the largest unit (h, m, s or ms) that gives a whole number: 2000 → "2s". */
 export function formatDurationMs(milliseconds: number): string {
   for (const unit of ['h', 'm', 's']) {
     const factor = MS_PER_UNIT.get(unit) ?? 1;

@@ -12,20 +12,20 @@ import type { Ballot } from './stamp.js';
  *   reply       0 u8 1 refused · 1 3 zero · 4 ballot promised
  */
 
-/** The ballot that a proposer asks a voter to promise (prepare), or in which to accept a value (accept). */
+/** The Paxos ballot of a Prepare or Accept request, and the epoch (topology version) that it is to decide. */
 export interface EpochProposal {
-  /** The epoch that is being decided. */
+  /** Number of the epoch (topology version) that this Paxos instance decides. */
   readonly epoch: number;
   readonly ballot: Ballot;
 }
 
-/** The value that a voter accepted: an encoded topology. */
+/** A proposal for the next topology that a Paxos acceptor has accepted: its ballot and the encoded topology. */
 export interface EpochAccepted {
   readonly ballot: Ballot;
   readonly value: Uint8Array;
 }
 
-/** A voter's answer: whether it refused, and the highest ballot that it has promised. */
+/** A Paxos acceptor's reply about the next topology: whether it refused, and the highest ballot it has promised. */
 export interface EpochAnswer {
   readonly isRefused: boolean;
   readonly promised: Ballot;
@@ -39,7 +39,7 @@ export function encodeEpochAccept({ epoch, ballot }: EpochProposal, value: Uint8
   return new BodyWriter().u32(epoch).ballot(ballot).finish(value);
 }
 
-/** Reads an epochPrepare. Throws `ProtocolError` when it is malformed. */
+/** Decodes the Paxos Prepare request for the next epoch (topology version). Throws ProtocolError if it is malformed. */
 export function decodeEpochPrepare(bytes: Uint8Array, view: DataView, start: number, end: number): EpochProposal {
   const reader = new BodyReader('epochPrepare', bytes, view, start, end);
   const proposal = { epoch: reader.u32('epoch'), ballot: reader.ballot() };
@@ -47,7 +47,10 @@ export function decodeEpochPrepare(bytes: Uint8Array, view: DataView, start: num
   return proposal;
 }
 
-/** Reads an epochAccept; `value` is a copy. Throws `ProtocolError` when it is malformed. */
+/**
+ * Decodes the Paxos Accept request for the next epoch, and copies its `value`, the proposed topology. Throws
+ * ProtocolError if it is malformed.
+ */
 export function decodeEpochAccept(
   bytes: Uint8Array,
   view: DataView,

@@ -9,7 +9,7 @@ export interface ErrorBody {
   readonly message: string;
   readonly outcome?: Outcome | undefined;
   readonly retryable?: boolean | undefined;
-  /** Only a node number is sent; an address becomes 0. */
+  /** The node that failed. Only a node number is encoded; an address is sent as 0. */
   readonly node?: string | number | undefined;
 }
 
@@ -23,8 +23,8 @@ function prefixOfWholeCharacters(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * u16 code, u8 outcome, u8 retryable, u16 node number, u16 message bytes, message (PROTOCOL.md, "Error body").
- * A message of more than 512 bytes is cut between characters.
+ * Encodes an error as u16 code, u8 outcome, u8 retryable, u16 node number, u16 message length, message
+ * (PROTOCOL.md, "Error body"). A message of more than 512 bytes is truncated at a character boundary.
  */
 export function encodeErrorBody(error: ErrorBody): Uint8Array {
   const message = prefixOfWholeCharacters(new TextEncoder().encode(error.message));
@@ -38,7 +38,9 @@ export function encodeErrorBody(error: ErrorBody): Uint8Array {
     .finish(message);
 }
 
-/** Bytes of the error body at `offset`, whose fixed part must lie before `end`. */
+/**
+ * Returns the length of the encoded error at `offset`. Throws ProtocolError if it is too long or extends past `end`.
+ */
 export function errorBodyBytes(view: DataView, offset: number, end: number): number {
   if (end - offset < ERROR_BODY_FIXED_BYTES) throw new ProtocolError('bad-request', offset, 'error body is cut');
   const messageBytes = view.getUint16(offset + 6, true);

@@ -1,4 +1,7 @@
-/** `not-applied`: the failed operation had no effect and never will. `unknown`: it may have been applied, or yet be. */
+/**
+ * Whether a failed operation took effect. `not-applied`: it did not and never will. `unknown`: it may have, or may
+ * later.
+ */
 export type Outcome = 'not-applied' | 'unknown';
 
 /**
@@ -97,7 +100,7 @@ const names: ReadonlyMap<number, ErrorCodeName> = new Map(
   (Object.keys(ErrorCode) as ErrorCodeName[]).map((name) => [ErrorCode[name], name]),
 );
 
-/** The name of a code number; undefined for a number of a later version. */
+/** The name of a numeric error code; undefined for an unknown code, such as one that a later version added. */
 export function errorCodeName(code: number): ErrorCodeName | undefined {
   return names.get(code);
 }

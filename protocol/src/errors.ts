@@ -1,14 +1,14 @@
 import { type ErrorCodeName, errorDefaults, type Outcome } from './error-codes.js';
 
 export interface MemDbErrorOptions {
-  /** Defaults to the usual outcome of the code. */
+  /** Whether the failed operation may have taken effect. The default depends on the error code. */
   readonly outcome?: Outcome | undefined;
-  /** Defaults to the usual value for the code. */
+  /** Whether the same request may succeed later or at another node. The default depends on the error code. */
   readonly retryable?: boolean | undefined;
   /** The node that failed: its number, or its address where the number is unknown. */
   readonly node?: string | number | undefined;
   readonly cause?: unknown;
-  /** For a serial operation: the id to pass to `resolve`. */
+  /** Id of the failed serial (linearizable) operation. Pass it to `resolve` to learn whether it was applied. */
   readonly operationId?: string | undefined;
 }
 
@@ -23,7 +23,10 @@ export interface MemDbErrorOptions {
  */
 export class MemDbError extends Error {
   readonly code: ErrorCodeName;
-  /** `not-applied`: had no effect, now or later. `unknown`: may have been applied, or may yet be. */
+  /**
+   * Whether the failed operation took effect. `not-applied`: it did not and never will. `unknown`: it may have, or may
+   * later.
+   */
   readonly outcome: Outcome;
   /** True if the same request may succeed later or at another node. Check `outcome` to see whether a retry is safe. */
   readonly retryable: boolean;

@@ -5,9 +5,9 @@
 
 /** A member of an object, or an item of an array. */
 export interface JsonPart {
-  /** Undefined in an array. */
+  /** The member's name; undefined for an item of an array. */
   readonly name: string | undefined;
-  /** Its JSON text, without the white space around it. */
+  /** The value's original JSON text, without the white space around it. */
   readonly source: string;
 }
 
@@ -37,14 +37,14 @@ export function jsonParts(json: string): JsonPart[] {
   return parts;
 }
 
-/** The text that a JSON value is stored as: the content of a string, and the source of anything else. */
+/** Converts a JSON value to the text to store: a string is unquoted, and any other value keeps its JSON source. */
 export function storedText(source: string): string {
   return source.startsWith('"') ? (JSON.parse(source) as string) : source;
 }
 
 /**
- * The first number that `JSON.parse` and `JSON.stringify` would turn into another number; undefined if all survive.
- * 0.1, 1.50 and 6.02e23 survive; 9007199254740993, 0.10000000000000000001 and 1e400 do not.
+ * Finds the first number in `json` that would lose precision in `JSON.parse` and `JSON.stringify`; undefined if there
+ * is none. 0.1 and 6.02e23 are exact in this sense; 9007199254740993 and 1e400 are not.
  */
 export function inexactNumber(json: string): string | undefined {
   const token = /"|\d[\d.e+-]*/gi;

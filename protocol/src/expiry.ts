@@ -9,8 +9,8 @@ export const EXPIRES_AT_MS_MAX = 8.64e15;
 export type Lifetime = { readonly ttlMs: number } | { readonly expiresAt: Date };
 
 /**
- * The expiry option for a time to live, which the nodes' clocks measure. One above `TTL_MS_MAX` becomes an absolute
- * expiry, capped at `EXPIRES_AT_MS_MAX` as in Redis commands.
+ * Turns a time to live into the expiry option of a write. Up to `TTL_MS_MAX` it stays relative; a longer one becomes an
+ * absolute time, capped at `EXPIRES_AT_MS_MAX`.
  */
 export function lifetimeFor(ttlMs: number, nowMs: number): Lifetime {
   if (ttlMs <= TTL_MS_MAX) return { ttlMs };
@@ -18,8 +18,8 @@ export function lifetimeFor(ttlMs: number, nowMs: number): Lifetime {
 }
 
 /**
- * The expiry option for a value that expires at a Unix time. Unless that was given as an absolute time (`isAbsolute`),
- * it was computed from this process's clock, so the remaining time to live is returned and clock skew cancels out.
+ * Turns a Unix expiry time into the expiry option of a write. If the user gave an absolute time (`isAbsolute`), or it
+ * is too far off, it stays absolute. Otherwise it becomes a time to live, so that clock skew does not matter.
  */
 export function lifetimeUntil(expiresAtMs: number, isAbsolute: boolean, nowMs: number): Lifetime {
   const ttlMs = Math.max(1, Math.ceil(expiresAtMs - nowMs));
@@ -29,7 +29,7 @@ export function lifetimeUntil(expiresAtMs: number, isAbsolute: boolean, nowMs: n
 const MONTHS = 'january february march april may june july august september october november december'.split(' ');
 const WEEKDAY = '(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?';
 const CLOCK = String.raw`(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?(?: ?(?<half>[ap])m)?`;
-/** A name or comment may follow an offset, as in Go's "+0100 CET", JavaScript's "(CET)" and Java's "[Europe/Berlin]". */
+/** Pattern of a UTC offset. A zone name may follow it, as in "+0100 CET", "+0100 (CET)" or "+01:00[Europe/Berlin]". */
 const OFFSET = String.raw`(?<sign>[+-])(?<hours>\d\d?)(?::?(?<minutes>\d\d))?(?: [a-z]{3,5}| \(.*\)|\[.*\])?`;
 const ZONE = String.raw`(?: ?(?<zone>(?:z|utc|gmt)(?:\[.*\])?|(?:utc|gmt)?${OFFSET}))?`;
 const NAMED = '(?<month>[a-z]{3,9})';
@@ -46,7 +46,7 @@ const FORMS: readonly RegExp[] = [
   String.raw`${WEEKDAY}${NAMED} (?<day>\d\d?) ${CLOCK}${ZONE} (?<year>\d{4})`,
 ].map((form) => new RegExp(`^${form}$`));
 
-/** Longer than any spelling of a time; it bounds the work of the patterns. */
+/** Longest text that is parsed as a time. The limit bounds the work of the regular expressions. */
 const TIME_LENGTH_MAX = 128;
 const EXAMPLE = '2027-01-31T12:00:00Z';
 
@@ -68,7 +68,7 @@ export function parseExpiresAtMs(text: string): number | string {
 
 type Parts = Readonly<Record<string, string | undefined>>;
 
-/** NaN for a day that does not exist. `Date.parse` would turn February 30 into March 2. */
+/** Unix milliseconds at the start of a date (UTC); NaN for an invalid date, which `Date.parse` would roll over. */
 function dayOf({ year, month = '', day }: Parts): number {
   const index = /^\d/.test(month) ? Number(month) - 1 : MONTHS.findIndex((name) => name.startsWith(month));
   const date = new Date(0);

@@ -15,8 +15,8 @@ export interface FrameReaderOptions {
   /** Longest accepted frame, including the length field. */
   readonly maxFrameBytes: number;
   /**
-   * A whole frame, `bytes[start, end)`, valid during this call only. `view` covers the same memory. The handler may
-   * call `stop` or `setMaxFrameBytes`.
+   * Called with each complete frame, `bytes[start, end)`, which is valid during this call only. `view` covers the same
+   * memory. The handler may call `stop` or `setMaxFrameBytes`.
    */
   readonly onFrame: (bytes: Uint8Array, view: DataView, start: number, end: number) => void;
   /**
@@ -26,11 +26,12 @@ export interface FrameReaderOptions {
    */
   readonly onFrameTooLarge?: ((view: DataView, start: number, frameBytes: number) => void) | undefined;
   /**
-   * Called with all received bytes from the next frame on, before those frames are delivered, so that several requests
-   * can be prepared together. Returns the offset it got to, at least `start`, and is called again from there.
+   * Look-ahead hook: sees the received bytes before their frames go to `onFrame`, so that several requests can be
+   * prepared as a batch. Returns the offset up to which it has looked (at least `start`), and is called again from
+   * there.
    */
   readonly onAhead?: ((bytes: Uint8Array, view: DataView, start: number, end: number) => number) | undefined;
-  /** Longest frame that is skipped, including the length field. Default: no frame is skipped. */
+  /** Longest oversized frame, in bytes, that is skipped instead of failing the connection. Default: none is skipped. */
   readonly skipFrameBytesMax?: number | undefined;
 }
 
@@ -64,7 +65,7 @@ export class FrameReader {
     this.#maxFrameBytes = options.maxFrameBytes;
   }
 
-  /** Applies from the next frame, also when called from `onFrame`. The handshake has a lower limit than the rest. */
+  /** Changes the frame size limit from the next frame on, as when the handshake ends. May be called from `onFrame`. */
   setMaxFrameBytes(maxFrameBytes: number): void {
     this.#maxFrameBytes = maxFrameBytes;
   }
@@ -132,8 +133,8 @@ export class FrameReader {
   }
 
   /**
-   * Validates the `available` bytes of a header, and throws if they are invalid. Returns true if the header is complete
-   * and its frame, header included, is now being skipped.
+   * Validates the received part of a frame header, and throws if it is invalid. Returns true if the header is complete
+   * and announces an oversized frame, which the reader then skips.
    */
   #validateOrSkip(view: DataView, at: number, available: number): boolean {
     if (available < 4) return false;
@@ -180,7 +181,10 @@ export class FrameReader {
     this.#cutBytes += count;
   }
 
-  /** Continues the kept frame; returns the offset in the chunk at which to continue, which may be before `at`. */
+  /**
+   * Joins the buffered partial frame with a new chunk. Returns the offset in the chunk at which parsing continues,
+   * which is before `at` if the partial frame was copied in front of the chunk.
+   */
   #resumePartial(bytes: Uint8Array, at: number, end: number): number {
     const held = this.#partialBytes;
     const length = held >= 4 ? this.#partialView.getUint32(0, true) + 4 : 0;
@@ -196,7 +200,10 @@ export class FrameReader {
     return this.#appendToPartial(bytes, at, end);
   }
 
-  /** Adds `bytes[at, end)` to the kept frame and delivers it once complete; returns the offset of the unused rest. */
+  /**
+   * Appends `bytes[at, end)` to the buffered partial frame and delivers it once complete. Returns the offset of the
+   * first byte that was not consumed.
+   */
   #appendToPartial(bytes: Uint8Array, at: number, end: number): number {
     let from = at;
     if (this.#partialBytes < FRAME_HEADER_BYTES) {
@@ -220,7 +227,7 @@ export class FrameReader {
     return from;
   }
 
-  /** Appends bytes of the chunk to the kept frame until it has `target` bytes or the chunk ends. */
+  /** Appends received bytes to the buffered partial frame until it has `target` bytes or the input ends. */
   #fill(bytes: Uint8Array, from: number, end: number, target: number): number {
     const count = Math.min(target - this.#partialBytes, end - from);
     const needed = this.#partialBytes + count;

@@ -15,7 +15,7 @@
  */
 export const PROTOCOL_VERSION = 1;
 export const FRAME_HEADER_BYTES = 28;
-/** The header bytes that `length` includes. */
+/** Header bytes that a frame's length field counts in addition to the body: all but the field itself. */
 export const FRAME_LENGTH_OVERHEAD: number = FRAME_HEADER_BYTES - 4;
 
 /** The header fields other than length and version. One object may be reused for many frames. */
@@ -60,15 +60,18 @@ export function frameOpcode(view: DataView, offset: number): number {
 export function frameFlags(view: DataView, offset: number): number {
   return view.getUint16(offset + 6, true);
 }
+/** The correlation id of the frame at `offset`, which matches a reply to its request. */
 export function frameCorrelation(view: DataView, offset: number): number {
   return view.getUint32(offset + 8, true);
 }
 export function frameDeadlineMs(view: DataView, offset: number): number {
   return view.getUint32(offset + 12, true);
 }
+/** The sender's Lamport counter in the frame at `offset`. */
 export function frameCounter(view: DataView, offset: number): number {
   return readCounter(view, offset + 16);
 }
+/** The sender's epoch (topology version) in the frame at `offset`; 0 if the sender knows none. */
 export function frameEpoch(view: DataView, offset: number): number {
   return view.getUint32(offset + 24, true);
 }
@@ -82,7 +85,7 @@ export function writeCounter(view: DataView, offset: number, counter: number): v
   view.setUint32(offset + 4, high, true);
 }
 
-/** Reads what `writeCounter` wrote. A value of 2^53 or more is a malformed frame, which the frame reader refuses. */
+/** Reads a little-endian u64 as a number. The result is exact only below 2^53, which callers must check. */
 export function readCounter(view: DataView, offset: number): number {
   return view.getUint32(offset, true) + view.getUint32(offset + 4, true) * TWO_32;
 }

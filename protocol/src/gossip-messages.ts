@@ -8,18 +8,18 @@ import { formatUuid, UUID_BYTES } from './uuid.js';
 /** Member states, indexed by their number on the wire. */
 const STATES = ['alive', 'suspect', 'dead', 'left'] as const;
 
-/** The gossip entry for one run of one node (PROTOCOL.md, "Gossip"). */
+/** The gossip record of one node process: its identity, liveness and addresses (PROTOCOL.md, "Gossip"). */
 export interface WireMember {
   readonly uuid: string;
   readonly generation: number;
-  /** 16 hexadecimal digits. */
+  /** Random id that the node's process chose when it started, as 16 hexadecimal digits. */
   readonly bootNonce: string;
   readonly claim: {
     readonly incarnation: number;
     readonly state: (typeof STATES)[number];
     /** UUID of the node that reported this state; empty if the member reported it itself. */
     readonly by: string;
-    /** Unix milliseconds. */
+    /** When the member entered this liveness state, in Unix milliseconds. */
     readonly sinceMs: number;
   };
   readonly profile: {
@@ -28,19 +28,19 @@ export interface WireMember {
     readonly http: string;
     readonly zone: string;
     readonly host: string;
-    /** 0 to 655.35, in steps of 0.01. */
+    /** The node's share of the data relative to other nodes: 0 to 655.35, in steps of 0.01. */
     readonly weight: number;
     readonly release: string;
     readonly epoch: number;
     readonly load: number;
-    /** 0 to 8. */
+    /** The member's estimate of its own health, from 0 (healthy) to 8. */
     readonly health: number;
     /** LSN up to which the member's log is on disk. */
     readonly logEnd: number;
   };
 }
 
-/** Size of the fields that `writeMember` writes before the texts. */
+/** Size of the fixed-length fields of an encoded member, which precede its strings. */
 const MEMBER_FIXED_BYTES = 80;
 const HEALTH_MAX = 8;
 
@@ -54,16 +54,17 @@ export function encodeMembers(members: readonly WireMember[]): Uint8Array {
   return finishWithMembers(new BodyWriter(), members);
 }
 
-/** Reads what `encodeMembers` wrote. Throws ProtocolError when it is malformed. */
+/** Decodes a list of gossip member records. Throws ProtocolError if it is malformed. */
 export function decodeMembers(bytes: Uint8Array, view: DataView, start: number, end: number): WireMember[] {
   return readMembers(new BodyReader('members', bytes, view, start, end));
 }
 
-/** The body of `gossipRelay`: 16 bytes UUID of the target, then members. */
+/** Encodes a `gossipRelay` request, which asks a peer to ping the node with UUID `target` on the sender's behalf. */
 export function encodeRelay(target: string, members: readonly WireMember[]): Uint8Array {
   return finishWithMembers(new BodyWriter().uuid(target), members);
 }
 
+/** Decodes a `gossipRelay` request, which asks this node to ping `target` on the sender's behalf. */
 export function decodeRelay(
   bytes: Uint8Array,
   view: DataView,
@@ -74,11 +75,12 @@ export function decodeRelay(
   return { target: reader.uuid('target'), members: readMembers(reader) };
 }
 
-/** The answer to `gossipRelay`: u8 1 when the target answered, u8 zero, then members. */
+/** Encodes the reply to `gossipRelay` (an indirect ping): whether the target answered, then member records. */
 export function encodeRelayed(reached: boolean, members: readonly WireMember[]): Uint8Array {
   return finishWithMembers(new BodyWriter().flag(reached).zeros(1), members);
 }
 
+/** Decodes the reply to `gossipRelay` (an indirect ping): whether the target answered, then member records. */
 export function decodeRelayed(
   bytes: Uint8Array,
   view: DataView,
@@ -91,7 +93,7 @@ export function decodeRelayed(
   return { reached, members: readMembers(reader) };
 }
 
-/** The body of `introduce`: u8 1 if the sender wants the other members, u8 zero, then a list of the sender alone. */
+/** Encodes an `introduce` request: the sender's own gossip record, and whether it wants the member list in reply. */
 export function encodeIntroduction(self: WireMember, wantsMembers: boolean): Uint8Array {
   return finishWithMembers(new BodyWriter().flag(wantsMembers).zeros(1), [self]);
 }

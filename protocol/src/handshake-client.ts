@@ -33,7 +33,7 @@ import { formatUuid, UUID_BYTES } from './uuid.js';
 export interface ClientHandshakeOptions extends HandshakeOptions {
   readonly role: Role;
   readonly keyId: string;
-  /** 32 bytes. */
+  /** The 32-byte secret of the access key `keyId`. */
   readonly secret: Uint8Array;
   /** Nodes only: the "host:port" at which this node can be dialed. */
   readonly advertisedAddress?: string | undefined;
@@ -43,14 +43,14 @@ export interface ClientHandshakeResult {
   readonly version: number;
   /** The feature bits that both sides support. */
   readonly features: number;
-  /** Number of the node; 0 while it has none. */
+  /** The dialed node's number in the cluster; 0 if it has not been assigned one yet. */
   readonly nodeNumber: number;
   /** UUID of the node. */
   readonly identity: string;
-  /** 16 zeros until the cluster is bootstrapped. */
+  /** The 16-byte id of the dialed node's cluster; all zeros until the cluster is bootstrapped. */
   readonly clusterId: Uint8Array;
   readonly generation: number;
-  /** 16 hexadecimal digits. */
+  /** Random id that the dialed node's process chose when it started, as 16 hexadecimal digits. */
   readonly bootNonce: string;
 }
 
@@ -100,7 +100,7 @@ export class ClientHandshake {
     this.#options = options;
   }
 
-  /** Appends the hello to `out`. */
+  /** Starts the handshake by appending its first frame, `hello`, to `out`. */
   start(out: OutgoingBuffer): void {
     const { role, keyId, identity, clusterId, generation, bootNonce, advertisedAddress, features } = this.#options;
     const { random, versions, keyAgreement = naclAgreement } = this.#options;
@@ -125,7 +125,10 @@ export class ClientHandshake {
     appendHandshakeFrame(out, Opcode.hello, hello);
   }
 
-  /** Consumes the frame `[start, end)` and appends the answer to `out`. Bad input gives a `failed` step, no throw. */
+  /**
+   * Handles one received handshake frame and appends the answer to `out`. Returns `failed` for bad input; never throws
+   * for it.
+   */
   onFrame(bytes: Uint8Array, view: DataView, start: number, end: number, out: OutgoingBuffer): ClientHandshakeStep {
     const state = this.#state;
     this.#state = { kind: 'ended' };
@@ -222,7 +225,7 @@ export class ClientHandshake {
     return undefined;
   }
 
-  /** Sends the error code to the other side, for its log. */
+  /** Ends the handshake as failed, and sends the error code to the peer so that the peer can log it. */
   #fail(out: OutgoingBuffer, error: MemDbError, peer?: ClientHandshakeResult): ClientHandshakeStep {
     this.#state = { kind: 'ended' };
     appendHandshakeError(out, Opcode.welcome, { code: error.code, message: 'The dialing side refused the handshake.' });
@@ -230,7 +233,7 @@ export class ClientHandshake {
   }
 }
 
-/** The node's refusal. No request was sent yet, so the outcome is always `not-applied`. */
+/** Decodes the error with which a node refused the handshake. No request was sent, so the outcome is `not-applied`. */
 function refusal(bytes: Uint8Array, view: DataView, start: number, end: number): MemDbError {
   const { code, message, retryable, node } = decodeErrorBody(bytes, view, start + FRAME_HEADER_BYTES, end);
   return new MemDbError(code, message, { outcome: 'not-applied', retryable, node });

@@ -1,6 +1,6 @@
 import nacl from 'tweetnacl';
 
-/** Bytes of a shared secret, a public key, a nonce and a proof. */
+/** Length in bytes of an access key's secret. */
 export const SECRET_BYTES = 32;
 export const PUBLIC_KEY_BYTES = 32;
 export const NONCE_BYTES = 32;
@@ -14,7 +14,7 @@ const clientLabel = encoder.encode('client');
 /** One side's part of an X25519 agreement (RFC 7748), for one handshake. */
 export interface KeyPair {
   readonly publicKey: Uint8Array;
-  /** The 32-byte shared secret; all zeros if the other public key is of low order. Call it only once. */
+  /** Computes the 32-byte X25519 shared secret; all zeros if the peer's key is of low order. Call it only once. */
   agree(otherPublicKey: Uint8Array): Uint8Array;
 }
 
@@ -23,11 +23,11 @@ export interface KeyPair {
  * 40 ms on the first connection of a process, before the JIT has compiled anything.
  */
 export interface KeyAgreement {
-  /** `random` fills with cryptographically strong bytes, for an agreement without a source of its own. */
+  /** Generates an ephemeral key pair. An implementation without its own secure random source uses `random`. */
   newPair(random: (bytes: Uint8Array) => void): KeyPair;
 }
 
-/** Takes its randomness from `random`, never from tweetnacl's own generator. */
+/** X25519 key agreement by tweetnacl. It uses the caller's `random`, never tweetnacl's own generator. */
 export const naclAgreement: KeyAgreement = {
   newPair(random) {
     const secretKey = new Uint8Array(SECRET_BYTES);
@@ -64,7 +64,10 @@ export interface Proofs {
   readonly client: Uint8Array;
 }
 
-/** Each side's proof that it knows the secret, bound to this exchange. The labels defeat reflection attacks. */
+/**
+ * Computes the HMACs with which server and client each prove that they know the secret. They cover the handshake's
+ * transcript, and differ by side to defeat reflection attacks.
+ */
 export function handshakeProofs(secret: Uint8Array, shared: Uint8Array, transcript: Uint8Array): Proofs {
   // Buffer.concat would put the secrets into the pool that all small Buffers of the process share.
   const sessionKey = nacl.hash(Uint8Array.of(...secret, ...shared, ...transcript));

@@ -16,14 +16,14 @@ export const BOOT_NONCE_BYTES = 8;
 /** Handshake frames always have header version 1, because they negotiate the version of all later frames. */
 const HANDSHAKE_FRAME_VERSION = 1;
 
-/** version 1, zero 1, node number 2, and a `SenderFields` of 112. */
+/** Size of a `welcome` body before its proof: version (1), zero (1), node number (2) and sender's fields (112). */
 export const WELCOME_BYTES_WITHOUT_PROOF = 116;
 
 /** The options that both sides of a handshake have. */
 export interface HandshakeOptions {
   /** 16 bytes: the node's UUID, or random bytes for a client. */
   readonly identity: Uint8Array;
-  /** Undefined or 16 zeros while the cluster is unknown or not bootstrapped; that matches any cluster. */
+  /** Id of this side's cluster. Undefined or all zeros if it is not known yet, which matches any peer's cluster. */
   readonly clusterId?: Uint8Array | undefined;
   /** Nodes only: the restart count of the data directory. */
   readonly generation?: number | undefined;
@@ -33,7 +33,7 @@ export interface HandshakeOptions {
   readonly features?: number | undefined;
   /** Fills `bytes` with cryptographically strong randomness. */
   readonly random: (bytes: Uint8Array) => void;
-  /** Default: tweetnacl. */
+  /** The X25519 implementation to use. Default: tweetnacl. */
   readonly keyAgreement?: KeyAgreement | undefined;
   /** Protocol versions to accept. Default: only `PROTOCOL_VERSION`. */
   readonly versions?: { readonly min: number; readonly max: number } | undefined;
@@ -42,7 +42,7 @@ export interface HandshakeOptions {
 /** The fields that describe the sender, common to a hello and a welcome. */
 interface SenderFields {
   readonly features: number;
-  /** 16 zeros: any cluster. */
+  /** The 16-byte id of the sender's cluster; all zeros if the sender accepts any cluster. */
   readonly clusterId: Uint8Array;
   readonly identity: Uint8Array;
   readonly generation: number;
@@ -51,6 +51,7 @@ interface SenderFields {
   readonly nonce: Uint8Array;
 }
 
+/** The first message of a handshake, sent by the dialing side. */
 export interface Hello extends SenderFields {
   readonly versionMin: number;
   readonly versionMax: number;
@@ -60,9 +61,10 @@ export interface Hello extends SenderFields {
   readonly advertisedAddress: string;
 }
 
+/** The second message of a handshake: the accepting node's answer to `hello`. */
 export interface Welcome extends SenderFields {
   readonly version: number;
-  /** 0 while the node has no number. */
+  /** The accepting node's number in the cluster; 0 if it has not been assigned one yet. */
   readonly nodeNumber: number;
 }
 
@@ -107,7 +109,7 @@ function readRole(reader: BodyReader): Role {
   return reader.fail(`role ${role}`);
 }
 
-/** The welcome's body without its proof: the part that the transcript covers. */
+/** Encodes the body of a `welcome` message without its proof. This part is hashed into the handshake transcript. */
 export function encodeWelcome(welcome: Welcome): Uint8Array {
   return writeSenderFields(new BodyWriter().u8(welcome.version).zeros(1).u16(welcome.nodeNumber), welcome).finish();
 }
@@ -187,7 +189,7 @@ export function isOtherCluster(a: Uint8Array, b: Uint8Array): boolean {
   return known(a) && known(b) && !sameBytes(a, b);
 }
 
-/** The error for two ends of a connection that have the same node identity. `isSelf`: they are one process. */
+/** The error for a peer that has this node's own UUID. `isSelf`: the node dialed itself, rather than a duplicate. */
 export function ownIdentity(isSelf: boolean): {
   readonly code: 'same-node' | 'duplicate-node';
   readonly message: string;

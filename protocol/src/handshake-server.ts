@@ -31,11 +31,14 @@ import type { OutgoingBuffer } from './outgoing-buffer.js';
 import { formatUuid, UUID_BYTES } from './uuid.js';
 
 export interface ServerHandshakeOptions extends HandshakeOptions {
-  /** The 32-byte secret of a key id in a role; undefined if there is none. */
+  /** Looks up the 32-byte secret of the access key with this role and id; undefined if there is none. */
   readonly keys: (role: Role, keyId: string) => Uint8Array | undefined;
-  /** Whether the secret from `keys` belongs to another role. Such a key is refused after its proof. */
+  /**
+   * Whether the access key was issued for another role than the peer claims. If so, the peer is refused, but only after
+   * it has proved that it knows the secret.
+   */
   readonly isOfOtherRole?: (role: Role, keyId: string) => boolean;
-  /** 0 or undefined while the node has no number. */
+  /** This node's number in the cluster; 0 or undefined if it has not been assigned one yet. */
   readonly nodeNumber?: number | undefined;
   /** Returns an error message, with advice, to refuse an authenticated node; undefined to admit it. */
   readonly refuses?: ((peer: ServerHandshakeResult) => string | undefined) | undefined;
@@ -52,7 +55,7 @@ export interface ServerHandshakeResult {
   /** UUID of the dialing node, or the random identity of a client in the same form. */
   readonly identity: string;
   readonly generation: number;
-  /** 16 hexadecimal digits. */
+  /** Random id that the dialing node's process chose when it started, as 16 hexadecimal digits. */
   readonly bootNonce: string;
   /** "host:port" where the dialing node can be dialed; empty for others. */
   readonly advertisedAddress: string;
@@ -61,7 +64,7 @@ export interface ServerHandshakeResult {
 export type ServerHandshakeStep =
   | { readonly kind: 'continue' }
   | { readonly kind: 'done'; readonly result: ServerHandshakeResult }
-  /** `reason` is for the log only, because it says more than the peer may know. */
+  /** The handshake failed. `reason` is only logged, never sent, because it could help an attacker. */
   | {
       readonly kind: 'failed';
       readonly code: ErrorCodeName;
@@ -76,7 +79,7 @@ type ServerState =
       readonly kind: 'awaiting-proof';
       readonly proof: Uint8Array;
       readonly result: ServerHandshakeResult;
-      /** The reason to log if the key is unknown. If it is set, every proof fails. */
+      /** Set if the peer's key id is unknown: the failure reason to log. Authentication then always fails. */
       readonly doubt: string | undefined;
     }
   | { readonly kind: 'ended' };
@@ -97,7 +100,10 @@ export class ServerHandshake {
     this.#options = options;
   }
 
-  /** Why the peer cannot authenticate, if known. For the log, when it closes or falls silent before its proof. */
+  /**
+   * Why the peer's authentication is bound to fail (its key id is unknown); otherwise undefined. It is logged if the
+   * peer disconnects or times out before it sends its proof.
+   */
   get doubt(): string | undefined {
     return this.#state.kind === 'awaiting-proof' ? this.#state.doubt : undefined;
   }
@@ -107,7 +113,10 @@ export class ServerHandshake {
     return claimedRole(hello) === Role.client;
   }
 
-  /** Consumes the frame `[start, end)` and appends the answer to `out`. Bad input gives a `failed` step, no throw. */
+  /**
+   * Handles one received handshake frame and appends the answer to `out`. Returns `failed` for bad input; never throws
+   * for it.
+   */
   onFrame(bytes: Uint8Array, view: DataView, start: number, end: number, out: OutgoingBuffer): ServerHandshakeStep {
     const state = this.#state;
     this.#state = { kind: 'ended' };
@@ -192,7 +201,10 @@ export class ServerHandshake {
     return this.#options.versions ?? { min: PROTOCOL_VERSION, max: PROTOCOL_VERSION };
   }
 
-  /** Refusals that need no authentication, because they reveal nothing that the welcome would not. */
+  /**
+   * Refuses a peer for its protocol version or cluster id, or because no more clients are admitted. These checks
+   * precede authentication, as they reveal nothing secret. Returns undefined if the peer passes.
+   */
   #refuseHello(hello: Hello, out: OutgoingBuffer): ServerHandshakeStep | undefined {
     const { min, max } = this.#versions();
     if (hello.versionMax < min || hello.versionMin > max) {
@@ -218,7 +230,10 @@ export class ServerHandshake {
     return this.#refuseClient(hello.role, Opcode.hello, out);
   }
 
-  /** Whether a client expects an earlier run of this diskless cluster. It gets the welcome, as proof of the new id. */
+  /**
+   * Whether a client names the id that this diskless cluster had before it was bootstrapped again. Such a client is not
+   * refused, so that it can learn the new id from an authenticated reply.
+   */
   #expectsEarlierRun(hello: Hello, clusterId: Uint8Array): boolean {
     const isDiskless = (hello.features & (this.#options.features ?? FEATURES_KNOWN) & Feature.diskless) !== 0;
     return hello.role !== Role.node && isDiskless && areNamesakes(clusterId, hello.clusterId);
@@ -229,7 +244,10 @@ export class ServerHandshake {
     return refusal === undefined ? undefined : fail(out, opcode, 'overloaded', refusal, refusal);
   }
 
-  /** Refusals that make the dialing node shut down. They are sent only after both sides are authenticated. */
+  /**
+   * Refuses a dialing node that is this process itself or a duplicate of another node; undefined if it is admitted. A
+   * refusal can make the dialing node shut down, so it is sent only after mutual authentication.
+   */
   #refuseNode(peer: ServerHandshakeResult, out: OutgoingBuffer): ServerHandshakeStep | undefined {
     const { identity, bootNonce, refuses } = this.#options;
     if (peer.identity === formatUuid(identity)) {
@@ -242,8 +260,8 @@ export class ServerHandshake {
   }
 
   /**
-   * An unknown key gets a random secret and the exchange continues to the proof, so that it looks and costs the same
-   * as a wrong secret.
+   * Looks up the secret of the peer's access key. An unknown key id gets a random secret, so that an attacker cannot
+   * distinguish it from a wrong secret by the replies or their timing.
    */
   #secretFor(hello: Hello): { readonly secret: Uint8Array; readonly doubt: string | undefined } {
     const known = this.#options.keys(hello.role, hello.keyId);
@@ -267,7 +285,10 @@ function resultOf(hello: Hello, version: number, features: number): ServerHandsh
   };
 }
 
-/** The dialing side gave up, usually because it has a different secret and could not verify this side's proof. */
+/**
+ * Builds the failure result for a peer that aborted the handshake with an error frame, usually because its secret
+ * differs and it could not verify this side's proof.
+ */
 function refused(
   state: ServerState,
   bytes: Uint8Array,

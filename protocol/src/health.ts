@@ -1,13 +1,15 @@
 import { copiesLost, formatOf, type WireTopology } from './topology.js';
 
-/** How much of one limit a node uses: an entry of `limits` in the answer to `status`. */
+/** A node's usage of one resource limit, such as memory or disk, as listed in its `status` reply. */
 export interface LimitReport {
-  /** `max_memory`, `max_entries`, `log`, `disk`, `max_connections` or `container`. Later releases may add others. */
+  /**
+   * Name of the limit: `max_memory`, `max_entries`, `log`, `disk`, `max_connections`, `container`, or a later addition.
+   */
   readonly name: string;
   readonly unit: 'bytes' | 'keys' | 'connections';
   readonly used: number;
   readonly max: number;
-  /** `reached`: the node refuses writes because of it, or connections if that is the unit. */
+  /** How close usage is to the limit. At `reached` the node refuses writes (or connections, for a connection limit). */
   readonly state: 'ok' | 'near' | 'reached';
   /** The node evicts keys to stay within this limit, so being full is its normal state. */
   readonly evicts: boolean;
@@ -15,31 +17,31 @@ export interface LimitReport {
   readonly message: string;
 }
 
-/** The cluster formats of a node: `formats` in the answer to `status`. */
+/** The cluster format versions (of messages and log records) that a node supports, as in its `status` reply. */
 export interface NodeFormats {
-  /** The highest format that the node's version supports. */
+  /** The highest cluster format version that the node's software supports. */
   readonly known: number;
-  /** The highest format that the node allows; below `known` if the setting `cluster.format` caps it. */
+  /** The highest format version that the node agrees to use; below `known` if the setting `cluster.format` caps it. */
   readonly offered: number;
 }
 
-/** `purgeBlock` in the answer to `status`: the node has deleted or expired keys that it cannot purge. */
+/** Part of a node's `status` reply, present while the node cannot purge its deleted and expired keys. */
 export interface PurgeBlock {
-  /** Set while the node's memory grows: the limit that it will reach first, and when at the current rate. */
+  /** Name of the resource limit that the node will reach first. Set only while its memory use grows. */
   readonly limit?: string | undefined;
   readonly fullInSeconds?: number | undefined;
 }
 
 /** The health that a reachable node reports about itself. */
 export interface NodeHealth {
-  /** False while it starts or joins. */
+  /** Whether the node serves requests; false while it is starting or joining the cluster. */
   readonly serves: boolean;
-  /** The members that it cannot reach. */
+  /** Node numbers of the cluster members that this node cannot reach. */
   readonly missing: readonly number[];
-  /** Empty for a release that does not report them. */
+  /** The node's usage of its resource limits; empty if its release is too old to report them. */
   readonly limits: readonly LimitReport[];
   readonly release?: string | undefined;
-  /** Undefined for version 0.1.0, which knows only format 1. */
+  /** The cluster format versions that the node supports. Undefined for release 0.1.0, which supports only format 1. */
   readonly formats?: NodeFormats | undefined;
   readonly purgeBlock?: PurgeBlock | undefined;
 }
@@ -47,21 +49,21 @@ export interface NodeHealth {
 export interface ClusterHealth {
   /** `critical`: some keys cannot be written at quorum. `degraded`: replicas are missing or a node refuses requests. */
   readonly level: 'ok' | 'degraded' | 'critical';
-  /** Partitions with a replica that does not serve, or that another replica cannot reach. */
+  /** Number of partitions with a replica that is not serving, or that another replica cannot reach. */
   readonly underReplicated: number;
-  /** Partitions of which no replica reaches a majority. */
+  /** Number of partitions without a quorum: none of their replicas can reach a majority of the replicas. */
   readonly unavailable: number;
-  /** Partitions that have a quorum, but a majority of whose replicas refuse writes at a limit. */
+  /** Number of partitions that have a quorum, but cannot be written because replicas have reached a resource limit. */
   readonly unwritable: number;
   /** How many replicas each key has lost because nodes left the cluster. */
   readonly copiesLost: number;
   /** Messages about limits that are reached, and about nodes that answer but cannot reach each other. */
   readonly problems: readonly string[];
-  /** Messages about limits that are near, blocked purges and an unfinished upgrade. They do not change the level. */
+  /** Warnings about nearly exhausted limits, blocked purges and an unfinished upgrade. They do not affect `level`. */
   readonly warnings: readonly string[];
 }
 
-/** A message lists this many nodes and only counts the rest. */
+/** The most nodes that a health message lists by number; the rest appear as "and N more". */
 const NAMED_MAX = 5;
 
 /** The health of a cluster, for the command line and the manager. `nodes` has the nodes that answered, by number. */
@@ -93,7 +95,10 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
   return { level, underReplicated, unavailable, unwritable, copiesLost: lost, problems, warnings };
 }
 
-/** The limit in the worst state, and among those the fullest. Limits on data rank above the limit on connections. */
+/**
+ * Picks the most urgent resource limit: by state (`reached`, `near`, `ok`), then by the fraction used. Within a state,
+ * storage and memory limits come before the connection limit.
+ */
 export function tightestLimit<Limit extends LimitReport>(limits: readonly Limit[]): Limit | undefined {
   const urgency = ({ state, unit, used, max }: LimitReport): number =>
     ['ok', 'near', 'reached'].indexOf(state) * 3 +
@@ -110,7 +115,7 @@ function isMajority(owners: readonly number[], counts: (node: number) => boolean
   return owners.filter(counts).length > owners.length / 2;
 }
 
-/** One message for each limit in that state, with the figures of the fullest node. */
+/** One message for each resource limit that some nodes report in `state`. It quotes the usage of the fullest node. */
 function limitTexts(nodes: ReadonlyMap<number, NodeHealth>, state: LimitReport['state']): string[] {
   const found = [...nodes].flatMap(([node, { limits }]) =>
     limits.filter((limit) => limit.state === state).map((limit) => ({ node, limit })),

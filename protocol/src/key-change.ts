@@ -3,13 +3,13 @@ import { BodyWriter } from './body-writer.js';
 import { viewOf } from './bytes.js';
 import type { WireStamp } from './stamp.js';
 
-/** The condition under which a change is applied. */
+/** The precondition of a `change` operation (an atomic conditional update of one key). */
 export type ChangeCondition =
   | { readonly kind: 'none' | 'absent' | 'present' }
   | { readonly kind: 'value' | 'otherValue'; readonly value: Uint8Array }
   | { readonly kind: 'stamp'; readonly stamp: WireStamp };
 
-/** What a change does to the value. */
+/** What a `change` operation (an atomic conditional update) does to the key's value. */
 export type ChangeEffect =
   | { readonly kind: 'keep' | 'remove' }
   | { readonly kind: 'put' | 'append'; readonly value: Uint8Array }
@@ -25,16 +25,16 @@ export type ChangeEffect =
       readonly saturates: boolean;
     };
 
-/** When the value expires after the change. */
+/** How a `change` operation (an atomic conditional update) sets the key's expiry: keep it, clear it, or set a time. */
 export type ChangeExpiry =
   | { readonly kind: 'keep' | 'never' }
   | {
       readonly kind: 'at';
-      /** Unix milliseconds; 0 to use the time to live of the request. */
+      /** The new expiry time in Unix milliseconds; 0 to use the request's time to live. */
       readonly ms: number;
-      /** Keep the value's expiry if it has one. */
+      /** If true, the new expiry is applied only to a value that has none yet. */
       readonly unlessSet: boolean;
-      /** `ms` was given as an absolute time, not computed from a local clock. For gateways; it is not sent. */
+      /** Whether the user gave `ms` as an absolute time, rather than as a time to live. It is not encoded. */
       readonly isAbsolute?: boolean;
     };
 
@@ -43,7 +43,7 @@ export interface KeyChange {
   readonly condition: ChangeCondition;
   readonly effect: ChangeEffect;
   readonly expiry: ChangeExpiry;
-  /** Which value the reply carries. */
+  /** Which value the reply returns: none, the key's value before the update, or its value after the update. */
   readonly tells: 'nothing' | 'before' | 'after';
 }
 
@@ -57,8 +57,9 @@ const SATURATES = 16;
 const AMOUNTS_BYTES = 24;
 
 /**
- * u8 condition · u8 effect (+16: saturates) · u8 expiry (+16: unlessSet) · u8 tells · the condition's u32 length and
- * value, or its stamp · the expiry's u64 time · the effect's i64 amount, least and most, or its value.
+ * Encodes a conditional update of one key. Layout: u8 condition · u8 effect (+16: `saturates`) · u8 expiry (+16:
+ * `unlessSet`) · u8 which value to return · the condition's u32 length and value, or its stamp · the u64 expiry time ·
+ * the effect's i64 amount, minimum and maximum, or its value.
  */
 export function encodeKeyChange({ condition, effect, expiry, tells }: KeyChange): Uint8Array {
   const body = new BodyWriter()
@@ -73,7 +74,10 @@ export function encodeKeyChange({ condition, effect, expiry, tells }: KeyChange)
   return body.finish('value' in effect ? effect.value : undefined);
 }
 
-/** Values in the result are views of `bytes`. Throws ProtocolError. */
+/**
+ * Decodes a conditional update of one key. Its values share memory with `bytes`. Throws ProtocolError if it is
+ * malformed.
+ */
 export function decodeKeyChange(bytes: Uint8Array): KeyChange {
   const view = viewOf(bytes);
   const body = new BodyReader('change', bytes, view, 0, bytes.length);
@@ -122,7 +126,7 @@ function nameOf<Name>(names: readonly Name[], body: BodyReader, field: string): 
   return names[byte] ?? body.fail(`${field} ${byte}`);
 }
 
-/** The reply to a change. */
+/** The reply to a `change` operation (an atomic conditional update of one key). */
 export interface ChangeReply {
   /** Whether the condition held, and the change had its effect. */
   readonly applied: boolean;
@@ -134,7 +138,10 @@ export interface ChangeReply {
   readonly value: Uint8Array | undefined;
 }
 
-/** stamp · u8 1 applied · u8 1 a value follows · u16 zero · u64 expiry · the value. */
+/**
+ * Encodes the reply to a `change` operation: stamp · u8 applied flag · u8 has-value flag · u16 zero · u64 expiry ·
+ * value.
+ */
 export function encodeChangeReply({ applied, stamp, expiresAtMs, value }: ChangeReply): Uint8Array {
   const hasValue = value !== undefined;
   return new BodyWriter().stamp(stamp).flag(applied).flag(hasValue).zeros(2).u64(expiresAtMs).finish(value);

@@ -47,7 +47,7 @@ export function counterSeed(seed: number): number {
 }
 
 /**
- * The partition of a key hash: its highest bits, so that a partition is one arc of the ring.
+ * Maps a key hash to its partition by the hash's highest bits, so that each partition is a contiguous hash range.
  * `partitions` is a power of two from 1 to 65,536.
  */
 export function partitionOfHash(hash: number, partitions: number): number {

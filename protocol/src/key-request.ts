@@ -24,8 +24,9 @@ import { expiryOption } from './request-expiry.js';
  */
 export const KEY_OFFSET: number = FRAME_HEADER_BYTES + KEY_REQUEST_FIXED_BYTES;
 
-/** quorumGet's `replies`: a majority, or every replica; any other number is that many. */
+/** Value of a quorumGet's `replies` field that makes the coordinator wait for a majority of the replicas. */
 export const QUORUM_REPLIES = 0;
+/** Value of a quorumGet's `replies` field that makes the coordinator wait for every replica. */
 export const ALL_REPLIES = 255;
 
 /** A key in UTF-8, at the beginning of a buffer; `view` covers the same memory. */
@@ -105,9 +106,9 @@ function checkKeyBytes(keyBytes: number, most: number): void {
 }
 
 /**
- * Checks that the lengths in the request `[frame, end)` match the frame; call it before any accessor below. Throws
- * ProtocolError. The node checks consistency, options and size limits itself, because it refuses such a request
- * without closing the connection. Hot path.
+ * Checks that the lengths in the single-key request `[frame, end)` match the frame; call it before reading any field.
+ * Throws ProtocolError. Consistency, options and size limits are left to the node, which refuses such a request without
+ * closing the connection. Hot path.
  */
 export function checkKeyRequest(view: DataView, frame: number, end: number): void {
   const bytes = end - frame;

@@ -4,33 +4,38 @@ import { writeCounter } from './frame.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
 import { Namespace } from './serial-messages.js';
 
-/** A node that serves watches requests the keys that appear in a member's log (PROTOCOL.md, "Names in a log"). */
+/**
+ * Asks a node which keys were written to its log after an LSN. A node that serves watches (change feeds) sends it to
+ * find changed keys (PROTOCOL.md, "Names in a log").
+ */
 export interface LogNamesRequest {
-  /** A `Namespace`. */
+  /** Whether to list plain keys or counters, as a `Namespace` value. */
   readonly namespace: number;
   /** Only records above this LSN are scanned. */
   readonly afterLsn: number;
   readonly prefixes: readonly Uint8Array[];
-  /** Long poll: the member sends an empty reply as soon as it has names to fetch. */
+  /** Makes the request a long poll: the receiver sends an empty reply as soon as it has changed keys to fetch. */
   readonly waits: boolean;
 }
 
+/** The header of a `logNames` reply, which lists the keys that were written in one range of a node's log. */
 export interface LogNamesHead {
-  /** The page covers all records up to this LSN. */
+  /** The reply lists the changed keys of all log records up to this LSN. */
   readonly reachLsn: number;
   /** The last LSN of the log that is on disk. */
   readonly endLsn: number;
-  /** Records up to this LSN may have been erased even though their key has no newer record. */
+  /** Log records up to this LSN may have been erased without a newer record of their key, so changes may be missed. */
   readonly erasedLsn: number;
 }
 
+/** A decoded `logNames` reply: the keys that were written in one range of a node's log, with their LSNs. */
 export interface LogNames extends LogNamesHead {
   /** The keys as Latin-1 strings, in log order. */
   readonly names: readonly string[];
   readonly lsns: readonly number[];
 }
 
-/** Prefixes in one request: one for each possible first byte. */
+/** The most key prefixes in one `logNames` request: enough for one per possible first byte. */
 export const LOG_PREFIXES_MAX = 256;
 
 export const LOG_NAMES_HEAD_BYTES = 24;
@@ -42,7 +47,9 @@ export function encodeLogNamesRequest({ namespace, afterLsn, prefixes, waits }: 
   return body.finish();
 }
 
-/** Throws ProtocolError. */
+/**
+ * Decodes a `logNames` request, which asks for the keys written after an LSN. Throws ProtocolError if it is malformed.
+ */
 export function decodeLogNamesRequest(bytes: Uint8Array, view: DataView, start: number, end: number): LogNamesRequest {
   const body = new BodyReader('logNames', bytes, view, start, end);
   const namespace = body.flag('namespace') ? Namespace.counter : Namespace.key;
@@ -55,14 +62,14 @@ export function decodeLogNamesRequest(bytes: Uint8Array, view: DataView, start: 
   return { namespace, afterLsn, prefixes, waits };
 }
 
-/** Fills in the first `LOG_NAMES_HEAD_BYTES` of a reply. */
+/** Writes the header of a `logNames` reply (three LSNs) into the space reserved at the start of the buffer. */
 export function writeLogNamesHead({ view }: OutgoingBuffer, { reachLsn, endLsn, erasedLsn }: LogNamesHead): void {
   writeCounter(view, 0, reachLsn);
   writeCounter(view, 8, endLsn);
   writeCounter(view, 16, erasedLsn);
 }
 
-/** Appends the name `source.bytes[start, start + length)`. Hot path. */
+/** Appends a changed key, `source.bytes[start, start + length)`, and its LSN to a `logNames` reply. Hot path. */
 export function appendLogName(
   out: OutgoingBuffer,
   lsn: number,
@@ -76,7 +83,7 @@ export function appendLogName(
   out.appendRange(source.bytes, source.view, start, length);
 }
 
-/** Throws ProtocolError. */
+/** Decodes a `logNames` reply: the keys written in a range of a node's log. Throws ProtocolError if it is malformed. */
 export function decodeLogNames(bytes: Uint8Array, view: DataView, start: number, end: number): LogNames {
   const body = new BodyReader('logNames reply', bytes, view, start, end);
   const reachLsn = body.u64('reach');

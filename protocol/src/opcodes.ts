@@ -76,13 +76,15 @@ export type Opcode = (typeof Opcode)[keyof typeof Opcode];
 export const Flag = {
   /** The frame answers the request with the same correlation id; `opcode` is the request's. */
   reply: 1,
-  /** With `reply`: the body is an error. */
+  /** In a reply: the request failed, and the body is an encoded error. */
   error: 2,
-  /** With `reply`: there is no value (never written, or deleted). */
+  /** In a reply: the key has no value (it was never written, or was deleted). */
   absent: 4,
-  /** Another node forwarded the request. Only serial requests are forwarded again, after a reconfiguration. */
+  /**
+   * Another node forwarded this request. Only Paxos requests may be forwarded a second time, after a reconfiguration.
+   */
   forwarded: 8,
-  /** With `reply`, if option `deadline` asked for it: the body ends with the value's expiry, a u64. */
+  /** In a reply: the body ends with the value's expiry time, a u64. Set only if the request asked for the expiry. */
   expires: 16,
 } as const;
 
@@ -92,23 +94,28 @@ export type Consistency = (typeof Consistency)[keyof typeof Consistency];
 
 /** Bits of the options byte of a request about keys. */
 export const RequestOption = {
-  /** set and setMany: a time to live follows. */
+  /** In a set or setMany request: the body includes a time to live. */
   ttl: 1,
-  /** Serial operations: an operation id follows. */
+  /** In a serial (Paxos) request: the body includes an operation id, by which retries are deduplicated. */
   operation: 2,
-  /** An earlier attempt of the operation may have arrived. */
+  /** The request is a retry: an earlier attempt of the same operation may have arrived. */
   repeated: 4,
-  /** cas: the key must exist, with the value that follows. */
+  /** In a compare-and-set: the body includes the value that the key must have. Without it, the key must not exist. */
   expected: 8,
-  /** cas: the key is deleted. */
+  /** In a compare-and-set: delete the key if the comparison succeeds. */
   deletes: 16,
-  /** resolve: the operation was a serial add, and the key field holds the counter's name. */
+  /** In a `resolve` request: the operation in doubt was an add to a counter, whose name is in the key field. */
   counter: 32,
-  /** get and quorumGet, with feature `deadline`: the reply includes the value's expiry. */
+  /** In a get or quorumGet: asks for the value's expiry time in the reply. Needs `Feature.deadline`. */
   deadline: 64,
-  /** Serial writes, with feature `answered`: the id is followed by a range of the sender's answered operations. */
+  /**
+   * In a serial (Paxos) write: the body includes a range of the sender's operation ids that were answered without a
+   * retry, so the key need not remember them. Needs `Feature.answered`.
+   */
   answered: 64,
-  /** With feature `expiresAt`: an expiry in Unix milliseconds follows instead of a time to live. */
+  /**
+   * In a write: the body includes an absolute expiry (Unix ms) instead of a time to live. Needs `Feature.expiresAt`.
+   */
   expiresAt: 128,
 } as const;
 
@@ -117,28 +124,31 @@ export const RequestOption = {
  * have. A feature's messages are sent only if its bit was agreed on. Bits are never reused.
  */
 export const Feature = {
-  /** Option `deadline` of get and quorumGet, which returns the value's expiry. */
+  /** The peer supports get and quorumGet requests that also return the value's expiry time. */
   deadline: 512,
-  /** Operation `change`. */
+  /** The peer supports the `change` operation, an atomic conditional update of one key. */
   change: 1024,
-  /** Operation `counterScan`. */
+  /** The peer supports the `counterScan` operation, which lists the names of counters. */
   counterScan: 2048,
-  /** Operations `watch` and `logNames`. */
+  /** The peer supports change feeds: the operations `watch` and `logNames`. */
   watch: 4096,
-  /** Nodes that share a server hold one replica and have one vote between them. */
+  /** The peer supports multi-process servers, whose nodes together hold one replica of a key and have one vote. */
   servers: 8192,
-  /** A client can switch to a cluster that was bootstrapped again. Only a diskless node agrees to this. */
+  /**
+   * A client can follow a memory-only cluster that was bootstrapped again with a new id. Only diskless nodes agree to
+   * it.
+   */
   diskless: 16384,
-  /** A transferPage may request only the Paxos promises of serial keys. */
+  /** The peer supports `transferPage` requests that fetch only the Paxos promises of a partition's keys. */
   promises: 32768,
-  /** Option `expiresAt` of writes. */
+  /** The peer supports writes with an absolute expiry time (`RequestOption.expiresAt`). */
   expiresAt: 65536,
-  /** Option `answered` of serial writes. */
+  /** The peer supports Paxos writes that report which earlier operations were answered (`RequestOption.answered`). */
   answered: 131072,
 } as const;
 /** The nine feature bits of the first release, which refuses requests from peers that do not announce them. */
 const FIRST_RELEASE = 511;
-/** What this version announces. */
+/** All feature bits that this release supports, and offers in the handshake. */
 export const FEATURES_KNOWN: number =
   FIRST_RELEASE |
   Feature.deadline |
@@ -151,22 +161,22 @@ export const FEATURES_KNOWN: number =
   Feature.expiresAt |
   Feature.answered;
 
-/** Between nodes, this feature bit and the higher ones encode the cluster formats 2 to 9. */
+/** Index of the feature bit with which a node offers cluster format version 2. The next bits offer versions 3 to 9. */
 const FORMAT_BIT = 24;
 
-/** The feature bits of a node that offers all cluster formats up to this one. */
+/** The handshake feature bits of a node that supports all cluster format versions up to `format`. */
 export function featuresOfFormat(format: number): number {
   return (2 ** (format - 1) - 1) * 2 ** FORMAT_BIT;
 }
 
-/** The highest cluster format that these feature bits offer. */
+/** The highest cluster format version that a node offers with these handshake feature bits. */
 export function formatOfFeatures(features: number): number {
   let format = 1;
   for (let bits = features >>> FORMAT_BIT; (bits & 1) !== 0; bits >>>= 1) format++;
   return format;
 }
 
-/** The feature that an operation requires; 0 if the first release has the operation. Hot path. */
+/** The feature bit that a peer must support to be sent this opcode; 0 if every release supports it. Hot path. */
 export function featureOf(opcode: number): number {
   if (opcode === Opcode.change) return Feature.change;
   if (opcode === Opcode.watch || opcode === Opcode.logNames) return Feature.watch;

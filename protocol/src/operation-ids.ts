@@ -3,15 +3,15 @@ import { viewOf } from './bytes.js';
 import { readCounter, writeCounter } from './frame.js';
 import type { WireStamp } from './stamp.js';
 
-/** An operation id on the wire: u64 sequence, below 2^53 · u32 session low · u32 session high. */
+/** Encoded size of an operation id: a u64 sequence number below 2^53, then the session id as low and high u32. */
 export const OPERATION_ID_BYTES = 16;
 
-/** Client sessions have the top bit set. Without it the session is a node number, and the id is a stamp. */
+/** The bit of an operation id's session that marks it as a client's. Ids that nodes generate leave it clear. */
 const CLIENT_SESSION = 0x80000000;
 
 /**
- * Identifies one serial operation; every retry carries the same id (PROTOCOL.md, "Operation ids"). The sequence is a
- * Lamport counter, so that one number can bound all the ids that a state has forgotten.
+ * Identifies one serial (Paxos) operation, so that its retries can be deduplicated (PROTOCOL.md, "Operation ids").
+ * `sequence` is a Lamport counter, so a key can summarise all the ids that it has forgotten by the highest one.
  */
 export interface OperationId {
   readonly sequence: number;
@@ -19,7 +19,7 @@ export interface OperationId {
   readonly sessionHigh: number;
 }
 
-/** The id of a plain write that falls back to a Paxos round: the stamp of its latest attempt. */
+/** Derives an operation id from a write's Lamport timestamp, for an ordinary write that has to go through Paxos. */
 export function operationIdOfStamp({ counter, node }: WireStamp): OperationId {
   return { sequence: counter, sessionLow: node, sessionHigh: 0 };
 }
@@ -48,14 +48,14 @@ export function readOperationId(view: DataView, offset: number): OperationId {
   };
 }
 
-/** Reads an id from a body. Throws ProtocolError if its sequence is 0, or 2^53 or more. */
+/** Reads and validates an operation id. Throws ProtocolError if its sequence number is 0, or 2^53 or more. */
 export function readSoundOperationId(body: BodyReader, view: DataView): OperationId {
   const id = readOperationId(view, body.skip(OPERATION_ID_BYTES, 'operation id'));
   if (id.sequence === 0 || id.sequence > Number.MAX_SAFE_INTEGER) body.fail(`operation id of sequence ${id.sequence}`);
   return id;
 }
 
-/** Size of one remembered operation: id 16, stamp of the result 10, u8 verdict, u8 zero. */
+/** Encoded size of one entry in a key's list of recent operations: id (16), timestamp (10), outcome (1), zero (1). */
 export const APPLIED_OPERATION_BYTES = 28;
 
 const STAMP_AT = OPERATION_ID_BYTES;
@@ -63,11 +63,13 @@ const NODE_AT = STAMP_AT + 8;
 const VERDICT_AT = NODE_AT + 2;
 
 /**
- * The result of a remembered operation. `applied`: by its first attempt; `repeated`: by a retry; `cancelled`: by
- * `resolve`; `failed`: its comparison failed. Except for `applied`, the first attempt may still be in flight.
+ * The recorded outcome of a Paxos operation. `applied`: its first attempt took effect. `repeated`: a retry took effect.
+ * `cancelled`: a `resolve` request cancelled it. `failed`: its comparison failed. In all cases but `applied`, the first
+ * attempt may still be in flight.
  */
 export const SerialVerdict = { applied: 1, cancelled: 2, failed: 3, repeated: 4 } as const;
 
+/** A finished operation with its outcome, which a key's Paxos state remembers in order to deduplicate retries. */
 export interface AppliedOperation {
   readonly id: OperationId;
   /** Stamp of the version that the operation wrote. */
@@ -76,14 +78,15 @@ export interface AppliedOperation {
 }
 
 /**
- * The operations that a serial state remembers, oldest first, in wire format. A key with many writers has hundreds,
- * and each round reads and writes its state several times, so an object for each would dominate the cost of a round
- * (`bench -- cas` watches it).
+ * The recent operations that a key's Paxos state remembers to deduplicate retries, oldest first. They stay in wire
+ * format, because a busy key has hundreds, and an object for each would dominate the cost of a Paxos round
+ * (`bench -- cas` measures it).
  */
 export type AppliedOperations = Uint8Array;
 
 export const NO_OPERATIONS: AppliedOperations = new Uint8Array(0);
 
+/** Encodes a list of finished operations in wire format. */
 export function packOperations(operations: readonly AppliedOperation[]): AppliedOperations {
   const packed = new Uint8Array(operations.length * APPLIED_OPERATION_BYTES);
   const view = viewOf(packed);
@@ -93,6 +96,7 @@ export function packOperations(operations: readonly AppliedOperation[]): Applied
   return packed;
 }
 
+/** Decodes a wire-format list of finished operations into objects. */
 export function listOperations(operations: AppliedOperations): AppliedOperation[] {
   return Array.from({ length: countOperations(operations) }, (_, index) => operationAt(operations, index));
 }
@@ -101,7 +105,7 @@ export function countOperations(operations: AppliedOperations): number {
   return operations.length / APPLIED_OPERATION_BYTES;
 }
 
-/** Index 0 is the oldest. */
+/** Decodes the operation at `index` of a wire-format list. Index 0 is the oldest. */
 export function operationAt(operations: AppliedOperations, index: number): AppliedOperation {
   const view = viewOf(operations);
   const at = index * APPLIED_OPERATION_BYTES;
@@ -133,7 +137,10 @@ export function writeAppliedOperation(view: DataView, at: number, { id, stamp, v
   view.setUint32(at + NODE_AT, stamp.node | (verdict << 16), true);
 }
 
-/** The highest sequence among the oldest `count` operations whose first attempt may still arrive, or 0. */
+/**
+ * The highest sequence number among those of the oldest `count` operations whose first attempt may still be in flight;
+ * 0 if there is none.
+ */
 export function highestAwaited(operations: AppliedOperations, count: number): number {
   const view = viewOf(operations);
   let highest = 0;
@@ -144,8 +151,9 @@ export function highestAwaited(operations: AppliedOperations, count: number): nu
 }
 
 /**
- * Counts the oldest operations, up to `most`, whose sequence and stamp are both below `counter`. The stamp alone is
- * not enough: an operation that wrote nothing has no stamp, or that of the version it found, which may be hours old.
+ * Counts the leading (oldest) operations, at most `most`, whose sequence number and timestamp are both below the
+ * Lamport counter `counter`. The timestamp alone would not show an operation's age: one that wrote nothing has no
+ * timestamp, or that of the much older version which it read.
  */
 export function countBelow(operations: AppliedOperations, counter: number, most: number): number {
   const view = viewOf(operations);
@@ -156,7 +164,7 @@ export function countBelow(operations: AppliedOperations, counter: number, most:
   return count;
 }
 
-/** The stamp counter of the oldest operation that has a stamp; 0 if none has. */
+/** The Lamport counter in the timestamp of the oldest operation that has a timestamp; 0 if none has one. */
 export function oldestCounter(operations: AppliedOperations): number {
   const view = viewOf(operations);
   for (let at = 0; at < operations.length; at += APPLIED_OPERATION_BYTES) {
@@ -166,7 +174,9 @@ export function oldestCounter(operations: AppliedOperations): number {
   return 0;
 }
 
-/** The highest sequence or stamp counter among the `count` operations at `view[start]`; 0 if there are none. Hot path. */
+/**
+ * The highest Lamport counter in the ids and timestamps of `count` encoded operations at `start`; 0 for none. Hot path.
+ */
 export function highestRemembered(view: DataView, start: number, count: number): number {
   let highest = 0;
   for (let at = start; at < start + count * APPLIED_OPERATION_BYTES; at += APPLIED_OPERATION_BYTES) {

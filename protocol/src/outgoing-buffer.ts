@@ -2,17 +2,17 @@ import { copyBytes } from './bytes.js';
 import { FRAME_HEADER_BYTES, type FrameHeader, writeFrameHeader } from './frame.js';
 import { spareBuffers } from './spare-buffers.js';
 
-/** Enough for a handshake, so that ten thousand idle connections hold 10 MB. */
+/** Initial size of an output buffer. It fits a handshake, and ten thousand idle connections take only 10 MB. */
 export const OUTGOING_START_BYTES = 1024;
-/** Enough for the replies to a full pipeline, 64 × 1 KiB. Buffers up to this size never shrink. */
+/** Output buffers up to this size never shrink. It fits the replies to a full pipeline, 64 × 1 KiB. */
 const OUTGOING_STEADY_BYTES = 65_536;
-/** A buffer above this size is handed to `spareBuffers` right after its flush. */
+/** An output buffer above this size is returned to the shared buffer pool right after it is flushed. */
 const OUTGOING_KEEP_BYTES_MAX = 1_048_576;
 /** A grown buffer is released after this many consecutive flushes that used less than a quarter of it. */
 const QUIET_FLUSHES_MAX = 16;
-/** Up to this length, a loop over char codes is faster than the call into the runtime (about 50 ns). */
+/** Strings up to this length are encoded by a JavaScript loop, which is faster than a native call (about 50 ns). */
 const SHORT_TEXT_LENGTH_MAX = 14;
-/** Above this length, the exact size is measured instead of reserving three bytes for each UTF-16 unit. */
+/** For strings above this length the exact UTF-8 size is computed; shorter ones reserve three bytes per character. */
 const MEASURED_TEXT_LENGTH = 1024;
 
 /** What `flushTo` needs of a connection; see the transport port's `Connection.write`. */
@@ -127,7 +127,10 @@ export class OutgoingBuffer {
   }
 }
 
-/** Sends all of `out` and leaves it empty. Returns whether the bytes were taken (see `Connection.write`). */
+/**
+ * Writes all of `out` to the connection and empties it. Returns false if the connection still refers to the bytes, in
+ * which case `out` switches to a fresh buffer.
+ */
 export function flushTo(out: OutgoingBuffer, connection: ByteSink): boolean {
   if (out.end === 0) return true;
   const { bytes, end } = out;

@@ -16,18 +16,25 @@ import { readCounter, writeCounter } from './frame.js';
  */
 export const STREAM_RUN_HEADER_BYTES = 24;
 export const STREAM_ACK_HEADER_BYTES = 16;
+/** Size of one entry of a `streamAck` that names a replicated record which the replica rejected. */
 export const STREAM_REFUSAL_BYTES = 20;
+/** Size of the fixed fields of a `readVersion` request or reply, and of a `repair` request. */
 export const VERSION_HEADER_BYTES = 16;
 
-/** In a refusal of a streamAck: the key is serial at the replica, which therefore accepts no plain version. */
+/** Flag of a rejected record in a `streamAck`: the key is managed by Paxos there, so ordinary writes are refused. */
 export const REFUSED_SERIAL = 1;
 
-/** Option of a streamRun: this is a catch-up, so the receiver may already hold some of the records. */
+/**
+ * Flag of a `streamRun` (a batch of replicated log records): it is a catch-up, so the receiver may have some already.
+ */
 export const RUN_CATCH_UP = 1;
 
-/** In a readVersion: the requester holds a tombstone. */
+/** Flag of a `readVersion` request: the requester's own version of the key is a tombstone. */
 export const HELD_TOMBSTONE = 1;
-/** In a readVersion (format 2): the requester accepted a firm (non-opening) serial state; the stamp is its ballot. */
+/**
+ * Flag of a `readVersion` request (cluster format 2): the requester has accepted a Paxos proposal for the key, other
+ * than a first one that skipped Prepare. The request's stamp field then holds the accepted ballot.
+ */
 export const HELD_SERIAL = 2;
 
 /** Option of a readVersion reply or a repair: an expiry (u64 Unix milliseconds) precedes the value. */
@@ -36,9 +43,10 @@ export const VERSION_EXPIRES = 1;
 /** The kind of the replica's version in a readVersion reply. `same`: it equals the requester's. */
 export const VersionKind = { same: 0, value: 1, tombstone: 2, never: 3 } as const;
 
+/** The header of a `streamRun` message, which replicates a batch of consecutive log records. */
 export interface StreamRunHeader {
   readonly streamId: number;
-  /** The position of the records in the sender's log. */
+  /** Generation of the segment of the sender's log that holds these records, at `segmentOffset`. */
   readonly segmentGeneration: number;
   readonly segmentOffset: number;
   readonly options: number;
@@ -53,18 +61,23 @@ export function writeStreamRunHeader(view: DataView, offset: number, header: Str
   writeCounter(view, offset + 16, header.lastLsn);
 }
 
+/** Reads the replication stream's id from the body of a `streamRun` (a batch of log records). */
 export function runStreamId(view: DataView, body: number): number {
   return view.getUint32(body, true);
 }
+/** Reads from a `streamRun` body the generation of the sender's log segment that holds the records. */
 export function runSegmentGeneration(view: DataView, body: number): number {
   return view.getUint32(body + 4, true);
 }
+/** Reads from a `streamRun` body the offset of the records in the sender's log segment. */
 export function runSegmentOffset(view: DataView, body: number): number {
   return view.getUint32(body + 8, true);
 }
+/** Reads the option bits, such as `RUN_CATCH_UP`, from the body of a `streamRun` (a batch of log records). */
 export function runOptions(view: DataView, body: number): number {
   return view.getUint32(body + 12, true);
 }
+/** Reads the LSN of the last record from the body of a `streamRun` (a batch of log records). */
 export function runLastLsn(view: DataView, body: number): number {
   return readCounter(view, body + 16);
 }
@@ -80,16 +93,19 @@ export function writeStreamAckHeader(
   view.setUint32(offset + 4, refusals, true);
   writeCounter(view, offset + 8, acknowledgedLsn);
 }
-/** Bytes of a memoryPressure's body. */
+/** Size of the body of a `memoryPressure` message, with which a node reports that it is over its limits. */
 export const PRESSURE_BYTES = 8;
 
+/** Writes a `memoryPressure` body: the sender's node number, and how many keys it holds beyond its limits. */
 export function writePressure(view: DataView, offset: number, node: number, keys: number): void {
   view.setUint32(offset, node, true);
   view.setUint32(offset + 4, Math.min(keys, 0xffffffff), true);
 }
+/** Reads the sender's node number from the body of a `memoryPressure` message. */
 export function pressureNode(view: DataView, body: number): number {
   return view.getUint16(body, true);
 }
+/** Reads from a `memoryPressure` body how many keys the sender holds beyond its limits. */
 export function pressureKeys(view: DataView, body: number): number {
   return view.getUint32(body + 4, true);
 }
@@ -97,6 +113,7 @@ export function pressureKeys(view: DataView, body: number): number {
 export function ackStreamId(view: DataView, body: number): number {
   return view.getUint32(body, true);
 }
+/** Reads from a `streamAck` body how many replicated records the replica rejected. */
 export function ackRefusals(view: DataView, body: number): number {
   return view.getUint32(body + 4, true);
 }

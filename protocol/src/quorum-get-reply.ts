@@ -7,20 +7,20 @@ import type { OutgoingBuffer } from './outgoing-buffer.js';
 import { DEADLINE_BYTES } from './reply.js';
 import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
 
-/** One replica's answer. `same` means that it holds the winning version. */
+/** One replica's answer within a quorumGet reply. `same` means that it holds the newest version among the answers. */
 export type QuorumGetResponse =
   | { readonly node: number; readonly kind: 'same' }
   | { readonly node: number; readonly kind: 'value'; readonly stamp: WireStamp; readonly bytes: Uint8Array }
   | { readonly node: number; readonly kind: 'absent'; readonly stamp: WireStamp }
   | { readonly node: number; readonly kind: 'error'; readonly error: MemDbError };
 
-/** `stamp` and `value` are the winner's: the newest version among the answers. */
+/** The reply to a quorumGet: each replica's answer, and the newest version among them in `stamp` and `value`. */
 export interface QuorumGetReply {
   /** Every replica that answered holds the newest version. */
   readonly agreed: boolean;
   readonly stamp: WireStamp;
   readonly value: Uint8Array | undefined;
-  /** The winner's expiry in Unix milliseconds; 0 if it never expires or the request did not ask. */
+  /** Expiry of the newest version in Unix milliseconds; 0 if it never expires or the request did not ask for it. */
   readonly expiresAtMs: number;
   readonly responses: readonly QuorumGetResponse[];
 }

@@ -23,14 +23,17 @@ export function writeErrorReply(
   writeFrame(out, { opcode, flags, correlation, deadlineMs: 0, counter, epoch }, encodeErrorBody(error));
 }
 
-/** Writes a goodbye: the connection ends for the reason in `error`, and later requests on it have no effect. */
+/**
+ * Writes a `goodbye` frame, which announces that the connection closes because of `error` and that later requests on it
+ * have no effect.
+ */
 export function writeGoodbye(out: OutgoingBuffer, counter: number, epoch: number, error: ErrorBody): void {
   writeErrorReply(out, Opcode.goodbye, 0, counter, epoch, error);
 }
 
 /**
- * Checks that the successful reply `[frame, end)` has a valid stamp; call it before the accessors below. With `exact`,
- * nothing may follow the stamp. Throws ProtocolError. Hot path.
+ * Checks that the successful reply `[frame, end)` has a valid stamp (Lamport timestamp); call it before reading any
+ * field. With `exact`, nothing may follow the stamp. Throws ProtocolError. Hot path.
  */
 export function checkStampReply(view: DataView, frame: number, end: number, exact: boolean): void {
   const bytes = end - frame;

@@ -12,7 +12,7 @@ export function expiryOption(ttlMs: number, expiresAtMs: number): number {
   return expiresAtMs !== 0 ? RequestOption.expiresAt : ttlMs !== 0 ? RequestOption.ttl : 0;
 }
 
-/** Whether the request whose body begins at `body` has option `expiresAt`. Hot path. */
+/** Whether the request whose body begins at `body` is a write with an absolute expiry time. Hot path. */
 export function carriesExpiry(opcode: number, view: DataView, body: number): boolean {
   const mayExpire =
     opcode === Opcode.set || opcode === Opcode.setMany || opcode === Opcode.cas || opcode === Opcode.change;
@@ -20,8 +20,8 @@ export function carriesExpiry(opcode: number, view: DataView, body: number): boo
 }
 
 /**
- * Rewrites a request that `carriesExpiry` for a node without feature `expiresAt`: it gets the time to live left at
- * `nowMs` (Unix milliseconds). That node refuses more than `TTL_MS_MAX`.
+ * Replaces, in place, a request's absolute expiry by the time to live that remains at `nowMs` (Unix ms). It is for
+ * older nodes that lack `Feature.expiresAt`, which refuse a result above `TTL_MS_MAX`.
  */
 export function replaceExpiryByTtl(opcode: number, view: DataView, body: number, nowMs: number): void {
   const keyBytes = opcode === Opcode.setMany ? 0 : view.getUint16(body + 2, true);

@@ -13,9 +13,13 @@ import { type WireStamp, writeStamp } from './stamp.js';
  */
 export interface ScanPlace {
   readonly partition: number;
-  /** A u32, the `scanPosition` of a key hash. All keys at lower positions have been listed. */
+  /**
+   * Position in the partition's hash order (a u32, see `scanPosition`). All keys at lower positions have been listed.
+   */
   readonly position: number;
-  /** At exactly this position, the keys up to and including this one have been listed. Empty if none has. */
+  /**
+   * The last key listed at exactly `position`, since several keys may share one hash. Empty if none was listed there.
+   */
   readonly after: Uint8Array;
 }
 
@@ -26,53 +30,63 @@ export interface ScanReply {
   readonly keys: Uint8Array[];
 }
 
-/** How much of the partition a replica's page covers. */
+/** How far through the partition one replica's page of scan results extends. */
 export const ScanReach = {
-  /** Everything below `position`. */
+  /** The page covers all keys whose hash position is below the page's `position`. */
   position: 0,
-  /** Everything up to its last entry. */
+  /** The page covers all keys up to and including its last entry. */
   lastEntry: 1,
-  /** The rest of the partition. */
+  /** The page covers all remaining keys of the partition. */
   end: 2,
 } as const;
 
-/** One key in a replica's page. */
+/** One key, with its version, in the page of scan results that a replica returns to the coordinator. */
 export interface ScanEntry {
   readonly key: Uint8Array;
   readonly absent: boolean;
-  /** The key is serial. This entry beats all plain versions, and `stamp` is that of the accepted ballot. */
+  /**
+   * The key is managed by Paxos. Such an entry wins over all non-Paxos versions, and `stamp` is its accepted ballot.
+   */
   readonly serial: boolean;
-  /** The entry is an opening (proposed without Prepare). It ranks just above its base, the plain version `stamp`. */
+  /**
+   * The entry is the key's first Paxos proposal, made without Prepare. It ranks just above the ordinary version that it
+   * was based on, whose timestamp is in `stamp`.
+   */
   readonly isOpening?: true;
   readonly stamp: WireStamp;
 }
 
-/** One replica's page, as returned to the scan's coordinator. */
+/** One replica's page of scan results, as returned to the scan's coordinator. */
 export interface ReplicaPage {
   readonly reach: number;
   readonly position: number;
-  /** The replica's purge watermark. A key that is missing from the page counts as deleted with this stamp. */
+  /**
+   * The replica's purge watermark, up to which tombstones are erased. A key that is missing from the page counts as
+   * deleted at this timestamp.
+   */
   readonly floor: WireStamp;
   readonly entries: ScanEntry[];
 }
 
-/** key length 2 + absent 1 + serial 1 + stamp 12. */
+/** Size of a scan entry before its key: key length (2), absent flag (1), Paxos flag (1) and stamp (12). */
 export const SCAN_ENTRY_FIXED_BYTES = 16;
 
-/** 2^32 divided by the golden ratio. It is odd, so multiplying by it is a bijection. */
+/**
+ * Multiplier that maps a key hash to its scan position: 2^32 divided by the golden ratio. Being odd, it is a bijection.
+ */
 export const SCAN_MIX = 0x9e3779b1;
 
-/** The `Namespace` whose names a request of this kind lists. */
+/** The `Namespace` that a scan lists: counters for opcode `counterScan`, otherwise keys. */
 export function scannedNamespace(opcode: number): number {
   return opcode === Opcode.counterScan ? Namespace.counter : Namespace.key;
 }
 
-/** A key's position in its partition: the mixed hash by which the nodes' indexes are ordered. */
+/** Maps a key hash to the key's position in scan order, which is also the order of each node's hash index. */
 export function scanPosition(hash: number): number {
   return Math.imul(hash, SCAN_MIX) >>> 0;
 }
 
-/** The body of a scan request. With `Flag.forwarded`, from a node, it requests only the receiver's own page. */
+/** Encodes a scan request. A coordinator sends it with `Flag.forwarded` to get only the receiver's local keys. */
 export function encodeScanRequest(place: ScanPlace, prefix: Uint8Array): Uint8Array {
   const { partition, position, after } = place;
   return new BodyWriter().u32(partition).u32(position).u16(prefix.length).u16(after.length).bytes(prefix).finish(after);
@@ -96,7 +110,7 @@ export function decodeScanRequest(
   return { place: { partition, position, after }, prefix };
 }
 
-/** The body of the reply to a client: `keys` is what `appendScanKey` wrote. */
+/** Encodes a page of scan results for a client. `keys` holds `count` keys, as written by `appendScanKey`. */
 export function encodeScanReply(next: ScanPlace | undefined, count: number, keys: Uint8Array): Uint8Array {
   const { partition, position, after } = next ?? { partition: 0, position: 0, after: new Uint8Array(0) };
   const body = new BodyWriter().flag(next === undefined).zeros(1);
@@ -109,7 +123,7 @@ export function appendScanKey(out: OutgoingBuffer, key: Uint8Array): void {
   out.append(key);
 }
 
-/** Reads the body of the reply to a client. Throws ProtocolError. */
+/** Decodes a page of scan results as a client receives it. Throws ProtocolError if it is malformed. */
 export function decodeScanReply(bytes: Uint8Array, view: DataView, start: number, end: number): ScanReply {
   const body = new BodyReader('scan reply', bytes, view, start, end);
   const isEnd = body.u8('end of the scan') === 1;
@@ -143,7 +157,7 @@ export function appendScanEntry(
   out.appendRange(source, sourceView, start, length);
 }
 
-/** The body of a replica's page: `entries` is what `appendScanEntry` wrote, `count` times. */
+/** Encodes a replica's page of scan results. `entries` holds `count` entries, as written by `appendScanEntry`. */
 export function encodeReplicaPage(
   reach: number,
   position: number,
@@ -154,7 +168,10 @@ export function encodeReplicaPage(
   return new BodyWriter().u32(reach).u32(position).u32(count).stamp(watermark).finish(entries);
 }
 
-/** Reads the body of a replica's page. The keys are views of one copy of the body. Throws ProtocolError. */
+/**
+ * Decodes a replica's page of scan results. All keys share one copy of the body. Throws ProtocolError if it is
+ * malformed.
+ */
 export function decodeReplicaPage(bytes: Uint8Array, view: DataView, start: number, end: number): ReplicaPage {
   const body = new BodyReader('scan page', bytes, view, start, end);
   const reach = body.u8('reach');

@@ -13,28 +13,28 @@ import type { WireStamp } from './stamp.js';
  */
 export interface SerialAdd {
   readonly name: Uint8Array;
-  /** From −2^63 to 2^63; a negative one is subtracted. */
+  /** The amount to add to the counter, from −2^63 to 2^63; a negative amount subtracts. */
   readonly amount: bigint;
-  /** Undefined to let the coordinator choose one. */
+  /** The operation id, by which retries are deduplicated; undefined to let the coordinator choose one. */
   readonly id: OperationId | undefined;
-  /** An earlier attempt of this request may have arrived. */
+  /** Whether this is a retry, so that an earlier attempt of the request may have arrived. */
   readonly isRepeated: boolean;
 }
 
 export interface SerialAddReply {
-  /** Stamp of the register's state after the add. */
+  /** Lamport timestamp of the counter's Paxos register after the add. */
   readonly stamp: WireStamp;
   readonly value: bigint;
 }
 
-/** Options of a counterAdd at `serial`: it subtracts (as at other levels), has an id, may have been sent before. */
+/** Option bits of a linearizable counterAdd: the amount is subtracted; an operation id follows; it is a retry. */
 const AddOption = { subtracts: 1, operation: 2, repeated: 4 } as const;
 const OPTIONS_KNOWN = 7;
 const FIXED_BYTES = 4;
 const NUMBER_BYTES = 8;
 const AMOUNT_MAX: bigint = 2n ** 63n;
 
-/** Throws MemDbError `counter-overflow`, not-applied, for an amount beyond the 64-bit range. */
+/** Encodes a linearizable counterAdd request. Throws MemDbError `counter-overflow` for an amount beyond 64 bits. */
 export function encodeSerialAdd({ name, amount, id, isRepeated }: SerialAdd): Uint8Array {
   const magnitude = amount < 0n ? -amount : amount;
   if (magnitude > AMOUNT_MAX) {
@@ -54,7 +54,7 @@ export function encodeSerialAdd({ name, amount, id, isRepeated }: SerialAdd): Ui
   return bytes;
 }
 
-/** Throws ProtocolError. */
+/** Decodes a linearizable (consistency `serial`) counterAdd request. Throws ProtocolError if it is malformed. */
 export function decodeSerialAdd(bytes: Uint8Array, view: DataView, start: number, end: number): SerialAdd {
   const body = new BodyReader('counterAdd', bytes, view, start, end);
   if (body.u8('consistency') !== Consistency.serial) body.fail('its consistency is not serial');
@@ -73,7 +73,7 @@ export function encodeSerialAddReply({ stamp, value }: SerialAddReply): Uint8Arr
   return new BodyWriter().stamp(stamp).bigint(value).finish();
 }
 
-/** Throws ProtocolError. */
+/** Decodes the reply to a linearizable counterAdd. Throws ProtocolError if it is malformed. */
 export function decodeSerialAddReply(bytes: Uint8Array, view: DataView, start: number, end: number): SerialAddReply {
   const body = new BodyReader('reply to counterAdd', bytes, view, start, end);
   const stamp = body.stamp();

@@ -12,15 +12,18 @@ import { BALLOT_BYTES, STAMP_BYTES, writeStamp } from './stamp.js';
  *      operations of 28 bytes: id 16, stamp of the result 10, u8 verdict, u8 zero · value
  */
 export const SERIAL_FIXED_BYTES = 8;
-/** The most operations that a state remembers: 1023 × 28 = 28 KiB, plus 8 KiB of results for a counter. */
+/** The most operations that a key's Paxos state remembers to deduplicate retries: 28 KiB, plus 8 KiB for a counter. */
 export const SERIAL_OPERATIONS_MAX = 1023;
-/** A state keeps at least this many client operations when it drops old ones. */
+/** When a key's Paxos state drops old operation ids, it keeps at least this many of clients' operations. */
 export const SERIAL_OPERATIONS_MIN = 8;
 
-/** What the key holds: the accepted content or, before any accept, the plain version that the promise found. */
+/**
+ * What a key's Paxos state holds: nothing ever written, a value or a tombstone. Before the first accept, it describes
+ * the ordinary (non-Paxos) version that the key had when the acceptor promised.
+ */
 export const SerialContent = { never: 0, value: 1, tombstone: 2 } as const;
 
-/** Bits of the first two bytes, as a u16. */
+/** Flag of an encoded Paxos state: the accepted proposal counts as a vote. All flags are in the state's first u16. */
 const VOTE = 1;
 const PROMISE = 2;
 const STAMP = 4;
@@ -30,19 +33,24 @@ const FORGOTTEN_TO_BALLOT = 32;
 const BASE = 64;
 const RETRIES = 128;
 const CONTENT = 0xf00;
-/** The state uses cluster format 2. Only such a state has the flags `BASE`, `RETRIES` and `PROMISES_NEXT`. */
+/**
+ * Flag of an encoded Paxos state: it uses cluster format 2, which allows the flags for base, retries and next ballot.
+ */
 const COMPACT = 0x1000;
 const PROMISES_NEXT = 0x2000;
 const UNKNOWN = 0xc000;
 
 const COUNTER_BYTES = 8;
 
-/** `SerialHead.baseContent` of a state that is not an opening (a first proposal without Prepare). */
+/**
+ * Value of `SerialHead.baseContent` when the state has no base version. Only a key's first Paxos proposal, made without
+ * Prepare, has one: the ordinary version that it builds on.
+ */
 export const NO_BASE = -1;
 
 /**
- * The header of a serial state, up to its operations; `SerialState` explains the fields. The object is reused, so that
- * reading and writing a state allocates nothing. Hot path.
+ * The header fields of one key's Paxos acceptor state, with their encoding; `SerialState` explains each field. The
+ * object is reused, so that reading and writing a state allocates nothing. Hot path.
  */
 export class SerialHead {
   acceptedCounter = 0;
@@ -57,18 +65,19 @@ export class SerialHead {
   stampNode = 0;
   expiresAtMs = 0;
   forgotten = 0;
-  /** False for a state of format 1, which has no `forgottenRetries`. */
+  /** Whether the state uses the encoding of cluster format 2. Format 1 has no `forgottenRetries` field. */
   isCompact = false;
   forgottenRetries = 0;
   baseContent: number = NO_BASE;
   baseCounter = 0;
   baseNode = 0;
-  /** The number of remembered operations. */
+  /** How many recent operations the state remembers in order to deduplicate retries. */
   operations = 0;
 
   /**
-   * Reads the state at `start`, whose accepted ballot has this counter and node, and returns the offset of its
-   * operations. If a flipped bit announces a field that is missing, the result is wrong, but stays within `view`.
+   * Loads this header from the encoded Paxos state at `start`, and returns the offset of its list of operations.
+   * `counter` and `node` are those of the accepted ballot, which is stored separately. Corrupt flags give a wrong
+   * result, but no read outside `view`.
    */
   read(view: DataView, start: number, counter: number, node: number): number {
     const word = view.getInt32(start, true);
@@ -116,29 +125,32 @@ export class SerialHead {
     return (flags & EXPIRES) === 0 ? at : at + COUNTER_BYTES;
   }
 
-  /** The counter of the proposer's next ballot, which a compact state promises without storing it. */
+  /** The counter of the proposer's next ballot. In format 2, accepting a proposal implicitly promises this ballot. */
   get nextCounter(): number {
     return Math.max(this.acceptedCounter, this.stampCounter) + 1;
   }
 
-  /** Whether the promise is to the proposer of the accepted ballot, in the same run of that node. */
+  /** Whether the promised and the accepted ballot come from the same node, with no restart in between. */
   get promisesProposer(): boolean {
     return this.promisedNode === this.acceptedNode && this.promisedGeneration === this.acceptedGeneration;
   }
 
-  /** Whether this is an unmodified format 2 proposal, which also promises the proposer's next ballot. */
+  /** Whether the promised ballot is exactly the proposer's next one, which format 2 encodes as a single flag. */
   get promisesNext(): boolean {
     return (
       this.isCompact && this.acceptedCounter !== 0 && this.promisesProposer && this.promisedCounter === this.nextCounter
     );
   }
 
-  /** The length of the encoded fields. */
+  /** The encoded size of this header in bytes. */
   get bytes(): number {
     return headBytes(this.#flags);
   }
 
-  /** Writes the fields without the counter and node of the accepted ballot, and returns the offset after them. */
+  /**
+   * Encodes this header at `start` and returns the offset after it. The caller stores the accepted ballot's counter and
+   * node separately.
+   */
   write(view: DataView, start: number): number {
     const flags = this.#flags;
     view.setUint32(start, flags | (this.content << 8) | (this.operations << 16), true);
@@ -196,10 +208,13 @@ function headBytes(flags: number): number {
   );
 }
 
-/** The optional fields after the fixed bytes, in order. Each begins with a counter. */
+/** Flags of the optional header fields of a Paxos state, in their encoded order. Each field begins with a u64. */
 const FIELDS: readonly number[] = [PROMISE, STAMP, FORGOTTEN, RETRIES, BASE, EXPIRES];
 
-/** Whether `[start, end)` is a state that this version understands; `counter` is that of its accepted ballot. Hot path. */
+/**
+ * Whether `[start, end)` is a well-formed encoded Paxos state of a key. `counter` is the counter of its accepted
+ * ballot, which is stored separately. Hot path.
+ */
 export function isSerialState(view: DataView, start: number, end: number, counter: number): boolean {
   if (end - start < SERIAL_FIXED_BYTES) return false;
   const flags = view.getUint16(start, true);
@@ -234,25 +249,27 @@ function areValidFlags(flags: number, counter: number): boolean {
 }
 
 /**
- * Offset of the value from the start of the state. This and the accessors below are hot. If a flipped bit announces a
- * field that is missing, they return a wrong result but stay within `view`.
+ * Offset of the value within the encoded Paxos state at `start`. Corrupt flags give a wrong result, but no read outside
+ * `view`. Hot path.
  */
 export function serialValueOffset(view: DataView, start: number): number {
   return headBytes(view.getUint8(start)) + serialOperations(view, start) * APPLIED_OPERATION_BYTES;
 }
+/** Whether the encoded Paxos state at `start` holds a value, a tombstone or nothing, as a `SerialContent`. Hot path. */
 export function serialContent(view: DataView, start: number): number {
   return view.getUint8(start + 1) & (CONTENT >> 8);
 }
-/** The number of remembered operations. */
+/** How many recent operations the encoded Paxos state at `start` remembers to deduplicate retries. Hot path. */
 export function serialOperations(view: DataView, start: number): number {
   return view.getUint16(start + 2, true);
 }
-/** Unix milliseconds at which the value expires; 0 if it never does. */
+/** Expiry (Unix ms) of the value in the encoded Paxos state at `start`; 0 if it never expires. Hot path. */
 export function serialExpiresAtMs(view: DataView, start: number): number {
   const flags = view.getUint8(start);
   const end = start + headBytes(flags);
   return (flags & EXPIRES) === 0 || end > view.byteLength ? 0 : readCounter(view, end - COUNTER_BYTES);
 }
+/** Whether the proposal in the encoded Paxos state at `start` counts as this acceptor's vote. Hot path. */
 export function serialIsVote(view: DataView, start: number): boolean {
   return (view.getUint8(start) & VOTE) !== 0;
 }

@@ -37,17 +37,21 @@ export interface SerialAccept extends SerialName {
   readonly proposal: SerialState;
 }
 
-/** An acceptor's answer: the higher ballot that it promised, its state (read, prepare), or a confirmation (accept). */
+/**
+ * A Paxos acceptor's reply: a refusal with the ballot that it promised, its state (to a read or Prepare), or a
+ * confirmation (to an Accept).
+ */
 export type SerialAnswer =
   | { readonly kind: 'refused'; readonly promised: Ballot }
-  /** `floor` is the acceptor's purge watermark, if that covers serial keys. */
+  /** The acceptor's Paxos state of the key. `floor` is its purge watermark, if purges also erase Paxos states. */
   | { readonly kind: 'state'; readonly state: SerialState; readonly floor?: WireFloor | undefined }
   | { readonly kind: 'accepted' };
 
 const ANSWER_HEADER_BYTES = 4;
-/** The answer to every successful accept: a header of zeros. */
+/** The encoded reply to every successful Paxos Accept: a header of zeros. */
 const ACCEPTED: Uint8Array = new Uint8Array(ANSWER_HEADER_BYTES);
 
+/** Encodes a request for an acceptor's Paxos state of one key, which makes no promise. */
 export function encodeSerialRead({ namespace, key }: SerialName): Uint8Array {
   const bytes = new Uint8Array(4 + key.length);
   new DataView(bytes.buffer).setUint32(0, key.length | (namespace << 16), true);
@@ -93,7 +97,9 @@ export function encodeSerialAccept({ namespace, key, proposal }: SerialAccept): 
   return bytes;
 }
 
-/** The key and the proposal are views of `bytes`, so use them at once. Hot in rounds. */
+/**
+ * Decodes a Paxos Accept request. The key and the proposal share memory with `bytes`, so do not keep them. Hot path.
+ */
 export function decodeSerialAccept(bytes: Uint8Array, view: DataView, start: number, end: number): SerialAccept {
   const body = new BodyReader('serialAccept', bytes, view, start, end);
   const { keyBytes, namespace } = readHead(body);
@@ -105,7 +111,7 @@ export function decodeSerialAccept(bytes: Uint8Array, view: DataView, start: num
   return { namespace, key, proposal };
 }
 
-/** The result is shared memory: copy it at once and do not change it. */
+/** Encodes a Paxos acceptor's reply. The result may be shared memory: copy it at once and do not modify it. */
 export function encodeSerialAnswer(answer: SerialAnswer): Uint8Array {
   switch (answer.kind) {
     case 'accepted':

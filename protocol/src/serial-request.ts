@@ -10,38 +10,39 @@ import { Namespace } from './serial-messages.js';
 import { STAMP_BYTES, type WireStamp, writeStamp } from './stamp.js';
 
 /**
- * Bodies of serial operations (PROTOCOL.md, "Serial operations"). They begin like other requests about one key. After
- * the key: u64 ttlMs (option 1) or expiry (option 128) · operation id (option 2) · two u64 (option 64) · for cas,
- * u32 length and the expected value (option 8) · the value, if any.
+ * A request for a serial (linearizable) operation on one key (PROTOCOL.md, "Serial operations"). It is encoded like
+ * other single-key requests. After the key come, if present: u64 time to live or expiry · operation id · answered range
+ * (two u64) · for cas, u32 length and the expected value · the value.
  */
 export interface SerialRequest {
-  /** A `Namespace`. Only resolve may name a counter. */
+  /** Whether `key` names a key or a counter, as a `Namespace` value. Only a `resolve` request may name a counter. */
   readonly namespace: number;
   readonly key: Uint8Array;
-  /** 0 if the value does not expire. */
+  /** The value's time to live in milliseconds; 0 for none. */
   readonly ttlMs: number;
   /** Instead of `ttlMs`: when the value expires, in Unix milliseconds. */
   readonly expiresAtMs?: number;
-  /** Undefined for reads, and to let the coordinator choose one. */
+  /** The operation id, by which retries are deduplicated. Undefined for reads, or to let the coordinator choose one. */
   readonly id: OperationId | undefined;
-  /** For a write with an id: earlier sequences of its session that were answered without a retry. */
+  /** The sender's earlier operations that were answered without a retry, so that the key may forget their ids. */
   readonly answered?: AnsweredRange | undefined;
-  /** An earlier attempt of this request may have arrived. */
+  /** Whether this is a retry, so that an earlier attempt of the request may have arrived. */
   readonly isRepeated: boolean;
-  /** For cas: undefined if the key must not exist. */
+  /** The value that a compare-and-set expects the key to have; undefined if the key must not exist. */
   readonly expected: Uint8Array | undefined;
-  /** For set and cas: undefined to delete the key. */
+  /** The value that a set or compare-and-set writes; undefined to delete the key. */
   readonly value: Uint8Array | undefined;
-  /** For get: the reply includes the value's expiry. */
+  /** Whether the reply to a get should include the value's expiry time. */
   readonly tellsDeadline?: boolean;
 }
 
-/** The sequences above `above`, up to and including `upTo`. */
+/** A range of one client's operations that were answered without a retry: sequence numbers in (`above`, `upTo`]. */
 export interface AnsweredRange {
   readonly above: number;
   readonly upTo: number;
 }
 
+/** Encoded size of an `AnsweredRange`: two u64 sequence numbers. */
 export const ANSWERED_BYTES = 16;
 
 const OPTIONS_KNOWN: number =
@@ -140,7 +141,9 @@ export function decodeSerialRequest(
   return tellsDeadline ? { ...request, tellsDeadline } : request;
 }
 
-/** The reply to a cas: stamp · u8 1 applied · u8 1 there is an actual value · u16 zero · the actual value. */
+/**
+ * The reply to a compare-and-set. Layout: stamp · u8 applied flag · u8 has-value flag · u16 zero · the actual value.
+ */
 export interface CasReply {
   readonly stamp: WireStamp;
   readonly applied: boolean;
@@ -168,12 +171,15 @@ export function decodeCasReply(bytes: Uint8Array, view: DataView, start: number,
   return { stamp, applied, actual };
 }
 
-/** The outcome of an operation. The reply to `resolve` is u8 resolution · 3 zero · stamp. */
+/** The result of a `resolve` request, which finds out whether an operation with an unknown outcome was applied. */
 export const Resolution = { applied: 1, notApplied: 2, unknown: 3 } as const;
 
+/**
+ * The reply to `resolve`, which finds out whether an operation was applied. Layout: u8 resolution · 3 zeros · stamp.
+ */
 export interface ResolveReply {
   readonly resolution: number;
-  /** Stamp of the version that the operation wrote; 0/0 if it wrote none. */
+  /** Lamport timestamp of the version that the operation wrote; all zeros if it wrote none. */
   readonly stamp: WireStamp;
 }
 

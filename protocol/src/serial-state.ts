@@ -14,31 +14,46 @@ import {
 import { type Ballot, NO_BALLOT, type WireStamp } from './stamp.js';
 
 /**
- * The plain version that an opening (a key's first proposal, without Prepare) is based on. For an absent key it is the
- * purge watermark, with content `never`.
+ * The ordinary (non-Paxos) version on which a key's first Paxos proposal, made without Prepare, builds. For an absent
+ * key, `content` is `never` and `stamp` is the purge watermark, up to which tombstones are erased.
  */
 export interface SerialBase {
   readonly content: number;
   readonly stamp: WireStamp;
 }
 
-/** One acceptor's state of one key, for code that is not hot. `SerialHead` has the encoding. */
+/** One Paxos acceptor's state of one key, as a plain object. Hot paths use the reusable `SerialHead` instead. */
 export interface SerialState {
-  /** The acceptor refuses lower ballots. At or above `accepted`, except in a state that was streamed here. */
+  /**
+   * The promised ballot: the acceptor refuses lower ones. It is at least `accepted`, unless the state was received from
+   * another replica.
+   */
   readonly promised: Ballot;
-  /** The ballot in which the content was accepted; `NO_BALLOT` for a bare promise over a plain version. */
+  /** The ballot in which the content was accepted; `NO_BALLOT` if the acceptor has only promised so far. */
   readonly accepted: Ballot;
-  /** False if the state was streamed to a joining replica below its promise. It is reported, but counts as no vote. */
+  /**
+   * Whether the accepted proposal counts as this acceptor's vote. False if a joining replica received it by transfer
+   * after promising a higher ballot: the replica then reports the proposal, but has not voted for it.
+   */
   readonly isVote: boolean;
   readonly content: number;
   readonly stamp: WireStamp;
-  /** Unix milliseconds; 0: it never expires. */
+  /** When the value expires, in Unix milliseconds; 0 if it never does. */
   readonly expiresAtMs: number;
-  /** The highest sequence of dropped operations whose first attempt may still arrive, at least 1; 0 if none dropped. */
+  /**
+   * The highest sequence number among the operations that were dropped from `operations` while their first attempt
+   * might still arrive. It is 0 if nothing was ever dropped, and otherwise at least 1.
+   */
   readonly forgotten: number;
-  /** The highest sequence of dropped operations whose retry may still arrive. Format 1 derives it from `operations`. */
+  /**
+   * The highest sequence number among the operations that were dropped from `operations` while a retry might still
+   * arrive. Undefined in cluster format 1, which derives it from `operations`.
+   */
   readonly forgottenRetries?: number | undefined;
-  /** Set if the state is an opening: it was proposed without Prepare, and is decided once all replicas have it. */
+  /**
+   * The ordinary version that this proposal builds on. Set only for a key's first Paxos proposal, which skips Prepare
+   * and is decided once all replicas have accepted it.
+   */
   readonly base?: SerialBase | undefined;
   /** The most recent operations, remembered to deduplicate retries. */
   readonly operations: AppliedOperations;
@@ -62,7 +77,7 @@ export const FRESH_SERIAL_STATE: SerialState = {
   value: NO_BYTES,
 };
 
-/** Fills `head` from a state, and returns it. */
+/** Copies the header fields of a key's Paxos state into the reusable `head`, and returns `head`. */
 export function fillSerialHead(head: SerialHead, state: SerialState): SerialHead {
   const { accepted, promised, stamp, base, forgotten, forgottenRetries } = state;
   head.acceptedCounter = accepted.counter;
@@ -86,7 +101,7 @@ export function fillSerialHead(head: SerialHead, state: SerialState): SerialHead
   return head;
 }
 
-/** Builds a state from the fields of `head`. */
+/** Builds a key's Paxos state as a plain object, from a decoded header, its recent operations and its value. */
 export function serialStateOf(head: SerialHead, operations: AppliedOperations, value: Uint8Array): SerialState {
   const { acceptedCounter: counter, isVote, content, expiresAtMs, forgotten, forgottenRetries } = head;
   const accepted =
@@ -105,7 +120,7 @@ export function serialStateBytes(state: SerialState): number {
   return fillSerialHead(HEAD, state).bytes + state.operations.length + state.value.length;
 }
 
-/** Encodes the state without the accepted ballot's counter and node. */
+/** Encodes a key's Paxos state. The caller stores the accepted ballot's counter and node separately. */
 export function encodeSerialState(state: SerialState): Uint8Array {
   const bytes = new Uint8Array(serialStateBytes(state));
   writeSerialState(bytes, new DataView(bytes.buffer), 0, state);
@@ -134,7 +149,7 @@ export function decodeSerialState(
   return ownSerialState(viewSerialState(bytes, view, start, end, counter, node));
 }
 
-/** Returns the state with copies of its operations and value. */
+/** Copies a Paxos state's operations and value, so that it no longer refers to the buffer it was decoded from. */
 export function ownSerialState(state: SerialState): SerialState {
   return { ...state, operations: copyOf(state.operations), value: copyOf(state.value) };
 }
@@ -163,24 +178,30 @@ function copyOf(bytes: Uint8Array): Uint8Array {
   return bytes.length === 0 ? NO_BYTES : briefCopy(bytes, 0, bytes.length);
 }
 
-/** The stamp of the content of the state at `start`, whose accepted ballot has this counter and node. */
+/**
+ * Reads the Lamport timestamp of the content of the encoded Paxos state at `start`. `counter` and `node` are those of
+ * its accepted ballot, which is stored separately.
+ */
 export function serialStamp(view: DataView, start: number, counter: number, node: number): WireStamp {
   HEAD.read(view, start, counter, node);
   return { counter: HEAD.stampCounter, node: HEAD.stampNode };
 }
 
-/** The promised ballot of the state at `start`, whose accepted ballot has this counter and node. */
+/**
+ * Reads the promised ballot of the encoded Paxos state at `start`. `counter` and `node` are those of its accepted
+ * ballot, which is stored separately.
+ */
 export function serialPromised(view: DataView, start: number, counter: number, node: number): Ballot {
   HEAD.read(view, start, counter, node);
   return { counter: HEAD.promisedCounter, node: HEAD.promisedNode, generation: HEAD.promisedGeneration };
 }
 
-/** Bytes of a counter register's value, and of each remembered result. */
+/** Size of each i64 in a counter's Paxos register: its value, and the result of each recent add. */
 export const REGISTER_NUMBER_BYTES = 8;
 
 /**
- * Whether a valid state has the shape of a counter's register: an i64 value, followed by the i64 result of each
- * remembered operation (PROTOCOL.md, "Serial state").
+ * Whether an encoded Paxos state is valid for a counter: it is empty, or holds an i64 value followed by the i64 result
+ * of each remembered operation (PROTOCOL.md, "Serial state").
  */
 export function isRegisterShape(view: DataView, start: number, end: number): boolean {
   const content = serialContent(view, start);
@@ -194,7 +215,9 @@ export function isRegisterShape(view: DataView, start: number, end: number): boo
   );
 }
 
-/** `isRegisterShape` for a decoded state. */
+/**
+ * Whether a decoded Paxos state is valid for a counter: empty, or an i64 value and one i64 per remembered operation.
+ */
 export function isRegisterState({ content, operations, value, expiresAtMs }: SerialState): boolean {
   if (content === SerialContent.never) return true;
   const bytes = REGISTER_NUMBER_BYTES * (1 + countOperations(operations));

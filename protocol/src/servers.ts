@@ -5,15 +5,15 @@ import { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
  * server (PROTOCOL.md, "Servers"), so every message that names a node also names its server.
  */
 
-/** Offset of the eight UUID bytes that the nodes of one server share: in the bytes, and in the text. */
+/** Byte offset, in a node's UUID, of the eight bytes that all nodes (processes) of one server share. */
 const SHARED_AT = 8;
 const SHARED_TEXT_AT = 19;
 
-/** A node's place within its server. */
+/** Says which process of a multi-process server a node is. Each process is a node of its own. */
 export interface ServerPart {
   /** The UUID of any node of the server. */
   readonly sibling: string;
-  /** From 1. */
+  /** Which of the server's processes this node is, counted from 1. */
   readonly process: number;
   readonly processes: number;
 }
@@ -29,17 +29,17 @@ export function newNodeUuid(random: Uint8Array, part?: ServerPart): string {
   return formatUuid(bytes);
 }
 
-/** An id of the node's server. */
+/** The id of the server that runs the node with this UUID: the suffix that the UUIDs of all its processes share. */
 export function serverOf(uuid: string): string {
   return uuid.slice(SHARED_TEXT_AT);
 }
 
-/** Which process of its server a node is, from 1. */
+/** Extracts from a node's UUID which of its server's processes it is, counted from 1. */
 export function processOf(uuid: string): number {
   return uuid[14] === '8' ? Number.parseInt(uuid.slice(9, 11), 16) : 1;
 }
 
-/** How many processes the server had when it created this node. */
+/** Extracts from a node's UUID how many processes its server had when the node was created. */
 export function processesOf(uuid: string): number {
   return uuid[14] === '8' ? Number.parseInt(uuid.slice(11, 13), 16) : 1;
 }

@@ -1,6 +1,6 @@
-/** Smaller buffers come from the allocator's own free lists, and are not worth keeping. */
+/** The smallest buffer worth pooling. Smaller ones are cheap to get from the allocator's own free lists. */
 const SPARE_BYTES_MIN = 32_768;
-/** Limit of the pool: enough for several connections that move megabyte values at the same time. */
+/** The most bytes that the pool holds: enough for several connections that send megabyte values at the same time. */
 const KEPT_BYTES_MAX: number = 16 * 1024 * 1024;
 /** A reused buffer is at most this many times the size asked for, so that a few bytes cannot pin much memory. */
 const OVERSIZE_MAX = 8;
@@ -10,11 +10,11 @@ const OVERSIZE_MAX = 8;
  * every few dozen megabytes. That is several times the cost of copying a long value into it.
  */
 export class SpareBuffers {
-  /** Oldest first. */
+  /** The pooled buffers, oldest first. */
   readonly #kept: Uint8Array[] = [];
   #keptBytes = 0;
 
-  /** The largest pooled buffer of `least` to `most` bytes, which holds old data, or else a new one of `least` bytes. */
+  /** Takes the largest pooled buffer of `least` to `most` bytes, not zeroed. If none fits, allocates `least` bytes. */
   take(least: number, most: number): Uint8Array {
     if (least < SPARE_BYTES_MIN) return new Uint8Array(least);
     const limit = Math.min(most, least * OVERSIZE_MAX);
@@ -27,7 +27,7 @@ export class SpareBuffers {
     return best;
   }
 
-  /** Adds a whole buffer that is no longer in use, and drops the oldest ones if the pool is full. */
+  /** Returns a buffer that is no longer in use to the pool, and drops the oldest buffers if the pool is full. */
   give(buffer: Uint8Array): void {
     if (buffer.length < SPARE_BYTES_MIN || buffer.length > KEPT_BYTES_MAX) return;
     this.#kept.push(buffer);

@@ -1,12 +1,12 @@
 import { readCounter, writeCounter } from './frame.js';
 
 /**
- * A stamp on the wire: u64 Lamport counter below 2^53, u16 node number, u16 zero. Counter 0 with node 0 means that
- * nothing was ever written. Order: the counter, then the node number (docs/design/quorum.md#stamps).
+ * Encoded size of a stamp (Lamport timestamp): u64 counter below 2^53, u16 node number, u16 zero. All zeros mean that
+ * nothing was ever written. Stamps are ordered by counter, then by node (docs/design/quorum.md#stamps).
  */
 export const STAMP_BYTES = 12;
 
-/** Writes a stamp. Hot path. */
+/** Writes a stamp (Lamport timestamp) at `offset`. Hot path. */
 export function writeStamp(view: DataView, offset: number, counter: number, node: number): void {
   writeCounter(view, offset, counter);
   view.setUint32(offset + 8, node, true);
@@ -25,7 +25,7 @@ export function compareStamps(counterA: number, nodeA: number, counterB: number,
   return counterA !== counterB ? counterA - counterB : nodeA - nodeB;
 }
 
-/** A stamp as an object, for everything that is not hot. */
+/** A stamp (Lamport timestamp) as an object. Hot paths pass its two numbers separately instead. */
 export interface WireStamp {
   readonly counter: number;
   readonly node: number;
@@ -38,14 +38,14 @@ export interface WireStamp {
  */
 export const BALLOT_BYTES = 16;
 
-/** Identifies one attempt of one proposer. Never reused: the counter grows, and each restart has a new generation. */
+/** A Paxos ballot. It is never reused: the proposer's counter grows, and `generation` changes with each restart. */
 export interface Ballot {
   readonly counter: number;
   readonly node: number;
   readonly generation: number;
 }
 
-/** Sorts below every real ballot. */
+/** Stands for "no ballot yet". It sorts below every real ballot. */
 export const NO_BALLOT: Ballot = { counter: 0, node: 0, generation: 0 };
 
 /** Negative when a is the lower ballot, 0 when they are the same, positive when a is the higher one. */
@@ -59,7 +59,7 @@ export function writeBallot(view: DataView, offset: number, ballot: Ballot): voi
   view.setUint32(offset + 12, ballot.generation, true);
 }
 
-/** Does not validate. For a received frame use `BodyReader.ballot`, which checks the bounds and the counter. */
+/** Reads a Paxos ballot without validating it. For received frames use `BodyReader.ballot`, which does validate. */
 export function readBallot(view: DataView, offset: number): Ballot {
   return {
     counter: readCounter(view, offset),

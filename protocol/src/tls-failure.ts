@@ -59,12 +59,14 @@ export function beginsTls(view: DataView, start: number): boolean {
   return view.byteLength - start >= 2 && view.getUint8(start) === 0x16 && view.getUint8(start + 1) === 3;
 }
 
-/** The plain-text answer of a TLS node to a plain-text hello. */
+/** The unencrypted error frame that a TLS node sends to a peer that dialed it without TLS. */
 export function tlsWantedFrame(): Uint8Array {
   return refusalFrame('This node speaks TLS: add tls=true to the URL; for a node, set tls.cert and tls.key there too.');
 }
 
-/** The answer of a node without TLS to a TLS handshake. The dialer only sees that the answer is not TLS. */
+/**
+ * The error frame that a node without TLS sends to a peer that dialed with TLS. The peer only sees that it is not TLS.
+ */
 export function tlsUnknownFrame(): Uint8Array {
   return refusalFrame('This node does not speak TLS.');
 }

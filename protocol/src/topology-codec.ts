@@ -36,7 +36,7 @@ export function encodeTopology(topology: WireTopology): Uint8Array {
   return bytes;
 }
 
-/** Writes what follows the current replicas. */
+/** Writes the second half of a topology: pending reconfiguration, settings, removed nodes and former replicas. */
 function writeRest(body: BodyWriter, topology: WireTopology): void {
   const { pending, replicationFactor, highestNumber, settings, removed, former } = topology;
   const { replicas, changes, begun, owners } = pending ?? { replicas: 0, changes: [], begun: 0, owners: [] };
@@ -55,7 +55,7 @@ function writeRest(body: BodyWriter, topology: WireTopology): void {
   for (const owner of owners) body.u16(owner);
 }
 
-/** A number that does not fit its field wraps silently, so the encoded topology is decoded and compared. */
+/** Decodes an encoded topology again, and throws RangeError if it is invalid or a number overflowed its field. */
 function checkRoundTrip(topology: WireTopology, bytes: Uint8Array): void {
   try {
     const back = decodeTopology(bytes, viewOf(bytes), 0, bytes.length);
@@ -160,7 +160,10 @@ function readReplicas(
   return owners;
 }
 
-/** Reads what follows the current replicas. `state`: 0 committed, 1 pending, 2 paused. */
+/**
+ * Reads the second half of a topology: pending reconfiguration, settings, removed nodes and former replicas. `state` is
+ * 0 without a reconfiguration, 1 while one is in progress, and 2 while it is paused.
+ */
 function readRest(
   reader: BodyReader,
   view: DataView,

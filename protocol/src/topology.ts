@@ -1,13 +1,13 @@
 import type { WireRequest } from './change-request.js';
 /**
- * A node's role in its cluster. A `member` votes on epochs. A pending reconfiguration is adding a `joining` node.
- * A `departing` node has left: it owns nothing, has no vote, and hands over the data that it still holds.
+ * A node's membership state. A `member` votes on topology changes. A `joining` node is being added. A `departing` node
+ * has left: it is no replica and has no vote, but still hands over the data that it holds.
  */
 export type NodeStanding = 'member' | 'joining' | 'departing';
 
 /** A node's entry in the topology. */
 export interface WireNode {
-  /** From 1; never reused in a cluster. */
+  /** The node's number, counted from 1 and never reused within a cluster. */
   readonly number: number;
   readonly uuid: string;
   readonly standing: NodeStanding;
@@ -15,19 +15,19 @@ export interface WireNode {
   readonly weight: number;
   /** "host:port" that clients and nodes dial. */
   readonly address: string;
-  /** "host:port" of its http listener, empty for none. */
+  /** "host:port" of the node's HTTP listener; empty if it has none. */
   readonly http: string;
   readonly zone: string;
   /** Name of the machine, the smallest failure domain. */
   readonly host: string;
 }
 
-/** One part of a pending reconfiguration. A replacement is a `remove` and a `join`. */
+/** One step of a pending cluster reconfiguration. Replacing a node takes a `remove` and a `join`. */
 export type WireChange =
   | { readonly kind: 'join'; readonly node: number }
   /** The node hands over its data and then exits. */
   | { readonly kind: 'leave'; readonly node: number }
-  /** The node is gone for good. */
+  /** Removes a node that is permanently dead, and so cannot hand over its data. */
   | { readonly kind: 'remove'; readonly node: number }
   | { readonly kind: 'weigh'; readonly node: number; readonly weight: number }
   | { readonly kind: 'move'; readonly node: number; readonly zone: string; readonly host: string }
@@ -37,11 +37,12 @@ export type WireChange =
 export interface WirePending {
   /** The epoch in which the reconfiguration began. Pausing and resuming it create further epochs. */
   readonly begun: number;
-  /** Nothing is transferred until it is resumed. */
+  /** Whether the reconfiguration is paused. No data is transferred until it is resumed. */
   readonly isPaused: boolean;
   readonly changes: readonly WireChange[];
-  /** `replicas` and `owners` replace those of the topology when the reconfiguration commits. */
+  /** The number of replicas per partition once the reconfiguration commits. */
   readonly replicas: number;
+  /** The replicas' node numbers for each partition once the reconfiguration commits. */
   readonly owners: Uint16Array;
 }
 
@@ -56,27 +57,29 @@ export interface WireRemoved {
   readonly uuid: string;
 }
 
-/** A former replica of a partition. */
+/** A node that used to be a replica of a partition, and may still hold data that the current replicas lack. */
 export interface WireFormerOwner {
   readonly partition: number;
   readonly node: number;
 }
 
-/** One epoch: the replicas of each partition, and everything else that the nodes agree on. */
+/** One version (epoch) of the cluster's topology: its nodes, each partition's replicas and the shared settings. */
 export interface WireTopology {
-  /** From 1. */
+  /** The version number of this topology, counted from 1. */
   readonly epoch: number;
   readonly clusterId: Uint8Array;
-  /** Seed of `keyHash`. */
+  /** The cluster's seed for the hash that maps keys to partitions. */
   readonly hashSeed: number;
-  /** A power of two. */
+  /** The number of partitions, a power of two. */
   readonly partitions: number;
   /** Replicas that each partition has: the replication factor, or the number of nodes while there are fewer. */
   readonly replicas: number;
   readonly nodes: readonly WireNode[];
-  /** Replica node numbers: partition p's preference list is `owners[p × replicas]` and the next `replicas - 1`. */
+  /**
+   * Node numbers of all partitions' replicas in one flat array: `replicas` entries per partition, in preference order.
+   */
   readonly owners: Uint16Array;
-  /** The reconfiguration in progress; undefined in a committed epoch. */
+  /** The reconfiguration in progress; undefined if there is none. */
   readonly pending: WirePending | undefined;
   /** Replicas that each partition is to have once there are enough nodes. */
   readonly replicationFactor: number;
@@ -90,7 +93,7 @@ export interface WireTopology {
   readonly former: readonly WireFormerOwner[];
 }
 
-/** Whether a topology already reflects a request, as done or as pending. Such a request need not be sent again. */
+/** Whether a reconfiguration request is already done or in progress in this topology, and so need not be resent. */
 export function isTakenUp(topology: WireTopology, request: WireRequest): boolean {
   const { pending } = topology;
   const changes = pending?.changes ?? [];
@@ -137,7 +140,7 @@ function nodeOf(topology: WireTopology, number: number): WireNode | undefined {
   return topology.nodes.find((node) => node.number === number);
 }
 
-/** A weight with the precision that it has on the wire. */
+/** Rounds a node's weight to whole hundredths, the precision with which it is encoded. */
 function hundredths(weight: number): number {
   return Math.round(weight * 100);
 }
@@ -154,7 +157,10 @@ export function copiesLost({ settings, replicationFactor, replicas }: WireTopolo
   return Math.max(0, Math.min(before, replicationFactor) - replicas);
 }
 
-/** The settings for the epoch `after`, with `copies.before` set if replicas were lost, and removed otherwise. */
+/**
+ * Returns the settings of the new topology `after`. If it has fewer replicas per key than the cluster had and wants,
+ * the setting `copies.before` records the earlier number; otherwise that setting is removed.
+ */
 export function withCopiesNoted(before: WireTopology, after: WireTopology): readonly WireSetting[] {
   const most = before.replicas + copiesLost(before);
   const others = after.settings.filter(({ name }) => name !== REPLICAS_BEFORE_SETTING);
@@ -163,10 +169,10 @@ export function withCopiesNoted(before: WireTopology, after: WireTopology): read
   return [...others, { name: REPLICAS_BEFORE_SETTING, value: String(most) }].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** The setting that holds the cluster's format. Older nodes pass it on unchanged, and no operator can set it. */
+/** Name of the setting that holds the cluster's format version. Older nodes preserve it; operators cannot set it. */
 export const FORMAT_SETTING = 'format';
 
-/** The cluster's format, which says what its nodes may send to each other and write to their logs. From 1. */
+/** The cluster's format version, from 1. It determines which messages and log records its nodes may use. */
 export function formatOf({ settings }: Pick<WireTopology, 'settings'>): number {
   return Number(settings.find(({ name }) => name === FORMAT_SETTING)?.value ?? 1);
 }

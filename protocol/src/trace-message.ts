@@ -1,21 +1,25 @@
 import { BodyReader } from './body-reader.js';
 import { writeCounter } from './frame.js';
 
-/** The kind of message that a trace refers to. */
+/** Which kind of message a trace annotates: a forwarded request, a replica read, a log record or a Paxos round. */
 export const TraceAbout = { forwarded: 1, readVersion: 2, record: 3, round: 4 } as const;
 
-/** Links another message on the same connection to a sampled operation (PROTOCOL.md, "Traces"). */
+/**
+ * Tracing context, which marks another message on the same connection as part of a sampled request
+ * (PROTOCOL.md, "Traces").
+ */
 export interface WireTrace {
-  /** The operation's id: the node that sampled it, the low 16 bits of its restart count, and a u32 sequence. */
+  /** Number of the node that sampled the request. With `start` and `sequence` it forms the request's id. */
   readonly node: number;
+  /** The low 16 bits of the restart count of the node that sampled the request. */
   readonly start: number;
   readonly sequence: number;
   readonly about: number;
   readonly opcode: number;
-  /** First byte of the request: its consistency, or the replies of a quorumGet. */
+  /** The traced request's consistency level or, for a quorumGet, the number of replies that it waits for. */
   readonly selector: number;
   readonly keyHash: number;
-  /** The correlation id of a forwarded request, or the LSN of a record in the sender's log; otherwise 0. */
+  /** Identifies the traced message: a forwarded request's correlation id, or a log record's LSN; otherwise 0. */
   readonly place: number;
 }
 
@@ -47,7 +51,7 @@ export function decodeTrace(bytes: Uint8Array, view: DataView, start: number, en
   return { node, start: restart, sequence, about, opcode, selector, keyHash, place };
 }
 
-/** The id of the operation as logs write it: 16 hexadecimal digits. */
+/** Formats the id of a traced request as it appears in logs: 16 hexadecimal digits. */
 export function requestIdOf({ node, start, sequence }: Pick<WireTrace, 'node' | 'start' | 'sequence'>): string {
   const digits = (value: number, count: number): string => value.toString(16).padStart(count, '0');
   return digits(node, 4) + digits(start, 4) + digits(sequence, 8);

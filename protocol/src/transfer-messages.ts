@@ -26,29 +26,33 @@ import { PARTITIONS_MAX, TRANSFER_LIST_MAX } from './limits.js';
  */
 const LISTED_BYTES = 20;
 
-/** Requests the versions that a node holds in the given buckets, starting at `position`. */
+/** A new replica's request for the key versions that a node holds in some hash buckets, from `position` on. */
 export interface TransferListRequest {
   readonly partition: number;
-  /** The requester's purge watermark. */
+  /** The requester's purge watermark, up to which it has erased tombstones. */
   readonly floor: WireFloor;
   readonly position: number;
-  /** A 64-bit mask: bit b selects bucket b. */
+  /** Lower half of a 64-bit mask that selects the hash buckets to list: bit b selects bucket b. */
   readonly bucketsLow: number;
   readonly bucketsHigh: number;
 }
 
-/** Identifies one version; `bytes` is the size of its record. */
+/** Identifies one version of a key in a partition transfer; `bytes` is the size of its log record. */
 export interface TransferVersion extends AuditVersion {
   readonly bytes: number;
 }
 
+/** The reply to `transferList`: one page of the key versions that a node holds in a partition. */
 export interface TransferList extends PartitionFloor {
-  /** The position of the next list; undefined after the last. */
+  /** The position from which to request the next page of versions; undefined on the last page. */
   readonly next: number | undefined;
   readonly versions: readonly TransferVersion[];
 }
 
-/** A page begins after the key `after`, which is at `position`; if `after` is empty, at `position` itself. */
+/**
+ * The cursor of a partition transfer. The next page begins at hash position `position`, after the key `after` if that
+ * is not empty.
+ */
 export interface TransferPlace {
   readonly partition: number;
   readonly position: number;
@@ -56,21 +60,23 @@ export interface TransferPlace {
 }
 
 export interface TransferPageRequest extends TransferPlace {
-  /** Requests the Paxos promises of serial keys instead of all records. Needs `Feature.promises`. */
+  /** Requests only the keys' Paxos promises instead of all records. Needs `Feature.promises`. */
   readonly isPromises?: boolean;
 }
 
+/** The reply to `transferPage`: one page of a partition's log records, sent to a new replica. */
 export interface TransferPage extends PartitionFloor {
-  /** Undefined on the last page. */
+  /** The cursor from which to request the next page; undefined on the last page. */
   readonly next: TransferPlace | undefined;
-  /** Records: `bytes[recordsStart, end)` of the frame. */
+  /** Offset at which the page's log records begin. They extend to the end of the frame. */
   readonly recordsStart: number;
 }
 
 /** A node's progress with the pending reconfiguration. */
 export interface TransferProgress {
-  /** Partitions of which the node becomes a replica, or stays one while other replicas change. */
+  /** How many partitions the node must fetch: those it gains, and those it keeps while their other replicas change. */
   readonly partitions: number;
+  /** How many of the partitions to fetch the node has fetched completely. */
   readonly filled: number;
   /** Bytes of records received for this reconfiguration. */
   readonly bytesTaken: number;
@@ -87,7 +93,7 @@ export function encodeTransferListRequest(request: TransferListRequest): Uint8Ar
     .finish();
 }
 
-/** Throws `ProtocolError` for a malformed body, like all decoders here. */
+/** Decodes a new replica's request for a list of key versions. Throws ProtocolError if it is malformed. */
 export function decodeTransferListRequest(
   bytes: Uint8Array,
   view: DataView,
@@ -172,7 +178,7 @@ export function encodeTransferPage(
   return body.zeros(1).u16(after.length).u32(position).bytes(after).finish(records);
 }
 
-/** The records from `recordsStart` on are not checked here; the log verifies them. */
+/** Decodes one page of a partition transfer. It leaves the page's log records unchecked; the log verifies them. */
 export function decodeTransferPage(bytes: Uint8Array, view: DataView, start: number, end: number): TransferPage {
   const reader = new BodyReader('answer to transferPage', bytes, view, start, end);
   const { partition, floor } = readPartitionFloor(reader, view);
@@ -208,12 +214,14 @@ export function decodeTransferProgress(
   return progress;
 }
 
+/** Encodes a `holdings` message: the partitions that the sender, a former replica, has not fully handed over. */
 export function encodeHoldings(partitions: readonly number[]): Uint8Array {
   const body = new BodyWriter().u32(partitions.length);
   for (const partition of partitions) body.u32(partition);
   return body.finish();
 }
 
+/** Decodes a `holdings` message: the partitions that the sender, a former replica, has not fully handed over. */
 export function decodeHoldings(bytes: Uint8Array, view: DataView, start: number, end: number): number[] {
   const reader = new BodyReader('holdings', bytes, view, start, end);
   const count = reader.u32('count');

@@ -3,7 +3,7 @@ import { SECRET_BYTES } from './handshake-crypto.js';
 import { isKeyId } from './handshake-messages.js';
 import { Consistency } from './opcodes.js';
 
-/** Used for a seed address without a port. */
+/** The port that is dialed if a seed address names none. */
 export const DEFAULT_PORT = 10_000;
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 const FORM = 'memdb://KEYID:SECRET@host:port,host:port/?timeout=2000&consistency=quorum&tls=true';
@@ -15,9 +15,9 @@ export interface Seed {
 
 export interface ConnectionUrl {
   readonly keyId: string;
-  /** 32 bytes. */
+  /** The 32-byte secret of the access key `keyId`. */
   readonly secret: Uint8Array;
-  /** At least one: the client learns the rest of the cluster from them. */
+  /** Addresses of one or more nodes to dial first. The client learns the rest of the cluster from them. */
   readonly seeds: readonly Seed[];
   readonly timeoutMs?: number;
   readonly consistency?: keyof typeof Consistency;
@@ -54,7 +54,7 @@ export function parseUrl(url: string): ConnectionUrl {
   return { keyId, secret, seeds, ...parseParameters(afterSlash ?? direct ?? '') };
 }
 
-/** Percent-decodes. Throws MemDbError `bad-request`, whose message does not contain the text. */
+/** Percent-decodes a part of a URL. Throws MemDbError `bad-request` without quoting the text, which may be a secret. */
 function decode(text: string, what: string): string {
   try {
     return decodeURIComponent(text);
@@ -64,7 +64,9 @@ function decode(text: string, what: string): string {
   }
 }
 
-/** Parses 32 bytes in base64, base64url or hex. Throws MemDbError `bad-request`, which never contains the text. */
+/**
+ * Parses a 32-byte secret from base64, base64url or hex. Throws MemDbError `bad-request`, without quoting the secret.
+ */
 export function parseSecret(text: string): Uint8Array {
   const given = unwrapText(text);
   if (/^[0-9A-Fa-f]{64}$/.test(given)) return new Uint8Array(Buffer.from(given, 'hex'));
@@ -75,13 +77,16 @@ export function parseSecret(text: string): Uint8Array {
   );
 }
 
-/** 43 characters of base64url. */
+/** Formats a 32-byte secret as 43 characters of base64url. */
 export function formatSecret(secret: Uint8Array): string {
   if (secret.length !== SECRET_BYTES) throw new RangeError(`a secret has ${SECRET_BYTES} bytes, not ${secret.length}`);
   return Buffer.from(secret).toString('base64url');
 }
 
-/** "host:port", "host", "[::1]:port" or "[::1]"; the port defaults to 10000. Throws MemDbError `bad-request`. */
+/**
+ * Parses a seed address: "host:port", "host", "[::1]:port" or "[::1]". The port defaults to 10000. Throws MemDbError
+ * `bad-request`.
+ */
 export function parseSeed(text: string): Seed {
   const match = /^(?:\[([0-9A-Fa-f:.]+(?:%[\w.-]+)?)\]|([^\s:[\]]+))(?::(\d{1,5}))?$/.exec(text);
   if (match === null) {

@@ -7,16 +7,16 @@ import { type WireStamp, writeStamp } from './stamp.js';
 
 /** A client's long poll for changed keys (PROTOCOL.md, "Watch"). */
 export interface WatchRequest {
-  /** A `Namespace`: keys, or counters. */
+  /** Whether keys or counters are watched, as a `Namespace` value. */
   readonly namespace: number;
   readonly prefix: Uint8Array;
-  /** The token of the last reply; empty in the first request. It is opaque to clients. */
+  /** The resume token from the previous reply; empty in the first request. It is opaque to clients. */
   readonly token: Uint8Array;
-  /** Applies only without a token: start now, without listing the existing keys. */
+  /** Report only future changes, without first listing the existing keys. Ignored if the request has a resume token. */
   readonly isFromNow: boolean;
   /** How long the node may hold the request while there are no changes. */
   readonly waitMs: number;
-  /** Keys whose values should have expired. The node reports their current state, changed or not. */
+  /** Keys whose expiry time has passed. The node reports their current state even if they were not written. */
   readonly due: readonly Uint8Array[];
 }
 
@@ -33,7 +33,7 @@ export interface WatchedVersion {
 export interface WatchReplyHead {
   /** Changes may have been missed. A listing of all existing keys starts with this reply. */
   readonly isGap: boolean;
-  /** The listing that began with the last gap is not complete yet. */
+  /** Whether the node is still listing all existing keys, as it does at the start and after missed changes. */
   readonly isListing: boolean;
   /** The node's current time, which it uses for expiry, in Unix milliseconds. */
   readonly nowMs: number;
@@ -44,12 +44,18 @@ export interface WatchReply extends WatchReplyHead {
   readonly versions: readonly WatchedVersion[];
 }
 
-/** Limits of `WatchRequest.due`, in keys and in bytes. They keep a request below the 64 KiB that all nodes accept. */
+/** The most expired keys that one watch request asks the node to check again. */
 export const WATCH_DUE_MAX = 1024;
+/**
+ * Byte budget for the expired keys in one watch request. It keeps the request below the 64 KiB that all nodes accept.
+ */
 export const WATCH_DUE_BYTES: number = 16 * 1024;
 
 const REPLY_FIXED_BYTES = 12;
-/** has a value 1 + zero 1 + key bytes 2 + value bytes 4 + stamp 12 + expiry 8. */
+/**
+ * Size of a watch reply's entry before its key and value: has-value flag (1), zero (1), key length (2), value length
+ * (4), stamp (12) and expiry (8).
+ */
 const VERSION_FIXED_BYTES = 28;
 
 export function encodeWatchRequest({ namespace, prefix, token, isFromNow, waitMs, due }: WatchRequest): Uint8Array {
@@ -59,7 +65,7 @@ export function encodeWatchRequest({ namespace, prefix, token, isFromNow, waitMs
   return body.finish();
 }
 
-/** Throws ProtocolError. */
+/** Decodes a client's long poll for changed keys. Throws ProtocolError if it is malformed. */
 export function decodeWatchRequest(bytes: Uint8Array, view: DataView, start: number, end: number): WatchRequest {
   const body = new BodyReader('watch', bytes, view, start, end);
   const namespace = body.flag('namespace') ? Namespace.counter : Namespace.key;
@@ -77,7 +83,7 @@ export function decodeWatchRequest(bytes: Uint8Array, view: DataView, start: num
   return { namespace, prefix, token, isFromNow, waitMs, due };
 }
 
-/** Bytes of a reply before its versions. */
+/** Size of a watch reply's header, including its resume token. */
 export function watchReplyHeadBytes({ token }: WatchReplyHead): number {
   return REPLY_FIXED_BYTES + token.length;
 }
@@ -101,7 +107,9 @@ export function appendWatchedVersion(out: OutgoingBuffer, { key, value, stamp, e
   if (value !== undefined) out.append(value);
 }
 
-/** Throws ProtocolError. */
+/**
+ * Decodes the reply to a watch request: the changed keys and a resume token. Throws ProtocolError if it is malformed.
+ */
 export function decodeWatchReply(bytes: Uint8Array, view: DataView, start: number, end: number): WatchReply {
   const body = new BodyReader('watch reply', bytes, view, start, end);
   const isGap = body.flag('gap');

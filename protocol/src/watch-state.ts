@@ -10,23 +10,27 @@ import {
   type WatchRequest,
 } from './watch-messages.js';
 
-/** One event of a watch, with the token that resumes the watch after it. */
+/** One event of a watch (change feed), with the token from which the watch can be resumed after this event. */
 export type WatchNews =
-  /** For a deletion, `expiresAtMs` is the time at which the value expired, or 0 if it was deleted. */
+  /** A key changed. In a `delete` event, `expiresAtMs` is when the value expired, or 0 if it was explicitly deleted. */
   | (WatchedVersion & { readonly kind: 'put' | 'delete'; readonly token: string })
   | { readonly kind: 'gap' | 'synced'; readonly token: string };
 
-/** `start` begins with a gap and a listing of all keys; `now` skips both. */
+/** The resume token that makes a watch list all existing keys before it reports changes. */
 const FROM_START = 'start';
+/** The resume token that makes a watch report only future changes. */
 const FROM_NOW = 'now';
-/** A valid token has at most 11,000 characters. */
+/** Matches the text of a resume token. The limit leaves a margin over the longest valid token, 11,000 characters. */
 const TOKEN = /^[\w-]{1,12000}$/;
 
-/** An idle watch polls this often, so its token stays well within the minute for which nodes keep deletions. */
+/**
+ * The longest wait of one long poll. It keeps an idle watch's token much newer than the minute for which nodes keep
+ * tombstones, so that no deletion is missed.
+ */
 const WAIT_MS = 10_000;
-/** Stamps of at least this many keys are kept to drop duplicates: replicas may report a change in separate replies. */
+/** A watch remembers the last reported version of at least this many keys, to drop duplicates from other replicas. */
 const REPORTED_KEYS = 4096;
-/** Memory limit for tracked expiry times. Each counts as 64 bytes plus its key. */
+/** Memory limit for the expiry times that a watch tracks. Each entry counts as 64 bytes plus its key. */
 const EXPIRIES_BYTES_MAX: number = 4 * 1024 * 1024;
 const EXPIRY_ENTRY_BYTES = 64;
 /** Shortest interval between two scans for expired keys. */
@@ -48,7 +52,9 @@ export class WatchState {
   /** The last reported version of recent keys, in two generations; the older one is dropped as a whole. */
   #reported: Map<string, ReportedVersion> = new Map();
   #reportedBefore: Map<string, ReportedVersion> = new Map();
-  /** An expiry writes no record, so the watch tracks expiry times and requests each key again when it is due. */
+  /**
+   * Expiry time by key. Expiring writes no log record, so the watch itself must request each key again when it expires.
+   */
   readonly #expiries: Map<string, number> = new Map();
   #expiriesBytes = 0;
   #nextDueMs: number = Number.POSITIVE_INFINITY;
@@ -56,7 +62,7 @@ export class WatchState {
   /** The time reported by the last node that answered. */
   #nowMs = 0;
 
-  /** `from`: a token, `start` or `now`. Throws MemDbError. */
+  /** Starts a watch at `from`: an event's resume token, `start` or `now`. Throws MemDbError if `from` is malformed. */
   constructor(namespace: number, prefix: Uint8Array, from: string = FROM_START) {
     const given = typeof from === 'string' ? from.trim() || FROM_START : '';
     if (!TOKEN.test(given)) {
@@ -69,15 +75,15 @@ export class WatchState {
   }
 
   /**
-   * The token that resumes the watch after all events that `take` returned. Between `gap` and `synced` it is `start`,
-   * because a restarted program would not know which keys had been listed.
+   * The token that resumes the watch after all events returned so far. While the existing keys are being listed it is
+   * `start`, because a restarted program would not know which of them it had seen.
    */
   get token(): string {
     if (this.#isFromNow) return FROM_NOW;
     return this.#isListing || this.#token.length === 0 ? FROM_START : Buffer.from(this.#token).toString('base64url');
   }
 
-  /** The next request. The node may hold it for up to `waitMsMax`. */
+  /** Builds the next long-poll request, which the node may hold for up to `waitMsMax` milliseconds. */
   request(waitMsMax: number = WAIT_MS): WatchRequest {
     const waitMs = Math.max(0, Math.floor(Math.min(waitMsMax, WAIT_MS, this.#nextDueMs - this.#nowMs)));
     const [namespace, prefix, token] = [this.#namespace, this.#prefix, this.#token];
@@ -110,7 +116,9 @@ export class WatchState {
     return news;
   }
 
-  /** Undefined if this version or a newer one was already reported. */
+  /**
+   * Turns a key's version into a put or delete event; undefined if this version or a newer one was already reported.
+   */
   #eventOf({ key, value, stamp, expiresAtMs }: WatchedVersion, token: string): WatchNews | undefined {
     const hasValue = value !== undefined;
     const kind = hasValue ? 'put' : 'delete';
@@ -156,7 +164,7 @@ export class WatchState {
     this.#nextDueMs = Math.max(soonestMs, this.#nowMs + DUE_EVERY_MS);
   }
 
-  /** After a gap all existing keys are reported again. */
+  /** Forgets all reported versions and expiry times. Called after missed changes, when all keys are listed again. */
   #forget(): void {
     this.#reported.clear();
     this.#reportedBefore.clear();

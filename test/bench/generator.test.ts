@@ -34,7 +34,7 @@ async function generatorAtNode(t: ExecutionContext) {
 }
 
 for (const [name, workload] of Object.entries(WORKLOADS)) {
-  test(`bench: a node answers the workload ${name} as the generator expects`, async (t) => {
+  test(`bench: a node gives the replies that the load generator expects in the workload ${name}`, async (t) => {
     const run = await generatorAtNode(t);
     if (workload.fill !== undefined) await run(repeat(FRESH, workload.fill.command), 10);
     const keys = 'count' in workload.keys ? { ...workload.keys, count: 10 } : workload.keys;
@@ -43,7 +43,7 @@ for (const [name, workload] of Object.entries(WORKLOADS)) {
   });
 }
 
-test('bench: a node answers the commands of serial and churn as the generator expects', async (t) => {
+test('bench: a node gives the expected replies to the commands of the serial and churn benchmarks', async (t) => {
   const run = await generatorAtNode(t);
   const actions = [
     ...Object.values(SERIAL_LOADS).flatMap(({ fill, known, fresh }) => [
@@ -58,7 +58,7 @@ test('bench: a node answers the commands of serial and churn as the generator ex
   }
 });
 
-test('bench: resending a pool of cas requests creates new keys only under withFreshKeys', async (t) => {
+test('bench: prebuilt create-if-absent requests succeed again only if their keys are renewed', async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
   const wire = memdbSerialWire(() => new MemdbOpening(CREDENTIALS));
@@ -72,13 +72,13 @@ test('bench: resending a pool of cas requests creates new keys only under withFr
   await t.throwsAsync(fillTwice(new Generator(wire)), { message: '10 of 10 values were not stored' });
 });
 
-test('bench: an error reply fails the load, with the command and the reply', async (t) => {
+test('bench: an error reply fails the run, with a message that quotes the command and the reply', async (t) => {
   const run = await generatorAtNode(t);
   const load = repeat(FRESH, write(['SET', KEY, 'text'], OK), write(['INCR', KEY], integer(1)));
   await t.throwsAsync(run(load, 1), { message: /^INCR \(key:0+\) was answered "-ERR value is not an integer/ });
 });
 
-test('bench: fresh keys never repeat across jobs, and sliding keys are reused', async (t) => {
+test('bench: the key order "fresh" never repeats a key across runs, while "sliding" reuses keys', async (t) => {
   const run = await generatorAtNode(t);
   const fresh = repeat(FRESH, write(['INCR', KEY], integer(1)));
   await run(fresh, 20);
@@ -88,7 +88,7 @@ test('bench: fresh keys never repeat across jobs, and sliding keys are reused', 
   t.is(result?.operations, 40);
 });
 
-test('bench: WAITAOF follows each pipeline that writes, and is not counted', async (t) => {
+test('bench: WAITAOF is sent after each pipeline with writes, and is not counted as an operation', async (t) => {
   const replies: Record<string, string> = { PING: '+PONG', GET: '$-1', SET: '+OK', WAITAOF: '*2\r\n:1\r\n:2' };
   const pipelines: string[] = [];
   const server = createServer((socket) => {
@@ -107,7 +107,7 @@ test('bench: WAITAOF follows each pipeline that writes, and is not counted', asy
   t.is(result?.operations, 6);
 });
 
-test('bench: only the expected reply is accepted, and only once it is complete', (t) => {
+test('bench: the load generator accepts only the expected reply, and only once it is complete', (t) => {
   const cases: [Reply, right: string, ...wrong: string[]][] = [
     [OK, '+OK', '$-1', '-OOM'],
     [NIL, '$-1', '+OK'],

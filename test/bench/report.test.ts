@@ -5,7 +5,7 @@ import { backRows, flatRows } from '../../bench/rows/churn-samples.js';
 import { keeps, type Row } from '../../bench/rows/row.js';
 import { WORKLOAD_CHOICES } from '../../bench/rows/workload-loads.js';
 
-test('bench: options select rows, and an option or value that a benchmark lacks is refused', (t) => {
+test('bench: command-line options select the cases to run, and unsupported ones are refused', (t) => {
   const { choices } = parseOptions(['workloads', '--loads', 'Lock, cache']);
   t.deepEqual(chosen(choices, WORKLOAD_CHOICES, 'loads'), ['cache', 'lock']);
   t.deepEqual(chosen(choices, WORKLOAD_CHOICES, 'depths'), ['1', '16']);
@@ -24,7 +24,7 @@ function samples(disk: (seconds: number) => number) {
 
 const missed = (rows: Row[]) => rows.filter((row) => !keeps(row, row.targets.target)).map((row) => row.title);
 
-test('bench: churn passes as flat if no node keeps growing after the second minute', (t) => {
+test('bench: the churn benchmark passes only if resource use stops growing after two minutes', (t) => {
   const sawtooth = samples((seconds) => Math.min(seconds, 120) * 4 + (seconds % 45) * 5);
   t.is(flatRows('x', sawtooth, 600).length, 3);
   t.deepEqual(missed(flatRows('x', sawtooth, 600)), []);
@@ -41,7 +41,7 @@ test('bench: churn passes as flat if no node keeps growing after the second minu
   t.deepEqual(flatRows('x', sawtooth, 150), []);
 });
 
-test('bench: churn passes as reclaimed if every node ends near its initial size', (t) => {
+test('bench: the churn benchmark passes only if every node shrinks back to near its initial size', (t) => {
   const endingAt = (end: number) => samples((seconds) => (seconds === 0 ? 50 : seconds < 720 ? 900 : end));
   t.deepEqual(missed(backRows('x', endingAt(82))), []);
   t.deepEqual(missed(backRows('x', endingAt(83))), ['x: disk is back']);

@@ -16,7 +16,7 @@ function oneKey(): Client {
   return db as unknown as Client;
 }
 
-test('the rate limiter example grants a full burst, singly or at once, at any rate', async (t) => {
+test('the example rate limiter grants its full burst of permits, one by one or at once, at any rate', async (t) => {
   for (const perSecond of [1, 6, 7, 11, 13, 150, 999]) {
     for (const burst of [1, 2, 3, 10]) {
       const one = new RateLimiter(oneKey(), 'limit', { perSecond, burst });

@@ -666,17 +666,17 @@ const writers: Readonly<Record<string, () => Uint8Array>> = {
 };
 
 for (const [name, write] of Object.entries(writers)) {
-  test(`the code writes the ${name} of PROTOCOL.md`, (t) => {
+  test(`the encoder produces the bytes of the example "${name}" in PROTOCOL.md`, (t) => {
     t.deepEqual(write(), example(name));
   });
 }
 
-test('every example of PROTOCOL.md is compared with the code', (t) => {
+test('every hex example in PROTOCOL.md has a test that compares it with the encoder', (t) => {
   const handshake = ['hello', 'welcome', 'proof', 'ready'];
   t.deepEqual([...examples.keys()].sort(), [...Object.keys(writers), ...handshake].sort());
 });
 
-test('the header fields of an example read back', (t) => {
+test('the frame header of an example in PROTOCOL.md decodes to the documented fields', (t) => {
   const view = viewOf(example('get'));
   t.is(frameOpcode(view, 0), Opcode.get);
   t.is(frameFlags(view, 0), 0);
@@ -686,7 +686,7 @@ test('the header fields of an example read back', (t) => {
   t.is(frameEpoch(view, 0), 3);
 });
 
-test('the code reads the replies and batches of PROTOCOL.md', (t) => {
+test('the example replies and batches in PROTOCOL.md decode as documented', (t) => {
   const read = <T>(name: string, decode: (bytes: Uint8Array, view: DataView, frame: number, end: number) => T): T => {
     const bytes = example(name);
     return decode(bytes, viewOf(bytes), 0, bytes.length);
@@ -731,7 +731,7 @@ test('the code reads the replies and batches of PROTOCOL.md', (t) => {
   );
 });
 
-test('the code reads the epoch consensus frames of PROTOCOL.md', (t) => {
+test('the example Paxos frames for topology changes in PROTOCOL.md decode as documented', (t) => {
   const body = <Result>(name: string, decode: Decoder<Result>): Result => {
     const { bytes, view, start, end } = placed(example(name));
     return decode(bytes, view, start + 28, end);
@@ -749,7 +749,7 @@ test('the code reads the epoch consensus frames of PROTOCOL.md', (t) => {
   });
 });
 
-test('the code reads the reconfiguration and transfer frames of PROTOCOL.md', (t) => {
+test('the example reconfiguration and transfer frames in PROTOCOL.md decode as documented', (t) => {
   const body = <Result>(name: string, decode: Decoder<Result>): Result => {
     const { bytes, view, start, end } = placed(example(name));
     return decode(bytes, view, start + 28, end);
@@ -770,12 +770,12 @@ test('the code reads the reconfiguration and transfer frames of PROTOCOL.md', (t
   t.deepEqual(body('holdings', decodeHoldings), [7, 11]);
 });
 
-test('the code reads the serial state of PROTOCOL.md', (t) => {
+test('the example Paxos state of a key in PROTOCOL.md decodes as documented', (t) => {
   const { bytes, view, start, end } = placed(example('serial-state'));
   t.deepEqual(decodeSerialState(bytes, view, start, end, 2 ** 32 + 40, 2), SERIAL_STATE);
 });
 
-test('the code reads the serial frames of PROTOCOL.md', (t) => {
+test('the example frames of linearizable operations in PROTOCOL.md decode as documented', (t) => {
   const body = <Result>(name: string, decode: Decoder<Result>): Result => {
     const { bytes, view, start, end } = placed(example(name));
     return decode(bytes, view, start, end);
@@ -809,7 +809,7 @@ test('the code reads the serial frames of PROTOCOL.md', (t) => {
   t.deepEqual(body('serial-promise', answer), { kind: 'state', state: PROPOSAL });
 });
 
-test('the code reads the scan frames of PROTOCOL.md', (t) => {
+test('the example scan frames in PROTOCOL.md decode as documented', (t) => {
   const body = <Result>(name: string, decode: Decoder<Result>): Result => {
     const { bytes, view, start, end } = placed(example(name));
     return decode(bytes, view, start + 28, end);
@@ -855,13 +855,13 @@ test('the code reads the scan frames of PROTOCOL.md', (t) => {
 
 type Decoder<Result> = (bytes: Uint8Array, view: DataView, start: number, end: number) => Result;
 
-test('the code reads the trace of PROTOCOL.md, and logs its id as documented', (t) => {
+test('the example trace frame in PROTOCOL.md decodes, and its request id is formatted as documented', (t) => {
   const { bytes, view, start, end } = placed(example('trace').subarray(FRAME_HEADER_BYTES));
   t.deepEqual(decodeTrace(bytes, view, start, end), trace);
   t.is(requestIdOf(trace), '000200050000004d');
 });
 
-test('the code reads the kill frame of PROTOCOL.md, and refuses a truncated or invalid one', (t) => {
+test('the example kill request in PROTOCOL.md decodes, and a truncated or invalid one is refused', (t) => {
   const { bytes, view, start, end } = placed(example('kill'));
   t.deepEqual(decodeKill(bytes, view, start, end), kill);
   const whole = example('kill');
@@ -874,7 +874,7 @@ test('the code reads the kill frame of PROTOCOL.md, and refuses a truncated or i
   }
 });
 
-test('the code reads the backup messages of PROTOCOL.md', (t) => {
+test('the example backup messages in PROTOCOL.md decode as documented', (t) => {
   const body = <Result>(name: string, decode: Decoder<Result>): Result => {
     const { bytes, view, start, end } = placed(example(name));
     return decode(bytes, view, start, end);
@@ -892,7 +892,7 @@ test('the code reads the backup messages of PROTOCOL.md', (t) => {
   }
 });
 
-test('the code reads the stream frames of PROTOCOL.md', (t) => {
+test('the example replication stream frames in PROTOCOL.md decode as documented', (t) => {
   const run = viewOf(example('stream-run'));
   t.deepEqual(
     [runStreamId(run, 28), runSegmentGeneration(run, 28), runSegmentOffset(run, 28), runOptions(run, 28)],
@@ -905,7 +905,7 @@ test('the code reads the stream frames of PROTOCOL.md', (t) => {
   t.deepEqual([pressureNode(pressure, 28), pressureKeys(pressure, 28)], [2, 1000]);
 });
 
-test('the code reads the anti-entropy frames of PROTOCOL.md', (t) => {
+test('the example anti-entropy frames in PROTOCOL.md decode as documented', (t) => {
   const read = <T>(name: string, decode: (view: DataView, start: number, end: number) => T): T => {
     const bytes = example(name);
     return decode(viewOf(bytes), 28, bytes.length);
@@ -929,7 +929,7 @@ test('the code reads the anti-entropy frames of PROTOCOL.md', (t) => {
   t.deepEqual(read('audit-fetch', decodeAuditFetch), { partition: 7, versions: [VERSION] });
 });
 
-test('the gossip of PROTOCOL.md reads back', (t) => {
+test('the example gossip messages in PROTOCOL.md decode as documented', (t) => {
   const read = <T>(name: string, decode: (bytes: Uint8Array, view: DataView, start: number, end: number) => T): T => {
     const { bytes, view, start, end } = placed(example(name));
     return decode(bytes, view, start + 28, end);
@@ -964,7 +964,7 @@ function countingFrom(first: number): (bytes: Uint8Array) => void {
   };
 }
 
-test('the code speaks the handshake of PROTOCOL.md', (t) => {
+test('client and server exchange exactly the handshake bytes shown in PROTOCOL.md', (t) => {
   const client = new ClientHandshake({
     role: Role.node,
     keyId: 'k1',

@@ -17,7 +17,7 @@ test('the first screen of the README says what MemDB is, and then gives the comm
   t.is(JSON.parse(readFileSync(join(repository, 'package.json'), 'utf8')).scripts.start, 'node bin/memdb.js dev');
 });
 
-test('the tour of the README runs as pasted, and prints what the README shows', async (t) => {
+test('the example commands in the README run unchanged, and print the output that the README shows', async (t) => {
   const directory = temporaryDirectory(t);
   symlinkSync(join(repository, 'node_modules'), join(directory, 'node_modules'));
   await startDev(t, directory);

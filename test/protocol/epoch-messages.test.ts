@@ -54,7 +54,7 @@ function refusesCuts(bytes: Uint8Array, decode: (bytes: Uint8Array) => unknown):
   });
 }
 
-test('bootstrap pledges and initial members round-trip, and truncated pledges are refused', (t) => {
+test('the messages that bootstrap a cluster round-trip, and a truncated vote (pledge) is refused', (t) => {
   const pledge = fc.record({
     leader: text,
     clusterId: fc.uint8Array({ minLength: 16, maxLength: 16 }),

@@ -81,7 +81,7 @@ test('a time to live above the maximum becomes an absolute expiry', (t) => {
   t.deepEqual(lifetimeFor(2 ** 63, NOON_MS), { expiresAt: new Date(EXPIRES_AT_MS_MAX) });
 });
 
-test('text and bytes are converted exactly, or not at all', (t) => {
+test('conversions between text and bytes refuse input that they cannot convert losslessly', (t) => {
   t.is(textOfUtf8(Buffer.from('x\ufeffMüller\ufffd').subarray(1)), '\ufeffMüller\ufffd');
   for (const hex of ['4dfc6c', 'eda080', 'c080', 'e282']) t.is(textOfUtf8(Buffer.from(hex, 'hex')), undefined, hex);
   t.deepEqual(['😀', '\ud83d', 'a\ude00'].map(isWellFormed), [true, false, false]);

@@ -55,7 +55,7 @@ test('frames are delivered unchanged however the stream is split into chunks', (
   );
 });
 
-test('garbage causes a ProtocolError or is buffered in at most twice its size', (t) => {
+test('random input either causes a ProtocolError or takes at most twice its size in memory', (t) => {
   const header = fc
     .tuple(fc.integer({ min: 0, max: 6000 }), fc.uint8Array({ minLength: 200, maxLength: 8000 }))
     .map(([length, rest]) => {

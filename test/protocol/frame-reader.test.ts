@@ -42,7 +42,7 @@ function push(reader: FrameReader, chunk: Uint8Array, headroom: number): Uint8Ar
   return bytes;
 }
 
-test('whole frames are delivered in place, in order', (t) => {
+test('complete frames are delivered in order and without being copied', (t) => {
   const { reader, frames, places } = collect();
   const stream = [ping('one', 1), ping('', 2), ping('three', 3)];
   const chunk = push(reader, joined(...stream), 0);
@@ -73,7 +73,7 @@ for (const headroom of [0, 10, 64, 4096]) {
   });
 }
 
-test('a partial frame that fits into the headroom is completed there, not copied elsewhere', (t) => {
+test('a split frame is reassembled in the free space before the next chunk, if it fits there', (t) => {
   const { reader, frames, places } = collect();
   const frame = ping('x'.repeat(200));
   push(reader, frame.subarray(0, 100), 256);
@@ -119,7 +119,7 @@ test('an oversized frame is refused as soon as its length arrives, and nothing i
   t.is(reader.heldBytes, 0);
 });
 
-test('HTTP, TLS and zeros are refused', (t) => {
+test('the frame reader rejects an HTTP request, a TLS handshake and a stream of zeros', (t) => {
   const garbage = [
     new TextEncoder().encode('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n'),
     Uint8Array.from([0x16, 3, 1, 2, 0, 1, 0, 1, 0xfc, 3, 3]),
@@ -148,7 +148,7 @@ test('the error for a frame of another protocol version names both versions', (t
   t.regex(error?.message ?? '', /version 9.*is 1/);
 });
 
-test('a counter of 2^53 or more is refused, and one below passes', (t) => {
+test('a frame is rejected if its Lamport counter is 2^53 or more, and accepted just below that', (t) => {
   const frame = ping('x');
   viewOf(frame).setUint32(20, 2 ** 21 - 1, true);
   const { reader, frames } = collect();
@@ -178,7 +178,7 @@ test('a handler may stop the reader between two frames of one chunk', (t) => {
   t.is(count, 1);
 });
 
-test('a handler may raise the limit for the next frame of the same chunk', (t) => {
+test('a frame handler can raise the size limit, even for the next frame of the same chunk', (t) => {
   const lengths: number[] = [];
   const reader: FrameReader = new FrameReader({
     maxFrameBytes: 64,
@@ -211,7 +211,7 @@ for (const headroom of [0, 64]) {
   });
 }
 
-test('a frame above skipFrameBytesMax is refused', (t) => {
+test('an oversized frame is an error, instead of being skipped, if it exceeds skipFrameBytesMax', (t) => {
   const reader = new FrameReader({
     maxFrameBytes: 128,
     skipFrameBytesMax: 256,
@@ -222,7 +222,7 @@ test('a frame above skipFrameBytesMax is refused', (t) => {
   t.is(error?.code, 'frame-too-large');
 });
 
-test('onAhead sees received frames before their delivery, and is called again from the offset it returned', (t) => {
+test('the look-ahead hook sees frames before their delivery, and resumes at the offset it returned', (t) => {
   const stream = [ping('one', 1), ping('two', 2), ping('three', 3)];
   const seen: string[] = [];
   const reader = new FrameReader({
@@ -245,7 +245,7 @@ test('onAhead sees received frames before their delivery, and is called again fr
   ]);
 });
 
-test('onAhead includes a frame that began in the previous chunk', (t) => {
+test('the look-ahead hook also sees a frame that began in the previous chunk', (t) => {
   const frame = ping('kept', 1);
   const seen: number[] = [];
   const reader = new FrameReader({

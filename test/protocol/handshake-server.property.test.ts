@@ -23,7 +23,7 @@ function* flipped(frame: Uint8Array): Generator<readonly [bit: number, frame: Ui
   }
 }
 
-test('a hello with any bit flipped never leads to a connection', (t) => {
+test('a handshake fails if any bit of its hello message is flipped', (t) => {
   for (const [bit, frame] of flipped(recording.hello)) {
     const server = serverHandshake();
     const client = clientHandshake();
@@ -37,7 +37,7 @@ test('a hello with any bit flipped never leads to a connection', (t) => {
   t.is(recording.client.kind, 'done');
 });
 
-test('a welcome with any bit flipped is refused', (t) => {
+test('a handshake fails if any bit of its welcome message is flipped', (t) => {
   for (const [bit, frame] of flipped(recording.welcome)) {
     const client = clientHandshake();
     hello(client);
@@ -45,7 +45,7 @@ test('a welcome with any bit flipped is refused', (t) => {
   }
 });
 
-test('a proof with any bit flipped is refused', (t) => {
+test('a handshake fails if any bit of its proof message is flipped', (t) => {
   for (const [bit, frame] of flipped(recording.proof)) {
     const server = serverHandshake();
     toServer(server, recording.hello);
@@ -53,7 +53,7 @@ test('a proof with any bit flipped is refused', (t) => {
   }
 });
 
-test('a ready with any bit flipped is refused', (t) => {
+test('a handshake fails if any bit of its final ready message is flipped', (t) => {
   for (const [bit, frame] of flipped(recording.ready)) {
     const client = clientHandshake();
     hello(client);
@@ -77,7 +77,7 @@ test('a handshake message truncated at any length is refused', (t) => {
   t.is(toServer(server, cut(recording.proof, recording.proof.length - 1)).step.kind, 'failed');
 });
 
-test('a corrupted handshake message makes neither side throw or succeed', (t) => {
+test('a corrupted message fails the handshake without an exception on either side', (t) => {
   const opcodes = fc.constantFrom(Opcode.hello, Opcode.welcome, Opcode.proof, Opcode.ready, Opcode.get);
   const flags = fc.constantFrom(0, 0, 0, 1, 2, 3);
   const random = fc

@@ -87,7 +87,7 @@ test('a dialing node announces its generation, boot nonce and address', (t) => {
   });
 });
 
-test('several keys of one role are valid at once', (t) => {
+test('a node accepts several access keys for the same role at the same time', (t) => {
   const secrets = new Map([
     ['old', new Uint8Array(32).fill(1)],
     ['new', new Uint8Array(32).fill(2)],
@@ -154,7 +154,7 @@ test('a server that does not know the key cannot impersonate the node', (t) => {
   t.is(errorIn(answer.sent).code, 'authentication-failed');
 });
 
-test('the reason why a client gave up reaches the log of the server', (t) => {
+test('a client that aborts the handshake sends its reason, which the server can log', (t) => {
   const known = converse(clientHandshake({ secret: new Uint8Array(32) }), serverHandshake());
   t.deepEqual(known.server, {
     kind: 'failed',
@@ -165,7 +165,7 @@ test('the reason why a client gave up reaches the log of the server', (t) => {
   t.like(unknown.server, { kind: 'failed', reason: 'no key nobody for role client' });
 });
 
-test('both sides refuse and name another cluster, but accept a peer that is not bootstrapped', (t) => {
+test('both sides refuse a peer from another cluster, but accept one that has no cluster yet', (t) => {
   const refused = converse(clientHandshake({ clusterId: otherCluster }), serverHandshake());
   t.like(refused.client, { kind: 'failed', error: { code: 'wrong-cluster', outcome: 'not-applied' } });
   t.like(refused.server, { kind: 'failed', code: 'wrong-cluster' });
@@ -199,7 +199,7 @@ test('the highest common version is chosen; without one, the error names both ra
   }
 });
 
-test('only features that both sides have are agreed on, unknown bits included', (t) => {
+test('the handshake agrees on the feature bits that both sides offer, even on unknown ones', (t) => {
   const { client, server } = converse(
     clientHandshake({ features: 0x8000_0005 }),
     serverHandshake({ features: 0x8000_0003 }),
@@ -277,7 +277,7 @@ test('a node distinguishes dialing itself from dialing a node on a copy of its d
   }
 });
 
-test('a refused node learns the identity of its peer only if that peer is authenticated', (t) => {
+test('a failed handshake reports the identity of the peer only if the peer was authenticated', (t) => {
   const node = { role: Role.node, keyId: 'peer', secret: nodeSecret } as const;
   const message = 'this directory is a copy';
   const { client, server } = converse(clientHandshake(node), serverHandshake({ refuses: () => message }));

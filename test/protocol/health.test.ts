@@ -30,11 +30,11 @@ test('nodes that all answer, but cannot reach each other, are not healthy', (t) 
   t.like(healthOf(three, { missing: [3] }, { missing: [3] }, undefined), { level: 'degraded', problems: [] });
 });
 
-test('a node that answers without serving does not count towards a quorum', (t) => {
+test('a node that is reachable but not yet serving requests does not count towards a quorum', (t) => {
   t.like(healthOf(topologyOf([1, 2, 3]), {}, { serves: false }, undefined), { level: 'critical', unavailable: 1 });
 });
 
-test('health during a reconfiguration needs a majority of the new replicas too', (t) => {
+test('during a reconfiguration, a partition is available only with a majority of its new replicas too', (t) => {
   const growing = topologyOf([1], [1, 2]);
   t.is(healthOf(growing, {}, { serves: false }).level, 'ok');
   t.is(healthOf(growing, {}, undefined).level, 'critical');
@@ -42,7 +42,7 @@ test('health during a reconfiguration needs a majority of the new replicas too',
   t.is(healthOf(topologyOf([1, 2, 3], [1, 2, 4]), {}, {}, {}, undefined).level, 'ok');
 });
 
-test('a limit is critical once it is reached at a majority of the replicas, and the fullest node gives the figures', (t) => {
+test('health is critical once most replicas reach a resource limit; messages quote the fullest node', (t) => {
   const at = (state: LimitReport['state'], used: number): Partial<NodeHealth> => ({
     limits: [{ name: 'disk', unit: 'bytes', used, max: 100, state, evicts: false, message: `${used} used` }],
   });
@@ -53,7 +53,7 @@ test('a limit is critical once it is reached at a majority of the replicas, and 
   t.like(healthOf(three, at('reached', 99), undefined, {}), { level: 'critical', unwritable: 1 });
 });
 
-test('tightestLimit prefers a limit on data, unless connections are running out', (t) => {
+test('a storage limit ranks as more urgent than the connection limit, unless connections run out', (t) => {
   const disk = { name: 'disk', unit: 'bytes', used: 1, max: 100, state: 'ok', evicts: false, message: '' } as const;
   const connections = { ...disk, name: 'max_connections', unit: 'connections', used: 50 } as const;
   t.is(tightestLimit<LimitReport>([connections, disk, { ...disk, name: 'log', used: 2 }])?.name, 'log');

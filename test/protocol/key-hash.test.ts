@@ -35,7 +35,7 @@ for (const [key, seed, hash] of vectors) {
   });
 }
 
-test('keyHash passes the verification of the reference implementation', (t) => {
+test('keyHash gives the verification value of the MurmurHash3 reference implementation', (t) => {
   // SMHasher: hash keys {}, {0}, {0,1}, … with seed 256 - i; the hash of all results is the verification value.
   const results = new Uint8Array(1024);
   for (let index = 0; index < 256; index++) {
@@ -45,7 +45,7 @@ test('keyHash passes the verification of the reference implementation', (t) => {
   t.is(hashOf(results, 0), 0xb0f57ee3);
 });
 
-test('a partition is one arc of the hash space', (t) => {
+test('each partition covers one contiguous range of key hashes', (t) => {
   t.is(partitionOfHash(0, 256), 0);
   t.is(partitionOfHash(2 ** 24 - 1, 256), 0);
   t.is(partitionOfHash(2 ** 24, 256), 1);

@@ -162,7 +162,7 @@ for (const [name, { write, decode, leastBytes }] of Object.entries(messages)) {
   }
 }
 
-test('options and consistencies that do not exist are refused', (t) => {
+test('a batch request with an unknown option or consistency level is refused', (t) => {
   for (const [at, value] of [
     [29, 1],
     [29, 2],

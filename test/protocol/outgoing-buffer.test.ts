@@ -80,7 +80,7 @@ test('a buffer that the connection retained is never written again', (t) => {
   t.true(kept.slice(0, 5000).every((byte) => byte === 1));
 });
 
-test('a buffer that grew in a burst shrinks: at once from megabytes, otherwise after several small flushes', (t) => {
+test('a grown buffer shrinks after several small flushes, or immediately if it has megabytes', (t) => {
   const out = new OutgoingBuffer();
   out.append(new Uint8Array(3_000_000));
   flushTo(out, sink(true));
@@ -96,7 +96,7 @@ test('a buffer that grew in a burst shrinks: at once from megabytes, otherwise a
   t.true(out.bytes.length <= 65_536);
 });
 
-test('clear keeps the buffer and its bytes, so that they can be moved down and reserved again', (t) => {
+test('clearing an outgoing buffer neither replaces its memory nor erases the old bytes', (t) => {
   const out = new OutgoingBuffer();
   out.append(new Uint8Array(3_000_000).fill(9));
   const before = out.bytes;

@@ -91,7 +91,7 @@ const states: fc.Arbitrary<SerialState> = fc
     };
   });
 
-test('a serial state round-trips, whole and field by field', (t) => {
+test('the encoded Paxos state of a key reads back the same, as a whole and through field accessors', (t) => {
   fc.assert(
     fc.property(states, fc.nat(7), (state, before) => {
       const body = encodeSerialState(state);
@@ -110,7 +110,7 @@ test('a serial state round-trips, whole and field by field', (t) => {
   );
 });
 
-test('packed operations round-trip and are found by their ids', (t) => {
+test('an encoded list of recent operations round-trips, and each can be looked up by its id', (t) => {
   const several = fc.uniqueArray(operation, { minLength: 1, maxLength: 9, selector: ({ id }) => JSON.stringify(id) });
   const property = fc.property(several, fc.nat(9), (operations, seed) => {
     const last = operations[operations.length - 1];
@@ -127,7 +127,7 @@ test('packed operations round-trip and are found by their ids', (t) => {
   fc.assert(property);
 });
 
-test('a serial state with a nonzero reserved byte in an operation is refused', (t) => {
+test('an encoded Paxos state is refused if one of its operations has a nonzero reserved byte', (t) => {
   const id = operationIdOfStamp({ counter: 7, node: 1 });
   const operations = packOperations([{ id, stamp: { counter: 7, node: 1 }, verdict: SerialVerdict.applied }]);
   const bytes = encodeSerialState({ ...FRESH_SERIAL_STATE, content: SerialContent.tombstone, operations });
@@ -136,7 +136,7 @@ test('a serial state with a nonzero reserved byte in an operation is refused', (
   t.false(isSerialState(viewOf(bytes), 0, bytes.length, 0));
 });
 
-test('a serial state truncated before its value is refused', (t) => {
+test('an encoded Paxos state that is truncated before its value is refused', (t) => {
   fc.assert(
     fc.property(states, (state) => {
       const bytes = encodeSerialState(state);
@@ -150,7 +150,7 @@ test('a serial state truncated before its value is refused', (t) => {
   );
 });
 
-test('a counter register is distinguished from other serial states, decoded or encoded', (t) => {
+test('the Paxos state of a counter is distinguished from other states, both decoded and encoded', (t) => {
   const property = fc.property(states, fc.integer({ min: -1, max: 1 }), (state, more) => {
     const length = REGISTER_NUMBER_BYTES * (1 + countOperations(state.operations)) + more;
     const isValue = state.content === SerialContent.value;

@@ -86,7 +86,7 @@ test.serial('a buffer retained by a connection is reused only after its bytes ar
   t.true(filled(1, 400_000).includes(kept));
 });
 
-test.serial('a buffer that was written synchronously is not returned to the pool by the write callback', (t) => {
+test.serial('an output buffer that stays in use after a synchronous write is not returned to the pool', (t) => {
   const out = new OutgoingBuffer();
   out.append(new Uint8Array(400_000));
   let onLeft: (() => void) | undefined;

@@ -33,7 +33,7 @@ test('a connection URL holds the key, seeds and options', (t) => {
   );
 });
 
-test('options, the slash and the port may be left out', (t) => {
+test('a connection URL may omit its options, trailing slash and port', (t) => {
   const seeds = [{ host: 'h', port: 10_000 }];
   for (const end of ['h', 'h:10000', 'h/', 'h:10000/?', 'h?']) {
     t.deepEqual(parseUrl(`memdb://app:${text}@${end}`), { keyId: 'app', secret, seeds });

@@ -6,7 +6,7 @@ function found(source: string): string[] {
   return ambientUses(source).map(({ what }) => what);
 }
 
-test('the ambient check finds every form of access to clocks, randomness, files and sockets', (t) => {
+test('the determinism lint finds every form of direct access to clocks, randomness, files and sockets', (t) => {
   const uses: Record<string, string> = {
     'const t = Date.now();': 'Date.now',
     "const t = Date['now']();": 'Date.now',
@@ -33,7 +33,7 @@ test('the ambient check finds every form of access to clocks, randomness, files 
   for (const [source, what] of Object.entries(uses)) t.deepEqual(found(source), [what], source);
 });
 
-test('the ambient check ignores comments, strings, types and members of other objects', (t) => {
+test('the determinism lint ignores comments, strings, types and members of other objects', (t) => {
   const harmless = [
     '// Date.now()',
     "const text = 'setTimeout';",
@@ -52,13 +52,13 @@ test('the ambient check ignores comments, strings, types and members of other ob
   for (const source of harmless) t.deepEqual(found(source), [], source);
 });
 
-test('the ambient check reports the right line, also after non-ASCII text', (t) => {
+test('the determinism lint reports the right line number, also after non-ASCII text', (t) => {
   const source = '// → ü\n\nexport const a = 1;\n  const t = Date.now();\n';
   t.deepEqual(ambientUses(source), [{ line: 4, what: 'Date.now' }]);
   t.deepEqual(ambientUses('Date.now();'), [{ line: 1, what: 'Date.now' }]);
 });
 
-test('only the platform and the entry point are exempt from the ambient check, not the CLI', (t) => {
+test('only the platform layer and the entry point may access clocks and I/O directly, not the CLI', (t) => {
   t.false(mayUseAmbient('src/cli/program.ts'));
   t.false(mayUseAmbient('src/node/node.ts'));
   t.true(mayUseAmbient('src/main.ts'));

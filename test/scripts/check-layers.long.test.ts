@@ -82,7 +82,7 @@ test('an unresolvable import is caught', (t) => {
   t.regex(text, /everything-resolves/);
 });
 
-test('ambient use is caught with its file and line, and allowed in the platform', (t) => {
+test('a direct Date.now call is reported with its file and line, except in the platform layer', (t) => {
   const timer = 'export const start = (): number => 1;\n\nexport const now = (): number => Date.now();\n';
   const { status, text } = check(t, {
     ...sound,

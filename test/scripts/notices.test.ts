@@ -23,7 +23,7 @@ test('every bundled package has the terms of its licence in the notices, and a c
   t.regex(byName.get('@bufbuild/protobuf') ?? '', /^Copyright 2008 Google Inc.*\n\nRedistribution and use/m);
 });
 
-test('a package whose terms or copyright holder cannot be found stops the release', (t) => {
+test('the release fails if the licence text or copyright holder of a bundled package is missing', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'memdb-notices-'));
   t.teardown(() => rmSync(folder, { recursive: true }));
   const noticesFor = (license: string) => () => {
@@ -34,7 +34,7 @@ test('a package whose terms or copyright holder cannot be found stops the releas
   t.throws(noticesFor('MIT'), { message: /names no copyright holder/ });
 });
 
-test('the Debian package depends on the versions of Node.js that engines names, and on no others', (t) => {
+test('the Debian package requires exactly the Node.js versions listed under engines in package.json', (t) => {
   t.deepEqual(nodeDependencies('^20.19 || ^22.20 || >=24.12'), [
     'nodejs (>= 20.19)',
     'nodejs (<< 21) | nodejs (>= 22.20)',
@@ -43,6 +43,6 @@ test('the Debian package depends on the versions of Node.js that engines names, 
   t.throws(() => nodeDependencies('~20.19 || >=22'), { message: /cannot turn/ });
 });
 
-test('the systemd unit leaves the restart of an OOM-killed process to the server', (t) => {
+test('the systemd unit keeps the server running when one of its child processes is OOM-killed', (t) => {
   t.regex(readFileSync(join(root, 'etc/memdb/memdb.service'), 'utf8'), /^OOMPolicy=continue$/m);
 });

@@ -7,18 +7,18 @@ import { processesOf } from './shared-processes.js';
 
 const quick = (path: string): string[] => selectTests(repository, path, 'quick');
 
-test('a test file selects itself, by its source or compiled path', (t) => {
+test('the runner selects a test file that is named by its source path or its compiled path', (t) => {
   const file = 'test/storage/store.test.ts';
   t.deepEqual([file, 'dist/test/storage/store.test.js', join(repository, file)].map(quick), Array(3).fill([file]));
 });
 
-test('a source file selects the tests that are named after it, or else all tests of its subject', (t) => {
+test('given a source file, the runner selects the tests named after it, or else all of its module', (t) => {
   t.deepEqual(quick('src/redis/endpoint/reply-order.ts'), ['test/redis/reply-order.test.ts']);
   t.true(quick('clients/typescript/src/request/retry.ts').includes('test/client/retry.test.ts'));
   t.deepEqual(quick('src/watch/member-logs.ts'), quick('test/watch'));
 });
 
-test('a folder selects its quick tests or its long ones, never both', (t) => {
+test('given a folder, the runner selects either its quick tests or its long ones, never both', (t) => {
   const long = selectTests(repository, 'test/storage', 'long');
   t.deepEqual([...quick('src/storage'), ...long].sort(), testsIn(repository, 'test/storage'));
   t.true(long.length > 0 && long.every((file) => file.endsWith('.long.test.ts')));
@@ -37,7 +37,7 @@ test('adding a test file does not change which other files share a process', (t)
   t.deepEqual(Object.fromEntries(after), Object.fromEntries(before));
 });
 
-test('each test file of a subject is named after one of its source files', (t) => {
+test('each test file is named after a source file of the module that it tests', (t) => {
   const outside = {
     protocol: 'protocol/src',
     ring: 'ring/src',

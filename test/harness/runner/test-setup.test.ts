@@ -27,11 +27,11 @@ test('tests take their random choices from the fixed seed', (t) => {
   );
 });
 
-test('skipped tests log the skip for CI instead of hiding it in an assertion message', (t) => {
+test('no test skips itself silently: every skip is logged where CI can see it', (t) => {
   t.deepEqual(testFilesWith(/t\.pass\(.skip|test(\.serial)?\.skip\(/), []);
 });
 
-test('CI fails on a skip that is not on its list', (t) => {
+test('CI fails if a test is skipped that is not on the list of allowed skips', (t) => {
   const directory = temporaryDirectory(t);
   const check = (output: string, list: string): number | null => {
     writeFileSync(join(directory, 'output'), output);
@@ -58,7 +58,7 @@ test('the build removes the compiled copy of a deleted test', (t) => {
   t.deepEqual(readdirSync(join(directory, 'dist/test/storage')).sort(), ['kept.test.d.ts', 'kept.test.js']);
 });
 
-test('an exploration reaches every mutant and every load', (t) => {
+test('the random exploration job eventually runs every mutant and every simulator workload', (t) => {
   const left = new Set([...MUTANTS.map(({ name }) => name), ...WORKLOADS, 'fuzz/main.js', 'runner/main.js']);
   const turns = exploreCommands(new SimRandom(SEED));
   for (let count = 0; count < 2 * MUTANTS.length; count++)

@@ -67,7 +67,7 @@ function historyOf(taken: readonly Step[]): RegisterOperation[] {
   });
 }
 
-test('deducing unknown outcomes before the search never changes the verdict', (t) => {
+test('inferring the outcomes of unanswered operations never changes the linearizability verdict', (t) => {
   const verdicts = { linearizable: 0, 'not linearizable': 0, 'given up': 0 };
   let settledOnes = 0;
   fc.assert(
@@ -86,7 +86,7 @@ test('deducing unknown outcomes before the search never changes the verdict', (t
   t.true(verdicts.linearizable > 2000 && verdicts['not linearizable'] > 2000 && settledOnes > 10_000);
 });
 
-test('an unobserved write is kept if a chain of unknown outcomes leads from it to an observed value', (t) => {
+test('the checker keeps an unanswered write if unanswered cas operations lead from it to a value read', (t) => {
   const unknown = (input: RegisterInput): RegisterOperation => ({
     input,
     output: undefined,
@@ -105,7 +105,7 @@ test('an unobserved write is kept if a chain of unknown outcomes leads from it t
   t.is(checkRegister(history), 'linearizable');
 });
 
-test('the register checker decides a history with dozens of unknown outcomes', (t) => {
+test('the linearizability checker reaches a verdict despite dozens of operations of unknown outcome', (t) => {
   const history: RegisterOperation[] = [];
   for (let index = 0; index < 120; index++) {
     const begun = index * 10;

@@ -66,7 +66,7 @@ test('two readers that see two writes in different orders are not linearizable',
   t.is(verdict(...history), 'not linearizable');
 });
 
-test('a value must expire within its expiry window and never reappear', (t) => {
+test('a history is linearizable only if a value expires within the allowed time and never reappears', (t) => {
   const expiry = (begun: number, answered: number): RegisterOperation => {
     const output: RegisterOutput | undefined = answered === NEVER ? undefined : { kind: 'done' };
     return { input: { kind: 'expire', value: 'a' }, output, begun, answered };

@@ -23,7 +23,7 @@ function watched(): { readonly watch: OwedWatch; readonly broken: BrokenPromises
 
 const never = (): number => 0;
 
-test('OwedWatch keeps the highest start LSN when a node later reports a lower one or none', (t) => {
+test('the replication backlog check never lowers the LSN from which a node must send to a replica', (t) => {
   const { watch, broken } = watched();
   t.is(watch.of(NODE, REPLICA, 0), 0);
   watch.note(NODE, owing(632), never);
@@ -38,21 +38,21 @@ test('OwedWatch keeps the highest start LSN when a node later reports a lower on
   t.deepEqual(broken.texts, []);
 });
 
-test('OwedWatch reports a node that skips records it owes a replica', (t) => {
+test('the replication backlog check reports a node that skips records it must send to a replica', (t) => {
   const { watch, broken } = watched();
   watch.note(NODE, owing(89), never);
   watch.note(NODE, owing(100), never);
   t.deepEqual(broken.texts, ['member 2 owed member 5 what stands above LSN 89 of partition 0, now above 100']);
 });
 
-test('OwedWatch lets a node skip records that the replica has acknowledged', (t) => {
+test('the replication backlog check lets a node skip records that the replica has acknowledged', (t) => {
   const { watch, broken } = watched();
   watch.note(NODE, owing(0, REPLICA, 13), never);
   watch.note(NODE, owing(13, REPLICA, 13), never);
   t.deepEqual(broken.texts, []);
 });
 
-test('OwedWatch lets a node skip records of a partition that it has dropped', (t) => {
+test('the replication backlog check lets a node skip records of a partition that it has dropped', (t) => {
   const { watch, broken } = watched();
   watch.note(NODE, owing(89), never);
   watch.note(NODE, owing(100), () => 100);

@@ -15,7 +15,7 @@ function lost(amount: bigint, begun: number): ChainedAdd {
   return { amount, value: undefined, begun, answered: FOREVER, isSure: false };
 }
 
-test('adds with consecutive results form a valid chain, with unknown outcomes filling the gaps', (t) => {
+test('the counter checker accepts results that add up, using unanswered adds to explain the gaps', (t) => {
   t.is(problemOfChain([], 0n), undefined);
   t.is(problemOfChain([answeredAdd(2n, 2n, 1, 2), answeredAdd(3n, 5n, 3, 4)], 5n), undefined);
   t.is(problemOfChain([answeredAdd(3n, 5n, 1, 4), answeredAdd(2n, 2n, 2, 3)], 5n), undefined, 'they overlap');
@@ -23,7 +23,7 @@ test('adds with consecutive results form a valid chain, with unknown outcomes fi
   t.is(problemOfChain([lost(4n, 1), lost(4n, 2), lost(2n, 2), answeredAdd(3n, 9n, 3, 4)], 9n), undefined);
 });
 
-test('the chain check rejects an add that is counted twice, lost or reordered', (t) => {
+test('the counter checker rejects a history in which an add is counted twice, lost or reordered', (t) => {
   t.regex(problemOfChain([answeredAdd(2n, 2n, 1, 2), answeredAdd(3n, 2n, 3, 4)], 5n) ?? '', /although it was/);
   t.regex(problemOfChain([answeredAdd(2n, 2n, 3, 4), answeredAdd(3n, 5n, 1, 2)], 5n) ?? '', /had ended before/);
   t.regex(problemOfChain([answeredAdd(2n, 2n, 1, 2)], 4n) ?? '', /is not the sum/, 'it counts twice');
@@ -32,7 +32,7 @@ test('the chain check rejects an add that is counted twice, lost or reordered', 
   t.regex(problemOfChain([answeredAdd(2n, 2n, 1, 2), { ...lost(4n, 1), isSure: true }], 2n) ?? '', /is not the sum/);
 });
 
-test('the adds that fill a gap may pass only through proposed values', (t) => {
+test('the counter checker explains a jump in value only by intermediate values that Paxos proposed', (t) => {
   const adds = [lost(4n, 1), lost(2n, 1), lost(3n, 1), answeredAdd(3n, 9n, 3, 4)];
   t.is(problemAmong(adds, new Set([2n, 6n, 9n]), 9n), undefined);
   t.regex(
@@ -43,14 +43,14 @@ test('the adds that fill a gap may pass only through proposed values', (t) => {
   t.regex(problemAmong(adds, new Set([2n, 6n]), 9n) ?? '', /nobody was asked to accept/);
 });
 
-test('the adds that fill a gap must respect real-time order', (t) => {
+test('the counter checker explains a jump in value only by adds that respect real-time order', (t) => {
   const first = { ...lost(4n, 1), answered: 2, isSure: true };
   const second = { ...lost(2n, 3), answered: 4, isSure: true };
   t.is(problemAmong([first, second], new Set([4n, 6n]), 6n), undefined);
   t.regex(problemAmong([first, second], new Set([2n, 6n]), 6n) ?? '', /is not the sum/);
 });
 
-test('the chain check handles a gap with a hundred candidate adds', (t) => {
+test('the counter checker can explain a jump in value from a hundred unanswered adds', (t) => {
   const adds = Array.from({ length: 100 }, (_, index) => lost(BigInt(index + 1) ** 9n % 0xffff_ffff_fffbn, index));
   const seen = new Set<bigint>();
   let value = 0n;

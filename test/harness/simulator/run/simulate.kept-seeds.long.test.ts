@@ -46,7 +46,7 @@ for (const [kind, seeds] of Object.entries(KEPT)) {
   for (const seed of seeds) {
     const workload = kind === 'any' ? undefined : kind;
     const command = `npm run sim --${workload === undefined ? '' : ` --workload ${workload}`} --seed ${seed}`;
-    test.serial(`every promise holds: ${command}`, async (t) => {
+    test.serial(`a simulated cluster keeps all its guarantees with a regression seed: ${command}`, async (t) => {
       t.deepEqual((await simulate({ seed, workload })).broken, []);
     });
   }

@@ -3,7 +3,7 @@ import { simulate } from './simulate.js';
 
 // One run of each; `simulate.kept-seeds.long.test.ts` has many.
 for (const workload of ['default', 'serial', 'counters', 'moves', 'redis-moves']) {
-  test(`every promise holds under random load and faults: ${workload}`, async (t) => {
+  test(`a simulated cluster keeps all its guarantees under random load and faults: ${workload}`, async (t) => {
     const { broken } = await simulate({ seed: 1, workload });
     t.deepEqual(broken, [], `npm run sim -- --workload ${workload} --seed 1`);
   });

@@ -54,7 +54,7 @@ test('kill -9 loses nothing that was written', (t) => {
   t.true(again.exists('d'));
 });
 
-test('a power cut may undo unsynced file creations and removals, but not a replace or preallocation', (t) => {
+test('a power cut may undo unsynced file creations and removals, but no atomic replace or preallocation', (t) => {
   let created = 0;
   let removed = 0;
   for (let seed = 1; seed <= 40; seed++) {

@@ -68,7 +68,7 @@ class Oracle {
   }
 }
 
-test('after a power cut every byte holds something it held since its last good sync', (t) => {
+test('after a power cut, each byte of a file has its last synced value or one written since', (t) => {
   fc.assert(
     fc.property(steps, fc.nat(), fc.constantFrom(0, 0.5, 1), (script, seed, lossRate) => {
       const file = new SimFile(new Uint8Array(0));

@@ -20,7 +20,7 @@ test('two processes that run one seed print the same trace hash', (t) => {
   t.is(String(other.stdout).trim(), chatter(7).hash, String(other.stderr));
 });
 
-test('every fault that the chatter scenario enables takes effect', (t) => {
+test('every kind of fault enabled in the self-test scenario of the simulator occurs at least once', (t) => {
   const total: Record<string, number> = {};
   for (let seed = 1; seed <= 5; seed++) {
     for (const [fault, count] of Object.entries(chatter(seed).faults)) total[fault] = (total[fault] ?? 0) + count;
@@ -89,7 +89,7 @@ test('a dial to a vanished machine times out', (t) => {
   t.true(world.faults.count('dial-timed-out') > 0);
 });
 
-test('bytes sent over a cut link arrive when it heals', (t) => {
+test('bytes sent during a network partition arrive when the partition heals', (t) => {
   const world = new SimWorld(4);
   const { events, dial, received } = serverAndClient(world);
   const connection = dial();
@@ -103,7 +103,7 @@ test('bytes sent over a cut link arrive when it heals', (t) => {
   t.false(events.includes('close'));
 });
 
-test('a long cut fails the connection of a sender that waits for an answer', (t) => {
+test('a long network partition breaks the connection of a sender that waits for an answer', (t) => {
   const world = new SimWorld(5);
   const { events, dial } = serverAndClient(world);
   const connection = dial();
@@ -113,7 +113,7 @@ test('a long cut fails the connection of a sender that waits for an answer', (t)
   t.true(world.runUntil(() => events.includes('close'), world.nowMs + 100_000));
 });
 
-test('a one-way cut lets the other direction through', (t) => {
+test('a one-way network partition still delivers bytes in the other direction', (t) => {
   const world = new SimWorld(6);
   const { events, dial, received, reply, replied } = serverAndClient(world);
   const connection = dial();
@@ -139,7 +139,7 @@ test('a paused process runs nothing until it resumes, then all missed events in 
   t.deepEqual(fired, [10, 20, 30]);
 });
 
-test('a fast clock fires its timers early in world time', (t) => {
+test('a node whose clock runs fast fires its timers early, measured in true simulated time', (t) => {
   const world = new SimWorld(8);
   const ports = world.createPorts('a');
   world.setClockRate('a', 2);
@@ -167,7 +167,7 @@ test('the simulator detects a write into a buffer that a connection still retain
   t.throws(() => world.run(world.nowMs + 60_000), { message: /wrote into a buffer/ });
 });
 
-test('an exception in a simulated node propagates out of run', (t) => {
+test('an exception in a simulated node is thrown to the caller that runs the simulation', (t) => {
   const world = new SimWorld(10);
   world.createPorts('a').timers.start(5, () => {
     throw new Error('an invariant broke');
