@@ -11,14 +11,14 @@ const program = fileURLToPath(new URL('../../../bin/memdb.js', import.meta.url))
 export interface ChildNodeOptions {
   readonly arguments: readonly string[];
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Standard output and error are appended to it. */
+  /** The file to which the child's standard output and standard error are appended. */
   readonly logFile: string;
   readonly onReport: (report: NodeReport) => void;
-  /** Called once, last. `how` is a text for people; `code` is the exit code, or null if there is none. */
+  /** Called once when the child has ended. `how` describes the cause for people; `code` is the exit code, if any. */
   readonly onExit: (how: string, code: number | null) => void;
 }
 
-/** A node in a process of its own. */
+/** A handle to a MemDB node that runs in a child process. */
 export interface ChildNode {
   readonly pid: number | undefined;
   readonly running: boolean;
@@ -63,15 +63,15 @@ export function startChildNode(options: ChildNodeOptions): ChildNode {
   };
 }
 
-/** One of the processes of a server. */
+/** A handle to one child process of a multi-process server, as its supervisor holds it. */
 export interface ChildServer {
   readonly channel: IpcChannel;
-  /** Resolves, with a text for people, when the process has ended and its log is read. */
+  /** Resolves with the exit code or signal as text, once the process has ended and all its log output was read. */
   readonly ended: Promise<string>;
   readonly signal: (name: 'SIGTERM' | 'SIGKILL') => void;
 }
 
-/** Starts a process for a supervisor, in a process group of its own too. `onLine` gets its log line by line. */
+/** Starts a supervised server process in its own process group. `onLine` receives each line of its log. */
 export function startChildServer(
   environment: Readonly<Record<string, string | undefined>>,
   onLine: (channel: string) => void,

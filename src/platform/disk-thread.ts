@@ -3,7 +3,7 @@ import { toDiskError } from './disk/disk-error.js';
 import type { DiskReply, DiskReplyError, DiskRequest } from './disk-worker.js';
 import { startWorkerThread, type WorkerThread } from './worker-thread.js';
 
-/** On an error, `reply` is empty. */
+/** The completion callback of a request to the disk thread. On an error, `reply` holds no data. */
 type Done = (error: DiskError | undefined, reply: DiskReply) => void;
 
 interface Waiting {
@@ -16,7 +16,7 @@ interface Waiting {
  * thread starts at first use, and keeps the process alive only while a request is pending.
  */
 export class DiskThread {
-  /** In the order of the requests, which is the order in which the worker answers. */
+  /** The unanswered requests, oldest first. The worker answers them in this order. */
   #waiting: Waiting[] = [];
   #worker: WorkerThread<DiskRequest> | undefined;
 

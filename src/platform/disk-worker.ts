@@ -6,7 +6,7 @@ import { codecFor, expandFilePart } from './disk/expand-file.js';
 import { createFile } from './disk/file-calls.js';
 import { answerRequests } from './worker-thread.js';
 
-/** `path` is absolute; `name` is the path that messages show. */
+/** A file operation for the disk worker thread. `path` is absolute; `name` is the path shown in error messages. */
 export type DiskRequest = Action & { readonly name: string; readonly path: string; readonly bytes: number };
 
 type Action =
@@ -22,11 +22,11 @@ type Action =
 export interface DiskReply {
   /** Size of the file that was created. */
   readonly bytes?: number;
-  /** What was read. */
+  /** The bytes that a `read` or `expand` request has read. */
   readonly content?: Uint8Array;
   /** For a compressed file, where the next read continues. */
   readonly next?: CompressedPlace;
-  /** Absent on success. A created file and its name are then durable. */
+  /** Why the request failed. If absent, it succeeded, and any file that it created is durable. */
   readonly error?: DiskReplyError;
 }
 
@@ -38,7 +38,7 @@ export interface DiskReplyError {
   readonly offset?: number;
 }
 
-/** Real zeros: blocks that `fallocate` reserves still cost a metadata write at the first sync that touches them. */
+/** Zeros to write into preallocated files. With `fallocate` instead, each block's first sync would write metadata. */
 const zeros = new Uint8Array(1024 * 1024);
 const device = new DeviceReader();
 

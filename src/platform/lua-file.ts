@@ -6,7 +6,10 @@ import { withMeter } from './wasm-meter.js';
 const require = createRequire(import.meta.url);
 let metered: Uint8Array | undefined;
 
-/** Lua 5.1 as WebAssembly, with a meter. The bundler puts it beside the program; without a bundle it comes from its package. */
+/**
+ * Reads the Lua 5.1 WebAssembly binary, instrumented to count execution steps. A bundle has it as `lua.wasm`; otherwise
+ * it is loaded from its npm package and instrumented here.
+ */
 export function readLua(): Uint8Array {
   const beside = fileURLToPath(new URL('./lua.wasm', import.meta.url));
   if (existsSync(beside)) return readFileSync(beside);

@@ -8,16 +8,17 @@ import { answerRequests, startWorkerThread } from './worker-thread.js';
 /** Limit of the thread's JavaScript heap; Lua has its own memory. A larger reply ends the thread. */
 const HEAP_MEGABYTES = 128;
 /**
- * After an answer, the main thread waits briefly for the script's next query, and keeps that up for a while. With one
- * answer per event-loop turn, a script with a thousand commands would run out of time on a busy node.
+ * After answering a script's query, the main thread blocks up to `NEXT_QUERY_WAIT_MS` for the next one, and repeats
+ * this for up to `ANSWERING_MS`. With only one answer per event loop iteration, a script with a thousand commands would
+ * time out on a busy node.
  */
 const [NEXT_QUERY_WAIT_MS, ANSWERING_MS] = [0.1, 2];
-/** Indexes of `ThreadData.counts`. */
+/** Indexes of the query counter and the answer counter in the shared array `ThreadData.counts`. */
 const [QUERIED, ANSWERED] = [0, 1];
 
 interface ThreadData {
   readonly lua: Uint8Array;
-  /** Carries the thread's queries and their answers. */
+  /** The channel for the script thread's queries (`redis.call`) and the main thread's answers. */
   readonly port: MessagePort;
   /** Number of queries and of answers so far, in shared memory. Each thread waits on the other's count. */
   readonly counts: Int32Array;
@@ -63,8 +64,8 @@ function startThread<Request, Reply, Query, Answer>(events: LuaThreadEvents<Repl
 }
 
 /**
- * Runs in the thread. `begin` gets Lua's WebAssembly and a function that queries the main thread, and returns the
- * function that answers each request.
+ * The entry point of the script worker thread. `begin` gets Lua's WebAssembly and a function that queries the main
+ * thread, and returns the handler for script requests.
  */
 export function serveScriptRequests<Request, Reply, Query, Answer>(
   begin: (lua: Uint8Array, queryMainThread: (query: Query) => Answer) => (request: Request) => Reply,

@@ -42,10 +42,13 @@ const OPERANDS: readonly (readonly [first: number, last: number, integers: numbe
   [0x3f, 0x42, 1],
   [0x45, 0xc4, 0],
 ];
-/** After `Op.prefix`, the numbers up to this one are conversions. The later ones copy or fill any amount in one step. */
+/**
+ * The highest sub-opcode after the prefix 0xfc that is a numeric conversion. Higher ones are bulk copies and fills,
+ * whose cost cannot be metered.
+ */
 const LAST_CONVERSION = 7;
 
-/** Returns a copy of a module that exports a `Meter`. Throws if the module has an instruction that is unknown here. */
+/** Instruments a WebAssembly module to count its steps and export a `Meter`. Throws on an unsupported instruction. */
 export function withMeter(module: Uint8Array): Uint8Array {
   const sections = sectionsOf(module);
   const listOf = (id: number): List => sections.get(id) as List;
@@ -97,7 +100,7 @@ function sectionsOf(module: Uint8Array): Map<number, List> {
   return sections;
 }
 
-/** The parts of a function's body, with `step` at its start and at the start of each loop. */
+/** Returns a function's bytecode in pieces, with the counting code `step` inserted at its start and in each loop. */
 function meteredBody(body: Uint8Array, step: Uint8Array): Uint8Array[] {
   const reader = new Reader(body);
   // Each group of local variables has a count and a type.
@@ -121,12 +124,12 @@ function skipOperands(reader: Reader, op: number): void {
   }
 }
 
-/** An unsigned integer in LEB128. */
+/** Encodes an unsigned integer as LEB128. */
 function leb(value: number): Uint8Array {
   return value < 0x80 ? Uint8Array.of(value) : Uint8Array.of((value & 0x7f) | 0x80, ...leb(value >>> 7));
 }
 
-/** The parts as one, after their length. */
+/** Concatenates the parts, and prefixes them with their total length in LEB128. */
 function sized(parts: readonly Uint8Array[]): Uint8Array {
   const bytes = Buffer.concat(parts);
   return Buffer.concat([leb(bytes.length), bytes]);
@@ -149,7 +152,7 @@ class Reader {
     return this.#bytes[this.#at++];
   }
 
-  /** An unsigned integer in LEB128. A signed one ends at the same byte. */
+  /** Reads an unsigned LEB128 integer. It can also skip a signed one, which has the same length. */
   integer(): number {
     const byte = this.byte();
     return byte < 0x80 ? byte : byte - 0x80 + 0x80 * this.integer();
@@ -164,7 +167,7 @@ class Reader {
     return this.#bytes.subarray(this.#at - count, this.#at);
   }
 
-  /** Bytes that follow their length. */
+  /** Reads a length-prefixed byte string. */
   sized(): Uint8Array {
     return this.bytes(this.integer());
   }
@@ -173,7 +176,7 @@ class Reader {
     return this.bytes(this.#bytes.length - this.#at);
   }
 
-  /** What was read since the last call. */
+  /** Returns the bytes that were consumed since the previous call of this method. */
   passed(): Uint8Array {
     const from = this.#passed;
     this.#passed = this.#at;

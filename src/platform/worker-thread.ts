@@ -1,20 +1,20 @@
 import { parentPort, Worker, type WorkerOptions } from 'node:worker_threads';
 import type { Thread, ThreadEvents } from '../ports/thread.js';
 
-/** A reply has the number of its request. Requests count from 1; the message 0 says that the thread is ready. */
+/** A message with a sequence number. Requests count from 1, and a reply repeats its request's number; 0 means ready. */
 type Numbered<Body> = readonly [number: number, body: Body];
 const READY = 0;
 
 export interface WorkerThread<Request> extends Thread<Request> {
-  /** Whether the thread keeps the process alive. At first it does not. */
+  /** Sets whether the thread keeps the process alive. Initially it does not. */
   keepAlive(isKept: boolean): void;
-  /** Resolves when the thread has stopped. */
+  /** Terminates the thread, and resolves once it has stopped. */
   end(): Promise<void>;
 }
 
 /**
- * Starts a thread whose program calls `answerRequests`. Node.js drops a message that it cannot deserialize. The thread
- * then fails, since each later reply would be taken for that of the request before it.
+ * Starts a worker thread whose program calls `answerRequests`. Node.js drops messages that it cannot deserialize. If
+ * that happens the thread is failed, since later replies would be matched to the wrong requests.
  */
 export function startWorkerThread<Request, Reply>(
   program: URL,
@@ -54,7 +54,7 @@ export function startWorkerThread<Request, Reply>(
   };
 }
 
-/** Runs in the thread. The buffers that `movedOf` names are transferred with a reply instead of being copied. */
+/** Serves requests inside a worker thread. The buffers that `movedOf` returns are transferred instead of copied. */
 export function answerRequests<Request, Reply>(
   answer: (request: Request) => Reply,
   movedOf: (reply: Reply) => ArrayBuffer[] = () => [],

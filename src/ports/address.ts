@@ -5,7 +5,7 @@ export function formatAddress(address: Address): string {
   return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
 }
 
-/** The inverse of `formatAddress`, for names that it wrote. */
+/** Parses a `host:port` string that `formatAddress` produced. Does not validate it. */
 export function parseAddress(name: string): Address {
   const colon = name.lastIndexOf(':');
   const host = name.slice(0, colon);

@@ -23,8 +23,8 @@ export interface Disk {
   /** Replaces a small file atomically; durable on return. Blocks, so use it only at start-up. */
   replace(path: string, bytes: Uint8Array): void;
   /**
-   * As `replace`, off the event loop and at any time: the old content or the new one, never a mixture. `bytes` must not
-   * change before `done` is called.
+   * Replaces a file atomically and durably, without blocking the event loop. `bytes` must not change before `done` is
+   * called.
    */
   replaceLater(path: string, bytes: Uint8Array, done: (error?: DiskError) => void): void;
   /**

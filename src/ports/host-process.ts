@@ -2,7 +2,7 @@
 export interface MetricsReading {
   readonly counters: Readonly<Record<string, number>>;
   readonly gauges: Readonly<Record<string, number>>;
-  /** Counts per bucket; the last one counts values above all bounds. */
+  /** For each histogram, its count per bucket. The last bucket counts values above all bounds. */
   readonly histograms: Readonly<Record<string, readonly number[]>>;
   /** Upper bounds of the buckets in seconds. */
   readonly bounds: readonly number[];
@@ -11,7 +11,7 @@ export interface MetricsReading {
 /** The memory of a container or service, with all its processes. */
 export interface ContainerMemory {
   readonly limitBytes: number;
-  /** Without the page cache, which the kernel frees before it ends a process. */
+  /** Memory in use, excluding the page cache, which the kernel reclaims before it kills a process. */
   readonly usedBytes: number;
 }
 
@@ -24,7 +24,7 @@ export interface HostProcess {
   readonly startedAtMs: number;
   /** Memory of the process that is in RAM. */
   residentBytes(): number;
-  /** Undefined where nothing limits the memory of the process. */
+  /** The memory limit and usage of this process's container (cgroup); undefined if there is no limit. */
   containerMemory(): ContainerMemory | undefined;
   /** CPU time spent so far, in the process and in the kernel for it. */
   cpuSeconds(): number;

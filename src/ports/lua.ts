@@ -2,22 +2,25 @@ import type { Thread, ThreadEvents } from './thread.js';
 
 /** The Lua interpreter, and a thread to run it in. Both are loaded on demand. */
 export interface LuaPort<Request, Reply, Query, Answer> {
-  /** Lua 5.1 as a WebAssembly module that exports a `Meter`. */
+  /** Returns the Lua 5.1 interpreter as a WebAssembly binary that counts its execution steps (see `Meter`). */
   read(): Uint8Array;
   startThread(events: LuaThreadEvents<Reply, Query, Answer>): Thread<Request>;
 }
 
 export interface LuaThreadEvents<Reply, Query, Answer> extends ThreadEvents<Reply> {
-  /** Answers a query that the thread makes during a request, and blocks on. If this throws, the thread fails. */
+  /** Answers a query (a `redis.call`) on which the Lua thread is blocked. If this throws, the thread fails. */
   readonly onQuery: (query: Query) => Answer;
 }
 
-/** Counts the steps of a WebAssembly module, which traps as soon as it has taken more than it was allowed. */
+/**
+ * An execution budget for a WebAssembly module. Each function call or loop iteration is one step, and the module traps
+ * when the budget is exceeded.
+ */
 export interface Meter {
-  /** Sets the number of steps that are left. At first it is 0. */
+  /** Sets the remaining budget of execution steps. Initially it is 0. */
   allow(steps: number): void;
-  /** Charges steps for work that was done outside the module. Fractions are dropped. */
+  /** Deducts steps from the execution budget, for work done outside the WebAssembly module. Fractions are dropped. */
   spend(steps: number): void;
-  /** Negative after the trap. */
+  /** The remaining budget of execution steps; negative once the module has exceeded it and trapped. */
   stepsLeft(): number;
 }

@@ -3,7 +3,7 @@ export type LogFields = Readonly<Record<string, string | number | boolean | unde
 
 /** Logs and metrics. Calls never throw and never block. */
 export interface Telemetry {
-  /** `event` is a stable kebab-case name; the sentence for a person goes into `fields.message`. */
+  /** Writes a log line. `event` is a stable kebab-case name; readable text goes into `fields.message`. */
   log(level: LogLevel, event: string, fields?: LogFields): void;
   /** False if debug lines are discarded, so that callers need not build them. */
   readonly isVerbose?: boolean;
@@ -16,7 +16,7 @@ export interface Telemetry {
 }
 
 export interface Counter {
-  /** Hot paths add to this field; it is read when metrics are collected. */
+  /** The counter's total. Callers increment it directly; it is read when metrics are collected. */
   value: number;
 }
 

@@ -6,7 +6,7 @@ export interface Address {
 
 /** Byte-stream connections. A handler is called synchronously, but never from inside its own call to the transport. */
 export interface Transport {
-  /** Starts to accept. `ready` is called once, with the bound address (port 0 is replaced) or an error. */
+  /** Starts to accept connections. `ready` is called once, with the bound address (port 0 is replaced) or an error. */
   listen(
     address: Address,
     accept: (connection: Connection) => ConnectionHandler,
@@ -28,14 +28,14 @@ export interface ConnectionHandler {
    * the transport leaves headroom there so that a partial frame can be moved in front of what follows it.
    */
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void;
-  /** All retained bytes (see `Connection.write`) were sent. */
+  /** Called when all output that `Connection.write` had to buffer has been sent. */
   onDrain?(): void;
   /**
    * The peer has closed its sending side, and may still read. A handler with this method may keep writing, and must
    * end the connection itself. Without it, or if the transport cannot detect a half-close, the connection closes.
    */
   onEnd?(): void;
-  /** Called exactly once, last; also for a dial that failed. */
+  /** Called exactly once, as the last event, when the connection has closed or could not be established. */
   onClose(error?: Error): void;
 }
 
@@ -49,13 +49,13 @@ export interface Connection {
   write(bytes: Uint8Array, start: number, end: number, onSent?: () => void): boolean;
   /** Bytes accepted by `write` that the kernel has not taken yet. */
   retainedBytes(): number;
-  /** Total bytes that the kernel has taken. It also grows while a large write is only partly sent. */
+  /** Total bytes handed to the kernel for sending so far, including the sent part of an unfinished write. */
   takenBytes(): number;
-  /** Stops and restarts `onData`, which applies backpressure to the peer. */
+  /** Stops calling `onData` until `resume`, which applies backpressure to the peer. */
   pause(): void;
   resume(): void;
-  /** Sends what is retained, then closes. */
+  /** Sends the buffered output, then closes the connection. */
   end(): void;
-  /** Closes at once, dropping what is retained. `onClose` follows in a later turn. */
+  /** Closes the connection at once and drops buffered output. `onClose` follows in a later event loop iteration. */
   destroy(): void;
 }

@@ -2,15 +2,18 @@ import type { Clock } from './clock.js';
 import type { Timers } from './timers.js';
 
 /**
- * One turn of the event loop, whose output is sent together. A component with something to send or write calls `wake`.
- * At the end of the turn each stage runs once, in the order in which the stages were added.
+ * Batches the output of one event loop iteration (a turn). A component with something to send or write calls `wake`. At
+ * the end of the turn each registered callback (a stage) runs once, in the order of registration.
  */
 export class Turn {
   readonly #timers: Timers;
   readonly #clock: Clock;
   readonly #stages: (() => void)[] = [];
   #awake = false;
-  /** The stages are running. Reading the clock there must not schedule another turn, or waiting work would spin. */
+  /**
+   * True while the end-of-turn callbacks run. Reading the clock then must not schedule them again, or the event loop
+   * would never be idle.
+   */
   #isEnding = false;
   #nowMs = 0;
   #wallMs = 0;
@@ -24,7 +27,9 @@ export class Turn {
     this.#stages.push(stage);
   }
 
-  /** Monotonic milliseconds, read at most once a turn: reading the clock costs more than a lookup. */
+  /**
+   * Monotonic milliseconds, cached for each event loop iteration, since reading the clock costs more than a key lookup.
+   */
   get nowMs(): number {
     if (this.#nowMs === 0) {
       this.#nowMs = this.#clock.monotonicMs();
@@ -42,7 +47,7 @@ export class Turn {
     return this.#wallMs;
   }
 
-  /** The time, in Unix milliseconds, to which a new TTL is added: `wallMs`, unless the nodes' clocks differ. */
+  /** The Unix time in milliseconds from which a new TTL counts: `wallMs`, adjusted if the nodes' clocks differ. */
   get beginMs(): number {
     return this.#clock.beginMs?.() ?? this.wallMs;
   }

@@ -24,7 +24,7 @@ function expanded(image: Uint8Array, codec: BlockCodec): Uint8Array {
   throw new Error(`damaged at ${content.damagedAt}`);
 }
 
-test('at least one codec is installed where tests run', (t) => {
+test('at least one LZ4 package is installed in the test environment', (t) => {
   t.true(codecs.length > 0);
 });
 
@@ -39,7 +39,7 @@ for (const codec of codecs) {
     }
   });
 
-  test(`${codec.name}: text shrinks to less than half, and noise grows by no more than the headers`, (t) => {
+  test(`${codec.name}: text compresses to less than half, and random data grows only by the headers`, (t) => {
     t.true(text.length > 4 * BLOCK_BYTES);
     t.true(compressImage(text, codec).length < text.length / 2);
     t.true(compressImage(noise(BLOCK_BYTES), codec).length <= BLOCK_BYTES + 40);
@@ -58,7 +58,7 @@ for (const codec of codecs) {
   });
 }
 
-test('every codec reads what the others wrote', (t) => {
+test('each LZ4 package decompresses the files that the others compressed', (t) => {
   for (const writer of codecs) {
     for (const reader of codecs) t.deepEqual(expanded(compressImage(text, writer), reader), text);
   }

@@ -11,7 +11,7 @@ function warningAt(limit: string, settings: Record<string, string> = {}): string
   return loadConfig({ flags, machine: { hostName: 'h', memoryLimitBytes: parseBytes(limit) } }).warnings.join();
 }
 
-test('the memory limit of a container is the lowest of its control group and those above, in both versions', (t) => {
+test('the memory limit of a container is the lowest of its cgroup and all ancestors, in cgroup v1 and v2', (t) => {
   const memory = (own: string, files: Record<string, string | number>) =>
     containerMemory((path) =>
       path === '/proc/self/cgroup' ? own : `${files[path.replace('/sys/fs/cgroup/', '')] ?? ''}`,

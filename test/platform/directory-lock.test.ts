@@ -36,7 +36,7 @@ test('the error of a directory in use names the process that holds it and what t
   t.deepEqual(lockFiles(directory), ['LOCK']);
 });
 
-test('a running process keeps others out, and its death by kill -9 lets them in', async (t) => {
+test('a directory lock excludes other processes, and is released when its holder is killed', async (t) => {
   const directory = directoryOf(t);
   const child = spawn(
     process.execPath,
@@ -112,7 +112,7 @@ test("a process that reads a directory's files is detected by their access times
   t.regex(error?.message ?? '', /in use by process 1 of another container or machine/);
 });
 
-test('a process with a reused pid does not hold the lock', (t) => {
+test('a process that reuses the pid of a dead lock holder is not mistaken for the holder', (t) => {
   const directory = directoryOf(t);
   const own = ownIdentity();
   const stale = { ...own, startTicks: '1', token: '0123456789abcdef' };

@@ -27,7 +27,7 @@ for (const [name, make] of DISTINCT_WORLDS) {
     });
   };
 
-  promise('replaceLater puts a whole new file in place of the old one, later', async (calls, t) => {
+  promise('replaceLater asynchronously replaces the whole content of a file', async (calls, t) => {
     const { disk } = calls;
     disk.makeDirectory('log');
     disk.replace('log/f', bytes('old, and longer'));
@@ -54,7 +54,7 @@ for (const [name, make] of DISTINCT_WORLDS) {
     t.false(disk.exists('nowhere'));
   });
 
-  promise('rename gives a file its new name, contents and open files with it', async (calls, t) => {
+  promise('a renamed file keeps its content, and handles that are open on it stay valid', async (calls, t) => {
     const { disk } = calls;
     disk.makeDirectory('log');
     disk.replace('log/a', bytes('content'));

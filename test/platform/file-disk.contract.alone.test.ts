@@ -34,7 +34,7 @@ for (const [name, make] of DISTINCT_WORLDS) {
     });
   };
 
-  promise('a data directory has one holder at a time', async (world, t) => {
+  promise('a data directory cannot be locked twice at the same time', async (world, t) => {
     world.disk.lock();
     throwsKind(t, 'locked', world.lockAgain);
     world.disk.unlock();
@@ -42,7 +42,7 @@ for (const [name, make] of DISTINCT_WORLDS) {
     world.disk.unlock();
   });
 
-  promise('replace puts a whole new file in place of the old one', async ({ disk }, t) => {
+  promise('replace overwrites the whole content of a file', async ({ disk }, t) => {
     disk.lock();
     disk.replace('identity', bytes('first, and longer'));
     disk.replace('identity', bytes('second'));
@@ -52,7 +52,7 @@ for (const [name, make] of DISTINCT_WORLDS) {
     t.deepEqual(disk.list(''), ['empty', 'identity']);
   });
 
-  promise('a missing path throws kind missing, except in list, exists and remove', async ({ disk }, t) => {
+  promise('a missing path throws a DiskError, except in list, exists and remove', async ({ disk }, t) => {
     disk.lock();
     throwsKind(t, 'missing', () => disk.read('nowhere'));
     throwsKind(t, 'missing', () => disk.open('nowhere'));
@@ -63,7 +63,7 @@ for (const [name, make] of DISTINCT_WORLDS) {
     disk.remove('nowhere');
   });
 
-  promise('directories hold files of their own', async ({ disk }, t) => {
+  promise('each subdirectory lists only its own files', async ({ disk }, t) => {
     disk.lock();
     disk.makeDirectory('log/old');
     disk.makeDirectory('log');
@@ -125,7 +125,7 @@ for (const [name, make] of DISTINCT_WORLDS) {
     t.is(text(disk.read('f').subarray(1990)), 'hello\0\0\0hello');
   });
 
-  promise('a part of a file is read off the loop, and a file that is missing is an error', async (world, t) => {
+  promise('readLater reads a byte range asynchronously, and reports an error for a missing file', async (world, t) => {
     const { disk } = world;
     disk.lock();
     disk.replace('f', bytes('0123456789'));
@@ -143,7 +143,7 @@ for (const [name, make] of DISTINCT_WORLDS) {
     t.deepEqual(read, ['3456', '89', 'missing']);
   });
 
-  promise('sync calls back later, once for each call, and closing does not lose it', async (world, t) => {
+  promise('each sync calls back once, asynchronously, even if the file is closed meanwhile', async (world, t) => {
     const { disk } = world;
     disk.lock();
     await preallocate(world, disk, 'f', 10_000);

@@ -24,7 +24,7 @@ noPlace('creating a directory fails, and does not loop, where an existing parent
   t.throws(() => new FileDisk('/proc/memdb/data').lock(), { instanceOf: DiskError, message: /create the directory/ });
 });
 
-test('missing parent directories are created too', async (t) => {
+test('creating the data directory also creates its missing parents', async (t) => {
   const disk = diskOf(t);
   const deep = new FileDisk(join(disk.directory, 'a', 'b', 'c'));
   deep.lock();
@@ -67,14 +67,14 @@ fullDevice('a replace on a full disk leaves the old file', (t) => {
   t.deepEqual([...disk.read('identity')], [1, 2, 3]);
 });
 
-test('only the owner can read the data', (t) => {
+test('data files are readable only by the user who owns them', (t) => {
   const disk = diskOf(t);
   disk.replace('identity', new Uint8Array(1));
   t.is(statSync(disk.directory).mode & 0o777, 0o700);
   t.is(statSync(join(disk.directory, 'identity')).mode & 0o777, 0o600);
 });
 
-test('unfinished files are not listed, and are removed at the next start-up', (t) => {
+test('leftover temporary files are not listed, and are removed at the next start-up', (t) => {
   const disk = diskOf(t);
   mkdirSync(join(disk.directory, 'log'));
   writeFileSync(join(disk.directory, 'log', '7.tmp'), 'half');
@@ -84,7 +84,7 @@ test('unfinished files are not listed, and are removed at the next start-up', (t
   t.false(disk.exists('log/7.tmp'));
 });
 
-test('several preallocations at once are all made', async (t) => {
+test('concurrent preallocations each create their file', async (t) => {
   const disk = diskOf(t);
   const names = ['a', 'b', 'c', 'd'];
   const errors = await Promise.all(names.map((name, index) => preallocate(disk, name, 100_000 * (index + 1))));
@@ -95,7 +95,7 @@ test('several preallocations at once are all made', async (t) => {
   );
 });
 
-test('syncing again after a failed sync is a broken invariant', async (t) => {
+test('syncing a file again after a failed sync fails an assertion', async (t) => {
   const disk = diskOf(t);
   // A pipe cannot be synced.
   spawnSync('mkfifo', [join(disk.directory, 'pipe')]);

@@ -17,7 +17,7 @@ async function start(
   return { url: `http://127.0.0.1:${bound.port}`, port: bound.port };
 }
 
-test('a node that lives but is not ready says why', async (t) => {
+test('the readiness probe of a live but unready node fails with the reason', async (t) => {
   let reason: string | undefined = 'reading the log: 40 %';
   const { url } = await start(t, { ready: () => reason });
   const before = await fetch(`${url}/readyz`);
@@ -28,14 +28,14 @@ test('a node that lives but is not ready says why', async (t) => {
   t.is((await fetch(`${url}/readyz?verbose`)).status, 200);
 });
 
-test('metrics are Prometheus text', async (t) => {
+test('/metrics answers in the Prometheus text format', async (t) => {
   const { url } = await start(t);
   const response = await fetch(`${url}/metrics`);
   t.is(response.headers.get('content-type'), 'text/plain; version=0.0.4; charset=utf-8');
   t.is(await response.text(), 'memdb_x 1\n');
 });
 
-test('metrics that cannot be collected are an error of that request alone', async (t) => {
+test('a failure to collect metrics fails only that HTTP request', async (t) => {
   const { url } = await start(t, { metrics: () => Promise.reject(new Error('broken gauge')) });
   t.is((await fetch(`${url}/metrics`)).status, 500);
   t.is((await fetch(`${url}/livez`)).status, 200);
@@ -54,13 +54,13 @@ test('HEAD answers without a body; other methods and paths are refused in plain 
   t.true((await missing.text()).includes('/readyz'));
 });
 
-test('headers beyond the limit are refused', async (t) => {
+test('a request with oversized headers is refused', async (t) => {
   const { url } = await start(t);
   const response = await fetch(`${url}/livez`, { headers: { padding: 'x'.repeat(20_000) } });
   t.is(response.status, 431);
 });
 
-test('garbage closes its connection and no other', async (t) => {
+test('a malformed HTTP request closes only its own connection', async (t) => {
   const { url, port } = await start(t);
   const reply = await new Promise<string>((resolve, reject) => {
     const socket = connect(port, '127.0.0.1', () => socket.write('\0\x01garbage\r\n\r\n'));
@@ -75,7 +75,7 @@ test('garbage closes its connection and no other', async (t) => {
   t.is((await fetch(`${url}/livez`)).status, 200);
 });
 
-test('an address that is taken is an error that can be caught', async (t) => {
+test('listening on an address in use rejects with an error instead of crashing', async (t) => {
   const { port } = await start(t);
   const second = new HttpHealth({ live: () => undefined, ready: () => undefined, metrics: async () => '' });
   await t.throwsAsync(second.listen({ host: '127.0.0.1', port }), { code: 'EADDRINUSE' });

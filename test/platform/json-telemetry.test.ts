@@ -26,7 +26,7 @@ test('a log line is one JSON object with time, level, event and fields', (t) => 
   t.false(Number.isNaN(Date.parse(time)));
 });
 
-test('the level can change while running', (t) => {
+test('the log level can be changed at run time', (t) => {
   const { telemetry, lines } = capture();
   telemetry.log('debug', 'unseen');
   telemetry.setLevel('debug');
@@ -39,7 +39,7 @@ test('the level can change while running', (t) => {
   );
 });
 
-test('pretty lines name time, level, event, sentence and fields', (t) => {
+test('a log line in the pretty format shows time, level, event, message and fields', (t) => {
   const { telemetry, lines } = capture({ format: 'pretty' });
   telemetry.log('info', 'listening', { message: 'accepting connections', address: '127.0.0.1:10000', reason: 'a b' });
   t.regex(
@@ -48,7 +48,7 @@ test('pretty lines name time, level, event, sentence and fields', (t) => {
   );
 });
 
-test('counters are fields that a scrape reads, one for each set of labels', async (t) => {
+test('a scrape reports the current value of a counter separately for each set of labels', async (t) => {
   const { telemetry } = capture();
   const reads = telemetry.counter('requests_total', 'Requests.', { kind: 'get' });
   const writes = telemetry.counter('requests_total', 'Requests.', { kind: 'set' });
@@ -72,7 +72,7 @@ test('gauges are read at each scrape', async (t) => {
   t.is(seriesValue(await telemetry.metricsText(), 'memdb_connections'), 7);
 });
 
-test('a gauge without a value has no series', async (t) => {
+test('a gauge whose callback returns no value is left out of the scrape', async (t) => {
   const { telemetry } = capture();
   let lag: number | undefined = 3;
   telemetry.gauge('lag', 'Of a peer.', () => lag, { peer: 2 });
@@ -98,7 +98,7 @@ test('histograms count every observation in its bucket and all above', async (t)
   t.true(Math.abs((seriesValue(text, 'memdb_request_seconds_sum{kind="get"}') ?? 0) - 99.002101) < 1e-9);
 });
 
-test('a name means one kind of metric with one set of labels', (t) => {
+test('registering a metric name again with another type or other label names throws', (t) => {
   const { telemetry } = capture();
   telemetry.counter('things_total', 'Things.', { kind: 'a' });
   t.throws(() => telemetry.gauge('things_total', 'Things.', () => 1));

@@ -92,7 +92,7 @@ for (const [name, make] of DISTINCT_WORLDS) {
     t.true(clock.wallMs() > Date.parse('2024-01-01'));
   });
 
-  promise('random words and bytes take all values', async ({ random }, t) => {
+  promise('random integers and bytes cover their whole range', async ({ random }, t) => {
     const seen = new Set<number>();
     const bytes = new Uint8Array(4099);
     random.fill(bytes);

@@ -50,7 +50,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
     listener.close();
   });
 
-  promise('a buffer that write took may be overwritten at once', async (world, t) => {
+  promise('a buffer may be overwritten at once if write returns true', async (world, t) => {
     const { client, server, listener } = await connectPair(world);
     const buffer = new Uint8Array(64);
     let expected = 0;
@@ -70,7 +70,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
   });
 
   promise(
-    'a receiver that does not read makes write retain the bytes, and onDrain reports when they are sent',
+    'write buffers its bytes while the peer does not read, and onDrain reports when they are sent',
     async (world, t) => {
       const { client, server, listener } = await connectPair(world);
       server.connection?.pause();
@@ -111,7 +111,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
     listener.close();
   });
 
-  promise('nothing arrives while paused, everything after resume', async (world, t) => {
+  promise('a paused connection delivers no data, and delivers all of it after resume', async (world, t) => {
     const { client, server, listener } = await connectPair(world);
     server.connection?.pause();
     client.send(pattern(1000));
@@ -214,7 +214,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
     listener.close();
   });
 
-  promise('destroy drops what is retained and closes once, in a later turn', async (world, t) => {
+  promise('destroy drops unsent bytes, and calls onClose once, asynchronously', async (world, t) => {
     const { client, server, listener } = await connectPair(world);
     server.connection?.pause();
     client.send(pattern(16 * MIB));
@@ -244,7 +244,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
     listener.close();
   });
 
-  promise('an unanswered dial closes with an error and never opens', async (world, t) => {
+  promise('a connection attempt without a listener closes with an error and never opens', async (world, t) => {
     const { listener, address } = await listen(world, () => new RecordingEnd());
     let closed = false;
     listener.close(() => {
@@ -273,7 +273,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
     listener.close();
   });
 
-  promise('a dial that is destroyed at once closes once and never opens', async (world, t) => {
+  promise('a connection that is destroyed while connecting reports one close and never opens', async (world, t) => {
     const server = new RecordingEnd();
     const { listener, address } = await listen(world, () => server);
     const client = new RecordingEnd();
@@ -284,7 +284,7 @@ for (const [name, make] of CONTRACT_WORLDS) {
     listener.close();
   });
 
-  promise('a listener that closed leaves open connections open', async (world, t) => {
+  promise('closing a listener does not close the connections that it accepted', async (world, t) => {
     const { client, server, listener } = await connectPair(world);
     let closed = false;
     listener.close(() => {

@@ -62,7 +62,7 @@ async function arrivals(
   return { server, client };
 }
 
-test('all connections, accepted and dialled, receive into one buffer with headroom', async (t) => {
+test('incoming and outgoing connections share one receive buffer, with free space before the data', async (t) => {
   const { server, client } = await arrivals('shared');
   const all = [...server, ...client];
   t.is(all.length, 4);
@@ -70,14 +70,14 @@ test('all connections, accepted and dialled, receive into one buffer with headro
   t.is(new Set(all.map((arrival) => arrival.buffer)).size, 1);
 });
 
-test('the fallback receives chunk by chunk, without headroom', async (t) => {
+test('without the shared receive buffer, each read is delivered in a buffer of its own', async (t) => {
   const { server, client } = await arrivals('chunks');
   const all = [...server, ...client];
   t.is(all.length, 4);
   t.true(all.every((arrival) => arrival.start === 0 && arrival.length === 1));
 });
 
-test('an adopted connection is closed with its peer, and the listener with nothing left behind', async (t) => {
+test('an accepted connection closes cleanly when its peer does, and the listener can then close', async (t) => {
   const transport = new TcpTransport();
   await new Promise<void>((resolve) => {
     const listener = transport.listen(
@@ -157,7 +157,7 @@ for (const where of ['onData', 'onOpen', 'accept', 'onClose', 'onDrain']) {
   });
 }
 
-test('a retained buffer may be reused once the connection reports that its bytes were sent', async (t) => {
+test('a buffer passed to write may be reused once the connection reports that its bytes were sent', async (t) => {
   const transport = new TcpTransport({ receive: 'shared' });
   // More than the kernel takes at once.
   const bytes = new Uint8Array(16_000_000).fill(1);

@@ -6,7 +6,7 @@ import { LuaStack } from '../../src/redis/lua/lua-stack.js';
 import { Rand48 } from '../../src/redis/lua/rand48.js';
 import { openLibraries } from '../../src/redis/lua/standard-library.js';
 
-test('the meter refuses a module that could fill any amount of memory in one step', (t) => {
+test('step metering rejects a WebAssembly module that uses memory.fill, whose cost is unbounded', (t) => {
   const header = [0, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
   const noGlobals = [6, 1, 0];
   const memoryFill = [10, 7, 1, 5, 0, 0xfc, 11, 0, 0x0b];

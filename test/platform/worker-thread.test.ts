@@ -22,7 +22,7 @@ function echo(...words: string[]): Promise<unknown[]> {
   });
 }
 
-test('a thread answers in order, and fails rather than skip a reply', async (t) => {
+test('a worker thread replies in request order, and reports a failure if a reply is lost', async (t) => {
   const [whole, unreadable, lost, thrown] = await Promise.all([
     echo('a', 'b', 'c'),
     echo('a', 'too deep', 'c'),

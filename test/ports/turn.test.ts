@@ -3,7 +3,7 @@ import type { Clock } from '../../src/ports/clock.js';
 import type { Timers } from '../../src/ports/timers.js';
 import { Turn } from '../../src/ports/turn.js';
 
-test('a stage that reads the clock does not schedule another turn, and the next turn reads it again', (t) => {
+test('reading the clock in an end-of-turn callback neither schedules another turn nor leaves a stale time', (t) => {
   const due: (() => void)[] = [];
   let nowMs = 1;
   const timers = { endOfTurn: (end: () => void) => due.push(end) } as unknown as Timers;

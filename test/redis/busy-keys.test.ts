@@ -37,7 +37,7 @@ test('a multi-key command that fails for one key finishes the others before late
   t.like(last, { value: 'v' });
 });
 
-test('pipelined serial commands on one hot key are throttled, not refused', async (t) => {
+test('pipelined Paxos commands on one hot key are throttled, not refused', async (t) => {
   const url = await startNode(t);
   const clients = Array.from({ length: 5 }, () => new Redis(url));
   t.teardown(() => clients.map((redis) => redis.disconnect()));

@@ -67,7 +67,7 @@ const TABLE: readonly (readonly [lines: string, last: unknown])[] = [
 ];
 
 for (const [where, open] of Object.entries(ENTRY_POINTS)) {
-  test(`each command in the table returns its expected reply ${where}`, async (t) => {
+  test(`each Redis command returns its expected reply ${where}`, async (t) => {
     const node = await RealNode.start();
     t.teardown(() => node.stop());
     const ask = await open(t, node);
@@ -121,7 +121,7 @@ test("over HTTP an absolute expiry is stored unchanged, and a TTL counts by the 
   }
 });
 
-test('over HTTP, the error of a script says not-applied only if the script has written nothing', async (t) => {
+test('over HTTP, a failed script is reported as not applied only if it has written nothing', async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
   const db = await nativeClientAt(t, node);

@@ -39,7 +39,7 @@ function runOn(database: object, line: string) {
   );
 }
 
-test.serial('a SCAN without matches returns a cursor after the pages that its COUNT allows', async (t) => {
+test.serial('a SCAN that finds no match reads only as many pages as COUNT allows, then returns a cursor', async (t) => {
   const database = { scan: async (cursor: number) => ({ keys: [Buffer.from('page')], next: (cursor + 1) % 1000 }) };
   t.deepEqual(await runOn(database, 'scan 0 MATCH *:avatar'), ['4', []]);
   t.deepEqual(await runOn(database, 'scan 0 TYPE hash COUNT 10000'), ['40', []]);
@@ -62,7 +62,7 @@ test.serial('KEYS fails when its reply exceeds the size limit', async (t) => {
   await t.throwsAsync(async () => runOn(database, 'keys *'), { message: /list them with SCAN$/ });
 });
 
-test.serial('a transaction that reads a long value thousands of times gets an error for its replies', async (t) => {
+test.serial('EXEC returns an error if thousands of reads of a long value make its reply too large', async (t) => {
   const ask = await filled(t, []);
   await ask(['SET', 'k', 'x'.repeat(2 ** 20)]);
   await ask(['MULTI']);

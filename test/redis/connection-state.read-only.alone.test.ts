@@ -32,7 +32,7 @@ const DECISIONS = [
   'MULTI, DEL none other, EXEC',
 ];
 
-test('after READONLY a node without a quorum serves plain reads, but no conditional commands', async (t) => {
+test('after READONLY a node without a quorum serves reads, but no conditional commands', async (t) => {
   const [alone, ...others] = await startCluster(t, 3);
   const client = await clientAt(t, alone.redisPort);
   const ask = async (lines: string) => (await client.send(lines.split(', ').map((line) => line.split(' ')))).join('');

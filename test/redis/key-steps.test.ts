@@ -67,7 +67,7 @@ test('a read-modify-write is retried after a concurrent write, a limited number 
   t.is(await steps.run(KEY, key.content, increment), 11n);
 });
 
-test('a guessed version saves the read for a step that writes, but not for a read-only step', async (t) => {
+test('a read-modify-write that is given a cached version skips its read only if it writes', async (t) => {
   const key = new OneKey();
   let reads = 0;
   const steps = new KeySteps({ change: key.change.bind(key), get: () => key.get().finally(() => reads++) });

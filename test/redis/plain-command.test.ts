@@ -15,7 +15,7 @@ function requestOf(line: string): RespRequest {
 
 const ttlOf = (line: string): number => plainTtlMs(requestOf(line));
 
-test('GET and SET with at most a TTL take the plain fast path; invalid or serial forms do not', (t) => {
+test('GET and SET with at most a TTL take the fast path, but invalid or conditional forms do not', (t) => {
   t.deepEqual(['GET k', 'set k v', 'Set k v ex 60', 'SET k v PX 1500'].map(ttlOf), [0, 0, 60_000, 1500]);
   const others = [
     'GET',

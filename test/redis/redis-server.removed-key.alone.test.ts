@@ -8,7 +8,7 @@ import { RealNode } from '../harness/support/real-node.js';
 import { TEST_KEYS } from '../harness/support/test-keys.js';
 import { clientAt, nativeClientAt } from './support/node-client.js';
 
-test('removing a client key ends only its own connections, subscriptions and watches', async (t) => {
+test('revoking an authentication key ends only the connections, subscriptions and watches that use it', async (t) => {
   const peers = { ...TEST_KEYS.node, role: 'node' } as const;
   const kept = { id: 'kept', role: 'client', secret: new Uint8Array(32).fill(4) } as const;
   const renewed = { id: 'renewed', role: 'client', secret: new Uint8Array(32).fill(5) } as const;
@@ -33,7 +33,7 @@ test('removing a client key ends only its own connections, subscriptions and wat
   await ended;
 });
 
-test('FLUSHDB and FLUSHALL are logged with the client key that sent them', async (t) => {
+test('FLUSHDB and FLUSHALL are logged with the authentication key of their sender', async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
   const client = await clientAt(t, node.redisPort);
@@ -47,7 +47,7 @@ test('FLUSHDB and FLUSHALL are logged with the client key that sent them', async
   ]);
 });
 
-test('the manager logs a flush over HTTP with the client key behind the token', async (t) => {
+test('the manager logs a flush over HTTP with the authentication key that the token belongs to', async (t) => {
   const app = managerApp({ keysPage: async () => ({ keys: [], next: undefined }) });
   const lines: unknown[] = [];
   app.context.options.telemetry.log = (level, event, fields) => void (event === 'flush' && lines.push([level, fields]));

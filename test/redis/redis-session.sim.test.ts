@@ -7,7 +7,7 @@ import { SimReconfiguration } from '../harness/simulator/world/sim-reconfigurati
 const NIL = '$-1\r\n';
 const MiB = 2 ** 20;
 
-test('forwarded reads and serial commands fail over from a frozen replica within a second', async (t) => {
+test('forwarded reads and Paxos commands fail over from a frozen replica within a second', async (t) => {
   const stage = new RedisStage({ nodes: 4 });
   const { world, cluster } = stage;
   const [plain, serial] = ['plain', 'serial'].map((prefix) => {
@@ -52,7 +52,7 @@ test('a read sees the preceding write while its partition moves and the local di
   }
 });
 
-test('a round retried in a new epoch keeps a refused write ordered before the next write', async (t) => {
+test('a GETDEL of an absent key stays before a pipelined INCR when Paxos retries in a new epoch', async (t) => {
   const stage = new RedisStage({ nodes: 4 });
   const { world, cluster } = stage;
   const change = new SimReconfiguration(cluster);
@@ -73,7 +73,7 @@ test('a round retried in a new epoch keeps a refused write ordered before the ne
   t.deepEqual([...replies, ...(await stage.call('n1', ['GET', hashed.key]))], [NIL, ':1\r\n', '$1\r\n1\r\n']);
 });
 
-test('a refused write whose reply is lost in a crash is not applied after the next write', async (t) => {
+test('a GETDEL whose reply is lost in a crash is not reapplied after the INCR pipelined behind it', async (t) => {
   const stage = new RedisStage({ nodes: 3 });
   const { world, cluster } = stage;
   const hashed = keyWithReplicas(cluster, ([first]) => first === 'n3');
@@ -93,7 +93,7 @@ test('a refused write whose reply is lost in a crash is not applied after the ne
   t.deepEqual(await stage.call('n1', ['GET', hashed.key]), ['$1\r\n1\r\n']);
 });
 
-test('WATCH of an absent key notices a set and a delete that were purged since', async (t) => {
+test('WATCH of an absent key notices a set and a delete, even after the tombstone was purged', async (t) => {
   const stage = new RedisStage({ nodes: 3 });
   const { world, cluster } = stage;
   t.deepEqual(await stage.call('n1', ['WATCH', 'key']), [OK]);

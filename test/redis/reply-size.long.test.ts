@@ -1,7 +1,7 @@
 import test from 'ava';
 import { startNodeClient } from './support/node-client.js';
 
-test('an MGET that names a long value many times is refused at the limit of pending replies', async (t) => {
+test('an MGET that repeats the key of a large value is refused once its replies exceed the memory limit', async (t) => {
   const client = await startNodeClient(t);
   await client.send([['set', 'k', 'x'.repeat(2 ** 20)]]);
   const [refusal] = await client.send([['mget', ...Array(800).fill('k')]]);

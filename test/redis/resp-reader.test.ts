@@ -48,7 +48,7 @@ test('RESP requests are parsed however the input is split into chunks', (t) => {
   }
 });
 
-test('a deferred request is delivered again before any later request', (t) => {
+test('a request that the handler defers is offered again before any later request', (t) => {
   const heard = new RequestRecorder();
   heard.capacity = 2;
   heard.push(STREAM.slice(0, 60));

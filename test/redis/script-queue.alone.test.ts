@@ -57,7 +57,7 @@ test.serial('a slow script restarts in the worker thread, and its first attempt 
   t.deepEqual(telemetry.lines, ['warn hello 2']);
 });
 
-test.serial('a long script runs in the main thread once the worker has compiled it', async (t) => {
+test.serial('a script with a long source runs in the main thread once the worker has compiled it', async (t) => {
   const scripts = scriptLibrary();
   t.teardown(() => scripts.stop());
   const script = `local function unused(x) ${'x = x + 1 '.repeat(20_000)} end return redis.call('incr', KEYS[1])`;

@@ -46,7 +46,7 @@ test.serial('Lua is loaded lazily, and a fast script runs without a worker threa
   t.is(reads, 1);
 });
 
-test.serial('no expensive script finishes in the main thread or affects the next script', async (t) => {
+test.serial('expensive scripts are aborted in the main thread, and do not affect the next script', async (t) => {
   const { scripts, sent, slow } = withIdleThread(t);
   for (const [title, script] of Object.entries(GREEDY_SCRIPTS)) {
     const { reply, next } = await evaluate(scripts, script, undefined, script.includes('ARGV') ? GREEDY_ARGUMENTS : []);

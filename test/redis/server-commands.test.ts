@@ -58,7 +58,7 @@ test('MGET and MSET send one reply each, in order, even if one key is refused', 
   t.is(found, '*4\r\n$1\r\n3\r\n$-1\r\n$1\r\n2\r\n$1\r\n4\r\n');
 });
 
-test('SET accepts an expiry beyond the largest TTL of a plain write', async (t) => {
+test('SET accepts an expiry beyond the largest TTL that a native write request can encode', async (t) => {
   const client = await startNodeClient(t);
   const [stored, left] = await client.send([
     ['set', 'k', 'v', 'pxat', '9000000000000'],

@@ -58,7 +58,7 @@ const ACCEPTED: Readonly<Record<string, Reason>> = {
     /'-?0x( |\\000z)?'/i.test(call) && /^(operator|string\.format) false .*(a string value|got string)/.test(redis),
 };
 
-againstRedis('random calls of string, math and table give what they give in Redis', async (t, ask) => {
+againstRedis('random Lua string, math and table calls give the same results as in Redis', async (t, ask) => {
   const differences: object[] = [];
   const succeeded = new Set<string>();
   const counts: Record<string, number> = {};
@@ -105,7 +105,7 @@ againstRedis('random calls of string, math and table give what they give in Redi
   );
 });
 
-againstRedis('random values that a script returns become the replies that they become in Redis', async (t, ask) => {
+againstRedis('random return values of scripts are converted to the same replies as in Redis', async (t, ask) => {
   const differences: object[] = [];
   let version = '3';
   for (const scripts of batchesOf(replyScripts)) {

@@ -41,7 +41,7 @@ class SharedView {
   }
 }
 
-test('appends, overwrites and short reads copy a long value once', (t) => {
+test('repeated APPEND, SETRANGE and GETRANGE in a transaction copy a long value only once', (t) => {
   const view = viewOf('x'.repeat(4 * MiB));
   for (const line of repeated(500, 'append k y', 'setrange k 1 z', 'getrange k 0 9', 'strlen k')) run(view, line);
   t.is(view.copiedBytes, 4 * MiB + 1);
@@ -65,7 +65,7 @@ test('an in-place write changes neither an earlier reply nor the original value'
   }
 });
 
-test('a transaction pauses for other clients between many commands, and between long copies', async (t) => {
+test('a transaction with many commands or large copies yields to the event loop', async (t) => {
   const pausesOf = async (value: string, lines: readonly string[]): Promise<number> => {
     const shared = new SharedView(value);
     await shared.transact(lines);
@@ -76,7 +76,7 @@ test('a transaction pauses for other clients between many commands, and between 
   t.is(await pausesOf('x'.repeat(4 * MiB), repeated(9, 'setrange k 0 y', 'get k')), 4);
 });
 
-test('a transaction that copies too much is refused, and leaves the shared view unchanged', async (t) => {
+test('a transaction that copies too many bytes is refused, and none of its writes take effect', async (t) => {
   const shared = new SharedView('x'.repeat(8 * MiB));
   await t.throwsAsync(shared.transact(repeated(1000, 'setrange k 0 y', 'get k')), { message: /nothing was changed/ });
   t.is(shared.view.next, undefined);

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 
-/** LZ4's block format: no header, no length, no checksum. */
+/** Compresses and decompresses raw LZ4 blocks, which have no header, length or checksum. */
 export interface BlockCodec {
   readonly name: string;
   /** Compresses into `target`, which is as long as `source`. Returns the block's length, 0 when it does not fit. */
@@ -21,10 +21,10 @@ interface Lz4Napi {
 }
 
 const require = createRequire(import.meta.url);
-/** `lz4-napi` puts the content's length in front. */
+/** Size of the prefix with the uncompressed length, which `lz4-napi` puts before each block. */
 const LENGTH_BYTES = 4;
 
-/** The codec that is installed, `lz4` before `lz4-napi`; undefined when neither is. Both make the same blocks. */
+/** Loads the `lz4` package, or else `lz4-napi`; undefined if neither is installed. Their blocks are compatible. */
 export function loadBlockCodec(): BlockCodec | undefined {
   return loadLz4() ?? loadLz4Napi();
 }

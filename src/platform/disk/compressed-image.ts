@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import { COMPRESSED_START, type CompressedPlace } from '../../ports/disk.js';
 import type { BlockCodec } from './block-codec.js';
 
-/** "MEMDBLZ4" */
+/** The first half of the magic bytes "MEMDBLZ4" with which a compressed file begins. */
 const MAGIC_LOW = 0x444d454d;
 const MAGIC_HIGH = 0x345a4c42;
 const VERSION = 1;
@@ -12,10 +12,10 @@ const BLOCK_BYTES: number = 64 * 1024;
 const BLOCK_HEADER_BYTES = 8;
 /** Flag in a block's length: the block is stored uncompressed, since it did not shrink. */
 const STORED = 0x80000000;
-/** The largest size of a segment. */
+/** Limit for the uncompressed size of a file; equal to the maximum size of a log segment. */
 const CONTENT_BYTES_MAX: number = 2 ** 30;
 
-/** A compressed file (docs/log-format.md, "Compressed files") with this content. */
+/** Compresses `content` into the bytes of a compressed file (docs/log-format.md, "Compressed files"). */
 export function compressImage(content: Uint8Array, codec: BlockCodec): Uint8Array {
   const blocks = Math.ceil(content.length / BLOCK_BYTES);
   const image = new Uint8Array(HEADER_BYTES + blocks * BLOCK_HEADER_BYTES + content.length);
@@ -40,7 +40,7 @@ export function compressImage(content: Uint8Array, codec: BlockCodec): Uint8Arra
   return image.slice(0, at);
 }
 
-/** Whether the bytes begin as a compressed file does. */
+/** Whether the bytes begin with the header of a compressed file, judging by its magic number. */
 export function isCompressedImage(bytes: Uint8Array): boolean {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   return (
@@ -48,7 +48,7 @@ export function isCompressedImage(bytes: Uint8Array): boolean {
   );
 }
 
-/** Part of the content and the position after it, or the offset at which the image is damaged. */
+/** A decompressed part and the position at which to continue, or the offset at which the file is damaged. */
 type Expanded = { readonly content: Uint8Array; readonly next: CompressedPlace } | { readonly damagedAt: number };
 
 /**
@@ -62,8 +62,8 @@ export function expandImage(image: Uint8Array, codec: BlockCodec): Uint8Array | 
 }
 
 /**
- * About `length` bytes of the content, in whole blocks, from `place` on. `read` returns bytes of the file, fewer at its
- * end. Bytes after the last block count as damage.
+ * Decompresses about `length` bytes, in whole blocks, starting at `place`. `read` returns bytes of the compressed file,
+ * fewer at its end. Bytes after the last block count as damage.
  */
 export function expandPart(
   read: (at: number, bytes: number) => Uint8Array,
@@ -98,7 +98,7 @@ export function expandPart(
   return { content, next };
 }
 
-/** Bytes of the content, as the verified header says. */
+/** Verifies a compressed file's header. Returns the uncompressed size, or the offset of the damage. */
 function contentBytesOf(header: Uint8Array): number | { readonly damagedAt: number } {
   if (!isCompressedImage(header)) return { damagedAt: 0 };
   const view = new DataView(header.buffer, header.byteOffset, header.byteLength);

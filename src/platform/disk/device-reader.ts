@@ -3,9 +3,9 @@ import { systemErrorCode } from './disk-error.js';
 
 /** Direct I/O needs offsets, lengths and buffers aligned to the device's block size. This is a multiple of it. */
 const BLOCK_BYTES = 4096;
-/** The alignment that allocated memory is sure to have. */
+/** The minimum alignment, in bytes, of a newly allocated buffer. */
 const MEMORY_ALIGNMENT = 16;
-/** Only Linux has it. */
+/** The open flag for direct I/O; 0 on systems other than Linux, which lack it. */
 const O_DIRECT: number = constants.O_DIRECT ?? 0;
 
 /**
@@ -30,7 +30,7 @@ export class DeviceReader {
     }
   }
 
-  /** Undefined when the file system refuses every alignment. */
+  /** Reads a byte range with direct I/O. Returns undefined if the file system refuses every buffer alignment. */
   #readDirect(descriptor: number, position: number, length: number): Uint8Array | undefined {
     const skipped = position % BLOCK_BYTES;
     const bytes = Math.ceil((skipped + length) / BLOCK_BYTES) * BLOCK_BYTES;

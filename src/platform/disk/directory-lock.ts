@@ -19,12 +19,13 @@ import { takeKernelLock } from './kernel-lock.js';
 import { describeSelf, LOCK_NAME, type LockHolder, nameHolder, parseHolder } from './lock-holder.js';
 import { isOfOtherBoot, isRunning } from './process-identity.js';
 
-/** Time for a competing process, which also found the directory free, to write its name into `LOCK`. */
+/** Without a kernel lock: how long to wait after writing `LOCK` before checking that no competitor overwrote it. */
 const SETTLED_MS = 100;
 
 /**
- * Admits one process per directory. The holder has two kernel locks: on the directory, which is not removed by mistake,
- * and on the file `LOCK`, which network file systems also lock across machines. `LOCK` names the holder.
+ * Keeps a second process out of a data directory. The holder takes two kernel locks (flock): one on the directory,
+ * which still holds if `LOCK` is deleted, and one on the file `LOCK`, which also works across machines on network file
+ * systems. The content of `LOCK` identifies the holder.
  */
 export class DirectoryLock {
   readonly #directory: string;
@@ -100,7 +101,7 @@ export class DirectoryLock {
     return statSync(this.#path, { throwIfNoEntry: false })?.ino === fstatSync(file).ino;
   }
 
-  /** Files that earlier versions made beside `LOCK` while they took it. */
+  /** Removes the temporary `LOCK.*` files that earlier MemDB versions created while taking the lock. */
   #removeLeftovers(): void {
     for (const name of readdirSync(this.#directory)) {
       if (name.startsWith(`${LOCK_NAME}.`)) rmSync(join(this.#directory, name), { force: true });
@@ -121,7 +122,7 @@ export class DirectoryLock {
   }
 }
 
-/** On a full disk the file stays empty: the kernel lock is enough. */
+/** Writes this process's identity into `LOCK`. A full disk is tolerated if the kernel lock is held. */
 function writeHolder(file: number, kernelLock: boolean): string {
   const text = describeSelf(kernelLock);
   try {

@@ -26,7 +26,9 @@ export class DirectorySync {
     }
   }
 
-  /** A descriptor closed under a running sync could be given to another file, which would be synced instead. */
+  /**
+   * Closes the directories after all syncs finish. Otherwise a sync could hit another file that reused a descriptor.
+   */
   async close(): Promise<void> {
     await Promise.allSettled(this.#running);
     for (const descriptor of this.#descriptors.values()) closeSync(descriptor);

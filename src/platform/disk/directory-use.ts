@@ -6,7 +6,7 @@ import { withFile } from './file-calls.js';
 import { LOCK_NAME } from './lock-holder.js';
 import { ownFiles } from './process-directories.js';
 
-/** A running node's scrub reads a file at least every four seconds. */
+/** How long to watch for file reads. A running node's disk scrub reads a file at least every four seconds. */
 const WATCH_MS = 10_000;
 const POLL_MS = 100;
 

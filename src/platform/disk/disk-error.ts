@@ -1,6 +1,6 @@
 import { DiskError, type DiskErrorKind } from '../../ports/disk.js';
 
-/** The `code` of a system error, or an empty string. One that crossed from a worker is a plain object. */
+/** The `code` of a system error, or ''. Also accepts the plain objects in which worker threads report errors. */
 export function systemErrorCode(error: unknown): string {
   if (typeof error !== 'object' || error === null || !('code' in error)) return '';
   return typeof error.code === 'string' ? error.code : '';
@@ -15,7 +15,7 @@ export function toDiskError(path: string, action: string, error: unknown): DiskE
   return new DiskError(kind, path, `cannot ${action} ${path}: ${adviceOf(kind, code)}${reason}`, error);
 }
 
-/** Runs a call on `path`, and throws its failure as a `DiskError`. */
+/** Runs a file system call, and converts any exception into a `DiskError` that names `action` and `path`. */
 export function attempt<T>(path: string, action: string, call: () => T): T {
   try {
     return call();

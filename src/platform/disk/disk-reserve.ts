@@ -34,7 +34,7 @@ export class DiskReserve {
     return true;
   }
 
-  /** 0 when the file is missing or cannot be written. */
+  /** The current size of the reserve file; 0 if it is missing or not writable. */
   get #bytes(): number {
     try {
       return withFile(this.#path, 'r+', (file) => fstatSync(file).size);

@@ -12,7 +12,9 @@ export function expandFile(path: string, image: Uint8Array): Uint8Array {
   throw damaged(path, content.damagedAt);
 }
 
-/** As `Disk.readCompressedLater`, reading the file through `read`. Throws like `expandFile`. */
+/**
+ * Decompresses about `length` bytes of a file, starting at `place`. Throws `DiskError` kind `no-codec` or `damaged`.
+ */
 export function expandFilePart(
   path: string,
   read: (at: number, bytes: number) => Uint8Array,

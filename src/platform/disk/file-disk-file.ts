@@ -3,7 +3,7 @@ import { closeSync, fdatasync, fstatSync, readSync, writeSync } from 'node:fs';
 import type { DiskError, DiskFile } from '../../ports/disk.js';
 import { attempt, toDiskError } from './disk-error.js';
 
-/** One open file. */
+/** A `DiskFile` on the real file system, backed by an open file descriptor. */
 export class FileDiskFile implements DiskFile {
   readonly path: string;
   readonly #descriptor: number;
@@ -64,7 +64,7 @@ export class FileDiskFile implements DiskFile {
     this.#closeWhenIdle();
   }
 
-  /** A descriptor closed under a running sync could be given to another file, which would be synced instead. */
+  /** Closes the descriptor unless a sync is running, which could otherwise hit another file that reuses the number. */
   #closeWhenIdle(): void {
     if (this.#syncsRunning === 0) closeSync(this.#descriptor);
   }

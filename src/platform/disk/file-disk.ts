@@ -183,7 +183,7 @@ export class FileDisk implements Disk {
     attempt(directory, 'sync', () => withFile(this.#absolute(directory), 'r', fsyncSync));
   }
 
-  /** Creates the `DiskReserve`. On a full disk it retries until there is space. */
+  /** Creates the file that reserves disk space for a restart on a full disk. Retries until there is enough space. */
   keepReserve(): void {
     if (this.#reserve.isWhole) return;
     this.preallocate(RESERVE_NAME, RESERVE_BYTES, (error) => {
@@ -219,8 +219,8 @@ const writeLater = promisify(write);
 const syncLater = promisify(fsync);
 
 /**
- * As `createFile` without the directory sync, but in the runtime's thread pool. Only `close` runs here, since it does
- * not wait for the device and a thread switch costs more than the call.
+ * Replaces a file atomically (temporary file, sync, rename) in the runtime's thread pool. Does not sync the directory.
+ * Only `close` runs in the main thread, since it does not wait for the device and costs less than a thread switch.
  */
 async function writeAndRename(absolute: string, bytes: Uint8Array): Promise<void> {
   const temporary = absolute + TEMPORARY_SUFFIX;
@@ -249,7 +249,7 @@ async function removeFile(absolute: string): Promise<void> {
   }
 }
 
-/** Calls `done` outside the promise, so that an exception in it ends the process like any other. */
+/** Runs `work`, then calls `done` outside the promise chain, so that an exception in `done` ends the process. */
 function later(path: string, action: string, done: (error?: DiskError) => void, work: () => Promise<void>): void {
   callbackify(work)((error) => done(error ? toDiskError(path, action, error) : undefined));
 }

@@ -14,7 +14,7 @@ const PROGRAMS: readonly (readonly [string, ...string[]])[] = [
   ],
 ];
 
-/** `held`: by this process. `taken`: by another. `unknown`: locking is not possible here, and `why`. */
+/** The result of trying flock: `held` by this process, `taken` by another, or `unknown` if locking is unavailable. */
 export type KernelLock = { readonly state: 'held' | 'taken' } | { readonly state: 'unknown'; readonly why: string };
 
 /**

@@ -2,13 +2,13 @@ import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { isRunning, ownIdentity, type ProcessIdentity } from './process-identity.js';
 
-/** The lock file; everything else that a lock leaves in the directory starts with this name. */
+/** The name of a data directory's lock file. It is also the prefix of any temporary lock files. */
 export const LOCK_NAME = 'LOCK';
 
-/** The text is padded to this size, so that one write replaces all earlier content. */
+/** The lock file's content is padded to this size, so that one write replaces all earlier content. */
 const FILE_BYTES = 512;
 
-/** What `LOCK` says of the process that holds the lock. */
+/** The identity of the process that holds the directory lock, as stored in the file `LOCK`. */
 export interface LockHolder extends ProcessIdentity {
   /** Host name of the machine or container; empty if an earlier version wrote the file. */
   readonly host: string;
@@ -22,7 +22,7 @@ export function describeSelf(kernelLock: boolean): string {
   return JSON.stringify({ ...ownIdentity(), host: hostname(), kernelLock, token }).padEnd(FILE_BYTES);
 }
 
-/** Undefined if the file names no process, as after a power cut. */
+/** Parses the content of the lock file. Returns undefined if it is empty or invalid, as after a power cut. */
 export function parseHolder(text: string): LockHolder | undefined {
   let value: unknown;
   try {

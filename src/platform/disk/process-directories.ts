@@ -2,9 +2,9 @@ import { readdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { namesIn } from './file-calls.js';
 
-/** A server's first process uses the data directory itself. Each other one has a subdirectory: `process-2` etc. */
+/** Matches `process-2` etc., the data subdirectories of a multi-process server. Process 1 uses the parent itself. */
 const PART_NAME = /^process-([2-9]|[1-9]\d{1,2})$/;
-/** The name of such a subdirectory while it is being removed. */
+/** The temporary name of a `process-N` data subdirectory while it is being removed. */
 const REMOVED_NAME = 'process-removed';
 
 /** The data directory of a process. Processes are numbered from 1. */
@@ -26,7 +26,7 @@ export function removeProcessDirectory(dataDir: string, process: number): void {
   rmSync(removed, { recursive: true, force: true });
 }
 
-/** Paths of all files below a directory, without those of other processes. */
+/** Paths of all files below a data directory, except in the `process-N` subdirectories of other processes. */
 export function ownFiles(directory: string): string[] {
   return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
     const path = join(directory, entry.name);

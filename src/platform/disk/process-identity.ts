@@ -11,14 +11,14 @@ export interface ProcessIdentity {
   readonly bootId: string;
 }
 
-/** The calling process. */
+/** The identity (pid, start time and boot id) of the current process. */
 export function ownIdentity(): ProcessIdentity {
   return { pid: process.pid, startTicks: startTicks(process.pid) ?? '', bootId: bootId() };
 }
 
 /**
- * Whether that very process still runs. A zombie does not: its files are closed.
- * Processes of another PID namespace (a container) cannot be seen and count as gone.
+ * Whether the process with this identity is still running. A zombie, a later process with the same pid, and a process
+ * in another PID namespace (a container), which is invisible, all give false.
  */
 export function isRunning(identity: ProcessIdentity): boolean {
   if (identity.bootId !== bootId()) return false;
@@ -37,7 +37,7 @@ function bootId(): string {
   return textOrEmpty('/proc/sys/kernel/random/boot_id').trim();
 }
 
-/** Undefined if there is no such process; empty if it runs but its start time is unknown. */
+/** The start time of a process in clock ticks since boot; '' if unknown, undefined if no such process runs. */
 function startTicks(pid: number): string | undefined {
   try {
     return parseStartTicks(readFileSync(`/proc/${pid}/stat`, 'utf8'));

@@ -4,7 +4,7 @@ import { blockFor } from '../process/system-time.js';
 import { DirectoryLock } from './directory-lock.js';
 
 const PAUSE_MS = 20;
-/** At least ten seconds. A holder needs milliseconds, and the lock is released at once if it dies. */
+/** How often to try to take the lock: enough for ten seconds, whereas a holder keeps it for milliseconds. */
 const TRIES = 500;
 
 /**

@@ -3,7 +3,7 @@ import { textOrEmpty } from '../disk/file-calls.js';
 
 /** Descriptors reserved for files; at most a quarter of the limit. */
 const RESERVE_MAX = 64;
-/** Descriptors reserved for an idle node's own use, members and administrators; at most half of the limit. */
+/** File descriptors set aside for the runtime, other nodes and administrators; at most half of the limit. */
 const OTHERS_MAX = 64;
 
 /** How many files and connections this process may have open at once; Node.js has raised it as far as it may. */
@@ -14,8 +14,8 @@ const reserve: number = Math.min(RESERVE_MAX, Math.floor(descriptorsMax / 4));
 export const clientsPossible: number = descriptorsMax - reserve - Math.min(OTHERS_MAX, Math.floor(descriptorsMax / 2));
 
 /**
- * Whether enough descriptors remain after accepting this connection. The system assigns the lowest free one, so all
- * below this one are in use. A health `probe` may use half of the reserve.
+ * Whether enough file descriptors remain free after accepting this connection. The system assigns the lowest free
+ * number, so the socket's number shows how many are in use. A health `probe` may use half of those reserved for files.
  */
 export function leavesDescriptors(accepted: Socket, probe: boolean = false): boolean {
   const { _handle: handle } = accepted as unknown as { readonly _handle?: { readonly fd?: number } | null };

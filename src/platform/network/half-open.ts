@@ -3,17 +3,17 @@ import { formatAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
 import { remoteOf } from './socket-connection.js';
 
-/** A handshake takes one or two round trips. */
+/** Timeout for a TLS handshake, which normally takes one or two round trips. */
 const HANDSHAKE_MS = 5000;
-/** Far more than normally arrive at once. An unfinished handshake takes 75 KiB, so all of them take 75 MiB. */
+/** Maximum number of unfinished TLS handshakes. Each takes 75 KiB, so this bounds their memory at 75 MiB. */
 const HALF_OPEN_MAX = 1024;
 
 interface Entry {
   readonly socket: Socket;
   readonly timer: NodeJS.Timeout;
-  /** The peer has sent something. */
+  /** Whether the peer has sent any bytes on this connection. */
   begun: boolean;
-  /** Why it is about to close, if that is known. */
+  /** Why the handshake failed, if known. Reported when the connection closes. */
   reason: string | undefined;
 }
 
@@ -49,20 +49,20 @@ export class HalfOpen {
     }
   }
 
-  /** The connection with this remote end has sent something. */
+  /** Records that the peer at `remote` has sent its first bytes, so that a close now counts as a failed handshake. */
   began(remote: Address): void {
     const entry = this.#entries.get(formatAddress(remote));
     if (entry !== undefined) entry.begun = true;
   }
 
-  /** The connection with this remote end is secure. */
+  /** Stops tracking the connection from `remote`, because its handshake is complete. */
   done(remote: Address): void {
     const name = formatAddress(remote);
     const entry = this.#entries.get(name);
     if (entry !== undefined) this.#forget(name, entry);
   }
 
-  /** The connection with this remote end is about to close. */
+  /** Records why the handshake with `remote` failed, to be reported when the connection closes. */
   explain(remote: Address, reason: string): void {
     const entry = this.#entries.get(formatAddress(remote));
     if (entry !== undefined) entry.reason ??= reason;

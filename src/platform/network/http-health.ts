@@ -5,22 +5,22 @@ import { leavesDescriptors } from './descriptor-limit.js';
 import { boundAddress } from './tcp-listener.js';
 import type { TlsCredentials } from './tls-credentials.js';
 
-/** What the endpoints report. `live` and `ready` return undefined for yes, or else the reason. */
+/** Supplies the health endpoints. `live` and `ready` return undefined if healthy, otherwise the reason why not. */
 export interface HealthCallbacks {
   live(): string | undefined | Promise<string | undefined>;
   ready(): string | undefined | Promise<string | undefined>;
-  /** Prometheus text. */
+  /** Returns the node's metrics in the Prometheus text format. */
   metrics(): Promise<string>;
 }
 
-/** A probe sends a few hundred bytes. */
+/** Limit for the size of request headers. A health probe sends only a few hundred bytes. */
 const HEADER_BYTES_MAX = 8 * 1024;
 /** Time to send a whole request; slower ones are cut off. */
 const REQUEST_TIMEOUT_MS = 5000;
 const KEEP_ALIVE_MS = 15_000;
 /** Probes come from a handful of places; more connections than this are refused. */
 const CONNECTIONS_MAX = 64;
-/** How often the timeouts above are checked. */
+/** How often the HTTP server checks its connections for request and header timeouts. */
 const CHECK_INTERVAL_MS = 1000;
 
 /**
@@ -30,7 +30,7 @@ export class HttpHealth {
   readonly #callbacks: HealthCallbacks;
   readonly #server: Server;
 
-  /** With `credentials` it serves HTTPS. */
+  /** Creates an HTTPS server if `credentials` are given, otherwise a plain HTTP server. */
   constructor(callbacks: HealthCallbacks, credentials?: TlsCredentials) {
     this.#callbacks = callbacks;
     const limits = {

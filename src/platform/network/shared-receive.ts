@@ -5,13 +5,13 @@ const HEADROOM_BYTES = 64 * 1024;
 /** Most bytes per read from the kernel; larger reads were no faster. */
 const READ_BYTES = 256 * 1024;
 
-/** Options that `Socket` knows and its types do not: `onread` is typed for `connect` only, `handle` not at all. */
+/** Constructor options that Node.js's `Socket` supports but its TypeScript types omit. */
 interface SocketOptions extends SocketConstructorOpts {
   readonly onread: OnReadOpts;
   readonly handle?: object;
 }
 
-/** Gets what arrives on one socket: `bytes[start, end)`, valid during the call. */
+/** Receives the incoming data of one socket as `bytes[start, end)`, which is valid only during the call. */
 export interface ReceiveSink {
   receive(bytes: Uint8Array, view: DataView, start: number, end: number): void;
 }
@@ -28,7 +28,7 @@ export class SharedReceive {
   readonly #view: DataView = new DataView(this.#bytes.buffer);
   readonly #window: Uint8Array = this.#bytes.subarray(HEADROOM_BYTES);
 
-  /** A socket for an outgoing connection. */
+  /** Creates a socket for an outgoing connection that reads into the shared buffer and delivers to `sink`. */
   socket(sink: ReceiveSink): Socket {
     return new Socket(this.#options(sink));
   }

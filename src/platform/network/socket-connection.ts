@@ -7,7 +7,7 @@ const NOTHING: Uint8Array = new Uint8Array(0);
 
 /** Internals of a socket's handle that the types of Node.js omit. `Socket.setTimeout` relies on them too. */
 interface Handle {
-  /** Below 0 where the system has no descriptors for sockets. */
+  /** The socket's file descriptor; negative on systems whose sockets have none. */
   readonly fd?: number;
   readonly bytesWritten?: number;
   readonly writeQueueSize?: number;
@@ -16,8 +16,8 @@ interface Handle {
 }
 
 /**
- * A connection over a TCP or TLS socket. It is created before the socket, which needs it as its sink; `attach` then
- * links the two.
+ * A `Connection` over a TCP or TLS socket. It is created first, because the socket needs it as the receiver of its
+ * data; `attach` then links the two.
  */
 export class SocketConnection implements Connection, ReceiveSink {
   readonly remote: Address;
@@ -38,7 +38,7 @@ export class SocketConnection implements Connection, ReceiveSink {
     this.#lingerMs = lingerMs;
   }
 
-  /** Call once, in the turn in which the socket was made. */
+  /** Binds this connection to its socket. Call once, in the event loop iteration that created the socket. */
   attach(socket: Socket): void {
     this.#socket = socket;
     socket.setNoDelay(true);
@@ -49,18 +49,20 @@ export class SocketConnection implements Connection, ReceiveSink {
     socket.once('close', () => this.#closed());
   }
 
-  /** Lets writes bypass the stream. Only for a connected socket without TLS. */
+  /**
+   * Lets writes go straight to the file descriptor, bypassing the Node.js stream. Only for a connected non-TLS socket.
+   */
   allowDirectWrites(): void {
     if (this.#socket !== undefined) this.#descriptor = handleOf(this.#socket)?.fd ?? -1;
   }
 
-  /** Delivers all further events to `handler`. Call in the same turn as `attach`. */
+  /** Delivers all further connection events to `handler`. Call in the same event loop iteration as `attach`. */
   deliverTo(handler: ConnectionHandler): void {
     this.#handler = handler;
     if (this.#socket !== undefined && handler.onEnd !== undefined) this.#socket.allowHalfOpen = true;
   }
 
-  /** Hot path: once per read. `bench -- node` watches it. */
+  /** Passes received bytes to the handler. Hot path: runs once per read, and is measured by `bench -- node`. */
   receive(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (!this.#ended) this.#handler?.onData(bytes, view, start, end);
   }
@@ -69,7 +71,10 @@ export class SocketConnection implements Connection, ReceiveSink {
     if (!this.#ended) this.#handler?.onOpen?.();
   }
 
-  /** Hot path: once per turn and connection. `bench -- node` watches it. */
+  /**
+   * Sends `bytes[start, end)`; returns false if the socket still needs the buffer. Hot path: runs once per connection
+   * and event loop iteration, and is measured by `bench -- node`.
+   */
   write(bytes: Uint8Array, start: number, end: number, onSent?: () => void): boolean {
     const socket = this.#socket;
     if (socket === undefined || this.#ended || end === start) return true;
@@ -86,7 +91,10 @@ export class SocketConnection implements Connection, ReceiveSink {
     return this.#socket === undefined || this.#socket.destroyed ? 0 : this.#socket.writableLength;
   }
 
-  /** Prefers the handle's counters, because the stream counts a write only once all of it was sent. */
+  /**
+   * Total bytes handed to the kernel. Uses the socket handle's counters if available, because the Node.js stream counts
+   * a write only once all of it was sent.
+   */
   takenBytes(): number {
     const socket = this.#socket;
     if (socket === undefined) return 0;
@@ -107,8 +115,8 @@ export class SocketConnection implements Connection, ReceiveSink {
   }
 
   /**
-   * The peer has `lingerMs` to read the rest and close its side. Meanwhile its data is read and dropped. Closing with
-   * unread bytes would reset the connection, and the peer could lose the last message, such as why it is refused.
+   * Closes gracefully: the peer has `lingerMs` to read the remaining output and close its side. Meanwhile its data is
+   * read and dropped, because closing with unread bytes would reset the connection and could lose the last message.
    */
   end(): void {
     const socket = this.#socket;
@@ -146,7 +154,10 @@ export class SocketConnection implements Connection, ReceiveSink {
     }
   }
 
-  /** Waits for the stream to empty, by the callback of an empty write. Its own `drain` only signals free space. */
+  /**
+   * Calls the handler's `onDrain` once all buffered output is sent. Uses the callback of an empty write, because the
+   * stream's `drain` event only means that there is free space.
+   */
   #awaitDrain(socket: Socket): void {
     this.#drainPending = true;
     socket.write(NOTHING, (error) => {
@@ -157,7 +168,7 @@ export class SocketConnection implements Connection, ReceiveSink {
     });
   }
 
-  /** The stream closes once it has written the rest. A peer that reads none of it is cut off after `lingerMs`. */
+  /** Handles the peer's half-close (FIN). Remaining output is still sent, unless the peer stalls for `lingerMs`. */
   #peerEnded(socket: Socket): void {
     if (this.#ended) return;
     // Only what goes through the stream counts as progress for its timeout.
@@ -179,7 +190,7 @@ function handleOf(socket: Socket): Handle | null | undefined {
   return (socket as unknown as { readonly _handle?: Handle | null })._handle;
 }
 
-/** Host and port are empty when the peer is already gone. */
+/** The address of a socket's peer; an empty host and port 0 if the peer is already gone. */
 export function remoteOf(socket: Socket): Address {
   return { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 };
 }

@@ -10,15 +10,15 @@ export const KEEP_ALIVE_DELAY_MS = 30_000;
 const FAILURE_REPORT_INTERVAL_MS = 10_000;
 
 export interface TcpListenerEvents {
-  /** A connection, paused: nothing was read from it. */
+  /** Called with each accepted socket, which is paused and has not been read from. */
   readonly accepted: (socket: Socket) => void;
-  /** Connections cannot be accepted (out of file descriptors, usually). */
+  /** Called when a connection cannot be accepted, usually for lack of file descriptors. */
   readonly acceptFailed: (error: Error) => void;
   /** Called once, with the bound address (port 0 is replaced) or an error. */
   readonly ready: (error: Error | undefined, bound: Address) => void;
 }
 
-/** The source of a transport's incoming connections. */
+/** A function that starts listening on an address and reports incoming connections through `events`. */
 export type ListenTcp = (address: Address, events: TcpListenerEvents) => Listener;
 
 export const listenTcp: ListenTcp = (address, events) => new TcpListener(address, events);
@@ -38,7 +38,9 @@ export class HandedConnections {
     };
   };
 
-  /** `socket` is undefined when this process had no descriptor left for it. */
+  /**
+   * Accepts a socket passed from the listening process. It is undefined if no file descriptor was free to receive it.
+   */
   hand(socket: Socket | undefined): void {
     if (socket !== undefined && this.#accepted !== undefined && leavesDescriptors(socket)) this.#accepted(socket);
     else socket?.destroy();

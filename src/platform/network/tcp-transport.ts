@@ -4,7 +4,7 @@ import { receiveChunks, SharedReceive } from './shared-receive.js';
 import { remoteOf, SocketConnection } from './socket-connection.js';
 import { KEEP_ALIVE_DELAY_MS, type ListenTcp, listenTcp } from './tcp-listener.js';
 
-/** Enough for a peer on another continent to acknowledge the end of a connection. */
+/** Default time that a closing connection may stall before it is destroyed. Enough for an intercontinental peer. */
 export const LINGER_MS = 2000;
 
 export interface TcpTransportOptions {
@@ -14,7 +14,7 @@ export interface TcpTransportOptions {
   readonly receive?: 'shared' | 'chunks';
   /** How long a connection that was ended may make no progress before it is destroyed. Default 2000. */
   readonly lingerMs?: number;
-  /** By default the transport listens on its own socket. */
+  /** Replaces the source of incoming connections. By default the transport opens its own listening socket. */
   readonly listen?: ListenTcp | undefined;
 }
 

@@ -1,7 +1,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 
-/** The content of the files, PEM. */
+/** The PEM contents of the TLS certificate, private key and certificate authority files. */
 export interface TlsTexts {
   /** This node's certificate, followed by the intermediate certificates. */
   readonly cert: string;
@@ -10,13 +10,13 @@ export interface TlsTexts {
   readonly ca: string | undefined;
 }
 
-/** What a server of `node:tls` or `node:https` takes. */
+/** The certificate and private key, as options for a `node:tls` or `node:https` server. */
 export interface ServerCredentials {
   readonly cert: string;
   readonly key: string;
 }
 
-/** One of the texts cannot be used; the message says why, without the text. */
+/** A PEM certificate, key or CA file is invalid. The message says why, but never quotes the file's content. */
 export class TlsTextError extends Error {
   readonly part: keyof TlsTexts;
 
@@ -38,7 +38,7 @@ export class TlsCredentials {
   #current: ParsedCredentials;
   readonly #followers: ((credentials: ServerCredentials) => void)[] = [];
 
-  /** Throws `TlsTextError` when a text is no PEM, or the key is not that of the certificate. */
+  /** Parses the PEM texts. Throws `TlsTextError` if one is invalid, or if the key does not match the certificate. */
   constructor(texts: TlsTexts) {
     this.#current = parseCredentials(texts);
   }
@@ -63,7 +63,7 @@ export class TlsCredentials {
     return this.#current.expiresMs;
   }
 
-  /** Calls `follow` with each new certificate. For servers, which live as long as the credentials. */
+  /** Registers a callback for each certificate replacement. It cannot be removed, so it suits long-lived servers. */
   onReplaced(follow: (credentials: ServerCredentials) => void): void {
     this.#followers.push(follow);
   }

@@ -138,7 +138,9 @@ export class TlsTransport implements Transport {
     connection.deliverTo(accept(connection));
   }
 
-  /** If the peer does not close the connection, the handshake timeout does. */
+  /**
+   * Sends `answer` to a peer that does not speak TLS, and half-closes. The handshake timeout closes it at the latest.
+   */
   #refuse(socket: Socket, answer: Uint8Array, halfOpen: HalfOpen): void {
     halfOpen.explain(remoteOf(socket), 'it does not speak TLS');
     socket.resume();
@@ -146,7 +148,7 @@ export class TlsTransport implements Transport {
   }
 }
 
-/** OpenSSL's messages name its own source files; its codes say the same in words. */
+/** The error's code, or else its message. OpenSSL's codes are more readable than its messages. */
 function codeOf(error: Error): string {
   return 'code' in error ? String(error.code) : error.message;
 }

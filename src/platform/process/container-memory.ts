@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import type { ContainerMemory } from '../../ports/host-process.js';
 import { textOrEmpty } from '../disk/file-calls.js';
 
-/** Versions 2 and 1 of control groups: the line of /proc/self/cgroup, the mount, the limit, and the memory in use. */
+/** For cgroup v2 and v1: how to find this process's group, the mount point, the memory limit and the memory in use. */
 const VERSIONS = [
   { own: /^0::(\/.*)$/m, root: '/sys/fs/cgroup', limit: 'memory.max', used: /^anon (\d+)$/m },
   {

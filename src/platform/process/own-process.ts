@@ -14,7 +14,7 @@ export class OwnProcess implements HostProcess {
   readonly #telemetry: JsonTelemetry;
   readonly #drain: () => void;
 
-  /** `drain` is what SIGTERM does. */
+  /** `drain` starts a graceful shutdown, the same as on SIGTERM. */
   constructor(release: string, telemetry: JsonTelemetry, drain: () => void) {
     this.release = release;
     this.#telemetry = telemetry;
@@ -54,7 +54,7 @@ export class OwnProcess implements HostProcess {
 
 export type ProcessSignal = 'SIGTERM' | 'SIGINT' | 'SIGHUP';
 
-/** Calls `received` for these signals, which end the process otherwise. Returns a function that disconnects them. */
+/** Installs `received` as the handler of these signals. Returns a function that removes the handler. */
 export function onSignals(signals: readonly ProcessSignal[], received: (signal: ProcessSignal) => void): () => void {
   for (const signal of signals) process.on(signal, received);
   return () => {
@@ -62,7 +62,7 @@ export function onSignals(signals: readonly ProcessSignal[], received: (signal: 
   };
 }
 
-/** Whether this is pid 1 of a container, which gets no signal that it has no handler for, nor its own SIGKILL. */
+/** Whether this process is pid 1, as in a container. Pid 1 ignores unhandled signals and cannot SIGKILL itself. */
 export function isFirstProcess(): boolean {
   return process.pid === 1;
 }

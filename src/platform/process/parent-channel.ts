@@ -1,13 +1,13 @@
-/** What a node, or the manager, reports to the `memdb dev` or the supervisor that started it. */
+/** A status message from a child process (a node or the web manager) to its parent (`memdb dev` or the supervisor). */
 export type NodeReport =
-  /** It accepts connections. */
+  /** The child process has started to accept connections. */
   | { readonly kind: 'started' }
   | { readonly kind: 'serving'; readonly id: string; readonly number: number }
   | { readonly kind: 'listening'; readonly url: string }
-  /** Nodes have answered the manager. */
+  /** The web manager has reached the cluster's nodes. */
   | { readonly kind: 'connected' }
   | { readonly kind: 'waiting'; readonly reason: string }
-  /** The node is no longer a member and ends. `isOrderly` is true if it left on request. */
+  /** The node is no longer a cluster member and is shutting down. `isOrderly` is true if it left on request. */
   | {
       readonly kind: 'departed';
       readonly message: string;
@@ -22,7 +22,7 @@ export interface ParentChannel {
   send(report: NodeReport): void;
   /** Calls `callback` when the parent is gone, however it ended. */
   onGone(callback: () => void): void;
-  /** Lets the process end although the parent still listens. */
+  /** Disconnects from the parent, so that the open channel does not keep this process alive. */
   close(): void;
 }
 

@@ -13,11 +13,11 @@ export interface IpcChannel {
     sent: (error: Error | null) => void,
   ): boolean;
   on(event: 'message', listener: (message: unknown, socket: unknown) => void): unknown;
-  /** A child that dies while a socket is being sent to it emits only `close`. */
+  /** Listens for the end of the channel. A child that dies while receiving a socket emits only `close`. */
   once(event: 'disconnect' | 'close', listener: () => void): unknown;
 }
 
-/** Functions of one argument, by name. A connection may come along. */
+/** The shape of a table of remote call handlers: each takes one argument, and possibly a transferred socket. */
 type Served<Functions> = { readonly [Name in keyof Functions]: (argument: never, socket: Socket) => unknown };
 
 type Message =
@@ -30,7 +30,7 @@ export class RemoteCalls<Remote extends Served<Remote>> {
   readonly #waiting: Map<number, (result: never) => void> = new Map();
   #lastId = 0;
 
-  /** A function of `handlers` that throws ends this process, as any other bug does. */
+  /** Serves the other process's calls with the functions in `handlers`. If one throws, this process ends. */
   constructor(channel: IpcChannel, handlers: object) {
     this.#channel = channel;
     channel.on('message', async (received, socket) => {
@@ -49,7 +49,10 @@ export class RemoteCalls<Remote extends Served<Remote>> {
     channel.once('close', onGone);
   }
 
-  /** Resolves with the result, or undefined if the other process is gone. That process takes over `socket`. */
+  /**
+   * Calls the function `name` in the other process, and transfers `socket` to it if given. Resolves with the result, or
+   * with undefined if that process is gone.
+   */
   call<Name extends keyof Remote & string>(
     name: Name,
     argument: Parameters<Remote[Name]>[0],

@@ -25,7 +25,7 @@ export function sourceStack(stack: string): string {
   });
 }
 
-/** Undefined if there is no readable source map; the position then stays unchanged. */
+/** Loads the source map beside a compiled file; undefined if it is missing or unreadable. */
 function readMap(url: string): SourceMap | undefined {
   try {
     return new SourceMap(JSON.parse(readFileSync(`${fileURLToPath(url)}.map`, 'utf8')));

@@ -1,7 +1,7 @@
 import { createPublicKey, diffieHellman, generateKeyPairSync, type KeyObject, randomFillSync } from 'node:crypto';
 import type { Random } from '../../ports/random.js';
 
-/** Words drawn from the system at a time: one call into it costs as much as thousands of words. */
+/** How many random 32-bit words to fetch from the system at once. A call's overhead equals thousands of words. */
 const WORDS_AHEAD = 1024;
 
 /** The operating system's cryptographic generator. */
@@ -24,7 +24,7 @@ export class SystemRandom implements Random {
 
 const KEY_BYTES = 32;
 
-/** The types of Node.js lack the form that encodes the public key alone. */
+/** `generateKeyPairSync`, typed for the overload that encodes only the public key, which Node.js's types omit. */
 const generatePair = generateKeyPairSync as unknown as (
   type: 'x25519',
   options: { readonly publicKeyEncoding: { readonly format: 'jwk' } },

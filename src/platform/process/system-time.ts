@@ -18,7 +18,7 @@ export function blockFor(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
-/** The longest delay that `setTimeout` knows (24.8 days); a longer one runs in steps. */
+/** The longest delay that `setTimeout` supports (24.8 days). Longer timers are chained from several timeouts. */
 const STEP_MS_MAX = 0x7fff_ffff;
 
 class SystemTimer implements Timer {
@@ -34,8 +34,8 @@ class SystemTimer implements Timer {
 }
 
 /**
- * Timers of the event loop. The end of a turn is the check phase. Every ready socket has been read by then, so their
- * requests share one write per socket, one batch and one sync.
+ * `Timers` on the Node.js event loop. `endOfTurn` uses `setImmediate`, which runs after every ready socket has been
+ * read, so all requests of one iteration share one write per socket, one log batch and one sync.
  */
 export class SystemTimers implements Timers {
   start(delayMs: number, callback: () => void): Timer {

@@ -7,7 +7,7 @@ import { EventLoopDelay, registerProcessMetrics } from './process-metrics.js';
 const STDERR = 2;
 
 export interface JsonTelemetryOptions {
-  /** Default `info`. */
+  /** The lowest level that is logged. Default `info`. */
   readonly level?: LogLevel;
   /** `json` (default): one JSON object a line. `pretty`: for people. */
   readonly format?: 'json' | 'pretty';
@@ -47,7 +47,7 @@ export class JsonTelemetry extends MetricRegistry implements Telemetry {
     this.#logger[level]({ event, ...fields });
   }
 
-  /** Puts a line of another process into this log, as it is. */
+  /** Writes a log line from another process to this log, unchanged. */
   pass(line: string): void {
     this.#output.write(`${line}\n`);
   }
@@ -56,7 +56,7 @@ export class JsonTelemetry extends MetricRegistry implements Telemetry {
     return this.#logger.isLevelEnabled('debug');
   }
 
-  /** All metrics as Prometheus reads them. */
+  /** All metrics in the Prometheus text format. */
   async metricsText(): Promise<string> {
     // Imported on demand, so that a start does not wait for prom-client.
     const { prometheusText } = await import('./prometheus-text.js');

@@ -9,7 +9,7 @@ const RETRY_MS = 100;
 /** How long an exiting process waits for a stalled reader. */
 const FLUSH_MS_MAX = 1000;
 const FLUSH_RETRY_MS = 10;
-/** Lines per write, and so the most that a process loses if it ends during one. */
+/** Maximum number of log lines per write. It also bounds the lines lost if the process ends during a write. */
 const LINES_PER_WRITE = 64;
 
 /**
@@ -20,7 +20,7 @@ export class LogOutput {
   readonly #descriptor: number;
   readonly #waiting: string[] = [];
   #waitingBytes = 0;
-  /** The unwritten rest of the lines that the last write took from `#waiting`. */
+  /** The bytes of the current batch of log lines that have not been written yet. */
   #piece: Uint8Array = new Uint8Array(0);
   /** A write is scheduled, running, or waiting for a retry. */
   #isBusy = false;
@@ -40,7 +40,7 @@ export class LogOutput {
     queueMicrotask(() => this.#writeNext());
   }
 
-  /** Writes the queued lines, blocking, as far as the reader takes it. Call before the process ends. */
+  /** Writes the queued lines synchronously, giving up on a stalled reader. Call before the process ends. */
   flush(): void {
     // A running write is finished by its thread, which an ending process waits for.
     if (this.#isWriting) this.#piece = new Uint8Array(0);

@@ -13,12 +13,12 @@ export const HISTOGRAM_BOUNDS: readonly number[] = [
   5, 10,
 ];
 
-/** Counts per bucket; the last one counts values above all bounds. */
+/** The data of one histogram: a count per bucket, where the last bucket counts values above all bounds. */
 export class HistogramCell implements Histogram {
   readonly counts: Float64Array = new Float64Array(HISTOGRAM_BOUNDS.length + 1);
   sumSeconds = 0;
 
-  /** Hot path: a search over 19 bounds and two additions. */
+  /** Records a duration in its bucket. Hot path: a binary search over 19 bounds and two additions. */
   observe(seconds: number): void {
     let low = 0;
     let high = HISTOGRAM_BOUNDS.length;
@@ -34,7 +34,7 @@ export class HistogramCell implements Histogram {
 
 export type MetricLabels = Readonly<Record<string, string>>;
 
-/** One set of labels, and what is counted under it. */
+/** One time series of a metric: its labels, and the cell that holds or computes its value. */
 export interface LabelledCell<Cell> {
   readonly labels: MetricLabels;
   cell: Cell;
@@ -44,7 +44,7 @@ interface Family<Cell> {
   readonly name: string;
   readonly help: string;
   readonly labelNames: readonly string[];
-  /** By the text of the labels. */
+  /** The metric's time series, keyed by their serialized labels. */
   readonly cells: Map<string, LabelledCell<Cell>>;
 }
 
@@ -63,26 +63,26 @@ type FamilyOf<Kind> = Extract<MetricFamily, { readonly kind: Kind }>;
 export class MetricRegistry {
   readonly #families: Map<string, MetricFamily> = new Map();
 
-  /** The same name and labels give the same counter again. */
+  /** Registers a counter, or returns the existing one with this name and these labels. */
   counter(name: string, help: string, labels: LogFields = {}): CounterCell {
     const cell = cellOf(this.#family('counter', name, help, labels), labels, () => new CounterCell());
     assert(typeof cell !== 'function', `the counter ${name} is one that is read`);
     return cell;
   }
 
-  /** A counter that the system keeps: read when metrics are collected. Once for each name. */
+  /** Registers a counter whose value comes from calling `read` at each scrape. The name must be new. */
   readCounter(name: string, help: string, read: () => number): void {
     assert(!this.#families.has(name), `the metric ${name} exists already`);
     cellOf(this.#family('counter', name, help, {}), {}, () => read);
   }
 
-  /** Registering the same name and labels again replaces `read`. */
+  /** Registers a gauge whose value comes from `read`. Registering the same name and labels again replaces `read`. */
   gauge(name: string, help: string, read: () => number | undefined, labels: LogFields = {}): void {
     const { cells } = this.#family('gauge', name, help, labels);
     cells.set(keyOf(labels), { labels: toLabels(labels), cell: read });
   }
 
-  /** The same name and labels give the same histogram again. */
+  /** Registers a histogram, or returns the existing one with this name and these labels. */
   histogram(name: string, help: string, labels: LogFields = {}): HistogramCell {
     return cellOf(this.#family('histogram', name, help, labels), labels, () => new HistogramCell());
   }
@@ -154,7 +154,7 @@ function toLabels(labels: LogFields): MetricLabels {
   return Object.fromEntries(kept.map(([name, value]) => [name, String(value)]));
 }
 
-/** As in `operations_total{consistency="one",operation="get"}`, with the labels in the order of their names. */
+/** Formats a series name with sorted labels, such as `operations_total{consistency="one",operation="get"}`. */
 function nameOf(name: string, labels: MetricLabels): string {
   const pairs = Object.entries(labels).sort();
   return pairs.length === 0 ? name : `${name}{${pairs.map(([label, value]) => `${label}="${value}"`).join(',')}}`;

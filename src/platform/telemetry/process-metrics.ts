@@ -2,7 +2,7 @@ import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
 import type { MetricRegistry } from './metric-registry.js';
 
 const MICROSECONDS = 1e6;
-/** The usual interval between two Prometheus scrapes. */
+/** The period over which the maximum event loop delay is reported: the usual Prometheus scrape interval. */
 const WINDOW_MS = 15_000;
 
 /** Registers what every process has: memory, CPU time, and how long its event loop keeps events waiting. */
@@ -35,12 +35,12 @@ export function registerProcessMetrics(registry: MetricRegistry, delay: EventLoo
 const NANOSECONDS = 1e9;
 /** How often the event loop's delay is sampled. */
 const SAMPLE_MS = 10;
-/** The longest window that callers ask for. */
+/** How long readings of the event loop delay are kept: the longest period that any caller queries. */
 const KEPT_MS = 15_000;
 
 interface DelayReading {
   readonly atMs: number;
-  /** The longest wait since the previous reading. */
+  /** The longest event loop delay since the previous reading. */
   readonly seconds: number;
 }
 
@@ -53,7 +53,9 @@ export class EventLoopDelay {
     this.#sampler.enable();
   }
 
-  /** The longest wait of the last `windowMs`, up to 15 s, or since the previous call if that is longer. */
+  /**
+   * The longest event loop delay in the last `windowMs` (at most 15 s), or since the previous call if that is longer.
+   */
   longestSeconds(windowMs: number): number {
     const nowMs = performance.now();
     // The sampler reports the time between its ticks; 0 before it has ticked.

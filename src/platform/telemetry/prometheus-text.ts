@@ -48,7 +48,7 @@ interface Sample {
   readonly value: number;
 }
 
-/** A prom-client histogram whose counts are kept in cells. */
+/** A prom-client histogram that exports the counts of MemDB's own `HistogramCell`s instead of keeping its own. */
 class CellHistogram extends Histogram {
   readonly #name: string;
   readonly #help: string;
@@ -61,7 +61,7 @@ class CellHistogram extends Histogram {
     this.#cells = cells;
   }
 
-  /** What the registry calls when it makes text. */
+  /** Returns the histogram's samples. Called by prom-client's registry when it renders the metrics as text. */
   async getForPromString(): Promise<{ name: string; help: string; type: string; values: Sample[] }> {
     const values = this.#cells.flatMap(({ labels, cell }) => this.#values(labels, cell));
     return { name: this.#name, help: this.#help, type: 'histogram', values };

@@ -9,9 +9,9 @@ import { REPLY_BYTES_MAX } from './reply-size.js';
 const NO_BYTES = new Uint8Array(0);
 const CURSOR = /^\d{1,16}$/;
 const SCAN_COUNT = 10;
-/** A SCAN reads at most COUNT / `COUNT_PER_PAGE` pages, however few keys match. */
+/** One SCAN command fetches at most COUNT / `COUNT_PER_PAGE` pages of keys, which bounds its work if few keys match. */
 const COUNT_PER_PAGE = 250;
-/** A SCAN may always read this many pages, which cover a small cluster of 256 partitions. */
+/** Pages of keys that a SCAN may fetch whatever its COUNT; enough for a small database with 256 partitions. */
 const SCAN_PAGES_MIN = 4;
 /** Memory overhead per key in a reply. */
 const LISTED_KEY_BYTES = 128;
@@ -68,7 +68,7 @@ async function listKeys([pattern]: Arguments, { database }: ServerContext): Prom
   return found.keys;
 }
 
-/** The keys of one reply. */
+/** Collects the matching keys for one SCAN or KEYS reply, and tracks the reply's size. */
 class KeyList {
   readonly keys: Uint8Array[] = [];
   #bytes = 0;

@@ -12,7 +12,7 @@ const INTEGER = /^(?:0|-?[1-9][0-9]{0,18})$/;
 export const INTEGER_MIN: bigint = -(2n ** 63n);
 export const INTEGER_MAX: bigint = 2n ** 63n - 1n;
 
-/** An option in upper case: options are case-insensitive. */
+/** Returns a command argument as upper-case text, so that option names match case-insensitively. */
 export function optionOf(argument: Uint8Array): string {
   return byteText(argument).toUpperCase();
 }
@@ -37,7 +37,7 @@ export function syntaxError(): never {
   throw new RedisError(SYNTAX_ERROR);
 }
 
-/** Reads options one after the other. */
+/** A cursor over a Redis command's arguments, for parsing its options and their values in order. */
 export class OptionReader {
   readonly #arguments: Arguments;
   #at: number;

@@ -13,10 +13,12 @@ import type { KeyStep } from './key-view.js';
 import { RedisError } from './reply.js';
 
 const NO_BYTES = new Uint8Array(0);
-/** A SCAN cursor is `partition * POSITIONS + position`. */
+/** The number of scan positions per partition. A SCAN cursor is `partition * POSITIONS + position`. */
 const POSITIONS: number = 2 ** 32;
 
-/** Key prefixes and scan cursors, shared by the `Database` of a node and that of a client. */
+/**
+ * Base class of the node's and the client's `Database`. Implements scans, and the key prefixes of numbered databases.
+ */
 export abstract class ClusterDatabase implements Database {
   abstract get(key: Uint8Array, mayBeStale?: boolean): Promise<KeyContent>;
   abstract has(key: Uint8Array, mayBeStale?: boolean): Promise<boolean>;
@@ -28,7 +30,7 @@ export abstract class ClusterDatabase implements Database {
 
   /** The prefix of the selected database; empty for database 0. Undefined selects the keys of all databases. */
   protected abstract get prefix(): Uint8Array | undefined;
-  /** A page of the stored keys, with their database prefixes. */
+  /** Fetches one page of keys from the cluster, as they are stored: with their database prefixes. */
   protected abstract storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply>;
 
   async scan(cursor: number, prefix: Uint8Array): Promise<KeyPage> {

@@ -16,7 +16,7 @@ const ACL_CATEGORIES: Readonly<Record<string, string>> = {
   admin: 'config',
 };
 
-/** COMMAND and its subcommands. */
+/** Implements Redis's COMMAND, with its subcommands COUNT, LIST and INFO. */
 export function describeCommands(given: Arguments, commands: ReadonlyMap<string, Command>): Reply {
   const all = [...commands.values()];
   if (given.length === 0) return all.map(describe);
@@ -35,7 +35,7 @@ export function describeCommands(given: Arguments, commands: ReadonlyMap<string,
   }
 }
 
-/** Throws RedisError. */
+/** Parses the FILTERBY clause of COMMAND LIST into a predicate. Throws RedisError on a syntax error. */
 function filterOf(given: Arguments): (command: Command) => boolean {
   if (given.length === 0) return () => true;
   const [word, kind, value] = given;

@@ -5,7 +5,7 @@ import { RedisError, type Reply } from './reply.js';
 import type { Scripts } from './scripts.js';
 import type { ScriptStep, Step } from './transaction.js';
 
-/** The only input of a key command besides its arguments and the content of its keys. */
+/** What a command on keys may depend on besides its arguments and the keys' values: the current time. */
 export interface CommandContext {
   /** Unix milliseconds, by the clock that decides when values expire. */
   readonly nowMs: number;
@@ -17,7 +17,7 @@ export interface ScriptContext extends CommandContext {
 
 export interface ServerContext extends ScriptContext {
   readonly database: Database;
-  /** The keys of all databases, with their database prefixes. */
+  /** Returns a `Database` that spans all numbered databases, for FLUSHALL. Its keys include their database prefixes. */
   readonly allDatabases: () => Database;
   /** Called before FLUSHDB or FLUSHALL deletes anything, to log which client sent it. */
   readonly onFlush: (command: 'FLUSHDB' | 'FLUSHALL') => void;
@@ -28,9 +28,9 @@ export interface ServerContext extends ScriptContext {
 }
 
 export interface KeyEstimate {
-  /** The keys of the selected database. */
+  /** The estimated number of keys in the selected database. */
   readonly keys: number;
-  /** The number of stored versions that a scan must visit to count those keys. */
+  /** The estimated number of stored records that a scan must visit to count the database's keys exactly. */
   readonly versions: number;
 }
 
@@ -43,28 +43,31 @@ interface CommandMetadata {
   readonly name: string;
   /** The number of arguments, the name included. A negative number is a minimum: -2 means two or more. */
   readonly arity: number;
-  /** Flags of Redis's own `COMMAND`. */
+  /** The flags that `COMMAND` reports for this command, such as `readonly` or `write`. */
   readonly flags: readonly string[];
   /** Positions of the keys, as `COMMAND` reports them. -1 is the last argument; all 0 means no keys. */
   readonly keys: readonly [first: number, last: number, step: number];
 }
 
-/** A command on keys. It only makes plans, which a connection, a transaction or a script then runs. */
+/**
+ * A Redis command on keys, such as GET. It does no I/O: `step` parses the arguments into a plan (a description of the
+ * operation) for each key, which a connection, transaction or script then executes.
+ */
 export interface KeyCommand extends CommandMetadata {
   readonly kind: 'keys';
   readonly step: (given: Arguments, context: CommandContext) => Step;
 }
 
-/** A command that runs a script on a key, or on none. */
+/** A Redis command that runs a Lua script, such as EVAL. The script may use at most one key. */
 export interface ScriptCommand extends CommandMetadata {
   readonly kind: 'script';
   readonly step: (given: Arguments, context: ScriptContext) => ScriptStep;
 }
 
-/** A command about the server. */
+/** A Redis command that concerns the server or the whole keyspace, such as INFO, CONFIG or SCAN. */
 export interface ServerCommand extends CommandMetadata {
   readonly kind: 'server';
-  /** If true, it waits for all earlier commands of its connection, and later ones wait for it. */
+  /** True for commands like SCAN and FLUSHDB, which wait for the connection's earlier commands and block later ones. */
   readonly isAboutAllKeys: boolean;
   readonly run: (given: Arguments, context: ServerContext) => Reply | Promise<Reply>;
 }

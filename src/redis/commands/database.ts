@@ -10,21 +10,26 @@ export interface KeyPage {
 
 /** The key-value store that commands run against, backed by a node or a client. Failures are `MemDbError`s. */
 export interface Database {
-  /** A quorum read. With `mayBeStale` one replica may answer, so a write must not depend on the result. */
+  /** Reads a key from a quorum. With `mayBeStale` one replica may answer, so no write may depend on the result. */
   get(key: Uint8Array, mayBeStale?: boolean): Promise<KeyContent>;
   has(key: Uint8Array, mayBeStale?: boolean): Promise<boolean>;
-  /** See `NextContent` for the arguments. */
+  /**
+   * Writes a value unconditionally. `expiresAtMs` is Unix milliseconds, or 0 for never. `isAbsolute` means that the
+   * client gave a point in time rather than a TTL.
+   */
   set(key: Uint8Array, value: Uint8Array, expiresAtMs: number, isAbsolute?: boolean): Promise<void>;
   delete(key: Uint8Array): Promise<void>;
   change(key: Uint8Array, change: KeyChange): Promise<ChangeReply>;
-  /** Runs a read-modify-write atomically: other clients see the key as it was before the step, or after it. */
+  /**
+   * Runs the callback `step` as an atomic read-modify-write of one key. Other clients see all of its writes or none.
+   */
   step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result>;
   /**
    * A page of the keys that begin with `prefix`, from `cursor` on; 0 is the beginning. In rare cases the next page
    * repeats a key.
    */
   scan(cursor: number, prefix: Uint8Array): Promise<KeyPage>;
-  /** Every key that begins with `prefix`, once. */
+  /** Iterates, page by page, over all keys that begin with `prefix`. No key is repeated. */
   pages(prefix: Uint8Array): AsyncIterable<readonly Uint8Array[]>;
   /** Yields to the event loop, so that long work does not block other clients. */
   pause(): Promise<void>;

@@ -2,7 +2,7 @@ import type { Database } from './database.js';
 import type { KeyPlan, NextContent, Plan, ScriptPlan } from './plan.js';
 import type { Reply } from './reply.js';
 
-/** Runs one plan against a database. `mayBeStale` lets one replica answer a plan that only reads. */
+/** Executes one command's operation on one key (a plan). With `mayBeStale`, a single replica may answer a pure read. */
 export function execute(
   database: Database,
   { key, plan }: KeyPlan<Plan | ScriptPlan>,

@@ -37,7 +37,7 @@ export class ExpiryOption {
   #option: string | undefined;
   #argument: Uint8Array | undefined;
 
-  /** `other` is the expiry option without a value that this command also accepts. */
+  /** `command` is the name for error messages. `other` is the option that it accepts besides EX, PX, EXAT and PXAT. */
   constructor(command: string, other: 'KEEPTTL' | 'PERSIST') {
     this.#command = command;
     this.#other = other;
@@ -53,7 +53,7 @@ export class ExpiryOption {
     return true;
   }
 
-  /** Undefined if no expiry option was given. Throws RedisError for an invalid time. */
+  /** The expiry that the parsed option asks for; undefined if none was given. Throws RedisError for an invalid time. */
   expiry(nowMs: number): ChangeExpiry | undefined {
     if (this.#option === undefined) return undefined;
     const form = FORMS.get(this.#option);
@@ -92,7 +92,7 @@ function invalidExpiry(command: string): RedisError {
   return new RedisError(`ERR invalid expire time in '${command}' command`);
 }
 
-/** EXPIRE, PEXPIRE, EXPIREAT and PEXPIREAT. */
+/** Builds the operation for EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT, including the options NX, XX, GT and LT. */
 export function planExpire(given: Arguments, form: ExpiryFormat, nowMs: number, command: string): Plan {
   const conditions = conditionsOf(given);
   const atMs = parseExpiryMs(given[1], form, nowMs, command);

@@ -9,10 +9,10 @@ export function literalPrefix(pattern: Uint8Array): Uint8Array {
   return end === -1 ? pattern : pattern.subarray(0, end);
 }
 
-/** Limit for a pattern after its literal prefix. Matching can cost that length times the length of the key. */
+/** Maximum length of a glob pattern from its first wildcard on. Matching time grows with this times the key length. */
 const WILDCARD_PART_BYTES_MAX = 4096;
 
-/** Throws RedisError for a pattern whose matching could block the node. */
+/** Returns the glob pattern unchanged. Throws RedisError if it is so long that matching could block the node. */
 export function checkedPattern(pattern: Uint8Array): Uint8Array {
   if (pattern.length - literalPrefix(pattern).length <= WILDCARD_PART_BYTES_MAX) return pattern;
   throw new RedisError(

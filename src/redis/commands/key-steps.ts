@@ -8,23 +8,23 @@ interface QueuedStep {
   readonly step: KeyStep<unknown>;
   readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
-  /** The result of the step's last run, or its error if `hasFailed`. Delivered once the write has succeeded. */
+  /** The result of this read-modify-write's last attempt, or its error if `hasFailed`. Delivered after the commit. */
   outcome: unknown;
   hasFailed: boolean;
 }
 
 const TRIES_MAX = 100;
-/** Maximum number of steps that share one compare-and-set. If it fails, all of them run again. */
+/** Maximum number of read-modify-writes that are batched into one compare-and-set. If that fails, all run again. */
 const GROUP_MAX = 64;
 const TOO_BUSY = 'others change this key all the time; nothing was done, try again';
 
 /**
- * Runs the read-modify-write steps of all connections of a node. Steps that arrive while their key is busy wait, and
- * then run as a group with one compare-and-set, so that clients of one key do not keep invalidating each other.
+ * Runs the read-modify-writes ("steps") of all connections of a node. Those that arrive while their key is busy wait,
+ * and then run as one batch with one compare-and-set, so that clients of a hot key do not keep conflicting.
  */
 export class KeySteps {
   readonly #database: Pick<Database, 'get' | 'change'>;
-  /** The waiting steps of each key that has steps in flight. */
+  /** For each key with a read-modify-write in flight, the further ones that are queued behind it. */
   readonly #waiting: Map<string, QueuedStep[]> = new Map();
 
   constructor(database: Pick<Database, 'get' | 'change'>) {
@@ -32,8 +32,8 @@ export class KeySteps {
   }
 
   /**
-   * The connection's earlier writes must have completed. `guess` is a possibly stale version of the key. It saves a
-   * read if the step writes, since the compare-and-set validates it.
+   * Runs `step` as an atomic read-modify-write of `key`. The connection's earlier writes must have completed. `guess`
+   * is a possibly stale version of the key. It saves a read if `step` writes, since the compare-and-set validates it.
    */
   run<Result>(key: Uint8Array, guess: KeyContent | undefined, step: KeyStep<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
@@ -48,7 +48,9 @@ export class KeySteps {
     });
   }
 
-  /** Runs the steps in order, stores their combined result, answers them, and begins the next group. */
+  /**
+   * Runs a batch of read-modify-writes on one key, commits them with one compare-and-set, and starts the next batch.
+   */
   async #runGroup(name: string, key: Uint8Array, group: readonly QueuedStep[], guess?: KeyContent): Promise<void> {
     try {
       let content = guess ?? (await this.#database.get(key));
@@ -82,7 +84,10 @@ export class KeySteps {
   }
 }
 
-/** A compare-and-set from `content` to `next`. Absent keys compare by stamp only if `isWatched`. */
+/**
+ * Builds a compare-and-set from `content` to `next`. An absent key need only still be absent, unless it `isWatched` (by
+ * WATCH): then its version stamp must match too.
+ */
 function compareAndSetOf(content: KeyContent, next: NextContent, isWatched: boolean): KeyChange {
   const { value, expiresAtMs, isAbsolute = false } = next;
   const expiry: ChangeExpiry =

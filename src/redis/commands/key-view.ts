@@ -16,18 +16,20 @@ export type KeyStep<Result> = (view: KeyView) => Result | Promise<Result>;
 
 /** A private copy of one key for a transaction or script. Writes change only the copy; the caller stores `next`. */
 export class KeyView {
-  /** Set by `isUnchangedSince`, the check for WATCH: `next` may then only replace exactly this version. */
+  /** True once WATCH has checked this key. The commit must then match the exact version read, even of an absent key. */
   isWatched = false;
   readonly #editor: ValueEditor = new ValueEditor();
   #content: KeyContent | undefined;
   #next: NextContent | undefined;
 
-  /** `content` is undefined if the key was not read. Then plans can only write it. */
+  /**
+   * `content` is the key's current content, or undefined if it was not read; then only unconditional writes may run.
+   */
   constructor(content: KeyContent | undefined) {
     this.#content = content;
   }
 
-  /** Whether the key is still the version `then`, and was not written through this view. */
+  /** The check for WATCH: whether the key still has the version `then`, and was not written through this view. */
   isUnchangedSince(then: KeyContent): boolean {
     const now = this.#content;
     this.isWatched = true;
@@ -37,17 +39,17 @@ export class KeyView {
     return now.stamp.counter === then.stamp.counter && now.stamp.node === then.stamp.node;
   }
 
-  /** The content to store; undefined if nothing was written. */
+  /** The key's new content after the writes to this view, for the caller to store; undefined if nothing was written. */
   get next(): NextContent | undefined {
     return this.#next;
   }
 
-  /** The bytes that were copied to change parts of the value. */
+  /** Total bytes copied so far for partial updates of the value (APPEND, SETRANGE). */
   get copiedBytes(): number {
     return this.#editor.copiedBytes;
   }
 
-  /** Throws RedisError. */
+  /** Applies one command's operation to this private copy of the key, and returns its reply. Throws RedisError. */
   run(plan: Plan): Reply {
     return this.#editor.protect(this.#run(plan));
   }
@@ -89,7 +91,7 @@ export class KeyView {
     }
   }
 
-  /** Like `run`, but also accepts scripts, which may be asynchronous. Throws, or rejects with, a RedisError. */
+  /** Applies a command or a Lua script to this private copy of the key. Throws, or rejects with, a RedisError. */
   runPlanOrScript(plan: Plan | ScriptPlan): Reply | Promise<Reply> {
     if (plan.kind !== 'script') return this.run(plan);
     if (this.#content === undefined) throw new RedisError(CROSS_SLOT);

@@ -13,12 +13,12 @@ import { ExpiryOption } from './expiry.js';
 import { type Modified, type Plan, planChange } from './plan.js';
 import { DoubleReply, RedisError } from './reply.js';
 
-/** As in Redis. A longer value is refused without parsing, since a transaction may parse it thousands of times. */
+/** Maximum length of a float's text, as in Redis. Longer values are refused unparsed, which bounds parsing time. */
 const FLOAT_BYTES_MAX: number = 5 * 1024;
 
 export const WOULD_OVERFLOW = 'ERR increment or decrement would overflow';
 
-/** INCR, DECR and INCRBY. */
+/** Builds the atomic 64-bit addition for INCR, DECR and INCRBY. */
 export function planAdd(amount: bigint): Plan {
   const effect = { kind: 'add', amount, least: INTEGER_MIN, most: INTEGER_MAX, saturates: false } as const;
   return planChange({ effect, tells: 'after' }, ({ applied, value }) => {
@@ -27,7 +27,7 @@ export function planAdd(amount: bigint): Plan {
   });
 }
 
-/** DECRBY. The smallest integer cannot be negated in 64 bits. */
+/** Builds the operation for DECRBY. Refuses the smallest 64-bit integer, which cannot be negated. */
 export function planSubtract(amount: bigint): Plan {
   if (amount === INTEGER_MIN) throw new RedisError('ERR decrement would overflow');
   return planAdd(-amount);
@@ -37,7 +37,7 @@ function numberIn(value: Uint8Array | undefined): bigint {
   return value === undefined ? 0n : BigInt(byteText(value));
 }
 
-/** INCRBYFLOAT. */
+/** Builds the read-modify-write for INCRBYFLOAT, using exact decimal arithmetic. */
 export function planAddFloat([, amount]: Arguments): Plan {
   const by = parseFloatArgument(amount);
   return {

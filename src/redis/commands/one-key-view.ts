@@ -10,14 +10,17 @@ import type { ScriptView } from './scripts.js';
 
 const OTHER_KEY =
   'CROSSSLOT a script works on one key, which has to be the one that its caller names; this is another key: ';
-/** The cost of a `modify` plan, which may parse the value as a decimal and compute with hundreds of digits. */
+/**
+ * Work units charged to a script for each read-modify-write command, such as INCRBYFLOAT, which may compute with
+ * hundreds of digits. One unit is the time to copy a byte.
+ */
 const MODIFY_WORK: number = 32 * 1024;
 const MODIFY_WORK_PER_BYTE = 12;
 
 /** Finds a command by its case-insensitive name. */
 export type FindCommand = (name: Uint8Array) => Command | undefined;
 
-/** The view of a script that may use one key, or none. */
+/** Runs a Lua script's `redis.call` commands against a private copy of its one declared key. Refuses other keys. */
 export class OneKeyView implements ScriptView {
   work = 0;
   readonly #find: FindCommand;
@@ -40,7 +43,7 @@ export class OneKeyView implements ScriptView {
     this.#view = new KeyView(content);
   }
 
-  /** The content to store; undefined if nothing was written. */
+  /** The key's new content after the script's writes, for the caller to store; undefined if it wrote nothing. */
   get next(): NextContent | undefined {
     return this.#view.next;
   }
@@ -73,7 +76,9 @@ export class OneKeyView implements ScriptView {
     return command;
   }
 
-  /** Runs a plan and adds its cost to `work`. Even a failed plan may compare, parse or copy the whole value. */
+  /**
+   * Runs one command on the script's key and adds its CPU cost to `work`, even if it fails: it may have read the value.
+   */
   #run(plan: Plan): Reply {
     try {
       return this.#view.run(plan);

@@ -20,14 +20,16 @@ export type Plan =
   | { readonly kind: 'delete' }
   /** Replies 1 if the key has a value, otherwise 0. */
   | { readonly kind: 'exists' }
-  /** One serial operation: the replicas of the key agree on it. */
+  /** An atomic, possibly conditional update (such as INCR or SETNX), on which the key's replicas agree by Paxos. */
   | { readonly kind: 'change'; readonly change: KeyChange; readonly reply: (changed: ChangeReply) => Reply }
   /** Computes the reply from the content of the key. */
   | { readonly kind: 'read'; readonly reply: (content: KeyContent) => Reply }
   /** Read-modify-write: `next` is stored if the key has not changed meanwhile; otherwise `modify` runs again. */
   | { readonly kind: 'modify'; readonly modify: (content: KeyContent) => Modified };
 
-/** Like a `modify` plan, but it may be asynchronous, since a slow script runs in another thread. */
+/**
+ * A read-modify-write of one key by a Lua script. It may be asynchronous, since a slow script runs in another thread.
+ */
 export interface ScriptPlan {
   readonly kind: 'script';
   readonly modify: (content: KeyContent) => Modified | Promise<Modified>;
@@ -36,7 +38,7 @@ export interface ScriptPlan {
 export interface Modified {
   readonly reply: Reply;
   readonly next?: NextContent;
-  /** In place of `next`: writes `part` into the value, at the offset `at`. */
+  /** A partial update, as an alternative to a whole new value: writes `part` into the value at the offset `at`. */
   readonly patch?: { readonly at: number; readonly part: Uint8Array };
 }
 
@@ -45,7 +47,9 @@ export interface KeyPlan<Kind = Plan> {
   readonly plan: Kind;
 }
 
-/** A `change` plan. By default the change is unconditional, keeps the expiry, and returns no value. */
+/**
+ * Builds a plan for an atomic update of one key. By default it is unconditional, keeps the expiry and returns no value.
+ */
 export function planChange(
   change: Partial<KeyChange> & Pick<KeyChange, 'effect'>,
   reply: (changed: ChangeReply) => Reply,

@@ -1,7 +1,7 @@
 const SLOTS = 256;
-/** A word's slot depends on its length and on this many of its last bytes. */
+/** The number of trailing bytes of a cache key that are hashed, together with its length, to choose its slot. */
 const HASHED_BYTES = 8;
-/** Up to this length a loop compares faster than the runtime does. */
+/** Byte strings up to this length are compared in a JavaScript loop, which is faster for them than `Buffer.compare`. */
 const SHORT_BYTES = 64;
 
 /**
@@ -18,7 +18,7 @@ export class RecentWords<Value> {
     return isWord(this.#words[slot], bytes, start, length) ? this.#values[slot] : undefined;
   }
 
-  /** `word` must not change afterwards. */
+  /** Caches `value` under the byte string `word`, which is not copied and so must not be modified afterwards. */
   set(word: Uint8Array, value: Value): void {
     const slot = slotOf(word, 0, word.length);
     this.#words[slot] = word;

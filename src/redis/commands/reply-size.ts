@@ -1,6 +1,8 @@
 import { type Reply, Resp3Reply } from './reply.js';
 
-/** Limit for the unsent replies of a connection. Their size is unknown when commands begin, so it is generous. */
+/**
+ * Limit for the unsent replies of one connection. It is high because a reply's size is unknown when its command starts.
+ */
 export const REPLY_BYTES_MAX: number = 512 * 1024 * 1024;
 
 /** The approximate size of the values in a reply. */

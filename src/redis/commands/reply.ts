@@ -23,14 +23,14 @@ export class VerbatimReply extends TextReply {}
 /** A decimal number: a double in RESP3, a bulk string in RESP2. */
 export class DoubleReply extends TextReply {}
 
-/** The types of RESP3 that only scripts return. RESP2 and HTTP send `plain` instead. */
+/** The RESP3 reply types that only Lua scripts return. RESP2 and HTTP clients get just the `plain` field. */
 export type Resp3<List> =
   | { readonly type: 'boolean'; readonly plain: number }
   | { readonly type: 'big-number'; readonly plain: string }
-  /** `format` is Latin-1: one character per byte. */
+  /** A RESP3 verbatim string. `format` is its type tag, such as `txt`, in Latin-1. */
   | { readonly type: 'verbatim'; readonly format: string; readonly plain: Uint8Array }
   | { readonly type: 'set'; readonly plain: List }
-  /** Keys and values alternate. */
+  /** A RESP3 map, as a flat list in which keys and values alternate. */
   | { readonly type: 'map'; readonly plain: List };
 
 export class Resp3Reply {

@@ -40,7 +40,9 @@ function evalCommand(
   return { kind: 'script', name, arity: -3, flags, keys: [0, 0, 0], step };
 }
 
-/** The number of keys among the `left` arguments that follow `count`. Throws RedisError. */
+/**
+ * Parses and validates EVAL's numkeys argument `count`. `left` is the number of arguments after it. Throws RedisError.
+ */
 function keyCountOf(count: Uint8Array, left: number): number {
   const isUsual = count.length === 1 && (count[0] === DIGIT_0 || count[0] === DIGIT_1);
   const keyCount = isUsual ? count[0] - DIGIT_0 : Number(integerOf(count));
@@ -85,7 +87,7 @@ async function runScriptSubcommand(given: Arguments, { scripts }: ServerContext)
   }
 }
 
-/** `all` returns the command table in which `redis.call` looks up names. */
+/** Defines EVAL, EVALSHA, their read-only forms, and SCRIPT. `all` returns the command table for `redis.call`. */
 export function scriptCommands(all: () => ReadonlyMap<string, Command>): readonly Command[] {
   const recent = new RecentWords<Command>();
   const find: FindCommand = (name) => {

@@ -13,43 +13,43 @@ export interface ScriptCall {
   readonly isReadOnly: boolean;
 }
 
-/** The data as one attempt of a script sees it. Its writes are private until the caller of the script stores them. */
+/** The database as one execution attempt of a Lua script sees it. Writes stay private until the caller commits them. */
 export interface ScriptView {
   /**
-   * Runs a command that the script passes to `redis.call`, always in the main thread. A failure is a RedisError
-   * reply. The words may be kept, but not changed. A script can cause a stack overflow anywhere in this call, so an
-   * implementation must mutate only the view.
+   * Runs a command that the script passes to `redis.call`, always in the main thread. A failure is returned as a
+   * RedisError. `words` (name and arguments) may be kept, but not changed. A script can cause a stack overflow anywhere
+   * in this call, so an implementation must mutate only the view.
    */
   call(words: Arguments, isReadOnly: boolean): Reply;
   /**
-   * The CPU cost of all calls so far, as the number of bytes that could be copied in the same time. It may omit a
-   * microsecond per call, and the copying of arguments and replies.
+   * The CPU cost of the script's `redis.call`s so far, in units of the time to copy one byte. It may omit a microsecond
+   * per call, and the copying of arguments and replies.
    */
   readonly work: number;
 }
 
 export interface ScriptOutcome<View> {
   readonly reply: Reply;
-  /** The view of the attempt that produced the reply. */
+  /** The private view of the data on which the script's final attempt ran. It holds the writes to commit. */
   readonly view: View;
 }
 
 /** Caches and runs the scripts of this node. */
 export interface Scripts {
-  /** Scripts have used up their budget for this turn of the event loop, so `run` would wait for the next. */
+  /** True if scripts have used up their CPU budget, so that further ones wait for the next event loop iteration. */
   readonly isPaused: boolean;
   /** Caches a script, so that it can be called by its SHA-1. */
   add(source: Uint8Array): Script;
-  /** `sha` is case-insensitive. */
+  /** Looks up a cached script by its hexadecimal SHA-1, ignoring case. */
   find(sha: Uint8Array): Script | undefined;
   forgetAll(): void;
   /** Whether the script compiles. A script that fails to compile is removed from the cache. */
   isValid(script: Script): Promise<boolean>;
-  /** Rejects with a RedisError if the script is not valid Lua. */
+  /** Compiles a script without running it. Rejects with a RedisError if it is not valid Lua. */
   compile(script: Script): Promise<void>;
   /**
-   * Returns synchronously if the script could run at once. A promise rejects with a RedisError if the script was
-   * aborted. `open` creates a view for each attempt; all views but the outcome's must be discarded.
+   * Runs a script, synchronously if possible. A returned promise rejects with a RedisError if the script was aborted.
+   * `open` creates a private view of the data for each attempt; only the view in the outcome may be committed.
    */
   run<View extends ScriptView>(
     script: Script,

@@ -18,7 +18,7 @@ export function serverCommand(name: string, arity: number, run: ServerCommand['r
   return { kind: 'server', name, arity, flags: [flag], keys: [0, 0, 0], isAboutAllKeys: false, run };
 }
 
-/** Commands that take no key. `commands` is the whole table. */
+/** Defines the commands that take no key, such as PING and INFO. `commands` returns the full command table. */
 export function serverCommands(commands: () => ReadonlyMap<string, Command>): readonly Command[] {
   return [
     keylessCommand('ping', -1, ([text, ...more]) => {

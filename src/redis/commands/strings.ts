@@ -6,7 +6,10 @@ import { DELETED, type Modified, type NextContent, oneIfApplied, type Plan, plan
 import { OK, RedisError, type Reply, Status } from './reply.js';
 
 const NO_BYTES = new Uint8Array(0);
-/** The hard limit for any cluster. Checked early, so that a node never builds a huge value only to refuse it. */
+/**
+ * The maximum value size under any configuration. Checked early, so that a huge value is never built only to be
+ * refused.
+ */
 export const STRING_BYTES_MAX: number = VALUE_BYTES_HARD_MAX;
 export const STRING_TOO_LONG = 'ERR string exceeds maximum allowed size (proto-max-bulk-len)';
 
@@ -18,13 +21,15 @@ export function planGet(): Plan {
   return { kind: 'read', reply: valueOrNil };
 }
 
-/** Writing a value that has already expired deletes the key. */
+/** The new content of a key after a write: the value with its expiry, or a deletion if it has already expired. */
 function nextOf(value: Uint8Array, expiresAtMs: number, nowMs: number, isAbsolute = false): NextContent {
   const isExpired = expiresAtMs !== 0 && expiresAtMs <= nowMs;
   return isExpired ? DELETED : { value, expiresAtMs, isAbsolute };
 }
 
-/** SET with all its options. It is a plain write unless it has a condition, GET or KEEPTTL. */
+/**
+ * Builds the operation for SET. It needs Paxos only with a condition, GET or KEEPTTL; otherwise it is a quorum write.
+ */
 export function planSet(given: Arguments, nowMs: number): Plan {
   const [, value] = given;
   const { condition, expiry, returnsOldValue } = setOptions(given, nowMs);
@@ -83,7 +88,7 @@ function conditionOf(option: string, options: OptionReader): ChangeCondition {
   }
 }
 
-/** SETEX and PSETEX. */
+/** Builds the write for SETEX and PSETEX, which set a value with a TTL. */
 export function planSetWithTtl(given: Arguments, form: ExpiryFormat, nowMs: number, command: string): Plan {
   const [, lifetime, value] = given;
   return {
@@ -93,18 +98,18 @@ export function planSetWithTtl(given: Arguments, form: ExpiryFormat, nowMs: numb
   };
 }
 
-/** SETNX. */
+/** Builds the operation for SETNX, which sets the key only if it is absent. */
 export function planSetIfAbsent([, value]: Arguments): Plan {
   const effect = { kind: 'put', value } as const;
   return planChange({ condition: { kind: 'absent' }, effect, expiry: { kind: 'never' } }, oneIfApplied);
 }
 
-/** GETSET. */
+/** Builds the operation for GETSET, which sets a value and returns the old one. */
 export function planGetSet([, value]: Arguments): Plan {
   return planChange({ effect: { kind: 'put', value }, expiry: { kind: 'never' }, tells: 'before' }, valueOrNil);
 }
 
-/** GETDEL. */
+/** Builds the operation for GETDEL, which deletes the key and returns its value. */
 export function planGetAndDelete(): Plan {
   return planChange({ condition: { kind: 'present' }, effect: { kind: 'remove' }, tells: 'before' }, valueOrNil);
 }

@@ -36,7 +36,7 @@ import { lastOfEachKey, type Step } from './transaction.js';
 
 const sum = (replies: readonly Reply[]): Reply => replies.reduce<number>((total, reply) => total + Number(reply), 0);
 
-/** MSET and MSETNX: pairs of a key and its value. */
+/** Defines MSET, or MSETNX if `isNew`. MSETNX is limited to one key, since it could not be atomic across several. */
 function setMany(name: string, isNew: boolean): KeyCommand {
   const step: KeyCommand['step'] = (given): Step => {
     if (given.length % 2 !== 0) throw wrongArity(name);
@@ -53,7 +53,7 @@ function setMany(name: string, isNew: boolean): KeyCommand {
   return { kind: 'keys', name, arity: -3, flags: ['write', 'denyoom'], keys: [1, -1, 2], step };
 }
 
-/** DEL and UNLINK. */
+/** Defines DEL or UNLINK. A key that is named several times is deleted and counted once. */
 function deleteMany(name: string): KeyCommand {
   const command = multiKeyCommand(name, true, () => ({ kind: 'delete' }), sum);
   return {

@@ -8,13 +8,13 @@ import type { KeyPlan, Modified, Plan, ScriptPlan } from './plan.js';
 import { NULL_ARRAY, RedisError, type Reply } from './reply.js';
 import { bytesIn, REPLY_BYTES_MAX } from './reply-size.js';
 
-/** A parsed command: a plan for each of its keys, and how to `join` their replies into one. */
+/** A parsed command: the operation (plan) to run on each of its keys, and `join`, which combines their replies. */
 export interface Step {
   readonly plans: readonly KeyPlan[];
   readonly join: (replies: readonly Reply[]) => Reply;
 }
 
-/** A `Step` that may include a script, and so may be asynchronous. */
+/** A parsed command whose per-key operations may include a Lua script, and so may be asynchronous. */
 export interface ScriptStep {
   readonly plans: readonly KeyPlan<Plan | ScriptPlan>[];
   readonly join: (replies: readonly Reply[]) => Reply | Promise<Reply>;
@@ -26,7 +26,7 @@ interface Watched {
   readonly content: KeyContent;
 }
 
-/** A few milliseconds of CPU time, expressed as the number of bytes that could be copied in that time. */
+/** A transaction yields to the event loop after this much work, in units of one copied byte: a few milliseconds. */
 const WORK_BETWEEN_PAUSES: number = 8 * 1024 * 1024;
 const WORK_PER_PLAN: number = 16 * 1024;
 const TOO_MUCH_COPIED = `ERR this transaction needs more than ${REPLY_BYTES_MAX / 2 ** 20} MiB for copies of values, and nothing was changed; split it, or read less in it`;
@@ -34,7 +34,9 @@ const TOO_MUCH_COPIED = `ERR this transaction needs more than ${REPLY_BYTES_MAX 
 const ABSENT: KeyContent = { value: undefined, expiresAtMs: 0, stamp: { counter: 0, node: 0 } };
 const PRESENT: KeyContent = { ...ABSENT, value: new Uint8Array(0) };
 
-/** A change whose condition never holds, since no node has the number 0. It only makes its key serial. */
+/**
+ * A no-op write, used only to make its key serial (managed by Paxos). Its condition never holds: no node has number 0.
+ */
 const NO_CHANGE: KeyChange = {
   condition: { kind: 'stamp', stamp: { counter: 1, node: 0 } },
   effect: { kind: 'keep' },
@@ -43,8 +45,9 @@ const NO_CHANGE: KeyChange = {
 };
 
 /**
- * The version of a key that WATCH remembers. An absent plain key has the purge watermark as its stamp, which differs
- * between replicas and rises with other keys. So it is made serial first; then only a write changes its stamp.
+ * Reads the version of a key for WATCH to compare at EXEC. An absent key is first made serial (managed by Paxos), so
+ * that only a write changes its version stamp. Otherwise its stamp would be the tombstone purge watermark, which
+ * differs between replicas and rises without any write to the key.
  */
 export async function watchedVersion(database: Database, key: Uint8Array): Promise<KeyContent> {
   const content = await database.get(key);
@@ -82,7 +85,9 @@ export async function transact(
   });
 }
 
-/** Runs the steps as plain writes. Returns undefined, with nothing written, if a command must read its key. */
+/**
+ * Runs a transaction as unconditional writes. Returns undefined, with nothing written, if a command must read its key.
+ */
 async function writeBlindly(
   database: Database,
   steps: readonly ScriptStep[],
@@ -118,14 +123,17 @@ function readsBeforeWriting(steps: readonly ScriptStep[]): boolean {
   return false;
 }
 
-/** Whether the steps read, but only to learn which keys exist, as DEL and EXISTS do. */
+/** Whether a transaction's commands read keys, but only to learn whether they exist, as DEL and EXISTS do. */
 function readsOnlyExistence(steps: readonly ScriptStep[]): boolean {
   const kinds = new Set(steps.flatMap(({ plans }) => plans.map(({ plan }) => plan.kind)));
   kinds.delete('write');
   return kinds.size > 0 && [...kinds].every((kind) => kind === 'delete' || kind === 'exists');
 }
 
-/** A failed command does not stop the others. Throws RedisError if all together copy too many bytes. */
+/**
+ * Runs a transaction's commands in order on private copies of their keys, and returns the replies. A failed command
+ * does not stop the others. Throws RedisError if all together copy too many bytes.
+ */
 async function runSteps(
   database: Database,
   steps: readonly ScriptStep[],
@@ -170,7 +178,7 @@ export function keysOf(steps: readonly ScriptStep[], watched: Uint8Array | undef
   return [...new Map(keys.map((key) => [byteText(key), key])).values()];
 }
 
-/** Keeps only the last plan for each key. */
+/** Removes duplicates from a list of per-key operations, keeping the last one for each key. */
 export function lastOfEachKey(plans: readonly KeyPlan[]): readonly KeyPlan[] {
   if (plans.length < 2) return plans;
   return [...new Map(plans.map((plan) => [byteText(plan.key), plan])).values()];

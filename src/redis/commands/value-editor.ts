@@ -9,7 +9,7 @@ const COPIED_REPLY_BYTES_MAX = 4096;
 
 /** Writes into a value. It copies the value once, and then changes that copy in place while nothing else refers to it. */
 export class ValueEditor {
-  /** The bytes of all replicas so far. */
+  /** Total bytes that were copied so far to make values writable. */
   copiedBytes = 0;
   #own: Uint8Array | undefined;
 
@@ -28,7 +28,10 @@ export class ValueEditor {
     return own.subarray(0, length);
   }
 
-  /** Makes sure that later writes do not change a reply. */
+  /**
+   * Returns a reply that later in-place writes cannot change: a short one is copied, and for a long one the next write
+   * copies the value.
+   */
   protect(reply: Reply): Reply {
     if (!(reply instanceof Uint8Array) || reply.buffer !== this.#own?.buffer) return reply;
     if (reply.length <= COPIED_REPLY_BYTES_MAX) return ownCopy(reply, 0, reply.length);

@@ -1,7 +1,7 @@
 import type { Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 
-/** An operation that has not begun. */
+/** A database operation that waits in the backpressure queue until the node has capacity for it. */
 export interface QueuedCall {
   /** Whether the node would refuse the operation now because it is briefly overloaded. */
   isThrottled(): boolean;
@@ -19,7 +19,7 @@ export class BackpressureQueue {
   readonly #turn: Turn;
   readonly #deadline: () => number;
   readonly #calls: QueuedCall[] = [];
-  /** If the node is still overloaded at this time, the operations begin anyway, and it refuses them. */
+  /** The deadline for waiting. If the node is still overloaded then, queued operations start anyway and are refused. */
   #untilMs = 0;
 
   /** `deadline` returns the deadline that a request would get if it arrived now. */

@@ -1,16 +1,19 @@
 import { byteText } from '@memdb/protocol';
 import type { Plan, ScriptPlan } from '../commands/plan.js';
 
-/** A key and its plan. Without a plan, the key belongs to a whole transaction. */
+/** A key that a command uses, and the operation (`plan`) on it. WATCH and EXEC give no `plan`. */
 interface KeyUse {
   readonly key: Uint8Array;
   readonly plan?: Plan | ScriptPlan;
 }
 
 interface BusyKey {
-  /** Commands in flight. */
+  /** The number of this connection's commands that are in flight on the key. */
   count: number;
-  /** The commands use `Database.step`, which keeps their order, so another such command need not wait. */
+  /**
+   * True if the commands in flight on the key are read-modify-writes. `Database.step` orders those itself, so another
+   * one need not wait.
+   */
   readonly areSteps: boolean;
 }
 
@@ -22,7 +25,7 @@ export class BusyKeys {
     return this.#held.size === 0;
   }
 
-  /** Whether a command has to wait. */
+  /** Whether a command must wait, because an earlier read-then-write command is in flight on one of its keys. */
   blocks(uses: readonly KeyUse[]): boolean {
     if (this.#held.size === 0) return false;
     return uses.some((use) => {
@@ -50,7 +53,7 @@ export class BusyKeys {
   }
 }
 
-/** Whether the plan runs through `Database.step`. */
+/** Whether the operation is a read-modify-write or a script. Both run through `Database.step`. */
 function isStep({ plan }: KeyUse): boolean {
   return plan?.kind === 'modify' || plan?.kind === 'script';
 }

@@ -22,9 +22,9 @@ export interface ClientInfo {
   readonly lastCommand: string;
   readonly channels: number;
   readonly patterns: number;
-  /** Undefined outside MULTI. */
+  /** The number and size of the commands queued since MULTI; undefined outside a transaction. */
   readonly queued: { readonly commands: number; readonly bytes: number } | undefined;
-  /** Input that waits to be run, and output that waits to be sent. */
+  /** Bytes received from the client whose commands have not started yet. */
   readonly inputBytes: number;
   readonly outputBytes: number;
 }
@@ -52,7 +52,7 @@ function isSubscriber({ channels, patterns }: ClientInfo): boolean {
   return channels + patterns > 0;
 }
 
-/** Clients expect most of these fields to exist, so buffers that MemDB does not have are listed as empty. */
+/** Formats one line of CLIENT LIST. Fields for Redis buffers that MemDB lacks are 0, since clients expect them. */
 function clientLine(client: ClientInfo): string {
   const { state, queued, inputBytes, outputBytes } = client;
   const flags = `${isSubscriber(client) ? 'P' : ''}${queued === undefined ? '' : 'x'}${state.isReadOnly ? 'r' : ''}`;

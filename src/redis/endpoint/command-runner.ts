@@ -32,9 +32,12 @@ export interface RunnerContext extends NodeDatabaseOptions, Pick<ServerContext, 
   readonly telemetry: Telemetry;
 }
 
-/** The command has to wait for earlier ones. The caller retries it later. */
+/** Returned instead of a reply when a command must wait for earlier ones. The caller retries it later. */
 export const LATER: unique symbol = Symbol('later');
-/** The line is part of an HTTP request. The connection must close, or a web page could send commands in the body. */
+/**
+ * Returned instead of a reply when the input looks like an HTTP request. The connection must then close, or a web page
+ * could smuggle Redis commands in the request body.
+ */
 export const HTTP: unique symbol = Symbol('http');
 export type RunResult = typeof LATER | typeof HTTP | Reply | Promise<Reply>;
 
@@ -64,7 +67,10 @@ export class CommandRunner {
   readonly #queue: TransactionQueue;
   readonly #subscriptions: Subscriptions;
   readonly #busy: BusyKeys = new BusyKeys();
-  /** An exclusive command is in flight: one on all or very many keys, or a subscription. */
+  /**
+   * True while a command that blocks all later ones is in flight: a subscription, or a command on all or very many
+   * keys.
+   */
   #isExclusive = false;
   #gatheredBytes = 0;
   /** The name of the last recognized command. */
@@ -85,7 +91,9 @@ export class CommandRunner {
     return isIdle && this.#state.isAuthenticated && this.#state.prefix.length === 0;
   }
 
-  /** Whether commands are only queued, so that their arguments may stay in memory for long. */
+  /**
+   * Whether the connection is inside MULTI, where commands are queued and their arguments stay in memory until EXEC.
+   */
   get isInTransaction(): boolean {
     return this.#queue.isOpen;
   }
@@ -110,7 +118,7 @@ export class CommandRunner {
     return { lastCommand: this.lastCommand, channels, patterns, queued: this.#queue.size };
   }
 
-  /** `pending` is the number of earlier commands of the connection that are unanswered. */
+  /** Runs or queues one command, or returns `LATER` if it must wait. `pending` counts earlier unanswered commands. */
   run(name: Uint8Array, given: Arguments, pending: number): RunResult {
     if (this.#mustWait()) return LATER;
     const word = byteText(name).toLowerCase();
@@ -135,12 +143,12 @@ export class CommandRunner {
     }
   }
 
-  /** Hot path. */
+  /** Whether new commands must wait, for an exclusive command or because of backpressure. Hot path. */
   #mustWait(): boolean {
     return this.#isExclusive || this.#database.isThrottled;
   }
 
-  /** Hot path. */
+  /** Whether the connection is subscribed in RESP2, where only a few commands are allowed. Hot path. */
   #isSubscriberOnly(): boolean {
     return this.#subscriptions.count !== 0 && this.#state.version === 2;
   }
@@ -193,7 +201,7 @@ export class CommandRunner {
     return this.#busy.hold(plans, command.kind === 'script' ? reply : reply.then((only) => join([only])));
   }
 
-  /** Runs the plans of one command, and counts the bytes of their replies until all have arrived. */
+  /** Runs a multi-key command's operation on each key, and accounts for the replies' memory until all have arrived. */
   #gather<Plan>(plans: readonly Plan[], run: (plan: Plan) => Promise<Reply>): Promise<Reply[]> {
     let bytes = 0;
     const count = (reply: Reply): Reply => {

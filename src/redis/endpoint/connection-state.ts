@@ -19,7 +19,7 @@ import { type ClientKey, keyOfPassword } from './password.js';
 
 export interface ConnectionContext {
   readonly clientKeys: () => readonly ClientKey[];
-  /** The connection with this id; without one, all connections. */
+  /** Returns the CLIENT LIST data of the connection with this id, or of all connections if no id is given. */
   readonly clients: (id?: number) => readonly ClientInfo[];
   readonly onAuthenticationFailed: () => void;
 }
@@ -64,7 +64,7 @@ export class ConnectionState {
     return Number(this.#database);
   }
 
-  /** The key whose password the client gave. */
+  /** The authentication key with which the client logged in; undefined before AUTH. */
   get key(): ClientKey | undefined {
     return this.#key;
   }

@@ -2,7 +2,10 @@ import type { ErrorCodeName, MemDbError } from '@memdb/protocol';
 import { NOT_AN_INTEGER } from '../commands/arguments.js';
 import { STRING_TOO_LONG } from '../commands/strings.js';
 
-/** Clients retry automatically after some of these prefixes, so they are only for errors that had no effect. */
+/**
+ * The Redis error prefix for each MemDB error code. Clients retry automatically after some prefixes, so only errors
+ * that had no effect may be listed.
+ */
 const ERROR_PREFIXES: Partial<Record<ErrorCodeName, string>> = {
   'not-founded': 'LOADING',
   'memory-full': 'OOM',

@@ -31,7 +31,7 @@ import { ReplyForm, serialCommandOf } from './serial-command.js';
 
 /** The parts of a connection that its fast path uses. */
 export interface FastConnection {
-  /** Receives the reply frames. */
+  /** Receives the replies to fast-path operations, as frames of MemDB's native protocol. */
   readonly target: ReplyTarget;
   readonly order: ReplyOrder;
   readonly state: ConnectionState;
@@ -41,11 +41,11 @@ export interface FastConnection {
 
 const OK_LINE = '+OK\r\n';
 const NUMBER_MASK: number = 2 ** NUMBER_BITS - 1;
-/** Offsets in the reply to a change: whether it was applied, whether a value follows, and the value. */
+/** Offset of the "was applied" flag in the body of the native reply to an atomic update (`change`). */
 const APPLIED_AT: number = STAMP_BYTES;
 const HAS_VALUE_AT: number = STAMP_BYTES + 1;
 const VALUE_AT: number = STAMP_BYTES + 12;
-/** Shared by all connections, since each use ends within its call. */
+/** A reusable operation object, to avoid allocation. All connections can share it, since each use is synchronous. */
 const OPERATION = new SerialOperation();
 
 /**
@@ -64,7 +64,9 @@ export class FastPath {
     this.gathered = new GatheredReplies(connection.reply);
   }
 
-  /** False if the command needs the slow path, or is throttled. `bytes` is its length. */
+  /**
+   * Starts a command on the fast path. Returns false if it needs the slow path or is throttled. `bytes` is its size.
+   */
   run(command: RespRequest, bytes: number): boolean {
     const { operations } = this.#context;
     const { runner, order, target } = this.#connection;
@@ -105,7 +107,7 @@ export class FastPath {
     return true;
   }
 
-  /** `at` is the index of the key among the arguments; the value of a SET follows it. */
+  /** Starts a native GET or SET of one key. `at` is the key's index among the arguments; a SET's value follows it. */
   #runPlain(command: RespRequest, at: number, isSet: boolean, ttlMs: number, correlation: number): void {
     const { bytes, view, starts, lengths } = command;
     const request = this.#begin(isSet ? Opcode.set : Opcode.get, correlation, ttlMs);
@@ -135,7 +137,7 @@ export class FastPath {
     return request;
   }
 
-  /** Translates a reply frame to RESP. */
+  /** Translates a reply frame of MemDB's native protocol to RESP, and queues it for the client in request order. */
   answer(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const { order, state } = this.#connection;
     const correlation = frameCorrelation(view, start);

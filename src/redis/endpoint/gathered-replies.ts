@@ -1,11 +1,11 @@
 import { OK, RedisError, type Reply } from '../commands/reply.js';
 import { bytesIn } from '../commands/reply-size.js';
 
-/** Set in the correlation id of a part: one key of an MGET or MSET. Never set in the numbers of a `ReplyOrder`. */
+/** The bit that marks a correlation id as belonging to one key of an MGET or MSET, rather than to a whole command. */
 const PART: number = 2 ** 30;
 
 interface Gathering {
-  /** The command's number in its `ReplyOrder`. */
+  /** The sequence number of the MGET or MSET on its connection, which decides the order of replies. */
   readonly number: number;
   readonly first: number;
   readonly parts: Reply[];
@@ -28,7 +28,10 @@ export class GatheredReplies {
     return correlation >= PART;
   }
 
-  /** Returns the correlation id of the first of `count` parts. The other parts use the following numbers. */
+  /**
+   * Starts to collect `count` per-key replies for the command with sequence number `number`. Returns the first key's
+   * correlation id; the other keys use the following ids.
+   */
   begin(number: number, count: number): number {
     if (this.#next >= PART) this.#next = 0;
     const first = PART + this.#next;

@@ -1,5 +1,7 @@
 const SPACE = /[^!-\xff]*/y;
-/** A word may end in a quoted part. Only a space or the end of the line may follow the closing quote. */
+/**
+ * Matches one argument of an inline command. It may end in a quoted part, which a space or the line's end must follow.
+ */
 const WORD = /([^\0- "']*)(?:"((?:[^"\\]|\\.)*)"|'((?:\\'|\\(?!')|[^'\\])*)')?(?=[\0- ]|$)/sy;
 const ESCAPE = /\\(?:x([0-9a-fA-F]{2})|(.))/gs;
 const CONTROLS: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };

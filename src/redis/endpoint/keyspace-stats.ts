@@ -9,13 +9,13 @@ export class KeyspaceStats {
   hits = 0;
   misses = 0;
 
-  /** Hot path. */
+  /** Counts one key lookup as a hit or a miss. Hot path. */
   count(isFound: boolean): void {
     if (isFound) this.hits++;
     else this.misses++;
   }
 
-  /** Runs the plan of a read-only command, and counts a hit or a miss. */
+  /** Runs a read-only command on one key, and counts a keyspace hit or miss. */
   async read(database: Database, { key, plan }: KeyPlan<Plan | ScriptPlan>, mayBeStale: boolean): Promise<Reply> {
     if (plan.kind === 'read') {
       const reply = (content: KeyContent): Reply => {

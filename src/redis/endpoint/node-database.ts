@@ -27,17 +27,17 @@ export interface NodeDatabaseOptions {
   readonly lamport: LamportClock;
   readonly turn: Turn;
   readonly timers: Timers;
-  /** Shared by all connections of the node. */
+  /** Returns the node's executor of read-modify-writes, which all connections share. */
   readonly steps: () => KeySteps;
 }
 
-/** The database chosen with SELECT. It is read again for each call. */
+/** A live view of which numbered database a connection has chosen with SELECT. */
 export interface DatabaseSelection {
   /** The prefix of the selected database; empty for database 0. Undefined selects the keys of all databases. */
   readonly prefix: Uint8Array | undefined;
 }
 
-/** Allocates a promise only if the result has not arrived when `outcome` is called. */
+/** Receives an operation's result. `outcome` returns it directly if it has already arrived, and otherwise a promise. */
 class EarlyReceiver<Result> implements Receiver<Result> {
   #outcome: Result | Promise<Result> | undefined;
   #late: Receiver<Result> | undefined;
@@ -62,12 +62,12 @@ class EarlyReceiver<Result> implements Receiver<Result> {
   }
 }
 
-/** The keys of the cluster as commands of one connection see them. Each call becomes an operation of this node. */
+/** The `Database` of one Redis connection. Each call becomes a native operation that this node coordinates. */
 export class NodeDatabase extends ClusterDatabase {
   readonly #client: LocalClient;
   readonly #selection: DatabaseSelection;
   readonly #options: NodeDatabaseOptions;
-  /** By key: the read that precedes a step, until it is answered. Later steps on the key wait for it too. */
+  /** For each key, the pending read that precedes a read-modify-write. Later ones on the key wait for the same read. */
   readonly #firstReads: Map<string, Promise<KeyContent>> = new Map();
   readonly #backpressure: BackpressureQueue;
 
@@ -125,7 +125,10 @@ export class NodeDatabase extends ClusterDatabase {
     return this.#call(bytes, (receiver) => this.#client.change(stored, change, receiver));
   }
 
-  /** Reads the key first. That orders the step after the connection's earlier commands, and provides its `guess`. */
+  /**
+   * Runs an atomic read-modify-write. It reads the key first, which orders it after the connection's earlier commands
+   * and provides the version for the first compare-and-set.
+   */
   step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
     const stored = this.prefixed(key);
     const steps = this.#options.steps();
@@ -146,7 +149,7 @@ export class NodeDatabase extends ClusterDatabase {
     return new Promise((resolve) => this.#options.timers.endOfTurn(resolve));
   }
 
-  /** Polls the change feed. Its keys have their database prefixes. */
+  /** Polls the cluster's change feed. The keys in the reply include their database prefixes. */
   watch(request: WatchRequest): Promise<WatchReply> {
     return new Promise((resolve, reject) => this.#client.watch(request, { resolve, reject }));
   }
@@ -163,7 +166,10 @@ export class NodeDatabase extends ClusterDatabase {
     return new Promise((resolve, reject) => this.#begin(written, () => run({ resolve, reject })));
   }
 
-  /** Queues the call during backpressure, or behind earlier calls. `written`: bytes, or undefined for a read. */
+  /**
+   * Starts an operation now, or queues it if the node is overloaded or others are queued. `written` is the size of a
+   * write in bytes, or undefined for a read.
+   */
   #begin(written: number | undefined, begin: () => void): void {
     if (this.#backpressure.isEmpty && !this.#mustWait(written)) begin();
     else this.#backpressure.add({ isThrottled: () => this.#mustWait(written), begin });

@@ -1,7 +1,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { isSameSecret } from '../../model/same-secret.js';
 
-/** A shared authentication key of role `client`. */
+/** A shared secret that authenticates clients, as opposed to nodes or administrators, and its id. */
 export interface ClientKey {
   readonly id: string;
   readonly secret: Uint8Array;
@@ -9,12 +9,12 @@ export interface ClientKey {
 
 const LABEL = 'memdb redis password';
 
-/** The password of a client key. The key itself never crosses the wire, and cannot be derived from the password. */
+/** Derives the Redis password from a client's authentication secret. The password does not reveal the secret. */
 export function redisPassword(secret: Uint8Array): string {
   return createHmac('sha256', secret).update(LABEL).digest('base64url');
 }
 
-/** Whether a key is still one of `keys`, with the same secret. */
+/** Whether an authentication key is still among the configured `keys`, with the same secret. */
 export function isAmong({ id, secret }: ClientKey, keys: readonly ClientKey[]): boolean {
   return keys.some((key) => key.id === id && isSameSecret(key.secret, secret));
 }

@@ -5,10 +5,13 @@ export const NOT_PLAIN = -1;
 
 const [G, E, T, S, ZERO] = Buffer.from('gets0');
 const LOWER_CASE = 0x20;
-/** Allows three years in seconds. Longer numbers take the slow path, which checks their bounds. */
+/** Maximum digits of a number on the fast path: enough for a TTL of three years. Longer numbers take the slow path. */
 const DIGITS_MAX = 8;
 
-/** 0 for GET and for SET without options; the TTL for SET with only EX or PX; otherwise `NOT_PLAIN`. Hot path. */
+/**
+ * Recognizes a simple GET or SET. Returns the TTL of a SET with only EX or PX, 0 for a GET or a SET without options,
+ * and `NOT_PLAIN` for any other command. Hot path.
+ */
 export function plainTtlMs(request: RespRequest): number {
   const { bytes, count, starts, lengths } = request;
   const at = starts[0];
@@ -21,7 +24,7 @@ export function plainTtlMs(request: RespRequest): number {
   return unitMs === NOT_PLAIN || time === NOT_PLAIN ? NOT_PLAIN : time * unitMs;
 }
 
-/** 1 for MGET, 2 for MSET, otherwise `NOT_PLAIN`. */
+/** The number of arguments per key: 1 for MGET, 2 for MSET. Returns `NOT_PLAIN` for any other or malformed command. */
 export function argumentsPerKey(request: RespRequest): number {
   if (request.count < 2) return NOT_PLAIN;
   if (isWord(request, 0, 'mget')) return 1;
@@ -41,7 +44,7 @@ export function unitMsAt(request: RespRequest, index: number): number {
   return isWord(request, index, 'px') ? 1 : isWord(request, index, 'ex') ? 1000 : NOT_PLAIN;
 }
 
-/** The argument as a short number above 0 without a leading zero; otherwise `NOT_PLAIN`. Hot path. */
+/** Parses an argument as a short positive integer without leading zeros; `NOT_PLAIN` if it is not one. Hot path. */
 export function positiveIntegerAt({ bytes, starts, lengths }: RespRequest, index: number): number {
   if (lengths[index] > DIGITS_MAX) return NOT_PLAIN;
   let number = 0;

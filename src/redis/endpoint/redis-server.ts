@@ -20,7 +20,10 @@ export interface RedisServerOptions extends Omit<RunnerContext, 'scripts' | 'ste
   readonly limits: () => { readonly connectionsMax: number; readonly inflightMax: number };
 }
 
-/** `KeySteps` serves all connections, so its operations must not belong to one that could close meanwhile. */
+/**
+ * A session that never closes. The read-modify-writes of all connections run in it, since they are batched together and
+ * must survive any one client's disconnect.
+ */
 const NODE_SESSION: LocalSession & DatabaseSelection = {
   closed: false,
   saturation: undefined,
@@ -33,7 +36,7 @@ const SWEEP_MS = 1000;
 /** Accepts connections that speak the Redis protocol. */
 export class RedisServer {
   readonly lookups: KeyspaceStats = new KeyspaceStats();
-  /** The port that it listens on. */
+  /** The TCP port on which the Redis server listens; 0 until it is bound. */
   port = 0;
   readonly #options: RedisServerOptions;
   /** Maps each session to the time when it was accepted, or last seen authenticated. */
@@ -107,7 +110,7 @@ export class RedisServer {
     this.#sweep();
   }
 
-  /** Caches a script that a client loaded into another process behind the same port. */
+  /** Caches a Lua script that a client loaded into a sibling process of this server, so that EVALSHA works here too. */
   addScript(source: Uint8Array): void {
     this.#context.scripts.add(source);
   }
@@ -143,7 +146,7 @@ export class RedisServer {
     return session;
   }
 
-  /** Closes connections that do not authenticate, and those whose key was removed. */
+  /** Periodically closes connections that have not authenticated in time, or whose authentication key was removed. */
   #sweep(): void {
     const { timers, turn, clientKeys } = this.#options;
     const keys = clientKeys();

@@ -28,19 +28,20 @@ const LIMITS: RespLimits = { argumentsMax: MiB, argumentBytesMax: 64 * MiB, requ
 const UNAUTHENTICATED_LIMITS: RespLimits = { argumentsMax: 10, argumentBytesMax: 1024, requestBytesMax: 4096 };
 /**
  * Approximate limit for the bytes of a connection's unanswered commands, each counted as at least `COMMAND_BYTES_MIN`.
- * It is below the load at which a replica refuses writes (`WriteLoad`).
+ * It keeps one client below the load at which a replica refuses writes (`WriteLoad`).
  */
 const WINDOW_BYTES: number = 256 * 1024;
 const COMMAND_BYTES_MIN = 512;
 /**
- * While the node has this many serial operations in flight, each connection is limited to `OVERLOAD_PENDING_MAX`. With many
- * more, Paxos rounds would time out, and the replica of a hot key would refuse requests (`SERIAL_WAITING_MAX`).
+ * Overload threshold: with this many Paxos operations in flight on the node, each connection may have only
+ * `OVERLOAD_PENDING_MAX` unanswered commands. With many more, Paxos rounds would time out, and the replica of a hot key
+ * would refuse requests (`SERIAL_WAITING_MAX`).
  */
 const SERIAL_IN_FLIGHT_MAX = 1024;
 const OVERLOAD_PENDING_MAX = 2;
 /** Reading pauses while this many bytes wait behind a command that cannot begin. */
 const INPUT_PAUSE_BYTES: number = MiB;
-/** The same limit while the client reads no replies. It is high since redis-py writes a whole pipeline first. */
+/** Limit for buffered input while a client reads no replies. It is high since redis-py sends a whole pipeline first. */
 const PIPELINE_BYTES_MAX: number = LIMITS.requestBytesMax;
 
 /**
@@ -52,7 +53,7 @@ const PIPELINE_BYTES_MAX: number = LIMITS.requestBytesMax;
 export class RedisSession implements ConnectionHandler, ReplyTarget {
   readonly id: number;
   readonly trace: undefined = undefined;
-  /** Frames that answer the commands of the fast path. */
+  /** The replies to fast-path commands, in MemDB's native format, until they are translated to RESP. */
   readonly out: OutgoingBuffer = new OutgoingBuffer();
   inflight = 0;
   closed = false;
@@ -68,7 +69,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   /** When the client last sent anything. */
   #lastInputMs: number;
   #isFlushDue = false;
-  /** The client is not reading its replies. */
+  /** True while too much output is unsent because the client is not reading it. No new commands start meanwhile. */
   #isPaused = false;
   /** The next command has arrived completely, but cannot begin yet. */
   #isWaiting = false;
@@ -78,7 +79,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   #isKeyRevoked = false;
   /** Why the client's side of the connection has ended; undefined while it is open. */
   #inputEndReason: string | undefined;
-  /** Wakes the subscriptions that wait for the client to read their messages. */
+  /** Callbacks that resume subscriptions once the client has read their earlier messages. */
   readonly #pushWaiters: (() => void)[] = [];
 
   constructor(id: number, connection: Connection, context: RedisSessionContext) {
@@ -159,7 +160,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.onClose();
   }
 
-  /** Commands that have already arrived still run, as in Redis. */
+  /** Records that the client has closed the connection. Commands that have already arrived still run, as in Redis. */
   onClose(error?: Error): void {
     this.#inputEndReason ??= error?.message ?? 'closed by the client';
     this.#context.turn.wake();
@@ -189,7 +190,9 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#flushSoon();
   }
 
-  /** Drains the connection if its authentication key is not among `keys`. The next call closes it if still open. */
+  /**
+   * Starts a graceful close if the client's authentication key is no longer in `keys`. A second call forces the close.
+   */
   checkKey(keys: readonly ClientKey[]): void {
     const { key } = this.#state;
     if (this.#isKeyRevoked) this.close('debug', 'its key was removed');
@@ -206,14 +209,14 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#endWith(new RedisError(message));
   }
 
-  /** Closes at once. */
+  /** Closes the connection at once, dropping unsent replies, and logs `reason` at `level`. */
   close(level: LogLevel, reason: string): void {
     if (this.closed) return;
     this.#markClosed(level, reason);
     this.#connection.destroy();
   }
 
-  /** Called at the end of a turn: sends the replies that are ready, and resumes waiting commands. */
+  /** Sends the replies that are ready, and resumes waiting commands. Called at the end of an event loop iteration. */
   flush(): void {
     this.#send();
     if (this.closed) return;
@@ -273,7 +276,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#reply(this.#order.begin(), reply);
   }
 
-  /** Returns false if the request has to wait. */
+  /** Starts a parsed request on the fast or slow path. Returns false if it must wait and be offered again later. */
   #onRequest(request: RespRequest): boolean {
     if (this.#isEnding) return true;
     const { pending } = this.#order;

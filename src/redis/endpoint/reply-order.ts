@@ -1,9 +1,11 @@
 import { OutgoingBuffer } from '@memdb/protocol';
 
-/** Request numbers share the 32-bit correlation id of a frame with a few other bits, so they wrap around. */
+/**
+ * The width of a request's sequence number, which wraps around. It must fit in a 32-bit correlation id with some flags.
+ */
 export const NUMBER_BITS = 26;
 const NUMBER_MASK: number = 2 ** NUMBER_BITS - 1;
-/** The buffer of early replies is compacted when its dead bytes exceed its live bytes by this many. */
+/** The buffer of out-of-order replies is compacted when its dead bytes exceed its live bytes by this many. */
 const WASTED_BYTES_MAX = 16_384;
 const NONE = -1;
 
@@ -14,18 +16,18 @@ const NONE = -1;
 export class ReplyOrder {
   /** The replies that are ready to be sent. */
   readonly out: OutgoingBuffer = new OutgoingBuffer();
-  /** The early replies. `#places` holds the start and end of each, indexed by the low bits of its number. */
+  /** Replies that completed out of order and wait for earlier ones. `#earlyRanges` holds the start and end of each. */
   readonly #early: OutgoingBuffer = new OutgoingBuffer();
   #earlyRanges: Int32Array = new Int32Array(0);
   #earlyCount = 0;
-  /** The start offset of the early reply that is being written. */
+  /** The offset in `#early` at which the out-of-order reply that is being written starts. */
   #start = 0;
   /** The number of the request whose reply is next. */
   #nextToSend: number;
   #begun: number;
   #earlyBytes = 0;
 
-  /** `begun` requests count as answered already, which lets a test start near the wrap-around. */
+  /** `begun` is the first request's sequence number. Tests set it to start near the wrap-around. */
   constructor(begun = 0) {
     this.#begun = begun;
     this.#nextToSend = begun & NUMBER_MASK;
@@ -57,7 +59,7 @@ export class ReplyOrder {
     return number === this.#nextToSend ? this.out : this.#early;
   }
 
-  /** Marks the reply as written, and releases the early replies that waited for it. Hot path. */
+  /** Marks a request's reply as written, and releases any later replies that were waiting for it. Hot path. */
   done(number: number): void {
     if (number !== this.#nextToSend) {
       this.#recordEarly(number);
@@ -106,7 +108,7 @@ export class ReplyOrder {
     }
   }
 
-  /** Moves the early replies to the front of their buffer. */
+  /** Reclaims dead space by moving the waiting out-of-order replies to the front of their buffer. */
   #compact(): void {
     const places = this.#earlyRanges;
     const early = this.#early;

@@ -21,7 +21,10 @@ export class RespRequest {
     this.lengths[this.count++] = length;
   }
 
-  /** The name and arguments, as views of one copy. It uses pooled memory, unless the words `areKept` for long. */
+  /**
+   * Copies out the command's name and arguments. The copy uses pooled memory, unless it will be kept for long
+   * (`areKept`).
+   */
   words(areKept: boolean): Uint8Array[] {
     const { count, starts, lengths } = this;
     const first = starts[0];
@@ -54,7 +57,7 @@ export interface RespLimits {
 
 export interface RespReaderOptions {
   readonly limits: () => RespLimits;
-  /** Returns false to defer a request. `resume` then offers it again, before any later request. */
+  /** Handles a parsed request. If it returns false, `resume` offers the request again, before any later one. */
   readonly onRequest: (request: RespRequest) => boolean;
 }
 
@@ -75,7 +78,7 @@ export class RespReader {
   #buffer: Uint8Array = new Uint8Array(0);
   #bufferStart = 0;
   #bufferEnd = 0;
-  /** The incomplete request has at least this many bytes. */
+  /** The known minimum size of the incomplete request. Parsing is not retried until this many bytes are buffered. */
   #needed = 0;
   #isStopped = false;
   #isReading = false;

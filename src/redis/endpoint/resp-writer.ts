@@ -46,7 +46,7 @@ function writeList(out: OutgoingBuffer, type: string, items: readonly Reply[], v
   for (const item of items) writeReply(out, item, version);
 }
 
-/** An error has one line, and begins with its code. */
+/** Writes a RESP error reply, replacing line breaks. `message` must begin with the error code, such as ERR. */
 export function writeError(out: OutgoingBuffer, message: string): void {
   out.appendText(`-${oneLine(message)}${LINE_END}`);
 }
@@ -55,7 +55,10 @@ export function writeNil(out: OutgoingBuffer, version: number): void {
   out.appendText(version === 3 ? NIL_3 : NIL_2);
 }
 
-/** Writes the frame of a bulk string. Returns the offset at which the caller must put `length` bytes at once. Hot path. */
+/**
+ * Writes the header and CRLF of a bulk string, leaving a gap of `length` bytes. Returns the gap's offset; the caller
+ * must fill it before writing anything else. Hot path.
+ */
 export function beginBulk(out: OutgoingBuffer, length: number): number {
   let digits = 1;
   for (let rest = length; rest >= 10; rest = Math.floor(rest / 10)) digits++;
@@ -76,7 +79,10 @@ export function beginBulk(out: OutgoingBuffer, length: number): number {
   return at;
 }
 
-/** As `beginBulk`, for the digits of an integer. Hot path. */
+/**
+ * Writes a RESP integer reply with a gap for `length` digits. Returns the gap's offset, for the caller to fill. Hot
+ * path.
+ */
 export function beginInteger(out: OutgoingBuffer, length: number): number {
   const start = out.reserve(length + 3);
   out.bytes[start] = INTEGER;
@@ -94,7 +100,7 @@ function writeText(out: OutgoingBuffer, text: string): void {
   writeBulk(out, Buffer.from(text));
 }
 
-/** The format has exactly three bytes. */
+/** Writes a RESP3 verbatim string. `format` is cut or padded to the three bytes that the protocol requires. */
 function writeVerbatim(out: OutgoingBuffer, format: string, text: Uint8Array): void {
   const head = Buffer.from(`${format.slice(0, 3).padEnd(3)}:`, 'latin1');
   out.appendText(`=${head.length + text.length}${LINE_END}`);

@@ -6,12 +6,18 @@ import type { RespRequest } from './resp-reader.js';
 /** How the result of a `change` operation is translated into the command's Redis reply. */
 export const ReplyForm = { sum: 1, okIfApplied: 2, oneIfApplied: 3, value: 4 } as const;
 
-/** A command whose common forms the fast path turns into one `change`. `commands/` has the full implementation. */
+/**
+ * A command such as INCR or SETNX, whose common forms the fast path turns into one atomic update (`change`) by Paxos.
+ * `commands/` has the full implementation.
+ */
 export interface SerialCommand {
   readonly name: string;
-  /** A `ReplyForm`. */
+  /** How the update's result is translated into the Redis reply: a value of `ReplyForm`. */
   readonly form: number;
-  /** Fills the change; false for arguments that need the slow path. `nowMs` is whole Unix milliseconds. */
+  /**
+   * Fills in `change` from the request's arguments; false if they need the slow path. `nowMs` is whole Unix
+   * milliseconds.
+   */
   readonly fill: (change: Change, request: RespRequest, nowMs: number) => boolean;
 }
 
@@ -41,7 +47,9 @@ const COMMANDS: readonly SerialCommand[] = [
   { name: 'getex', form: value, fill: fillGetAndExpire },
 ];
 
-/** The command with this request's name; undefined if it has no fast path here. Hot path. */
+/**
+ * Finds the fast-path definition of an atomic command, such as INCR, by the request's name, if there is one. Hot path.
+ */
 export function serialCommandOf(request: RespRequest): SerialCommand | undefined {
   for (let index = 0; index < COMMANDS.length; index++) {
     if (isWord(request, 0, COMMANDS[index].name)) return COMMANDS[index];
@@ -59,7 +67,7 @@ function fillPut(change: Change, { bytes, view, starts, lengths }: RespRequest, 
   return true;
 }
 
-/** SET with NX or XX, and maybe EX or PX before or after it. */
+/** Fills in `change` for SET with NX or XX, and optionally EX or PX. Returns false for any other form of SET. */
 function fillSet(change: Change, request: RespRequest, nowMs: number): boolean {
   const { count } = request;
   if (count !== 4 && count !== 6) return false;

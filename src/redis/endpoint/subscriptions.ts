@@ -25,19 +25,19 @@ interface Subscription {
 
 const KEYSPACE = '__keyspace@';
 const KEYEVENT = '__keyevent@';
-/** Per connection. Each subscription costs a watch. */
+/** Maximum number of subscriptions per connection, since each one polls the cluster's change feed separately. */
 const SUBSCRIPTIONS_MAX = 1024;
 const RETRY_MS = 200;
 
 /**
- * The keyspace notifications that one connection has subscribed to. Each subscription is a watch of the whole cluster,
- * and polls for more changes only when the client has read the previous ones.
+ * The keyspace notifications that one connection has subscribed to. Each subscription follows the cluster's change
+ * feed, and polls for more changes only when the client has read the previous ones.
  */
 export class Subscriptions {
   readonly #database: NodeDatabase;
   readonly #subscriber: Subscriber;
   readonly #timers: Timers;
-  /** Both are keyed by the `byteText` of the name. */
+  /** The subscriptions to single channels, keyed by channel name. */
   readonly #channels: Map<string, Subscription> = new Map();
   readonly #patterns: Map<string, Subscription> = new Map();
 
@@ -59,7 +59,10 @@ export class Subscriptions {
     return this.#channels.size + this.#patterns.size;
   }
 
-  /** Replies once the watches are active, so that the client is notified of every later write. Throws RedisError. */
+  /**
+   * Implements SUBSCRIBE and PSUBSCRIBE. Replies only once the subscriptions are active, so that the client is notified
+   * of every later write. Throws RedisError.
+   */
   async subscribe(names: Arguments, isPattern: boolean): Promise<Reply> {
     if (this.count + names.length > SUBSCRIPTIONS_MAX) {
       throw new RedisError(
@@ -86,7 +89,7 @@ export class Subscriptions {
     return new Pushes(confirmations);
   }
 
-  /** Without names, ends all channel subscriptions, or all pattern subscriptions. */
+  /** Implements UNSUBSCRIBE, or PUNSUBSCRIBE if `isPattern`. Without names, it ends all subscriptions of that kind. */
   unsubscribe(names: Arguments, isPattern: boolean): Reply {
     const known = this.#subscriptionsOf(isPattern);
     const kind = isPattern ? 'punsubscribe' : 'unsubscribe';

@@ -6,7 +6,7 @@ import { CROSS_SLOT } from '../commands/key-view.js';
 import { NULL_ARRAY, OK, QUEUED, RedisError, type Reply } from '../commands/reply.js';
 import { type ScriptStep, transact, watchedVersion } from '../commands/transaction.js';
 
-/** Parses a queued command at EXEC. Throws RedisError. */
+/** A command queued by MULTI, as a function that EXEC calls to parse its arguments. It may throw RedisError. */
 type Queued = (context: ServerContext) => ScriptStep;
 
 /** Limit for all arguments of one transaction together. */
@@ -20,7 +20,7 @@ interface Watch {
   hasFailed: boolean;
 }
 
-/** The commands between MULTI and EXEC, and the key that WATCH named before. */
+/** A connection's transaction state: the commands queued between MULTI and EXEC, and the key under WATCH. */
 export class TransactionQueue {
   readonly #database: Database;
   readonly #selected: () => number;
@@ -40,7 +40,7 @@ export class TransactionQueue {
     return this.#queued !== undefined;
   }
 
-  /** Undefined outside MULTI. */
+  /** The number and size of the commands queued since MULTI; undefined outside a transaction. */
   get size(): { readonly commands: number; readonly bytes: number } | undefined {
     return this.#queued && { commands: this.#queued.length, bytes: this.#queuedBytes };
   }
@@ -54,7 +54,7 @@ export class TransactionQueue {
     return this.#watch?.key;
   }
 
-  /** Returns its error, as `watch` does, because a thrown error would abort the open transaction. */
+  /** Implements MULTI. A nested MULTI returns its error, because a thrown error would abort the open transaction. */
   open(): Reply {
     if (this.isOpen) return new RedisError('ERR MULTI calls can not be nested');
     this.#queued = [];
@@ -63,7 +63,7 @@ export class TransactionQueue {
     return OK;
   }
 
-  /** Throws RedisError. */
+  /** Queues a command for EXEC. Throws RedisError if it is not allowed in MULTI, or the transaction gets too large. */
   add(command: Command, given: Arguments): Reply {
     const queued = queuedOf(command, given, this.#selected());
     this.#queuedBytes += given.reduce((sum, { length }) => sum + length + ARGUMENT_BYTES, ARGUMENT_BYTES);
@@ -72,7 +72,7 @@ export class TransactionQueue {
     return QUEUED;
   }
 
-  /** A command was refused while the queue was open: EXEC will run none of them. */
+  /** Marks the transaction as failed after a command was refused, so that EXEC runs none of its commands. */
   fail(): void {
     this.#hasFailed = true;
   }
@@ -137,8 +137,8 @@ export class TransactionQueue {
 }
 
 /**
- * Besides commands on keys, a transaction accepts those without side effects. Any other would run out of order.
- * Throws RedisError.
+ * Prepares a command for the MULTI queue. Only commands on keys, scripts and commands without side effects are allowed,
+ * since others would take effect out of order. Throws RedisError for the rest.
  */
 function queuedOf(command: Command, given: Arguments, selected: number): Queued {
   const { name } = command;
@@ -154,7 +154,7 @@ function queuedOf(command: Command, given: Arguments, selected: number): Queued 
   throw new RedisError(`ERR '${name}' inside MULTI is not allowed${advice}`);
 }
 
-/** A command with invalid arguments becomes a step that replies with the error; the other commands still run. */
+/** Parses a queued command at EXEC. Invalid arguments become that command's error reply, and the others still run. */
 function stepOf(queued: Queued, context: ServerContext): ScriptStep {
   try {
     return queued(context);

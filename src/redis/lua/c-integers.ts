@@ -6,17 +6,17 @@ import { INTEGER_MIN } from '../commands/arguments.js';
 
 const UNSIGNED_MAX: bigint = 2n ** 64n - 1n;
 
-/** `(long) value`: the fraction is dropped, and a number that does not fit becomes the smallest one. */
+/** Emulates C's `(long) value` on x86-64: drops the fraction, and gives the minimum 64-bit integer on overflow. */
 export function toLong(value: number): bigint {
   return Math.abs(value) < 2 ** 63 ? BigInt(Math.trunc(value)) : INTEGER_MIN;
 }
 
-/** `(int) (long) value`: the lower 32 bits. */
+/** Emulates C's `(int) (long) value` on x86-64, which keeps the lower 32 bits. */
 export function toInt(value: number): number {
   return Math.abs(value) < 2 ** 63 ? value | 0 : 0;
 }
 
-/** `(unsigned long) value`. */
+/** Emulates C's cast of a double to `unsigned long` on x86-64. */
 function toUnsigned(value: number): bigint {
   if (value >= 2 ** 64) return 0n;
   return BigInt.asUintN(64, value >= 2 ** 63 ? BigInt(value) : toLong(value));
@@ -30,12 +30,12 @@ export interface Directive {
   readonly conversion: string;
 }
 
-/** The conversions that take a `long`, with their bases. */
+/** The integer conversions of `printf` (`%d`, `%x` etc.), each with its numeric base. */
 export const INTEGER_BASES: ReadonlyMap<string, number> = new Map(
   Object.entries({ d: 10, i: 10, u: 10, o: 8, x: 16, X: 16 }),
 );
 
-/** `printf` of one number with a conversion of `INTEGER_BASES`. */
+/** Formats a number as C's `printf` does for a 64-bit integer directive, such as `%5d` or `%x`. */
 export function printInteger({ flags, width, precision, conversion }: Directive, value: number): string {
   const isSigned = conversion === 'd' || conversion === 'i';
   const whole = isSigned ? toLong(value) : toUnsigned(value);

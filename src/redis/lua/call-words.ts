@@ -13,7 +13,10 @@ export class CallWords {
   /** Caches recurring command names, options and keys, to avoid copying them each time. */
   readonly #recent: RecentWords<Uint8Array> = new RecentWords();
 
-  /** The running function must have `string.format` as its upvalue. The returned words are shared: do not mutate. */
+  /**
+   * Reads the arguments of `redis.call` from the Lua stack as byte strings, which are shared and must not be mutated.
+   * The running function must have `string.format` as its upvalue, to format numbers.
+   */
   read(stack: LuaStack): Uint8Array[] | { readonly err: string } {
     const { size } = stack;
     if (size === 0) return NO_WORDS;

@@ -17,14 +17,14 @@ export interface LuaProgram extends Meter {
   /** Lua's memory, as bytes and as words of 32 bits. Both are replaced when it grows. */
   readonly bytes: Buffer;
   readonly words: Uint32Array;
-  /** Makes a function for Lua; it can be pushed by `lua_pushcclosure`. */
+  /** Registers a JavaScript callback as a C function, and returns its pointer for `lua_pushcclosure`. */
   addCallback(callback: LuaCallback): Pointer;
   /** The function behind a pointer from `lua_tocfunction`. */
   callbackAt(pointer: Pointer): LuaCallback;
-  /** The lower and upper end of the C stack, whose content does not matter between two calls. */
+  /** The lowest address of the C stack, which grows downwards to it. */
   emscripten_stack_get_end(): Pointer;
   emscripten_stack_get_base(): Pointer;
-  /** Lua never writes below this address. */
+  /** The end of the constant data in WebAssembly memory. Lua never writes below this address. */
   readonly constantsEnd: Pointer;
   /** The end of the memory that `malloc` manages. */
   heapEnd(): Pointer;
@@ -98,11 +98,17 @@ interface WebAssemblyNames {
 }
 
 const PAGE_BYTES: number = 64 * 1024;
-/** Upper bound for the size of the initialized variables, which follow the constants and end with `sbrk`'s pointer. */
+/**
+ * Upper bound for the size of Lua's initialized C globals. They lie between the constants and `sbrk`'s heap pointer, so
+ * this locates the end of the constants.
+ */
 const INITIALIZED_BYTES_MAX = 1024;
 const LONG_JUMP: unique symbol = Symbol('longjmp');
 
-/** A minimal WebAssembly module that imports one function (i32) -> i32 and exports it again. */
+/**
+ * A minimal WebAssembly module that re-exports one imported function (i32) -> i32. It wraps JavaScript callbacks, since
+ * the function table accepts only WebAssembly functions.
+ */
 const FORWARDING: readonly number[] = [
   ...[0, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
   ...[1, 6, 1, 0x60, 1, 0x7f, 1, 0x7f],
@@ -135,7 +141,10 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
   /** Caches the function table, since reading it takes longer than most calls. */
   const functions: ((...given: number[]) => number)[] = [];
   let nesting = 0;
-  /** The steps of protected calls that have failed. An error in an enclosing call is not charged for them again. */
+  /**
+   * Execution steps already charged for failed `pcall`s, so that an error in an enclosing one does not charge them
+   * again.
+   */
   let unwound = 0;
   Object.assign(imports.env, {
     // Lua raises errors with longjmp. The first function emulates it by throwing, and the second catches.
@@ -214,8 +223,8 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
 }
 
 /**
- * The index of the word in which C's `sbrk` keeps the end of the heap. It is not exported, but before any code has run
- * it is the only one that points to the start of the heap, just above the C stack.
+ * Finds the index of the 32-bit word in which C's `sbrk` keeps the end of the heap. It is not exported, but before any
+ * code has run it is the only word that points to the start of the heap, just above the C stack.
  */
 function findHeapEnd(lua: Internals): number {
   lua.emscripten_stack_init();

@@ -34,7 +34,7 @@ export class LuaSnapshots {
     };
   }
 
-  /** Also accepts a snapshot of another instance that was set up identically. */
+  /** Restores Lua's memory from a snapshot, which may come from another instance that was set up identically. */
   restore({ variables, heap }: Snapshot): void {
     const lua = this.#lua;
     lua.spend((variables.length + heap.length) * STEP_COSTS.restoredByte);
@@ -42,7 +42,9 @@ export class LuaSnapshots {
     lua.bytes.set(heap, this.#heapStart);
   }
 
-  /** Resets the C stack after a trap, and restores the constants, into which it may have overflowed. */
+  /**
+   * Makes Lua usable after a WebAssembly trap: resets the C stack, and restores constants that its overflow overwrote.
+   */
   repair(): void {
     this.#lua.bytes.set(this.#constants);
     this.#lua.stackRestore(this.#stack);

@@ -6,7 +6,10 @@ import { STEP_COSTS } from './steps.js';
 /** Limit for all data copied out of Lua in one call: a table may refer to the same string a million times. */
 const CHARGED_BYTES_MAX: number = 64 * 1024 * 1024;
 const SCRATCH_BYTES: number = 64 * 1024;
-/** Up to this length a loop copies faster than the runtime does, and the steps of Lua's own functions cover the copy. */
+/**
+ * Strings up to this length are copied in a JavaScript loop, which is faster for them than a native copy, and are not
+ * charged to the script's execution budget.
+ */
 const SHORT_BYTES = 64;
 const ASCII_MAX = 0x7f;
 const DIGIT_0 = 0x30;
@@ -27,12 +30,14 @@ export class LuaStack {
     this.#scratch = scratch;
   }
 
-  /** The number of values. At the start of a function these are its arguments. */
+  /** The number of values on the Lua stack. At the start of a function these are its arguments. */
   get size(): number {
     return this.lua.lua_gettop(this.state);
   }
 
-  /** A function begins with 20 free stack slots. For more, call `reserveSlots` first. */
+  /**
+   * Pushes a JavaScript value onto the Lua stack. Lua guarantees 20 free slots; for more, call `reserveSlots` first.
+   */
   push(value: CallValue): void {
     const { lua, state } = this;
     if (value instanceof Uint8Array) this.#pushBytes(value);
@@ -108,7 +113,7 @@ export class LuaStack {
     this.lua.lua_settop(this.state, -2);
   }
 
-  /** Makes sure that a few more values fit. */
+  /** Grows the Lua stack if necessary, so that eight more values fit. */
   reserveSlots(): void {
     // The detail of the error message is an empty string.
     this.lua.bytes[this.#scratch] = 0;
@@ -128,7 +133,7 @@ export class LuaStack {
     return this.lua.lua_isnumber(this.state, index) !== 0;
   }
 
-  /** 0 unless `isNumberAt`. */
+  /** The value at a Lua stack index as a number; 0 if it cannot be converted. */
   numberAt(index: number): number {
     return this.lua.lua_tonumber(this.state, index);
   }
@@ -148,7 +153,7 @@ export class LuaStack {
     return value;
   }
 
-  /** A copy of the string at a stack index, or an earlier one from `recent`. A number there is converted to a string. */
+  /** Copies the string or number at a Lua stack index into bytes. Short strings are cached in `recent` and reused. */
   bytesAt(index: number, recent?: RecentWords<Uint8Array>): Uint8Array {
     const at = this.lua.lua_tolstring(this.state, index, this.#scratch);
     const { bytes, words } = this.lua;
@@ -167,7 +172,7 @@ export class LuaStack {
     return copy;
   }
 
-  /** Like `bytesAt`, but decodes the bytes, by default as Latin-1. */
+  /** Reads the string at a Lua stack index as JavaScript text, decoded as Latin-1 by default. */
   textAt(index: number, encoding: 'latin1' | 'utf8' = 'latin1'): string {
     const at = this.lua.lua_tolstring(this.state, index, this.#scratch);
     const length = this.lua.words[this.#scratch / 4];
@@ -176,7 +181,9 @@ export class LuaStack {
     return this.lua.bytes.toString(encoding, at, at + length);
   }
 
-  /** Counts memory against the limit of this call, and against the steps of the script. */
+  /**
+   * Charges bytes copied out of Lua to the script's execution budget. Raises a Lua error if one call copies too many.
+   */
   chargeBytes(bytes: number): void {
     this.#chargedBytes += this.#chargeCopySteps(bytes);
     if (this.#chargedBytes > CHARGED_BYTES_MAX) this.raise('ERR this value is too long');

@@ -4,7 +4,9 @@ const OUTPUT_MAX: number = 2 ** 31 - 1;
 
 /** POSIX's `lrand48`, which Redis uses for `math.random`, so that a seed gives the same sequence as in Redis. */
 export class Rand48 {
-  /** Converted to a `bigint` only at the first use, since most scripts need no random numbers. */
+  /**
+   * The generator's 48-bit state. It becomes a `bigint` only on first use, since most scripts need no random numbers.
+   */
   #state: bigint | number = 0;
 
   /** Sets all 48 bits of the state. */
@@ -12,12 +14,12 @@ export class Rand48 {
     this.#state = state;
   }
 
-  /** `srand48`. */
+  /** Seeds the generator as C's `srand48` does. */
   seed(seed: number): void {
     this.start((seed >>> 0) * 2 ** 16 + 0x330e);
   }
 
-  /** At least 0, and less than 1. */
+  /** Returns the next pseudo-random number in [0, 1). */
   fraction(): number {
     this.#state = BigInt.asUintN(48, BigInt(this.#state) * MULTIPLIER + INCREMENT);
     return (Number(this.#state >> 17n) % OUTPUT_MAX) / OUTPUT_MAX;

@@ -5,19 +5,21 @@ import type { ScriptValue } from './script.js';
 import { STEP_COSTS } from './steps.js';
 
 /**
- * Nesting limit for tables. Everything that handles a reply later is recursive: the copy between threads, the
- * writers of RESP and JSON, and most clients. The first of them overflows its stack at about twice this depth.
+ * Maximum nesting depth of tables in a script's reply. Replies are later processed recursively (thread messages, RESP
+ * and JSON writers, most clients), which overflows the stack at about twice this depth.
  */
 export const DEPTH_MAX = 1000;
 /** Approximate memory overhead of one value. */
 const VALUE_BYTES = 64;
 
-/** Converts what a script returns as Redis does. A reply that is too long or too deep raises a Lua error. */
+/**
+ * Converts a Lua script's return value into a reply by Redis's rules. Raises a Lua error if it is too long or too deep.
+ */
 export class ReplyReader {
   readonly #stack: LuaStack;
   readonly #version: number;
 
-  /** `version` is the one that the script has chosen with `redis.setresp`. */
+  /** `version` is the RESP version (2 or 3) that the script has chosen with `redis.setresp`. */
   constructor(stack: LuaStack, version: number) {
     this.#stack = stack;
     this.#version = version;
@@ -55,7 +57,10 @@ export class ReplyReader {
     }
   }
 
-  /** Most tables are lists, and this check is much faster than looking up each field that names a type. */
+  /**
+   * Whether the table on top of the Lua stack has a string key. If not, the slower lookups of `ok`, `err` etc. are
+   * skipped.
+   */
   #hasStringKey(): boolean {
     const stack = this.#stack;
     stack.push(null);
@@ -68,7 +73,10 @@ export class ReplyReader {
     return false;
   }
 
-  /** A table with a field that names a type, such as `{ok = 'fine'}`. With several, the first in this order wins. */
+  /**
+   * Converts a Lua table that names its reply type, such as `{ok = 'fine'}` or `{err = ...}`; undefined for other
+   * tables. If several such fields are set, the first one checked wins.
+   */
   #typed(depth: number): ScriptValue | undefined {
     const stack = this.#stack;
     stack.lua.spend(STEP_COSTS.typedReply);

@@ -11,13 +11,15 @@ import { type RunnerOptions, ScriptRunner } from './script-runner.js';
 /** Limit for all cached scripts together: their source, and `ENTRY_BYTES` for each. */
 const CACHE_BYTES_MAX: number = 16 * 1024 * 1024;
 const ENTRY_BYTES = 256;
-/** Indexed by the level that a script passes to `redis.log`. */
+/** Maps the level (0 to 3) that a script passes to `redis.log` to MemDB's log level. */
 const LOG_LEVELS: readonly LogLevel[] = ['debug', 'debug', 'info', 'warn'];
-/** For a script that is only compiled, and so calls nothing. */
+/** A dummy view of the database, for compiling a script without running it. */
 const NO_VIEW: ScriptView = { call: () => null, work: 0 };
 
 export interface LibraryOptions extends RunnerOptions {
-  /** Passes a loaded script to the other processes behind the port, since the client may reach any of them. */
+  /**
+   * Sends a loaded script to the server's other processes, since the client's next connection may reach any of them.
+   */
   readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
 }
 
@@ -25,7 +27,7 @@ export interface LibraryOptions extends RunnerOptions {
 export class ScriptLibrary implements Scripts {
   readonly #options: LibraryOptions;
   readonly #runner: ScriptRunner;
-  /** In order of use, most recent last. */
+  /** The cached scripts by SHA-1, least recently used first. */
   readonly #cache: Map<string, Script> = new Map();
   /** Fast lookup of recent scripts. Many clients resend the source, and hashing it takes as long as running it. */
   readonly #bySource: RecentWords<Script> = new RecentWords();
@@ -96,7 +98,7 @@ export class ScriptLibrary implements Scripts {
     return this.#outcomeOf(script, attempt);
   }
 
-  /** Ends the thread of slow scripts. Scripts that wait are never answered. */
+  /** Terminates the worker thread that runs slow scripts. Scripts that are still queued never get a reply. */
   stop(): void {
     this.#runner.stop();
   }

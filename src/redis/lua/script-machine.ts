@@ -28,7 +28,7 @@ const ERROR_RUN = 2;
 const COLLECT = 2;
 /** The first byte of Lua's bytecode. */
 const ESCAPE = 0x1b;
-/** The stack index of the error handler. `#enter` follows it, and then the compiled script. */
+/** The Lua stack index of the error handler that is passed to `lua_pcall`. */
 const HANDLER = 1;
 
 const WRITES_IN_READ_ONLY = 'ERR Can not execute a script with write flag using *_ro command.';
@@ -37,10 +37,10 @@ const LOG_BYTES_MAX = 1024;
 const NO_LOGS: readonly ScriptLog[] = [];
 /** Memory limit of a script: enough to read the longest possible value, and little more. */
 const MEMORY_BYTES_MAX: number = 160 * 1024 * 1024;
-/** A script that needs more memory than this is compiled for each run. */
+/** A compiled script is cached only if Lua's heap is at most this large; otherwise it is recompiled for each run. */
 const COMPILED_BYTES_MAX: number = 1024 * 1024;
 
-/** Runs a command for a script. */
+/** Executes a Redis command that a Lua script issues with `redis.call`, and returns the reply as a value for Lua. */
 export type RunCommand = (command: RedisCall) => CallValue;
 
 interface Running {
@@ -48,7 +48,7 @@ interface Running {
   readonly call: ScriptCall;
   readonly isReadOnly: boolean;
   readonly command: RunCommand;
-  /** The RESP version. */
+  /** The RESP version (2 or 3) that the script has chosen with `redis.setresp`. */
   version: number;
 }
 
@@ -57,7 +57,7 @@ export class ScriptMachine {
   readonly #lua: LuaProgram;
   readonly #snapshots: LuaSnapshots;
   readonly #state: Pointer;
-  /** Strings for C. */
+  /** Pointers to C strings in Lua's memory: "KEYS", "ARGV" and the script's chunk name. */
   readonly #names: Readonly<Record<'keys' | 'arguments' | 'chunk', Pointer>>;
   /** Scratch memory at the far end of the C stack, which is unused whenever Lua calls JavaScript. */
   readonly #scratch: Pointer;
@@ -70,8 +70,8 @@ export class ScriptMachine {
   #logs: readonly ScriptLog[] = NO_LOGS;
 
   /**
-   * `module` comes from `compileLua`. If `mayGrowTo` refuses more memory, the script gets an error. If it throws, so does
-   * `run`.
+   * Starts a Lua interpreter from a `module` made by `compileLua`. If `mayGrowTo` refuses more memory, the script gets
+   * a Lua error; if it throws, the exception propagates out of `run`.
    */
   constructor(module: object, mayGrowTo = (bytes: number): boolean => bytes <= MEMORY_BYTES_MAX) {
     const lua = startLua(module, mayGrowTo);
@@ -94,17 +94,20 @@ export class ScriptMachine {
     return this.#lua.bytes.length;
   }
 
-  /** The unused step budget of the last run. */
+  /** How many execution steps of its budget the last script left unused. */
   get stepsLeft(): number {
     return this.#lua.stepsLeft();
   }
 
-  /** Counts the work of a command against the running script. */
+  /** Deducts `steps` from the running script's execution budget, for the work of a Redis command that it called. */
   spend(steps: number): void {
     this.#lua.spend(steps);
   }
 
-  /** Throws if the script takes more than `steps`, or if it overflows the stack. The machine remains usable. */
+  /**
+   * Runs a script with a budget of execution `steps`. Throws if it exceeds the budget or overflows the stack; the
+   * interpreter remains usable afterwards.
+   */
   run(request: ScriptRequest, command: RunCommand, steps: number): ScriptResult {
     this.#lua.allow(steps);
     try {
@@ -142,7 +145,7 @@ export class ScriptMachine {
     return { reply: this.#reply, logs: this.#logs, isValid: true, compiled };
   }
 
-  /** Pushes the script as a function. */
+  /** Compiles a script and pushes it onto the Lua stack as a function. Returns its `#!lua` write flag, or the error. */
   #compile({ source }: Script): Pick<CompiledScript, 'writes'> | { readonly err: string } {
     const parts = splitShebang(source);
     if (parts instanceof RedisError) return { err: parts.message };
@@ -194,7 +197,10 @@ export class ScriptMachine {
     lua.lua_gc(main.state, COLLECT, 0);
   }
 
-  /** Runs the compiled script, its argument. Everything that can raise a Lua error is here, within `lua_pcall`. */
+  /**
+   * Called by Lua with the compiled script as its argument: sets KEYS and ARGV, runs the script and reads its reply. It
+   * runs inside `lua_pcall`, since each of these steps can raise a Lua error.
+   */
   readonly #enter = (stack: LuaStack): number => {
     const { lua, state } = stack;
     const { call } = this.#current;
@@ -207,7 +213,9 @@ export class ScriptMachine {
     return 0;
   };
 
-  /** `redis.call` if it `raises` the errors of commands, otherwise `redis.pcall`. */
+  /**
+   * Implements `redis.call` and `redis.pcall`. If `raises`, a command's error is raised in Lua rather than returned.
+   */
   #call(stack: LuaStack, raises: boolean): number {
     const { isReadOnly, command, version } = this.#current;
     const words = this.#words.read(stack);

@@ -14,12 +14,12 @@ const WATCHDOG_MS = 1000;
  * watchdog interval per `COMMANDS_PER_CHECK` calls, up to a limit.
  */
 const [COMMANDS_PER_CHECK, EXTRA_CHECKS_MAX] = [100, 4];
-/** The thread ends after this many consecutive checks without a script. */
+/** The idle worker thread is terminated after this many consecutive watchdog checks without a script. */
 const IDLE_CHECKS_MAX = 60;
 /** Limit for the reply to one `redis.call`. Lua's memory could not hold much more. */
 const CALL_BYTES_MAX: number = 2 * STRING_BYTES_MAX;
 
-/** The result of a script, and the view that it ran on. */
+/** The result of one execution of a script, and the private view of the data that holds its uncommitted writes. */
 export interface Attempt<View> {
   readonly result: ScriptResult;
   readonly view: View;
@@ -39,13 +39,15 @@ interface QueuedScript {
 export class ScriptQueue {
   readonly #lua: Lua;
   readonly #timers: Timers;
-  /** The first script is running. The thread runs one at a time, so all its commands belong to that script. */
+  /**
+   * The scripts queued for the worker thread. The first is running, so any `redis.call` from the thread belongs to it.
+   */
   #waiting: QueuedScript[] = [];
   #view: ScriptView | undefined;
   #thread: Thread<ScriptRequest> | undefined;
   #isReady = false;
   #timer: Timer | undefined;
-  /** How many watchdog checks have seen the current script, and how many commands it has run. */
+  /** The number of watchdog checks since the current script started. */
   #checks = 0;
   #commands = 0;
   #idleChecks = 0;
@@ -61,7 +63,7 @@ export class ScriptQueue {
     });
   }
 
-  /** Ends the thread. Waiting scripts are never answered. */
+  /** Terminates the script worker thread. Scripts that are still queued never get a reply. */
   stop(): void {
     this.#waiting = [];
     this.#stopThread();

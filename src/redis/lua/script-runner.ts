@@ -10,7 +10,10 @@ import { MAIN_THREAD_STEPS_MAX, STEP_COSTS } from './steps.js';
 
 /** Limit for all compiled scripts together. A short one takes 40 kB. */
 const COMPILED_BYTES_MAX: number = 16 * 1024 * 1024;
-/** Maximum number of calls that send a slow script straight to the worker before the main thread tries it again. */
+/**
+ * Backoff limit: a slow script goes straight to the worker thread for at most this many calls in a row, before it is
+ * tried in the main thread again.
+ */
 const SKIPS_MAX = 256;
 
 export interface RunnerOptions {
@@ -24,11 +27,11 @@ export interface RunnerOptions {
 interface Backoff {
   /** How many more calls go straight to the worker thread. */
   skipsLeft: number;
-  /** The value of `skipsLeft` after the next abandoned attempt. */
+  /** How many calls will go straight to the worker thread if the next attempt in the main thread is abandoned too. */
   readonly skipsNext: number;
 }
 
-/** The machine of the main thread. A script leaves no state in it, so all nodes of a process share it. */
+/** The main thread's Lua interpreter. Scripts leave no state in it, so all nodes of a process share it. */
 let machine: ScriptMachine | undefined;
 
 /** In the main thread, Lua's memory may not grow beyond its initial size. */
@@ -44,14 +47,14 @@ export class ScriptRunner {
   readonly #options: RunnerOptions;
   readonly #queue: ScriptQueue;
   readonly #inThread: Counter;
-  /** By SHA-1, oldest first. */
+  /** The cache of compiled scripts by SHA-1, oldest first. */
   readonly #compiled: Map<string, CompiledScript> = new Map();
   readonly #called: WeakSet<Script> = new WeakSet();
   readonly #slow: WeakMap<Script, Backoff> = new WeakMap();
   #compiledBytes = 0;
-  /** The steps of all scripts since the last pause. */
+  /** Execution steps that scripts have used in the main thread since they last yielded to the event loop. */
   #steps = 0;
-  /** Scripts that wait for the end of a pause, which lasts until the event loop has had a turn. */
+  /** Scripts that wait for the next event loop iteration, because the main thread's execution budget is used up. */
   #paused: (() => void)[] = [];
 
   constructor(options: RunnerOptions) {
@@ -64,7 +67,7 @@ export class ScriptRunner {
     return this.#steps >= MAIN_THREAD_STEPS_MAX;
   }
 
-  /** Without a `call` the script is only compiled. */
+  /** Runs a script in the main thread, or in the worker thread if it is slow. Without a `call` it is only compiled. */
   run<View extends ScriptView>(
     script: Script,
     call: ScriptCall | undefined,
@@ -97,7 +100,7 @@ export class ScriptRunner {
     this.#compiledBytes = 0;
   }
 
-  /** Ends the thread. Waiting scripts are never answered. */
+  /** Terminates the script worker thread. Scripts that are still queued never get a reply. */
   stop(): void {
     this.#paused = [];
     this.#queue.stop();
@@ -132,7 +135,10 @@ export class ScriptRunner {
     return attempt;
   }
 
-  /** Charges steps to this turn's budget, so that many scripts in a row block the node no longer than one does. */
+  /**
+   * Adds execution steps to the total of all scripts. At the limit, further scripts wait for the next event loop
+   * iteration, so that many short scripts cannot block the node.
+   */
   #chargeSteps(steps: number): void {
     this.#steps += steps;
     if (this.#steps >= MAIN_THREAD_STEPS_MAX) this.#options.timers.endOfTurn(this.#endPause);

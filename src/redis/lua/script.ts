@@ -28,7 +28,7 @@ export type CallValue =
 
 /** What the platform provides for scripts. */
 export interface Lua extends LuaPort<ScriptRequest, ScriptResult, RedisCall, CallValue> {
-  /** Overrides `MAIN_THREAD_STEPS_MAX`. */
+  /** The execution steps that a script may take in the main thread. Default `MAIN_THREAD_STEPS_MAX`. */
   readonly mainThreadSteps?: number;
 }
 
@@ -46,10 +46,10 @@ export interface Snapshot {
   readonly heap: Uint8Array;
 }
 
-/** A request to a `ScriptMachine`. */
+/** A request to a Lua interpreter (`ScriptMachine`) to run or compile one script. */
 export interface ScriptRequest {
   readonly script: Script | CompiledScript;
-  /** Undefined if the script is only to be compiled. */
+  /** The keys and arguments to run the script with; undefined if it is only to be compiled. */
   readonly call: ScriptCall | undefined;
   /** The initial state of `math.random`: 48 random bits. */
   readonly seed: number;
@@ -62,7 +62,9 @@ export interface ScriptResult {
   readonly logs: readonly ScriptLog[];
   /** Whether the script has compiled. If not, `reply` says why. */
   readonly isValid: boolean;
-  /** Set if `wantsCompiled`, unless the request had it already or it is too large to keep. */
+  /**
+   * The newly compiled script, for caching. Undefined if it was not requested, was compiled already, or is too large.
+   */
   readonly compiled: CompiledScript | undefined;
 }
 
@@ -76,7 +78,7 @@ export interface RedisCall {
 
 /** A line that a script wrote by `redis.log`. */
 export interface ScriptLog {
-  /** 0 to 3: debug, verbose, notice, warning. */
+  /** The Redis log level, from 0 to 3: debug, verbose, notice, warning. */
   readonly level: number;
   readonly message: string;
 }
@@ -111,7 +113,7 @@ export function fromScript(value: ScriptValue): Reply {
   }
 }
 
-/** The shortest text that round-trips. Numbers that are not finite are spelled as in RESP3. */
+/** Formats a double as the shortest text that round-trips. Infinity and NaN are spelled as in RESP3. */
 function doubleText(value: number): string {
   return Object.is(value, -0) ? '-0' : `${value}`.replace('Infinity', 'inf').toLowerCase();
 }

@@ -2,11 +2,11 @@ import { byteText } from '@memdb/protocol';
 import { RedisError } from '../commands/reply.js';
 
 const [HASH, BANG, LF] = Buffer.from('#!\n');
-/** Far longer than a line with all flags of Redis. */
+/** Maximum length of a script's `#!lua` line; far more than a line with all of Redis's flags needs. */
 const LINE_BYTES_MAX = 1024;
 
 export interface ScriptParts {
-  /** The Lua code, with the line numbers of the whole script. */
+  /** The Lua code without the `#!lua` line. That line's break is kept, so that line numbers in errors stay correct. */
   readonly code: Uint8Array;
   /** Whether the `#!lua` line allows writes; undefined for a script without that line. */
   readonly writes: boolean | undefined;

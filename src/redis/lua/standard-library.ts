@@ -13,7 +13,7 @@ type Adapter = (stack: LuaStack, original: () => number) => number;
 const INT_MAX: number = 2 ** 31 - 1;
 /** A `string.format` directive. Lua refuses one that exceeds `FLAGS_MAX` or `DIGITS_MAX`. */
 const DIRECTIVE = /%(?:%|([-+ #0]*)(\d*)(?:\.(\d*))?(.?))/gs;
-/** This C library reads a prefix without digits as 0. */
+/** Matches `0x` without digits. The WebAssembly C library parses that as 0, whereas in Redis it is not a number. */
 const NO_DIGITS = /^\s*[+-]?0x\s*$/i;
 const [FLAGS_MAX, DIGITS_MAX] = [5, 2];
 
@@ -64,7 +64,7 @@ export function openLibraries(lua: LuaProgram, main: LuaStack, random: Rand48): 
   }
 }
 
-/** Replaces an argument that is a number beyond 32 bits. */
+/** If the Lua argument at `index` is a number that does not fit in 32 bits, replaces it with `narrowed(value)`. */
 function narrow(stack: LuaStack, index: number, narrowed: (value: number) => number): void {
   const value = stack.numberAt(index);
   if (!(Math.abs(value) <= INT_MAX)) stack.replace(index, narrowed(value));
@@ -77,12 +77,12 @@ function narrowing(indexes: readonly number[], narrowed: (value: number) => numb
   };
 }
 
-/** For arguments that Lua converts to an `int`. */
+/** Makes a wrapper for a Lua library function that truncates the arguments at `indexes` to a C `int`, as on x86-64. */
 function ints(...indexes: number[]): Adapter {
   return narrowing(indexes, toInt);
 }
 
-/** For positions in a string, which Lua keeps as a `ptrdiff_t`. Positions out of range can be clamped. */
+/** Makes a wrapper for a Lua string function that clamps the position arguments at `indexes` to 32 bits. */
 function positions(...indexes: number[]): Adapter {
   return narrowing(indexes, (value) => (toLong(value) < 0n ? -INT_MAX : INT_MAX));
 }

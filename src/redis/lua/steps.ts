@@ -3,29 +3,37 @@
  * counts its own (src/platform/wasm-meter.ts). A step takes about 5 ns.
  */
 
-/** The step budget of one script in the main thread, including its compilation. */
+/** The execution steps (about 5 ns each) that one script may take in the main thread, including its compilation. */
 export const MAIN_THREAD_STEPS_MAX = 400_000;
 export const STEPS_UNLIMITED: number = Number.MAX_SAFE_INTEGER;
 
-/** The cost in steps of JavaScript's work for a script. `bench/micro/script-stalls.ts` shows whether it suffices. */
+/**
+ * The execution steps (about 5 ns each) charged to a Lua script for work that JavaScript does on its behalf.
+ * `bench/micro/script-stalls.ts` checks that they are high enough.
+ */
 export const STEP_COSTS = {
-  /** A call between Lua and JavaScript. */
+  /** Execution steps charged for each call between Lua and JavaScript. */
   crossing: 15,
-  /** Priced for a copy into untouched memory, which is the slow case. */
+  /** Execution steps charged per copied byte. Assumes the slow case, a copy into untouched memory. */
   copiedByte: (1 / 8) as number,
-  /** Restoring a snapshot. */
+  /** Execution steps charged per byte when Lua's memory is restored from a snapshot. */
   restoredByte: (1 / 64) as number,
-  /** Decoding, and searching with regular expressions. */
+  /**
+   * Execution steps charged per byte of a Lua string that JavaScript decodes and may search with a regular expression.
+   */
   textByte: 4,
-  /** Computing with `bigint`. */
+  /** Execution steps charged for a 64-bit integer computation with `bigint`. */
   wideInteger: 300,
   otherBase: 3000,
   command: 200,
   commandWord: 60,
   failedCommand: 2500,
-  /** An error that the script catches. */
+  /** Execution steps charged for each Lua error that the script catches. */
   error: 500,
-  /** Per step since the `pcall` that catches an error: unwinding a call is slow, and almost any step may begin one. */
+  /**
+   * When a script catches an error, each execution step since its `pcall` began is charged this much extra, since it
+   * may have been a call, and unwinding calls is slow.
+   */
   unwoundStep: 25,
   replyItem: 40,
   typedReply: 1000,
