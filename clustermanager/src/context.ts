@@ -14,7 +14,7 @@ export interface ManagerContext {
   readonly world: World;
   readonly tokens: Tokens;
   readonly link: ClusterLink;
-  /** The connection with a client key, for data. */
+  /** The cluster connection for reading and writing data, authenticated with an access key of role `client`. */
   readonly data: ClusterLink;
   readonly watcher: Watcher;
   readonly readiness: Readiness;
@@ -25,7 +25,7 @@ export interface ManagerContext {
   readonly idempotent: IdempotentAnswers;
 }
 
-/** The connection for administrators' reads and writes: the one for data, or the admin one if there is no other. */
+/** The cluster connection that admin routes use for keys: the data connection if it has an access key, else admin. */
 export function dataLink({ data, link }: ManagerContext): ClusterLink {
   return data.hasKey ? data : link;
 }

@@ -7,7 +7,7 @@ export interface ManagerTelemetry {
   log(level: 'debug' | 'info' | 'warn' | 'error', event: string, fields?: LogFields): void;
   counter(name: string, help: string, labels?: LogFields): { value: number };
   gauge(name: string, help: string, read: () => number, labels?: LogFields): void;
-  /** Prometheus text. */
+  /** Returns all metrics in the Prometheus text format. */
   metricsText(): Promise<string>;
 }
 
@@ -32,17 +32,17 @@ export type CommandReply =
   | Error
   | readonly CommandReply[];
 
-/** A command and its arguments. */
+/** A Redis command as a list of byte strings: its name, then its arguments. */
 export type CommandWords = readonly Uint8Array[];
 
-/** Limits the memory of replies. Called with the size of each; a MemDbError that it throws replaces that reply. */
+/** Limits the memory of Redis replies. Its methods get each reply's size, and throw MemDbError to reject the reply. */
 export interface ReplyBound {
   admitRead(bytes: number): void;
-  /** For a command that may have written. */
+  /** Accounts for the reply to a command that may have written, which is therefore rejected only as a last resort. */
   admitWrite(bytes: number): void;
 }
 
-/** Logs a warning together with the key and the address that a request came from. */
+/** Logs a warning together with the access key's name and the address of a request's sender. */
 export type CallerLog = (event: string, fields: LogFields) => void;
 
 /** Runs commands of Redis on the data of a cluster. */
@@ -61,25 +61,25 @@ export interface CommandRunner {
 export interface ManagerAccess {
   /** The admin keys that are accepted at login. The manager connects to the nodes with the first that they accept. */
   readonly adminKeys: readonly SharedKey[];
-  /** Like `adminKeys`, for the data routes. Without a client key the manager serves no data. */
+  /** The access keys of role `client`, used for the data routes. Without one the manager serves no data. */
   readonly clientKeys: readonly SharedKey[];
-  /** A bearer token that is always accepted; none when undefined. */
+  /** A static admin bearer token that is always accepted; undefined if there is none. */
   readonly token: string | undefined;
-  /** Like `token`, but only for the data routes. */
+  /** A static bearer token that is accepted only for the data routes; undefined if there is none. */
   readonly dataToken: string | undefined;
 }
 
 export interface ManagerOptions extends ManagerAccess {
-  /** Only for display. */
+  /** The cluster's name, used only for display. */
   readonly clusterName: string;
   /** MemDB's release, for the OpenAPI document. */
   readonly version: string;
-  /** Some nodes, to find the rest. */
+  /** Addresses of some nodes, through which the manager discovers the rest. */
   readonly seeds: readonly Address[];
   readonly listen: Address;
-  /** Undefined turns gRPC off. */
+  /** The address on which to serve gRPC; undefined turns gRPC off. */
   readonly grpcListen: Address | undefined;
-  /** Longest value that the nodes take. */
+  /** The largest value, in bytes, that the nodes accept. */
   readonly valueBytesMax: number;
   /** Creates the runner for Redis commands. `keyCount` estimates the number of keys in the cluster. */
   readonly commands: (db: Client, keyCount: () => number) => CommandRunner;
@@ -87,7 +87,7 @@ export interface ManagerOptions extends ManagerAccess {
   readonly sessionMs: number;
   /** Origins that browsers may call from, besides the manager's own. Empty: CORS is off. */
   readonly corsOrigins: readonly string[];
-  /** PEM texts; plain HTTP when undefined. */
+  /** The server's TLS certificate and private key in PEM; undefined serves plain HTTP. */
   readonly tls: { readonly cert: string; readonly key: string } | undefined;
   /** TLS towards the nodes, trusting `caFile` or else the authorities of Node.js. Undefined means no TLS. */
   readonly nodeTls: { readonly caFile: string | undefined } | undefined;

@@ -20,17 +20,17 @@ import { IdempotentAnswers } from './requests/idempotency.js';
 
 /** A running manager. */
 export interface Manager {
-  /** Where it listens. */
+  /** The address on which the manager serves HTTP. */
   readonly address: Address;
-  /** Where it listens for gRPC. */
+  /** The address on which the manager serves gRPC; undefined if gRPC is off. */
   readonly grpcAddress: Address | undefined;
   /** Resolves when `/health` answers 200 for the first time. */
   readonly connected: Promise<void>;
   /** Replaces the certificate. Throws, and keeps the old one, if the new one does not match its key. */
   setTls(tls: { readonly cert: string; readonly key: string }): void;
-  /** Replaces keys and configured tokens. Ends the watches and live feeds that used a removed one. */
+  /** Replaces the access keys and static tokens. Ends the watches and live feeds that used a removed one. */
   setAccess(access: ManagerAccess): void;
-  /** Answers the requests that it has accepted, ends watches and feeds, and closes. */
+  /** Shuts the manager down: answers the requests already accepted, ends watches and live feeds, and disconnects. */
   close(): Promise<void>;
 }
 

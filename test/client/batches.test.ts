@@ -30,7 +30,7 @@ test('an empty batch has no results', async (t) => {
   t.deepEqual(await fake.settle(db.setMany(new Map())), []);
 });
 
-test('a key that fails has an error of its own; the batch does not reject', async (t) => {
+test('a key that fails in a batch gets its own error, and the batch call does not reject', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const server of fake.cluster.servers) {
@@ -61,7 +61,7 @@ test('a key that fails has an error of its own; the batch does not reject', asyn
   t.true(results.every(({ error }) => error === undefined || error.outcome === 'not-applied'));
 });
 
-test('only the keys that were refused are sent again', async (t) => {
+test('a batch retries only the keys that the node refused', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const refused = new Set<string>();
@@ -82,7 +82,7 @@ test('only the keys that were refused are sent again', async (t) => {
   t.deepEqual([...fake.cluster.written].sort(), [...names].sort());
 });
 
-test('on a lost connection a getMany fails over, and the keys of a setMany fail as unknown without a retry', async (t) => {
+test('on a lost connection a getMany fails over, and the keys of a setMany fail with outcome unknown without a retry', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   await fake.settle(db.setMany(names.map((key) => [key, 'old'] as const)));
@@ -144,7 +144,7 @@ test('keys whose values do not fit into one reply are requested one by one', asy
   t.is(fake.cluster.requests.filter(({ opcode }) => opcode === Opcode.get).length, 240);
 });
 
-test('large values that are queued on a connection are stored and read under their own keys', async (t) => {
+test('large batch values that wait in a connection queue are not mixed up between keys', async (t) => {
   const fake = new FakeWorld(1);
   const db = await fake.connect({ maxInFlight: 2 });
   // Each fills a frame by itself, so it is sent alone; all but two wait until others are answered.

@@ -8,7 +8,7 @@ import { TEST_KEYS } from '../harness/support/test-keys.js';
 const WRITERS = 10;
 const WRITES = 60;
 
-test('a client loses no acknowledged write when a node is killed under load, and only writes at that node are unknown', async (t) => {
+test('killing a node under load loses no acknowledged write, and only writes sent to it have an unknown outcome', async (t) => {
   await fc.assert(
     fc.asyncProperty(fc.integer({ min: 1, max: 1_000_000 }), async (seed) => {
       const world = new SimWorld(seed);

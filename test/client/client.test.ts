@@ -31,7 +31,7 @@ test('keys and values are bytes: binary, empty, NUL and invalid UTF-8 come back 
   t.is(await fake.settle(db.get('empty')), '');
 });
 
-test('a client closes after every kind of read', async (t) => {
+test('close() completes after a client has run every kind of read', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   await fake.settle(db.set('a', '1'));
@@ -44,7 +44,7 @@ test('a client closes after every kind of read', async (t) => {
   t.is(db.stats.inProgress, 0);
 });
 
-test('a key means the same as text and as its UTF-8 bytes', async (t) => {
+test('a string key and its UTF-8 bytes address the same value', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   await fake.settle(db.set('schlüssel', '1'));
@@ -106,7 +106,7 @@ test('quorumGet of an absent key has neither value nor bytes', async (t) => {
   t.is(result.mostUpToDate.bytes, undefined);
 });
 
-test('a request carries consistency, remaining time, session counter and epoch', async (t) => {
+test('a request carries consistency, remaining time, Lamport counter and topology epoch', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect({ consistency: 'one', timeoutMs: 700 });
   await fake.settle(db.set('a', '1'));
@@ -158,7 +158,7 @@ test('an empty or oversized key and an oversized value fail as not-applied, with
   t.is(fake.cluster.requests.length, 1);
 });
 
-test('a time to live is sent with set, setMany, and a batch value that is sent alone', async (t) => {
+test('ttlMs is sent with set and setMany, also for a batch value so large that it needs its own request', async (t) => {
   const fake = new FakeWorld(1);
   const db = await fake.connect();
   await fake.settle(db.set('a', '1', { ttlMs: 10_000 }));
@@ -254,7 +254,7 @@ test('calls made in one event loop turn are sent in one write per node', async (
   t.true(fake.world.eventsRun - before < 120, `${fake.world.eventsRun - before} events`);
 });
 
-test('the numbers in stats add up', async (t) => {
+test('the operation counts in db.stats match the calls that were made', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   await fake.settle(db.set('a', '1'));

@@ -31,7 +31,7 @@ async function connected(options: SimClusterOptions) {
   return { world, cluster, db, settle, events, replace };
 }
 
-test('a client follows a cluster without disks through restarts, and retries no serial operation in the new one', async (t) => {
+test('a client reconnects to a diskless cluster that restarted empty, and retries no earlier Paxos operation there', async (t) => {
   for (const seed of [1, 2, 3]) t.deepEqual((await simulateResets({ seed })).broken, [], `seed ${seed}`);
 });
 
@@ -78,7 +78,7 @@ test('a client stays with its cluster when a restarted node bootstraps another o
   t.deepEqual([...new Set(events)], ['wrong-cluster']);
 });
 
-test('a cluster reset fails a scan, a snapshot and a reconfiguration, but unsent calls continue', async (t) => {
+test('when a cluster restarts empty, a running scan, snapshot and reconfiguration fail, but unsent calls continue', async (t) => {
   const { db, settle, replace } = await connected(DISKLESS);
   await settle(db.setMany(Array.from({ length: 100 }, (_, index) => [`${index}`.padEnd(500), ''] as const)));
   const timeoutMs = 10_000;

@@ -27,7 +27,7 @@ test('useKey replaces each connection without failing a call, and keeps those wh
   t.throws(() => db.useKey({ ...next, id: 'no id' }), { code: 'bad-request' });
 });
 
-test('a client whose key was removed connects again as soon as it has another', async (t) => {
+test('a client whose access key was revoked reconnects as soon as it is given a valid one', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const server of fake.cluster.servers) {

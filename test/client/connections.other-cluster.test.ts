@@ -37,7 +37,7 @@ test('a client reports and ignores a node of another cluster that took over an a
   t.is(other.requests.length, 0);
 });
 
-test('a client reads no other cluster when all its nodes are gone, and finds its own again', async (t) => {
+test('a client whose nodes are all gone never reads from another cluster, and reconnects when its own returns', async (t) => {
   const fake = new FakeWorld();
   const other = anotherCluster(fake);
   const db = await fake.connect();
@@ -110,7 +110,7 @@ function behindAliases(): { fake: FakeWorld; seeds: string[] } {
   return { fake, seeds: [1, 2, 3].map((number) => `alias${number}:10000`) };
 }
 
-test('a client that cannot reach the advertised addresses uses those of its seeds, also after a loss', async (t) => {
+test('a client that cannot reach the advertised addresses connects through its seeds, also when reconnecting', async (t) => {
   const { fake, seeds } = behindAliases();
   const db = await fake.connect({ seeds, connectionsPerNode: 2 });
   await fake.pass(500);
@@ -123,7 +123,7 @@ test('a client that cannot reach the advertised addresses uses those of its seed
   t.deepEqual(taken(), [2, 4, 2]);
 });
 
-test('a node reachable only through its seed is found when it answers late, without dialling the others meanwhile', async (t) => {
+test('a client finds a late node that is reachable only at its seed address, without redialling the other seeds', async (t) => {
   const { fake, seeds } = behindAliases();
   fake.server(3).refusesKeys = true;
   const db = await fake.connect({ seeds });
@@ -137,7 +137,7 @@ test('a node reachable only through its seed is found when it answers late, with
   t.deepEqual([fake.server(1).connectionsTaken, fake.server(2).connectionsTaken, errors], [1, 1, []]);
 });
 
-test('when all addresses of a name refuse, the error names each', (t) => {
+test('when every IP address of a host name refuses the connection, the error lists each of them', (t) => {
   const cause = new AggregateError([new Error('ECONNREFUSED ::1:9'), new Error('ECONNREFUSED 127.0.0.1:9')]);
   t.regex(dialFailedError({ host: 'localhost', port: 9 }, cause).message, /: ECONNREFUSED ::1:9; ECONNREFUSED 127/);
 });

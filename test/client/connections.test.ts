@@ -68,7 +68,7 @@ test('connect fails as unavailable after connectTimeoutMs if no seed answers, na
   await fake.settle(db.close());
 });
 
-test('a key that every seed refuses is reported at once', async (t) => {
+test('connect fails at once if every seed refuses the access key', async (t) => {
   const fake = new FakeWorld();
   for (const server of fake.cluster.servers) server.refusesKeys = true;
   const startMs = fake.world.nowMs;
@@ -77,7 +77,7 @@ test('a key that every seed refuses is reported at once', async (t) => {
   t.true(fake.world.nowMs - startMs < 1000);
 });
 
-test('a key that all reachable seeds refuse is reported quickly, even if other seeds are down', async (t) => {
+test('connect fails quickly if all reachable seeds refuse the access key, even if other seeds are down', async (t) => {
   const fake = new FakeWorld();
   for (const server of fake.cluster.servers) server.refusesKeys = true;
   const startMs = fake.world.nowMs;
@@ -112,7 +112,7 @@ test('a client retries until the cluster is bootstrapped', async (t) => {
   await fake.settle(db.set('a', '1'));
 });
 
-test('the connect error says so if the cluster is never bootstrapped', async (t) => {
+test('connecting to a cluster that is never bootstrapped fails with an error that gives this reason', async (t) => {
   const fake = new FakeWorld();
   for (const server of fake.cluster.servers) {
     server.script = (request) => {
@@ -309,7 +309,7 @@ test('idle connections stay open', async (t) => {
   t.is(db.stats.connections, 3);
 });
 
-test('a watch ends within seconds once no node accepts its key, and continues while one does', async (t) => {
+test('a watch ends within seconds once no node accepts its access key, and continues while one does', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const server of fake.cluster.servers) {
@@ -331,7 +331,7 @@ test('a watch ends within seconds once no node accepts its key, and continues wh
   t.true(fake.world.nowMs - removedMs < 3000);
 });
 
-test('a revoked key causes an error event, which is ignored without a listener', async (t) => {
+test('a revoked access key causes an error event, which is ignored without a listener', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const quiet = await fake.connect();

@@ -107,7 +107,7 @@ test('no operation of a large burst is refused if it can finish in time', async 
   );
 });
 
-test('a caller that retries at once does not starve the event loop', async (t) => {
+test('a caller that retries overload errors at once does not starve the event loop', async (t) => {
   const node = new SlowNode(100);
   const db = await node.fake.connect();
   let isOver = false;

@@ -52,7 +52,7 @@ test('explain reports a ballot with a majority of votes as decided, despite stal
   );
 });
 
-test('explain counts no vote for a state streamed to a joining replica, and no decision without a majority', async (t) => {
+test('explain does not count a value copied to a joining replica as a Paxos vote, and needs a majority to decide', async (t) => {
   const { why, bytes, owners } = await explained([state(7, 7, 'new'), state(7, 9, 'new', false), undefined]);
   t.regex(why, /accepted by 1 of the 3 replicas, which is no majority/);
   t.is(`${bytes}`, 'read');
@@ -66,7 +66,7 @@ test('explain counts no vote for a state streamed to a joining replica, and no d
   );
 });
 
-test('a bare promise makes a key serial, and a deletion can be decided', async (t) => {
+test('explain reports a key as Paxos-managed after a mere promise, and can report a deletion as decided', async (t) => {
   const promised = await explained([state(0, 9, 'plain'), state(0, 0, 'plain'), state(0, 0, 'plain')]);
   t.true(promised.isSerial);
   t.regex(promised.why, /nothing was accepted yet/);
@@ -77,7 +77,7 @@ test('a bare promise makes a key serial, and a deletion can be decided', async (
   t.false((await explained([state(0, 0, 'a'), state(0, 0, 'a'), state(0, 0, 'a')])).isSerial);
 });
 
-test('a replica that holds nothing is behind only if the key has a version', async (t) => {
+test('explain reports an empty replica as stale only if the key was ever written', async (t) => {
   const never = (accepted: number) => ({
     ...state(accepted, accepted, undefined),
     content: SerialContent.never,
@@ -91,7 +91,7 @@ test('a replica that holds nothing is behind only if the key has a version', asy
   t.regex(lagging.why, /Node 3 is behind/);
 });
 
-test('explain does not claim that all replicas hold a plain version that one lacks', async (t) => {
+test('explain does not claim that all replicas hold a value when one of them lacks it', async (t) => {
   const stamp = { counter: 3, node: 1 };
   const responses = [1, 2, 3].map((node) => ({ node, stamp: node === 2 ? { counter: 0, node: 0 } : stamp }));
   const result = { bytes: Buffer.from('v'), stamp, agreed: false, responses } as unknown as QuorumGetResult;

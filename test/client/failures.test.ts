@@ -9,7 +9,7 @@ function holdAll(fake: FakeWorld): void {
   }
 }
 
-test('a write without an answer is unknown at its deadline, and was sent once', async (t) => {
+test('an unanswered write is sent only once, and fails at its deadline with outcome unknown', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   holdAll(fake);
@@ -23,7 +23,7 @@ test('a write without an answer is unknown at its deadline, and was sent once', 
   t.is(db.stats.unknown, 1);
 });
 
-test('a read without an answer has had no effect', async (t) => {
+test('an unanswered read fails with outcome not-applied', async (t) => {
   const fake = new FakeWorld(1);
   const db = await fake.connect();
   holdAll(fake);
@@ -32,7 +32,7 @@ test('a read without an answer has had no effect', async (t) => {
   t.is(error.outcome, 'not-applied');
 });
 
-test('a write whose connection breaks is unknown at once, and is never sent again', async (t) => {
+test('a write whose connection breaks fails at once with outcome unknown, and is never resent', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const server of fake.cluster.servers) {
@@ -51,7 +51,7 @@ test('a write whose connection breaks is unknown at once, and is never sent agai
   t.is(fake.cluster.requests.length, 1);
 });
 
-test('a write answered unknown is not sent again, even if the error is retryable', async (t) => {
+test('a write that fails with outcome unknown is not sent again, even if the error is retryable', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const server of fake.cluster.servers) {
@@ -126,7 +126,7 @@ test('a signal option that is not an AbortSignal is refused at once, and leaks n
   await fake.settle(db.close());
 });
 
-test('an abort after sending fails a write as unknown and a read as not-applied', async (t) => {
+test('an abort after sending fails a write with outcome unknown and a read with outcome not-applied', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   holdAll(fake);
@@ -163,7 +163,7 @@ test('an abort stops the retries', async (t) => {
   t.is(fake.cluster.requests.length, count);
 });
 
-test('a settled operation stops listening to its signal', async (t) => {
+test('a finished operation removes its listener from its abort signal', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   let listeners = 0;
@@ -183,7 +183,7 @@ test('a settled operation stops listening to its signal', async (t) => {
   t.is(listeners, 0);
 });
 
-test('one signal for many operations has one listener, and ends all of them', async (t) => {
+test('an abort signal shared by many operations gets one listener, and aborts all of them', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   holdAll(fake);
@@ -206,7 +206,7 @@ test('one signal for many operations has one listener, and ends all of them', as
   await fake.settle(db.close());
 });
 
-test('after close every call is refused as not-applied, and calls in flight have ended', async (t) => {
+test('close waits for calls in flight, and later calls fail with outcome not-applied', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const write = db.set('a', '1');

@@ -45,7 +45,7 @@ for (const code of [
   });
 }
 
-test('unavailable from every replica fails fast, long before the deadline', async (t) => {
+test('an operation fails long before its deadline if every replica answers unavailable', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   for (const server of fake.cluster.servers) refuse(server, 'unavailable');
@@ -144,7 +144,7 @@ test('requests that were not sent when their connection broke are sent elsewhere
   t.is(new TextDecoder().decode(fake.cluster.values.get('a')), 'unsent 4');
 });
 
-test('a node that says goodbye gets no new requests, and those it has are answered', async (t) => {
+test('a node that announces its shutdown gets no new requests, and its pending requests still complete', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   const first = await coordinatorOf(fake, db, 'a');

@@ -25,7 +25,7 @@ test('no more than maxInFlight requests wait for replies on a connection, the ot
   t.is(db.stats.queued, 0);
 });
 
-test('one operation more than maxQueued fails with queue-full, not-applied, and the others succeed', async (t) => {
+test('an operation that exceeds maxQueued fails with queue-full and has no effect, while the queued ones succeed', async (t) => {
   const fake = new FakeWorld(1);
   const db = await fake.connect({ maxInFlight: 2, maxQueued: 5 });
   const calls = Array.from({ length: 10 }, (_, index) => db.set(`key:${index}`, 'x'));
@@ -41,7 +41,7 @@ test('one operation more than maxQueued fails with queue-full, not-applied, and 
   await fake.settle(db.set('later', 'x'));
 });
 
-test('operations called while no node is connected wait, are bounded, and end not-applied at their deadline', async (t) => {
+test('while no node is connected, operations wait in a bounded queue and fail as not-applied at their deadline', async (t) => {
   const fake = new FakeWorld(1);
   const db = await fake.connect({ maxQueued: 3 });
   fake.world.crash('n1');

@@ -22,7 +22,7 @@ function answer(request: FakeRequest, applied: boolean): void {
   request.session.sendBody(request, encodeCasReply({ stamp: { counter: 9, node: 1 }, applied, actual: undefined }));
 }
 
-test('a serial call that no replica answers tries each once, and its error names the full timeout', async (t) => {
+test('an unanswered Paxos write is sent to each replica once, and its error states the full timeout', async (t) => {
   const { fake, db, asked } = await scripted(() => {});
   const startMs = fake.world.nowMs;
   const error = await fake.failure(db.cas('k', 'a', 'b'));
@@ -33,7 +33,7 @@ test('a serial call that no replica answers tries each once, and its error names
   t.is(asked[0].deadlineMs, 2000);
 });
 
-test('a hedge that fails permanently does not end a serial call whose first attempt is answered later', async (t) => {
+test('a Paxos write still gets the late answer to its first attempt after a hedged request failed permanently', async (t) => {
   const { fake, db } = await scripted((request, count) => {
     if (count === 1) fake.world.at(fake.world.nowMs + 1900, () => answer(request, true));
     else request.session.sendError(request, 'operation-forgotten');
@@ -42,14 +42,14 @@ test('a hedge that fails permanently does not end a serial call whose first atte
   t.is(db.stats.inProgress, 0);
 });
 
-test('a serial call to a single replica is not hedged, so its slow refusal counts', async (t) => {
+test('a Paxos write with only one replica sends no hedged request, so a slow refusal is reported as final', async (t) => {
   const slowly = (request: FakeRequest) => fake.world.at(fake.world.nowMs + 1900, () => answer(request, false));
   const { fake, db, asked } = await scripted(slowly, 1);
   t.false(await fake.settle(db.cas('k', 'a', 'b')));
   t.is(asked.length, 1);
 });
 
-test('a serial call that is refused for a long time retries until its deadline, and is not hedged', async (t) => {
+test('a Paxos write that keeps being refused retries until its deadline, and sends no hedged request', async (t) => {
   const { fake, db, asked } = await scripted((request) => request.session.sendError(request, 'overloaded'));
   const error = await fake.failure(db.cas('k', 'a', 'b'));
   t.like(error, { code: 'overloaded', outcome: 'not-applied' });
@@ -57,7 +57,7 @@ test('a serial call that is refused for a long time retries until its deadline, 
   t.is(new Set(asked.map(({ body }) => Buffer.from(body).toString('hex'))).size, 1);
 });
 
-test('a serial call waits for a connection until its timeout', async (t) => {
+test('a Paxos write waits for a connection until its timeout', async (t) => {
   const { fake, db } = await scripted((request) => answer(request, true), 1);
   const server = fake.server(1);
   server.refusesKeys = true;
@@ -69,7 +69,7 @@ test('a serial call waits for a connection until its timeout', async (t) => {
   t.true(await fake.settle(db.cas('k', 'a', 'b', { timeoutMs: 10_000 })));
 });
 
-test('a signal ends all open attempts of a serial call, and also its back-off', async (t) => {
+test('an abort signal cancels all attempts of a Paxos write that are in flight, and also its back-off', async (t) => {
   const faults = [() => {}, (request: FakeRequest) => request.session.sendError(request, 'timeout')];
   for (const fault of faults) {
     const { fake, db } = await scripted(fault);

@@ -44,7 +44,7 @@ test('writes to one key keep their order when they were called before any node w
   t.is(decoder.decode(fake.cluster.values.get('a')), '49');
 });
 
-test('a refused write is not sent again once a later one to its key was called', async (t) => {
+test('a refused write is not retried once the program has issued a later write to the same key', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   let refusals = 0;
@@ -119,7 +119,7 @@ test('replies may come in any order: each goes to its own request', async (t) =>
   );
 });
 
-test('a client’s requests carry the highest counter seen from any node, and its token only grows', async (t) => {
+test('a client’s requests carry the highest Lamport counter seen, and its session token only grows', async (t) => {
   const fake = new FakeWorld();
   const db = await fake.connect();
   let seen = 0;
@@ -134,7 +134,7 @@ test('a client’s requests carry the highest counter seen from any node, and it
   t.true(last.length === 30 && Math.max(...last) <= seen);
 });
 
-test('a token carries causality to another client, as number or text; an invalid token is refused', async (t) => {
+test('a session token carries causality to another client, as number or text; an invalid token is refused', async (t) => {
   const fake = new FakeWorld();
   for (const token of [123_456_789_012, '123456789012']) {
     const db = await fake.connect({ token });

@@ -144,7 +144,7 @@ test('a refused reconfiguration returns the code, outcome and message of the err
   }
 });
 
-test('a serial counter add returns the new value, and a retry with its idempotency key adds nothing', async (t) => {
+test('a serial (Paxos) counter add returns the new value, and a retry with its idempotency key adds nothing', async (t) => {
   const asked: unknown[] = [];
   let held = 40n;
   const counter = (name: string) => ({
@@ -184,7 +184,7 @@ test('a serial counter add returns the new value, and a retry with its idempoten
   );
 });
 
-test('a serial operation with an unknown outcome returns an id that /operations/resolve accepts', async (t) => {
+test('a Paxos operation with an unknown outcome returns an id that /operations/resolve accepts', async (t) => {
   const lost = new MemDbError('timeout', 'no answer', { outcome: 'unknown', operationId: 'AAAB' });
   const resolved: string[] = [];
   const app = managerApp({
@@ -210,7 +210,7 @@ test('a serial operation with an unknown outcome returns an id that /operations/
   t.deepEqual(resolved, ['AAAB', 'x']);
 });
 
-test('/conflicts merges the lists of all responding nodes and reports since when it is complete', async (t) => {
+test('/conflicts merges the lists of all responding nodes and reports from what time on the result is complete', async (t) => {
   const version = { stamp: { counter: 1, node: 1 }, value: Buffer.from('v'), valueBytes: 1 };
   const conflict = (atMs: number): object => ({ atMs, key: Buffer.from('k'), winner: version, loser: version });
   const lists: Record<number, object> = {
@@ -265,7 +265,7 @@ test('an admin action runs once per idempotency key, and the key is refused for 
   t.is((await app.call('POST', '/topology/abort', undefined, { 'Idempotency-Key': 'x'.repeat(129) })).status, 400);
 });
 
-test('a retried action is answered after its node has left, and runs again after a retryable error', async (t) => {
+test('a retried admin action gets its cached response even if its node has left, but reruns after a retryable error', async (t) => {
   const { client, asked } = recordingClient();
   const app = managerApp(client);
   const key = { 'Idempotency-Key': 'once' };

@@ -218,7 +218,7 @@ test('without a majority, Redis commands over HTTP fail as they do on the Redis 
   ]);
 });
 
-test('a pipelined command waits for an earlier multi-key command that failed on another key', async (t) => {
+test('a pipelined command waits for an earlier multi-key command to finish, even if one of its other keys failed', async (t) => {
   const stored: string[] = [];
   const set = async (key: Uint8Array, value: Uint8Array): Promise<void> => {
     if (key.length === 0) throw new MemDbError('key-empty', 'empty');
@@ -229,7 +229,7 @@ test('a pipelined command waits for an earlier multi-key command that failed on 
   t.deepEqual(stored, ['slow', 'last']);
 });
 
-test('a write condition is either enforced or refused, never ignored', async (t) => {
+test('If-Match and If-None-Match on a write are either enforced or refused, never ignored', async (t) => {
   const levels: unknown[] = [];
   const app = managerApp({
     change: async () => ({ applied: false, stamp }),

@@ -102,7 +102,7 @@ test('every route refuses a request whose data would be altered or misread', asy
   t.deepEqual(writes, []);
 });
 
-test('a JSON value is stored as it was written', async (t) => {
+test('a JSON value is stored as its exact source text', async (t) => {
   const { writes, ask } = manager();
   const deep = '['.repeat(20_000) + ']'.repeat(20_000);
   const numbers = ['12345678901234567890', '0.10000000000000000001', '1.10', '6.02e+23', '1e400', '1e-400'];
@@ -186,7 +186,7 @@ test('a GET with If-Match fails with 412 unless the version matches', async (t) 
   }
 });
 
-test('the entries of a request are counted before they are decoded', async (t) => {
+test('a request with too many entries is refused before they are decoded', async (t) => {
   const { writes, ask } = manager();
   // Each body is malformed at its end, which a decoder would complain about first.
   const items = (count: number): string => '{},'.repeat(count);

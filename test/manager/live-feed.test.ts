@@ -45,7 +45,7 @@ function opened(socket: WebSocket): Promise<void> {
 }
 
 for (const scheme of ['ws', 'wss'] as const) {
-  test(`the live feed drops a viewer that does not read, and another misses nothing: ${scheme}`, async (t) => {
+  test(`the live feed drops a viewer that does not read, while a second viewer gets every event: ${scheme}`, async (t) => {
     const tls = scheme === 'wss' ? await makeTlsPair('live') : undefined;
     if (scheme === 'wss' && tls === undefined) {
       t.log('skipped: there is no openssl to make a certificate');
@@ -160,7 +160,7 @@ test('any configured token works for the API and the live feed, in a header or a
   }
 });
 
-test('every 401 says how to authenticate', async (t) => {
+test('every 401 response has a WWW-Authenticate header', async (t) => {
   const server = await managerServer(t);
   const login = { method: 'POST', body: '{"adminKey":"wrong"}', headers: { 'Content-Type': 'application/json' } };
   const refused = [await fetch(`${server.url}/api/v1/login`, login), await fetch(`${server.url}/api/v1/nodes`)];

@@ -38,7 +38,7 @@ function stateOf(number: number, answers: ReadonlyMap<number, PollResult>): stri
   return deriveNodeState(answers.get(number) ?? silent, peerViewsOf(number, answers)).state;
 }
 
-test('a silent node is dead if its peers have lost it, and otherwise unreachable', (t) => {
+test('a node that does not answer the manager is shown as dead if its peers have lost it too, else as unreachable', (t) => {
   const missed = new Map([
     [1, answered(1, { 3: false })],
     [2, answered(2, { 3: false })],
@@ -52,7 +52,7 @@ test('a silent node is dead if its peers have lost it, and otherwise unreachable
   t.is(stateOf(3, new Map([[3, silent]])), 'unreachable');
 });
 
-test('a node that all peers have lost is dead, and one that they reach but suspect is suspect', (t) => {
+test('a node is shown as dead if no peer reaches it, and as suspect if peers reach it but suspect it', (t) => {
   const saying = (reachable: boolean, state: string): ReadonlyMap<number, PollResult> =>
     new Map([1, 2].map((number) => [number, answered(number, {}, { members: [{ number: 3, reachable, state }] })]));
   for (const state of ['alive', 'suspect', 'dead']) t.is(stateOf(3, saying(false, state)), 'dead');
@@ -121,7 +121,7 @@ test('health is critical if a partition has no live majority, and degraded if it
   t.regex(after.reasons[0], /Each key has 2 of the 3 replicas that it had/);
 });
 
-test('a node at a limit makes the cluster unhealthy, and its limit, the remedy and the failures are shown', (t) => {
+test('a node at a resource limit makes the cluster unhealthy, and the status shows limit, remedy and failure rates', (t) => {
   const limit = { name: 'max_entries', unit: 'keys', used: 9, max: 9, evicts: false, message: 'delete keys' } as const;
   const view = (state: 'ok' | 'near' | 'reached'): NodeView => {
     const limits = [{ ...limit, name: 'disk', used: 1, state: 'ok' } as const, { ...limit, state }];
@@ -149,7 +149,7 @@ test('a node at a limit makes the cluster unhealthy, and its limit, the remedy a
   t.deepEqual(limitEvents(view('near'), view('near')), []);
 });
 
-test('cluster status shows the format, and warns while a node holds back a format upgrade', (t) => {
+test('cluster status shows the data format version, and warns while a node blocks its upgrade', (t) => {
   const placed = { partitions: 1, replicas: 1, owners: new Uint16Array([1]), nodes: [{ number: 1 }] };
   const topology = { ...SETTLED, ...placed, clusterId: new Uint8Array(16) };
   const nodes = [{ number: 1, state: 'up', status: status(1, {}, { formats: { known: 2, offered: 1 } }) }];

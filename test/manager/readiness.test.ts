@@ -36,7 +36,7 @@ test('a manager stays ready through a slow poll but not an outage, and recovers 
   t.is(after(1, 'up up up up'), undefined);
 });
 
-test('a manager whose client key is refused is not ready, and one without such a key is', (t) => {
+test('a manager is not ready if the nodes refuse its client access key, but is ready if it has no such key', (t) => {
   const { after, data } = manager();
   data.client.stats.connections = 0;
   t.regex(after(0, 'up up up up') ?? '', /no connection for data: the key was refused/);

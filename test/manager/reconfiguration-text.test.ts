@@ -50,7 +50,7 @@ test('the event feed describes the start, pause, resumption and result of a reco
   t.is(eventText(left, topology(5, [1])), 'epoch Epoch 5 is in force.');
 });
 
-test('a joining node or paused reconfiguration keeps health ok, and departed peers show no lag', (t) => {
+test('a joining node or paused reconfiguration keeps health ok, and no replication lag is listed for departed nodes', (t) => {
   const { nodes: all, ...rest } = topology(2, [1, 2, 3], { pending: pending([{ kind: 'join', node: 3 }], true) });
   const nodes = all.map((node) => (node.number === 3 ? { ...node, standing: 'joining' as const } : node));
   const member = (number: number): object => ({ number, reachable: number > 0, stream: 'live', lagRecords: 0 });

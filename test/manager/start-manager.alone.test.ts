@@ -74,7 +74,7 @@ async function start(t: ExecutionContext, options: Partial<ManagerOptions> = {})
   return { manager, clock, url, transport, db, logIn, tokenOf, watch };
 }
 
-test('removing a key ends its logins, tokens, watches and live feeds, but not those of other keys', async (t) => {
+test('removing an access key ends its logins, tokens, watches and live feeds, but not those of other keys', async (t) => {
   const both = { adminKeys: [TEST_KEYS.admin, spare], clientKeys: [TEST_KEYS.client, spare] };
   const { manager, url, db, logIn, tokenOf, watch } = await start(t, both);
   const [admin, client] = [await tokenOf('adminKey', spare), await tokenOf('clientKey', spare)];
@@ -126,7 +126,7 @@ test('a manager that has reached no node makes an EventSource retry', async (t) 
   t.regex(await response.text(), /^retry: 1000\n\nevent: failure\ndata: .*"code":"unavailable"/);
 });
 
-test('gRPC calls proceed beside hundreds of watches with distant deadlines on one channel', async (t) => {
+test('gRPC calls still complete on a channel that carries hundreds of watches with very long deadlines', async (t) => {
   const { db } = await start(t);
   const options = { headers: { ...headers, 'grpc-timeout': '720H' } };
   const prefix = Buffer.from('many');

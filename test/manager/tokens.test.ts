@@ -27,7 +27,7 @@ test('login accepts an admin key as SECRET, ID:SECRET or URL, and refuses a wron
   for (const nothing of ['', ':', 'ops', 'ops:', 'memdb://', '@', 'ops:%zz']) t.is(matchKey(nothing, keys), undefined);
 });
 
-test('a token is valid at any manager with its key, until it expires or the key is replaced', (t) => {
+test('a token is valid at any manager that has the issuing access key, until it expires or that key is replaced', (t) => {
   const token = tokensOf(keys).issue('admin', 'spare', 5000);
   t.deepEqual(tokensOf(keys).verify(token, 4999), { role: 'admin', name: 'spare', expiresAtMs: 5000 });
   const tokens = tokensOf(keys);
@@ -52,7 +52,7 @@ test('a token with any altered character is refused, as is random text', (t) => 
   fc.assert(fc.property(fc.string(), fc.string(), (a, b) => tokens.verify(`mdb1.${a}.${b}`, 1) === undefined));
 });
 
-test('the configured token never expires, and is refused unless it is configured', (t) => {
+test('a static token from the settings never expires, and a manager without that setting refuses it', (t) => {
   t.deepEqual(tokensOf(keys, 'of-the-operator').verify('of-the-operator', Number.MAX_SAFE_INTEGER), {
     role: 'admin',
     name: 'configured-token',

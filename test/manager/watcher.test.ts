@@ -76,7 +76,7 @@ test('the manager uses its own first observation as the time of death until a no
   t.like(await late.poll(left), { state: 'dead', sinceMs: STARTED_MS - 7, isSinceKnown: true });
 });
 
-test('after a cluster reset the manager shows the new nodes, even at a lower epoch', async (t) => {
+test('after a cluster restarts empty, the manager shows the new nodes even if the topology epoch is lower', async (t) => {
   const clusterOf = (clusterId: string, epoch: number, number: number) => ({
     clusterId,
     epoch,

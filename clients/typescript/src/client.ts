@@ -58,11 +58,11 @@ import { bytesOf, textOf } from './request/text.js';
 export interface CompareAndSetResult {
   /** True if the key had the expected value and was updated. */
   readonly applied: boolean;
-  /** The value that failed the comparison. Undefined if the key was absent, and if `applied` is true. */
+  /** The key's actual value if the comparison failed. Undefined if the key was absent or the comparison succeeded. */
   readonly actual: string | undefined;
-  /** `actual` as bytes, for binary values. */
+  /** The value that failed the comparison (`actual`) as bytes, for binary values. */
   readonly actualBytes: Uint8Array | undefined;
-  /** The stamp of the key's current version. */
+  /** The stamp (Lamport timestamp) of the key's current version. */
   readonly stamp: WireStamp;
 }
 
@@ -84,7 +84,7 @@ export function createClient(options: CreateClientOptions): Client {
  * serial operation under the same id, so that it takes effect once.
  */
 export class Client {
-  /** The client's position in the cluster's logical time. Pass `session.token` to continue in another process. */
+  /** The client's Lamport clock. Pass `session.token` to a client in another process to keep causal order. */
   readonly session: Session;
   /** Operator requests: status, metrics, stopping nodes and reconfiguring the cluster. */
   readonly admin: Admin;
@@ -191,7 +191,7 @@ export class Client {
   }
 
   /**
-   * Returns the value of `key` together with its stamp and expiry time.
+   * Returns the value of `key` together with its stamp (Lamport timestamp) and expiry time.
    *
    * @example const { value, expiresAt } = await db.getVersion('session:9');
    */
@@ -230,7 +230,7 @@ export class Client {
   /**
    * Compare-and-set: sets `key` to `next` if its value is `expected`, and returns whether it did. Undefined stands for
    * an absent key, so `next` undefined deletes it. Linearizable. From then on the key is a serial key
-   * (`docs/serial.md`).
+   * (managed by Paxos; see `docs/serial.md`).
    *
    * @example while (!(await db.cas('lock', undefined, 'mine'))) await delay();
    */
@@ -269,8 +269,8 @@ export class Client {
   }
 
   /**
-   * `change` with the protocol's own types, for gateways such as the Redis endpoint. `ttlMs` replaces the expiry in
-   * `change` and is measured by the nodes' clocks.
+   * Like `change` (an atomic conditional update), but takes and returns the wire protocol's types, for gateways such as
+   * the Redis endpoint. `ttlMs` replaces the expiry in `change` and is measured by the nodes' clocks.
    */
   async relayChange(key: Key, change: KeyChange, options?: CasOptions): Promise<ChangeReply> {
     return this.#calls.serial(wireChangeOperation(key, change, expiryOf(options)), options, decodeChangeReply);
@@ -299,9 +299,9 @@ export class Client {
   }
 
   /**
-   * For debugging: shows where `key` is stored, which version and consensus state each replica holds, and why the newest
-   * version wins. It tries all replicas, then a majority, then any one, with `timeoutMs` for each attempt. As a side
-   * effect, stale replicas are repaired.
+   * For debugging: shows where `key` is stored, which version and consensus state each replica holds, and why the
+   * newest version wins. It tries all replicas, then a majority, then any one, with `timeoutMs` for each attempt. As a
+   * side effect, stale replicas are repaired.
    *
    * @example console.log((await db.explain('user:1')).why);
    */

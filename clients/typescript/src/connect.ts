@@ -30,7 +30,7 @@ export async function connect(
   return client;
 }
 
-/** The settings in the URL, overridden by `options`. */
+/** Parses a connection URL into connect options. Explicit `options` override those in the URL. */
 function optionsOf(url: string, options: ClientOptions): ConnectOptions {
   const { keyId, secret, seeds, timeoutMs, consistency, tls, caFile } = parseUrl(url);
   return {

@@ -11,7 +11,7 @@ export type ConsistencyLevel = 'one' | 'quorum' | 'all' | 'serial';
 export interface TlsOptions {
   /** PEM certificates of the authorities that sign the nodes' certificates. Default: those that Node.js trusts. */
   readonly ca?: string | Uint8Array | readonly (string | Uint8Array)[] | undefined;
-  /** A file to use instead of `ca`. It is read again for each new connection, so it can be renewed. */
+  /** Path of a PEM file of trusted authorities, instead of `ca`. It is reread for each connection, to allow renewal. */
   readonly caFile?: string | undefined;
   /** The name to expect in the certificate, if it differs from the host that is dialled. */
   readonly servername?: string | undefined;
@@ -27,15 +27,17 @@ export interface ClientOptions {
   readonly consistency?: ConsistencyLevel;
   /** Milliseconds that `connect` waits for a node to answer. Default 5,000. */
   readonly connectTimeoutMs?: number;
-  /** Pipelined connections to each node, 1 to 16. Default 1. Writes to one key always use the same connection. */
+  /**
+   * Number of pipelined connections to each node, 1 to 16. Default 1. Writes to one key always use the same connection.
+   */
   readonly connectionsPerNode?: number;
-  /** Unanswered requests on one connection, 1 to 32,768. Default 4,096. Further operations wait in the client. */
+  /** Most unanswered requests per connection, 1 to 32,768. Default 4,096. Further operations wait in the client. */
   readonly maxInFlight?: number;
   /** Operations that may wait in the client; further ones fail with `queue-full`. Default 262,144 (about 64 MiB). */
   readonly maxQueued?: number;
   /** Unsent bytes that a connection may buffer before further operations wait. Default 1 MiB. */
   readonly maxRetainedBytes?: number;
-  /** Another client's `session.token`. Writes of this client are then newer than everything that one had seen. */
+  /** Another client's `session.token`. This client's writes are then ordered after all that the other had seen. */
   readonly token?: number | string;
   /** True to use TLS, or TLS settings such as the certificates to trust. Default: as in the URL, else plain TCP. */
   readonly tls?: boolean | TlsOptions;
@@ -77,7 +79,7 @@ export interface AddOptions extends OperationOptions {
   readonly consistency?: ConsistencyLevel;
 }
 
-/** Options of a serial add, which counts exactly once and returns the new value. */
+/** Options of a serial (Paxos) counter add, which counts exactly once and returns the new value. */
 export interface SerialAddOptions extends AddOptions {
   readonly consistency: 'serial';
 }
@@ -91,8 +93,8 @@ export interface WatchOptions {
   /** Watches only keys that start with this prefix. Default: all keys. */
   readonly prefix?: Key | undefined;
   /**
-   * Where to begin. An event's `token` resumes after that event. `'start'`, the default, first delivers a `gap`, a
-   * `put` for every existing key, and `synced`. `'now'` delivers only `synced` before the new changes.
+   * Where the watch begins. An event's `token` resumes after that event. `'start'`, the default, first delivers a
+   * `gap`, a `put` for every existing key, and `synced`. `'now'` delivers only `synced` before the new changes.
    */
   readonly from?: string | null | undefined;
   /** Watches counters instead of keys. Their values arrive as decimal strings. */
@@ -109,7 +111,7 @@ export interface SetOptions extends WriteOptions {
    * nodes. Without it the value never expires, even if it replaces one that would have.
    */
   readonly ttlMs?: number;
-  /** When the value expires, instead of `ttlMs`: any time after 1970. If that has passed, it is absent at once. */
+  /** When the value expires, instead of `ttlMs`: any time after 1970. A time in the past expires it at once. */
   readonly expiresAt?: Date | undefined;
 }
 

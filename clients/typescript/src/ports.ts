@@ -7,7 +7,7 @@
 export interface Clock {
   /** Milliseconds, fractional, from an arbitrary origin; never goes back. */
   monotonicMs(): number;
-  /** Unix milliseconds; without it, nodes of an older release refuse a write with `expiresAt`. */
+  /** The wall-clock time in Unix milliseconds. Needed only to convert `expiresAt` to a time to live for old nodes. */
   wallMs?(): number;
 }
 
@@ -28,7 +28,7 @@ export interface Timers {
 export interface Random {
   /** A uniform unsigned 32-bit integer. Not for secrets. */
   uint32(): number;
-  /** Fills `bytes`; cryptographically strong outside a simulator. */
+  /** Fills `bytes` with random data, which is cryptographically strong outside a simulator. */
   fill(bytes: Uint8Array): void;
 }
 
@@ -39,7 +39,7 @@ export interface Address {
 }
 
 export interface ConnectionHandler {
-  /** The TCP connection is established; a TLS handshake may follow before `onOpen`. */
+  /** Called when the TCP connection is established; a TLS handshake may follow before `onOpen`. */
   onReached?(): void;
   onOpen?(): void;
   /**
@@ -47,9 +47,9 @@ export interface ConnectionHandler {
    * that space is left free so that a partial frame can be moved directly before its continuation.
    */
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void;
-  /** All bytes that had been retained (see `Connection.write`) have left. */
+  /** Called when all buffered output has been handed to the kernel. */
   onDrain?(): void;
-  /** Called exactly once, last; also for a dial that failed. */
+  /** Called exactly once, as the last callback, when the connection has closed or the dial has failed. */
   onClose(error?: Error): void;
 }
 
@@ -64,14 +64,14 @@ export interface Connection {
   retainedBytes(): number;
   /** Total bytes that the kernel has taken. It also grows while the rest of a large write is still waiting. */
   takenBytes(): number;
-  /** Sends what is retained, then closes. */
+  /** Sends the buffered output, then closes the connection. */
   end(): void;
-  /** Closes at once, dropping what is retained. `onClose` follows in a later turn. */
+  /** Closes the connection at once and drops buffered output. `onClose` follows in a later event loop iteration. */
   destroy(): void;
 }
 
 export interface Transport {
-  /** Dials. `onOpen` of the handler is called when it is up, `onClose` when it failed or ended. */
+  /** Opens a connection. Calls the handler's `onOpen` once it is established, and `onClose` when it fails or ends. */
   connect(address: Address, handler: ConnectionHandler): Connection;
 }
 

@@ -9,7 +9,7 @@ import type { ApiEnvironment } from './environment.js';
 
 /** An administrator's request that changes something. It is audited, and runs only once per `Idempotency-Key`. */
 export interface Action {
-  /** Its name in the audit log, such as "kill". */
+  /** The action's name in the audit log, such as "kill". */
   readonly name: string;
   /** The number of the target node. */
   readonly node?: number;
@@ -57,13 +57,13 @@ export async function respondIdempotently(
   return context.body(answer.body, answer.status as 200, { 'Content-Type': answer.contentType, ...answer.headers });
 }
 
-/** Identifies a request by a hash, since keys and values may be long and secret. */
+/** Hashes a request's method, URL and body, so that a retry can be recognized without storing long or secret data. */
 async function requestFingerprint(request: Context<ApiEnvironment>['req']): Promise<string> {
   const text = `${request.method} ${request.url}\n${await request.text()}`;
   return createHash('sha256').update(text).digest('base64');
 }
 
-/** The audit log names keys by a hash, since they may be secret. */
+/** Returns the audit log field for a key: a hash of it, since keys may be secret. */
 export function auditKey(key: Uint8Array): { readonly keySha256: string } {
   return { keySha256: createHash('sha256').update(key).digest('hex').slice(0, 16) };
 }

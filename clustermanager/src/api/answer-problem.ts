@@ -2,7 +2,7 @@ import type { Context } from 'hono';
 import { dataProblemOf, problemOf } from '../requests/problem.js';
 import type { ApiEnvironment } from './environment.js';
 
-/** The response to a failed request, in the format of its route's `kind`. */
+/** Builds the problem+json response for a failed request, in the variant for admin, data or Redis command routes. */
 export function answerProblem(context: Context<ApiEnvironment>, error: unknown): Response {
   const kind = context.get('kind');
   const { problem, headers } = kind === undefined ? problemOf(error) : dataProblemOf(error);

@@ -153,7 +153,7 @@ export function noRouteError({ method, path }: HonoRequest, { routes }: Api, fil
   return new ApiError(405, 'method-not-allowed', `${path} takes ${methods}, not ${method}.`, { Allow: methods });
 }
 
-/** False for middleware, and for the catch-all route of the dashboard's files. */
+/** Whether a route is a real endpoint, rather than middleware or the catch-all route of the dashboard's files. */
 function isHandler({ method, path }: Api['routes'][number]): boolean {
   return method !== 'ALL' && path !== '/*';
 }

@@ -11,7 +11,7 @@ export interface ApiEnvironment {
   };
   Variables: {
     actor: Actor;
-    /** Set by the guard of the data routes. It selects the format of errors. */
+    /** The kind of route, which selects the format of error responses; undefined for admin routes. */
     kind?: 'data' | 'commands';
   };
 }

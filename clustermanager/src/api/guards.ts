@@ -17,11 +17,11 @@ export function authenticate(
   request.set('actor', { name, address: request.env?.incoming?.socket.remoteAddress ?? '' });
 }
 
-/** A path segment that URL parsers remove, along with the one before it in the case of two dots. */
+/** Matches a `.` or `..` path segment, also percent-encoded. URL parsers remove those, which would alter a key. */
 const DOT_SEGMENT = /\/(?:\.|%2e){1,2}(?:\/|$)/i;
 const BINARY_KEY_ADVICE = 'Keys that are no text go into the path with encoding=base64url.';
 
-/** Refuses a request whose key, options or body a route would silently misread. Throws ApiError. */
+/** Throws ApiError for a request that would be silently misread, such as one with `..` or a repeated option. */
 export function checkUnambiguous({ req, env }: Context<ApiEnvironment>): void {
   // `req.url` has been normalized.
   const target = env?.incoming?.url ?? req.url;

@@ -2,7 +2,7 @@ import type { z } from '@hono/zod-openapi';
 import { badRequest } from '../requests/problem.js';
 import type { keyParameter, keyQuery } from '../requests/schemas.js';
 
-/** The key that a path names. Throws ApiError. */
+/** Decodes the key in a request's path, as UTF-8 or base64url. Throws ApiError for invalid base64url. */
 export function keyOf(
   { key }: z.infer<typeof keyParameter>,
   { encoding }: Pick<z.infer<typeof keyQuery>, 'encoding'>,

@@ -22,28 +22,28 @@ function validationError({ issues }: Pick<z.ZodError, 'issues'>): ApiError {
   return badRequest(message);
 }
 
-/** Validates by hand, for routes without the framework's middleware. Throws ApiError. */
+/** Validates input against a schema, for routes that bypass the framework's validation. Throws ApiError. */
 export function validate<Schema extends z.ZodType>(schema: Schema, given: unknown): z.infer<Schema> {
   const result = schema.safeParse(given);
   if (result.success) return result.data;
   throw validationError(result.error);
 }
 
-/** Describes a route. Unless `config` says otherwise, it needs a bearer token and takes no options. */
+/** Defines an OpenAPI route. By default it requires a bearer token and accepts no query parameters. */
 export function route<Path extends string, Config extends Omit<RouteConfig, 'path'> & { path: Path }>(config: Config) {
   const defaults: Partial<RouteConfig> = { security: [{ bearer: [] }], request: { query: noQuery } };
   return createRoute<Path, Config>({ ...defaults, ...config });
 }
 
-/** A required body in JSON. */
+/** The OpenAPI description of a required JSON request body with the given schema. */
 export function jsonBody<Schema extends z.ZodType>(schema: Schema) {
   return { content: { 'application/json': { schema } }, required: true } as const;
 }
 
-/** For routes that take no options. */
+/** The query schema of routes that accept no query parameters. */
 export const noQuery = exact({});
 
-/** Refuses a body, for actions that take their options from the query and would otherwise ignore it. */
+/** Middleware that rejects any request body, so that options put there instead of in the query are not ignored. */
 export const noBody: MiddlewareHandler<ApiEnvironment> = async ({ req }, next) => {
   const body = (await req.text()).trim();
   // Some programs send an empty object with every POST.
@@ -53,7 +53,7 @@ export const noBody: MiddlewareHandler<ApiEnvironment> = async ({ req }, next) =
   await next();
 };
 
-/** The error responses that every route may give. */
+/** The OpenAPI content type and schema of error responses. */
 const problem = { 'application/problem+json': { schema: problemSchema } };
 
 export const failures = {
@@ -69,7 +69,7 @@ export function responses<Schema extends z.ZodType>(schema: Schema, description:
   return { 200: { description, content: { 'application/json': { schema } } }, ...failures };
 }
 
-/** Raw values. */
+/** The OpenAPI content type and schema of a body that holds a value as raw bytes. */
 const rawContent = { 'application/octet-stream': { schema: { type: 'string', format: 'binary' } } } as const;
 export const rawBody = { content: rawContent, required: true } as const;
 export const rawResponse = { description: 'the value', content: rawContent } as const;

@@ -3,7 +3,7 @@ import { MemDbError, parseSecret, unwrapText } from '@memdb/protocol';
 import type { SharedKey } from '../options.js';
 
 /**
- * The id of the key that a person typed as `SECRET`, `ID:SECRET` or `memdb://ID:SECRET@host`; undefined if none
+ * Finds the id of the access key typed as `SECRET`, `ID:SECRET` or `memdb://ID:SECRET@host`; undefined if none
  * matches. All keys are always compared in full, so that timing reveals nothing.
  */
 export function matchKey(typed: string, keys: readonly SharedKey[]): string | undefined {

@@ -1,5 +1,5 @@
 interface Bucket {
-  /** Failures that were still allowed at `atMs`. */
+  /** Tokens left in the bucket at time `atMs`. Each failure uses one. */
   readonly tokens: number;
   readonly atMs: number;
 }
@@ -11,10 +11,12 @@ export interface RateLimitOptions {
   readonly sourcesMax: number;
 }
 
-/** A token bucket per source: it allows `burst` failures at once, and one more each `refillMs`. Success is free. */
+/**
+ * A token bucket per source: it allows `burst` failures at once, and one more each `refillMs`. Successes cost nothing.
+ */
 export class RateLimit {
   readonly #options: RateLimitOptions;
-  /** In the order of their last failure. */
+  /** The token bucket of each source, ordered by the time of its last failure. */
   readonly #buckets: Map<string, Bucket> = new Map();
 
   constructor(options: RateLimitOptions) {

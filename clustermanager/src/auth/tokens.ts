@@ -1,23 +1,23 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { ManagerAccess, SharedKey } from '../options.js';
 
-/** An admin token opens all routes, a client token only the data routes. */
+/** The role of a bearer token: `admin` grants access to all routes, `client` only to the data routes. */
 export type TokenRole = 'admin' | 'client';
 
 /** The person or program that a bearer token stands for. */
 export interface Principal {
   readonly role: TokenRole;
-  /** Id of the key that logged in, or `configured-token`. */
+  /** The id of the access key used to log in, or `configured-token` for the static token from the settings. */
   readonly name: string;
-  /** Unix milliseconds; undefined for the configured token, which does not expire. */
+  /** When the token expires, in Unix milliseconds; undefined for the static token from the settings. */
   readonly expiresAtMs: number | undefined;
 }
 
-/** The credentials of one role. */
+/** The access keys and the static bearer token that the manager accepts for one role. */
 export interface TokenSource {
   readonly role: TokenRole;
   readonly keys: readonly SharedKey[];
-  /** A token that is always accepted; none when undefined. */
+  /** A static bearer token from the settings, which is always accepted; undefined if there is none. */
   readonly configured: string | undefined;
 }
 
@@ -30,7 +30,7 @@ export function sourcesOf({ adminKeys, clientKeys, token, dataToken }: ManagerAc
 
 const KNOWN_TOKENS_MAX = 4096;
 const PREFIX = 'mdb1';
-/** Derives the signing key, so that the secret that authenticates connections never signs tokens itself. */
+/** HMAC label for deriving the token signing key from an access key, so that the access key never signs directly. */
 const PURPOSE = 'memdb manager bearer token v1';
 
 /**
@@ -48,7 +48,7 @@ export class Tokens {
     this.replace(sources);
   }
 
-  /** The keys that may log in. */
+  /** The access keys that may log in with the given role. */
   keys(role: TokenRole): readonly SharedKey[] {
     return this.#sources.find((source) => source.role === role)?.keys ?? [];
   }
@@ -76,7 +76,7 @@ export class Tokens {
     return `${PREFIX}.${body}.${sign(signer, body)}`;
   }
 
-  /** Undefined if the token is missing, forged, damaged or expired. */
+  /** Returns whom a bearer token stands for; undefined if the token is missing, forged, damaged or expired. */
   verify(token: string | undefined, nowMs: number): Principal | undefined {
     if (token === undefined) return undefined;
     const principal = this.#known.get(token) ?? this.#verifySignature(token);
@@ -86,7 +86,7 @@ export class Tokens {
     return principal;
   }
 
-  /** Checks the signature, but not the expiry. */
+  /** Returns whom a token stands for if it is a configured one or correctly signed. Does not check its expiry. */
   #verifySignature(token: string): Principal | undefined {
     const given = digest(token);
     const configured = this.#configured.find((one) => timingSafeEqual(given, one.digest));
@@ -100,7 +100,7 @@ export class Tokens {
   }
 }
 
-/** Keys of different roles may have the same id. */
+/** The map key for a signing secret. It includes the role, because access keys of different roles may share an id. */
 function signerName(role: TokenRole, keyId: string): string {
   return `${role} ${keyId}`;
 }
@@ -109,7 +109,7 @@ function sign(key: Buffer, body: string): string {
   return createHmac('sha256', key).update(`${PREFIX}.${body}`).digest('base64url');
 }
 
-/** Gives all texts the same length, so that they can be compared in constant time. */
+/** Hashes a text to a fixed length, so that texts can be compared in constant time. */
 function digest(text: string): Buffer {
   return createHmac('sha256', PURPOSE).update(text).digest();
 }

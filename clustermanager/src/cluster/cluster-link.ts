@@ -11,7 +11,7 @@ const KEY_TRIAL_MS = 250;
 
 export interface ClusterLinkOptions extends Pick<ManagerOptions, 'seeds' | 'nodeTls'> {
   readonly role: 'admin' | 'client';
-  /** The keys of that role, the preferred one first. */
+  /** The access keys for this connection's role, the preferred one first. */
   readonly keys: readonly SharedKey[];
   readonly onConnected?: (client: Client) => void;
 }
@@ -23,7 +23,7 @@ export interface ClusterLinkOptions extends Pick<ManagerOptions, 'seeds' | 'node
 export class ClusterLink {
   readonly #options: ClusterLinkOptions;
   readonly #world: World;
-  /** The key in use is first. */
+  /** The access keys to authenticate with. The first one is in use. */
   #keys: readonly SharedKey[];
   #keyChangedAtMs: number = Number.NEGATIVE_INFINITY;
   #client: Client | undefined;
@@ -38,7 +38,7 @@ export class ClusterLink {
     this.#world = world;
   }
 
-  /** Undefined until a node answered for the first time, and while there is no key. */
+  /** The connected client; undefined until a node has answered, and while there is no access key. */
   get client(): Client | undefined {
     return this.#client;
   }
@@ -47,12 +47,12 @@ export class ClusterLink {
     return this.#keys.length > 0;
   }
 
-  /** Why there is no client yet. */
+  /** Why the manager has not connected to the cluster yet. */
   get lastError(): string {
     return this.hasKey ? this.#lastError : `the keys file has no key of role ${this.#options.role}`;
   }
 
-  /** The client; throws `unavailable` while there is none. */
+  /** The connected client. Throws MemDbError `unavailable` if the manager has not connected to the cluster yet. */
   get open(): Client {
     if (this.#client !== undefined) return this.#client;
     throw new MemDbError('unavailable', `The manager has not reached any node yet: ${this.lastError}`, {
@@ -60,7 +60,9 @@ export class ClusterLink {
     });
   }
 
-  /** Like `open`, but waits up to an operation's timeout, since nodes and managers often start together. */
+  /**
+   * Returns the connected client. Waits briefly for the first connection, as nodes and managers often start together.
+   */
   async opened(): Promise<Client> {
     if (this.#client !== undefined) return this.#client;
     let wake = (): void => {};
@@ -77,7 +79,7 @@ export class ClusterLink {
     void this.#connect();
   }
 
-  /** Moves the connections to the first of these keys. Without any key the link is closed until it has one again. */
+  /** Replaces the access keys and reconnects with the first. With an empty list it disconnects until keys are set. */
   setKeys(keys: readonly SharedKey[]): void {
     const [before] = this.#keys;
     const [key] = keys;

@@ -14,12 +14,12 @@ type Ring = z.infer<typeof ringSchema>;
 
 export interface ClusterFacts {
   readonly name: string;
-  /** Why no node has answered, while none has. */
+  /** The reason to show if the manager has not reached any node yet. */
   readonly lastError: string;
   readonly nowMs: number;
 }
 
-/** `GET /cluster`. */
+/** Builds the response of `GET /cluster`: the cluster's health, size and load. */
 export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: ClusterFacts): Cluster {
   const { topology, nodes, rates } = watcher;
   const { health, reasons, warnings, underReplicated, unavailable } = healthOf(topology, nodes, lastError);
@@ -90,7 +90,7 @@ function describePending({ topology, nodes }: Watcher): Cluster['pending'] {
   };
 }
 
-/** `GET /nodes`. */
+/** Builds the response of `GET /nodes`: the state, load and storage of each node. */
 export function describeNodes(watcher: Watcher, nowMs: number): NodeDocument[] {
   const shares = sharesOf(watcher.topology);
   const rates = watcher.rates.latest?.nodes ?? {};
@@ -147,7 +147,7 @@ function describeStatus(
   };
 }
 
-/** `GET /ring`; undefined while no topology is known. */
+/** Builds the response of `GET /ring`, the replicas of each partition; undefined while no topology is known. */
 export function describeRing({ topology, nodes }: Watcher): Ring | undefined {
   if (topology === undefined) return undefined;
   const { epoch, partitions, replicas, owners, pending } = topology;
@@ -168,14 +168,14 @@ export function describeRing({ topology, nodes }: Watcher): Ring | undefined {
   };
 }
 
-/** For each partition, the numbers of its replicas in order of preference. */
+/** Splits the topology's flat replica array into one preference list of node numbers for each partition. */
 function preferenceLists(owners: Uint16Array, replicas: number): number[][] {
   const lists: number[][] = [];
   for (let at = 0; at < owners.length; at += replicas) lists.push([...owners.subarray(at, at + replicas)]);
   return lists;
 }
 
-/** By node number: the share of all replicas that it owns, 0 to 1. */
+/** Maps each node number to the fraction (0 to 1) of all partition replicas that the node holds. */
 function sharesOf(topology: ClusterTopology | undefined): ReadonlyMap<number, number> {
   const owners = topology?.owners ?? [];
   const counts = new Map<number, number>();

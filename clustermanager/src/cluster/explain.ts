@@ -6,10 +6,10 @@ import { showKey, showValue } from './shown-value.js';
 
 type Explanation = z.infer<typeof explanationSchema>;
 
-/** Timeout of each of up to three attempts. It is short, since a replica that is down never answers. */
+/** Timeout of each of the up to three reads that explain a key. Short, since a dead replica makes a read use it up. */
 const TIMEOUT_MS = 1500;
 
-/** Where a key is, which version each replica holds, and why the newest wins; reading repairs what is stale. */
+/** Reports a key's replicas, the version that each holds, and why the newest wins. This triggers read repair. */
 export async function explainKey(client: Client, nodes: readonly NodeView[], key: Uint8Array): Promise<Explanation> {
   const { bytes, stamp, expiresAt, owners, ...facts } = await client.explain(key, { timeoutMs: TIMEOUT_MS });
   return {

@@ -9,15 +9,15 @@ export interface Health {
   readonly health: 'ok' | 'degraded' | 'critical' | 'unknown';
   /** Why the health is not `ok`, worst first. */
   readonly reasons: readonly string[];
-  /** Messages about limits that are near, blocked purges and an unfinished upgrade. */
+  /** Warnings about resource limits that are almost reached, blocked tombstone purges and an unfinished upgrade. */
   readonly warnings: readonly string[];
-  /** Partitions with at least one replica that does not answer. */
+  /** Number of partitions with at least one replica that does not answer. */
   readonly underReplicated: number;
-  /** Partitions without a majority of replicas that answer. */
+  /** Number of partitions without a majority of replicas that answer. */
   readonly unavailable: number;
 }
 
-/** The cluster's health by the rule of `clusterHealth`, with its reasons. */
+/** Computes the cluster's health level from the states of its nodes, with human-readable reasons. */
 export function healthOf(topology: ClusterTopology | undefined, nodes: readonly NodeView[], why: string): Health {
   if (topology === undefined) {
     const reasons = [`No node has answered yet: ${why}`];
@@ -58,12 +58,12 @@ export function isServing({ state }: NodeView): boolean {
   return state === 'up' || state === 'draining';
 }
 
-/** The limits in a node's latest answer; none while it does not answer. */
+/** The resource limits and their usage from a node's latest status; empty while the node does not answer. */
 export function limitsOf(node: NodeView): readonly LimitReport[] {
   return isAnswering(node) ? (node.status?.limits ?? []) : [];
 }
 
-/** An event for each limit whose state differs from that in the node's previous answer. */
+/** Returns an event for each resource limit of a node whose state (ok, near, reached) changed since the last poll. */
 export function limitEvents(before: NodeView | undefined, after: NodeView): [kind: string, Severity, text: string][] {
   const stateBefore = (name: string): string =>
     before?.status?.limits?.find((limit) => limit.name === name)?.state ?? 'ok';

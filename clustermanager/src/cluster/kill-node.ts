@@ -8,10 +8,13 @@ import type { NodeView } from './node-view.js';
 
 type Killed = z.infer<typeof killedSchema>;
 
-/** Long enough for a node on a busy machine, but short compared with the delays that are measured. */
+/** Timeout for asking a peer whether it noticed a killed node. Short, so as not to distort the measured delay. */
 const STATUS_QUERY_TIMEOUT_MS = 400;
 
-/** Ends a node's process. Then waits, up to `KILL_DETECTION_TIMEOUT_MS`, until it is down and all other nodes have noticed. */
+/**
+ * Ends a node's process. Then waits, up to `KILL_DETECTION_TIMEOUT_MS`, until it is down and all other nodes have
+ * noticed.
+ */
 export async function killNode(
   client: Client,
   world: World,
@@ -54,7 +57,7 @@ function isUnresponsive({ state }: NodeView): boolean {
   return state === 'dead' || state === 'unreachable' || state === 'suspect';
 }
 
-/** Replaces the client's error, which may be about any connection, with the reason why this node is unreachable. */
+/** The error for a failed kill of an unreachable node. It says why this node is unreachable, which `cause` may not. */
 function unreachableNodeError({ number, address, state, reason }: NodeView, cause: MemDbError): MemDbError {
   const because = reason === undefined ? '' : ` ${reason}`;
   return new MemDbError(cause.code, `Node ${number} (${address}) is ${state}: it cannot be asked to end.${because}`, {

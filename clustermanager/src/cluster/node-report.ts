@@ -60,12 +60,12 @@ export const statusSchema = z.looseObject({
 });
 
 export const metricsSchema = z.object({
-  /** By name and labels, as in `operations_total{consistency="one",operation="get"}`. */
+  /** Counter values by name and labels, as in `operations_total{consistency="one",operation="get"}`. */
   counters: z.record(z.string(), z.number()),
   gauges: z.record(z.string(), z.number()),
-  /** Counts per bucket; the last bucket is for values above all bounds. */
+  /** The bucket counts of each histogram, by name; the last bucket is for values above all bounds. */
   histograms: z.record(z.string(), z.array(z.number())),
-  /** Upper bounds of the buckets in seconds. */
+  /** Upper bounds of the histogram buckets, in seconds. */
   bounds: z.array(z.number()),
 });
 

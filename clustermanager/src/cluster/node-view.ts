@@ -2,12 +2,13 @@ import type { ClusterTopology } from '@memdb/client';
 import type { NodeMetrics, NodeStatus } from './node-report.js';
 
 /**
- * `up`, `starting`, `draining`: the node answers the manager, and reports that state. `unreachable`: it does not answer
- * the manager, but peers reach it, or no peer answers. `suspect`, `dead`: its peers suspect it or have lost it too.
+ * A node's state as the manager sees it. `up`, `starting`, `draining`: the node answers the manager, and reports that
+ * state. `unreachable`: it does not answer the manager, but peers reach it, or no peer answers. `suspect`, `dead`: its
+ * peers suspect it or have lost it too.
  */
 export type NodeState = 'up' | 'starting' | 'draining' | 'unreachable' | 'suspect' | 'dead';
 
-/** What the manager knows of one node. Changed by the watcher alone. */
+/** What the manager knows of one node. Only `Watcher`, which polls the nodes, updates it. */
 export interface NodeView {
   readonly number: number;
   readonly id: string;
@@ -18,18 +19,18 @@ export interface NodeView {
   readonly weight: number;
   readonly standing: ClusterTopology['nodes'][number]['standing'];
   readonly state: NodeState;
-  /** When the node entered that state, in Unix milliseconds. */
+  /** When the node entered its current state, in Unix milliseconds. */
   readonly sinceMs: number;
   /** False if `sinceMs` is only an upper bound: neither this manager nor any node knows when the state began. */
   readonly isSinceKnown: boolean;
-  /** Why it is in that state; undefined for a node that is up. */
+  /** Why the node is in its current state; undefined for a node that is up. */
   readonly reason: string | undefined;
-  /** From its last answer, as is `metrics`. */
+  /** The status that the node reported in its last answer; undefined if it has never answered. */
   readonly status: NodeStatus | undefined;
   readonly metrics: NodeMetrics | undefined;
-  /** The time of its last answer, in Unix milliseconds. */
+  /** When the node last answered a poll, in Unix milliseconds. */
   readonly heardAtMs: number | undefined;
-  /** The numbers of the peers that cannot reach it. */
+  /** The node numbers of the peers that cannot reach this node. */
   readonly unheardBy: readonly number[];
 }
 
@@ -38,38 +39,38 @@ export type PollResult =
   | { readonly kind: 'answered'; readonly status: NodeStatus; readonly metrics: NodeMetrics }
   | { readonly kind: 'silent'; readonly reason: string };
 
-/** The gossip state of a node, as reported by a node that answers. */
+/** One node's report, from gossip, of a member's state, when that state began, and why. */
 interface GossipClaim {
   readonly state: string;
   readonly sinceMs: number;
   readonly why: string;
 }
 
-/** The peers' failure detector views of one node. */
+/** What the failure detectors of the other nodes say about one node. */
 export interface PeerViews {
   readonly heardBy: readonly number[];
   readonly suspectedBy: readonly number[];
   readonly unheardBy: readonly number[];
-  /** Includes the node's claim about itself. */
+  /** The gossip states that nodes report for this node, including its own report. */
   readonly claims: readonly GossipClaim[];
 }
 
-/** The manager's conclusion about a node. */
+/** The state that the manager derives for a node from a poll, with the reason for it. */
 export interface NodeVerdict {
   readonly state: NodeState;
   readonly reason: string | undefined;
-  /** When the state began according to gossip, in Unix milliseconds. */
+  /** When the node entered its state according to gossip, in Unix milliseconds. */
   readonly reportedSinceMs?: number | undefined;
 }
 
-/** The gossip states that correspond to each state here. */
+/** Maps each of the manager's node states to the corresponding states of the gossip protocol. */
 const GOSSIP_STATES: Readonly<Partial<Record<NodeState, readonly string[]>>> = {
   up: ['alive'],
   suspect: ['suspect'],
   dead: ['dead', 'left'],
 };
 
-/** Collects the views of node `number` from the nodes that answered. */
+/** Collects what the nodes that answered a poll say about the liveness of node `number`. */
 export function peerViewsOf(number: number, answers: ReadonlyMap<number, PollResult>): PeerViews {
   const heardBy: number[] = [];
   const suspectedBy: number[] = [];
@@ -104,7 +105,7 @@ function knows(answer: PollResult, number: number): boolean {
   return answer.kind === 'answered' && answer.status.members.some((member) => member.number === number);
 }
 
-/** Derives a node's state, its reason and its start from the node's own answer and the opinions of the others. */
+/** Derives a node's state, with its cause and start time, from the node's own answer and its peers' reports. */
 export function deriveNodeState(answer: PollResult, opinions: PeerViews): NodeVerdict {
   const { state, reason } = conclude(answer, opinions);
   const claims = opinions.claims.filter((claim) => GOSSIP_STATES[state]?.includes(claim.state));
@@ -138,7 +139,7 @@ function conclude(answer: PollResult, { heardBy, suspectedBy, unheardBy }: PeerV
   return { state: 'unreachable', reason: `${answer.reason} No other node can be asked about it.` };
 }
 
-/** Determines when a node entered its current state. `before` is the previous view of the node. */
+/** Determines when a node entered its current state. `before` is the result of the previous poll. */
 export function sinceOf(
   { state, reportedSinceMs }: NodeVerdict,
   before: NodeView | undefined,

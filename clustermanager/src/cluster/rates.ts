@@ -8,16 +8,16 @@ const OPERATION = /^operations_total\{.*operation="(\w+)".*\}$/;
 const FAILURE = /^operations_failed_total\{.*code="([\w-]+)".*\}$/;
 const LATENCY = /^operation_seconds\{.*operation="(\w+)".*\}$/;
 
-/** One point of the charts. */
+/** One data point of the dashboard's charts: the cluster's throughput, failures and latency at one time. */
 export interface Sample {
   readonly atMs: number;
   /** Operations per second of all nodes together, by kind. */
   readonly operations: Readonly<Record<string, number>>;
   /** Failed operations per second, by error code. Codes that did not occur are left out. */
   readonly failures: Readonly<Record<string, number>>;
-  /** In seconds, by kind of operation. Kinds without recent measurements are left out. */
+  /** Latency percentiles in seconds, by kind of operation. Kinds without recent measurements are left out. */
   readonly latency: Readonly<Record<string, { readonly p50: number; readonly p99: number }>>;
-  /** By node number. */
+  /** Operations per second of each node, by node number. */
   readonly nodes: Readonly<Record<number, { readonly operations: number }>>;
 }
 
@@ -30,7 +30,7 @@ interface Reading {
 export class Rates {
   readonly #samples: Sample[] = [];
   readonly #last: Map<number, Reading> = new Map();
-  /** For each of the last seconds, the latency histograms by kind. */
+  /** One entry for each recent second: its latency histograms, by kind of operation. */
   readonly #recent: ReadonlyMap<string, number[]>[] = [];
   #bounds: readonly number[] = [];
 
@@ -42,7 +42,7 @@ export class Rates {
     return this.#samples.at(-1);
   }
 
-  /** Failed operations per second by error code, averaged over the window, so that a single one stays visible. */
+  /** Failed operations per second by error code, averaged over 10 seconds so that a single failure stays visible. */
   get failures(): Record<string, number> {
     const recent = this.#samples.slice(-FAILURE_WINDOW);
     const mean: Record<string, number> = {};
@@ -130,7 +130,7 @@ export function quantile(counts: readonly number[], bounds: readonly number[], s
   return bounds.at(-1);
 }
 
-/** The counts between two readings; the later reading alone if the node's counters were reset. */
+/** Subtracts two readings of a histogram, bucket by bucket. Returns `later` if the node's counters were reset. */
 export function difference(later: readonly number[], earlier: readonly number[] | undefined): number[] {
   const wasReset = earlier === undefined || later.some((count, index) => count < (earlier[index] ?? 0));
   return later.map((count, index) => (wasReset ? count : count - (earlier[index] ?? 0)));

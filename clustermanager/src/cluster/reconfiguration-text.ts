@@ -4,7 +4,7 @@ import type { Severity } from '../events/event-log.js';
 
 type ReconfigurationStep = NonNullable<ClusterTopology['pending']>['changes'][number];
 
-/** Describes the transition between two epochs, for the event feed. */
+/** Describes what changed between two topology versions (epochs), as a message for the event feed. */
 export function describeEpochTransition(
   before: ClusterTopology,
   after: ClusterTopology,
@@ -29,7 +29,7 @@ export function describeEpochTransition(
   return { kind: 'change-aborted', severity: 'warning', message: `${epoch}: aborted, nothing moves: ${what}.` };
 }
 
-/** A reconfiguration that moves little may begin and end between two polls. Then only the members show what it was. */
+/** Infers joins and leaves by comparing member lists, for a reconfiguration that began and ended between two polls. */
 function unseenSteps(before: ClusterTopology, after: ClusterTopology): ReconfigurationStep[] {
   const membersOf = ({ nodes }: ClusterTopology): number[] =>
     nodes.filter(({ standing }) => standing === 'member').map(({ number }) => number);

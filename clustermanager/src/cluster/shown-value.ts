@@ -8,14 +8,14 @@ export interface ShownValue {
   readonly cut?: boolean;
 }
 
-/** A key for JSON: as text, and also in base64 if it is not valid UTF-8. */
+/** Formats a key for a JSON response: as text, and also in base64 if it is not valid UTF-8. */
 export function showKey(key: Uint8Array): { readonly key: string; readonly keyBase64?: string } {
   const text = Buffer.from(key).toString();
   return isUtf8(key) ? { key: text } : { key: text, keyBase64: Buffer.from(key).toString('base64') };
 }
 
 /**
- * A value for JSON: as text if it is valid UTF-8, otherwise in base64, and cut off if it is long. `bytes` may already
+ * Formats a value for JSON: as text if it is valid UTF-8, otherwise in base64, truncated if long. `bytes` may already
  * be only the beginning of a value of `totalBytes`.
  */
 export function showValue(bytes: Uint8Array | undefined, totalBytes = bytes?.length ?? 0): ShownValue {

@@ -51,22 +51,22 @@ export class Watcher {
     this.#options = options;
   }
 
-  /** In the order of their numbers. */
+  /** The latest known state of every node, sorted by node number. */
   get nodes(): readonly NodeView[] {
     return [...this.#nodes.values()].sort((a, b) => a.number - b.number);
   }
 
-  /** By number, or by UUID. */
+  /** Finds a node by its number or its UUID. */
   node(name: string): NodeView | undefined {
     return this.nodes.find(({ number, id }) => String(number) === name || id === name);
   }
 
-  /** Undefined until a node has sent it. */
+  /** The cluster's latest known topology; undefined until a node has sent one. */
   get topology(): ClusterTopology | undefined {
     return this.#topology;
   }
 
-  /** The manager's connection to a node came up or ended. */
+  /** Records that the manager's connection to a node came up or went down, and polls the nodes at once. */
   onConnection({ node, state, error }: NodeEvent): void {
     if (state === 'up') this.#disconnectReasons.delete(node);
     else this.#disconnectReasons.set(node, error?.message ?? 'The connection to it ended.');
@@ -82,7 +82,7 @@ export class Watcher {
     this.#stopTimer();
   }
 
-  /** Polls now, or joins the poll in progress. */
+  /** Polls all nodes now. If a poll is already in progress, returns its promise instead. */
   poll(): Promise<void> {
     this.#currentPoll ??= this.#pollOnce().finally(() => {
       this.#currentPoll = undefined;

@@ -3,8 +3,8 @@ import type { ManagerContext } from '../context.js';
 import { ApiError } from '../requests/problem.js';
 
 /**
- * The sender of a request. Throws unless it has a bearer token of one of these roles. Cookies are never accepted,
- * since a browser would add them to the requests of other web pages too.
+ * Authenticates a request and returns its sender. Throws unless its bearer token has one of `roles`. Cookies are never
+ * accepted, since a browser would add them to the requests of other web pages too.
  */
 export function principalOf(
   authorization: string | undefined,
@@ -22,7 +22,7 @@ export function principalOf(
   return principal;
 }
 
-/** Refuses new work while the manager stops, since its answer might be cut off. */
+/** Throws a 503 if the manager is shutting down, since the response to a new request might be cut off. */
 export function checkRunning({ stopping }: Pick<ManagerContext, 'stopping'>): void {
   if (stopping.aborted) throw new ApiError(503, 'shutting-down', 'This manager is stopping; try again.');
 }

@@ -12,9 +12,9 @@ export interface DataContext
     'options' | 'world' | 'tokens' | 'data' | 'watcher' | 'readiness' | 'stopping' | 'idempotent'
   > {
   readonly budget: MemoryBudget;
-  /** One function for each open watch, which ends it if its token is no longer valid or the manager stops. */
+  /** One callback per open watch. Each ends its watch if the bearer token has become invalid or the manager stops. */
   readonly watchChecks: Set<() => void>;
-  /** Each call of `next` resolves in a separate turn of the event loop. */
+  /** Spreads heavy work over the event loop: each call of `next` resolves in an iteration of its own. */
   readonly turns: { next(): Promise<void> };
 }
 
@@ -35,7 +35,7 @@ export function dataContextOf(context: ManagerContext): DataContext {
   };
 }
 
-/** The client for data requests. Rejects with an ApiError if the manager has no client key. */
+/** The client for data requests. Rejects with an ApiError if the manager has no access key of role `client`. */
 export async function openData({ data }: DataContext): Promise<Client> {
   if (data.hasKey) return data.client ?? (await data.opened());
   throw new ApiError(

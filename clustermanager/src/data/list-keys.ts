@@ -3,7 +3,7 @@ import { LIST_KEYS_MIN, LIST_MS_MAX } from '../limits.js';
 import { badRequest } from '../requests/problem.js';
 import { type DataContext, openData } from './data-context.js';
 
-/** A page of keys. An empty cursor asks for the first page; the last page has no cursor. */
+/** Lists one page of the keys with a prefix. An empty cursor asks for the first page; the last page has no cursor. */
 export async function listKeys(
   context: DataContext,
   prefix: Uint8Array | string,
@@ -22,7 +22,7 @@ export async function listKeys(
   return { keys, cursor: place && cursorOf(place) };
 }
 
-/** The last part is a key. It is limited to 16 KiB, so that the request fits the smallest frame limit of a node. */
+/** Matches a scan cursor, `partition.position.key`. The key is at most 16 KiB, so that any node accepts the request. */
 const CURSOR = /^(\d{1,10})\.(\d{1,10})\.([\w-]{0,21846})$/;
 
 function cursorOf({ partition, position, after }: ScanPlace): string {

@@ -14,28 +14,36 @@ interface Reservation {
  */
 export class MemoryBudget {
   readonly #nowMs: () => number;
-  /** The oldest first. */
+  /** The memory reservation of each request that holds one, oldest first. */
   readonly #holders: Map<Exchange, Reservation> = new Map();
   #bytes = 0;
 
-  /** `nowMs` is monotonic. */
+  /** Creates an empty budget. `nowMs` must be a monotonic clock. */
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
   }
 
-  /** Like `reserve`, but small values are free, since the limit on connections bounds them. */
+  /**
+   * Reserves memory only for a large value. Small ones are not counted, since the connection limit bounds their sum.
+   */
   reserveIfLarge(exchange: Exchange | undefined, bytes: number): void {
     if (bytes >= RESERVATION_BYTES_MIN) this.reserve(exchange, bytes);
   }
 
-  /** Reserves memory, however little: a gRPC connection has many requests at once. Throws ApiError `overloaded`. */
+  /**
+   * Reserves memory for a request, or throws ApiError `overloaded`. Even small amounts count, because one gRPC
+   * connection carries many requests.
+   */
   reserve(exchange: Exchange | undefined, bytes: number): void {
     if (exchange === undefined) return;
     this.evictToFit(exchange, bytes);
     this.forceReserve(exchange, bytes);
   }
 
-  /** Evicts holders until `bytes` more would fit, without reserving them. Throws ApiError `overloaded` if it cannot. */
+  /**
+   * Disconnects requests that have held memory too long, until `bytes` more would fit. Reserves nothing. Throws
+   * ApiError `overloaded` if it cannot free enough.
+   */
   evictToFit(exchange: Exchange | undefined, bytes: number): void {
     while (this.#bytes + bytes > BUDGET_BYTES_MAX) this.#evictOldest(exchange);
   }

@@ -3,16 +3,16 @@ import type { Exchange } from '../platform/exchange.js';
 import { ApiError } from '../requests/problem.js';
 import type { DataContext } from './data-context.js';
 
-/** Memory overhead of an event. Its key and value exist three times: as bytes, as text, and in the output. */
+/** Estimated memory of one watch event, not counting its key and value. */
 const EVENT_BYTES = 500;
 const COPIES = 3;
-/** A longer batch waits for a separate turn of the event loop, so that many watches cannot starve other requests. */
+/** A batch with more events than this first yields to the event loop, so that watches cannot starve other requests. */
 const EVENTS_AT_ONCE = 100;
 
 /** The HTTP or gRPC client that reads a watch. */
 export interface WatchReader {
   readonly exchange: Exchange | undefined;
-  /** Its bearer token. */
+  /** The bearer token with which the watch was opened. */
   readonly token: string | undefined;
 }
 

@@ -3,9 +3,9 @@ import type { EventLog } from './event-log.js';
 
 /** The person or program that sent a request. */
 export interface Actor {
-  /** The name in its token. */
+  /** The sender's name, taken from its bearer token. */
   readonly name: string;
-  /** Its IP address. */
+  /** The sender's IP address. */
   readonly address: string;
 }
 
@@ -19,7 +19,7 @@ export class AuditLog {
     this.#events = events;
   }
 
-  /** `outcome` is `done`, or the code of the error. */
+  /** Records an action in the audit log. `outcome` is `done`, or the error code if the action failed. */
   note(actor: Actor, action: string, outcome: string, fields: LogFields = {}, node?: number): void {
     this.#telemetry.log(outcome === 'done' ? 'info' : 'warn', 'audit', {
       ...{ actor: actor.name, from: actor.address, action, outcome },

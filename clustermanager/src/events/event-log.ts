@@ -4,15 +4,15 @@ export type Severity = 'info' | 'good' | 'warning' | 'critical';
 
 /** Something that happened in the cluster, or that an administrator did. */
 export interface ClusterEvent {
-  /** A viewer resumes after this event with `/live?after=CURSOR`. */
+  /** The event's position in the log. A live feed client resumes after it with `/live?after=CURSOR`. */
   readonly cursor: string;
   readonly atMs: number;
-  /** Stable kebab-case name. */
+  /** The type of the event, as a stable kebab-case name such as `node-dead`. */
   readonly kind: string;
   readonly severity: Severity;
-  /** A sentence for a person. */
+  /** A human-readable description of the event. */
   readonly message: string;
-  /** Number of the node that it is about. */
+  /** The number of the node that the event concerns, if any. */
   readonly node: number | undefined;
 }
 
@@ -48,7 +48,7 @@ export class EventLog {
     return this.#events;
   }
 
-  /** Everything after a cursor; undefined when some of it is gone. */
+  /** Returns all events after a cursor; undefined if the cursor is invalid or some of those events were dropped. */
   after(cursor: string): readonly ClusterEvent[] | undefined {
     const [run, place] = cursor.split('-');
     const seen = Number(place);

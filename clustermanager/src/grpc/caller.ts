@@ -1,13 +1,13 @@
 import { type ContextKey, createContextKey } from '@connectrpc/connect';
 import type { Exchange } from '../platform/exchange.js';
 
-/** The sender of a call. */
+/** The sender of a gRPC call. */
 export interface Caller {
-  /** The name in its token. */
+  /** The caller's name, taken from its bearer token. */
   name: string;
-  /** Its bearer token. */
+  /** The bearer token that the caller sent. */
   readonly token: string | undefined;
-  /** Holds the call's reservation in `MemoryBudget` until the client has read the response. */
+  /** The call's HTTP response. Memory reserved for the call is released when it closes. */
   readonly exchange: Exchange | undefined;
 }
 

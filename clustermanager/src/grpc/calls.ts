@@ -23,7 +23,7 @@ import { keyValueService } from './key-value.js';
 import { checkBatchBody, jsonDecoder } from './messages.js';
 import { reflectionService } from './reflection.js';
 
-/** All calls by path, in the protocols that `options` enables. */
+/** Builds the handlers of all gRPC methods, keyed by URL path. `options` selects the protocols that they speak. */
 export function createCalls(
   context: DataContext,
   options: Pick<ConnectRouterOptions, 'grpc'> = {},
@@ -56,7 +56,7 @@ export function createCalls(
   return calls;
 }
 
-/** Bounds the streams that anybody can open without a token. */
+/** Wraps a streaming handler that needs no token, to limit how many such streams are open at once. */
 function limitOpenStreams(handler: UniversalHandler, count: { streams: number }): Call {
   return async (request, exchange) => {
     // Clients of all three protocols report this status as `UNAVAILABLE`.
@@ -67,7 +67,7 @@ function limitOpenStreams(handler: UniversalHandler, count: { streams: number })
   };
 }
 
-/** Requires a bearer token, and limits the size of the request. */
+/** Wraps a gRPC handler so that it requires a bearer token and limits the size of the request. */
 function guarded(handler: UniversalHandler, context: DataContext): Call {
   const bytesMax = 2 * context.options.valueBytesMax + BODY_BYTES_MAX;
   const { input } = handler.method;

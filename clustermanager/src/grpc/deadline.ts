@@ -1,8 +1,8 @@
-/** Connect times a deadline with one timer, and Node.js fires a timer of more than 24.8 days at once. */
+/** The longest gRPC deadline. Node.js fires a timer above 24.8 days at once, which would fail the call immediately. */
 const DEADLINE_DAYS_MAX = 24;
 const DEADLINE_MS_MAX: number = DEADLINE_DAYS_MAX * 86_400_000;
 
-/** The units of `grpc-timeout` whose eight digits can exceed that. */
+/** Milliseconds per unit of the `grpc-timeout` header. Smaller units are omitted: they cannot overflow a timer. */
 const MS_PER_UNIT: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000 };
 
 /**

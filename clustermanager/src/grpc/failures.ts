@@ -15,7 +15,7 @@ const codes: Readonly<Record<number, Code>> = {
   503: Code.Unavailable,
 };
 
-/** Converts any error into the error of a call. */
+/** Converts any error into a gRPC error with the matching status code. */
 export function callError(error: unknown): ConnectError {
   return error instanceof ConnectError ? error : errorOf(dataProblemOf(error).problem);
 }
@@ -26,7 +26,7 @@ export function errorOf(problem: Problem): ConnectError {
   return new ConnectError(problem.detail, code, undefined, [{ desc: FailureSchema, value: failureOf(problem) }]);
 }
 
-/** A problem as a protobuf message: the detail of an error, or the result for one key of a batch. */
+/** Converts a problem document to the protobuf `Failure`, used in error details and for failed keys of a batch. */
 export function failureOf({ code, outcome, detail }: Problem): Failure {
   const known = outcome === 'unknown' ? Outcome.UNKNOWN : Outcome.NOT_APPLIED;
   return create(FailureSchema, { code, outcome: known, message: detail });

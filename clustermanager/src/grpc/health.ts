@@ -4,7 +4,7 @@ import { POLL_MS } from '../limits.js';
 import { type Health, HealthCheckResponse_ServingStatus as Status } from './generated/grpc/health/v1/health_pb.js';
 import { KeyValue } from './generated/memdb_pb.js';
 
-/** '' is the server as a whole. */
+/** The service names that health checks accept. The empty name means the server as a whole. */
 const SERVICES: readonly string[] = ['', KeyValue.typeName];
 
 /** The standard gRPC health service. It reports serving while `/readyz` answers 200. */

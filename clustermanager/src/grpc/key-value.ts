@@ -26,7 +26,7 @@ import {
 import { expiresAtOf, ttlMsOf } from './times.js';
 import { watchCall } from './watch.js';
 
-/** The data calls. Each maps to an operation of MemDB's client. */
+/** Implements the gRPC `KeyValue` service. Each method maps to an operation of MemDB's client. */
 export function keyValueService(context: DataContext): ServiceImpl<typeof KeyValue> {
   const get = async (
     key: Uint8Array,

@@ -6,12 +6,12 @@ import { badRequest } from '../requests/problem.js';
 import { callError } from './failures.js';
 import { timeInJson } from './times.js';
 
-/** Validates requests before Connect decodes them, since decoding can inflate short entries a hundredfold. */
+// Validates requests before Connect decodes them, since decoding can inflate short entries a hundredfold.
 
-/** In all protocols but unary Connect, a flag and a length precede each message. */
+/** Size of the prefix (a flag byte and a length) before each message, in all protocols except unary Connect. */
 const ENVELOPE_BYTES = 5;
 
-/** Replaces Connect's decoder of JSON bytes, so that the rules of the HTTP routes hold here too. */
+/** Decodes JSON request bodies for the Connect RPC library, with the same limits and checks as the HTTP routes. */
 export const jsonDecoder = {
   decode(bytes: Uint8Array): string {
     try {
@@ -49,7 +49,10 @@ export function checkBatchBody(body: Uint8Array, contentType: string, schema: De
     throw badRequest(`A call has at most ${BATCH_OPERATIONS_MAX} keys.`);
 }
 
-/** Counts the entries of a batch, up to one over the limit. A batch has one list, and otherwise only enums. */
+/**
+ * Counts the entries of an encoded batch message without decoding it, and stops once over the limit. Assumes that the
+ * message has one repeated field and otherwise only enums.
+ */
 function entriesIn(message: Uint8Array, { fields }: DescMessage): number {
   const reader = new BinaryReader(message);
   let entries = 0;

@@ -2,7 +2,7 @@ import type { Duration, Timestamp } from '@bufbuild/protobuf/wkt';
 import { EXPIRES_AT_MS_MAX, parseDurationMs, parseExpiresAtMs } from '@memdb/protocol';
 import { badRequest } from '../requests/problem.js';
 
-/** Times in requests. A fraction of a millisecond is rounded up, so that no value expires early. All throw ApiError. */
+/** Converts a protobuf TTL to milliseconds, rounded up so that no value expires early. Throws ApiError if invalid. */
 
 export function ttlMsOf(ttl: Duration): number {
   const ms = millisecondsOf(ttl);

@@ -12,7 +12,7 @@ type Response = MessageInitShape<typeof WatchResponseSchema>;
 
 const KINDS = { put: Kind.PUT, delete: Kind.DELETE, gap: Kind.GAP, synced: Kind.SYNCED } as const;
 
-/** The Watch call. Each event is a separate message, since gRPC clients refuse long messages. */
+/** Implements the gRPC `Watch` stream. Each event is a separate message, since gRPC clients refuse long messages. */
 export async function* watchCall(
   context: DataContext,
   { prefix, from, counters }: WatchRequest,

@@ -5,17 +5,17 @@ import type { ManagerContext } from '../context.js';
 import { VIEWER_BYTES_MAX, VIEWER_SILENCE_MS, VIEWERS_MAX } from '../limits.js';
 import type { UpgradeRequest, UpgradeSocket } from '../platform/http-listener.js';
 
-/** The only subprotocol. A client may offer a second one that carries its token. */
+/** The WebSocket subprotocol of the live feed. A client may also offer a second one, only to carry its token. */
 const PROTOCOL = 'memdb.live.v1';
 const PATH = '/live';
 const ANY_ORIGIN = 'http://manager';
-/** A close code from the range for applications. The viewer has to log in again. */
+/** The WebSocket close code that tells a client that its token is no longer valid and it must log in again. */
 const TOKEN_EXPIRED = 4401;
 
 interface Viewer {
-  /** Monotonic milliseconds. */
+  /** When the viewer last sent a pong or message, in monotonic milliseconds. */
   readonly heardAtMs: number;
-  /** Its bearer token. */
+  /** The bearer token with which the viewer connected. */
   readonly token: string;
 }
 
@@ -69,7 +69,7 @@ export class LiveFeed {
     }
   }
 
-  /** Called after each poll: drops viewers that are dead or whose token is invalid, and sends the new state. */
+  /** Called after each poll: drops silent or unauthorized viewers, and sends the others the cluster's state. */
   tick(): void {
     const nowMs = this.#context.world.monotonicMs();
     for (const [viewer, { heardAtMs, token }] of this.#viewers) {

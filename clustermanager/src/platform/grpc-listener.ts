@@ -25,12 +25,12 @@ import { bind } from './http-listener.js';
 import { ServerDrain } from './server-drain.js';
 import { UploadWatchdog } from './upload-watchdog.js';
 
-/** Node.js refuses calls above this. It is high so that `MemoryBudget` runs out first. */
+/** Node.js's memory limit for one HTTP/2 session. It is set high, so that the manager's own budget applies first. */
 const SESSION_MEGABYTES_MAX = 1000;
 
 export interface GrpcListenerOptions {
   readonly tls: ManagerOptions['tls'];
-  /** The calls by path. */
+  /** The handler of each gRPC method, by URL path. */
   readonly calls: ReadonlyMap<string, Call>;
 }
 
@@ -79,12 +79,12 @@ export class GrpcListener {
     this.#drain = new ServerDrain(this.#server);
   }
 
-  /** Where it listens, once it does. */
+  /** The address that the server is bound to; undefined until it listens. */
   get address(): Address | undefined {
     return this.#address;
   }
 
-  /** See `HttpListener.setTls`. */
+  /** Sets the certificate for new connections. Throws, and keeps the old one, if it does not match its key. */
   setTls(tls: { readonly cert: string; readonly key: string }): void {
     if (!('setSecureContext' in this.#server)) throw new Error('this listener was started without TLS');
     this.#server.setSecureContext(tls);

@@ -17,7 +17,7 @@ import type { ManagerOptions } from '../options.js';
 import { ServerDrain } from './server-drain.js';
 import { UploadWatchdog } from './upload-watchdog.js';
 
-/** An HTTP request that wants to become a WebSocket, and its connection. */
+/** An HTTP request that asks for an upgrade to a WebSocket. */
 export type UpgradeRequest = IncomingMessage;
 export type UpgradeSocket = Duplex;
 
@@ -32,7 +32,9 @@ export interface HttpListenerOptions {
  * routes a request by its `upgrade` property, and version 20 has no option to change that.
  */
 class Incoming extends IncomingMessage {
-  /** Declared only: the constructor of Node.js sets `upgrade` before this class has its fields. */
+  /**
+   * Whether the request offers an upgrade. Uses `declare`, as a real field would erase what the base constructor set.
+   */
   declare private offersUpgrade: boolean | null;
 
   get upgrade(): boolean {
@@ -44,7 +46,7 @@ class Incoming extends IncomingMessage {
     this.offersUpgrade = isOffered;
   }
 
-  /** The response, while its client waits for a 100 Continue. */
+  /** The response on which to send 100 Continue; undefined unless the client is waiting for that. */
   awaitsContinue: ServerResponse | undefined;
 
   /** Sends 100 Continue only when a route reads the body, so that a request refused by its headers uploads nothing. */
@@ -55,12 +57,12 @@ class Incoming extends IncomingMessage {
   }
 }
 
-/** HTTP/1.1, with or without TLS, with a bound on everything that a peer can make large or slow. */
+/** The HTTP/1.1 server, with or without TLS, with limits on everything that a peer can make large or slow. */
 export class HttpListener {
   readonly #server: Server | TlsServer;
   readonly #uploadWatchdog: UploadWatchdog = new UploadWatchdog();
   readonly #drain: ServerDrain;
-  /** The last response of each connection. Earlier ones are sent before it. */
+  /** The latest response of each connection. Once it is sent, all earlier ones on that connection are too. */
   readonly #responses: Map<Socket, ServerResponse> = new Map();
 
   constructor({ tls, answer, onUpgrade }: HttpListenerOptions) {
@@ -108,7 +110,7 @@ export class HttpListener {
     return bind(this.#server, address);
   }
 
-  /** Answers the requests that it has accepted, and closes. */
+  /** Stops listening, answers the requests already accepted, and closes all connections. */
   async close(): Promise<void> {
     for (const response of this.#responses.values()) response.shouldKeepAlive = false;
     await this.#drain.close(() =>

@@ -13,7 +13,7 @@ const TOO_SLOW = 'HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n';
 
 /** Ends requests whose body has stalled. A body that keeps arriving may take as long as it needs. */
 export class UploadWatchdog {
-  /** The last request of each connection. */
+  /** The upload progress of the latest request on each connection. */
   readonly #uploads: Map<Socket, Upload> = new Map();
   readonly #timer: NodeJS.Timeout = setInterval(() => this.#closeStalled(), CHECK_INTERVAL_MS).unref();
 

@@ -3,13 +3,13 @@ import { performance } from 'node:perf_hooks';
 
 /** The manager's clocks, timers and randomness. Tests pass their own. */
 export interface World {
-  /** Unix milliseconds. */
+  /** The wall-clock time in Unix milliseconds. */
   wallMs(): number;
-  /** Never goes back. */
+  /** Milliseconds from a monotonic clock, which never goes back. */
   monotonicMs(): number;
-  /** Calls `callback` once. Returns a function that cancels the timer. */
+  /** Calls `callback` once after `delayMs`. Returns a function that cancels the timer. */
   after(delayMs: number, callback: () => void): () => void;
-  /** 16 hexadecimal digits that cannot be guessed. */
+  /** Returns 16 random hexadecimal digits that cannot be guessed. */
   nonce(): string;
 }
 

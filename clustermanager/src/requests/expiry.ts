@@ -8,12 +8,12 @@ export interface RequestedExpiry {
   readonly expiresAt?: Date | undefined;
 }
 
-/** The expiry as options of a `set` or `cas`; undefined for a value that never expires. */
+/** Converts a request's expiry to the options of a `set` or `cas`; undefined for a value that never expires. */
 export function lifetimeOf({ ttlMs, expiresAt }: RequestedExpiry, world: World): Lifetime | undefined {
   return ttlMs === undefined ? expiresAt && { expiresAt } : lifetimeFor(ttlMs, world.wallMs());
 }
 
-/** Converts a lifetime to the `expiry` field of a `change` operation. */
+/** Converts a time to live or expiry time to the `expiry` field of a conditional update (`db.change`). */
 export function changeExpiryOf(lifetime: Lifetime | undefined): NonNullable<Change['expiry']> {
   if (lifetime === undefined) return 'never';
   return 'ttlMs' in lifetime ? lifetime : { at: lifetime.expiresAt };

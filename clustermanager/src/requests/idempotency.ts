@@ -11,7 +11,7 @@ interface CacheEntry {
   readonly request: string;
   readonly answer: Promise<Answer>;
   readonly untilMs: number;
-  /** 0 while the action is in flight. */
+  /** Memory taken by the cached response; 0 while its request is still in flight. */
   bytes: number;
 }
 
@@ -23,7 +23,7 @@ export interface Answer {
   readonly body: string;
   /** Set if the request failed. */
   readonly problem?: Problem;
-  /** Nothing was applied and a retry may succeed, so the answer is not stored. */
+  /** True if nothing was applied and a retry may succeed. Such a response is not cached. */
   readonly mayRetry: boolean;
 }
 
@@ -34,18 +34,19 @@ export interface Answer {
 export class IdempotentAnswers {
   readonly #nowMs: () => number;
   readonly #answersMax: number;
-  /** The oldest first. */
+  /** The cached responses by a hash of sender and idempotency key, oldest first. */
   readonly #cache: Map<string, CacheEntry> = new Map();
   #bytes = 0;
 
-  /** `nowMs` is monotonic. */
+  /** Creates a cache of at most `answersMax` responses. `nowMs` must be a monotonic clock. */
   constructor(nowMs: () => number, answersMax: number = IDEMPOTENT_ANSWERS_MAX) {
     this.#nowMs = nowMs;
     this.#answersMax = answersMax;
   }
 
   /**
-   * `act` may only reject if it applied nothing; no answer is stored then.
+   * Returns the cached response for sender `who` and idempotency key `key`, or runs `act` and caches its response.
+   * `act` may only reject if it applied nothing; no response is cached then.
    *
    * @throws ApiError `idempotency-key-reused` if the key was used for a different request.
    */
@@ -103,7 +104,7 @@ export class IdempotentAnswers {
   }
 }
 
-/** Turns a failure into an answer. It is cached for retries, unless nothing was applied and a retry may succeed. */
+/** Builds the response for a failure. It is cached for retries, unless nothing was applied and a retry may succeed. */
 export function failureAnswer({ problem, headers }: ReturnType<typeof problemOf>): Answer {
   return {
     status: problem.status,

@@ -4,9 +4,9 @@ import { type ApiError, badRequest } from './problem.js';
 
 /** The limits that a route puts on its JSON body, checked before schema validation. */
 export interface JsonLimits {
-  /** Most items of arrays and members of objects, on all levels together. */
+  /** Limit on the total number of array items and object members, at any depth. */
   readonly itemsMax: number;
-  /** Most items or members at the top level. */
+  /** Limit on the number of array items or object members at the top level. */
   readonly outerItemsMax: number;
   /**
    * Which parts must survive `JSON.parse` without loss: all, only top-level names and strings, or none. The route
@@ -29,11 +29,11 @@ export const JSON_LIMITS = {
   commands: { ...COMMAND_LIMITS, outerItemsMax: BATCH_OPERATIONS_MAX, advice: 'Send fewer commands at once.' },
 } as const satisfies Record<string, JsonLimits>;
 
-/** No request nests its fields deeper. It bounds the work of `checkExact`. */
+/** The deepest JSON nesting that any request schema needs. Deeper bodies are rejected, to bound validation work. */
 const FIELD_DEPTH_MAX = 5;
 const BYTE_ORDER_MARK = '\ufeff';
 
-/** Parses a body. Throws ApiError if that would alter it, or take too much memory. */
+/** Parses a JSON body. Throws ApiError if parsing would lose data, such as digits, or take too much memory. */
 export function readJson(bytes: Uint8Array, form: JsonLimits): { readonly text: string; readonly parsed: unknown } {
   const decoded = textOfUtf8(bytes);
   if (decoded === undefined) {
@@ -51,7 +51,7 @@ export function readJson(bytes: Uint8Array, form: JsonLimits): { readonly text: 
   return { text, parsed };
 }
 
-/** Counts the items by their commas and opening brackets, in text that may be malformed. */
+/** Throws ApiError if unparsed JSON text has too many items, which it counts by commas and opening brackets. */
 function checkSize(text: string, { itemsMax, outerItemsMax, advice }: JsonLimits): void {
   let items = 0;
   let outerItems = 0;

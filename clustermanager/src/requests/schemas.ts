@@ -2,7 +2,7 @@ import { z } from '@hono/zod-openapi';
 import { bytesOfBase64 } from '@memdb/protocol';
 import { exact } from './exact-schema.js';
 
-/** The schemas of the admin API, for both validation and the OpenAPI document. Bodies and queries are `exact`. */
+// The schemas of the admin API, for validation and the OpenAPI document. Bodies and queries reject unknown fields.
 const time = z.number().int().describe('Unix milliseconds');
 
 const typedKey = z.string().min(1).max(1024).optional();
@@ -279,7 +279,7 @@ export const base64Schema = z
   .refine((text) => bytesOfBase64(text) !== undefined, 'it is not base64')
   .openapi({ format: 'base64' });
 
-/** A value in a request. Exactly one of the two fields is given. */
+/** The schema fields for a value in a request: as text or in base64. Exactly one of the two must be given. */
 const givenShape = { value: z.string().optional(), valueBase64: base64Schema.optional() };
 
 export const ONE_VALUE = { message: 'give value or valueBase64, one of them' };
@@ -288,7 +288,7 @@ export function hasOneValue(given: { value?: string | undefined; valueBase64?: s
   return (given.value === undefined) !== (given.valueBase64 === undefined);
 }
 
-/** When a value that is stored expires. */
+/** The schema fields with which a write request says when its value expires. */
 const expiryShape = {
   ttlMs: z.number().int().min(1).optional().describe('milliseconds after which it expires; never when absent'),
   keepExpiry: z.boolean().optional().describe('true: it expires when the value that it replaces would have'),

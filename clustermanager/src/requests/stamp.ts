@@ -1,7 +1,10 @@
 import type { Stamp } from '@memdb/client';
 import { badRequest } from './problem.js';
 
-/** Throws ApiError for numbers that a stamp cannot hold. Truncated, they would name another version. */
+/**
+ * Builds a stamp (Lamport timestamp) from a request. Throws ApiError if a number is out of range, since truncating it
+ * would name another version.
+ */
 export function checkedStamp(counter: number, node: number): Stamp {
   if (Number.isSafeInteger(counter) && node <= 0xffff) return { counter, node };
   throw badRequest('No version has this stamp; give one that a read has answered with.');

@@ -14,23 +14,25 @@ import type { Stamp } from '../request/quorum-result.js';
 import { readText } from '../request/text.js';
 import type { Calls } from './calls.js';
 
-/** A request to add, remove or reweigh a node, to change a setting, or to pause, resume or abort a reconfiguration. */
+/**
+ * A request to add or remove a node, to change its weight or a setting, or to pause, resume or abort a reconfiguration.
+ */
 export type ClusterChange = WireRequest;
 /** Everything that the nodes of a cluster agree on: members, replicas, settings and the pending reconfiguration. */
 export type ClusterTopology = WireTopology;
 
-/** One of the two versions of a conflict. */
+/** The winning or the losing version of a conflict between two concurrent writes. */
 export interface ConflictVersion {
   readonly stamp: Stamp;
-  /** The value, cut to 256 bytes; undefined for a deletion. */
+  /** The value of this version, truncated to 256 bytes; undefined for a deletion. */
   readonly value: Uint8Array | undefined;
-  /** Length of the whole value. */
+  /** Length in bytes of the whole value, before truncation. */
   readonly valueBytes: number;
 }
 
 /** Two concurrent writes to one key: the `winner` replaced the `loser` without having seen it. */
 export interface Conflict {
-  /** Unix milliseconds, by the clock of the node. */
+  /** When the conflict occurred, in Unix milliseconds by the clock of the node that reports it. */
   readonly atMs: number;
   readonly key: Uint8Array;
   readonly winner: ConflictVersion;
@@ -39,14 +41,14 @@ export interface Conflict {
 
 /** The recent conflicts that one node remembers. */
 export interface RememberedConflicts {
-  /** The list is complete from this time on (Unix ms, by the node's clock). Undefined if the node does not say. */
+  /** The list of conflicts is complete from this time on (Unix ms, node's clock); undefined if not reported. */
   readonly sinceMs: number | undefined;
-  /** The newest first. */
+  /** The conflicts that the node remembers, newest first. */
   readonly conflicts: readonly Conflict[];
 }
 
 export interface ChangeOptions extends OperationOptions {
-  /** The number of the node to ask. Default: any node. */
+  /** The node, by its number in the topology, that receives the reconfiguration request. Default: any node. */
   readonly node?: number;
 }
 
@@ -79,7 +81,7 @@ export class Admin {
   }
 
   /**
-   * Versions that were overwritten by a write that had not seen them. A node remembers the latest 256 such conflicts of
+   * Lists conflicts: versions overwritten by a write that had not seen them. A node remembers the latest 256 of
    * the last 24 hours, for the writes that it coordinated.
    *
    * @example const { sinceMs, conflicts } = await db.admin.conflicts(1);

@@ -22,7 +22,7 @@ import type {
 import { badArgument, keyError, valueTooLarge } from '../request/failures.js';
 import { byteLength, bytesOf } from '../request/text.js';
 
-/** The error for a key or value that is neither a string nor bytes. */
+/** Returns an error if a key or value is neither a string nor bytes, and otherwise undefined. */
 
 export function problemOf(content: unknown): MemDbError | undefined {
   if (typeof content === 'string' || content instanceof Uint8Array) return undefined;
@@ -35,7 +35,7 @@ export function sizeProblem(value: Value): MemDbError | undefined {
   return byteLength(value) > VALUE_BYTES_HARD_MAX ? valueTooLarge() : undefined;
 }
 
-/** A key or value as bytes, which are not copied. Throws MemDbError for another type, and for too many bytes. */
+/** Converts a key or value to bytes, without copying a byte array. Throws MemDbError for a wrong type or size. */
 export function checkedBytes(content: Key | Value): Uint8Array {
   const problem = problemOf(content) ?? sizeProblem(content);
   if (problem !== undefined) throw problem;
@@ -59,7 +59,7 @@ export function repliesOf(replies: 'quorum' | 'all' | number): number {
   throw badArgument(`replies must be 'quorum', 'all' or a number from 1 to ${REPLICAS_MAX}, not ${replies}.`);
 }
 
-/** A prefix or a counter's name as a fresh copy of its bytes. Throws MemDbError. */
+/** Validates a key prefix or counter name and returns a copy of its bytes. Throws MemDbError if it is invalid. */
 export function prefixOf(prefix: Key): Uint8Array {
   const problem = problemOf(prefix);
   if (problem !== undefined) throw problem;
@@ -76,7 +76,7 @@ type Name = keyof (ConnectOptions &
   QuorumGetOptions &
   KillOptions);
 
-/** The options of all methods together, because programs pass one options object to several methods. */
+/** The option names of all client methods. Each method accepts them all, so programs can share an options object. */
 const NAMES: Readonly<Record<Name | 'ports', true>> = {
   consistency: true,
   timeoutMs: true,

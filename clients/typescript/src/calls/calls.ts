@@ -29,7 +29,7 @@ export interface CallsContext {
   readonly ports: ClientPorts;
 }
 
-/** The values of a serial set, delete or cas. Undefined stands for an absent key. */
+/** The expected and the new value of a serial (Paxos) set, delete or compare-and-set. Undefined means absent. */
 export interface SerialValues {
   readonly expected?: Value | undefined;
   readonly next: Value | undefined;
@@ -37,14 +37,14 @@ export interface SerialValues {
 
 /** Turns calls of the client's methods into operations: checks the arguments and starts the operation. Hot path. */
 export class Calls {
-  /** The client's default consistency, as its number on the wire. */
+  /** The client's default consistency level, encoded as in the wire protocol. */
   readonly level: number;
   readonly #dispatcher: Dispatcher;
   readonly #statistics: Statistics;
   readonly #settings: Settings;
   readonly #serials: SerialContext;
   #isClosed = false;
-  /** Unfinished serial operations. They are counted here because the dispatcher has none of them between attempts. */
+  /** Number of unfinished serial (Paxos) operations. The dispatcher cannot count them: it sees only attempts. */
   #serialsInFlight = 0;
   #whenSerialsEnd: () => void = noop;
   /** One controller for each long poll in flight, so that `close` can end them. */
@@ -72,7 +72,7 @@ export class Calls {
     if (this.#serialsInFlight === 0) this.#whenSerialsEnd();
   }
 
-  /** A plain operation on one key. */
+  /** Starts a single-key get, contains, or plain (non-Paxos) set or delete. */
   onKey<Result>(opcode: Opcode, form: Form, key: Key, value: Value, options: ReadOptions | undefined): Promise<Result> {
     let operation: Operation;
     try {
@@ -83,7 +83,7 @@ export class Calls {
     return this.#launch(operation, opcode, form, key, value);
   }
 
-  /** `replies` is the result of `repliesOf`. */
+  /** Reads a key from several replicas. `replies` says how many must answer, encoded by `repliesOf`. */
   async quorumGet(key: Key, replies: number, options: OperationOptions): Promise<QuorumGetResult> {
     const operation = this.#prepare(options);
     operation.level = replies;
@@ -97,7 +97,10 @@ export class Calls {
     return this.#launch(operation, request.opcode, Form.prepared, '', '');
   }
 
-  /** Returns a sender for dependent requests, such as a scan's pages. After the first reply, a reset fails them. */
+  /**
+   * Returns a function that sends requests which depend on each other, such as the pages of a scan. They fail if the
+   * cluster is reset (restarts without its data) after the first reply.
+   */
   series(
     options: OperationOptions | undefined,
     firstEra?: number,
@@ -112,7 +115,10 @@ export class Calls {
     };
   }
 
-  /** Returns `unknown` for an operation from before a cluster reset, of which the new cluster knows nothing. */
+  /**
+   * Asks whether a serial (Paxos) operation was applied. Returns `unknown` if the cluster has since restarted without
+   * its data.
+   */
   async resolve(operationId: string, options: OperationOptions | undefined): Promise<Settlement> {
     const named = parseOperation(operationId);
     const { era } = this;
@@ -125,7 +131,7 @@ export class Calls {
     }
   }
 
-  /** Sends a watch's long poll; `isNew` marks the first. `stopper` or `close` cancels it. */
+  /** Sends a long poll for a watch; `isNew` marks the watch's first. Aborting `stopper` or closing cancels it. */
   async held<Result>(
     request: PreparedRequest<Result>,
     timeoutMs: number,
@@ -145,12 +151,12 @@ export class Calls {
     }
   }
 
-  /** Whether a write with these options is serial. */
+  /** Whether a write with these options has consistency `serial`, and so goes through Paxos. */
   isSerial(options: ReadOptions | undefined): boolean {
     return (options?.consistency ?? this.#settings.consistency) === 'serial';
   }
 
-  /** A serial set, delete or cas. Resolves with the result of `read`. */
+  /** Runs a serial (Paxos) set, delete or compare-and-set. Resolves with the reply as decoded by `read`. */
   async onSerialKey<Result>(
     opcode: Opcode,
     key: Key,
@@ -166,7 +172,7 @@ export class Calls {
     return this.serial(ask, options, read);
   }
 
-  /** Any serial operation. Resolves with the result of `read`. */
+  /** Runs a serial (Paxos) operation, with retries. Resolves with the reply as decoded by `read`. */
   async serial<Result>(
     ask: SerialOperation,
     options: ReadOptions | undefined,
@@ -185,7 +191,7 @@ export class Calls {
     }
   }
 
-  /** A getMany or setMany. Each key gets a result or an error; the promise never rejects. */
+  /** Runs a getMany or setMany. Each key gets a result or an error; the promise never rejects. */
   async many<Result>(
     kind: BatchKind,
     keys: readonly Key[],
@@ -218,7 +224,7 @@ export class Calls {
     });
   }
 
-  /** Takes an operation from the pool and applies the options. Throws MemDbError before it takes one. */
+  /** Validates a call's options (throws MemDbError), then returns a pooled operation that is set up with them. */
   #prepare(options: SetOptions | undefined, stores = false): Operation {
     if (this.#isClosed) throw closedError();
     const timeoutMs = this.#timeoutOf(options);
@@ -260,7 +266,9 @@ export class Calls {
     return promise;
   }
 
-  /** One executor for all promises, to save a closure for each. `#launch` reads the two functions from the fields. */
+  /**
+   * A promise executor shared by all calls, to avoid a closure for each. It stores `resolve` and `reject` in fields.
+   */
   readonly #capture = (resolve: (value: never) => void, reject: (error: MemDbError) => void): void => {
     this.#resolve = resolve;
     this.#reject = reject;

@@ -26,8 +26,8 @@ export interface Change {
     | { readonly not: Value }
     | { readonly stamp: WireStamp };
   /**
-   * What happens to the value. Default: it is kept. `add` reads the value as a signed 64-bit decimal integer (0 if the
-   * key is absent), and is not applied if the sum would be outside `min` to `max`.
+   * The update to make if the condition holds; default: none. `add` reads the value as a signed 64-bit decimal integer
+   * (0 if the key is absent), and is not applied if the sum would be outside `min` to `max`.
    */
   readonly then?:
     | 'delete'
@@ -51,13 +51,13 @@ export interface ChangeResult {
   readonly applied: boolean;
   /** The previous value. Undefined if the key was absent, and after an applied `add` (see `sum`). */
   readonly before: string | undefined;
-  /** `before` as bytes, for binary values. */
+  /** The key's previous value (`before`) as bytes, for binary values. */
   readonly beforeBytes: Uint8Array | undefined;
   /** The new value after an applied `add`. */
   readonly sum: bigint | undefined;
   /** When the value in `before` or `sum` expires; undefined if it never does. */
   readonly expiresAt: Date | undefined;
-  /** The stamp of the key's current version. */
+  /** The stamp (Lamport timestamp) of the key's current version. */
   readonly stamp: WireStamp;
 }
 
@@ -65,7 +65,7 @@ const LEAST: bigint = -(2n ** 63n);
 const MOST: bigint = 2n ** 63n - 1n;
 const PARTS: readonly string[] = ['if', 'then', 'expiry'];
 
-/** Checks a change and builds its operation. Throws MemDbError for a bad change or key. */
+/** Validates the arguments of `db.change` (a conditional update) and builds its operation. Throws MemDbError. */
 export function changeOperation(name: Key, change: Change): SerialOperation {
   const isObject = typeof change === 'object' && change !== null;
   const unknown = isObject ? Object.keys(change).find((part) => !PARTS.includes(part)) : 'nothing';
@@ -86,7 +86,7 @@ export function changeOperation(name: Key, change: Change): SerialOperation {
   return wireChangeOperation(name, wire, { ttlMs });
 }
 
-/** Builds the operation for a protocol-level change. A nonzero `expiry` overrides the change's own. */
+/** Builds the operation for a conditional update given in wire format. A nonzero `expiry` overrides the update's. */
 export function wireChangeOperation(
   name: Key,
   change: KeyChange,
@@ -95,7 +95,7 @@ export function wireChangeOperation(
   return keyOperation(Opcode.change, name, { expected: undefined, value: encodeKeyChange(change), ...expiry });
 }
 
-/** Reads the reply to a change. */
+/** Returns a function that decodes the reply to a `db.change` request into a `ChangeResult`. */
 export function readChange(change: Change) {
   const isAdd = typeof change.then === 'object' && 'add' in change.then;
   return (bytes: Uint8Array, view: DataView, start: number, end: number): ChangeResult => {

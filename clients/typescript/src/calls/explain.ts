@@ -10,29 +10,29 @@ import {
 import type { KeyPlace } from '../dispatch/routes.js';
 import type { QuorumGetResult } from '../request/quorum-result.js';
 
-/** One replica's consensus state for a serial key (PROTOCOL.md, "Serial state"). */
+/** One replica's Paxos acceptor state for a serial (linearizable) key (PROTOCOL.md, "Serial state"). */
 export interface OwnerConsensus {
   /** The highest ballot that the replica promised. It refuses lower ones. */
   readonly promised: Ballot;
   /** The ballot in which the replica accepted its value; undefined if it accepted none. */
   readonly accepted: Ballot | undefined;
-  /** False if the replica got the value by transfer while joining. Such a value does not count towards a majority. */
+  /** Whether the replica's value counts towards a Paxos majority. False if it was only copied to a joining replica. */
   readonly isVote: boolean;
 }
 
-/** What one replica of a key holds. */
+/** The version of a key that one replica holds, as reported by `db.explain`. */
 export interface OwnerVersion {
   readonly node: number;
   /** The replica's position in the preference list, starting at 1. */
   readonly place: number;
   /** How the replica's version compares with those of the other replicas. */
   readonly holds: 'newest' | 'older' | 'nothing' | 'no-answer';
-  /** Undefined if the replica did not answer. */
+  /** The Lamport timestamp of the replica's version; undefined if the replica did not answer. */
   readonly stamp: WireStamp | undefined;
-  /** Undefined if the replica holds no value. */
+  /** The value that the replica holds; undefined if it holds none. */
   readonly bytes: Uint8Array | undefined;
   readonly error: MemDbError | undefined;
-  /** Undefined for a plain key, and if the replica did not answer. */
+  /** The replica's Paxos state; undefined if the key does not use Paxos or the replica did not answer. */
   readonly consensus: OwnerConsensus | undefined;
 }
 
@@ -41,22 +41,22 @@ export interface KeyExplanation {
   readonly hash: number;
   readonly partition: number;
   readonly epoch: number;
-  /** Undefined when the key is absent. */
+  /** The key's winning value; undefined if the key is absent. */
   readonly bytes: Uint8Array | undefined;
   readonly stamp: WireStamp;
   /** When the value expires; undefined if it never does. */
   readonly expiresAt?: Date;
   /** Whether every replica that answered holds the newest version. */
   readonly agreed: boolean;
-  /** Whether this is a serial key, which it is as soon as one replica has promised a ballot for it. */
+  /** Whether the key is serial (managed by Paxos), which is the case once any replica has promised a ballot for it. */
   readonly isSerial: boolean;
   readonly owners: readonly OwnerVersion[];
-  /** The explanation in a sentence or two, for people. */
+  /** A human-readable explanation, in a sentence or two, of why the newest version wins. */
   readonly why: string;
 }
 
 /**
- * Reads the key with `ask(replies)` from all replicas, or from a majority if not all answer, or else from one. Then asks
+ * Reads the key with `ask(replies)` from all replicas, or else from a majority, or else from one. Then asks
  * each replica for its acceptor state with `inspect(node)`, which decides the value of a serial key.
  */
 export async function explain(
@@ -74,7 +74,7 @@ export async function explain(
   return { ...where, bytes, stamp, ...expiry, agreed, isSerial: false, owners: versions, why: whyOf(result, versions) };
 }
 
-/** A replica that did not answer the read is not asked again. */
+/** Fetches one replica's Paxos state for the key. If the replica failed the preceding read, returns that error. */
 async function stateOf(
   node: number,
   { responses }: QuorumGetResult,
@@ -126,7 +126,10 @@ function versionOf(node: number, place: number, result: QuorumGetResult): OwnerV
   return { node, place, holds, stamp, bytes: response?.bytes, error: undefined, consensus: undefined };
 }
 
-/** A replica that lacks a key answers with its purge watermark, a stamp with node number 0. */
+/**
+ * Whether a stamp means that the replica lacks the key. It then sends its purge watermark (the timestamp up to which it
+ * has erased tombstones), which has node number 0.
+ */
 function isWatermark({ node }: WireStamp): boolean {
   return node === 0;
 }
@@ -159,7 +162,7 @@ function isSerialState(state: SerialState | MemDbError): state is SerialState {
   return !(state instanceof MemDbError) && state.promised.counter !== 0;
 }
 
-/** Explains a serial key by what its replicas promised and accepted. `read` is the result of the plain read. */
+/** Explains the value of a Paxos-managed key from its replicas' acceptor states. `read` is a quorum read of the key. */
 function explainSerial(
   owners: readonly number[],
   states: readonly (SerialState | MemDbError)[],
@@ -177,18 +180,18 @@ function explainSerial(
   return { bytes, stamp, ...expiry, agreed, owners: versions, why: serialWhy(top, votes, isDecided, versions) };
 }
 
-/** The replicas that lack the newest version. If the key never had one, holding nothing is up to date. */
+/** Returns the replicas that lack the key's newest version. If the key was never written, an empty one is not stale. */
 function behindOf(top: SerialState, versions: readonly OwnerVersion[]): OwnerVersion[] {
   const hasVersion = top.content !== SerialContent.never;
   return versions.filter(({ holds }) => holds === 'older' || (holds === 'nothing' && hasVersion));
 }
 
-/** "node 1 is", or "node 1 and node 3 are". */
+/** Formats replicas as the subject of a sentence: "node 1 is", or "node 1 and node 3 are". */
 function subjectOf(owners: readonly OwnerVersion[]): string {
   return `${owners.map(({ node }) => `node ${node}`).join(' and ')} ${owners.length === 1 ? 'is' : 'are'}`;
 }
 
-/** Orders by accepted ballot, then by stamp. */
+/** Orders two acceptor states by accepted ballot, then by the Lamport timestamp of their values. */
 function compareStates(a: SerialState, b: SerialState): number {
   return (
     compareBallots(a.accepted, b.accepted) ||
@@ -244,7 +247,10 @@ function serialWhy(top: SerialState, votes: number, isDecided: boolean, versions
   return `${decisionOf(top)}: this is a serial key, and ${lowerFirst(accepted)}, a majority, so every later round starts from it.${behind}${next}`;
 }
 
-/** A tombstone need not come from a deletion: a Paxos round stores any absent value as one. */
+/**
+ * Describes in words what Paxos decided for a key. It never says "deleted", because Paxos stores every absent value as
+ * a tombstone.
+ */
 function decisionOf({ content }: SerialState): string {
   if (content === SerialContent.never) return 'The key has no value, and no write to it was applied';
   return content === SerialContent.value ? 'This value is decided' : 'That the key has no value is decided';

@@ -19,9 +19,9 @@ export class KeyScan<Key> implements AsyncIterableIterator<Key, undefined> {
   readonly #read: (bytes: Uint8Array) => Key;
   #keys: readonly Uint8Array[] = [];
   #index = 0;
-  /** Undefined once the last page has arrived. */
+  /** The cursor of the next page to fetch; undefined once the last page has arrived. */
   #place: ScanPlace | undefined = SCAN_START;
-  /** Calls to `next` are served one after the other. */
+  /** The promise of the latest `next()` call. The following call waits for it, so that calls run in order. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(ask: FetchPage, read: (bytes: Uint8Array) => Key) {
@@ -66,7 +66,7 @@ export class KeyScan<Key> implements AsyncIterableIterator<Key, undefined> {
   }
 }
 
-/** The cursor must advance, so that a faulty node cannot keep a scan going forever. */
+/** Whether scan cursor `next` is past `place`. Checked so that a faulty node cannot keep a scan going forever. */
 function isAfter(next: ScanPlace, place: ScanPlace): boolean {
   const order = next.partition - place.partition || next.position - place.position;
   return order > 0 || (order === 0 && Buffer.compare(next.after, place.after) > 0);

@@ -20,7 +20,7 @@ import type { Calls } from './calls.js';
 import { checkTimeoutMs } from './settings.js';
 import { eventOf, type WatchEvent } from './watch-event.js';
 
-/** How long a node may take to answer, beyond the `waitMs` of the request. */
+/** Extra time that a node gets to answer a long poll, beyond the wait that the request asks for. */
 const ANSWER_MS = 5000;
 /** The initial and the maximum back-off after a failure. */
 const PAUSE_FIRST_MS = 20;
@@ -39,20 +39,23 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
   readonly #state: WatchState;
   readonly #signal: AbortSignal | undefined;
   readonly #timeoutMs: number;
-  /** Selects the node. Watches of one prefix go to the same node, which reads each key once for all of them. */
+  /**
+   * Selects the node to poll. It starts as a hash of the prefix, so that watches of one prefix share a node, which
+   * reads each changed key once for all of them.
+   */
   #partition: number;
   #events: readonly WatchNews[] = [];
   #index = 0;
   #token: string;
   #isEnded = false;
-  /** The first request is answered at once, so that a program learns quickly whether its token is valid. */
+  /** Whether a node has answered this watch yet. Until then polls do not wait, so a bad resume token fails fast. */
   #isAnswered = false;
-  /** Ends the current request or pause. */
+  /** Aborted to cancel the watch's current long poll or back-off. */
   readonly #stopper: AbortController = new AbortController();
-  /** Calls to `next` are served one after the other. */
+  /** The promise of the latest `next()` call. The following call waits for it, so that calls run in order. */
   #last: Promise<unknown> = Promise.resolve();
 
-  /** Throws MemDbError. */
+  /** Creates a watch without contacting the cluster. Throws MemDbError for invalid options. */
   constructor(calls: Calls, ports: ClientPorts, options: WatchOptions) {
     checkOptionNames(options);
     const { from, counters = false, signal, timeoutMs } = options;
@@ -68,7 +71,10 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
     this.#partition = keyHash(prefix, new DataView(prefix.buffer, prefix.byteOffset), 0, prefix.length, 0);
   }
 
-  /** Pass this as `from` to resume after the last delivered event. It also advances while nothing changes. */
+  /**
+   * The resume token: pass it to `db.watch` as `from` to continue after the last delivered event. It advances even
+   * while no key changes.
+   */
   get token(): string {
     return this.#token;
   }
@@ -84,7 +90,7 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
   }
 
   /**
-   * Yields the same events in batches, one for each reply, for programs that store a batch and `token` in one
+   * Yields the watch's events in batches, one for each reply, for programs that store a batch and `token` in one
    * transaction. The first batch may be empty, and an empty one follows every ten seconds without a change.
    */
   async *batches(): AsyncGenerator<WatchEvent[], void, undefined> {
@@ -116,13 +122,13 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
     return result;
   }
 
-  /** False once the watch has ended. Throws if the signal has fired. */
+  /** Whether the watch is still running. Throws if the caller's abort signal has fired. */
   #isActive(): boolean {
     if (!this.#isEnded && this.#signal?.aborted === true) throw abortedBeforeError(this.#signal);
     return !this.#isEnded;
   }
 
-  /** Drops the last reply, all of whose events have been delivered, and advances the token. */
+  /** Drops the last reply, all of whose events have been delivered, and advances the resume token. */
   #dropReply(): void {
     this.#token = this.#state.token;
     this.#events = [];

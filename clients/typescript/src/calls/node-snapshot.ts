@@ -27,7 +27,7 @@ export class NodeSnapshot {
   readonly number: number;
   /** The node's UUID. */
   readonly node: string;
-  /** The node's epoch when it took the snapshot. */
+  /** The node's topology epoch (version of the cluster configuration) when it took the snapshot. */
   readonly epoch: number;
   /** The snapshot holds every record up to this log sequence number. */
   readonly lastLsn: number;

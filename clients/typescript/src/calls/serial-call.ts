@@ -12,7 +12,7 @@ import { type OperationIds, type SerialOperation, withId } from './serial-operat
 /** An unanswered attempt is hedged after this fraction of the remaining time, and HEDGE_MS_MIN at the earliest. */
 const HEDGE_FRACTION = 0.4;
 const HEDGE_MS_MIN = 100;
-/** How often an operation may get a new id because its id is too old for the key. Each costs a round trip. */
+/** Most times that an operation is resent under a new id after a node refused its id as too old to deduplicate. */
 const FRESH_IDS_MAX = 3;
 
 export interface SerialContext {
@@ -32,9 +32,9 @@ export interface SerialCallOptions<Result> {
 }
 
 interface Attempt {
-  /** Undefined once it has ended, because the pool reuses the object. */
+  /** The pooled operation that carries this attempt; undefined once the attempt has ended and it may be reused. */
   operation: Operation | undefined;
-  /** `operation.attempts` at the last hedge check. */
+  /** How often this attempt had been refused and resent when the call last considered sending a hedged request. */
   refusals: number;
 }
 
@@ -50,17 +50,20 @@ export class SerialCall<Result> {
   readonly #context: SerialContext;
   readonly #options: SerialCallOptions<Result>;
   readonly #endMs: number;
-  /** Runs until the next attempt: a hedge, or a replacement. */
+  /** Timer for sending the next attempt: either a hedged request, or a retry after a failure. */
   readonly #next: Alarm;
   readonly #open: Set<Attempt> = new Set();
   #id: OperationId;
-  /** The id is valid only until the next cluster reset, because the new cluster would not recognize a retry. */
+  /**
+   * The number of cluster resets when the operation id was made. After another reset the id is invalid, because the new
+   * cluster could not deduplicate a retry.
+   */
   #era: number;
   #freshIds = 0;
   #attempts = 0;
-  /** An earlier attempt may have been applied. */
+  /** True once an earlier attempt of this operation may have been applied. */
   #isRepeated = false;
-  /** Set once no more attempts are sent: the error for the caller, unless an open attempt still succeeds. */
+  /** The error to report unless an attempt still in flight succeeds. Once it is set, no more attempts are sent. */
   #failure: MemDbError | undefined = undefined;
   #isPausing = false;
   #isEnded = false;
@@ -131,8 +134,8 @@ export class SerialCall<Result> {
   }
 
   /**
-   * Hedges only while all attempts await an answer, and another replica can be asked. An attempt that waits in the
-   * client or is being refused has had no effect, and a hedge would make its outcome `unknown`.
+   * Sends a duplicate request to another replica, but only if all attempts await an answer. An attempt that waits in
+   * the client or is being refused has had no effect, and a hedge would make its outcome `unknown`.
    */
   readonly #hedge = (): void => {
     let isDue = this.#leftMs >= 1 && this.#open.size < (this.#context.dispatcher.routes?.reachableReplicas() ?? 0);
@@ -168,7 +171,10 @@ export class SerialCall<Result> {
     else this.#retryOrFail(error);
   }
 
-  /** Retries with a new id. No attempt took effect, but the old id predates the key's history or a cluster reset. */
+  /**
+   * Retries under a new operation id, after the old one was refused as too old or was made before a cluster reset. This
+   * is safe because no attempt took effect.
+   */
   #renewId(error: MemDbError): void {
     if (this.#leftMs < 1 || ++this.#freshIds > FRESH_IDS_MAX) {
       this.#end();
@@ -219,7 +225,7 @@ export class SerialCall<Result> {
   }
 }
 
-/** Whether the result of a cas or a change says that its condition failed. */
+/** Whether the result of a compare-and-set or other conditional update says that its condition failed. */
 function isRefusal(result: unknown): boolean {
   return typeof result === 'object' && result !== null && 'applied' in result && result.applied === false;
 }

@@ -24,17 +24,17 @@ import type { PreparedRequest } from '../request/prepared-request.js';
 import { bytesOf } from '../request/text.js';
 import { problemOf } from './arguments.js';
 
-/** The result of `db.resolve`: whether a serial operation was applied. */
+/** The result of `db.resolve`: whether a serial (Paxos) operation was applied. */
 export type Settlement = 'applied' | 'not-applied' | 'unknown';
 
-/** A serial operation without its id. It is encoded again for each attempt. */
+/** A serial (Paxos) operation that has no id yet. Its request is encoded anew, with the id, for each attempt. */
 export interface SerialOperation extends SerialName {
   readonly opcode: Opcode;
-  /** The request body of one attempt. `isRepeated`: an earlier attempt may have been applied. */
+  /** Encodes the request body of one attempt. `isRepeated` says that an earlier attempt may have been applied. */
   readonly encode: (id: OperationId, isRepeated: boolean) => Uint8Array;
 }
 
-/** A cas, set, delete or change; only a cas uses `expected`. Throws MemDbError for an invalid key. */
+/** Builds a serial (Paxos) write to a key; only compare-and-set uses `expected`. Throws MemDbError for a bad key. */
 export function keyOperation(
   opcode: Opcode,
   name: Key,
@@ -50,17 +50,20 @@ export function keyOperation(
   return { opcode, namespace, key, encode };
 }
 
-/** A serial add to a counter. */
+/** Builds the operation for a serial (Paxos, exactly-once) add to a counter. */
 export function addOperation(name: Uint8Array, amount: bigint): SerialOperation {
   const encode = (id: OperationId, isRepeated: boolean): Uint8Array =>
     encodeSerialAdd({ name, amount, id, isRepeated });
   return { opcode: Opcode.counterAdd, namespace: Namespace.counter, key: name, encode };
 }
 
-/** Bytes before the key in a decoded `operationId`. */
+/** Length of the header (id and namespace) that precedes the key in a base64url-decoded `operationId`. */
 const NAME_BYTES: number = OPERATION_ID_BYTES + 1;
 
-/** Generates ids for serial operations. Sequences restart after a cluster reset, so each era has its own session. */
+/**
+ * Generates the ids by which nodes deduplicate serial (Paxos) operations: a session id and a sequence number. Sequence
+ * numbers restart after a cluster reset, so the session id changes then.
+ */
 export class OperationIds {
   readonly #session: Session;
   readonly #low: number;
@@ -72,21 +75,24 @@ export class OperationIds {
     this.#high = random.uint32();
   }
 
-  /** A new id above every counter seen, so that it is newer than the ids that a key has forgotten, and unique. */
+  /**
+   * Returns a unique operation id. Its sequence number exceeds every Lamport counter seen, so that nodes do not mistake
+   * it for an old id that they have forgotten. `era` is the number of cluster resets.
+   */
   next(era: number): OperationId {
     const sequence = this.#session.counter + 1;
     this.#session.observe(sequence);
     return clientOperationId(sequence, this.#low + era, this.#high);
   }
 
-  /** Whether this client generated the id in an earlier era, that is, before a cluster reset. */
+  /** Whether this client generated the operation id before the last cluster reset. `era` counts the resets so far. */
   isBefore({ sessionLow, sessionHigh }: OperationId, era: number): boolean {
     const first = clientOperationId(1, this.#low, this.#high);
     return sessionHigh === first.sessionHigh && (sessionLow - first.sessionLow) >>> 0 < era;
   }
 }
 
-/** Asks whether an operation was applied. It does not change the key's value, so it may be retried. */
+/** Builds the request that asks whether an operation was applied. It changes no value, so it is safe to retry. */
 export function resolveRequest({ id, namespace, key }: NamedOperation): PreparedRequest<Settlement> {
   const request: SerialRequest = {
     namespace,
@@ -111,17 +117,17 @@ function readSettlement(bytes: Uint8Array, view: DataView, start: number, end: n
   return resolution === Resolution.notApplied ? 'not-applied' : 'unknown';
 }
 
-/** Reads the register's value from the reply to a serial add. */
+/** Decodes the reply to a serial (Paxos) counter add: the sum of all serial adds so far. */
 export function readAdded(bytes: Uint8Array, view: DataView, start: number, end: number): bigint {
   return decodeSerialAddReply(bytes, view, start, end).value;
 }
 
-/** An operation's id with its key or counter. */
+/** An operation id, together with the key or counter that the operation targets. */
 interface NamedOperation extends SerialName {
   readonly id: OperationId;
 }
 
-/** The `operationId` of errors: id, one byte of namespace and the key, in base64url. */
+/** Formats the `operationId` string that errors carry: id, namespace byte and key, in base64url. */
 function operationText(id: OperationId, { namespace, key }: SerialName): string {
   const bytes = Buffer.alloc(NAME_BYTES + key.length);
   writeOperationId(new DataView(bytes.buffer, bytes.byteOffset), 0, id);
@@ -130,7 +136,7 @@ function operationText(id: OperationId, { namespace, key }: SerialName): string 
   return bytes.toString('base64url');
 }
 
-/** Reads what `operationText` wrote. Throws MemDbError `bad-request`. */
+/** Parses an error's `operationId` string into id, namespace and key. Throws MemDbError if it is malformed. */
 export function parseOperation(text: string): NamedOperation {
   const bytes = Buffer.from(text, 'base64url');
   const namespace = bytes[OPERATION_ID_BYTES] ?? 0;
@@ -142,7 +148,10 @@ export function parseOperation(text: string): NamedOperation {
   return { id, namespace, key: Uint8Array.from(bytes.subarray(NAME_BYTES)) };
 }
 
-/** Adds the id to an error. If an earlier attempt may have been applied, the outcome becomes `unknown`. */
+/**
+ * Copies an error and adds the operation id. If an earlier attempt may have been applied, the outcome becomes
+ * `unknown`.
+ */
 export function withId(error: MemDbError, isRepeated: boolean, id: OperationId, name: SerialName): MemDbError {
   // Every attempt of an add that overflows is refused, so none can have been applied.
   const outcome = isRepeated && error.code !== 'counter-overflow' ? 'unknown' : error.outcome;

@@ -11,10 +11,10 @@ const TIMEOUT_MS = 2000;
 const CONNECT_TIMEOUT_MS = 5000;
 const CONNECTIONS_PER_NODE_MAX = 16;
 const IN_FLIGHT = 4096;
-/** At about 250 bytes for each operation, without keys and values, this is 64 MiB. */
+/** Default limit on queued operations: 64 MiB at about 250 bytes each, not counting keys and values. */
 const QUEUED = 262_144;
 const RETAINED_BYTES = 1_048_576;
-/** Below a socket's own high-water mark, `drain` would never fire. */
+/** Lower bound of option `maxRetainedBytes`. Below the socket's high-water mark, `drain` would never fire. */
 const RETAINED_BYTES_MIN = 65_536;
 /** The longest delay that a timer supports. */
 const MS_MAX = 2 ** 31 - 1;
@@ -47,7 +47,7 @@ export function settingsOf(options: ClientOptions): Settings {
   };
 }
 
-/** A consistency level as its number on the wire. Throws MemDbError for an unknown one. */
+/** Converts the name of a consistency level to its wire code. Throws MemDbError for an unknown name. */
 export function levelOf(consistency: ConsistencyLevel): number {
   switch (consistency as string) {
     case 'one':
@@ -63,7 +63,7 @@ export function levelOf(consistency: ConsistencyLevel): number {
   }
 }
 
-/** Throws MemDbError `bad-request` for a target that names no cluster, such as an unset environment variable. */
+/** Validates the first argument of `connect`. Throws MemDbError if it is undefined or lacks seeds or a key. */
 export function checkTarget(target: ConnectOptions | undefined): ConnectOptions {
   if (target === undefined || target === null) {
     throw badArgument(
@@ -112,7 +112,7 @@ export function checkExpiresAt({ ttlMs, expiresAt }: CasOptions): number {
   throw badArgument(`expiresAt must be a Date after 1970, such as new Date('2027-01-31T12:00Z'), not ${expiresAt}.`);
 }
 
-/** Both expiry options, checked, as a serial request takes them. */
+/** Validates the options `ttlMs` and `expiresAt`, and returns both in milliseconds, with 0 for an absent one. */
 export function expiryOf(options: CasOptions | undefined): { readonly ttlMs: number; readonly expiresAtMs: number } {
   return { ttlMs: checkTtlMs(options?.ttlMs), expiresAtMs: options ? checkExpiresAt(options) : 0 };
 }

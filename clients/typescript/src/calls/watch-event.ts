@@ -3,7 +3,7 @@ import type { WatchNews } from '@memdb/protocol';
 import type { Stamp } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
 
-/** A key has a new value. `key` and `value` are `keyBytes` and `bytes` decoded as UTF-8. */
+/** Watch event: a key has a new value. `key` and `value` are `keyBytes` and `bytes` decoded as UTF-8. */
 export interface PutEvent {
   readonly kind: 'put';
   readonly key: string;
@@ -13,11 +13,11 @@ export interface PutEvent {
   readonly stamp: Stamp;
   /** When the value expires; undefined if it never does. */
   readonly expiresAt: Date | undefined;
-  /** Pass this as `from` to `db.watch` to resume after this event. */
+  /** The resume token: pass it as `from` to `db.watch` to resume after this event. */
   readonly token: string;
 }
 
-/** A key was deleted or has expired. `expiresAt` is the expiry of its last value if the watch saw it expire. */
+/** Watch event: a key was deleted or has expired. `expiresAt` is set if the watch saw its value expire. */
 export interface DeleteEvent extends Omit<PutEvent, 'kind' | 'value' | 'bytes'> {
   readonly kind: 'delete';
   readonly value: undefined;
@@ -25,8 +25,9 @@ export interface DeleteEvent extends Omit<PutEvent, 'kind' | 'value' | 'bytes'> 
 }
 
 /**
- * `gap`: changes may have been missed, and a `put` for every existing key follows. `synced`: that listing is complete,
- * so a key that has had no event since the gap does not exist.
+ * A watch event that marks the start or end of a full resynchronization. `gap`: changes may have been missed, and a
+ * `put` for every existing key follows. `synced`: that listing is complete, so a key that has had no event since the
+ * gap does not exist.
  */
 export interface MarkEvent extends Partial<Record<Exclude<keyof PutEvent, 'kind' | 'token'>, undefined>> {
   readonly kind: 'gap' | 'synced';
@@ -44,7 +45,7 @@ export function eventOf(news: WatchNews): WatchEvent {
   return { kind: 'put', key, keyBytes, value: textOf(bytes), bytes, stamp, expiresAt, token };
 }
 
-/** An event in the JSON of `memdb watch --json` and `/v1/watch`. Binary data goes in `keyBase64` and `valueBase64`. */
+/** Converts a watch event to the JSON of `memdb watch --json` and `/v1/watch`. Binary data is put in base64 fields. */
 export function jsonOfEvent(event: WatchEvent): Record<string, string | null | { counter: number; node: number }> {
   const { kind, key, keyBytes, value, bytes, stamp, expiresAt, token } = event;
   if (key === undefined) return { kind, token };

@@ -21,16 +21,16 @@ const REFRESH_PAUSE_MS = 1000;
 
 /** The events of `db.on`, and what their listeners receive. */
 export interface ClientEvents {
-  /** The client has learned a new topology and routes by it from now on. */
+  /** Emitted when the client has learned a new topology, by which it routes from now on. */
   topology: TopologyDescription;
-  /** The first connection to a node came up, or the last one went down. */
+  /** Emitted when the first connection to a node comes up, or the last one goes down. */
   node: NodeEvent;
   /**
    * All nodes of a diskless cluster have restarted. The client now uses the new, empty cluster, whose stamps start
    * over. Listeners are called before any result from it.
    */
   reset: ResetEvent;
-  /** A problem that retries cannot fix, such as a key that the cluster no longer accepts. */
+  /** Emitted for a problem that retries cannot fix, such as an access key that the cluster no longer accepts. */
   error: MemDbError;
 }
 
@@ -57,7 +57,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   readonly #statistics: Statistics;
   readonly #events: Events<ClientEvents>;
   readonly #configuredSeeds: readonly Address[];
-  /** The given seeds and, after a reset, the address at which the new cluster was seen. */
+  /** Addresses to search for nodes: the configured seeds and, after a cluster reset, where the new cluster was seen. */
   #contacts: readonly Address[];
   #seeds: SeedSearch;
   /** Checks that the first node that answered belongs to the right cluster. */
@@ -67,11 +67,11 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   #nodes: Map<number, NodeEntry> = new Map();
   readonly #dialers: Map<NodeEntry, readonly Dialer[]> = new Map();
   #topology: TopologyDescription | undefined = undefined;
-  /** Connections to seeds that no dialer owns yet, because the topology has not identified their nodes. */
+  /** Connections to seed addresses that are not yet assigned to a node, because no topology has identified them. */
   readonly #seedLinks: Set<Link> = new Set();
-  /** The number of the node that last answered at a seed. */
+  /** For each seed address, the number of the node that last answered there. */
   readonly #nodeAt: Map<string, number> = new Map();
-  /** `settling`: the topology is known, and `#settleTimer` limits the wait for the other nodes. */
+  /** Phase of the initial connect: looking for a seed, waiting briefly for the other nodes (`settling`), or done. */
   #opening: 'searching' | 'settling' | 'open' = 'searching';
   readonly #settleTimer: Alarm;
   #whenOpen: ((error?: MemDbError) => void) | undefined;
@@ -120,7 +120,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     return count;
   }
 
-  /** Why no node is connected. */
+  /** A sentence for error messages that says why no node is connected. */
   get unreachableReason(): string {
     return this.lastError?.message ?? 'no seed has answered yet.';
   }
@@ -134,7 +134,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     if (!this.#isClosed) this.#request.send(link);
   }
 
-  /** Replaces each connection by one that authenticates with this key. */
+  /** Replaces each connection by one that authenticates with the given access key. */
   useKey(keyId: string, secret: Uint8Array): void {
     Object.assign(this.#context.credentials, { keyId, secret });
     if (this.#isClosed) return;
@@ -207,7 +207,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#endWatchesIfLockedOut(error);
   }
 
-  /** Never called: a seed connection is ready before this class owns it. */
+  /** Required by `LinkOwner` but never called: seed connections are already ready when this class takes them over. */
   onReady(): void {}
 
   onDraining(): void {}
@@ -239,13 +239,15 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#openIfSettled();
   }
 
-  /** Fails watches, which otherwise retry forever, if a node refuses the key and dials to all others have failed. */
+  /**
+   * Fails all watches, which would retry forever, if a node rejects the access key and no other node can be dialled.
+   */
   #endWatchesIfLockedOut(error: MemDbError): void {
     if (error.code !== 'authentication-failed') return;
     if ([...this.#dialers.values()].flat().every(({ isRefused }) => isRefused)) this.#dispatcher.failLongPolls(error);
   }
 
-  /** Ignores topologies of other clusters: one of their nodes may have taken over an address of this cluster. */
+  /** Applies a received topology, unless it comes from another cluster whose node took over one of our addresses. */
   #onTopology(topology: WireTopology, link: Link): void {
     const { clusterId } = this.#context.credentials;
     if (clusterId === undefined) {
@@ -327,7 +329,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     for (const link of [...this.#seedLinks]) if (!this.#adopt(link)) link.drain();
   }
 
-  /** Reuses a seed connection for its node. Returns false if that node does not need one. */
+  /** Keeps a seed connection as a regular connection to the node that answered. False if that node needs none. */
   #adopt(link: Link): boolean {
     const node = this.#nodes.get(link.peer?.nodeNumber ?? 0);
     const dialer = node && this.#dialersOf(node).find(({ isUp }) => !isUp);
@@ -351,7 +353,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     else if (this.#seedLinks.size === 0) this.#seeds.start();
   }
 
-  /** The client is open once a node is connected, and each other node is connected or has failed once. */
+  /** Completes the initial connect once one node is connected and every other is connected or has failed a dial. */
   #openIfSettled(): void {
     if (this.#opening !== 'settling' || this.up === 0) return;
     for (const node of this.#nodes.values()) {

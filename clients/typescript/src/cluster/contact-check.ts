@@ -6,15 +6,15 @@ import type { Address } from '../ports.js';
 /** Contacts (seed addresses) that take longer to answer are ignored. */
 const ANSWER_MS = 300;
 
-/** The cluster that most contacts belong to, or an error if there is a tie. */
+/** The result of checking the seed addresses: the cluster that most of them belong to, or an error for a tie. */
 export type Verdict =
-  /** `links`: new connections to nodes of that cluster, other than the first contact. */
+  /** The winning cluster's id, and the connections to its nodes that the check opened. */
   { readonly clusterId: Uint8Array; readonly links: readonly Link[] } | { readonly error: MemDbError };
 
 /**
- * Checks that the first contact that answered belongs to the right cluster. A node of another cluster may have taken
- * over the address of a departed node, and may even accept the same key. So the contacts that its topology does not
- * list are asked too, and the cluster that most contacts belong to wins.
+ * Checks that the first contact (seed address) that answered belongs to the right cluster. A node of another cluster
+ * may have taken over the address of a departed node, and may even accept the same key. So the contacts that its
+ * topology does not list are asked too, and the cluster that most contacts belong to wins.
  */
 export class ContactCheck implements LinkOwner {
   readonly #first: Link;
@@ -44,7 +44,7 @@ export class ContactCheck implements LinkOwner {
     else this.#end();
   }
 
-  /** Ends the check without a verdict. */
+  /** Cancels the check of the seed addresses and closes its connections, without reporting a result. */
   stop(): void {
     this.#timeout.stop();
     for (const link of [...this.#dialling, ...this.#answered]) link.drain();

@@ -21,9 +21,9 @@ export class Dialer implements LinkOwner {
   readonly #node: NodeEntry;
   readonly #events: DialerEvents;
   #link: Link | undefined = undefined;
-  /** Set while the link accepts requests. */
+  /** The current connection while it accepts requests; otherwise undefined. */
   #upLink: Link | undefined = undefined;
-  /** Set from the time the link is ready until it is closed, so also while it drains. */
+  /** The current connection from the end of its handshake until it is closed, including while it drains. */
   #servedLink: Link | undefined = undefined;
   readonly #redial: Alarm;
   #failures = 0;
@@ -47,12 +47,12 @@ export class Dialer implements LinkOwner {
     return this.#failures;
   }
 
-  /** Whether the last dial failed. A connection that was lost does not show that its node is gone. */
+  /** Whether the last dial failed. Losing an established connection does not count, as the node may still be up. */
   get isRefused(): boolean {
     return this.#isRefused;
   }
 
-  /** Takes over a connection that is ready. */
+  /** Makes an established connection this dialer's current one, and drains the previous one. */
   adopt(link: Link): void {
     this.#redial.stop();
     const former = this.#link;

@@ -6,7 +6,7 @@ import { connectionLostError } from '../request/failures.js';
 import { type PreparedRequest, readNothing } from '../request/prepared-request.js';
 
 const BEAT_MS = 1000;
-/** After so many beats without an answer to a ping the connection is closed. */
+/** A connection is closed after this many heartbeat intervals without an answer to a ping. */
 const SILENT_BEATS_MAX = 5;
 
 const PING: PreparedRequest = {
@@ -16,10 +16,10 @@ const PING: PreparedRequest = {
   read: readNothing,
 };
 
-/** What a connection had received and sent at the last beat. */
+/** A connection's traffic counters at the last heartbeat check. */
 interface Pulse {
   chunks: number;
-  /** `Link.pushedBytes`. */
+  /** Bytes that the kernel had accepted for sending at the last heartbeat check; 0 if no output was waiting. */
   pushedBytes: number;
   silentBeats: number;
 }

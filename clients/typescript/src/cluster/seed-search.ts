@@ -10,15 +10,18 @@ import { takenOverError } from './contact-check.js';
 const NEXT_SEED_MS = 200;
 const ROUND_FIRST_MS = 50;
 const ROUND_MAX_MS = 1000;
-/** After this many rounds (half a second) in which every answering seed refused, silent seeds are not awaited. */
+/**
+ * After this many passes over the seeds (half a second) in which all that answered rejected the client, the rejection
+ * is reported without waiting for unreachable seeds.
+ */
 const REFUSED_ROUNDS = 3;
 
 export interface SeedSearchEvents {
   /** Whether this seed may lead to a node that lacks a connection. The search skips it otherwise. */
   isWanted(seed: Address): boolean;
-  /** A seed answered and the search is over. The listener must take ownership of the link. */
+  /** Called when a seed has answered, which ends the search. The listener must take ownership of the connection. */
   onFound(link: Link): void;
-  /** Every seed that answers refuses this client with a permanent error. Others may be unreachable. */
+  /** Called when every reachable seed has rejected this client with a permanent error, such as a wrong key. */
   onAllRefused(error: MemDbError): void;
 }
 
@@ -36,13 +39,13 @@ export class SeedSearch implements LinkOwner {
   readonly #events: SeedSearchEvents;
   readonly #dialling: Set<Link> = new Set();
   #isRunning = false;
-  /** Index of the first seed of a round. Each search advances it, so one unhelpful seed cannot block the others. */
+  /** Index of the seed to dial first. It rotates between searches, so that one useless seed is not chosen forever. */
   #first = 0;
-  /** Seeds dialled in this round. */
+  /** Number of seeds tried so far in the current pass over the seed list. */
   #tried = 0;
   #rounds = 0;
   #refusedInRound = 0;
-  /** Consecutive rounds in which all seeds that answered refused this client. */
+  /** Number of consecutive passes over the seed list in which all seeds that answered refused this client. */
   #refusedRounds = 0;
   readonly #nextDial: Alarm;
 
@@ -111,7 +114,7 @@ export class SeedSearch implements LinkOwner {
     }
   }
 
-  /** Undefined when there is none left to dial in this round. */
+  /** Returns the next seed to dial; undefined when the current pass over the seed list is complete. */
   #nextSeed(): Address | undefined {
     while (this.#tried < this.#seeds.length) {
       const seed = this.#seeds[(this.#first + this.#tried++) % this.#seeds.length] as Address;

@@ -6,7 +6,7 @@ import type { Timers } from '../ports.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
 
 const TIMEOUT_MS = 1000;
-/** Pause between two requests. Nodes may still answer with the old topology, or have none before bootstrap. */
+/** Pause between topology requests, to avoid a busy loop while nodes still have the old topology or none. */
 const PAUSE_MS = 100;
 
 const REQUEST: PreparedRequest = {
@@ -39,7 +39,7 @@ export class TopologyRequest {
     this.#onTopology = onTopology;
   }
 
-  /** Sends the request at once, or after the one in flight and a short pause. */
+  /** Requests the topology over `link`: at once, or after the request in flight and a short pause. */
   send(link: Link): void {
     if (this.#isStopped || !link.isReady) return;
     if (this.#isInFlight || this.#pause.isRunning) {

@@ -4,7 +4,7 @@ import { formatUuid, type WireTopology } from '@memdb/protocol';
 export interface NodeDescription {
   readonly number: number;
   readonly id: string;
-  /** "host:port". */
+  /** The address at which the node accepts connections, as "host:port". */
   readonly address: string;
   readonly zone: string;
   readonly host: string;
@@ -18,7 +18,9 @@ export interface TopologyDescription {
   /** The number of replicas of each partition. */
   readonly replicas: number;
   readonly nodes: readonly NodeDescription[];
-  /** For each partition, the numbers of its replicas in the order in which they are asked. */
+  /**
+   * For each partition, its preference list: the node numbers of its replicas, in the order in which they are tried.
+   */
   readonly owners: readonly (readonly number[])[];
 }
 

@@ -1,6 +1,6 @@
 import type { Timer, Timers } from '../ports.js';
 
-/** Holds at most one running timer. */
+/** A restartable one-shot timer: starting it again cancels the pending callback. */
 export class Alarm {
   readonly #timers: Timers;
   #timer: Timer | undefined = undefined;
@@ -14,7 +14,7 @@ export class Alarm {
     return this.#timer !== undefined;
   }
 
-  /** Replaces the running timer, if there is one. */
+  /** Schedules `callback` after `delayMs`, and cancels any callback that was still pending. */
   start(delayMs: number, callback: () => void): void {
     this.stop();
     this.#timer = this.#timers.start(delayMs, () => {

@@ -54,22 +54,22 @@ import type { Turn } from './turn.js';
 
 /** A machine that does not accept a connection within this time counts as unreachable. */
 const DIAL_MS = 3000;
-/** How long the node may take to close its side after this side was closed. */
+/** How long the client waits for the node to close a half-closed connection before destroying it. */
 const CLOSE_MS = 1000;
-/** The buffer is flushed before the end of the event loop turn once it holds this much, so that it stays small. */
+/** A send buffer that exceeds this size is flushed at once, rather than at the end of the event loop iteration. */
 const FLUSH_BYTES = 262144;
 
 /** How this client proves its identity, and the cluster that it expects. */
 export interface Credentials {
-  /** The role that the key belongs to. */
+  /** The role (client or admin) of the access key. */
   readonly role: Role;
   keyId: string;
   secret: Uint8Array;
-  /** 16 random bytes. */
+  /** 16 random bytes that identify this client in the handshake. */
   readonly identity: Uint8Array;
-  /** Undefined until the first topology arrives. */
+  /** The id of the cluster that this client expects; undefined until the first topology arrives. */
   clusterId: Uint8Array | undefined;
-  /** Set permanently once a node with a disk has answered. The client then never switches to another cluster. */
+  /** True once a node with persistent storage has answered. The client then never switches to another cluster id. */
   isPinned: boolean;
 }
 
@@ -79,11 +79,11 @@ export interface OperationHandler {
   /** Sends queued operations, now that `link` has capacity again. */
   pump(link: Link): void;
   /**
-   * `bytes[frame, end)` is the reply to `operation`. For a malformed body it throws ProtocolError before using any of
-   * it, and the link closes.
+   * Handles `bytes[frame, end)`, the reply to `operation`. Throws ProtocolError for a malformed body before using any
+   * of it, and the link closes.
    */
   reply(operation: Operation, link: Link, bytes: Uint8Array, view: DataView, frame: number, end: number): void;
-  /** `link` is closed. `sent` were waiting for replies; the operations in `link.queue` were never sent. */
+  /** Retries or fails the operations of a closed connection: `sent` awaited replies, `link.queue` was never sent. */
   connectionLost(link: Link, sent: readonly Operation[], error: MemDbError): void;
 }
 
@@ -97,18 +97,21 @@ export interface LinkContext {
   readonly handshakeTimeouts: HandshakeTimeouts;
   /** Every connection that is not closed. */
   readonly links: Set<Link>;
-  /** The last connection closed. */
+  /** Called when the client's last connection has closed. */
   onAllClosed(): void;
-  /** A frame came from a node that knows a newer topology. */
+  /** Called when the node behind `link` turns out to know a newer topology than the client. */
   onStaleTopology(link: Link): void;
-  /** The authenticated node at `address` belongs to a new run of this diskless cluster. Its link has closed. */
+  /**
+   * Called when a handshake shows that the client's diskless cluster was restarted under a new `clusterId`. The
+   * connection to `address` is already closed.
+   */
   onSuccessor(address: Address, clusterId: Uint8Array): void;
 }
 
 /** The creator of a connection, which is notified when the connection changes state. */
 export interface LinkOwner {
   onReady(link: Link): void;
-  /** The link accepts no more requests, because it is draining or closed. */
+  /** Called when the connection stops accepting requests, because it is draining or closed. */
   onDraining(link: Link): void;
   onClosed(link: Link, error: MemDbError): void;
 }
@@ -124,14 +127,14 @@ export class Link implements ConnectionHandler, OperationLink {
   readonly queue: OperationList = new OperationList();
   readonly pending: PendingReplies = new PendingReplies();
   readonly window: SendWindow = new SendWindow();
-  /** Reused for every request. */
+  /** A frame header object that is reused for every request, to avoid allocations. */
   readonly #header: FrameHeader = { opcode: 0, flags: 0, correlation: 0, deadlineMs: 0, counter: 0, epoch: 0 };
   owner: LinkOwner;
-  /** The node that answered; known once the connection is ready. */
+  /** The identity and features of the node at the other end; undefined until the handshake completes. */
   peer: ClientHandshakeResult | undefined = undefined;
-  /** The number of chunks received. If it stops growing, the node is silent. */
+  /** The number of socket reads on this connection. While it does not grow, the node is sending nothing. */
   chunks = 0;
-  /** The node sent nothing while a reply was due. Cleared by the next chunk. */
+  /** True if the node has sent nothing for a while although a reply is due. Any received data clears it. */
   isSilent = false;
   /** Monotonic time at which the handshake ended. */
   readyAtMs = 0;
@@ -148,7 +151,7 @@ export class Link implements ConnectionHandler, OperationLink {
   #state: LinkState = 'dialling';
   #handshake: ClientHandshake | undefined = undefined;
   #isCongested = false;
-  /** Runs while nothing is sent because the node is overloaded. */
+  /** Back-off timer after an `overloaded` answer. No requests are sent while it runs. */
   readonly #backoffTimer: Alarm;
   /** How often the node refused a request as `overloaded` since its last success. */
   #refusals = 0;
@@ -156,7 +159,7 @@ export class Link implements ConnectionHandler, OperationLink {
   /** The operation whose reply is being read. */
   #replying: Operation | undefined = undefined;
   #failure: MemDbError | undefined = undefined;
-  /** The node's cluster id, if that is a new run of the expected diskless cluster. */
+  /** The new cluster id, if the handshake showed that the client's diskless cluster has restarted under another id. */
   #successor: Uint8Array | undefined = undefined;
 
   constructor(context: LinkContext, address: Address, owner: LinkOwner) {
@@ -179,12 +182,12 @@ export class Link implements ConnectionHandler, OperationLink {
     return this.#state === 'ready';
   }
 
-  /** The node's number, or its address before it is known; for errors. */
+  /** Names the node in error messages: its number, or its address while the number is unknown. */
   get node(): number | string {
     return this.peer === undefined || this.peer.nodeNumber === 0 ? formatSeed(this.address) : this.peer.nodeNumber;
   }
 
-  /** Whether both sides know a feature. False until the connection is ready. */
+  /** Whether both client and node support a protocol feature. False until the handshake completes. */
   hasFeature(feature: number): boolean {
     return this.peer !== undefined && (this.peer.features & feature) !== 0;
   }
@@ -208,7 +211,7 @@ export class Link implements ConnectionHandler, OperationLink {
     return this.#connection.retainedBytes() === 0 ? 0 : this.#connection.takenBytes();
   }
 
-  /** Sends a request. `hasCapacity` must hold, and the key of a single-key operation must be in the scratch. */
+  /** Sends a request. Requires `hasCapacity` and, for a single-key operation, that `KeyScratch` holds its key. */
   request(operation: Operation, nowMs: number): void {
     const correlation = this.pending.take(operation);
     operation.correlation = correlation;
@@ -251,7 +254,7 @@ export class Link implements ConnectionHandler, OperationLink {
     this.#onWritten(operation, out.end - start);
   }
 
-  /** Rewrites the absolute expiry in the frame at `start` as a time to live, if the node's release needs that. */
+  /** Rewrites the absolute expiry in the frame at `start` as a time to live, for nodes too old to support it. */
   #downgradeExpiry(operation: Operation, start: number): void {
     const { view } = this.#out;
     const body = start + FRAME_HEADER_BYTES;
@@ -260,7 +263,7 @@ export class Link implements ConnectionHandler, OperationLink {
     replaceExpiryByTtl(operation.opcode, view, body, this.#context.ports.clock.wallMs?.() ?? 0);
   }
 
-  /** The `RequestOption` bits of a single-key request. Older nodes do not know option `deadline` (expiry). Hot path. */
+  /** The option bits of a single-key request: asks for the value's expiry if needed and supported. Hot path. */
   #optionsOf({ form }: Operation): number {
     const wantsExpiry = form === Form.version || form === Form.quorum;
     return wantsExpiry && this.hasFeature(Feature.deadline) ? RequestOption.deadline : 0;
@@ -274,7 +277,7 @@ export class Link implements ConnectionHandler, OperationLink {
     if (this.#connection.retainedBytes() > this.#context.settings.maxRetainedBytes) this.#isCongested = true;
   }
 
-  /** The node answered `overloaded`. Shrinks the window and, if nothing else is in flight, pauses sending. */
+  /** Handles an `overloaded` answer: shrinks the send window and, if nothing else is in flight, pauses sending. */
   onOverloaded(): void {
     const { inFlight } = this.pending;
     this.window.onOverloaded(inFlight);
@@ -303,7 +306,7 @@ export class Link implements ConnectionHandler, OperationLink {
     this.#endWhenIdle();
   }
 
-  /** Closes at once. Its operations are handed back now; `owner` is notified when the transport has closed. */
+  /** Closes the connection at once and returns its operations to the dispatcher. `owner` is notified later. */
   destroy(error: MemDbError): void {
     if (this.#state === 'closed') return;
     this.#failure ??= error;
@@ -421,7 +424,7 @@ export class Link implements ConnectionHandler, OperationLink {
     return (peer.features & Feature.diskless) !== 0 && areNamesakes(clusterId, peer.clusterId);
   }
 
-  /** Rejects a node without a cluster once the client knows its own: that node could later join any cluster. */
+  /** Throws if the client knows its cluster and the node is in none yet, since that node might join a different one. */
   #admit(peer: ClientHandshakeResult): void {
     const { credentials } = this.#context;
     const { clusterId } = credentials;
@@ -436,7 +439,7 @@ export class Link implements ConnectionHandler, OperationLink {
     else this.#planFlush();
   }
 
-  /** Accounts for a successful reply of `bytes`. */
+  /** After a successful reply of size `bytes`, resets the overload back-off and updates the average size of reads. */
   #onDone(operation: Operation, bytes: number): void {
     this.#refusals = 0;
     if (!operation.isWrite && operation.prepared?.isLongPoll !== true) this.window.onRead(bytes);
@@ -474,7 +477,7 @@ export class Link implements ConnectionHandler, OperationLink {
     this.#closeTimer.start(CLOSE_MS, () => this.destroy(connectionLostError(this.address, undefined)));
   }
 
-  /** Hands the operations that waited on this connection back to the dispatcher. */
+  /** Marks the connection closed, and returns its unfinished operations to the dispatcher to retry or fail. */
   #handBackOperations(error: MemDbError): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';

@@ -1,7 +1,10 @@
 import type { Operation } from '../request/operation.js';
 
 const SLOTS_FIRST = 64;
-/** The slot is 16 bits of the correlation id. In-flight and abandoned requests may each take half of the slots. */
+/**
+ * Size limit of the table of unanswered requests, whose index is 16 bits of the correlation id. In-flight and abandoned
+ * requests may each fill half of it.
+ */
 const SLOTS_MAX = 65536;
 /** A connection is closed when this many abandoned requests are still unanswered. */
 export const ABANDONED_MAX: number = SLOTS_MAX / 2;
@@ -16,23 +19,23 @@ export const IN_FLIGHT_MAX: number = SLOTS_MAX / 2;
 export class PendingReplies {
   #operations: (Operation | undefined)[] = [];
   #generations: Uint16Array = new Uint16Array(SLOTS_FIRST);
-  /** 1 while a reply is due, also after the caller gave up. */
+  /** For each request slot, 1 while the node still owes a reply, even if the caller has given up. */
   #owed: Uint8Array = new Uint8Array(SLOTS_FIRST);
-  /** The `SendWindow` cost of each unanswered request. */
+  /** For each unanswered request, the bytes that it occupies in the connection's send window. */
   #costs: Float64Array = new Float64Array(SLOTS_FIRST);
   #free: Uint16Array = new Uint16Array(SLOTS_FIRST);
   #freeCount = 0;
   #used = 0;
-  /** Requests whose callers wait for the reply. */
+  /** Number of requests whose callers wait for the reply. */
   inFlight = 0;
-  /** Requests whose callers gave up (deadline, abort, fail-over) and whose replies are still owed. */
+  /** Number of requests whose callers gave up (deadline, abort, fail-over) and whose replies are still owed. */
   abandoned = 0;
-  /** Cost of the request that the last `match` found, even if it was abandoned. */
+  /** Send-window bytes of the request whose reply was last passed to `match`, even if it was abandoned. */
   cost = 0;
   /** After `match` returned undefined: true if the request was abandoned, false if it was never sent. */
   wasAbandoned = false;
 
-  /** Takes a slot for `operation`; returns its correlation id, which is never 0 (the handshake's). */
+  /** Registers `operation` as awaiting a reply. Returns its correlation id, never 0, which the handshake uses. */
   take(operation: Operation): number {
     let slot: number;
     if (this.#freeCount > 0) slot = this.#free[--this.#freeCount] as number;
@@ -48,12 +51,12 @@ export class PendingReplies {
     return (slot | ((this.#generations[slot] as number) << 16)) >>> 0;
   }
 
-  /** Records the request's `SendWindow` cost, which its reply releases. */
+  /** Records how many bytes of the send window a request occupies until its reply arrives. */
   charge(correlation: number, cost: number): void {
     this.#costs[correlation & 0xffff] = cost;
   }
 
-  /** Frees the slot of a reply and returns its operation; if there is none, `wasAbandoned` says why. */
+  /** Removes and returns the operation that awaits this correlation id. If there is none, `wasAbandoned` says why. */
   match(correlation: number): Operation | undefined {
     const slot = correlation & 0xffff;
     if (slot >= this.#used || this.#generations[slot] !== correlation >>> 16 || this.#owed[slot] === 0) {

@@ -1,4 +1,4 @@
-/** Size of the window of a new connection: 3,000 short values. */
+/** Initial size of a connection's send window: enough for 3,000 requests with short values. */
 const FIRST_BYTES: number = 1024 * 1024;
 /** The largest window: more than the bytes in flight at 100 MB/s and a 40 ms round trip. */
 const MOST_BYTES: number = 4 * 1024 * 1024;
@@ -6,15 +6,15 @@ const MOST_BYTES: number = 4 * 1024 * 1024;
 const LEAST_BYTES = 1;
 /** Overhead counted for each request, in addition to its bytes and those of its answer. */
 const REQUEST_BYTES = 256;
-/** The answer size of reads is a moving average: its initial value, and the weight of each new answer. */
+/** Initial value of the moving average of the size of read replies. */
 const FIRST_ANSWER_BYTES = 512;
 const ANSWER_WEIGHT = 0.1;
 /** The part of the window that is left after a node refused a request as overloaded. */
 const KEPT_FRACTION = 0.7;
-/** Growth of the window for each round trip: this fraction of it, plus this many bytes. */
+/** Fraction by which the send window grows for each round trip, in addition to a fixed number of bytes. */
 const STEP_FRACTION = 0.04;
 const STEP_BYTES = 1024;
-/** How long operations are counted to measure their pace, and the weight of each new measurement. */
+/** Interval over which the client measures how fast queued operations are sent. */
 const PACE_MS = 50;
 const PACE_WEIGHT = 0.25;
 
@@ -28,9 +28,9 @@ export class SendWindow {
   #bytes = FIRST_BYTES;
   #unanswered = 0;
   #answerBytes = FIRST_ANSWER_BYTES;
-  /** Answers still to come to requests that were sent before the window shrank. They must not shrink it again. */
+  /** Number of answers still due for requests sent before the window last shrank. They must not shrink it again. */
   #outdated = 0;
-  /** When the measurement of the pace began; below 0 until the first waiting operation was sent. */
+  /** Start of the current measurement of the queue's drain rate; negative until a queued operation has been sent. */
   #sinceMs = -1;
   #begun = 0;
   #msEach = 0;
@@ -40,14 +40,14 @@ export class SendWindow {
     return this.#unanswered < this.#bytes;
   }
 
-  /** Accounts for a request that is sent; returns its cost, to be passed to `onAnswer`. */
+  /** Charges a sent request to the send window. Returns the bytes charged, which `onAnswer` later releases. */
   onRequest(bytes: number, isRead: boolean): number {
     const cost = bytes + REQUEST_BYTES + (isRead ? this.#answerBytes : 0);
     this.#unanswered += cost;
     return cost;
   }
 
-  /** Accounts for an answer. `hasQueue`: operations are queued for this connection. */
+  /** Releases an answered request's `cost` bytes from the window, and grows the window if operations are queued. */
   onAnswer(cost: number, hasQueue: boolean): void {
     this.#unanswered -= cost;
     if (this.#outdated > 0) this.#outdated--;
@@ -60,21 +60,21 @@ export class SendWindow {
     this.#answerBytes += (bytes - this.#answerBytes) * ANSWER_WEIGHT;
   }
 
-  /** The node refused a request as `overloaded`. `unanswered`: requests that it has not answered yet. */
+  /** Shrinks the send window after an `overloaded` answer. `unanswered` is the number of requests still in flight. */
   onOverloaded(unanswered: number): void {
     if (this.#outdated > 0 || this.#bytes <= LEAST_BYTES) return;
     this.#outdated = unanswered;
     this.#bytes = Math.max(LEAST_BYTES, this.#bytes * KEPT_FRACTION);
   }
 
-  /** Restarts the pace measurement when an operation enters the empty queue. */
+  /** Restarts the measurement of the queue's drain rate when an operation enters the empty queue. */
   onQueue(): void {
     this.#sinceMs = -1;
     this.#begun = 0;
     this.#msEach = 0;
   }
 
-  /** Updates the pace measurement when a queued operation is sent. */
+  /** Updates the measurement of the queue's drain rate when a queued operation is sent. */
   onDequeued(nowMs: number): void {
     // The measurement starts with the first send, so that the round trip before it does not count.
     if (this.#sinceMs < 0) {
@@ -90,7 +90,7 @@ export class SendWindow {
     this.#begun = 0;
   }
 
-  /** Estimated wait behind `count` queued operations; 0 while the pace is unknown. */
+  /** Estimated wait behind `count` queued operations; 0 while the queue's drain rate is unknown. */
   waitMs(count: number): number {
     return count * this.#msEach;
   }

@@ -1,4 +1,4 @@
-/** Counters stay below 2^53, so that a number holds them exactly. */
+/** The largest Lamport counter. It is below 2^53, so that a JavaScript number holds it exactly. */
 const COUNTER_MAX: number = Number.MAX_SAFE_INTEGER;
 
 /**
@@ -6,16 +6,16 @@ const COUNTER_MAX: number = Number.MAX_SAFE_INTEGER;
  * everything that the client has read or written before.
  */
 export class Session {
-  /** The highest counter seen. Only `observe` raises it. It is 0 again after a `reset` event. */
+  /** The highest Lamport counter that the client has seen. It returns to 0 when the cluster is reset. */
   counter: number;
-  /** Epoch of the topology that requests are routed by; 0 before the first. */
+  /** Epoch of the topology that requests are routed by; 0 until a topology is known. */
   epoch = 0;
 
   constructor(token: number) {
     this.counter = token;
   }
 
-  /** Raises `counter`; the client calls it for every frame. Hot path. */
+  /** Advances the client's Lamport clock to at least `counter`. Called for every received frame. Hot path. */
   observe(counter: number): void {
     if (counter > this.counter) this.counter = counter;
   }

@@ -16,7 +16,7 @@ export class Turn {
     this.#timers = timers;
   }
 
-  /** Monotonic milliseconds, read at most once in a turn. */
+  /** Monotonic milliseconds, cached for the current iteration of the event loop. */
   nowMs(): number {
     if (this.#nowMs < 0) {
       this.#nowMs = this.#clock.monotonicMs();
@@ -25,7 +25,7 @@ export class Turn {
     return this.#nowMs;
   }
 
-  /** Flushes `link` at the end of this turn. */
+  /** Flushes `link` at the end of the current iteration of the event loop. */
   planFlush(link: { flush(): void }): void {
     this.#unflushed.push(link);
     this.#planEnd();

@@ -23,21 +23,21 @@ import type { Operations } from './operations.js';
 import type { Routes } from './routes.js';
 import type { WriteOrder } from './write-order.js';
 
-/** Space for the items of a batch: the frame size that every node accepts, minus header, 4 fixed bytes and a ttlMs. */
+/** Bytes available for the items of a batch frame: the frame size that every node accepts, minus the fixed fields. */
 const BODY_BYTES_MAX: number = FRAME_BYTES_FLOOR - FRAME_HEADER_BYTES - 4 - TTL_BYTES;
-/** The key and value lengths of a setMany entry; a getMany key needs fewer bytes. */
+/** Overhead of one batch item: the two length fields of a setMany entry. A getMany key needs less. */
 const ITEM_FIXED_BYTES = 8;
 
 const FORMS = { text: Form.text, bytes: Form.bytes, set: Form.nothing } as const;
 
-/** The part of a `BatchItem` that callers get. `bytes` is the value in the form that they asked for. */
+/** The reply for one key of a batch: an error, or in `bytes` the value as text or bytes, as the caller asked. */
 interface Answer {
   readonly kind: string;
   readonly bytes?: unknown;
   readonly error?: MemDbError;
 }
 
-/** Keys gathered for one frame on one connection. */
+/** The keys of a batch that will be sent together in one frame on one connection. */
 interface Group {
   indexes: number[];
   bytes: number;
@@ -50,7 +50,7 @@ export class Batches {
   readonly #order: WriteOrder;
   readonly #dispatch: (operation: Operation) => void;
 
-  /** `dispatch` routes an operation again. */
+  /** `dispatch` is the callback that routes and sends keys of a batch that have to be requested again. */
   constructor(operations: Operations, scratch: KeyScratch, dispatch: (operation: Operation) => void) {
     this.#operations = operations;
     this.#scratch = scratch;
@@ -58,7 +58,7 @@ export class Batches {
     this.#dispatch = dispatch;
   }
 
-  /** Sends the keys of `operation` with new operations, one for each frame, and retires `operation`. */
+  /** Splits a batch operation into one new operation per frame, sends those, and releases the original. */
   scatter(operation: Operation, part: BatchPart, routes: Routes): void {
     const groups = new Map<Link, Group>();
     const unrouted: number[] = [];
@@ -80,8 +80,8 @@ export class Batches {
   }
 
   /**
-   * Consumes the reply `bytes[frame, end)`. Refused keys that may be retried stay in `operation`, and their error is
-   * returned. Throws ProtocolError before using any part of a malformed reply.
+   * Records the per-key results of the batch reply `bytes[frame, end)`. Keys to retry stay in `operation`; their error
+   * is returned. Throws ProtocolError before using any part of a malformed reply.
    */
   gather(
     operation: Operation,
@@ -169,7 +169,7 @@ export class Batches {
   }
 }
 
-/** One answer for each key of `part`, in order. Throws ProtocolError. */
+/** Decodes a batch reply into one answer for each requested key, in order. Throws ProtocolError if it is malformed. */
 function readAnswers(
   { opcode }: Operation,
   { batch, indexes, isAlone }: BatchPart,

@@ -33,9 +33,9 @@ import { Operations, type OperationsContext } from './operations.js';
 import type { Routes } from './routes.js';
 import type { Statistics } from './statistics.js';
 
-/** What the dispatcher needs of the client around it. */
+/** The dependencies and callbacks that the client passes to its dispatcher. */
 export interface DispatcherContext extends OperationsContext {
-  /** A node answered that it knows a newer topology. */
+  /** Called when a node's answer shows that the client's topology is out of date. */
   onStaleTopology(link: Link): void;
   /** Why no node is connected, as a sentence. */
   unreachableReason(): string;
@@ -47,9 +47,9 @@ export interface DispatcherContext extends OperationsContext {
  * delayed first attempt could overwrite a newer write of another client.
  */
 export class Dispatcher implements OperationHandler {
-  /** Undefined until the first topology arrives. */
+  /** The routing table of the current topology; undefined until the first topology arrives. */
   routes: Routes | undefined = undefined;
-  /** The number of cluster resets: how often the client has switched to a diskless cluster's new run. */
+  /** The number of cluster resets seen: how often the client's diskless cluster has restarted without its data. */
   era = 0;
   readonly operations: Operations;
   readonly turn: Turn;
@@ -73,13 +73,13 @@ export class Dispatcher implements OperationHandler {
     this.#batches = new Batches(this.operations, context.scratch, (operation) => this.dispatch(operation));
   }
 
-  /** `operation` comes from `operations.pool.take()` and is filled in. */
+  /** Starts the timeout of an operation and sends it. The caller takes it from the pool and fills it in first. */
   start(operation: Operation): void {
     this.operations.begin(operation);
     this.dispatch(operation);
   }
 
-  /** `start` for one of several attempts that share a deadline. */
+  /** Starts an operation with an absolute deadline, so that several attempts of one call can share it. */
   startUntil(operation: Operation, deadlineAt: number): void {
     this.operations.begin(operation);
     operation.deadlineAt = deadlineAt;
@@ -136,13 +136,13 @@ export class Dispatcher implements OperationHandler {
     for (const operation of this.operations.takeParked()) this.dispatch(operation);
   }
 
-  /** Called on a cluster reset. Keys have other hashes in the new cluster, so the write order is dropped. */
+  /** Counts a cluster reset, and forgets the order of earlier writes, as keys hash differently in the new cluster. */
   beginEra(): void {
     this.era++;
     this.operations.order.forget();
   }
 
-  /** Ends the long polls that wait for a connection. Other operations have short time limits, and keep waiting. */
+  /** Fails the long polls that wait for a connection. Other operations keep waiting, as they time out soon anyway. */
   failLongPolls(error: MemDbError): void {
     for (const operation of this.operations.takeParked()) {
       if (operation.prepared?.isLongPoll === true) this.operations.fail(operation, error);
@@ -181,7 +181,7 @@ export class Dispatcher implements OperationHandler {
     for (const operation of unsent) this.dispatch(operation);
   }
 
-  /** `dispatch` for a single-key operation whose key is in the scratch. */
+  /** Routes and sends a single-key operation. Its key must already be loaded into the shared `KeyScratch` buffer. */
   #dispatchKey(operation: Operation): void {
     const { operations, routes } = this;
     if (routes === undefined) {
@@ -250,7 +250,7 @@ export class Dispatcher implements OperationHandler {
     this.dispatch(operation);
   }
 
-  /** Called at the deadline, at the end of a back-off, and when the node may have gone silent. */
+  /** Handles an operation's timer: times it out, retries it after a back-off, or fails over from a silent node. */
   #due(operation: Operation, nowMs: number): void {
     const { state, link } = operation;
     if (nowMs >= operation.deadlineAt) {

@@ -5,7 +5,7 @@ import { Operation } from '../request/operation.js';
 
 const FIRST = 256;
 const NEVER: number = Number.POSITIVE_INFINITY;
-/** A node counts as silent after this long without a byte, or after a quarter of the request's time limit. */
+/** A node counts as unresponsive after sending nothing for this long, or for a quarter of the timeout if less. */
 const SILENCE_MS = 500;
 const SILENCE_PARTS = 4;
 
@@ -24,7 +24,7 @@ export class OperationPool {
   #alarmMs: number = NEVER;
   readonly #onDue: (operation: Operation, nowMs: number) => void;
 
-  /** `onDue` must set the operation's next due time, or return it to the pool. */
+  /** `onDue` is called when an operation's timer fires. It must set a new timer or return the operation to the pool. */
   constructor(turn: Turn, timers: Timers, onDue: (operation: Operation, nowMs: number) => void) {
     this.#turn = turn;
     this.#alarm = new Alarm(timers);
@@ -51,7 +51,7 @@ export class OperationPool {
     this.#free[this.#freeCount++] = operation.index;
   }
 
-  /** Makes a sent or queued operation due at its deadline, or earlier when its node would count as silent. Hot path. */
+  /** Sets an operation's timer to its deadline, or to the earlier time to check that its node responds. Hot path. */
   follow(operation: Operation): void {
     const silenceMs = Math.min(SILENCE_MS, operation.timeoutMs / SILENCE_PARTS);
     this.dueAt(operation, Math.min(operation.deadlineAt, this.#turn.nowMs() + silenceMs));

@@ -12,7 +12,7 @@ import { SignalWatch } from './signal-watch.js';
 import type { Statistics } from './statistics.js';
 import { WriteOrder } from './write-order.js';
 
-/** Delay before an operation that met a crowded queue is tried once more, and refused if the queue is still crowded. */
+/** Load shedding: an operation that finds the queue too long retries once after this delay, and then fails. */
 const SHED_DELAY_MS = 4;
 
 export interface OperationsContext {
@@ -55,7 +55,7 @@ export class Operations {
     this.#maxQueued = settings.maxQueued;
   }
 
-  /** Operations that wait for a connection, or for capacity on one. */
+  /** The number of operations that wait for a connection, or for capacity on one. */
   get queued(): number {
     return this.#queued;
   }
@@ -73,7 +73,7 @@ export class Operations {
     if (operation.signal !== undefined) this.#signals.add(operation, operation.signal);
   }
 
-  /** A copy of `operation`, with the same deadline and signal, for some keys of its batch. */
+  /** Creates an operation for a subset of a batch's keys, with the same options, deadline and abort signal. */
   fork(operation: Operation, part: BatchPart): Operation {
     const fork = this.pool.take();
     fork.opcode = operation.opcode;
@@ -93,7 +93,7 @@ export class Operations {
     return fork;
   }
 
-  /** Sends an operation, or queues it while `link` is full. Unless it is a batch, its key is in the scratch. Hot path. */
+  /** Sends an operation, or queues it while `link` is full. A single key must be in `KeyScratch` already. Hot path. */
   sendOrQueue(operation: Operation, link: Link): void {
     operation.link = link;
     if (link.hasCapacity && link.queue.length === 0) {
@@ -191,7 +191,7 @@ export class Operations {
     }
   }
 
-  /** Calls `callback` as soon as every operation of a caller has ended. */
+  /** Calls `callback` as soon as no operation is unfinished, not counting internal ones such as pings. */
   whenIdle(callback: () => void): void {
     if (this.live === 0) callback();
     else this.#whenIdle = callback;

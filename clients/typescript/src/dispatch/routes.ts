@@ -36,7 +36,7 @@ export interface KeyPlace {
   readonly hash: number;
   readonly partition: number;
   readonly epoch: number;
-  /** Numbers of the replicas, in the order in which they are asked. */
+  /** The key's preference list: the node numbers of its replicas, in the order in which they are tried. */
   readonly owners: readonly number[];
 }
 
@@ -54,7 +54,7 @@ export class Routes {
   readonly #preferenceLists: Uint16Array;
   #roundRobin = 0;
 
-  /** `nodes` has an entry for every node that the topology names. */
+  /** Builds the routing table for a topology. `nodes` must have an entry for every node in the topology. */
   constructor(topology: WireTopology, nodes: readonly NodeEntry[]) {
     this.epoch = topology.epoch;
     this.hashSeed = topology.hashSeed;
@@ -70,7 +70,9 @@ export class Routes {
     }
   }
 
-  /** The connection for a prepared request after `attempts` failures; undefined if no such node is connected. */
+  /**
+   * Picks a connection for a request's target, moving on by one replica per failed attempt; undefined if none is up.
+   */
   find(target: Target, attempts: number): Link | undefined {
     switch (target.kind) {
       case 'any':
@@ -92,7 +94,9 @@ export class Routes {
     return this.#pickReplica(partitionOfHash(hash, this.#partitions), hash, skip);
   }
 
-  /** `hash` chooses among several connections to a node. */
+  /**
+   * Picks a connection to a replica of `partition`, starting at replica `skip`. `hash` selects among its connections.
+   */
   #pickReplica(partition: number, hash: number, skip: number): Link | undefined {
     const first = (partition % this.#partitions) * this.replicas;
     let silent: Link | undefined;
@@ -110,7 +114,7 @@ export class Routes {
     return Math.min(this.replicas, this.nodes.filter(({ ready }) => ready.length > 0).length);
   }
 
-  /** The partition and replicas of a key. Not hot. */
+  /** Returns the partition and replicas of a key. Not on the hot path. */
   placeOf(key: Uint8Array): KeyPlace {
     const hash = hashOf({ namespace: Namespace.key, key }, this.hashSeed);
     const partition = partitionOfHash(hash, this.#partitions);
@@ -120,7 +124,7 @@ export class Routes {
     return { hash, partition, epoch: this.epoch, owners };
   }
 
-  /** A connection to any node, a different one each time, and a silent one only if there is no other. */
+  /** Picks a connection to any node, round-robin. An unresponsive node is picked only if there is no other. */
   any(): Link | undefined {
     let silent: Link | undefined;
     for (let at = 0; at < this.nodes.length; at++) {

@@ -13,7 +13,9 @@ export class SignalWatch {
   readonly #signals: Map<AbortSignal, Listened> = new Map();
   readonly #abort: (operation: Operation) => void;
 
-  /** `abort` must end the operation and `drop` it. */
+  /**
+   * `abort` is called for each operation whose signal fires. It must end the operation and unregister it with `drop`.
+   */
   constructor(abort: (operation: Operation) => void) {
     this.#abort = abort;
   }

@@ -1,17 +1,17 @@
-/** Totals since the client was created. */
+/** Counts of operations and connections since the client was created. */
 export interface Statistics {
-  /** Operations called; a key of `getMany` or `setMany` counts as one. */
+  /** Number of operations called; each key of `getMany` or `setMany` counts as one. */
   operations: number;
   succeeded: number;
   /** Operations that failed without any effect. */
   notApplied: number;
   /** Operations that failed but may have been applied. */
   unknown: number;
-  /** Attempts after the first one of an operation. */
+  /** Number of retries, summed over all operations. */
   retries: number;
   /** Connections that were lost after they had been up. */
   connectionsLost: number;
-  /** Connections made after the first ones to each node. */
+  /** Number of connections that were opened to replace an earlier connection to the same node. */
   reconnects: number;
 }
 
@@ -19,12 +19,12 @@ export function createStatistics(): Statistics {
   return { operations: 0, succeeded: 0, notApplied: 0, unknown: 0, retries: 0, connectionsLost: 0, reconnects: 0 };
 }
 
-/** `db.stats`: the totals, and the current load. */
+/** The value of `db.stats`: the client's cumulative counters and its current load. */
 export interface ClientStatistics extends Readonly<Statistics> {
   /** Operations that were called and have not ended. */
   readonly inProgress: number;
   /** The part of `inProgress` that waits in the client for a connection, or for capacity on one. */
   readonly queued: number;
-  /** Connections that take requests. */
+  /** Number of connections that currently accept requests. */
   readonly connections: number;
 }

@@ -1,8 +1,8 @@
 import type { Link } from '../connection/link.js';
 
-/** Buckets of key hashes, 192 KiB in all. A collision may cost an extra hop or a search, but never reorders writes. */
+/** Size of the hash tables (192 KiB) that track writes by key. A collision costs time, but never reorders writes. */
 const BUCKETS = 16384;
-/** How many recent writes `isLast` can search: 256 KiB, and 50 µs for a full search. */
+/** How many recent writes are remembered to detect a later write to the same key: 256 KiB, searched in 50 µs. */
 const LOG_LENGTH = 65536;
 
 /**
@@ -27,7 +27,7 @@ export class WriteOrder {
     return this.#next;
   }
 
-  /** Whether no later write to this key was called. False if the write is too old to check. */
+  /** Whether write number `sequence` is still the latest to the key with this hash. False if it is too old to check. */
   isLast(hash: number, sequence: number): boolean {
     if (this.#last[hash & (BUCKETS - 1)] === sequence) return true;
     const later = (this.#next - sequence) >>> 0;
@@ -38,7 +38,7 @@ export class WriteOrder {
     return true;
   }
 
-  /** Makes all writes so far too old for `isLast`. */
+  /** Forgets all writes so far, so that none counts as the latest to its key and none is resent. */
   forget(): void {
     this.#last.fill(0);
     this.#next = (this.#next + LOG_LENGTH) >>> 0;
@@ -50,7 +50,10 @@ export class WriteOrder {
     return this.#inFlight[bucket] === 0 ? undefined : this.#links[bucket];
   }
 
-  /** `linkInUse` for a read. A read need not follow those writes if it is a retry or their node is silent. */
+  /**
+   * The connection that a read must use to stay behind in-flight writes to its key. Undefined if there are none, if the
+   * read is a retry, or if their node is unresponsive.
+   */
   linkForRead(hash: number, attempts: number): Link | undefined {
     const link = this.linkInUse(hash);
     return link === undefined || link.isSilent || attempts > 0 ? undefined : link;
@@ -63,7 +66,7 @@ export class WriteOrder {
     this.#links[bucket] = link;
   }
 
-  /** Undoes `bind` when the write is answered, abandoned or taken off its connection. */
+  /** Records that a write to the key with this hash has left its connection: answered, abandoned or rerouted. */
   unbind(hash: number): void {
     const bucket = hash & (BUCKETS - 1);
     if (--(this.#inFlight[bucket] as number) === 0) this.#links[bucket] = undefined;

@@ -4,9 +4,9 @@ import type { TlsOptions } from '../options.js';
 import type { Address, Connection, ConnectionHandler, Transport } from '../ports.js';
 import { TlsTrust } from './tls-trust.js';
 
-/** The most bytes of one read: many times a full pipeline of 64 replies of 100 bytes. */
+/** Size of the receive buffer, and so the limit of one socket read. It holds thousands of short replies. */
 const RECEIVE_BYTES = 256 * 1024;
-/** Space before the received bytes, into which the frame reader moves a partial frame. */
+/** Free space at the start of the receive buffer, where a partial frame is copied to join its continuation. */
 const HEADROOM_BYTES = 64 * 1024;
 
 /**
@@ -79,11 +79,14 @@ function dialTls(
 interface WriteCounts {
   readonly bytesWritten?: number;
   readonly writeQueueSize?: number;
-  /** For TLS, which passes each write on at once: the TCP handle, which counts what really leaves. */
+  /** The TCP handle under a TLS socket. Only its counters show what was really sent, as TLS forwards writes at once. */
   readonly _parent?: WriteCounts;
 }
 
-/** Uses the handle, because the stream counts a write only when all of it has left. */
+/**
+ * Total bytes that the kernel has accepted from a socket. Read from the internal handle, because the stream does not
+ * count partial writes.
+ */
 function takenBytes(socket: Socket): number {
   const { _handle: own } = socket as unknown as { readonly _handle?: WriteCounts | null };
   const handle = own?._parent ?? own;

@@ -4,13 +4,13 @@ import { createSecureContext, type SecureContext, type SecureContextOptions } fr
 import { MemDbError } from '@memdb/protocol';
 import type { TlsOptions } from '../options.js';
 
-/** The certificates that connections trust. */
+/** The certificate authorities that the client's TLS connections trust. */
 export class TlsTrust {
   readonly #options: TlsOptions;
   #fileText = '';
   #context: SecureContext;
 
-  /** Throws MemDbError `bad-request` when `caFile` cannot be used. */
+  /** Loads the trusted certificates. Throws MemDbError `bad-request` if `caFile` is unreadable or has none. */
   constructor(options: TlsOptions) {
     const { ca, caFile } = options;
     this.#options = options;
@@ -22,7 +22,7 @@ export class TlsTrust {
     }
   }
 
-  /** The context for a new connection. If `caFile` has become unusable, its last good content stays trusted. */
+  /** The TLS context for a new connection. Rereads `caFile`; if that fails, its last good content stays trusted. */
   context(): SecureContext {
     const { caFile } = this.#options;
     if (caFile === undefined) return this.#context;

@@ -12,10 +12,10 @@ export type BatchKind = 'text' | 'bytes' | 'set';
 export class Batch {
   readonly kind: BatchKind;
   readonly keys: readonly Key[];
-  /** Empty for a getMany. */
+  /** The values of a setMany, in the order of `keys`; empty for a getMany. */
   readonly values: readonly Value[];
   readonly hashes: Uint32Array;
-  /** For a setMany: the `Operation.sequence` of each key. */
+  /** For each key of a setMany, the write's position in the client's call order. */
   readonly sequences: Uint32Array;
   readonly #results: (ManyResult<unknown> | undefined)[];
   #missing: number;
@@ -56,9 +56,9 @@ export class Batch {
 /** The keys of a batch that one operation handles. */
 export class BatchPart {
   readonly batch: Batch;
-  /** Positions of the keys that have no result yet. */
+  /** Indexes into the batch's `keys` of the keys that have no result yet. */
   indexes: readonly number[];
-  /** The keys are sent one at a time as plain gets or sets, because their values do not fit into one batch frame. */
+  /** True if the keys are sent as individual gets or sets, because their values do not fit into one batch frame. */
   readonly isAlone: boolean;
 
   constructor(batch: Batch, indexes: readonly number[], isAlone: boolean) {

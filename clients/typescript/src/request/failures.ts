@@ -55,7 +55,10 @@ export function timeoutError(operation: Operation, isSent: boolean): MemDbError 
   });
 }
 
-/** The time ran out between retries. No attempt was applied, or the operation would not have been retried. */
+/**
+ * The error for an operation whose time ran out between retries. Its outcome is `not-applied`, because only attempts
+ * without effect are retried.
+ */
 export function gaveUpError(last: MemDbError, attempts: number, timeoutMs: number): MemDbError {
   const tries = attempts === 1 ? 'once' : `${attempts} times`;
   return new MemDbError(last.code, `${last.message} (tried ${tries} within ${timeoutMs} ms)`, {
@@ -70,7 +73,7 @@ export function unreachableError(timeoutMs: number, reason: string): MemDbError 
   return new MemDbError('unavailable', `No node of the cluster answered within ${timeoutMs} ms: ${reason}`);
 }
 
-/** The target node is unreachable or, if `address` is undefined, does not exist. */
+/** The error for a request to a specific node that is unreachable or, if `address` is undefined, does not exist. */
 export function nodeUnreachableError(node: number, address: Address | undefined, timeoutMs: number): MemDbError {
   const message =
     address === undefined
@@ -79,7 +82,7 @@ export function nodeUnreachableError(node: number, address: Address | undefined,
   return new MemDbError('unavailable', message, { node });
 }
 
-/** The node's release does not have the operation. */
+/** The error for an operation that the node's release is too old to support. */
 export function olderNodeError(node: number | string, refusal: MemDbError): MemDbError {
   const message = `Node ${node} is of an earlier release, which does not know this operation: upgrade all nodes first.`;
   return new MemDbError('not-supported', message, { node, cause: refusal });
@@ -98,7 +101,10 @@ export function connectionLostError(address: Address, cause: Error | undefined):
   });
 }
 
-/** When every address of a name fails, Node.js reports an AggregateError without a message. */
+/**
+ * The message of a connection error. Joins the parts of an AggregateError, which Node.js reports without a message when
+ * every address of a host name fails.
+ */
 function reasonOf(cause: Error): string {
   return cause instanceof AggregateError ? cause.errors.map(reasonOf).join('; ') : cause.message;
 }
@@ -132,7 +138,7 @@ export function successorError(address: Address): MemDbError {
   return new MemDbError('unavailable', message, { node });
 }
 
-/** The request belongs to the cluster as it was before a reset. */
+/** The error for a request that cannot continue because the cluster has restarted without its data. */
 export function resetError(): MemDbError {
   const message = 'The cluster has restarted without its data since this began, so it was not continued. Begin anew.';
   return new MemDbError('connection-lost', message, { outcome: 'not-applied', retryable: false });
@@ -154,7 +160,7 @@ export function abortedError(operation: Operation, isSent: boolean): MemDbError 
   });
 }
 
-/** The signal had fired before the operation was called. */
+/** The error for an operation whose abort signal had already fired when it was called. */
 export function abortedBeforeError(signal: AbortSignal): MemDbError {
   const message = `The operation was aborted before it began. ${NO_EFFECT}`;
   return new MemDbError('aborted', message, { outcome: 'not-applied', cause: signal.reason });
@@ -193,13 +199,13 @@ export function queueFullError(maxQueued: number): MemDbError {
   );
 }
 
-/** The node is so far behind that the operation would wait too long in the queue. */
+/** The error for an operation that is shed because it would wait too long in the client's queue for a node. */
 export function backlogError(node: number | string, waiting: number): MemDbError {
   const message = `Node ${node} does not keep up: ${waiting} operations wait for it already. ${NO_EFFECT} Have fewer in flight at once, or try again later.`;
   return new MemDbError('overloaded', message, { node });
 }
 
-/** Errors that no retry can fix, because a key, a URL or a version has to be corrected. */
+/** Errors that no retry can fix, because an access key, a URL or a version has to be corrected. */
 const lasting: ReadonlySet<ErrorCodeName> = new Set<ErrorCodeName>([
   'authentication-failed',
   'not-permitted',

@@ -1,10 +1,10 @@
 import { KEY_BYTES_HARD_MAX, keyHash, STORED_KEY_BYTES_MAX } from '@memdb/protocol';
 import type { Key } from '../options.js';
 
-/** Each character of a string takes at most three bytes. */
+/** Size of the key buffer: the longest key at three bytes per character, the worst case of UTF-8. */
 const SCRATCH_BYTES: number = STORED_KEY_BYTES_MAX * 3;
 
-/** Up to this length, a loop over characters is faster than `TextEncoder.encodeInto` (by 20 ns for 16). */
+/** Keys up to this length are encoded by a loop, which beats `TextEncoder.encodeInto` (by 20 ns at 16 characters). */
 const SHORT_LENGTH = 24;
 
 /**
@@ -24,7 +24,7 @@ export class KeyScratch {
     this.view = new DataView(memory);
   }
 
-  /** Makes `key` the current key and returns its length. A key above `STORED_KEY_BYTES_MAX` may not be copied. */
+  /** Encodes `key` into the shared buffer and returns its length. For an oversized key, only the length is usable. */
   load(key: Key): number {
     if (key.length > STORED_KEY_BYTES_MAX) this.length = key.length;
     else if (typeof key === 'string') {

@@ -4,7 +4,7 @@ import type { Address } from '../ports.js';
 import type { BatchPart } from './batch.js';
 import type { PreparedRequest } from './prepared-request.js';
 
-/** How the reply is turned into the caller's result. */
+/** The kinds of result that an operation can have, which determine how its reply is decoded. */
 export const Form = {
   text: 0,
   bytes: 1,
@@ -12,7 +12,7 @@ export const Form = {
   presence: 3,
   quorum: 4,
   batch: 5,
-  /** By the `read` function of a `PreparedRequest`. */
+  /** The reply is decoded by the `read` function of the operation's `PreparedRequest`. */
   prepared: 6,
   version: 7,
   /** An internal request (topology, ping). No caller waits for it, and it is not retried. */
@@ -20,18 +20,18 @@ export const Form = {
 } as const;
 export type Form = (typeof Form)[keyof typeof Form];
 
-/** Where an operation is between its call and its end. */
+/** The lifecycle states of an operation. */
 export const State = { idle: 0, queued: 1, sent: 2, backingOff: 3 } as const;
 export type State = (typeof State)[keyof typeof State];
 
-/** The part of `Link` that operations use: the connection that an operation was sent on, or waits for. */
+/** The connection that an operation was sent on or is queued for, reduced to the members that operations need. */
 export interface OperationLink {
-  /** The node's number, or its address before it is known. */
+  /** The node's number, or its address while the number is unknown. */
   readonly node: number | string;
   readonly address: Address;
-  /** Chunks received so far. */
+  /** The number of socket reads on this connection so far. */
   readonly chunks: number;
-  /** The node sent nothing while a reply was due. */
+  /** True if the node has sent nothing for a while although a reply is due. */
   isSilent: boolean;
   /** Stops waiting for the reply to this operation. */
   abandon(operation: Operation): void;
@@ -42,22 +42,24 @@ export interface OperationLink {
  * caller's arguments, kept for retries.
  */
 export class Operation {
-  /** Index in the pool and in its table of due times. */
+  /** This object's index in the operation pool and in the pool's array of timers. */
   readonly index: number;
   state: State = State.idle;
   opcode = 0;
   form: Form = Form.nothing;
-  /** Consistency level, or for quorumGet the number of replies, as on the wire. */
+  /** The wire code of the consistency level or, for a quorumGet, of how many replicas must answer. */
   level = 0;
   isWrite = false;
   key: Key = '';
   value: Value = '';
   /** Milliseconds until the value of a set or setMany expires; 0: never. */
   ttlMs = 0;
-  /** Instead of `ttlMs`: when it expires, in Unix milliseconds. */
+  /** When the written value expires, in Unix milliseconds, as an alternative to `ttlMs`; 0 if not given. */
   expiresAtMs = 0;
   part: BatchPart | undefined = undefined;
-  /** Undefined for a plain operation on keys. */
+  /**
+   * The request with its body already encoded; undefined for ordinary reads and writes, which are encoded when sent.
+   */
   prepared: PreparedRequest | undefined = undefined;
   resolve: (value: never) => void = ignore;
   reject: (error: MemDbError) => void = ignore;
@@ -67,13 +69,15 @@ export class Operation {
   hash = 0;
   /** The write's position in call order (`WriteOrder`). 0 before the first attempt. */
   sequence = 0;
-  /** The connection it was sent on or waits for. */
+  /** The connection that the operation was sent on or is queued for. */
   link: OperationLink | undefined = undefined;
   /** The correlation id of the request that was sent. */
   correlation = 0;
-  /** `link.chunks` at the time of sending. If that has not changed since, the node is silent and not just slow. */
+  /**
+   * The connection's count of socket reads when the request was sent. If it has not grown, the node is unresponsive.
+   */
   chunksAtSend = 0;
-  /** Failed attempts so far; also which replica of the preference list comes next. */
+  /** The number of failed attempts so far. It is also the index in the preference list of the replica to try next. */
   attempts = 0;
   /** Why the last attempt failed. */
   lastError: MemDbError | undefined = undefined;
@@ -85,7 +89,7 @@ export class Operation {
     this.index = index;
   }
 
-  /** Whether the operation changes anything. Such a request is resent only after a `not-applied` answer. Not hot. */
+  /** Whether the operation changes anything. If so, it is resent only after a `not-applied` answer. */
   get hasEffect(): boolean {
     return this.isWrite || this.prepared?.hasEffect === true;
   }

@@ -18,33 +18,33 @@ import {
 /** Which nodes can answer a request. */
 export type Target =
   | { readonly kind: 'any' }
-  /** One node, by its number in the topology. */
+  /** The request must go to one specific node, given by its number in the topology. */
   | { readonly kind: 'node'; readonly node: number }
-  /** The replicas of a partition. */
+  /** The request goes to a replica of the given partition. */
   | { readonly kind: 'partition'; readonly partition: number }
-  /** The replicas of a key or counter. The first `skip` of them were already asked. */
+  /** The request goes to a replica of the given key or counter, skipping the first `skip`, which were already tried. */
   | { readonly kind: 'owners'; readonly name: SerialName; readonly skip: number };
 
 /** Reads the body `bytes[start, end)` of a reply. Throws ProtocolError. */
 export type ReadBody<Result> = (bytes: Uint8Array, view: DataView, start: number, end: number) => Result;
 
-/** A request with an encoded body. All requests use this except plain operations on keys, which have a faster path. */
+/** A request whose body is encoded in advance. Ordinary reads and writes of keys take a faster path instead. */
 export interface PreparedRequest<Result = unknown> {
   readonly opcode: Opcode;
   readonly body: Uint8Array;
   readonly target: Target;
-  /** True if it changes something. Once sent, such a request is sent again only if it was answered `not-applied`. */
+  /** True if the request changes something. Such a request is resent only after a `not-applied` answer. */
   readonly hasEffect?: boolean;
-  /** True if it has an operation id, so that `resolve` can report whether it was applied. */
+  /** True if the request has an operation id, so that `db.resolve` can report whether it was applied. */
   readonly hasId?: boolean;
-  /** True for a long poll. Waiting for it does not count as silence, and it uses none of the send window. */
+  /** True for a long poll, whose late reply does not mark the node as unresponsive. It uses none of the send window. */
   readonly isLongPoll?: boolean;
-  /** If set, the request fails without being sent after a cluster reset, which changes the dispatcher's `era`. */
+  /** The number of cluster resets when the request was made. If set, the request fails unsent after a further reset. */
   readonly era?: number | undefined;
   readonly read: ReadBody<Result>;
 }
 
-/** A request to one node, or to any node if `node` is undefined. */
+/** Builds a request to one node, or to any node if `node` is undefined. */
 export function nodeRequest<Result>(
   node: number | undefined,
   opcode: Opcode,
@@ -71,7 +71,7 @@ function isBelow(number: number, end: number): boolean {
   return Number.isInteger(number) && number >= 0 && number < end;
 }
 
-/** Asks one node for its acceptor state of a key. Changes nothing. */
+/** Builds a read-only request for one node's Paxos acceptor state of a key. */
 export function inspectRequest(node: number, key: Uint8Array): PreparedRequest<SerialState> {
   return nodeRequest(node, Opcode.serialRead, encodeSerialRead({ namespace: Namespace.key, key }), readState);
 }
@@ -82,5 +82,5 @@ function readState(bytes: Uint8Array, view: DataView, start: number, end: number
   return answer.state;
 }
 
-/** For replies that only confirm. */
+/** A no-op decoder, for replies that are only an acknowledgement. */
 export function readNothing(): void {}

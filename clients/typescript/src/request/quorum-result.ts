@@ -15,12 +15,12 @@ import {
 } from '@memdb/protocol';
 import { textOf } from './text.js';
 
-/** Identifies and orders the versions of a key: by `counter`, then by `node`. Counter 0 means never written. */
+/** A Lamport timestamp. It orders the versions of a key by `counter`, then `node`. Counter 0 means never written. */
 export type Stamp = WireStamp;
 
 /** One version of a key. `value` and `bytes` are undefined if the key is absent. */
 export interface Version {
-  /** `bytes` decoded as UTF-8. */
+  /** The value decoded as UTF-8; undefined if the key is absent. */
   readonly value: string | undefined;
   readonly bytes: Uint8Array | undefined;
   readonly stamp: Stamp;
@@ -28,13 +28,13 @@ export interface Version {
   readonly expiresAt?: Date;
 }
 
-/** What one replica answered. */
+/** One replica's answer to a `db.quorumGet`. */
 export interface ReplicaResponse {
   /** The replica's node number. */
   readonly node: number;
   readonly value: string | undefined;
   readonly bytes: Uint8Array | undefined;
-  /** Undefined only if `error` is set. */
+  /** The Lamport timestamp of the replica's version; undefined only if the replica failed to answer. */
   readonly stamp: Stamp | undefined;
   /** Set if the replica failed to answer. */
   readonly error: MemDbError | undefined;

@@ -4,7 +4,10 @@ import { Form, type Operation } from './operation.js';
 
 export const RETRY_FIRST_MS = 4;
 export const RETRY_MAX_MS = 200;
-/** `unavailable` is reported after this many passes over the replicas, without waiting for the deadline. */
+/**
+ * An operation that keeps getting `unavailable` fails after this many passes over the replicas, without waiting for the
+ * deadline.
+ */
 const UNAVAILABLE_ROUNDS = 2;
 
 /** Whether another attempt is safe and may help. It is not safe for a write that may have been applied. */
@@ -12,7 +15,9 @@ export function mayRepeat(operation: Operation, error: MemDbError): boolean {
   return operation.form !== Form.own && error.retryable && (error.outcome === 'not-applied' || !operation.hasEffect);
 }
 
-/** The delay before retrying after `error`, or undefined for no retry. `replicas` is the number of replicas of a key. */
+/**
+ * The delay before retrying after `error`, or undefined for no retry. `replicas` is the number of replicas of a key.
+ */
 export function retryDelayMs(
   operation: Operation,
   error: MemDbError,

@@ -12,7 +12,7 @@ const native: NativeText = Buffer.prototype as unknown as NativeText;
  */
 const OUTSIDE_HEAP_BYTES = 1_031_913;
 
-/** `bytes[start, end)` as text; bytes that are not UTF-8 become U+FFFD. Hot path: 50 ns, TextDecoder takes 105. */
+/** `bytes[start, end)` as text; bytes that are not UTF-8 become U+FFFD. Hot path: twice as fast as TextDecoder. */
 export function readText(bytes: Uint8Array, start: number, end: number): string {
   if (end - start >= OUTSIDE_HEAP_BYTES && isAscii(bytes.subarray(start, end))) {
     return native.latin1Slice.call(bytes, start, end);
@@ -20,12 +20,12 @@ export function readText(bytes: Uint8Array, start: number, end: number): string 
   return native.utf8Slice.call(bytes, start, end);
 }
 
-/** All of `bytes` as text. */
+/** Decodes a whole byte array as UTF-8. */
 export function textOf(bytes: Uint8Array): string {
   return readText(bytes, 0, bytes.length);
 }
 
-/** Bytes of a key or value on the wire. */
+/** The length in bytes of a key or value, with strings counted as UTF-8. */
 export function byteLength(content: string | Uint8Array): number {
   return typeof content === 'string' ? Buffer.byteLength(content) : content.length;
 }

@@ -6,13 +6,13 @@ import { JSON_LIMITS, type JsonLimits, readJson } from '../../requests/json-text
 import { badRequest } from '../../requests/problem.js';
 import type { ApiEnvironment, DataRequest } from '../environment.js';
 
-/** Limits the body of routes that take a raw value. */
+/** Middleware that limits the size of a request body holding a raw value, and reserves memory for it. */
 export function limitValue({ budget, options }: DataContext): MiddlewareHandler<ApiEnvironment> {
   return limitAndReserve(budget, options.valueBytesMax);
 }
 
 /**
- * Limits the body of routes that take JSON, in which a value may double in size. The body is treated as JSON whatever
+ * Limits the size of a JSON body, allowing for escapes that double a value's size, and parses it. This ignores
  * its Content-Type, since people forget that header and curl sends another by default.
  */
 export function limitJson(
@@ -31,7 +31,7 @@ export function limitJson(
     });
 }
 
-/** Reads a body with `readJson`, and leaves the result as `req.text()` and `req.json()`. Throws ApiError. */
+/** Parses a JSON body within limits, and caches the result for `req.text()` and `req.json()`. Throws ApiError. */
 export async function parseJsonBody({ req }: DataRequest, form: JsonLimits): Promise<void> {
   const bytes = new Uint8Array(await req.raw.arrayBuffer().catch(throwTruncatedBody));
   const { text, parsed } = bytes.length === 0 ? { text: '', parsed: {} } : readJson(bytes, form);

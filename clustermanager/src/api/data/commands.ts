@@ -46,7 +46,7 @@ const many = {
 } as const;
 
 /**
- * Redis commands over HTTP, in the format of Upstash, whose client then only needs another URL. The commands are
+ * Registers routes that run Redis commands over HTTP, compatible with Upstash's REST clients. The commands are
  * implemented in `src/redis/commands/`, and passed in as `options.commands`.
  */
 export function registerCommands(api: Api, context: DataContext): void {
@@ -61,7 +61,7 @@ export function registerCommands(api: Api, context: DataContext): void {
     if (last?.db !== db) last = { db, runner: context.options.commands(db, keyCount) };
     return last.runner;
   };
-  /** Reserves memory for the keys of a request that has very many, and returns the budget for its replies. */
+  /** Reserves memory if a request has very many command arguments, and returns the memory budget for its replies. */
   const reserveReplyBudget = (request: DataRequest, asked: readonly (readonly unknown[])[]): ReplyBudget => {
     const words = asked.reduce((sum, { length }) => sum + length, 0);
     context.budget.reserveIfLarge(request.env?.outgoing, (words - UNRESERVED_ARGUMENTS_MAX) * COMMAND_ARGUMENT_BYTES);
@@ -113,7 +113,7 @@ function parseCommand(json: string): CommandWords {
   return jsonParts(json).map(({ source }) => new Uint8Array(Buffer.from(checkedText(argumentText(source)))));
 }
 
-/** One argument as text. Integers are normalized, since programs also write a count as 60.0 or 1e3. */
+/** Converts a command argument from JSON source to text. Integers written as 60.0 or 1e3 become plain digits. */
 function argumentText(source: string): string {
   const isWhole = Number.isSafeInteger(Number(source)) && inexactNumber(source) === undefined;
   return isWhole ? `${Number(source)}` : storedText(source);
@@ -128,7 +128,7 @@ function parseCommandOrError(json: string): CommandWords | Error {
   }
 }
 
-/** Whether the client wants text and bytes in base64. */
+/** Whether the request's `Upstash-Encoding` header asks for replies in base64. */
 function isEncoded(request: DataRequest): boolean {
   return request.req.header('Upstash-Encoding') === 'base64';
 }

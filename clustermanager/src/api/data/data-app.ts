@@ -15,8 +15,8 @@ import { refuseConditions } from './versions.js';
 import { registerWatch, WATCH_PATH } from './watch.js';
 
 /**
- * Adds the data routes. Each runs `before`, then the guard that authenticates and validates the request. The guarded
- * paths are taken from the routes themselves, so that none can be forgotten.
+ * Adds the data routes. Each runs the middleware `before`, then the guard that authenticates and validates the request.
+ * The guarded paths are taken from the routes themselves, so that none can be forgotten.
  */
 export function addDataRoutes(
   app: Api,
@@ -51,7 +51,7 @@ export function addDataRoutes(
   registerWatch(app, context);
 }
 
-/** Serves the gRPC calls over HTTP/1.1, as gRPC-web (for browsers) and Connect. `before` runs before each call. */
+/** Serves the gRPC calls over HTTP/1.1, as gRPC-web (for browsers) and Connect. `before` is middleware for each. */
 export function addGrpcWebRoutes(
   app: Api,
   context: DataContext,

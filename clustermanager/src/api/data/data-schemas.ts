@@ -6,7 +6,7 @@ import type { RequestedExpiry } from '../../requests/expiry.js';
 import { badRequest } from '../../requests/problem.js';
 import { base64Schema, hasOneValue, keyQuery, ONE_VALUE } from '../../requests/schemas.js';
 
-/** The schemas of the data routes. */
+// The schemas of the data routes.
 
 /** A time to live. The unit is required, so that seconds cannot be mistaken for milliseconds. */
 const ttlSchema = z
@@ -75,7 +75,7 @@ export const amountSchema = exact({
     .describe('a whole number of 64 bits, as text beyond 2^53; 1 when absent. Negative ones subtract'),
 });
 
-/** A value in a JSON body. A string is stored as its content, anything else as its JSON source text. */
+/** Schema of a value in a JSON body. A string is stored without its quotes, anything else as its JSON source text. */
 export const valueSchema = z
   .unknown()
   .refine((value) => value !== undefined && value !== null, 'it is missing; text, a number or any other JSON will do')

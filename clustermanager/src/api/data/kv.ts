@@ -11,7 +11,7 @@ import { parseExpiry, readHeaders, readQuery, writeHeaders, writeQuery } from '.
 import { answerValue, deleteKey, noContent } from './values.js';
 import { conditionFailed, conditionOf, etagOf } from './versions.js';
 
-/** A key may contain slashes, since proxies decode `%2F`, and line breaks, which `.` would not match. */
+/** The route of one key. Its pattern matches any character, since a key may contain slashes and line breaks. */
 const PATH = '/v1/kv/{key{[^]+}}';
 const SHORT_PATH = '/key/{key{[^]+}}';
 
@@ -45,7 +45,7 @@ const put = route({
 const shortRead = route({ ...read, path: SHORT_PATH, operationId: 'getKey' });
 const shortRemove = route({ ...remove, path: SHORT_PATH, operationId: 'removeKey' });
 
-/** GET, PUT and DELETE of a key: the most frequent requests. */
+/** Registers the routes that GET, PUT and DELETE a key, which are the most frequent requests. */
 export function registerKv(api: Api, context: DataContext): void {
   for (const route of [read, put, remove, shortRead, shortRemove]) api.openAPIRegistry.registerPath(route);
   const path = read.getRoutingPath();

@@ -7,14 +7,14 @@ import { NO_STORE_HEADERS } from './values.js';
 
 const TOO_LONG = `The replies to this request have ${REPLIES_BYTES_MAX / 2 ** 20} MiB already`;
 
-/** Reserves memory for the replies of a batch as they arrive. Lack of it fails single operations, never the batch. */
+/** Reserves memory for the replies of a batch as they arrive. If memory runs out, only single operations fail. */
 export class ReplyBudget implements ReplyBound {
   readonly #budget: MemoryBudget;
   readonly #exchange: Exchange | undefined;
   #bytes = 0;
   #heldBytes = 0;
 
-  /** Throws ApiError `overloaded` while replies to earlier writes have overdrawn the memory budget. */
+  /** Throws ApiError `overloaded` if the manager's memory budget is already exceeded by replies to earlier writes. */
   constructor(budget: MemoryBudget, exchange: Exchange | undefined) {
     budget.evictToFit(exchange, 0);
     this.#budget = budget;
@@ -42,14 +42,14 @@ export class ReplyBudget implements ReplyBound {
     this.#count(bytes);
   }
 
-  /** Builds the response, and extends the reservation to the size of its JSON. */
+  /** Builds the JSON response, and grows the request's memory reservation to cover its size. */
   answer(body: object): Response {
     const bytes = Buffer.from(JSON.stringify(body));
     this.#count(Math.max(0, bytes.length - this.#bytes));
     return new Response(bytes, { headers: { ...NO_STORE_HEADERS, 'Content-Type': 'application/json' } });
   }
 
-  /** Adds to the reservation. The size threshold applies to the total, since many small replies add up. */
+  /** Adds `bytes` to the total size of the replies, and reserves memory for that total once it is large enough. */
   #count(bytes: number): void {
     this.#bytes += bytes;
     if (this.#bytes < RESERVATION_BYTES_MIN) return;

@@ -9,7 +9,7 @@ import { limitJson } from './bodies.js';
 import { createSchema, namedKeySchema, pairSchema, parseExpiry } from './data-schemas.js';
 import { answerValue, deleteKey, noContent } from './values.js';
 
-/** Unlike a 204, a 201 has to state that its body is empty. */
+/** Headers for a 201 response without a body. Unlike a 204, it needs an explicit length of 0. */
 const EMPTY = { 'Content-Length': '0' };
 
 const set = {

@@ -4,7 +4,7 @@ import { ApiError } from '../../requests/problem.js';
 import type { DataRequest } from '../environment.js';
 import { conditionFailed, etagOf, hasVersion } from './versions.js';
 
-/** Headers for all data: no cache may store it, and no browser may guess its type. */
+/** Headers for responses with stored data: they forbid caching and content-type sniffing. */
 export const NO_STORE_HEADERS = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' } as const;
 
 /** Responds with the raw value of a key. */
@@ -40,7 +40,7 @@ export function noSuchKey(): ApiError {
   return new ApiError(404, 'no-such-key', 'The key has no value.');
 }
 
-/** Success without a body. */
+/** Builds a 204 No Content response. */
 export function noContent(headers: Record<string, string> = {}): Response {
   return new Response(null, { status: 204, headers });
 }

@@ -2,12 +2,12 @@ import type { Change, Stamp } from '@memdb/client';
 import { ApiError, badRequest } from '../../requests/problem.js';
 import { checkedStamp } from '../../requests/stamp.js';
 
-/** The ETag of a version is its stamp, which is unique for the key. */
+/** Formats a version's stamp (Lamport timestamp), which is unique for its key, as an ETag. */
 export function etagOf({ counter, node }: Stamp): string {
   return `"${counter}-${node}"`;
 }
 
-/** Lenient, since people leave out the quotes, and proxies that compress add `W/`. */
+/** Matches an ETag. The quotes are optional, since people omit them, and `W/` is allowed, since proxies add it. */
 const ETAG = /^\s*(?:W\/)?"?(\d{1,16})-(\d{1,5})"?\s*$/;
 
 /** The condition that `If-Match` and `If-None-Match` put on a write; undefined without one. Throws ApiError. */
@@ -30,7 +30,7 @@ export function conditionFailed(): ApiError {
   return new ApiError(412, 'condition-failed', 'The key does not meet the condition in If-Match or If-None-Match.');
 }
 
-/** Throws ApiError if a request has a condition. For write routes that would otherwise ignore it. */
+/** Throws ApiError if a request has If-Match or If-None-Match. Used by write routes that cannot enforce them. */
 export function refuseConditions(headers: Headers): void {
   if (!headers.has('If-Match') && !headers.has('If-None-Match')) return;
   throw badRequest('If-Match and If-None-Match are for PUT and DELETE of /v1/kv/{key}.');

@@ -41,11 +41,14 @@ const watchRoute = route({
   },
 });
 
-/** These tell proxies to pass on each event at once, and an EventSource to reconnect after a second. */
+/** Response headers for server-sent events. They tell proxies to forward each event without buffering. */
 const HEADERS = { ...NO_STORE_HEADERS, 'Content-Type': 'text/event-stream; charset=utf-8', 'X-Accel-Buffering': 'no' };
 const RETRY_PREAMBLE = 'retry: 1000\n\n';
 
-/** The change feed as server-sent events. Only this route accepts a token in its URL, so it has its own guard. */
+/**
+ * Registers the route that streams key changes as server-sent events. It does its own authentication, because it is the
+ * only route that accepts a bearer token in the URL.
+ */
 export function registerWatch(api: Api, context: DataContext): void {
   api.openAPIRegistry.registerPath(watchRoute);
   api.get(WATCH_PATH, async (request) => {
@@ -91,7 +94,10 @@ async function answerWatch(request: DataRequest, context: DataContext, token: st
   );
 }
 
-/** Returns the bearer token. Admin tokens are refused in the URL, since URLs end up in logs. Throws ApiError. */
+/**
+ * Authenticates a watch request and returns its bearer token. Throws ApiError, also for an admin token in the URL,
+ * since URLs end up in logs.
+ */
 function authenticateWatch({ req }: DataRequest, context: DataContext): string | undefined {
   const token = req.query('token');
   if (token === undefined) {

@@ -29,7 +29,7 @@ const add = route({
   responses: responses(addedSchema, 'it was added'),
 });
 
-/** Counters have their own namespace: a key of the same name is unrelated. */
+/** Registers the routes that read and add to counters. A counter is unrelated to a key of the same name. */
 export function registerCounters(api: Api, context: ManagerContext): void {
   api.openapi(get, async (request) => {
     const { name } = request.req.valid('param');

@@ -99,7 +99,7 @@ export function registerKeys(api: Api, context: ManagerContext): void {
   });
 }
 
-/** The lifetime for a write: the given one, or with `keepExpiry` the expiry of the current value. */
+/** Determines when a written value expires: after `ttlMs` or, with `keepExpiry`, when the current value would. */
 async function resolveLifetime(
   context: ManagerContext,
   key: Uint8Array,

@@ -24,7 +24,10 @@ const login = route({
   responses: responses(tokenSchema, 'the token'),
 });
 
-/** Failed logins are limited per address and globally. The global limit refills fast, so it delays others briefly. */
+/**
+ * Registers the login route. Failed logins are rate-limited per address and globally. The global limit refills fast, so
+ * that an attacker delays other users only briefly.
+ */
 export function registerLogin(api: Api, { options, world, tokens, audit }: ManagerContext): void {
   const { sessionMs, telemetry } = options;
   const limits = { refillMs: LOGIN_REFILL_MS, burst: LOGIN_FAILURES_MAX, sourcesMax: LOGIN_ADDRESSES_MAX };

@@ -43,7 +43,7 @@ const kill = route({
   responses: responses(killedSchema, 'when it ended, and when the cluster noticed'),
 });
 
-/** The node of that number or UUID; throws `no-such-node`. */
+/** Finds the node whose number or UUID is `id`. Throws ApiError `no-such-node` if there is none. */
 export function nodeNamed({ watcher }: ManagerContext, id: string): NodeView {
   const node = watcher.node(id);
   if (node !== undefined) return node;

@@ -14,7 +14,7 @@ const resolve = route({
   responses: responses(settlementSchema, 'what became of it'),
 });
 
-/** Resolves serial operations whose answer was lost. */
+/** Registers the route that reports whether a serial (Paxos) operation with a lost answer was applied. */
 export function registerOperations(api: Api, context: ManagerContext): void {
   api.openapi(resolve, async (request) => {
     const { operationId } = request.req.valid('json');

@@ -25,7 +25,7 @@ const summaries: Readonly<Record<NodeAction, string>> = {
   replace: 'For a dead node: what it owned goes to the next node that joins',
 };
 
-/** Routes that request a reconfiguration. The nodes decide on it, and later epochs show the result. */
+/** Registers the routes that request a reconfiguration. They only submit it; later topologies show the result. */
 export function registerReconfigurations(api: Api, context: ManagerContext): void {
   for (const kind of ['leave', 'remove', 'replace'] as const)
     registerNodeReconfiguration(api, context, 'post', `/${kind}`, kind);
@@ -115,7 +115,7 @@ async function requestReconfiguration({ link, watcher }: ManagerContext, change:
   return { asked: change.kind, epoch: watcher.topology?.epoch ?? 0 };
 }
 
-/** Aborts queued reconfigurations, for when none is pending. Any node may hold one. */
+/** Asks every live node to abort reconfigurations that it has queued. Used when none is in progress. */
 async function abortQueued(client: Client, nodes: readonly NodeView[]): Promise<void> {
   const asked = nodes.filter(({ state }) => state !== 'dead');
   const answers = await Promise.allSettled(
