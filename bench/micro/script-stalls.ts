@@ -23,7 +23,7 @@ for (const [title, text] of Object.entries(GREEDY_SCRIPTS)) {
     const startedMs = performance.now();
     void evaluate(scripts, source, undefined, text.includes('ARGV') ? given : []);
     shortestMs = Math.min(shortestMs, performance.now() - startedMs);
-    scripts.stop();
+    scripts.shutDown();
     await setImmediate();
   }
   stalls.push([shortestMs, title]);

@@ -102,4 +102,4 @@ for (const [title, name, text, value, rest] of CASES) {
   const median = (values: number[]): number => values.sort((one, other) => one - other)[ROUNDS >> 1];
   process.stdout.write(`${title}: ${median(costs).toFixed(1)} µs, ${median(garbage).toFixed(0)} bytes of garbage\n`);
 }
-scripts.stop();
+scripts.shutDown();

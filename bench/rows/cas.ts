@@ -10,7 +10,7 @@ import { closedRounds, SEED, type Side } from './rounds.js';
 import { rowOfRounds, type Targets } from './row.js';
 import { TARGETS } from './targets.js';
 
-/** Few enough that every node keeps the promises of all that it drives (`SERIAL_KEPT_PROMISES_MAX`). */
+/** The keys that the clients compare and set again and again. */
 export const SERIAL_KEYS = 3000;
 const CLIENTS = 51;
 const ADDERS = 50;

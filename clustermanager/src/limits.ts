@@ -28,17 +28,17 @@ export const RESERVATION_BYTES_MIN: number = 16 * 1024;
 /** Total memory that large bodies and values in transit may reserve. Parsing copies them, so real use is higher. */
 export const BUDGET_BYTES_MAX: number = 256 * 1024 * 1024;
 /** A request that has held reserved memory for longer than this is disconnected when others need the memory. */
-export const BUDGET_HELD_MS_MAX = 10_000;
+export const RESERVATION_EVICTABLE_AFTER_MS = 10_000;
 /**
  * Limit on the total size of the values returned for one batch; further values are omitted. Escaping can make the JSON
  * 6 times as large.
  */
 export const REPLIES_BYTES_MAX: number = 16 * 1024 * 1024;
-/** A page of keys has at least this many, unless the scan ends or takes longer than `LIST_MS_MAX`. */
+/** A page of keys has at least this many, unless the scan ends or takes longer than `KEY_LISTING_TIME_MS_MAX`. */
 export const LIST_KEYS_MIN = 1000;
-export const LIST_MS_MAX = 1000;
+export const KEY_LISTING_TIME_MS_MAX = 1000;
 /** A watch over HTTP gets its status 200 after this long, even if no node has accepted it yet. */
-export const WATCH_BEGIN_MS = 2000;
+export const WATCH_HEADERS_DELAY_MS_MAX = 2000;
 /** The most operations that one batch request may contain. */
 export const BATCH_OPERATIONS_MAX = 1000;
 /**
@@ -54,7 +54,7 @@ export const COMMAND_ARGUMENT_BYTES = 2000;
 /** A request may have this many Redis command arguments before it must reserve memory for further ones. */
 export const UNRESERVED_ARGUMENTS_MAX: number = 10 * BATCH_OPERATIONS_MAX;
 /** How many responses to add (increment) requests are cached for idempotent retries, at 500 bytes each. */
-export const ADD_ANSWERS_MAX = 100_000;
+export const CACHED_ADD_RESPONSES_MAX = 100_000;
 /** An increment with an idempotency key is retried this long, so that its outcome is rarely unknown. */
 export const ADD_TIMEOUT_MS = 25_000;
 
@@ -80,8 +80,8 @@ export const DRAIN_RESPONSES_MS = 2000;
 export const LOGIN_FAILURES_MAX = 5;
 export const LOGIN_REFILL_MS = 6000;
 /** Failed logins allowed in a burst from all addresses together, to slow down an attacker with many addresses. */
-export const LOGIN_FAILURES_ALL_MAX = 100;
-export const LOGIN_REFILL_ALL_MS = 250;
+export const LOGIN_GLOBAL_FAILURES_MAX = 100;
+export const LOGIN_GLOBAL_REFILL_MS = 250;
 /** How many client addresses the login rate limiter tracks, at 100 bytes each. */
 export const LOGIN_ADDRESSES_MAX = 4096;
 
@@ -92,7 +92,7 @@ export const IDEMPOTENT_ANSWERS_MAX = 1000;
  * to 64 KiB of the value, which JSON may make 6 times as long.
  */
 export const IDEMPOTENT_BYTES_MAX: number = 16 * 1024 * 1024;
-export const IDEMPOTENT_ANSWER_MS = 600_000;
+export const IDEMPOTENCY_CACHE_TTL_MS = 600_000;
 export const IDEMPOTENCY_KEY_CHARACTERS_MAX = 128;
 
 /** How often every node is polled. */

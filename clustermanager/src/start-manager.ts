@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Address, Client } from '@memdb/client';
 import { createApp } from './api/app.js';
-import { sourcesOf, Tokens } from './auth/tokens.js';
+import { Tokens, tokenSourcesOf } from './auth/tokens.js';
 import { ClusterLink } from './cluster/cluster-link.js';
 import { isServing } from './cluster/health.js';
 import { Readiness } from './cluster/readiness.js';
@@ -70,7 +70,7 @@ export async function startManager(options: ManagerOptions, world: World = realW
   };
   const watcher: Watcher = new Watcher({ link, world, events, onPoll });
   const readiness = new Readiness({ watcher, link, data, world });
-  const tokens = new Tokens(sourcesOf(options));
+  const tokens = new Tokens(tokenSourcesOf(options));
   const stop = new AbortController();
   // Every gRPC call in flight adds a listener.
   setMaxListeners(0, stop.signal);
@@ -106,7 +106,7 @@ export async function startManager(options: ManagerOptions, world: World = realW
       grpc?.setTls(tls);
     },
     setAccess: (access) => {
-      tokens.replace(sourcesOf(access));
+      tokens.replace(tokenSourcesOf(access));
       feed.tick();
       checkWatches();
       link.setKeys(access.adminKeys);

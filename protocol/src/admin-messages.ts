@@ -9,12 +9,12 @@ export interface WireKill {
   readonly isGraceful: boolean;
 }
 
-const AT_ONCE = 1;
-const GRACEFUL = 2;
+const KILL_IMMEDIATELY = 1;
+const KILL_GRACEFULLY = 2;
 
 /** Encodes the body of a `kill` request (PROTOCOL.md, "Administration"). Throws RangeError for a malformed UUID. */
 export function encodeKill({ node, isGraceful }: WireKill): Uint8Array {
-  const how = isGraceful ? GRACEFUL : AT_ONCE;
+  const how = isGraceful ? KILL_GRACEFULLY : KILL_IMMEDIATELY;
   return new BodyWriter().u8(how).zeros(3).uuid(node).finish();
 }
 
@@ -22,9 +22,9 @@ export function encodeKill({ node, isGraceful }: WireKill): Uint8Array {
 export function decodeKill(bytes: Uint8Array, view: DataView, start: number, end: number): WireKill {
   const reader = new BodyReader('kill', bytes, view, start, end);
   const how = reader.u8('how');
-  if (how !== AT_ONCE && how !== GRACEFUL) reader.fail(`way ${how} of ending`);
+  if (how !== KILL_IMMEDIATELY && how !== KILL_GRACEFULLY) reader.fail(`way ${how} of ending`);
   reader.zeros(3);
   const node = reader.uuid('node');
   reader.finish();
-  return { node, isGraceful: how === GRACEFUL };
+  return { node, isGraceful: how === KILL_GRACEFULLY };
 }

@@ -86,8 +86,8 @@ export function encodeAuditRoots(roots: readonly AuditRoot[]): Uint8Array {
 
 /** Decodes an `auditRoots` request: one anti-entropy digest per partition. Throws ProtocolError if it is malformed. */
 export function decodeAuditRoots(view: DataView, start: number, end: number): AuditRoot[] {
-  const body = readerOf('auditRoots', view, start, end);
-  return readLastList(body, AUDIT_PARTITIONS_MAX, () => {
+  const body = createBodyReader('auditRoots', view, start, end);
+  return readTrailingList(body, AUDIT_PARTITIONS_MAX, () => {
     const { partition, floor } = readPartitionFloor(body, view);
     return { partition, floor, first: body.u32('digest') | 0, second: body.u32('digest') | 0 };
   });
@@ -102,8 +102,8 @@ export function encodeAuditDiffering(partitions: readonly number[]): Uint8Array 
 
 /** Decodes the reply to `auditRoots`: the partitions whose digests differ between the two replicas. */
 export function decodeAuditDiffering(view: DataView, start: number, end: number): number[] {
-  const body = readerOf('answer to auditRoots', view, start, end);
-  return readLastList(body, AUDIT_PARTITIONS_MAX, () => body.u32('partition'));
+  const body = createBodyReader('answer to auditRoots', view, start, end);
+  return readTrailingList(body, AUDIT_PARTITIONS_MAX, () => body.u32('partition'));
 }
 
 /** Encodes an `auditTable` request, which asks a replica for the digest of each hash bucket of a partition. */
@@ -113,7 +113,7 @@ export function encodeAuditTableRequest(partition: number, watermark: WireFloor)
 
 /** Decodes an `auditTable` request, which asks a replica for the digest of each hash bucket of a partition. */
 export function decodeAuditTableRequest(view: DataView, start: number, end: number): PartitionFloor {
-  const body = readerOf('auditTable', view, start, end);
+  const body = createBodyReader('auditTable', view, start, end);
   const request = readPartitionFloor(body, view);
   body.finish();
   return request;
@@ -128,7 +128,7 @@ export function encodeAuditTable({ partition, floor, table }: AuditTableReply): 
 
 /** Decodes the reply to `auditTable`: a partition's bucket digests. `words` is their total number of 32-bit words. */
 export function decodeAuditTable(view: DataView, start: number, end: number, words: number): AuditTableReply {
-  const body = readerOf('answer to auditTable', view, start, end);
+  const body = createBodyReader('answer to auditTable', view, start, end);
   const reply = { ...readPartitionFloor(body, view), table: new Int32Array(words) };
   for (let index = 0; index < words; index++) reply.table[index] = body.u32('table');
   body.finish();
@@ -146,7 +146,7 @@ export function decodeAuditListRequest(
   start: number,
   end: number,
 ): PartitionFloor & { bucket: number } {
-  const body = readerOf('auditList', view, start, end);
+  const body = createBodyReader('auditList', view, start, end);
   const request = { ...readPartitionFloor(body, view), bucket: body.u32('bucket') };
   body.finish();
   return request;
@@ -159,7 +159,7 @@ export function encodeAuditList({ partition, floor, bucket, versions }: AuditLis
 
 /** Decodes the reply to `auditList`: the key versions that a replica holds in the requested hash bucket. */
 export function decodeAuditList(view: DataView, start: number, end: number): AuditListReply {
-  const body = readerOf('answer to auditList', view, start, end);
+  const body = createBodyReader('answer to auditList', view, start, end);
   return { ...readPartitionFloor(body, view), bucket: body.u32('bucket'), versions: readVersions(body, view) };
 }
 
@@ -174,7 +174,7 @@ export function decodeAuditFetch(
   start: number,
   end: number,
 ): { partition: number; versions: AuditVersion[] } {
-  const body = readerOf('auditFetch', view, start, end);
+  const body = createBodyReader('auditFetch', view, start, end);
   return { partition: body.u32('partition'), versions: readVersions(body, view) };
 }
 
@@ -215,7 +215,7 @@ function writeVersions(body: BodyWriter, versions: readonly AuditVersion[]): Bod
 }
 
 function readVersions(body: BodyReader, view: DataView): AuditVersion[] {
-  return readLastList(body, AUDIT_LIST_MAX, () => ({
+  return readTrailingList(body, AUDIT_LIST_MAX, () => ({
     hash: body.u32('key hash'),
     counter: readCounter(view, body.skip(8, 'counter')),
     node: body.u16('node'),
@@ -224,15 +224,15 @@ function readVersions(body: BodyReader, view: DataView): AuditVersion[] {
 }
 
 /** Reads a u32 count and that many items. Fails if the count exceeds the limit or bytes follow the last item. */
-function readLastList<Item>(body: BodyReader, most: number, read: () => Item): Item[] {
+function readTrailingList<Item>(body: BodyReader, maxItems: number, read: () => Item): Item[] {
   const count = body.u32('count');
-  if (count > most) body.fail(`${count} items, at most ${most} are accepted`);
+  if (count > maxItems) body.fail(`${count} items, at most ${maxItems} are accepted`);
   const items: Item[] = [];
   while (items.length < count) items.push(read());
   body.finish();
   return items;
 }
 
-function readerOf(what: string, view: DataView, start: number, end: number): BodyReader {
-  return new BodyReader(what, new Uint8Array(view.buffer, view.byteOffset, view.byteLength), view, start, end);
+function createBodyReader(messageName: string, view: DataView, start: number, end: number): BodyReader {
+  return new BodyReader(messageName, new Uint8Array(view.buffer, view.byteOffset, view.byteLength), view, start, end);
 }

@@ -13,9 +13,9 @@ export type BatchItem<Value = Uint8Array> =
   | { readonly kind: 'absent'; readonly stamp: WireStamp }
   | { readonly kind: 'error'; readonly error: MemDbError };
 
-const DONE = 0;
-const ABSENT = 1;
-const ERROR = 2;
+const ITEM_KIND_OK = 0;
+const ITEM_KIND_ABSENT = 1;
+const ITEM_KIND_ERROR = 2;
 
 type ReadValue<Value> = (bytes: Uint8Array, start: number, end: number) => Value;
 
@@ -48,15 +48,15 @@ function readItem<Value>(
   const kind = reader.u8('kind of an item');
   reader.zeros(3);
   switch (kind) {
-    case DONE: {
+    case ITEM_KIND_OK: {
       const stamp = reader.stamp();
       if (opcode === Opcode.setMany) return { kind: 'stored', stamp };
       const start = reader.skip(reader.u32('length of a value'), 'value');
       return { kind: 'value', stamp, bytes: readValue(bytes, start, reader.at) };
     }
-    case ABSENT:
+    case ITEM_KIND_ABSENT:
       return { kind: 'absent', stamp: reader.stamp() };
-    case ERROR:
+    case ITEM_KIND_ERROR:
       return { kind: 'error', error: reader.error() };
     default:
       return reader.fail(`item of kind ${kind}`);

@@ -20,11 +20,11 @@ export function writeGetManyRequest(
   consistency: number,
   keys: readonly WireBytes[],
 ): void {
-  const at = begin(out, consistency, keys.length, 0, 0);
+  const at = beginBatchRequest(out, consistency, keys.length, 0, 0);
   for (const key of keys) {
     const item = out.reserve(2);
     // Append before reading `out.view`, which is replaced when the buffer grows.
-    const keyBytes = appendChecked(out, at, key, STORED_KEY_BYTES_MAX, 'key-too-large');
+    const keyBytes = appendWithinLimit(out, at, key, STORED_KEY_BYTES_MAX, 'key-too-large');
     out.view.setUint16(item, keyBytes, true);
   }
   finishFrame(out, at, header);
@@ -42,18 +42,24 @@ export function writeSetManyRequest(
   ttlMs: number = 0,
   expiresAtMs: number = 0,
 ): void {
-  const at = begin(out, consistency, entries.length, ttlMs, expiresAtMs);
+  const at = beginBatchRequest(out, consistency, entries.length, ttlMs, expiresAtMs);
   for (const [key, value] of entries) {
     const item = out.reserve(8);
-    const keyBytes = appendChecked(out, at, key, KEY_BYTES_HARD_MAX, 'key-too-large');
-    const valueBytes = appendChecked(out, at, value, VALUE_BYTES_HARD_MAX, 'value-too-large');
+    const keyBytes = appendWithinLimit(out, at, key, KEY_BYTES_HARD_MAX, 'key-too-large');
+    const valueBytes = appendWithinLimit(out, at, value, VALUE_BYTES_HARD_MAX, 'value-too-large');
     out.view.setUint32(item, keyBytes, true);
     out.view.setUint32(item + 4, valueBytes, true);
   }
   finishFrame(out, at, header);
 }
 
-function begin(out: OutgoingBuffer, consistency: number, count: number, ttlMs: number, expiresAtMs: number): number {
+function beginBatchRequest(
+  out: OutgoingBuffer,
+  consistency: number,
+  count: number,
+  ttlMs: number,
+  expiresAtMs: number,
+): number {
   if (count > BATCH_ITEMS_MAX) {
     throw new MemDbError('batch-too-large', `The batch has ${count} items; one takes at most ${BATCH_ITEMS_MAX}.`);
   }
@@ -65,21 +71,21 @@ function begin(out: OutgoingBuffer, consistency: number, count: number, ttlMs: n
   return at;
 }
 
-function appendChecked(
+function appendWithinLimit(
   out: OutgoingBuffer,
   at: number,
   source: WireBytes,
-  most: number,
+  maxBytes: number,
   code: 'key-too-large' | 'value-too-large',
 ): number {
   let length = source.length;
-  if (length <= most) length = appendWireBytes(out, source);
-  if (length > most) {
+  if (length <= maxBytes) length = appendWireBytes(out, source);
+  if (length > maxBytes) {
     out.end = at;
     const what = code === 'key-too-large' ? 'key' : 'value';
     throw new MemDbError(
       code,
-      `A ${what} of the batch has at least ${length} bytes; no node accepts more than ${most}.`,
+      `A ${what} of the batch has at least ${length} bytes; no node accepts more than ${maxBytes}.`,
     );
   }
   return length;

@@ -20,14 +20,14 @@ import { formatUuid, UUID_BYTES } from './uuid.js';
 export class BodyReader {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
-  readonly #what: string;
+  readonly #messageName: string;
   /** Offset of the next field to read. */
   at: number;
   readonly end: number;
 
   /** Creates a reader of `bytes[start, end)`. `what` is the name of the message, for use in error texts. */
   constructor(what: string, bytes: Uint8Array, view: DataView, start: number, end: number) {
-    this.#what = what;
+    this.#messageName = what;
     this.#bytes = bytes;
     this.#view = view;
     this.at = start;
@@ -135,6 +135,6 @@ export class BodyReader {
     if (this.at !== this.end) this.fail(`${this.end - this.at} bytes too many`);
   }
   fail(message: string): never {
-    throw new ProtocolError('bad-request', this.at, `${this.#what}: ${message}`);
+    throw new ProtocolError('bad-request', this.at, `${this.#messageName}: ${message}`);
   }
 }

@@ -3,7 +3,7 @@ import { writeCounter } from './frame.js';
 import { BALLOT_BYTES, type Ballot, STAMP_BYTES, type WireStamp, writeBallot, writeStamp } from './stamp.js';
 import { parseUuid } from './uuid.js';
 
-const START_BYTES = 128;
+const INITIAL_CAPACITY_BYTES = 128;
 
 /**
  * Writes a body field by field, outside the hottest paths; the counterpart of `BodyReader`. A number that does not fit
@@ -12,7 +12,7 @@ const START_BYTES = 128;
  * @example new BodyWriter().u32(epoch).ballot(ballot).finish(value);
  */
 export class BodyWriter {
-  #bytes: Uint8Array = briefBytes(START_BYTES);
+  #bytes: Uint8Array = briefBytes(INITIAL_CAPACITY_BYTES);
   #view: DataView = viewOf(this.#bytes);
   #end = 0;
 
@@ -99,7 +99,7 @@ export class BodyWriter {
     const at = this.#end;
     this.#end += count;
     if (this.#end > this.#bytes.length) {
-      const bytes = briefBytes(Math.max(this.#end + START_BYTES, 2 * this.#bytes.length));
+      const bytes = briefBytes(Math.max(this.#end + INITIAL_CAPACITY_BYTES, 2 * this.#bytes.length));
       bytes.set(this.#bytes);
       this.#bytes = bytes;
       this.#view = viewOf(bytes);

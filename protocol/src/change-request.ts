@@ -26,7 +26,7 @@ export type WireRequest =
   | { readonly kind: 'set'; readonly name: string; readonly value: string | undefined }
   | { readonly kind: 'pause' | 'resume' | 'abort' };
 
-const KINDS: readonly WireRequest['kind'][] = [
+const REQUEST_KINDS: readonly WireRequest['kind'][] = [
   'join',
   'leave',
   'remove',
@@ -39,7 +39,7 @@ const KINDS: readonly WireRequest['kind'][] = [
   'resume',
   'abort',
 ];
-const TEXTS_MAX = 4;
+const STRING_FIELDS_MAX = 4;
 
 /**
  * Encodes a request to reconfigure the cluster (opcode `epochChange`). Layout: u8 kind, u8 replication factor, u16
@@ -47,9 +47,9 @@ const TEXTS_MAX = 4;
  * UTF-8. Fields that a kind does not use are 0.
  */
 export function encodeRequest(request: WireRequest): Uint8Array {
-  const texts = textsOf(request);
+  const texts = stringFieldsOf(request);
   const body = new BodyWriter()
-    .u8(KINDS.indexOf(request.kind) + 1)
+    .u8(REQUEST_KINDS.indexOf(request.kind) + 1)
     .u8(request.kind === 'replicate' ? request.replicationFactor : 0)
     .u16('node' in request ? request.node : 0)
     .weight(request.kind === 'join' ? request.record.weight : request.kind === 'weigh' ? request.weight : 0)
@@ -63,13 +63,13 @@ export function encodeRequest(request: WireRequest): Uint8Array {
 /** Decodes a request to reconfigure the cluster (opcode `epochChange`). Throws ProtocolError if it is malformed. */
 export function decodeRequest(bytes: Uint8Array, view: DataView, start: number, end: number): WireRequest {
   const reader = new BodyReader('epochChange', bytes, view, start, end);
-  const kind = KINDS[reader.u8('kind') - 1];
+  const kind = REQUEST_KINDS[reader.u8('kind') - 1];
   const replicationFactor = reader.u8('replication factor');
   const node = reader.u16('node');
   const weight = reader.weight();
   const count = reader.u16('texts');
   const uuid = reader.uuid('uuid');
-  if (kind === undefined || count > TEXTS_MAX) return reader.fail('a request of an unknown kind');
+  if (kind === undefined || count > STRING_FIELDS_MAX) return reader.fail('a request of an unknown kind');
   const texts = Array.from({ length: count }, () => reader.string(ADDRESS_BYTES_MAX, 'text'));
   reader.finish();
   const wanted = (expected: number): void => {
@@ -108,7 +108,7 @@ export function decodeRequest(bytes: Uint8Array, view: DataView, start: number, 
   }
 }
 
-function textsOf(request: WireRequest): readonly string[] {
+function stringFieldsOf(request: WireRequest): readonly string[] {
   switch (request.kind) {
     case 'join': {
       const { address, http, zone, host } = request.record;

@@ -8,11 +8,11 @@ import { COUNTER_ENTRIES_MAX } from './limits.js';
  */
 export const COUNTER_ENTRY_BYTES = 36;
 
-const NODE = 0;
-const GENERATION = 4;
-const COUNTER = 12;
-const ADDED = 20;
-const SUBTRACTED = 28;
+const NODE_OFFSET = 0;
+const GENERATION_OFFSET = 4;
+const LAMPORT_COUNTER_OFFSET = 12;
+const ADDED_TOTAL_OFFSET = 20;
+const SUBTRACTED_TOTAL_OFFSET = 28;
 
 /**
  * The entries of one replicated counter (a PN-counter), in wire format. Each holds the totals that one node added and
@@ -32,30 +32,30 @@ export class CounterEntryList {
   }
 
   node(index: number): number {
-    return this.view.getUint16(index * COUNTER_ENTRY_BYTES + NODE, true);
+    return this.view.getUint16(index * COUNTER_ENTRY_BYTES + NODE_OFFSET, true);
   }
   generation(index: number): number {
-    return readCounter(this.view, index * COUNTER_ENTRY_BYTES + GENERATION);
+    return readCounter(this.view, index * COUNTER_ENTRY_BYTES + GENERATION_OFFSET);
   }
   /** The Lamport counter of the last update to the entry at `index`. */
   counter(index: number): number {
-    return readCounter(this.view, index * COUNTER_ENTRY_BYTES + COUNTER);
+    return readCounter(this.view, index * COUNTER_ENTRY_BYTES + LAMPORT_COUNTER_OFFSET);
   }
   /** Upper 32 bits of the total that the entry at `index` has added to the counter. */
   addedHigh(index: number): number {
-    return this.view.getUint32(index * COUNTER_ENTRY_BYTES + ADDED + 4, true);
+    return this.view.getUint32(index * COUNTER_ENTRY_BYTES + ADDED_TOTAL_OFFSET + 4, true);
   }
   /** Lower 32 bits of the total that the entry at `index` has added to the counter. */
   addedLow(index: number): number {
-    return this.view.getUint32(index * COUNTER_ENTRY_BYTES + ADDED, true);
+    return this.view.getUint32(index * COUNTER_ENTRY_BYTES + ADDED_TOTAL_OFFSET, true);
   }
   /** Upper 32 bits of the total that the entry at `index` has subtracted from the counter. */
   subtractedHigh(index: number): number {
-    return this.view.getUint32(index * COUNTER_ENTRY_BYTES + SUBTRACTED + 4, true);
+    return this.view.getUint32(index * COUNTER_ENTRY_BYTES + SUBTRACTED_TOTAL_OFFSET + 4, true);
   }
   /** Lower 32 bits of the total that the entry at `index` has subtracted from the counter. */
   subtractedLow(index: number): number {
-    return this.view.getUint32(index * COUNTER_ENTRY_BYTES + SUBTRACTED, true);
+    return this.view.getUint32(index * COUNTER_ENTRY_BYTES + SUBTRACTED_TOTAL_OFFSET, true);
   }
 
   /** Index of the entry of this node and generation (restart count); -1 if there is none. */
@@ -83,8 +83,8 @@ export class CounterEntryList {
       this.view = new DataView(bytes.buffer);
     }
     this.count++;
-    this.view.setUint32(at + NODE, node, true);
-    writeCounter(this.view, at + GENERATION, generation);
+    this.view.setUint32(at + NODE_OFFSET, node, true);
+    writeCounter(this.view, at + GENERATION_OFFSET, generation);
     this.set(this.count - 1, counter, addedHigh, addedLow, subtractedHigh, subtractedLow);
   }
 
@@ -98,11 +98,11 @@ export class CounterEntryList {
     subtractedLow: number,
   ): void {
     const at = index * COUNTER_ENTRY_BYTES;
-    writeCounter(this.view, at + COUNTER, counter);
-    this.view.setUint32(at + ADDED, addedLow, true);
-    this.view.setUint32(at + ADDED + 4, addedHigh, true);
-    this.view.setUint32(at + SUBTRACTED, subtractedLow, true);
-    this.view.setUint32(at + SUBTRACTED + 4, subtractedHigh, true);
+    writeCounter(this.view, at + LAMPORT_COUNTER_OFFSET, counter);
+    this.view.setUint32(at + ADDED_TOTAL_OFFSET, addedLow, true);
+    this.view.setUint32(at + ADDED_TOTAL_OFFSET + 4, addedHigh, true);
+    this.view.setUint32(at + SUBTRACTED_TOTAL_OFFSET, subtractedLow, true);
+    this.view.setUint32(at + SUBTRACTED_TOTAL_OFFSET + 4, subtractedHigh, true);
   }
 
   /** Adds a copy of the entry at `index` of another list. */
@@ -128,10 +128,11 @@ export class CounterEntryList {
     this.clear();
     if (count > COUNTER_ENTRIES_MAX) throw new ProtocolError('bad-request', at, `${count} entries of a counter`);
     for (let entry = at; this.count < count; entry += COUNTER_ENTRY_BYTES) {
-      const node = view.getUint16(entry + NODE, true);
-      const generation = readCounter(view, entry + GENERATION);
-      const counter = readCounter(view, entry + COUNTER);
-      const isSound = node !== 0 && isExact(generation) && counter !== 0 && isExact(counter);
+      const node = view.getUint16(entry + NODE_OFFSET, true);
+      const generation = readCounter(view, entry + GENERATION_OFFSET);
+      const counter = readCounter(view, entry + LAMPORT_COUNTER_OFFSET);
+      const isSound =
+        node !== 0 && isBelowMaxSafeInteger(generation) && counter !== 0 && isBelowMaxSafeInteger(counter);
       if (!isSound || view.getUint16(entry + 2, true) !== 0 || this.find(node, generation) !== -1) {
         throw new ProtocolError('bad-request', entry, `entry of a counter by node ${node}, generation ${generation}`);
       }
@@ -139,15 +140,15 @@ export class CounterEntryList {
         node,
         generation,
         counter,
-        view.getUint32(entry + ADDED + 4, true),
-        view.getUint32(entry + ADDED, true),
-        view.getUint32(entry + SUBTRACTED + 4, true),
-        view.getUint32(entry + SUBTRACTED, true),
+        view.getUint32(entry + ADDED_TOTAL_OFFSET + 4, true),
+        view.getUint32(entry + ADDED_TOTAL_OFFSET, true),
+        view.getUint32(entry + SUBTRACTED_TOTAL_OFFSET + 4, true),
+        view.getUint32(entry + SUBTRACTED_TOTAL_OFFSET, true),
       );
     }
   }
 }
 
-function isExact(number: number): boolean {
+function isBelowMaxSafeInteger(number: number): boolean {
   return number < Number.MAX_SAFE_INTEGER;
 }

@@ -10,7 +10,7 @@ const MS_PER_UNIT: ReadonlyMap<string, number> = new Map([
   ...unit(604_800e3, 'w', 'week'),
 ]);
 
-const PART = /(\d+(?:\.\d+)?)\s*([a-z]+)\s*/giy;
+const NUMBER_WITH_UNIT_PATTERN = /(\d+(?:\.\d+)?)\s*([a-z]+)\s*/giy;
 
 /** Returns a [name, milliseconds] pair for each spelling of one time unit, plurals included. */
 function unit(factor: number, ...names: readonly string[]): [string, number][] {
@@ -29,7 +29,7 @@ export function parseDurationMs(text: string): number | undefined {
   let total = 0;
   let length = 0;
   let previous = Number.POSITIVE_INFINITY;
-  for (const [part, number, name] of trimmed.matchAll(PART)) {
+  for (const [part, number, name] of trimmed.matchAll(NUMBER_WITH_UNIT_PATTERN)) {
     const factor = name === 'M' ? undefined : MS_PER_UNIT.get(name.toLowerCase());
     if (factor === undefined || factor >= previous) return undefined;
     // "1.1s" is rounded to whole milliseconds, but "0.5ms" is refused.

@@ -14,7 +14,7 @@ export interface ErrorBody {
 }
 
 /** Truncates UTF-8 to ERROR_MESSAGE_BYTES_MAX bytes without splitting a character. */
-function prefixOfWholeCharacters(bytes: Uint8Array): Uint8Array {
+function truncateErrorMessage(bytes: Uint8Array): Uint8Array {
   if (bytes.length <= ERROR_MESSAGE_BYTES_MAX) return bytes;
   let end = ERROR_MESSAGE_BYTES_MAX;
   // A byte 10xxxxxx continues the character before it.
@@ -27,7 +27,7 @@ function prefixOfWholeCharacters(bytes: Uint8Array): Uint8Array {
  * (PROTOCOL.md, "Error body"). A message of more than 512 bytes is truncated at a character boundary.
  */
 export function encodeErrorBody(error: ErrorBody): Uint8Array {
-  const message = prefixOfWholeCharacters(new TextEncoder().encode(error.message));
+  const message = truncateErrorMessage(new TextEncoder().encode(error.message));
   const defaults = errorDefaults(error.code);
   return new BodyWriter()
     .u16(ErrorCode[error.code])

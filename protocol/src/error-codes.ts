@@ -50,57 +50,57 @@ interface ErrorDefaults {
   readonly retryable: boolean;
 }
 
-const refused: ErrorDefaults = { outcome: 'not-applied', retryable: false };
-const refusedForNow: ErrorDefaults = { outcome: 'not-applied', retryable: true };
-const unsettled: ErrorDefaults = { outcome: 'unknown', retryable: true };
-const unsettledForGood: ErrorDefaults = { outcome: 'unknown', retryable: false };
+const NOT_APPLIED_PERMANENT: ErrorDefaults = { outcome: 'not-applied', retryable: false };
+const NOT_APPLIED_RETRYABLE: ErrorDefaults = { outcome: 'not-applied', retryable: true };
+const UNKNOWN_OUTCOME_RETRYABLE: ErrorDefaults = { outcome: 'unknown', retryable: true };
+const UNKNOWN_OUTCOME_PERMANENT: ErrorDefaults = { outcome: 'unknown', retryable: false };
 
-const defaults: Readonly<Record<ErrorCodeName, ErrorDefaults>> = {
-  'bad-request': refused,
-  'authentication-failed': refused,
-  'not-permitted': refused,
-  'unsupported-version': refused,
-  'frame-too-large': refused,
-  'tls-failed': refused,
-  'key-empty': refused,
-  'key-too-large': refused,
-  'value-too-large': refused,
-  'batch-too-large': refused,
-  unavailable: refusedForNow,
-  overloaded: refusedForNow,
-  timeout: unsettled,
-  'connection-lost': unsettled,
-  'wrong-epoch': refusedForNow,
-  'not-founded': refusedForNow,
-  'shutting-down': refusedForNow,
-  'storage-full': refusedForNow,
-  'memory-full': refusedForNow,
-  'clock-ahead': refusedForNow,
-  'not-replica': refusedForNow,
-  'storage-failed': unsettled,
-  'counter-overflow': refused,
-  'no-number': refused,
-  'serial-key': refused,
-  'not-supported': refused,
-  'operation-forgotten': unsettledForGood,
-  'wrong-cluster': refused,
-  'duplicate-node': refused,
-  'same-node': refused,
-  'client-closed': unsettledForGood,
-  aborted: unsettledForGood,
-  'queue-full': refusedForNow,
+const DEFAULTS_BY_CODE: Readonly<Record<ErrorCodeName, ErrorDefaults>> = {
+  'bad-request': NOT_APPLIED_PERMANENT,
+  'authentication-failed': NOT_APPLIED_PERMANENT,
+  'not-permitted': NOT_APPLIED_PERMANENT,
+  'unsupported-version': NOT_APPLIED_PERMANENT,
+  'frame-too-large': NOT_APPLIED_PERMANENT,
+  'tls-failed': NOT_APPLIED_PERMANENT,
+  'key-empty': NOT_APPLIED_PERMANENT,
+  'key-too-large': NOT_APPLIED_PERMANENT,
+  'value-too-large': NOT_APPLIED_PERMANENT,
+  'batch-too-large': NOT_APPLIED_PERMANENT,
+  unavailable: NOT_APPLIED_RETRYABLE,
+  overloaded: NOT_APPLIED_RETRYABLE,
+  timeout: UNKNOWN_OUTCOME_RETRYABLE,
+  'connection-lost': UNKNOWN_OUTCOME_RETRYABLE,
+  'wrong-epoch': NOT_APPLIED_RETRYABLE,
+  'not-founded': NOT_APPLIED_RETRYABLE,
+  'shutting-down': NOT_APPLIED_RETRYABLE,
+  'storage-full': NOT_APPLIED_RETRYABLE,
+  'memory-full': NOT_APPLIED_RETRYABLE,
+  'clock-ahead': NOT_APPLIED_RETRYABLE,
+  'not-replica': NOT_APPLIED_RETRYABLE,
+  'storage-failed': UNKNOWN_OUTCOME_RETRYABLE,
+  'counter-overflow': NOT_APPLIED_PERMANENT,
+  'no-number': NOT_APPLIED_PERMANENT,
+  'serial-key': NOT_APPLIED_PERMANENT,
+  'not-supported': NOT_APPLIED_PERMANENT,
+  'operation-forgotten': UNKNOWN_OUTCOME_PERMANENT,
+  'wrong-cluster': NOT_APPLIED_PERMANENT,
+  'duplicate-node': NOT_APPLIED_PERMANENT,
+  'same-node': NOT_APPLIED_PERMANENT,
+  'client-closed': UNKNOWN_OUTCOME_PERMANENT,
+  aborted: UNKNOWN_OUTCOME_PERMANENT,
+  'queue-full': NOT_APPLIED_RETRYABLE,
 };
 
 /** The outcome and retryability of an error that does not state its own. */
 export function errorDefaults(code: ErrorCodeName): { readonly outcome: Outcome; readonly retryable: boolean } {
-  return defaults[code];
+  return DEFAULTS_BY_CODE[code];
 }
 
-const names: ReadonlyMap<number, ErrorCodeName> = new Map(
+const NAMES_BY_NUMBER: ReadonlyMap<number, ErrorCodeName> = new Map(
   (Object.keys(ErrorCode) as ErrorCodeName[]).map((name) => [ErrorCode[name], name]),
 );
 
 /** The name of a numeric error code; undefined for an unknown code, such as one that a later version added. */
 export function errorCodeName(code: number): ErrorCodeName | undefined {
-  return names.get(code);
+  return NAMES_BY_NUMBER.get(code);
 }

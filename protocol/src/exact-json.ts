@@ -19,7 +19,7 @@ export function jsonParts(json: string): JsonPart[] {
   let name: string | undefined;
   for (let at = 0; at < json.length; at++) {
     const character = json[at];
-    if (character === '"') at = closingQuote(json, at);
+    if (character === '"') at = findClosingQuote(json, at);
     else if (character === '{' || character === '[') {
       if (++depth === 1) start = at + 1;
     } else if (depth === 1 && character === ':') {
@@ -50,14 +50,15 @@ export function inexactNumber(json: string): string | undefined {
   const token = /"|\d[\d.e+-]*/gi;
   for (let found = token.exec(json); found !== null; found = token.exec(json)) {
     const [text] = found;
-    if (text === '"') token.lastIndex = closingQuote(json, found.index) + 1;
-    else if (decimalOf(text) !== decimalOf(`${Number(text)}`)) return json[found.index - 1] === '-' ? `-${text}` : text;
+    if (text === '"') token.lastIndex = findClosingQuote(json, found.index) + 1;
+    else if (canonicalDecimal(text) !== canonicalDecimal(`${Number(text)}`))
+      return json[found.index - 1] === '-' ? `-${text}` : text;
   }
   return undefined;
 }
 
 /** The canonical form of an unsigned number: its significant digits and its decimal exponent. */
-function decimalOf(number: string): string {
+function canonicalDecimal(number: string): string {
   const [mantissa, exponent = '0'] = number.toLowerCase().split('e');
   const [whole, fraction = ''] = mantissa.split('.');
   const digits = whole + fraction;
@@ -69,7 +70,7 @@ function decimalOf(number: string): string {
 }
 
 /** Finds the end of a string. A regular expression would overflow the stack on a long string with many escapes. */
-function closingQuote(json: string, opening: number): number {
+function findClosingQuote(json: string, opening: number): number {
   for (let at = json.indexOf('"', opening + 1); at !== -1; at = json.indexOf('"', at + 1)) {
     let before = at - 1;
     while (json[before] === '\\') before--;

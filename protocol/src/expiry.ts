@@ -27,28 +27,28 @@ export function lifetimeUntil(expiresAtMs: number, isAbsolute: boolean, nowMs: n
 }
 
 const MONTHS = 'january february march april may june july august september october november december'.split(' ');
-const WEEKDAY = '(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?';
-const CLOCK = String.raw`(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?(?: ?(?<half>[ap])m)?`;
+const WEEKDAY_PATTERN = '(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? )?';
+const TIME_OF_DAY_PATTERN = String.raw`(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?(?: ?(?<half>[ap])m)?`;
 /** Pattern of a UTC offset. A zone name may follow it, as in "+0100 CET", "+0100 (CET)" or "+01:00[Europe/Berlin]". */
-const OFFSET = String.raw`(?<sign>[+-])(?<hours>\d\d?)(?::?(?<minutes>\d\d))?(?: [a-z]{3,5}| \(.*\)|\[.*\])?`;
-const ZONE = String.raw`(?: ?(?<zone>(?:z|utc|gmt)(?:\[.*\])?|(?:utc|gmt)?${OFFSET}))?`;
-const NAMED = '(?<month>[a-z]{3,9})';
+const UTC_OFFSET_PATTERN = String.raw`(?<sign>[+-])(?<hours>\d\d?)(?::?(?<minutes>\d\d))?(?: [a-z]{3,5}| \(.*\)|\[.*\])?`;
+const TIME_ZONE_PATTERN = String.raw`(?: ?(?<zone>(?:z|utc|gmt)(?:\[.*\])?|(?:utc|gmt)?${UTC_OFFSET_PATTERN}))?`;
+const MONTH_NAME_PATTERN = '(?<month>[a-z]{3,9})';
 
-const FORMS: readonly RegExp[] = [
+const DATE_FORMATS: readonly RegExp[] = [
   // ISO 8601 and RFC 3339, and the variants that databases print
-  String.raw`(?<year>\d{4}|\+\d{6})(?<mark>[-/])(?<month>\d\d?)\k<mark>(?<day>\d\d?)(?:[t ]${CLOCK}${ZONE})?`,
-  String.raw`(?<year>\d{4})(?<month>\d\d)(?<day>\d\d)t(?<hour>\d\d)(?<minute>\d\d)(?<second>\d\d)?${ZONE}`,
+  String.raw`(?<year>\d{4}|\+\d{6})(?<mark>[-/])(?<month>\d\d?)\k<mark>(?<day>\d\d?)(?:[t ]${TIME_OF_DAY_PATTERN}${TIME_ZONE_PATTERN})?`,
+  String.raw`(?<year>\d{4})(?<month>\d\d)(?<day>\d\d)t(?<hour>\d\d)(?<minute>\d\d)(?<second>\d\d)?${TIME_ZONE_PATTERN}`,
   // HTTP and mail
-  String.raw`${WEEKDAY}(?<day>\d\d?)[ -]${NAMED}[ -](?<year>\d{4})(?:,? ${CLOCK}${ZONE})?`,
+  String.raw`${WEEKDAY_PATTERN}(?<day>\d\d?)[ -]${MONTH_NAME_PATTERN}[ -](?<year>\d{4})(?:,? ${TIME_OF_DAY_PATTERN}${TIME_ZONE_PATTERN})?`,
   // JavaScript, and American English
-  String.raw`${WEEKDAY}${NAMED} (?<day>\d\d?),? (?<year>\d{4})(?:,? ${CLOCK}${ZONE})?`,
+  String.raw`${WEEKDAY_PATTERN}${MONTH_NAME_PATTERN} (?<day>\d\d?),? (?<year>\d{4})(?:,? ${TIME_OF_DAY_PATTERN}${TIME_ZONE_PATTERN})?`,
   // date(1)
-  String.raw`${WEEKDAY}${NAMED} (?<day>\d\d?) ${CLOCK}${ZONE} (?<year>\d{4})`,
+  String.raw`${WEEKDAY_PATTERN}${MONTH_NAME_PATTERN} (?<day>\d\d?) ${TIME_OF_DAY_PATTERN}${TIME_ZONE_PATTERN} (?<year>\d{4})`,
 ].map((form) => new RegExp(`^${form}$`));
 
 /** Longest text that is parsed as a time. The limit bounds the work of the regular expressions. */
 const TIME_LENGTH_MAX = 128;
-const EXAMPLE = '2027-01-31T12:00:00Z';
+const EXAMPLE_TIMESTAMP = '2027-01-31T12:00:00Z';
 
 /**
  * Parses a timestamp into Unix milliseconds, or returns the end of an error message ("is not in the calendar"). The
@@ -58,18 +58,19 @@ const EXAMPLE = '2027-01-31T12:00:00Z';
 export function parseExpiresAtMs(text: string): number | string {
   const spaced = text.length > TIME_LENGTH_MAX ? '' : text.trim().replaceAll(/\s+/g, ' ').toLowerCase();
   const unix = /^(\d{10})(?:(\d{3})|\.(\d+))?$/.exec(spaced);
-  if (unix !== null) return Number(unix[1]) * 1000 + millisecondsOf(unix[2] ?? unix[3]);
-  const parts: Parts | undefined = FORMS.map((form) => form.exec(spaced)?.groups).find(Boolean);
-  if (parts === undefined) return `is no time with its zone, such as ${EXAMPLE}`;
-  if (parts.zone === undefined) return `needs a time of day with its zone, such as ${EXAMPLE} or 2027-01-31 13:00+01`;
-  const ms = dayOf(parts) + timeOfDay(parts) - offsetOf(parts);
+  if (unix !== null) return Number(unix[1]) * 1000 + fractionToMs(unix[2] ?? unix[3]);
+  const parts: DateParts | undefined = DATE_FORMATS.map((form) => form.exec(spaced)?.groups).find(Boolean);
+  if (parts === undefined) return `is no time with its zone, such as ${EXAMPLE_TIMESTAMP}`;
+  if (parts.zone === undefined)
+    return `needs a time of day with its zone, such as ${EXAMPLE_TIMESTAMP} or 2027-01-31 13:00+01`;
+  const ms = startOfDayMs(parts) + timeOfDay(parts) - utcOffsetMs(parts);
   return ms <= EXPIRES_AT_MS_MAX ? ms : 'is not in the calendar';
 }
 
-type Parts = Readonly<Record<string, string | undefined>>;
+type DateParts = Readonly<Record<string, string | undefined>>;
 
 /** Unix milliseconds at the start of a date (UTC); NaN for an invalid date, which `Date.parse` would roll over. */
-function dayOf({ year, month = '', day }: Parts): number {
+function startOfDayMs({ year, month = '', day }: DateParts): number {
   const index = /^\d/.test(month) ? Number(month) - 1 : MONTHS.findIndex((name) => name.startsWith(month));
   const date = new Date(0);
   date.setUTCFullYear(Number(year), index, Number(day));
@@ -77,19 +78,19 @@ function dayOf({ year, month = '', day }: Parts): number {
 }
 
 /** Milliseconds since midnight; NaN for an invalid time. 24:00 is the end of the day. */
-function timeOfDay({ hour, minute, second = '0', fraction, half }: Parts): number {
+function timeOfDay({ hour, minute, second = '0', fraction, half }: DateParts): number {
   if (half !== undefined && !(Number(hour) >= 1 && Number(hour) <= 12)) return Number.NaN;
   const hours = half === undefined ? Number(hour) : (Number(hour) % 12) + (half === 'p' ? 12 : 0);
-  const ms = ((hours * 60 + Number(minute)) * 60 + Number(second)) * 1000 + millisecondsOf(fraction);
+  const ms = ((hours * 60 + Number(minute)) * 60 + Number(second)) * 1000 + fractionToMs(fraction);
   return Number(minute) < 60 && Number(second) < 60 && ms <= 86_400e3 ? ms : Number.NaN;
 }
 
-function offsetOf({ sign, hours = '0', minutes = '0' }: Parts): number {
+function utcOffsetMs({ sign, hours = '0', minutes = '0' }: DateParts): number {
   if (Number(hours) > 23 || Number(minutes) > 59) return Number.NaN;
   return (sign === '-' ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60e3;
 }
 
 /** Converts the fractional digits of a second to milliseconds, rounding up. */
-function millisecondsOf(fraction = ''): number {
+function fractionToMs(fraction = ''): number {
   return Number(fraction.slice(0, 3).padEnd(3, '0')) + (/[1-9]/.test(fraction.slice(3)) ? 1 : 0);
 }

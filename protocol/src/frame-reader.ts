@@ -5,11 +5,11 @@ import { spareBuffers } from './spare-buffers.js';
 /** Lamport counters stay below 2^53, so their high word stays below 2^21. */
 const COUNTER_HIGH_LIMIT = 2 ** 21;
 /** The reader keeps its buffer for partial frames up to this size, and releases a larger one after its frame. */
-const PARTIAL_KEEP_BYTES_MAX = 4096;
-const PARTIAL_START_BYTES = 256;
+const RETAINED_BUFFER_BYTES_MAX = 4096;
+const INITIAL_BUFFER_BYTES = 256;
 
-const nothing = new Uint8Array(0);
-const nothingView = new DataView(nothing.buffer);
+const EMPTY_BYTES = new Uint8Array(0);
+const EMPTY_VIEW = new DataView(EMPTY_BYTES.buffer);
 
 export interface FrameReaderOptions {
   /** Longest accepted frame, including the length field. */
@@ -50,12 +50,12 @@ export class FrameReader {
   #maxFrameBytes: number;
   #stopped = false;
   /** The beginning of a frame whose rest has not arrived: the first `#partialBytes` bytes of `#partial`. */
-  #partial: Uint8Array = nothing;
-  #partialView: DataView = nothingView;
+  #partial: Uint8Array = EMPTY_BYTES;
+  #partialView: DataView = EMPTY_VIEW;
   #partialBytes = 0;
   /** Remaining bytes of the oversized frame that is being skipped. */
   #skipBytes = 0;
-  #cutBytes = 0;
+  #incompleteFrameBytesTotal = 0;
 
   constructor(options: FrameReaderOptions) {
     this.#onFrame = options.onFrame;
@@ -74,7 +74,7 @@ export class FrameReader {
   stop(): void {
     this.#stopped = true;
     this.#skipBytes = 0;
-    this.#release();
+    this.#releasePartialBuffer();
   }
 
   /** Whether a frame is partly received. A peer that stalls in this state should be disconnected. */
@@ -84,7 +84,7 @@ export class FrameReader {
 
   /** Total bytes received as parts of incomplete frames. It stops growing when a peer stalls within a frame. */
   get cutBytes(): number {
-    return this.#cutBytes;
+    return this.#incompleteFrameBytesTotal;
   }
 
   /** Bytes of memory held for a partial frame. */
@@ -99,15 +99,15 @@ export class FrameReader {
   push(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (this.#stopped) return;
     let at = start;
-    if (this.#skipBytes > 0) at = this.#skip(at, end);
-    if (this.#partialBytes > 0) at = this.#resumePartial(bytes, at, end);
+    if (this.#skipBytes > 0) at = this.#skipOversizedBytes(at, end);
+    if (this.#partialBytes > 0) at = this.#resumePartialFrame(bytes, at, end);
     let ahead = this.#onAhead === undefined ? end : at;
     while (end - at >= FRAME_HEADER_BYTES && !this.#stopped) {
       if (at >= ahead && this.#onAhead !== undefined) ahead = this.#onAhead(bytes, view, at, end);
       const length = view.getUint32(at, true) + 4;
       if (!this.#isValidHeader(view, at, length)) {
         if (this.#validateOrSkip(view, at, FRAME_HEADER_BYTES)) {
-          at = this.#skip(at, end);
+          at = this.#skipOversizedBytes(at, end);
           continue;
         }
       }
@@ -118,7 +118,7 @@ export class FrameReader {
     }
     if (at < end && !this.#stopped) {
       this.#validateOrSkip(view, at, end - at);
-      this.#keepPartial(bytes, at, end, end - at < 4 ? 0 : view.getUint32(at, true) + 4);
+      this.#bufferPartialFrame(bytes, at, end, end - at < 4 ? 0 : view.getUint32(at, true) + 4);
     }
   }
 
@@ -165,35 +165,35 @@ export class FrameReader {
     throw new ProtocolError(code, at, message);
   }
 
-  #skip(at: number, end: number): number {
+  #skipOversizedBytes(at: number, end: number): number {
     const skipped = Math.min(this.#skipBytes, end - at);
     this.#skipBytes -= skipped;
-    this.#cutBytes += skipped;
+    this.#incompleteFrameBytesTotal += skipped;
     return at + skipped;
   }
 
   /** Keeps the partial frame `bytes[at, end)`. `frameBytes` is its full length, or 0 if that is not known yet. */
-  #keepPartial(bytes: Uint8Array, at: number, end: number, frameBytes: number): void {
+  #bufferPartialFrame(bytes: Uint8Array, at: number, end: number, frameBytes: number): void {
     const count = end - at;
-    if (this.#partial.length < count) this.#allocate(Math.max(count, PARTIAL_START_BYTES), frameBytes);
+    if (this.#partial.length < count) this.#growPartialBuffer(Math.max(count, INITIAL_BUFFER_BYTES), frameBytes);
     this.#partial.set(bytes.subarray(at, end), 0);
     this.#partialBytes = count;
-    this.#cutBytes += count;
+    this.#incompleteFrameBytesTotal += count;
   }
 
   /**
    * Joins the buffered partial frame with a new chunk. Returns the offset in the chunk at which parsing continues,
    * which is before `at` if the partial frame was copied in front of the chunk.
    */
-  #resumePartial(bytes: Uint8Array, at: number, end: number): number {
+  #resumePartialFrame(bytes: Uint8Array, at: number, end: number): number {
     const held = this.#partialBytes;
     const length = held >= 4 ? this.#partialView.getUint32(0, true) + 4 : 0;
     if (held <= at && length <= held + (end - at)) {
       bytes.set(this.#partial.subarray(0, held), at - held);
       this.#partialBytes = 0;
-      if (this.#partial.length > PARTIAL_KEEP_BYTES_MAX) {
+      if (this.#partial.length > RETAINED_BUFFER_BYTES_MAX) {
         spareBuffers.give(this.#partial);
-        this.#release();
+        this.#releasePartialBuffer();
       }
       return at - held;
     }
@@ -207,41 +207,41 @@ export class FrameReader {
   #appendToPartial(bytes: Uint8Array, at: number, end: number): number {
     let from = at;
     if (this.#partialBytes < FRAME_HEADER_BYTES) {
-      from = this.#fill(bytes, from, end, FRAME_HEADER_BYTES);
+      from = this.#fillPartialFrame(bytes, from, end, FRAME_HEADER_BYTES);
       if (this.#validateOrSkip(this.#partialView, 0, this.#partialBytes)) {
         this.#skipBytes -= this.#partialBytes;
         this.#partialBytes = 0;
-        return this.#skip(from, end);
+        return this.#skipOversizedBytes(from, end);
       }
       if (this.#partialBytes < FRAME_HEADER_BYTES) return from;
     }
     const length = this.#partialView.getUint32(0, true) + 4;
-    from = this.#fill(bytes, from, end, length);
+    from = this.#fillPartialFrame(bytes, from, end, length);
     if (this.#partialBytes < length) return from;
     const frame = this.#partial;
     const frameView = this.#partialView;
     this.#partialBytes = 0;
-    if (frame.length > PARTIAL_KEEP_BYTES_MAX) this.#release();
+    if (frame.length > RETAINED_BUFFER_BYTES_MAX) this.#releasePartialBuffer();
     this.#onFrame(frame, frameView, 0, length);
-    if (frame.length > PARTIAL_KEEP_BYTES_MAX) spareBuffers.give(frame);
+    if (frame.length > RETAINED_BUFFER_BYTES_MAX) spareBuffers.give(frame);
     return from;
   }
 
   /** Appends received bytes to the buffered partial frame until it has `target` bytes or the input ends. */
-  #fill(bytes: Uint8Array, from: number, end: number, target: number): number {
+  #fillPartialFrame(bytes: Uint8Array, from: number, end: number, target: number): number {
     const count = Math.min(target - this.#partialBytes, end - from);
     const needed = this.#partialBytes + count;
     if (needed > this.#partial.length) {
       // Doubling keeps fresh memory below twice what arrived; no more than the whole frame is ever needed.
-      this.#allocate(Math.max(needed, Math.min(target, this.#partialBytes * 2)), target);
+      this.#growPartialBuffer(Math.max(needed, Math.min(target, this.#partialBytes * 2)), target);
     }
     this.#partial.set(bytes.subarray(from, from + count), this.#partialBytes);
     this.#partialBytes = needed;
-    this.#cutBytes += count;
+    this.#incompleteFrameBytesTotal += count;
     return from + count;
   }
 
-  #allocate(capacity: number, frameBytes: number): void {
+  #growPartialBuffer(capacity: number, frameBytes: number): void {
     const partial = spareBuffers.take(capacity, 2 * frameBytes);
     partial.set(this.#partial.subarray(0, this.#partialBytes));
     spareBuffers.give(this.#partial);
@@ -249,9 +249,9 @@ export class FrameReader {
     this.#partialView = new DataView(partial.buffer);
   }
 
-  #release(): void {
-    this.#partial = nothing;
-    this.#partialView = nothingView;
+  #releasePartialBuffer(): void {
+    this.#partial = EMPTY_BYTES;
+    this.#partialView = EMPTY_VIEW;
     this.#partialBytes = 0;
   }
 }

@@ -76,16 +76,16 @@ export function frameEpoch(view: DataView, offset: number): number {
   return view.getUint32(offset + 24, true);
 }
 
-const TWO_32 = 4294967296;
+const TWO_POW_32 = 4294967296;
 
 /** Writes a counter below 2^53 as two little-endian words: BigInt accessors cost 20 times as much. */
 export function writeCounter(view: DataView, offset: number, counter: number): void {
-  const high = Math.floor(counter / TWO_32);
-  view.setUint32(offset, counter - high * TWO_32, true);
+  const high = Math.floor(counter / TWO_POW_32);
+  view.setUint32(offset, counter - high * TWO_POW_32, true);
   view.setUint32(offset + 4, high, true);
 }
 
 /** Reads a little-endian u64 as a number. The result is exact only below 2^53, which callers must check. */
 export function readCounter(view: DataView, offset: number): number {
-  return view.getUint32(offset, true) + view.getUint32(offset + 4, true) * TWO_32;
+  return view.getUint32(offset, true) + view.getUint32(offset + 4, true) * TWO_POW_32;
 }

@@ -6,7 +6,7 @@ import { ADDRESS_BYTES_MAX, GOSSIP_MEMBERS_MAX, NAME_BYTES_MAX } from './limits.
 import { formatUuid, UUID_BYTES } from './uuid.js';
 
 /** Member states, indexed by their number on the wire. */
-const STATES = ['alive', 'suspect', 'dead', 'left'] as const;
+const MEMBER_STATES = ['alive', 'suspect', 'dead', 'left'] as const;
 
 /** The gossip record of one node process: its identity, liveness and addresses (PROTOCOL.md, "Gossip"). */
 export interface WireMember {
@@ -16,7 +16,7 @@ export interface WireMember {
   readonly bootNonce: string;
   readonly claim: {
     readonly incarnation: number;
-    readonly state: (typeof STATES)[number];
+    readonly state: (typeof MEMBER_STATES)[number];
     /** UUID of the node that reported this state; empty if the member reported it itself. */
     readonly by: string;
     /** When the member entered this liveness state, in Unix milliseconds. */
@@ -46,7 +46,7 @@ const HEALTH_MAX = 8;
 
 /** Encoded size of one member. */
 export function memberBytes(member: WireMember): number {
-  return textsOf(member).reduce((sum, text) => sum + 2 + Buffer.byteLength(text), MEMBER_FIXED_BYTES);
+  return stringFieldsOf(member).reduce((sum, text) => sum + 2 + Buffer.byteLength(text), MEMBER_FIXED_BYTES);
 }
 
 /** The body of `gossipPing`, `gossipExchange`, their replies and the reply to `introduce`: u16 count, members. */
@@ -121,14 +121,14 @@ function finishWithMembers(body: BodyWriter, members: readonly WireMember[]): Ui
 function writeMember(body: BodyWriter, member: WireMember): void {
   const { claim, profile } = member;
   body.uuid(member.uuid).u32(member.generation).fixed(BOOT_NONCE_BYTES, Buffer.from(member.bootNonce, 'hex'));
-  body.u32(claim.incarnation).u8(STATES.indexOf(claim.state)).u8(profile.health).weight(profile.weight);
+  body.u32(claim.incarnation).u8(MEMBER_STATES.indexOf(claim.state)).u8(profile.health).weight(profile.weight);
   if (claim.by === '') body.zeros(UUID_BYTES);
   else body.uuid(claim.by);
   body.u64(claim.sinceMs).u32(profile.version).u32(profile.epoch).u32(profile.load).u64(profile.logEnd);
-  for (const text of textsOf(member)) body.string(text);
+  for (const text of stringFieldsOf(member)) body.string(text);
 }
 
-function textsOf({ profile }: WireMember): string[] {
+function stringFieldsOf({ profile }: WireMember): string[] {
   return [profile.address, profile.http, profile.zone, profile.host, profile.release];
 }
 
@@ -147,7 +147,7 @@ function readMember(reader: BodyReader): WireMember {
   const bootNonce = hex(reader.bytes(BOOT_NONCE_BYTES, 'boot nonce'));
   const incarnation = reader.u32('incarnation');
   const code = reader.u8('state');
-  const state = STATES[code] ?? reader.fail(`state ${code}`);
+  const state = MEMBER_STATES[code] ?? reader.fail(`state ${code}`);
   const health = reader.u8('health');
   if (health > HEALTH_MAX) reader.fail(`health ${health}, at most ${HEALTH_MAX} is accepted`);
   const weight = reader.weight();

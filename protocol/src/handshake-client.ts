@@ -135,7 +135,7 @@ export class ClientHandshake {
     try {
       if (end - start >= FRAME_HEADER_BYTES && (frameFlags(view, start) & Flag.error) !== 0) {
         const peer = state.kind === 'awaiting-ready' ? state.result : undefined;
-        return { kind: 'failed', error: refusal(bytes, view, start, end), peer };
+        return { kind: 'failed', error: decodeRefusal(bytes, view, start, end), peer };
       }
       switch (state.kind) {
         case 'awaiting-welcome':
@@ -234,7 +234,7 @@ export class ClientHandshake {
 }
 
 /** Decodes the error with which a node refused the handshake. No request was sent, so the outcome is `not-applied`. */
-function refusal(bytes: Uint8Array, view: DataView, start: number, end: number): MemDbError {
+function decodeRefusal(bytes: Uint8Array, view: DataView, start: number, end: number): MemDbError {
   const { code, message, retryable, node } = decodeErrorBody(bytes, view, start + FRAME_HEADER_BYTES, end);
   return new MemDbError(code, message, { outcome: 'not-applied', retryable, node });
 }

@@ -130,7 +130,7 @@ export class ServerHandshake {
           const proof = handshakeBody(bytes, view, start, end, Opcode.proof, 'proof');
           const right = sameProof(state.proof, proof);
           if (!right || state.doubt !== undefined) {
-            return fail(
+            return failHandshake(
               out,
               Opcode.proof,
               'authentication-failed',
@@ -142,7 +142,7 @@ export class ServerHandshake {
           const otherRole = this.#options.isOfOtherRole?.(result.role, result.keyId);
           if (otherRole === true) {
             const reason = `key ${result.keyId} is of another role than ${roleName(result.role)}`;
-            const step = fail(out, Opcode.proof, 'authentication-failed', AUTHENTICATION_FAILED, reason);
+            const step = failHandshake(out, Opcode.proof, 'authentication-failed', AUTHENTICATION_FAILED, reason);
             return { ...step, isProven: true };
           }
           const refused =
@@ -159,7 +159,13 @@ export class ServerHandshake {
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       const opcode = state.kind === 'awaiting-proof' ? Opcode.proof : Opcode.hello;
-      return fail(out, opcode, error.code, `Not a handshake of this protocol: ${error.message}.`, error.message);
+      return failHandshake(
+        out,
+        opcode,
+        error.code,
+        `Not a handshake of this protocol: ${error.message}.`,
+        error.message,
+      );
     }
   }
 
@@ -169,7 +175,7 @@ export class ServerHandshake {
     const hello = decodeHello(helloBody);
     const refusal = this.#refuseHello(hello, out);
     if (refusal !== undefined) return refusal;
-    const version = Math.min(hello.versionMax, this.#versions().max);
+    const version = Math.min(hello.versionMax, this.#supportedVersions().max);
     const common = (hello.features & (features ?? FEATURES_KNOWN)) >>> 0;
 
     const pair = keyAgreement.newPair(random);
@@ -177,7 +183,13 @@ export class ServerHandshake {
     random(nonce);
     const shared = sharedSecret(pair, hello.publicKey);
     if (shared === undefined) {
-      return fail(out, Opcode.hello, 'authentication-failed', AUTHENTICATION_FAILED, 'public key of low order');
+      return failHandshake(
+        out,
+        Opcode.hello,
+        'authentication-failed',
+        AUTHENTICATION_FAILED,
+        'public key of low order',
+      );
     }
     const { secret, doubt } = this.#secretFor(hello);
     const welcome = encodeWelcome({
@@ -192,12 +204,17 @@ export class ServerHandshake {
       nonce,
     });
     const proofs = handshakeProofs(secret, shared, transcriptHash(helloBody, welcome));
-    this.#state = { kind: 'awaiting-proof', proof: proofs.client, result: resultOf(hello, version, common), doubt };
+    this.#state = {
+      kind: 'awaiting-proof',
+      proof: proofs.client,
+      result: handshakeResultOf(hello, version, common),
+      doubt,
+    };
     appendHandshakeFrame(out, Opcode.welcome, welcome, proofs.server);
     return { kind: 'continue' };
   }
 
-  #versions(): { readonly min: number; readonly max: number } {
+  #supportedVersions(): { readonly min: number; readonly max: number } {
     return this.#options.versions ?? { min: PROTOCOL_VERSION, max: PROTOCOL_VERSION };
   }
 
@@ -206,10 +223,10 @@ export class ServerHandshake {
    * precede authentication, as they reveal nothing secret. Returns undefined if the peer passes.
    */
   #refuseHello(hello: Hello, out: OutgoingBuffer): ServerHandshakeStep | undefined {
-    const { min, max } = this.#versions();
+    const { min, max } = this.#supportedVersions();
     if (hello.versionMax < min || hello.versionMin > max) {
       const ranges = `this node speaks protocol versions ${min} to ${max}, the peer ${hello.versionMin} to ${hello.versionMax}`;
-      return fail(
+      return failHandshake(
         out,
         Opcode.hello,
         'unsupported-version',
@@ -221,10 +238,10 @@ export class ServerHandshake {
     if (
       clusterId !== undefined &&
       isOtherCluster(clusterId, hello.clusterId) &&
-      !this.#expectsEarlierRun(hello, clusterId)
+      !this.#expectsPreviousClusterId(hello, clusterId)
     ) {
       const ids = `this node belongs to cluster ${formatUuid(clusterId)}, the peer asks for ${formatUuid(hello.clusterId)}`;
-      return fail(out, Opcode.hello, 'wrong-cluster', `Not this cluster: ${ids}. Check the seeds.`, ids);
+      return failHandshake(out, Opcode.hello, 'wrong-cluster', `Not this cluster: ${ids}. Check the seeds.`, ids);
     }
     // Before the costly key agreement, because surplus clients dial again and again.
     return this.#refuseClient(hello.role, Opcode.hello, out);
@@ -234,14 +251,14 @@ export class ServerHandshake {
    * Whether a client names the id that this diskless cluster had before it was bootstrapped again. Such a client is not
    * refused, so that it can learn the new id from an authenticated reply.
    */
-  #expectsEarlierRun(hello: Hello, clusterId: Uint8Array): boolean {
+  #expectsPreviousClusterId(hello: Hello, clusterId: Uint8Array): boolean {
     const isDiskless = (hello.features & (this.#options.features ?? FEATURES_KNOWN) & Feature.diskless) !== 0;
     return hello.role !== Role.node && isDiskless && areNamesakes(clusterId, hello.clusterId);
   }
 
   #refuseClient(role: Role, opcode: Opcode, out: OutgoingBuffer): ServerHandshakeStep | undefined {
     const refusal = role === Role.client ? this.#options.refusesClients?.() : undefined;
-    return refusal === undefined ? undefined : fail(out, opcode, 'overloaded', refusal, refusal);
+    return refusal === undefined ? undefined : failHandshake(out, opcode, 'overloaded', refusal, refusal);
   }
 
   /**
@@ -253,10 +270,10 @@ export class ServerHandshake {
     if (peer.identity === formatUuid(identity)) {
       const isSelf = bootNonce !== undefined && peer.bootNonce === hex(bootNonce);
       const { code, message } = ownIdentity(isSelf);
-      return fail(out, Opcode.proof, code, message, message);
+      return failHandshake(out, Opcode.proof, code, message, message);
     }
     const refusal = refuses?.(peer);
-    return refusal === undefined ? undefined : fail(out, Opcode.proof, 'duplicate-node', refusal, refusal);
+    return refusal === undefined ? undefined : failHandshake(out, Opcode.proof, 'duplicate-node', refusal, refusal);
   }
 
   /**
@@ -272,7 +289,7 @@ export class ServerHandshake {
   }
 }
 
-function resultOf(hello: Hello, version: number, features: number): ServerHandshakeResult {
+function handshakeResultOf(hello: Hello, version: number, features: number): ServerHandshakeResult {
   return {
     version,
     features,
@@ -301,7 +318,7 @@ function refused(
   return { kind: 'failed', code, reason: doubt ?? `the peer refused: ${code}` };
 }
 
-function fail(
+function failHandshake(
   out: OutgoingBuffer,
   opcode: Opcode,
   code: ErrorCodeName,

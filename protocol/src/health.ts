@@ -64,7 +64,7 @@ export interface ClusterHealth {
 }
 
 /** The most nodes that a health message lists by number; the rest appear as "and N more". */
-const NAMED_MAX = 5;
+const LISTED_NODES_MAX = 5;
 
 /** The health of a cluster, for the command line and the manager. `nodes` has the nodes that answered, by number. */
 export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>): ClusterHealth {
@@ -86,12 +86,16 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
     else if (!isMajority(owners, takesWrites)) unwritable++;
   }
   const lost = copiesLost(topology);
-  const problems = [...limitTexts(nodes, 'reached'), ...unreachableTexts(topology, nodes)];
+  const problems = [...limitMessages(nodes, 'reached'), ...unreachableNodeMessages(topology, nodes)];
   // A member that is leaving owns nothing, and may still hold the only copy of a write. A joining one holds none.
   const isAnyDown = topology.nodes.some(({ number, standing }) => standing !== 'joining' && !serves(number));
   const isDegraded = isAnyDown || underReplicated + lost + problems.length > 0;
   const level = unavailable + unwritable > 0 ? 'critical' : isDegraded ? 'degraded' : 'ok';
-  const warnings = [...limitTexts(nodes, 'near'), ...purgeTexts(nodes), ...upgradeTexts(topology, nodes)];
+  const warnings = [
+    ...limitMessages(nodes, 'near'),
+    ...blockedPurgeWarnings(nodes),
+    ...blockedUpgradeWarnings(topology, nodes),
+  ];
   return { level, underReplicated, unavailable, unwritable, copiesLost: lost, problems, warnings };
 }
 
@@ -111,33 +115,33 @@ function replicasOf({ owners, replicas }: Pick<WireTopology, 'owners' | 'replica
   return [...owners.subarray(partition * replicas, (partition + 1) * replicas)];
 }
 
-function isMajority(owners: readonly number[], counts: (node: number) => boolean): boolean {
-  return owners.filter(counts).length > owners.length / 2;
+function isMajority(owners: readonly number[], isCounted: (node: number) => boolean): boolean {
+  return owners.filter(isCounted).length > owners.length / 2;
 }
 
 /** One message for each resource limit that some nodes report in `state`. It quotes the usage of the fullest node. */
-function limitTexts(nodes: ReadonlyMap<number, NodeHealth>, state: LimitReport['state']): string[] {
+function limitMessages(nodes: ReadonlyMap<number, NodeHealth>, state: LimitReport['state']): string[] {
   const found = [...nodes].flatMap(([node, { limits }]) =>
     limits.filter((limit) => limit.state === state).map((limit) => ({ node, limit })),
   );
   return [...new Set(found.map(({ limit }) => limit.name))].map((name) => {
     const same = found.filter(({ limit }) => limit.name === name);
-    return `${nodesText(same.map(({ node }) => node))}: ${tightestLimit(same.map(({ limit }) => limit))?.message}`;
+    return `${formatNodeList(same.map(({ node }) => node))}: ${tightestLimit(same.map(({ limit }) => limit))?.message}`;
   });
 }
 
 /** One message for each running node that some serving nodes cannot reach. */
-function unreachableTexts(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>): string[] {
+function unreachableNodeMessages(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>): string[] {
   return topology.nodes.flatMap(({ number, address }) => {
     const others = [...nodes].filter(([, { serves, missing }]) => serves && missing.includes(number));
     if (!nodes.has(number) || others.length === 0) return [];
-    const who = nodesText(others.map(([other]) => other));
+    const who = formatNodeList(others.map(([other]) => other));
     return [`${who} cannot reach node ${number} at ${address}, although it runs: check the network between them`];
   });
 }
 
 /** A warning about the nodes that cannot purge, with a forecast for the one that runs out of memory first. */
-function purgeTexts(nodes: ReadonlyMap<number, NodeHealth>): string[] {
+function blockedPurgeWarnings(nodes: ReadonlyMap<number, NodeHealth>): string[] {
   const blocks = [...nodes].flatMap(([node, { purgeBlock }]) => (purgeBlock ? [{ node, ...purgeBlock }] : []));
   if (blocks.length === 0) return [];
   const never = Number.MAX_SAFE_INTEGER;
@@ -145,13 +149,13 @@ function purgeTexts(nodes: ReadonlyMap<number, NodeHealth>): string[] {
   const outlook =
     fullInSeconds === undefined
       ? 'their memory does not grow now'
-      : `at the present rate ${limit} is reached in ${durationText(fullInSeconds)}`;
+      : `at the present rate ${limit} is reached in ${formatDuration(fullInSeconds)}`;
   const what =
     'deleted and expired keys stay in memory until every member is back or removed, and moves and upgrades end';
-  return [`${nodesText(blocks.map(({ node }) => node))}: ${what}; ${outlook}`];
+  return [`${formatNodeList(blocks.map(({ node }) => node))}: ${what}; ${outlook}`];
 }
 
-function durationText(seconds: number): string {
+function formatDuration(seconds: number): string {
   const units = [
     ['days', 86_400],
     ['hours', 3600],
@@ -162,7 +166,7 @@ function durationText(seconds: number): string {
 }
 
 /** A warning that names the nodes which block a format upgrade, if some node supports a higher format. */
-function upgradeTexts(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>): string[] {
+function blockedUpgradeWarnings(topology: WireTopology, nodes: ReadonlyMap<number, NodeHealth>): string[] {
   const format = formatOf(topology);
   if (![...nodes.values()].some(({ formats }) => (formats?.known ?? 1) > format)) return [];
   const reasonOf = (node: NodeHealth | undefined): string | undefined => {
@@ -176,13 +180,13 @@ function upgradeTexts(topology: WireTopology, nodes: ReadonlyMap<number, NodeHea
     const reason = reasonOf(nodes.get(number));
     if (reason !== undefined) byReason.set(reason, [...(byReason.get(reason) ?? []), number]);
   }
-  const holders = [...byReason].map(([reason, numbers]) => `${nodesText(numbers)} (${reason})`).join(', ');
+  const holders = [...byReason].map(([reason, numbers]) => `${formatNodeList(numbers)} (${reason})`).join(', ');
   const cost = format === 1 ? ', in which upgraded nodes purge no deletions' : '';
   const why = holders === '' ? 'it switches once a node reaches all others' : `the switch is held back by ${holders}`;
   return [`the cluster still has format ${format}${cost}; ${why}`];
 }
 
-function nodesText(numbers: readonly number[]): string {
-  const more = numbers.length > NAMED_MAX ? ` and ${numbers.length - NAMED_MAX} more` : '';
-  return `${numbers.length === 1 ? 'node' : 'nodes'} ${numbers.slice(0, NAMED_MAX).join(', ')}${more}`;
+function formatNodeList(numbers: readonly number[]): string {
+  const more = numbers.length > LISTED_NODES_MAX ? ` and ${numbers.length - LISTED_NODES_MAX} more` : '';
+  return `${numbers.length === 1 ? 'node' : 'nodes'} ${numbers.slice(0, LISTED_NODES_MAX).join(', ')}${more}`;
 }

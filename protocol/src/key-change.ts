@@ -47,14 +47,14 @@ export interface KeyChange {
   readonly tells: 'nothing' | 'before' | 'after';
 }
 
-const CONDITIONS = ['none', 'absent', 'present', 'value', 'otherValue', 'stamp'] as const;
-const EFFECTS = ['keep', 'remove', 'put', 'append', 'add'] as const;
-const EXPIRIES = ['keep', 'never', 'at'] as const;
+const CONDITION_KINDS = ['none', 'absent', 'present', 'value', 'otherValue', 'stamp'] as const;
+const EFFECT_KINDS = ['keep', 'remove', 'put', 'append', 'add'] as const;
+const EXPIRY_KINDS = ['keep', 'never', 'at'] as const;
 const RETURNED_VALUES = ['nothing', 'before', 'after'] as const;
-const UNLESS_SET = 16;
-const SATURATES = 16;
+const KEEP_EXISTING_EXPIRY_FLAG = 16;
+const SATURATING_ADD_FLAG = 16;
 
-const AMOUNTS_BYTES = 24;
+const ADD_OPERANDS_BYTES = 24;
 
 /**
  * Encodes a conditional update of one key. Layout: u8 condition · u8 effect (+16: `saturates`) · u8 expiry (+16:
@@ -63,9 +63,9 @@ const AMOUNTS_BYTES = 24;
  */
 export function encodeKeyChange({ condition, effect, expiry, tells }: KeyChange): Uint8Array {
   const body = new BodyWriter()
-    .u8(CONDITIONS.indexOf(condition.kind))
-    .u8(EFFECTS.indexOf(effect.kind) | (effect.kind === 'add' && effect.saturates ? SATURATES : 0))
-    .u8(EXPIRIES.indexOf(expiry.kind) | ('ms' in expiry && expiry.unlessSet ? UNLESS_SET : 0))
+    .u8(CONDITION_KINDS.indexOf(condition.kind))
+    .u8(EFFECT_KINDS.indexOf(effect.kind) | (effect.kind === 'add' && effect.saturates ? SATURATING_ADD_FLAG : 0))
+    .u8(EXPIRY_KINDS.indexOf(expiry.kind) | ('ms' in expiry && expiry.unlessSet ? KEEP_EXISTING_EXPIRY_FLAG : 0))
     .u8(RETURNED_VALUES.indexOf(tells));
   if ('value' in condition) body.u32(condition.value.length).bytes(condition.value);
   if (condition.kind === 'stamp') body.stamp(condition.stamp);
@@ -81,10 +81,10 @@ export function encodeKeyChange({ condition, effect, expiry, tells }: KeyChange)
 export function decodeKeyChange(bytes: Uint8Array): KeyChange {
   const view = viewOf(bytes);
   const body = new BodyReader('change', bytes, view, 0, bytes.length);
-  const conditionKind = nameOf(CONDITIONS, body, 'condition');
+  const conditionKind = readEnumByte(CONDITION_KINDS, body, 'condition');
   const effectByte = body.u8('effect');
   const expiryByte = body.u8('expiry');
-  const tells = nameOf(RETURNED_VALUES, body, 'which value is returned');
+  const tells = readEnumByte(RETURNED_VALUES, body, 'which value is returned');
   const condition = readCondition(conditionKind, bytes, body);
   const expiry = readExpiry(expiryByte, body);
   return { condition, effect: readEffect(effectByte, bytes, view, body), expiry, tells };
@@ -99,29 +99,29 @@ function readCondition(kind: ChangeCondition['kind'], bytes: Uint8Array, body: B
 }
 
 function readExpiry(byte: number, body: BodyReader): ChangeExpiry {
-  const kind = EXPIRIES[byte & ~UNLESS_SET];
-  const unlessSet = (byte & UNLESS_SET) !== 0;
+  const kind = EXPIRY_KINDS[byte & ~KEEP_EXISTING_EXPIRY_FLAG];
+  const unlessSet = (byte & KEEP_EXISTING_EXPIRY_FLAG) !== 0;
   if (kind === 'at') return { kind, ms: body.u64('deadline'), unlessSet };
   if (kind === undefined || unlessSet) body.fail(`expiry ${byte}`);
   return { kind };
 }
 
 function readEffect(byte: number, bytes: Uint8Array, view: DataView, body: BodyReader): ChangeEffect {
-  const kind = EFFECTS[byte & ~SATURATES];
-  const saturates = (byte & SATURATES) !== 0;
+  const kind = EFFECT_KINDS[byte & ~SATURATING_ADD_FLAG];
+  const saturates = (byte & SATURATING_ADD_FLAG) !== 0;
   if (kind === undefined || (saturates && kind !== 'add')) body.fail(`effect ${byte}`);
   if (kind === 'put' || kind === 'append') return { kind, value: bytes.subarray(body.at) };
   if (kind !== 'add') {
     body.finish();
     return { kind };
   }
-  const at = body.skip(AMOUNTS_BYTES, 'amounts');
+  const at = body.skip(ADD_OPERANDS_BYTES, 'amounts');
   body.finish();
   const [amount, least, most] = [0, 8, 16].map((offset) => view.getBigInt64(at + offset, true));
   return { kind, amount, least, most, saturates };
 }
 
-function nameOf<Name>(names: readonly Name[], body: BodyReader, field: string): Name {
+function readEnumByte<Name>(names: readonly Name[], body: BodyReader, field: string): Name {
   const byte = body.u8(field);
   return names[byte] ?? body.fail(`${field} ${byte}`);
 }

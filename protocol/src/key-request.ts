@@ -97,11 +97,11 @@ function appendValue(out: OutgoingBuffer, at: number, value: WireBytes): void {
   }
 }
 
-function checkKeyBytes(keyBytes: number, most: number): void {
-  if (keyBytes <= most) return;
+function checkKeyBytes(keyBytes: number, maxBytes: number): void {
+  if (keyBytes <= maxBytes) return;
   throw new MemDbError(
     'key-too-large',
-    `The key has at least ${keyBytes} bytes; no node accepts more than ${most}. Shorten it, or use its hash.`,
+    `The key has at least ${keyBytes} bytes; no node accepts more than ${maxBytes}. Shorten it, or use its hash.`,
   );
 }
 

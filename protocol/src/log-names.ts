@@ -39,7 +39,7 @@ export interface LogNames extends LogNamesHead {
 export const LOG_PREFIXES_MAX = 256;
 
 export const LOG_NAMES_HEAD_BYTES = 24;
-const NAME_FIXED_BYTES = 10;
+const KEY_ENTRY_HEADER_BYTES = 10;
 
 export function encodeLogNamesRequest({ namespace, afterLsn, prefixes, waits }: LogNamesRequest): Uint8Array {
   const body = new BodyWriter().u8(namespace).flag(waits).u16(prefixes.length).u64(afterLsn);
@@ -77,7 +77,7 @@ export function appendLogName(
   start: number,
   length: number,
 ): void {
-  const at = out.reserve(NAME_FIXED_BYTES);
+  const at = out.reserve(KEY_ENTRY_HEADER_BYTES);
   writeCounter(out.view, at, lsn);
   out.view.setUint16(at + 8, length, true);
   out.appendRange(source.bytes, source.view, start, length);

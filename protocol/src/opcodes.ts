@@ -147,10 +147,10 @@ export const Feature = {
   answered: 131072,
 } as const;
 /** The nine feature bits of the first release, which refuses requests from peers that do not announce them. */
-const FIRST_RELEASE = 511;
+const FIRST_RELEASE_FEATURES = 511;
 /** All feature bits that this release supports, and offers in the handshake. */
 export const FEATURES_KNOWN: number =
-  FIRST_RELEASE |
+  FIRST_RELEASE_FEATURES |
   Feature.deadline |
   Feature.change |
   Feature.counterScan |
@@ -162,17 +162,17 @@ export const FEATURES_KNOWN: number =
   Feature.answered;
 
 /** Index of the feature bit with which a node offers cluster format version 2. The next bits offer versions 3 to 9. */
-const FORMAT_BIT = 24;
+const FIRST_FORMAT_VERSION_BIT = 24;
 
 /** The handshake feature bits of a node that supports all cluster format versions up to `format`. */
 export function featuresOfFormat(format: number): number {
-  return (2 ** (format - 1) - 1) * 2 ** FORMAT_BIT;
+  return (2 ** (format - 1) - 1) * 2 ** FIRST_FORMAT_VERSION_BIT;
 }
 
 /** The highest cluster format version that a node offers with these handshake feature bits. */
 export function formatOfFeatures(features: number): number {
   let format = 1;
-  for (let bits = features >>> FORMAT_BIT; (bits & 1) !== 0; bits >>>= 1) format++;
+  for (let bits = features >>> FIRST_FORMAT_VERSION_BIT; (bits & 1) !== 0; bits >>>= 1) format++;
   return format;
 }
 

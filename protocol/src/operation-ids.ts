@@ -7,7 +7,7 @@ import type { WireStamp } from './stamp.js';
 export const OPERATION_ID_BYTES = 16;
 
 /** The bit of an operation id's session that marks it as a client's. Ids that nodes generate leave it clear. */
-const CLIENT_SESSION = 0x80000000;
+const CLIENT_SESSION_BIT = 0x80000000;
 
 /**
  * Identifies one serial (Paxos) operation, so that its retries can be deduplicated (PROTOCOL.md, "Operation ids").
@@ -26,12 +26,12 @@ export function operationIdOfStamp({ counter, node }: WireStamp): OperationId {
 
 /** The id of a client's operation. Each client draws its `sessionLow` and `sessionHigh` at random. */
 export function clientOperationId(sequence: number, sessionLow: number, sessionHigh: number): OperationId {
-  return { sequence, sessionLow: sessionLow >>> 0, sessionHigh: (sessionHigh | CLIENT_SESSION) >>> 0 };
+  return { sequence, sessionLow: sessionLow >>> 0, sessionHigh: (sessionHigh | CLIENT_SESSION_BIT) >>> 0 };
 }
 
 /** Whether this is a valid id of a client's operation. */
 export function isClientOperationId(id: OperationId): boolean {
-  return id.sessionHigh >= CLIENT_SESSION && id.sequence > 0 && id.sequence <= Number.MAX_SAFE_INTEGER;
+  return id.sessionHigh >= CLIENT_SESSION_BIT && id.sequence > 0 && id.sequence <= Number.MAX_SAFE_INTEGER;
 }
 
 export function writeOperationId(view: DataView, offset: number, id: OperationId): void {
@@ -58,9 +58,9 @@ export function readSoundOperationId(body: BodyReader, view: DataView): Operatio
 /** Encoded size of one entry in a key's list of recent operations: id (16), timestamp (10), outcome (1), zero (1). */
 export const APPLIED_OPERATION_BYTES = 28;
 
-const STAMP_AT = OPERATION_ID_BYTES;
-const NODE_AT = STAMP_AT + 8;
-const VERDICT_AT = NODE_AT + 2;
+const STAMP_OFFSET = OPERATION_ID_BYTES;
+const STAMP_NODE_OFFSET = STAMP_OFFSET + 8;
+const VERDICT_OFFSET = STAMP_NODE_OFFSET + 2;
 
 /**
  * The recorded outcome of a Paxos operation. `applied`: its first attempt took effect. `repeated`: a retry took effect.
@@ -111,8 +111,8 @@ export function operationAt(operations: AppliedOperations, index: number): Appli
   const at = index * APPLIED_OPERATION_BYTES;
   return {
     id: readOperationId(view, at),
-    stamp: { counter: readCounter(view, at + STAMP_AT), node: view.getUint16(at + NODE_AT, true) },
-    verdict: view.getUint8(at + VERDICT_AT),
+    stamp: { counter: readCounter(view, at + STAMP_OFFSET), node: view.getUint16(at + STAMP_NODE_OFFSET, true) },
+    verdict: view.getUint8(at + VERDICT_OFFSET),
   };
 }
 
@@ -133,8 +133,8 @@ export function findOperation(
 
 export function writeAppliedOperation(view: DataView, at: number, { id, stamp, verdict }: AppliedOperation): void {
   writeOperationId(view, at, id);
-  writeCounter(view, at + STAMP_AT, stamp.counter);
-  view.setUint32(at + NODE_AT, stamp.node | (verdict << 16), true);
+  writeCounter(view, at + STAMP_OFFSET, stamp.counter);
+  view.setUint32(at + STAMP_NODE_OFFSET, stamp.node | (verdict << 16), true);
 }
 
 /**
@@ -145,7 +145,8 @@ export function highestAwaited(operations: AppliedOperations, count: number): nu
   const view = viewOf(operations);
   let highest = 0;
   for (let at = 0; at < count * APPLIED_OPERATION_BYTES; at += APPLIED_OPERATION_BYTES) {
-    if (view.getUint8(at + VERDICT_AT) !== SerialVerdict.applied) highest = Math.max(highest, readCounter(view, at));
+    if (view.getUint8(at + VERDICT_OFFSET) !== SerialVerdict.applied)
+      highest = Math.max(highest, readCounter(view, at));
   }
   return highest;
 }
@@ -159,7 +160,7 @@ export function countBelow(operations: AppliedOperations, counter: number, most:
   const view = viewOf(operations);
   let count = 0;
   for (let at = 0; count < most; at += APPLIED_OPERATION_BYTES, count++) {
-    if (readCounter(view, at) >= counter || readCounter(view, at + STAMP_AT) >= counter) break;
+    if (readCounter(view, at) >= counter || readCounter(view, at + STAMP_OFFSET) >= counter) break;
   }
   return count;
 }
@@ -168,7 +169,7 @@ export function countBelow(operations: AppliedOperations, counter: number, most:
 export function oldestCounter(operations: AppliedOperations): number {
   const view = viewOf(operations);
   for (let at = 0; at < operations.length; at += APPLIED_OPERATION_BYTES) {
-    const counter = readCounter(view, at + STAMP_AT);
+    const counter = readCounter(view, at + STAMP_OFFSET);
     if (counter !== 0) return counter;
   }
   return 0;
@@ -180,7 +181,7 @@ export function oldestCounter(operations: AppliedOperations): number {
 export function highestRemembered(view: DataView, start: number, count: number): number {
   let highest = 0;
   for (let at = start; at < start + count * APPLIED_OPERATION_BYTES; at += APPLIED_OPERATION_BYTES) {
-    highest = Math.max(highest, readCounter(view, at), readCounter(view, at + STAMP_AT));
+    highest = Math.max(highest, readCounter(view, at), readCounter(view, at + STAMP_OFFSET));
   }
   return highest;
 }

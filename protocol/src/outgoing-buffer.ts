@@ -9,11 +9,11 @@ const OUTGOING_STEADY_BYTES = 65_536;
 /** An output buffer above this size is returned to the shared buffer pool right after it is flushed. */
 const OUTGOING_KEEP_BYTES_MAX = 1_048_576;
 /** A grown buffer is released after this many consecutive flushes that used less than a quarter of it. */
-const QUIET_FLUSHES_MAX = 16;
+const SMALL_FLUSHES_BEFORE_SHRINK = 16;
 /** Strings up to this length are encoded by a JavaScript loop, which is faster than a native call (about 50 ns). */
 const SHORT_TEXT_LENGTH_MAX = 14;
 /** For strings above this length the exact UTF-8 size is computed; shorter ones reserve three bytes per character. */
-const MEASURED_TEXT_LENGTH = 1024;
+const EXACT_SIZING_TEXT_LENGTH = 1024;
 
 /** What `flushTo` needs of a connection; see the transport port's `Connection.write`. */
 export interface ByteSink {
@@ -34,8 +34,8 @@ export class OutgoingBuffer {
   view: DataView;
   /** Bytes written so far. Lowering it discards the last ones. */
   end = 0;
-  #text: Buffer | undefined;
-  #quietFlushes = 0;
+  #bufferForText: Buffer | undefined;
+  #smallFlushesInARow = 0;
 
   constructor() {
     this.bytes = new Uint8Array(OUTGOING_START_BYTES);
@@ -79,10 +79,10 @@ export class OutgoingBuffer {
       if (index === length) return length;
       this.end = at;
     }
-    const maxBytes = length > MEASURED_TEXT_LENGTH ? Buffer.byteLength(text) : length * 3;
+    const maxBytes = length > EXACT_SIZING_TEXT_LENGTH ? Buffer.byteLength(text) : length * 3;
     this.reserve(maxBytes);
-    this.#text ??= Buffer.from(this.bytes.buffer);
-    const written = this.#text.write(text, at, maxBytes, 'utf8');
+    this.#bufferForText ??= Buffer.from(this.bytes.buffer);
+    const written = this.#bufferForText.write(text, at, maxBytes, 'utf8');
     this.end = at + written;
     return written;
   }
@@ -96,8 +96,8 @@ export class OutgoingBuffer {
   replace(): void {
     this.bytes = spareBuffers.take(Math.min(this.bytes.length, OUTGOING_STEADY_BYTES), OUTGOING_STEADY_BYTES);
     this.view = new DataView(this.bytes.buffer);
-    this.#text = undefined;
-    this.#quietFlushes = 0;
+    this.#bufferForText = undefined;
+    this.#smallFlushesInARow = 0;
     this.end = 0;
   }
 
@@ -105,8 +105,8 @@ export class OutgoingBuffer {
   clearAndShrink(): void {
     const capacity = this.bytes.length;
     if (capacity > OUTGOING_STEADY_BYTES) {
-      if (this.end > capacity / 4 && capacity <= OUTGOING_KEEP_BYTES_MAX) this.#quietFlushes = 0;
-      else if (capacity > OUTGOING_KEEP_BYTES_MAX || ++this.#quietFlushes > QUIET_FLUSHES_MAX) {
+      if (this.end > capacity / 4 && capacity <= OUTGOING_KEEP_BYTES_MAX) this.#smallFlushesInARow = 0;
+      else if (capacity > OUTGOING_KEEP_BYTES_MAX || ++this.#smallFlushesInARow > SMALL_FLUSHES_BEFORE_SHRINK) {
         const { bytes } = this;
         this.replace();
         spareBuffers.give(bytes);
@@ -123,7 +123,7 @@ export class OutgoingBuffer {
     spareBuffers.give(this.bytes);
     this.bytes = bytes;
     this.view = new DataView(bytes.buffer);
-    this.#text = undefined;
+    this.#bufferForText = undefined;
   }
 }
 

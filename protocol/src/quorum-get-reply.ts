@@ -25,10 +25,10 @@ export interface QuorumGetReply {
   readonly responses: readonly QuorumGetResponse[];
 }
 
-const SAME = 0;
-const VALUE = 1;
-const ABSENT = 2;
-const ERROR = 3;
+const RESPONSE_KIND_SAME = 0;
+const RESPONSE_KIND_VALUE = 1;
+const RESPONSE_KIND_ABSENT = 2;
+const RESPONSE_KIND_ERROR = 3;
 
 /** Writes the reply to a quorumGet (PROTOCOL.md, "quorumGet"). */
 export function writeQuorumGetReply(
@@ -63,19 +63,19 @@ function writeResponse(out: OutgoingBuffer, response: QuorumGetResponse): void {
   out.view.setUint16(at, response.node, true);
   switch (response.kind) {
     case 'same':
-      out.view.setUint16(at + 2, SAME, true);
+      out.view.setUint16(at + 2, RESPONSE_KIND_SAME, true);
       return;
     case 'value':
-      out.view.setUint16(at + 2, VALUE, true);
+      out.view.setUint16(at + 2, RESPONSE_KIND_VALUE, true);
       appendStamp(out, response.stamp);
       appendLengthAndBytes(out, response.bytes);
       return;
     case 'absent':
-      out.view.setUint16(at + 2, ABSENT, true);
+      out.view.setUint16(at + 2, RESPONSE_KIND_ABSENT, true);
       appendStamp(out, response.stamp);
       return;
     case 'error':
-      out.view.setUint16(at + 2, ERROR, true);
+      out.view.setUint16(at + 2, RESPONSE_KIND_ERROR, true);
       out.append(encodeErrorBody(response.error));
       return;
   }
@@ -105,15 +105,15 @@ function readResponse(reader: BodyReader): QuorumGetResponse {
   const kind = reader.u8('kind of a response');
   reader.zeros(1);
   switch (kind) {
-    case SAME:
+    case RESPONSE_KIND_SAME:
       return { node, kind: 'same' };
-    case VALUE: {
+    case RESPONSE_KIND_VALUE: {
       const stamp = reader.stamp();
       return { node, kind: 'value', stamp, bytes: reader.bytes(reader.u32('length of a value'), 'value') };
     }
-    case ABSENT:
+    case RESPONSE_KIND_ABSENT:
       return { node, kind: 'absent', stamp: reader.stamp() };
-    case ERROR:
+    case RESPONSE_KIND_ERROR:
       return { node, kind: 'error', error: reader.error() };
     default:
       return reader.fail(`response of kind ${kind}`);

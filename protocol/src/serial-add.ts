@@ -29,9 +29,9 @@ export interface SerialAddReply {
 
 /** Option bits of a linearizable counterAdd: the amount is subtracted; an operation id follows; it is a retry. */
 const AddOption = { subtracts: 1, operation: 2, repeated: 4 } as const;
-const OPTIONS_KNOWN = 7;
-const FIXED_BYTES = 4;
-const NUMBER_BYTES = 8;
+const KNOWN_OPTION_BITS = 7;
+const REQUEST_HEADER_BYTES = 4;
+const INT64_BYTES = 8;
 const AMOUNT_MAX: bigint = 2n ** 63n;
 
 /** Encodes a linearizable counterAdd request. Throws MemDbError `counter-overflow` for an amount beyond 64 bits. */
@@ -44,13 +44,13 @@ export function encodeSerialAdd({ name, amount, id, isRepeated }: SerialAdd): Ui
     (amount < 0n ? AddOption.subtracts : 0) |
     (id === undefined ? 0 : AddOption.operation) |
     (isRepeated ? AddOption.repeated : 0);
-  const amountAt = FIXED_BYTES + name.length;
-  const bytes = new Uint8Array(amountAt + NUMBER_BYTES + (id === undefined ? 0 : OPERATION_ID_BYTES));
+  const amountAt = REQUEST_HEADER_BYTES + name.length;
+  const bytes = new Uint8Array(amountAt + INT64_BYTES + (id === undefined ? 0 : OPERATION_ID_BYTES));
   const view = new DataView(bytes.buffer);
   view.setUint32(0, Consistency.serial | (options << 8) | (name.length << 16), true);
-  bytes.set(name, FIXED_BYTES);
+  bytes.set(name, REQUEST_HEADER_BYTES);
   view.setBigUint64(amountAt, magnitude, true);
-  if (id !== undefined) writeOperationId(view, amountAt + NUMBER_BYTES, id);
+  if (id !== undefined) writeOperationId(view, amountAt + INT64_BYTES, id);
   return bytes;
 }
 
@@ -59,9 +59,9 @@ export function decodeSerialAdd(bytes: Uint8Array, view: DataView, start: number
   const body = new BodyReader('counterAdd', bytes, view, start, end);
   if (body.u8('consistency') !== Consistency.serial) body.fail('its consistency is not serial');
   const options = body.u8('options');
-  if ((options & ~OPTIONS_KNOWN) !== 0) body.fail(`options ${options}`);
+  if ((options & ~KNOWN_OPTION_BITS) !== 0) body.fail(`options ${options}`);
   const name = body.bytes(body.u16('name bytes'), 'name');
-  const magnitude = view.getBigUint64(body.skip(NUMBER_BYTES, 'amount'), true);
+  const magnitude = view.getBigUint64(body.skip(INT64_BYTES, 'amount'), true);
   if (magnitude > AMOUNT_MAX) body.fail('amount beyond 2^63');
   const id = (options & AddOption.operation) === 0 ? undefined : readSoundOperationId(body, view);
   body.finish();
@@ -77,7 +77,7 @@ export function encodeSerialAddReply({ stamp, value }: SerialAddReply): Uint8Arr
 export function decodeSerialAddReply(bytes: Uint8Array, view: DataView, start: number, end: number): SerialAddReply {
   const body = new BodyReader('reply to counterAdd', bytes, view, start, end);
   const stamp = body.stamp();
-  const value = view.getBigInt64(body.skip(NUMBER_BYTES, 'value'), true);
+  const value = view.getBigInt64(body.skip(INT64_BYTES, 'value'), true);
   body.finish();
   return { stamp, value };
 }

@@ -24,21 +24,21 @@ export const SERIAL_OPERATIONS_MIN = 8;
 export const SerialContent = { never: 0, value: 1, tombstone: 2 } as const;
 
 /** Flag of an encoded Paxos state: the accepted proposal counts as a vote. All flags are in the state's first u16. */
-const VOTE = 1;
-const PROMISE = 2;
-const STAMP = 4;
-const FORGOTTEN = 8;
-const EXPIRES = 16;
-const FORGOTTEN_TO_BALLOT = 32;
-const BASE = 64;
-const RETRIES = 128;
-const CONTENT = 0xf00;
+const IS_VOTE_FLAG = 1;
+const HAS_PROMISE_FLAG = 2;
+const HAS_STAMP_FLAG = 4;
+const HAS_FORGOTTEN_FLAG = 8;
+const HAS_EXPIRY_FLAG = 16;
+const FORGOTTEN_IS_BALLOT_FLAG = 32;
+const HAS_BASE_FLAG = 64;
+const HAS_RETRIES_FLAG = 128;
+const CONTENT_KIND_MASK = 0xf00;
 /**
  * Flag of an encoded Paxos state: it uses cluster format 2, which allows the flags for base, retries and next ballot.
  */
-const COMPACT = 0x1000;
-const PROMISES_NEXT = 0x2000;
-const UNKNOWN = 0xc000;
+const FORMAT_2_FLAG = 0x1000;
+const PROMISES_NEXT_BALLOT_FLAG = 0x2000;
+const UNKNOWN_FLAGS_MASK = 0xc000;
 
 const COUNTER_BYTES = 8;
 
@@ -81,22 +81,22 @@ export class SerialHead {
    */
   read(view: DataView, start: number, counter: number, node: number): number {
     const word = view.getInt32(start, true);
-    const flags = start + headBytes(word) > view.byteLength ? word & CONTENT : word;
+    const flags = start + headerBytesForFlags(word) > view.byteLength ? word & CONTENT_KIND_MASK : word;
     const generation = view.getUint32(start + 4, true);
     this.acceptedCounter = counter;
     this.acceptedNode = node;
     this.acceptedGeneration = generation;
-    this.isVote = (flags & VOTE) !== 0;
-    this.isCompact = (flags & COMPACT) !== 0;
-    this.content = (flags & CONTENT) >> 8;
+    this.isVote = (flags & IS_VOTE_FLAG) !== 0;
+    this.isCompact = (flags & FORMAT_2_FLAG) !== 0;
+    this.content = (flags & CONTENT_KIND_MASK) >> 8;
     this.operations = word >>> 16;
-    let at = start + SERIAL_FIXED_BYTES + ((flags & PROMISE) === 0 ? 0 : BALLOT_BYTES);
-    const hasStamp = (flags & STAMP) !== 0;
+    let at = start + SERIAL_FIXED_BYTES + ((flags & HAS_PROMISE_FLAG) === 0 ? 0 : BALLOT_BYTES);
+    const hasStamp = (flags & HAS_STAMP_FLAG) !== 0;
     this.stampCounter = hasStamp ? readCounter(view, at) : counter;
     this.stampNode = hasStamp ? view.getUint16(at + 8, true) : node;
     if (hasStamp) at += STAMP_BYTES;
-    if ((flags & PROMISE) === 0) {
-      this.promisedCounter = (flags & PROMISES_NEXT) === 0 ? counter : this.nextCounter;
+    if ((flags & HAS_PROMISE_FLAG) === 0) {
+      this.promisedCounter = (flags & PROMISES_NEXT_BALLOT_FLAG) === 0 ? counter : this.nextCounter;
       this.promisedNode = node;
       this.promisedGeneration = generation;
     } else {
@@ -104,25 +104,25 @@ export class SerialHead {
       this.promisedNode = view.getUint16(start + SERIAL_FIXED_BYTES + 8, true);
       this.promisedGeneration = view.getUint32(start + SERIAL_FIXED_BYTES + 12, true);
     }
-    this.forgotten = (flags & FORGOTTEN_TO_BALLOT) === 0 ? 0 : counter;
-    if ((flags & FORGOTTEN) !== 0) {
+    this.forgotten = (flags & FORGOTTEN_IS_BALLOT_FLAG) === 0 ? 0 : counter;
+    if ((flags & HAS_FORGOTTEN_FLAG) !== 0) {
       this.forgotten = readCounter(view, at);
       at += COUNTER_BYTES;
     }
     this.forgottenRetries = this.forgotten;
-    if ((flags & RETRIES) !== 0) {
+    if ((flags & HAS_RETRIES_FLAG) !== 0) {
       this.forgottenRetries = readCounter(view, at);
       at += COUNTER_BYTES;
     }
     this.baseContent = NO_BASE;
-    if ((flags & BASE) !== 0) {
+    if ((flags & HAS_BASE_FLAG) !== 0) {
       this.baseCounter = readCounter(view, at);
       this.baseNode = view.getUint16(at + 8, true);
       this.baseContent = view.getUint16(at + 10, true);
       at += STAMP_BYTES;
     }
-    this.expiresAtMs = (flags & EXPIRES) === 0 ? 0 : readCounter(view, at);
-    return (flags & EXPIRES) === 0 ? at : at + COUNTER_BYTES;
+    this.expiresAtMs = (flags & HAS_EXPIRY_FLAG) === 0 ? 0 : readCounter(view, at);
+    return (flags & HAS_EXPIRY_FLAG) === 0 ? at : at + COUNTER_BYTES;
   }
 
   /** The counter of the proposer's next ballot. In format 2, accepting a proposal implicitly promises this ballot. */
@@ -144,7 +144,7 @@ export class SerialHead {
 
   /** The encoded size of this header in bytes. */
   get bytes(): number {
-    return headBytes(this.#flags);
+    return headerBytesForFlags(this.#flags);
   }
 
   /**
@@ -156,60 +156,67 @@ export class SerialHead {
     view.setUint32(start, flags | (this.content << 8) | (this.operations << 16), true);
     view.setUint32(start + 4, this.acceptedGeneration, true);
     let at = start + SERIAL_FIXED_BYTES;
-    if ((flags & PROMISE) !== 0) {
+    if ((flags & HAS_PROMISE_FLAG) !== 0) {
       writeStamp(view, at, this.promisedCounter, this.promisedNode);
       view.setUint32(at + STAMP_BYTES, this.promisedGeneration, true);
       at += BALLOT_BYTES;
     }
-    if ((flags & STAMP) !== 0) {
+    if ((flags & HAS_STAMP_FLAG) !== 0) {
       writeStamp(view, at, this.stampCounter, this.stampNode);
       at += STAMP_BYTES;
     }
-    if ((flags & FORGOTTEN) !== 0) {
+    if ((flags & HAS_FORGOTTEN_FLAG) !== 0) {
       writeCounter(view, at, this.forgotten);
       at += COUNTER_BYTES;
     }
-    if ((flags & RETRIES) !== 0) {
+    if ((flags & HAS_RETRIES_FLAG) !== 0) {
       writeCounter(view, at, this.forgottenRetries);
       at += COUNTER_BYTES;
     }
-    if ((flags & BASE) !== 0) {
+    if ((flags & HAS_BASE_FLAG) !== 0) {
       writeStamp(view, at, this.baseCounter, this.baseNode | (this.baseContent << 16));
       at += STAMP_BYTES;
     }
-    if ((flags & EXPIRES) === 0) return at;
+    if ((flags & HAS_EXPIRY_FLAG) === 0) return at;
     writeCounter(view, at, this.expiresAtMs);
     return at + COUNTER_BYTES;
   }
 
   get #flags(): number {
     const { acceptedCounter, forgotten } = this;
-    let flags = this.isVote ? VOTE : 0;
-    if (this.promisesNext) flags |= PROMISES_NEXT;
-    else if (this.promisedCounter !== acceptedCounter || !this.promisesProposer) flags |= PROMISE;
-    if (this.stampCounter !== acceptedCounter || this.stampNode !== this.acceptedNode) flags |= STAMP;
-    if (forgotten !== 0) flags |= forgotten === acceptedCounter ? FORGOTTEN_TO_BALLOT : FORGOTTEN;
-    if (this.expiresAtMs !== 0) flags |= EXPIRES;
+    let flags = this.isVote ? IS_VOTE_FLAG : 0;
+    if (this.promisesNext) flags |= PROMISES_NEXT_BALLOT_FLAG;
+    else if (this.promisedCounter !== acceptedCounter || !this.promisesProposer) flags |= HAS_PROMISE_FLAG;
+    if (this.stampCounter !== acceptedCounter || this.stampNode !== this.acceptedNode) flags |= HAS_STAMP_FLAG;
+    if (forgotten !== 0) flags |= forgotten === acceptedCounter ? FORGOTTEN_IS_BALLOT_FLAG : HAS_FORGOTTEN_FLAG;
+    if (this.expiresAtMs !== 0) flags |= HAS_EXPIRY_FLAG;
     if (!this.isCompact) return flags;
-    if (this.forgottenRetries !== forgotten) flags |= RETRIES;
-    return flags | COMPACT | (this.baseContent === NO_BASE ? 0 : BASE);
+    if (this.forgottenRetries !== forgotten) flags |= HAS_RETRIES_FLAG;
+    return flags | FORMAT_2_FLAG | (this.baseContent === NO_BASE ? 0 : HAS_BASE_FLAG);
   }
 }
 
-function headBytes(flags: number): number {
+function headerBytesForFlags(flags: number): number {
   return (
     SERIAL_FIXED_BYTES +
-    ((flags & PROMISE) === 0 ? 0 : BALLOT_BYTES) +
-    ((flags & STAMP) === 0 ? 0 : STAMP_BYTES) +
-    ((flags & FORGOTTEN) === 0 ? 0 : COUNTER_BYTES) +
-    ((flags & RETRIES) === 0 ? 0 : COUNTER_BYTES) +
-    ((flags & BASE) === 0 ? 0 : STAMP_BYTES) +
-    ((flags & EXPIRES) === 0 ? 0 : COUNTER_BYTES)
+    ((flags & HAS_PROMISE_FLAG) === 0 ? 0 : BALLOT_BYTES) +
+    ((flags & HAS_STAMP_FLAG) === 0 ? 0 : STAMP_BYTES) +
+    ((flags & HAS_FORGOTTEN_FLAG) === 0 ? 0 : COUNTER_BYTES) +
+    ((flags & HAS_RETRIES_FLAG) === 0 ? 0 : COUNTER_BYTES) +
+    ((flags & HAS_BASE_FLAG) === 0 ? 0 : STAMP_BYTES) +
+    ((flags & HAS_EXPIRY_FLAG) === 0 ? 0 : COUNTER_BYTES)
   );
 }
 
 /** Flags of the optional header fields of a Paxos state, in their encoded order. Each field begins with a u64. */
-const FIELDS: readonly number[] = [PROMISE, STAMP, FORGOTTEN, RETRIES, BASE, EXPIRES];
+const OPTIONAL_FIELD_FLAGS: readonly number[] = [
+  HAS_PROMISE_FLAG,
+  HAS_STAMP_FLAG,
+  HAS_FORGOTTEN_FLAG,
+  HAS_RETRIES_FLAG,
+  HAS_BASE_FLAG,
+  HAS_EXPIRY_FLAG,
+];
 
 /**
  * Whether `[start, end)` is a well-formed encoded Paxos state of a key. `counter` is the counter of its accepted
@@ -223,15 +230,15 @@ export function isSerialState(view: DataView, start: number, end: number, counte
   if (counter === 0 && view.getUint32(start + 4, true) !== 0) return false;
   const valueAt = start + serialValueOffset(view, start);
   const isValue = serialContent(view, start) === SerialContent.value;
-  if (valueAt > end || (!isValue && (valueAt !== end || (flags & EXPIRES) !== 0))) return false;
+  if (valueAt > end || (!isValue && (valueAt !== end || (flags & HAS_EXPIRY_FLAG) !== 0))) return false;
   // The counter in every field must be below 2^53.
   let at = start + SERIAL_FIXED_BYTES;
-  for (let index = 0; index < FIELDS.length; index++) {
-    const field = flags & FIELDS[index];
+  for (let index = 0; index < OPTIONAL_FIELD_FLAGS.length; index++) {
+    const field = flags & OPTIONAL_FIELD_FLAGS[index];
     if (field === 0) continue;
     if (view.getUint32(at + 4, true) >>> 21 !== 0) return false;
-    if (field === BASE && view.getUint16(at + 10, true) > SerialContent.tombstone) return false;
-    at += headBytes(field) - SERIAL_FIXED_BYTES;
+    if (field === HAS_BASE_FLAG && view.getUint16(at + 10, true) > SerialContent.tombstone) return false;
+    at += headerBytesForFlags(field) - SERIAL_FIXED_BYTES;
   }
   for (; at < valueAt; at += APPLIED_OPERATION_BYTES) {
     if (view.getUint32(at + 4, true) >>> 21 !== 0 || view.getUint32(at + 20, true) >>> 21 !== 0) return false;
@@ -241,11 +248,12 @@ export function isSerialState(view: DataView, start: number, end: number, counte
 }
 
 function areValidFlags(flags: number, counter: number): boolean {
-  if ((flags & UNKNOWN) !== 0 || (flags & CONTENT) >> 8 > SerialContent.tombstone) return false;
-  if ((flags & FORGOTTEN) !== 0 && (flags & FORGOTTEN_TO_BALLOT) !== 0) return false;
-  if ((flags & PROMISE) !== 0 && (flags & PROMISES_NEXT) !== 0) return false;
-  if ((flags & COMPACT) === 0 && (flags & (BASE | RETRIES | PROMISES_NEXT)) !== 0) return false;
-  return counter !== 0 || (flags & (VOTE | COMPACT)) === 0;
+  if ((flags & UNKNOWN_FLAGS_MASK) !== 0 || (flags & CONTENT_KIND_MASK) >> 8 > SerialContent.tombstone) return false;
+  if ((flags & HAS_FORGOTTEN_FLAG) !== 0 && (flags & FORGOTTEN_IS_BALLOT_FLAG) !== 0) return false;
+  if ((flags & HAS_PROMISE_FLAG) !== 0 && (flags & PROMISES_NEXT_BALLOT_FLAG) !== 0) return false;
+  if ((flags & FORMAT_2_FLAG) === 0 && (flags & (HAS_BASE_FLAG | HAS_RETRIES_FLAG | PROMISES_NEXT_BALLOT_FLAG)) !== 0)
+    return false;
+  return counter !== 0 || (flags & (IS_VOTE_FLAG | FORMAT_2_FLAG)) === 0;
 }
 
 /**
@@ -253,11 +261,11 @@ function areValidFlags(flags: number, counter: number): boolean {
  * `view`. Hot path.
  */
 export function serialValueOffset(view: DataView, start: number): number {
-  return headBytes(view.getUint8(start)) + serialOperations(view, start) * APPLIED_OPERATION_BYTES;
+  return headerBytesForFlags(view.getUint8(start)) + serialOperations(view, start) * APPLIED_OPERATION_BYTES;
 }
 /** Whether the encoded Paxos state at `start` holds a value, a tombstone or nothing, as a `SerialContent`. Hot path. */
 export function serialContent(view: DataView, start: number): number {
-  return view.getUint8(start + 1) & (CONTENT >> 8);
+  return view.getUint8(start + 1) & (CONTENT_KIND_MASK >> 8);
 }
 /** How many recent operations the encoded Paxos state at `start` remembers to deduplicate retries. Hot path. */
 export function serialOperations(view: DataView, start: number): number {
@@ -266,10 +274,10 @@ export function serialOperations(view: DataView, start: number): number {
 /** Expiry (Unix ms) of the value in the encoded Paxos state at `start`; 0 if it never expires. Hot path. */
 export function serialExpiresAtMs(view: DataView, start: number): number {
   const flags = view.getUint8(start);
-  const end = start + headBytes(flags);
-  return (flags & EXPIRES) === 0 || end > view.byteLength ? 0 : readCounter(view, end - COUNTER_BYTES);
+  const end = start + headerBytesForFlags(flags);
+  return (flags & HAS_EXPIRY_FLAG) === 0 || end > view.byteLength ? 0 : readCounter(view, end - COUNTER_BYTES);
 }
 /** Whether the proposal in the encoded Paxos state at `start` counts as this acceptor's vote. Hot path. */
 export function serialIsVote(view: DataView, start: number): boolean {
-  return (view.getUint8(start) & VOTE) !== 0;
+  return (view.getUint8(start) & IS_VOTE_FLAG) !== 0;
 }

@@ -49,7 +49,7 @@ export type SerialAnswer =
 
 const ANSWER_HEADER_BYTES = 4;
 /** The encoded reply to every successful Paxos Accept: a header of zeros. */
-const ACCEPTED: Uint8Array = new Uint8Array(ANSWER_HEADER_BYTES);
+const ACCEPTED_REPLY: Uint8Array = new Uint8Array(ANSWER_HEADER_BYTES);
 
 /** Encodes a request for an acceptor's Paxos state of one key, which makes no promise. */
 export function encodeSerialRead({ namespace, key }: SerialName): Uint8Array {
@@ -61,7 +61,7 @@ export function encodeSerialRead({ namespace, key }: SerialName): Uint8Array {
 
 export function decodeSerialRead(bytes: Uint8Array, view: DataView, start: number, end: number): SerialName {
   const body = new BodyReader('serialRead', bytes, view, start, end);
-  const { keyBytes, namespace } = readHead(body);
+  const { keyBytes, namespace } = readKeyLengthAndNamespace(body);
   const key = body.brief(keyBytes, 'key');
   body.finish();
   return { namespace, key };
@@ -78,7 +78,7 @@ export function encodeSerialPrepare({ namespace, ballot, key }: SerialPrepare): 
 
 export function decodeSerialPrepare(bytes: Uint8Array, view: DataView, start: number, end: number): SerialPrepare {
   const body = new BodyReader('serialPrepare', bytes, view, start, end);
-  const { keyBytes, namespace } = readHead(body);
+  const { keyBytes, namespace } = readKeyLengthAndNamespace(body);
   const ballot = body.ballot();
   if (ballot.counter === 0) body.fail('prepare of no ballot');
   const key = body.brief(keyBytes, 'key');
@@ -102,7 +102,7 @@ export function encodeSerialAccept({ namespace, key, proposal }: SerialAccept): 
  */
 export function decodeSerialAccept(bytes: Uint8Array, view: DataView, start: number, end: number): SerialAccept {
   const body = new BodyReader('serialAccept', bytes, view, start, end);
-  const { keyBytes, namespace } = readHead(body);
+  const { keyBytes, namespace } = readKeyLengthAndNamespace(body);
   const keyAt = body.skip(keyBytes, 'key');
   const key = bytes.subarray(keyAt, keyAt + keyBytes);
   const { counter, node } = body.stamp();
@@ -115,7 +115,7 @@ export function decodeSerialAccept(bytes: Uint8Array, view: DataView, start: num
 export function encodeSerialAnswer(answer: SerialAnswer): Uint8Array {
   switch (answer.kind) {
     case 'accepted':
-      return ACCEPTED;
+      return ACCEPTED_REPLY;
     case 'refused': {
       const bytes = new Uint8Array(ANSWER_HEADER_BYTES + BALLOT_BYTES);
       bytes[0] = 1;
@@ -161,7 +161,7 @@ export function decodeSerialAnswer(
   return { kind: 'accepted' };
 }
 
-function readHead(body: BodyReader): { readonly keyBytes: number; readonly namespace: number } {
+function readKeyLengthAndNamespace(body: BodyReader): { readonly keyBytes: number; readonly namespace: number } {
   const keyBytes = body.u16('key bytes');
   const namespace = body.u8('namespace');
   if (namespace > Namespace.counter) body.fail(`namespace ${namespace}`);

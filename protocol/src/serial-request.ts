@@ -45,7 +45,7 @@ export interface AnsweredRange {
 /** Encoded size of an `AnsweredRange`: two u64 sequence numbers. */
 export const ANSWERED_BYTES = 16;
 
-const OPTIONS_KNOWN: number =
+const KNOWN_OPTION_BITS: number =
   RequestOption.ttl |
   RequestOption.operation |
   RequestOption.repeated |
@@ -115,7 +115,7 @@ export function decodeSerialRequest(
   const body = new BodyReader('serial request', bytes, view, start, end);
   if (body.u8('consistency') !== Consistency.serial) body.fail('its consistency is not serial');
   const options = body.u8('options');
-  if ((options & ~OPTIONS_KNOWN) !== 0) body.fail(`options ${options}`);
+  if ((options & ~KNOWN_OPTION_BITS) !== 0) body.fail(`options ${options}`);
   const key = body.brief(body.u16('key bytes'), 'key');
   const hasTtl = (options & RequestOption.ttl) !== 0;
   const hasExpiresAt = (options & RequestOption.expiresAt) !== 0;

@@ -62,7 +62,7 @@ export interface SerialState {
 
 const NO_BYTES = new Uint8Array(0);
 const NO_STAMP: WireStamp = { counter: 0, node: 0 };
-const HEAD = new SerialHead();
+const SCRATCH_HEADER = new SerialHead();
 
 /** The state of a key that was never written and has no promise. */
 export const FRESH_SERIAL_STATE: SerialState = {
@@ -117,7 +117,7 @@ export function serialStateOf(head: SerialHead, operations: AppliedOperations, v
 
 /** Length of the encoded state. */
 export function serialStateBytes(state: SerialState): number {
-  return fillSerialHead(HEAD, state).bytes + state.operations.length + state.value.length;
+  return fillSerialHead(SCRATCH_HEADER, state).bytes + state.operations.length + state.value.length;
 }
 
 /** Encodes a key's Paxos state. The caller stores the accepted ballot's counter and node separately. */
@@ -129,7 +129,7 @@ export function encodeSerialState(state: SerialState): Uint8Array {
 
 /** Like `encodeSerialState`, but into `bytes` at `start`, which must be large enough. `view` covers the same memory. */
 export function writeSerialState(bytes: Uint8Array, view: DataView, start: number, state: SerialState): void {
-  const at = fillSerialHead(HEAD, state).write(view, start);
+  const at = fillSerialHead(SCRATCH_HEADER, state).write(view, start);
   bytes.set(state.operations, at);
   bytes.set(state.value, at + state.operations.length);
 }
@@ -151,7 +151,7 @@ export function decodeSerialState(
 
 /** Copies a Paxos state's operations and value, so that it no longer refers to the buffer it was decoded from. */
 export function ownSerialState(state: SerialState): SerialState {
-  return { ...state, operations: copyOf(state.operations), value: copyOf(state.value) };
+  return { ...state, operations: pooledCopyOf(state.operations), value: pooledCopyOf(state.value) };
 }
 
 /**
@@ -169,12 +169,12 @@ export function viewSerialState(
   if (!isSerialState(view, start, end, counter)) {
     throw new ProtocolError('bad-request', start, 'a serial state is malformed');
   }
-  const at = HEAD.read(view, start, counter, node);
-  const valueAt = at + HEAD.operations * APPLIED_OPERATION_BYTES;
-  return serialStateOf(HEAD, bytes.subarray(at, valueAt), bytes.subarray(valueAt, end));
+  const at = SCRATCH_HEADER.read(view, start, counter, node);
+  const valueAt = at + SCRATCH_HEADER.operations * APPLIED_OPERATION_BYTES;
+  return serialStateOf(SCRATCH_HEADER, bytes.subarray(at, valueAt), bytes.subarray(valueAt, end));
 }
 
-function copyOf(bytes: Uint8Array): Uint8Array {
+function pooledCopyOf(bytes: Uint8Array): Uint8Array {
   return bytes.length === 0 ? NO_BYTES : briefCopy(bytes, 0, bytes.length);
 }
 
@@ -183,8 +183,8 @@ function copyOf(bytes: Uint8Array): Uint8Array {
  * its accepted ballot, which is stored separately.
  */
 export function serialStamp(view: DataView, start: number, counter: number, node: number): WireStamp {
-  HEAD.read(view, start, counter, node);
-  return { counter: HEAD.stampCounter, node: HEAD.stampNode };
+  SCRATCH_HEADER.read(view, start, counter, node);
+  return { counter: SCRATCH_HEADER.stampCounter, node: SCRATCH_HEADER.stampNode };
 }
 
 /**
@@ -192,8 +192,12 @@ export function serialStamp(view: DataView, start: number, counter: number, node
  * ballot, which is stored separately.
  */
 export function serialPromised(view: DataView, start: number, counter: number, node: number): Ballot {
-  HEAD.read(view, start, counter, node);
-  return { counter: HEAD.promisedCounter, node: HEAD.promisedNode, generation: HEAD.promisedGeneration };
+  SCRATCH_HEADER.read(view, start, counter, node);
+  return {
+    counter: SCRATCH_HEADER.promisedCounter,
+    node: SCRATCH_HEADER.promisedNode,
+    generation: SCRATCH_HEADER.promisedGeneration,
+  };
 }
 
 /** Size of each i64 in a counter's Paxos register: its value, and the result of each recent add. */

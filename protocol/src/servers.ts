@@ -6,8 +6,8 @@ import { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
  */
 
 /** Byte offset, in a node's UUID, of the eight bytes that all nodes (processes) of one server share. */
-const SHARED_AT = 8;
-const SHARED_TEXT_AT = 19;
+const SERVER_ID_BYTE_OFFSET = 8;
+const SERVER_ID_TEXT_OFFSET = 19;
 
 /** Says which process of a multi-process server a node is. Each process is a node of its own. */
 export interface ServerPart {
@@ -23,7 +23,7 @@ export function newNodeUuid(random: Uint8Array, part?: ServerPart): string {
   const bytes = random.slice(0, UUID_BYTES);
   const isOneOfSeveral = part !== undefined && (part.processes > 1 || part.process > 1);
   if (isOneOfSeveral) bytes.set([part.process, part.processes], 4);
-  if (part !== undefined) bytes.set(parseUuid(part.sibling).subarray(SHARED_AT), SHARED_AT);
+  if (part !== undefined) bytes.set(parseUuid(part.sibling).subarray(SERVER_ID_BYTE_OFFSET), SERVER_ID_BYTE_OFFSET);
   bytes[6] = (bytes[6] & 0x0f) | (isOneOfSeveral ? 0x80 : 0x40);
   bytes[8] = (bytes[8] & 0x3f) | 0x80;
   return formatUuid(bytes);
@@ -31,7 +31,7 @@ export function newNodeUuid(random: Uint8Array, part?: ServerPart): string {
 
 /** The id of the server that runs the node with this UUID: the suffix that the UUIDs of all its processes share. */
 export function serverOf(uuid: string): string {
-  return uuid.slice(SHARED_TEXT_AT);
+  return uuid.slice(SERVER_ID_TEXT_OFFSET);
 }
 
 /** Extracts from a node's UUID which of its server's processes it is, counted from 1. */

@@ -1,9 +1,9 @@
 /** The smallest buffer worth pooling. Smaller ones are cheap to get from the allocator's own free lists. */
 const SPARE_BYTES_MIN = 32_768;
 /** The most bytes that the pool holds: enough for several connections that send megabyte values at the same time. */
-const KEPT_BYTES_MAX: number = 16 * 1024 * 1024;
+const POOL_BYTES_MAX: number = 16 * 1024 * 1024;
 /** A reused buffer is at most this many times the size asked for, so that a few bytes cannot pin much memory. */
-const OVERSIZE_MAX = 8;
+const OVERSIZE_FACTOR_MAX = 8;
 
 /**
  * A pool of large buffers. A fresh buffer costs a page fault and zeroing for each page, and a full garbage collection
@@ -11,34 +11,35 @@ const OVERSIZE_MAX = 8;
  */
 export class SpareBuffers {
   /** The pooled buffers, oldest first. */
-  readonly #kept: Uint8Array[] = [];
-  #keptBytes = 0;
+  readonly #pooledBuffers: Uint8Array[] = [];
+  #pooledBytes = 0;
 
   /** Takes the largest pooled buffer of `least` to `most` bytes, not zeroed. If none fits, allocates `least` bytes. */
   take(least: number, most: number): Uint8Array {
     if (least < SPARE_BYTES_MIN) return new Uint8Array(least);
-    const limit = Math.min(most, least * OVERSIZE_MAX);
+    const limit = Math.min(most, least * OVERSIZE_FACTOR_MAX);
     let best: Uint8Array | undefined;
     // Among buffers of equal size the newest wins, because it may still be in the CPU cache.
-    for (const spare of this.#kept) if (spare.length >= (best?.length ?? least) && spare.length <= limit) best = spare;
+    for (const spare of this.#pooledBuffers)
+      if (spare.length >= (best?.length ?? least) && spare.length <= limit) best = spare;
     if (best === undefined) return new Uint8Array(least);
-    this.#kept.splice(this.#kept.indexOf(best), 1);
-    this.#keptBytes -= best.length;
+    this.#pooledBuffers.splice(this.#pooledBuffers.indexOf(best), 1);
+    this.#pooledBytes -= best.length;
     return best;
   }
 
   /** Returns a buffer that is no longer in use to the pool, and drops the oldest buffers if the pool is full. */
   give(buffer: Uint8Array): void {
-    if (buffer.length < SPARE_BYTES_MIN || buffer.length > KEPT_BYTES_MAX) return;
-    this.#kept.push(buffer);
-    this.#keptBytes += buffer.length;
-    while (this.#keptBytes > KEPT_BYTES_MAX) this.#keptBytes -= (this.#kept.shift() as Uint8Array).length;
+    if (buffer.length < SPARE_BYTES_MIN || buffer.length > POOL_BYTES_MAX) return;
+    this.#pooledBuffers.push(buffer);
+    this.#pooledBytes += buffer.length;
+    while (this.#pooledBytes > POOL_BYTES_MAX) this.#pooledBytes -= (this.#pooledBuffers.shift() as Uint8Array).length;
   }
 
   /** Empties the pool. */
   clear(): void {
-    this.#kept.length = 0;
-    this.#keptBytes = 0;
+    this.#pooledBuffers.length = 0;
+    this.#pooledBytes = 0;
   }
 }
 

@@ -4,7 +4,7 @@ import { Opcode } from './opcodes.js';
 import { OutgoingBuffer } from './outgoing-buffer.js';
 
 /** Error codes for a certificate that no trusted authority has signed. */
-const untrusted: ReadonlySet<string> = new Set([
+const UNTRUSTED_CERTIFICATE_CODES: ReadonlySet<string> = new Set([
   'CERT_SIGNATURE_FAILURE',
   'CERT_UNTRUSTED',
   'DEPTH_ZERO_SELF_SIGNED_CERT',
@@ -16,7 +16,7 @@ const untrusted: ReadonlySet<string> = new Set([
 ]);
 
 /** OpenSSL's error codes for received bytes that are not TLS. */
-const notTls: ReadonlySet<string> = new Set([
+const NOT_TLS_ERROR_CODES: ReadonlySet<string> = new Set([
   'ERR_SSL_PACKET_LENGTH_TOO_LONG',
   'ERR_SSL_RECORD_LAYER_FAILURE',
   'ERR_SSL_UNEXPECTED_MESSAGE',
@@ -29,15 +29,15 @@ const notTls: ReadonlySet<string> = new Set([
  */
 export function tlsFailure(address: string, error: Error | undefined): MemDbError | undefined {
   const code = error !== undefined && 'code' in error ? String(error.code) : '';
-  const sentence = sentenceFor(code, address, error?.message ?? '');
+  const sentence = tlsErrorMessage(code, address, error?.message ?? '');
   return sentence === undefined ? undefined : new MemDbError('tls-failed', sentence, { node: address, cause: error });
 }
 
-function sentenceFor(code: string, address: string, message: string): string | undefined {
-  if (untrusted.has(code)) {
+function tlsErrorMessage(code: string, address: string, message: string): string | undefined {
+  if (UNTRUSTED_CERTIFICATE_CODES.has(code)) {
     return `The certificate of ${address} is not signed by anybody trusted here (${code}): name the file of the authority that signed it, ca=FILE in a URL or tls.ca in a configuration.`;
   }
-  if (notTls.has(code)) {
+  if (NOT_TLS_ERROR_CODES.has(code)) {
     return `${address} does not speak TLS: set tls.cert and tls.key there, or leave tls=true and ca=… out of the URL.`;
   }
   switch (code) {

@@ -13,7 +13,7 @@ import {
 import type { NodeStanding, WireChange, WireFormerOwner, WireNode, WirePending, WireTopology } from './topology.js';
 import { UUID_BYTES } from './uuid.js';
 
-const STANDINGS: readonly NodeStanding[] = ['member', 'joining', 'departing'];
+const MEMBERSHIP_STATES: readonly NodeStanding[] = ['member', 'joining', 'departing'];
 const CHANGE_KINDS: readonly WireChange['kind'][] = ['join', 'leave', 'remove', 'weigh', 'move', 'replicate'];
 
 /**
@@ -26,18 +26,18 @@ export function encodeTopology(topology: WireTopology): Uint8Array {
   const body = new BodyWriter().u32(epoch).fixed(UUID_BYTES, clusterId).u32(hashSeed).u32(partitions);
   body.u8(replicas).u8(state).u16(nodes.length);
   for (const node of nodes) {
-    body.u16(node.number).uuid(node.uuid).weight(node.weight).u8(STANDINGS.indexOf(node.standing)).zeros(1);
+    body.u16(node.number).uuid(node.uuid).weight(node.weight).u8(MEMBERSHIP_STATES.indexOf(node.standing)).zeros(1);
     body.string(node.address).string(node.http).string(node.zone).string(node.host);
   }
   for (const owner of topology.owners) body.u16(owner);
-  writeRest(body, topology);
+  writeTopologyTail(body, topology);
   const bytes = body.finish();
   checkRoundTrip(topology, bytes);
   return bytes;
 }
 
 /** Writes the second half of a topology: pending reconfiguration, settings, removed nodes and former replicas. */
-function writeRest(body: BodyWriter, topology: WireTopology): void {
+function writeTopologyTail(body: BodyWriter, topology: WireTopology): void {
   const { pending, replicationFactor, highestNumber, settings, removed, former } = topology;
   const { replicas, changes, begun, owners } = pending ?? { replicas: 0, changes: [], begun: 0, owners: [] };
   body.u8(replicationFactor).u8(replicas).u16(changes.length).u16(settings.length).u16(removed.length);
@@ -99,7 +99,7 @@ export function decodeTopology(bytes: Uint8Array, view: DataView, start: number,
   }
   const nodes = readNodes(reader, nodeCount);
   const owners = readReplicas(reader, view, nodes, ['member'], partitions, replicas);
-  const rest = readRest(reader, view, state, nodes, partitions);
+  const rest = readTopologyTail(reader, view, state, nodes, partitions);
   reader.finish();
   return { epoch, clusterId, hashSeed, partitions, replicas, nodes, owners, ...rest };
 }
@@ -119,7 +119,7 @@ function readNodes(reader: BodyReader, count: number): WireNode[] {
       number,
       uuid,
       weight: reader.weight(),
-      standing: readStanding(reader),
+      standing: readMembershipState(reader),
       address: reader.string(ADDRESS_BYTES_MAX, 'address'),
       http: reader.string(ADDRESS_BYTES_MAX, 'http address'),
       zone: reader.string(NAME_BYTES_MAX, 'zone'),
@@ -129,8 +129,8 @@ function readNodes(reader: BodyReader, count: number): WireNode[] {
   return nodes;
 }
 
-function readStanding(reader: BodyReader): NodeStanding {
-  const standing = STANDINGS[reader.u8('standing')];
+function readMembershipState(reader: BodyReader): NodeStanding {
+  const standing = MEMBERSHIP_STATES[reader.u8('standing')];
   if (standing === undefined) return reader.fail('a standing that is not known');
   reader.zeros(1);
   return standing;
@@ -164,7 +164,7 @@ function readReplicas(
  * Reads the second half of a topology: pending reconfiguration, settings, removed nodes and former replicas. `state` is
  * 0 without a reconfiguration, 1 while one is in progress, and 2 while it is paused.
  */
-function readRest(
+function readTopologyTail(
   reader: BodyReader,
   view: DataView,
   state: number,
@@ -191,7 +191,7 @@ function readRest(
     reader.fail(`a change of ${changeCount} entries to ${replicas} replicas in state ${state}`);
   }
   if (changeCount > NODES_MAX) reader.fail(`${changeCount} changes at once`);
-  const changes = Array.from({ length: changeCount }, () => readChange(reader, known));
+  const changes = Array.from({ length: changeCount }, () => readReconfigurationStep(reader, known));
   if (!isPending && nodes.some((node) => node.standing === 'joining'))
     reader.fail('a joining node in a committed epoch');
   const settings = Array.from({ length: settingCount }, () => ({
@@ -222,7 +222,7 @@ function readRest(
   return { pending, replicationFactor, highestNumber, settings, removed, former };
 }
 
-function readChange(reader: BodyReader, known: ReadonlyMap<number, WireNode>): WireChange {
+function readReconfigurationStep(reader: BodyReader, known: ReadonlyMap<number, WireNode>): WireChange {
   const kind = CHANGE_KINDS[reader.u8('kind of change') - 1];
   const replicationFactor = reader.u8('replication factor');
   const node = reader.u16('node');

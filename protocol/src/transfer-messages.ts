@@ -24,7 +24,7 @@ import { PARTITIONS_MAX, TRANSFER_LIST_MAX } from './limits.js';
  *   reply           0 u32 partitions to fill · 4 u32 of these filled · 8 u64 bytes taken · 16 u8 1 drained · 17 3 zero
  * holdings          0 u32 count, then u32 partition each; no reply
  */
-const LISTED_BYTES = 20;
+const VERSION_ENTRY_BYTES = 20;
 
 /** A new replica's request for the key versions that a node holds in some hash buckets, from `position` on. */
 export interface TransferListRequest {
@@ -127,7 +127,7 @@ export function decodeTransferList(bytes: Uint8Array, view: DataView, start: num
   reader.zeros(3);
   const position = reader.u32('next position');
   const count = reader.u32('count');
-  if (count > TRANSFER_LIST_MAX || count * LISTED_BYTES !== end - reader.at) reader.fail(`${count} versions`);
+  if (count > TRANSFER_LIST_MAX || count * VERSION_ENTRY_BYTES !== end - reader.at) reader.fail(`${count} versions`);
   const versions = Array.from(
     { length: count },
     (): TransferVersion => ({

@@ -6,7 +6,7 @@ import { Consistency } from './opcodes.js';
 /** The port that is dialed if a seed address names none. */
 export const DEFAULT_PORT = 10_000;
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
-const FORM = 'memdb://KEYID:SECRET@host:port,host:port/?timeout=2000&consistency=quorum&tls=true';
+const EXAMPLE_URL = 'memdb://KEYID:SECRET@host:port,host:port/?timeout=2000&consistency=quorum&tls=true';
 
 export interface Seed {
   readonly host: string;
@@ -42,25 +42,26 @@ export function unwrapText(text: string): string {
 export function parseUrl(url: string): ConnectionUrl {
   // A secret in plain base64 has slashes.
   const match = /^memdb:\/\/([^@]*)@([^@/?#]*)(?:\/(?:\?([^#]*))?|\?([^#]*))?$/i.exec(unwrapText(url));
-  if (match === null) throw wrong(`The URL must have the form ${FORM}.`);
+  if (match === null) throw badUrlError(`The URL must have the form ${EXAMPLE_URL}.`);
   const [, user = '', hosts = '', afterSlash, direct] = match;
   const colon = user.indexOf(':');
-  if (colon < 0) throw wrong('The URL names no secret: write memdb://KEYID:SECRET@…, as `memdb keygen` prints it.');
-  const keyId = decode(user.slice(0, colon), 'key id');
-  if (!isKeyId(keyId)) throw wrong('The key id in the URL must be 1 to 64 of A-Z a-z 0-9 . _ -.');
-  const secret = parseSecret(decode(user.slice(colon + 1), 'secret'));
+  if (colon < 0)
+    throw badUrlError('The URL names no secret: write memdb://KEYID:SECRET@…, as `memdb keygen` prints it.');
+  const keyId = percentDecode(user.slice(0, colon), 'key id');
+  if (!isKeyId(keyId)) throw badUrlError('The key id in the URL must be 1 to 64 of A-Z a-z 0-9 . _ -.');
+  const secret = parseSecret(percentDecode(user.slice(colon + 1), 'secret'));
   // In a URL the percent sign before an IPv6 zone is encoded.
   const seeds = hosts.split(',').map((host) => parseSeed(host.trim().replace('%25', '%')));
   return { keyId, secret, seeds, ...parseParameters(afterSlash ?? direct ?? '') };
 }
 
 /** Percent-decodes a part of a URL. Throws MemDbError `bad-request` without quoting the text, which may be a secret. */
-function decode(text: string, what: string): string {
+function percentDecode(text: string, what: string): string {
   try {
     return decodeURIComponent(text);
   } catch (error) {
     if (!(error instanceof URIError)) throw error;
-    throw wrong(`The ${what} in the URL has a percent sign that encodes nothing; a percent sign itself is %25.`);
+    throw badUrlError(`The ${what} in the URL has a percent sign that encodes nothing; a percent sign itself is %25.`);
   }
 }
 
@@ -72,7 +73,7 @@ export function parseSecret(text: string): Uint8Array {
   if (/^[0-9A-Fa-f]{64}$/.test(given)) return new Uint8Array(Buffer.from(given, 'hex'));
   // Node.js reads both alphabets.
   if (/^[A-Za-z0-9_+/-]{43}=?$/.test(given)) return new Uint8Array(Buffer.from(given, 'base64url'));
-  throw wrong(
+  throw badUrlError(
     `The secret must be 32 bytes in base64url, 43 characters; this one has ${given.length}. Make one with \`memdb keygen\`.`,
   );
 }
@@ -90,10 +91,10 @@ export function formatSecret(secret: Uint8Array): string {
 export function parseSeed(text: string): Seed {
   const match = /^(?:\[([0-9A-Fa-f:.]+(?:%[\w.-]+)?)\]|([^\s:[\]]+))(?::(\d{1,5}))?$/.exec(text);
   if (match === null) {
-    throw wrong(`${JSON.stringify(text)} is no host:port. IPv6 addresses go in brackets: [::1]:${DEFAULT_PORT}.`);
+    throw badUrlError(`${JSON.stringify(text)} is no host:port. IPv6 addresses go in brackets: [::1]:${DEFAULT_PORT}.`);
   }
   const port = match[3] === undefined ? DEFAULT_PORT : Number(match[3]);
-  if (port < 1 || port > 65_535) throw wrong(`The port in ${JSON.stringify(text)} must be 1 to 65535.`);
+  if (port < 1 || port > 65_535) throw badUrlError(`The port in ${JSON.stringify(text)} must be 1 to 65535.`);
   return { host: match[1] ?? match[2], port };
 }
 
@@ -102,52 +103,52 @@ export function formatSeed(seed: Seed): string {
   return `${seed.host.includes(':') ? `[${seed.host}]` : seed.host}:${seed.port}`;
 }
 
-interface Parameters {
+interface UrlParameters {
   timeoutMs?: number;
   consistency?: keyof typeof Consistency;
   tls?: boolean;
   caFile?: string;
 }
 
-function parseParameters(query: string): Parameters {
-  const parameters: Parameters = {};
+function parseParameters(query: string): UrlParameters {
+  const parameters: UrlParameters = {};
   const seen = new Set<string>();
   for (const part of query === '' ? [] : query.split('&')) {
     const equals = part.indexOf('=');
     const name = equals < 0 ? part : part.slice(0, equals);
     const value = equals < 0 ? '' : part.slice(equals + 1);
-    if (seen.has(name)) throw wrong(`The URL sets ${name} twice.`);
+    if (seen.has(name)) throw badUrlError(`The URL sets ${name} twice.`);
     seen.add(name);
     switch (name) {
       case 'timeout': {
         const timeoutMs = /^\d{1,10}$/.test(value) ? Number(value) : 0;
         if (timeoutMs < 1 || timeoutMs > TIMEOUT_MS_MAX) {
-          throw wrong('timeout in the URL must be a whole number of milliseconds, at least 1: timeout=2000.');
+          throw badUrlError('timeout in the URL must be a whole number of milliseconds, at least 1: timeout=2000.');
         }
         parameters.timeoutMs = timeoutMs;
         break;
       }
       case 'consistency':
         if (!isConsistencyName(value)) {
-          throw wrong(`consistency in the URL must be one of ${Object.keys(Consistency).join(', ')}.`);
+          throw badUrlError(`consistency in the URL must be one of ${Object.keys(Consistency).join(', ')}.`);
         }
         parameters.consistency = value;
         break;
       case 'tls':
-        if (value !== 'true' && value !== 'false') throw wrong('tls in the URL must be true or false.');
+        if (value !== 'true' && value !== 'false') throw badUrlError('tls in the URL must be true or false.');
         parameters.tls = value === 'true';
         break;
       case 'ca':
         parameters.caFile = decodePath(value);
         break;
       default:
-        throw wrong(
+        throw badUrlError(
           `The URL has the unknown parameter ${JSON.stringify(name)}; known are timeout, consistency, tls and ca.`,
         );
     }
   }
   if (parameters.caFile !== undefined) {
-    if (parameters.tls === false) throw wrong('The URL names a ca and says tls=false: leave out one of them.');
+    if (parameters.tls === false) throw badUrlError('The URL names a ca and says tls=false: leave out one of them.');
     parameters.tls = true;
   }
   return parameters;
@@ -161,7 +162,7 @@ function decodePath(text: string): string {
   } catch (error) {
     if (!(error instanceof URIError)) throw error;
   }
-  throw wrong('ca in the URL must be the path of a file, percent-encoded: ca=/etc/memdb/ca.pem.');
+  throw badUrlError('ca in the URL must be the path of a file, percent-encoded: ca=/etc/memdb/ca.pem.');
 }
 
 function isConsistencyName(text: string): text is keyof typeof Consistency {
@@ -179,6 +180,6 @@ export function formatUrl(url: ConnectionUrl): string {
   return `memdb://${url.keyId}:${formatSecret(url.secret)}@${url.seeds.map(formatSeed).join(',')}/${query}`;
 }
 
-function wrong(message: string): MemDbError {
+function badUrlError(message: string): MemDbError {
   return new MemDbError('bad-request', message);
 }

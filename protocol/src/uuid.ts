@@ -10,10 +10,10 @@ export function formatUuid(bytes: Uint8Array, offset: number = 0): string {
   return text;
 }
 
-const pattern = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
+const UUID_PATTERN = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
 
 /** The 16 bytes of a UUID. Throws RangeError for anything else. */
 export function parseUuid(text: string): Uint8Array {
-  if (!pattern.test(text)) throw new RangeError(`not a UUID: ${JSON.stringify(text)}`);
+  if (!UUID_PATTERN.test(text)) throw new RangeError(`not a UUID: ${JSON.stringify(text)}`);
   return new Uint8Array(Buffer.from(text.replaceAll('-', ''), 'hex'));
 }

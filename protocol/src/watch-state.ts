@@ -21,20 +21,20 @@ const FROM_START = 'start';
 /** The resume token that makes a watch report only future changes. */
 const FROM_NOW = 'now';
 /** Matches the text of a resume token. The limit leaves a margin over the longest valid token, 11,000 characters. */
-const TOKEN = /^[\w-]{1,12000}$/;
+const TOKEN_PATTERN = /^[\w-]{1,12000}$/;
 
 /**
  * The longest wait of one long poll. It keeps an idle watch's token much newer than the minute for which nodes keep
  * tombstones, so that no deletion is missed.
  */
-const WAIT_MS = 10_000;
+const LONG_POLL_MS_MAX = 10_000;
 /** A watch remembers the last reported version of at least this many keys, to drop duplicates from other replicas. */
-const REPORTED_KEYS = 4096;
+const DEDUPLICATED_KEYS_MIN = 4096;
 /** Memory limit for the expiry times that a watch tracks. Each entry counts as 64 bytes plus its key. */
 const EXPIRIES_BYTES_MAX: number = 4 * 1024 * 1024;
 const EXPIRY_ENTRY_BYTES = 64;
 /** Shortest interval between two scans for expired keys. */
-const DUE_EVERY_MS = 200;
+const EXPIRY_SCAN_INTERVAL_MS = 200;
 const NO_BYTES = new Uint8Array(0);
 
 type ReportedVersion = WireStamp & { readonly hasValue: boolean };
@@ -57,15 +57,15 @@ export class WatchState {
    */
   readonly #expiries: Map<string, number> = new Map();
   #expiriesBytes = 0;
-  #nextDueMs: number = Number.POSITIVE_INFINITY;
-  #due: Uint8Array[] = [];
+  #nextExpiryScanMs: number = Number.POSITIVE_INFINITY;
+  #expiredKeys: Uint8Array[] = [];
   /** The time reported by the last node that answered. */
   #nowMs = 0;
 
   /** Starts a watch at `from`: an event's resume token, `start` or `now`. Throws MemDbError if `from` is malformed. */
   constructor(namespace: number, prefix: Uint8Array, from: string = FROM_START) {
     const given = typeof from === 'string' ? from.trim() || FROM_START : '';
-    if (!TOKEN.test(given)) {
+    if (!TOKEN_PATTERN.test(given)) {
       throw new MemDbError('bad-request', "from is the token of an event, 'start' or 'now'; this one is none of them.");
     }
     this.#namespace = namespace;
@@ -84,10 +84,10 @@ export class WatchState {
   }
 
   /** Builds the next long-poll request, which the node may hold for up to `waitMsMax` milliseconds. */
-  request(waitMsMax: number = WAIT_MS): WatchRequest {
-    const waitMs = Math.max(0, Math.floor(Math.min(waitMsMax, WAIT_MS, this.#nextDueMs - this.#nowMs)));
+  request(waitMsMax: number = LONG_POLL_MS_MAX): WatchRequest {
+    const waitMs = Math.max(0, Math.floor(Math.min(waitMsMax, LONG_POLL_MS_MAX, this.#nextExpiryScanMs - this.#nowMs)));
     const [namespace, prefix, token] = [this.#namespace, this.#prefix, this.#token];
-    return { namespace, prefix, token, isFromNow: this.#isFromNow, waitMs, due: this.#due };
+    return { namespace, prefix, token, isFromNow: this.#isFromNow, waitMs, due: this.#expiredKeys };
   }
 
   /** Consumes a reply and returns its new events, in order. */
@@ -96,14 +96,15 @@ export class WatchState {
     const before = reply.isGap ? FROM_START : this.token;
     const news: WatchNews[] = [];
     if (reply.isGap) {
-      this.#forget();
+      this.#forgetReportedKeys();
       news.push({ kind: 'gap', token: before });
     }
     this.#token = reply.token;
     this.#isFromNow = false;
     this.#isListing = reply.isListing;
     this.#nowMs = reply.nowMs;
-    if (this.#reported.size >= REPORTED_KEYS) [this.#reportedBefore, this.#reported] = [this.#reported, new Map()];
+    if (this.#reported.size >= DEDUPLICATED_KEYS_MIN)
+      [this.#reportedBefore, this.#reported] = [this.#reported, new Map()];
     for (const version of reply.versions) {
       const event = this.#eventOf(version, before);
       if (event !== undefined) news.push(event);
@@ -112,7 +113,7 @@ export class WatchState {
     // The new token covers the whole reply, so only the last event gets it.
     const last = news.pop();
     if (last !== undefined) news.push({ ...last, token: this.token });
-    this.#findDue();
+    this.#collectExpiredKeys();
     return news;
   }
 
@@ -144,28 +145,31 @@ export class WatchState {
     if (expiresAtMs === 0 || this.#expiriesBytes > EXPIRIES_BYTES_MAX || name.length > WATCH_DUE_BYTES) return before;
     this.#expiries.set(name, expiresAtMs);
     this.#expiriesBytes += bytes;
-    this.#nextDueMs = Math.min(this.#nextDueMs, Math.max(expiresAtMs, this.#nowMs + DUE_EVERY_MS));
+    this.#nextExpiryScanMs = Math.min(
+      this.#nextExpiryScanMs,
+      Math.max(expiresAtMs, this.#nowMs + EXPIRY_SCAN_INTERVAL_MS),
+    );
     return before;
   }
 
-  #findDue(): void {
-    this.#due = [];
-    if (this.#nowMs < this.#nextDueMs) return;
+  #collectExpiredKeys(): void {
+    this.#expiredKeys = [];
+    if (this.#nowMs < this.#nextExpiryScanMs) return;
     let soonestMs = Number.POSITIVE_INFINITY;
     let bytes = 0;
     for (const [name, expiryMs] of this.#expiries) {
       soonestMs = Math.min(soonestMs, expiryMs);
       if (expiryMs > this.#nowMs) continue;
       // The remaining keys go in the next request.
-      if (this.#due.length === WATCH_DUE_MAX || bytes > WATCH_DUE_BYTES) return;
-      this.#due.push(textBytes(name));
+      if (this.#expiredKeys.length === WATCH_DUE_MAX || bytes > WATCH_DUE_BYTES) return;
+      this.#expiredKeys.push(textBytes(name));
       bytes += name.length;
     }
-    this.#nextDueMs = Math.max(soonestMs, this.#nowMs + DUE_EVERY_MS);
+    this.#nextExpiryScanMs = Math.max(soonestMs, this.#nowMs + EXPIRY_SCAN_INTERVAL_MS);
   }
 
   /** Forgets all reported versions and expiry times. Called after missed changes, when all keys are listed again. */
-  #forget(): void {
+  #forgetReportedKeys(): void {
     this.#reported.clear();
     this.#reportedBefore.clear();
     this.#expiries.clear();

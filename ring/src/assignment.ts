@@ -9,7 +9,7 @@ import type { NamedPlacement } from './topology.js';
  * - `nodes + 1 + host` stands for "some node of this host", and holds the slots that the host must have at least.
  *
  * Placeholders have no quota. So filling a slot and moving it from one node to another are the same step,
- * {@link swap}, and every table on the way keeps the bounds of hosts and zones.
+ * {@link reassignSlot}, and every table on the way keeps the bounds of hosts and zones.
  */
 export interface Assignment {
   readonly partitions: number;
@@ -107,7 +107,7 @@ export function mayLeaveHost(assignment: Assignment, slot: number): boolean {
  * Whether `node` may take over `slot`: it does not hold the partition yet, its host and zone are below their caps, and
  * the current owner's host keeps its minimum of replicas.
  */
-export function mayTake(assignment: Assignment, slot: number, node: number): boolean {
+export function mayTakeSlot(assignment: Assignment, slot: number, node: number): boolean {
   const { owners, replicas, domains, hostOf, zoneOf } = assignment;
   const host = hostOf[node];
   const zone = zoneOf[node];
@@ -131,13 +131,13 @@ export function slotsByOwner(assignment: Assignment): number[][] {
 }
 
 /** One move in a chain of moves: `node` takes over `slot`. */
-export interface Step {
+export interface SlotMove {
   readonly slot: number;
   readonly node: number;
 }
 
 /** Reassigns a replica slot to `owner`, and updates the slot counts of the old and the new owner. */
-export function swap(assignment: Assignment, slot: number, owner: number): void {
+export function reassignSlot(assignment: Assignment, slot: number, owner: number): void {
   assignment.load[assignment.owners[slot]]--;
   assignment.load[owner]++;
   assignment.owners[slot] = owner;

@@ -1,4 +1,12 @@
-import { type Assignment, mayLeaveHost, mayTake, ownedBefore, type Step, slotsByOwner, swap } from './assignment.js';
+import {
+  type Assignment,
+  mayLeaveHost,
+  mayTakeSlot,
+  ownedBefore,
+  reassignSlot,
+  type SlotMove,
+  slotsByOwner,
+} from './assignment.js';
 import { membersOf } from './groups.js';
 
 /**
@@ -9,11 +17,11 @@ import { membersOf } from './groups.js';
  *
  * quotas.ts only sets quotas for which such a table exists.
  */
-export function augment(assignment: Assignment): void {
+export function meetQuotasByAugmentingPaths(assignment: Assignment): void {
   while (assignment.load.some((held, owner) => held > assignment.quotas[owner])) {
     const path = cheapestPath(assignment);
     if (path === undefined) throw new Error('no table has these loads: the quotas contradict the failure domains');
-    for (const step of path) swap(assignment, step.slot, step.node);
+    for (const step of path) reassignSlot(assignment, step.slot, step.node);
   }
 }
 
@@ -25,10 +33,10 @@ export function augment(assignment: Assignment): void {
  * host. Each of these is entered at most once. That makes the chain a simple path of the flow network, so its steps are
  * valid together although each was checked separately.
  */
-function cheapestPath(assignment: Assignment): Step[] | undefined {
+function cheapestPath(assignment: Assignment): SlotMove[] | undefined {
   const { owners, replicas, nodes, load, quotas, hostOf, zoneOf, domains } = assignment;
   const slotsOf = slotsByOwner(assignment);
-  const reachedBy = new Int32Array(load.length).fill(unreached);
+  const reachedBy = new Int32Array(load.length).fill(unreachedMarker);
   const entered = new Set<number>();
   const nodesOfHost = membersOf(domains.hostOf, domains.hosts);
   const nodesOfZone = membersOf(domains.zoneOf, domains.zones);
@@ -38,7 +46,7 @@ function cheapestPath(assignment: Assignment): Step[] | undefined {
   let level: number[] = [];
   for (let owner = 0; owner < load.length; owner++) {
     if (load[owner] <= quotas[owner]) continue;
-    reachedBy[owner] = source;
+    reachedBy[owner] = startNodeMarker;
     level.push(owner);
   }
   while (level.length > 0) {
@@ -46,7 +54,7 @@ function cheapestPath(assignment: Assignment): Step[] | undefined {
     // The list grows during the loop, so vertices at no extra cost are visited in this round.
     for (const vertex of level) {
       if (vertex < 0) {
-        offer(~vertex);
+        offerSlot(~vertex);
         continue;
       }
       if (load[vertex] < quotas[vertex]) return pathTo(vertex);
@@ -59,34 +67,35 @@ function cheapestPath(assignment: Assignment): Step[] | undefined {
   }
   return undefined;
 
-  function offer(slot: number): void {
+  function offerSlot(slot: number): void {
     const host = hostOf[owners[slot]];
     const zone = zoneOf[owners[slot]];
     const base = Math.floor(slot / replicas) * (1 + domains.zones + domains.hosts);
     if (mayLeaveHost(assignment, slot)) {
-      if (enter(base)) offerTo(slot, everyNode);
-      if (zone < domains.zones && enter(base + 1 + zone)) offerTo(slot, nodesOfZone[zone]);
+      if (markVertexEntered(base)) offerSlotToNodes(slot, everyNode);
+      if (zone < domains.zones && markVertexEntered(base + 1 + zone)) offerSlotToNodes(slot, nodesOfZone[zone]);
     }
-    if (host < domains.hosts && enter(base + 1 + domains.zones + host)) offerTo(slot, nodesOfHost[host]);
+    if (host < domains.hosts && markVertexEntered(base + 1 + domains.zones + host))
+      offerSlotToNodes(slot, nodesOfHost[host]);
   }
 
-  function enter(vertex: number): boolean {
+  function markVertexEntered(vertex: number): boolean {
     if (entered.has(vertex)) return false;
     entered.add(vertex);
     return true;
   }
 
-  function offerTo(slot: number, candidates: readonly number[]): void {
+  function offerSlotToNodes(slot: number, candidates: readonly number[]): void {
     for (const node of candidates) {
-      if (reachedBy[node] !== unreached || !mayTake(assignment, slot, node)) continue;
+      if (reachedBy[node] !== unreachedMarker || !mayTakeSlot(assignment, slot, node)) continue;
       reachedBy[node] = slot;
       level.push(node);
     }
   }
 
-  function pathTo(end: number): Step[] {
-    const steps: Step[] = [];
-    for (let node = end; reachedBy[node] !== source; node = owners[reachedBy[node]]) {
+  function pathTo(end: number): SlotMove[] {
+    const steps: SlotMove[] = [];
+    for (let node = end; reachedBy[node] !== startNodeMarker; node = owners[reachedBy[node]]) {
       steps.push({ slot: reachedBy[node], node });
     }
     return steps;
@@ -94,5 +103,5 @@ function cheapestPath(assignment: Assignment): Step[] | undefined {
 }
 
 /** Sentinels in the path search's predecessor array: -1 for a node not reached yet, -2 for a start node. */
-const unreached = -1;
-const source = -2;
+const unreachedMarker = -1;
+const startNodeMarker = -2;

@@ -16,7 +16,7 @@ import type { RingNode } from './topology.js';
  */
 export function fairShares(nodes: readonly RingNode[], replicas: number): Float64Array {
   const replicationFactor = Math.min(replicas, nodes.length);
-  return nestedShares(nodes, failureDomains(nodes, replicationFactor), replicationFactor);
+  return waterFillShares(nodes, failureDomains(nodes, replicationFactor), replicationFactor);
 }
 
 /**
@@ -24,7 +24,7 @@ export function fairShares(nodes: readonly RingNode[], replicas: number): Float6
  * a zone the sum of its hosts, each clamped to its bounds. One common level fills all zones to the replication factor;
  * a zone or host that hits a bound gets its own level.
  */
-export function nestedShares(
+export function waterFillShares(
   nodes: readonly RingNode[],
   domains: FailureDomains,
   replicationFactor: number,
@@ -46,13 +46,13 @@ export function nestedShares(
   };
   const zoneShares = (zoneLevels: Float64Array): Float64Array => sumBy(hostShares(zoneLevels), hostZone, zones);
 
-  const commonLevel = levelsFor(1, highest, Float64Array.of(replicationFactor), ([level]) => {
+  const commonLevel = bisectWaterLevels(1, highest, Float64Array.of(replicationFactor), ([level]) => {
     const shares = zoneShares(new Float64Array(zones).fill(level));
     return Float64Array.of(shares.reduce((sum, share) => sum + Math.min(zoneCap, share), 0));
   })[0];
   const zoneTargets = zoneShares(new Float64Array(zones).fill(commonLevel)).map((share) => Math.min(zoneCap, share));
-  const zoneLevels = levelsFor(zones, highest, zoneTargets, zoneShares);
-  const hostLevels = levelsFor(hosts, highest, hostShares(zoneLevels), (levels) => {
+  const zoneLevels = bisectWaterLevels(zones, highest, zoneTargets, zoneShares);
+  const hostLevels = bisectWaterLevels(hosts, highest, hostShares(zoneLevels), (levels) => {
     return sumBy(nodeShares(levels), hostOf, hosts);
   });
   return nodeShares(hostLevels);
@@ -64,7 +64,7 @@ export function nestedShares(
  *
  * @param fill computes each group's share at the given levels; a share never falls as its level rises
  */
-function levelsFor(
+function bisectWaterLevels(
   count: number,
   highest: number,
   targets: Float64Array,
@@ -72,7 +72,7 @@ function levelsFor(
 ): Float64Array {
   const low = new Float64Array(count);
   const high = new Float64Array(count).fill(highest);
-  for (let halving = 0; halving < halvings; halving++) {
+  for (let halving = 0; halving < bisectionSteps; halving++) {
     const middle = low.map((level, group) => (level + high[group]) / 2);
     const held = fill(middle);
     for (let group = 0; group < count; group++) {
@@ -85,7 +85,7 @@ function levelsFor(
 }
 
 /** Bisection steps when computing shares. 64 leave an error below a millionth of a slot for weight ratios < 10^9. */
-const halvings = 64;
+const bisectionSteps = 64;
 
 /** Rounding error allowed when comparing shares: a sum of up to 65,535 doubles below 1 is accurate to about 10^-12. */
 const tolerance = 1e-12;

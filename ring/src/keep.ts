@@ -1,4 +1,4 @@
-import { type Assignment, formerLoads, mayTake, swap } from './assignment.js';
+import { type Assignment, formerLoads, mayTakeSlot, reassignSlot } from './assignment.js';
 
 /**
  * Gives each partition back to its former owners, as far as the placement rules allow. At the start, placeholders hold
@@ -16,9 +16,9 @@ export function keepFormerOwners(assignment: Assignment): void {
     const present = row.filter((node) => node >= 0);
     // A stable sort: equal surplus keeps the order of preference.
     for (const node of [...present].sort((a, b) => surplus[a] - surplus[b])) {
-      const slot = placeholderFor(assignment, partition, node);
+      const slot = findUnfilledSlot(assignment, partition, node);
       if (slot < 0) surplus[node]--;
-      else swap(assignment, slot, node);
+      else reassignSlot(assignment, slot, node);
     }
     const kept = new Set(owners.subarray(first, first + replicas));
     const ordered = present.filter((node) => kept.has(node));
@@ -28,11 +28,11 @@ export function keepFormerOwners(assignment: Assignment): void {
 }
 
 /** Finds an unfilled replica slot of the partition for the node, preferably one reserved for its host; -1 if none. */
-function placeholderFor(assignment: Assignment, partition: number, node: number): number {
+function findUnfilledSlot(assignment: Assignment, partition: number, node: number): number {
   const { owners, replicas, nodes, hostOf } = assignment;
   let found = -1;
   for (let slot = partition * replicas; slot < (partition + 1) * replicas; slot++) {
-    if (owners[slot] < nodes || !mayTake(assignment, slot, node)) continue;
+    if (owners[slot] < nodes || !mayTakeSlot(assignment, slot, node)) continue;
     if (hostOf[owners[slot]] === hostOf[node]) return slot;
     found = slot;
   }

@@ -1,4 +1,4 @@
-import { type Assignment, mayTake, ownedBefore, type Step, slotsByOwner, swap } from './assignment.js';
+import { type Assignment, mayTakeSlot, ownedBefore, reassignSlot, type SlotMove, slotsByOwner } from './assignment.js';
 
 /**
  * Minimises data movement. The earlier steps place one slot at a time and never undo that, so a slot may cost a
@@ -9,7 +9,7 @@ import { type Assignment, mayTake, ownedBefore, type Step, slotsByOwner, swap } 
  */
 export function minimizeMovement(assignment: Assignment): void {
   for (let cycle = negativeCycle(assignment); cycle.length > 0; cycle = negativeCycle(assignment)) {
-    for (const { slot, node } of cycle) swap(assignment, slot, node);
+    for (const { slot, node } of cycle) reassignSlot(assignment, slot, node);
   }
 }
 
@@ -20,7 +20,7 @@ export function minimizeMovement(assignment: Assignment): void {
  * Steps are checked separately, yet all steps of a cycle are valid together: two steps that need the same capacity on a
  * host or in a zone could each lead to either node, and then the cheaper one leads to both.
  */
-function negativeCycle(assignment: Assignment): Step[] {
+function negativeCycle(assignment: Assignment): SlotMove[] {
   const { owners, replicas, nodes, former, formerReplicas } = assignment;
   const slotsOf = slotsByOwner(assignment);
   /** The cost of the cheapest path found to each node; the empty path costs 0. */
@@ -35,18 +35,18 @@ function negativeCycle(assignment: Assignment): Step[] {
       const cost = costs[node] + (ownedBefore(assignment, partition, node) ? 1 : 0);
       if (cost > 0) continue;
       for (let index = partition * formerReplicas; index < (partition + 1) * formerReplicas; index++) {
-        if (former[index] >= 0 && reach(former[index], slot, cost - 1)) return cycleThrough(node);
+        if (former[index] >= 0 && relaxEdge(former[index], slot, cost - 1)) return cycleThrough(node);
       }
       for (let other = 0; cost < 0 && other < nodes; other++) {
-        if (reach(other, slot, cost)) return cycleThrough(node);
+        if (relaxEdge(other, slot, cost)) return cycleThrough(node);
       }
     }
   }
   return [];
 
   /** Bellman-Ford relaxation: records the path to `node` if it is cheaper. Returns whether the path closes a cycle. */
-  function reach(node: number, slot: number, cost: number): boolean {
-    if (cost >= costs[node] || !mayTake(assignment, slot, node)) return false;
+  function relaxEdge(node: number, slot: number, cost: number): boolean {
+    if (cost >= costs[node] || !mayTakeSlot(assignment, slot, node)) return false;
     costs[node] = cost;
     reachedBy[node] = slot;
     open.add(node);
@@ -55,8 +55,8 @@ function negativeCycle(assignment: Assignment): Step[] {
     return before === node;
   }
 
-  function cycleThrough(start: number): Step[] {
-    const steps: Step[] = [];
+  function cycleThrough(start: number): SlotMove[] {
+    const steps: SlotMove[] = [];
     let node = start;
     do {
       steps.push({ slot: reachedBy[node], node });

@@ -1,7 +1,7 @@
 import { emptyAssignment, formerLoads, formerOwners } from './assignment.js';
-import { augment } from './augment.js';
+import { meetQuotasByAugmentingPaths } from './augment.js';
 import { failureDomains } from './failure-domains.js';
-import { nestedShares } from './fair-share.js';
+import { waterFillShares } from './fair-share.js';
 import { keepFormerOwners } from './keep.js';
 import { minimizeMovement } from './minimize-movement.js';
 import { balancePreference } from './preference-order.js';
@@ -44,12 +44,12 @@ export function place(input: PlacementInput): Placement {
 
   const domains = failureDomains(nodes, replicas);
   const former = previous === undefined ? new Int32Array(0) : formerOwners(previous, ids);
-  const shares = nestedShares(nodes, domains, replicas);
+  const shares = waterFillShares(nodes, domains, replicas);
   const quotas = slotQuotas(shares, formerLoads(former, nodes.length), partitions, replicas, domains);
   const assignment = emptyAssignment(partitions, replicas, domains, quotas, former);
   keepFormerOwners(assignment);
   walkRing(assignment, tokenRing(nodes));
-  augment(assignment);
+  meetQuotasByAugmentingPaths(assignment);
   minimizeMovement(assignment);
   balancePreference(assignment);
   return { partitions, replicas, owners: Uint16Array.from(assignment.owners, (node) => given[node]) };

@@ -16,15 +16,15 @@ export function balancePreference(assignment: Assignment): void {
     const ranksLeft = replicas - rank;
     const least = open.map((slots) => Math.floor(slots / ranksLeft));
     const most = open.map((slots) => Math.ceil(slots / ranksLeft));
-    const held = rankLoads(assignment, rank);
-    exchangeDirectly(assignment, rank, held, least);
-    exchangeDirectly(assignment, rank, held, most);
+    const held = countNodesAtRank(assignment, rank);
+    balanceRankGreedily(assignment, rank, held, least);
+    balanceRankGreedily(assignment, rank, held, most);
     while (rebalanceRank(assignment, rank, held, least, most));
     for (const [node, slots] of held.entries()) open[node] -= slots;
   }
 }
 
-function rankLoads(assignment: Assignment, rank: number): Int32Array {
+function countNodesAtRank(assignment: Assignment, rank: number): Int32Array {
   const held = new Int32Array(assignment.nodes);
   for (let partition = 0; partition < assignment.partitions; partition++) {
     held[assignment.owners[partition * assignment.replicas + rank]]++;
@@ -37,7 +37,7 @@ function rankLoads(assignment: Assignment, rank: number): Int32Array {
  * rank more often than `wanted` swaps places with the later replica that is furthest below its own `wanted` count.
  * This leaves only a handful of swap chains to search for, instead of one per slot.
  */
-function exchangeDirectly(assignment: Assignment, rank: number, held: Int32Array, wanted: Int32Array): void {
+function balanceRankGreedily(assignment: Assignment, rank: number, held: Int32Array, wanted: Int32Array): void {
   const { owners, partitions, replicas } = assignment;
   for (let partition = 0; partition < partitions; partition++) {
     const first = partition * replicas + rank;
@@ -51,12 +51,12 @@ function exchangeDirectly(assignment: Assignment, rank: number, held: Int32Array
         bestExcess = excess;
       }
     }
-    if (best !== first) exchange(assignment, held, first, best);
+    if (best !== first) swapInPreferenceList(assignment, held, first, best);
   }
 }
 
 /** Swaps two nodes in a partition's preference list, and updates `held`, each node's count of the earlier position. */
-function exchange(assignment: Assignment, held: Int32Array, first: number, slot: number): void {
+function swapInPreferenceList(assignment: Assignment, held: Int32Array, first: number, slot: number): void {
   const { owners } = assignment;
   held[owners[first]]--;
   held[owners[slot]]++;
@@ -82,32 +82,32 @@ function rebalanceRank(
   const bound = tooOften ? most : least;
   const gives = (node: number): boolean => held[node] > bound[node];
   const takes = (node: number): boolean => held[node] < bound[node];
-  const chain = exchangeChain(assignment, rank, gives, takes);
+  const chain = findSwapChain(assignment, rank, gives, takes);
   if (chain === undefined) throw new Error('the owners of the partitions cannot be ordered evenly');
   for (const { partition, slot } of chain) {
-    exchange(assignment, held, partition * assignment.replicas + rank, slot);
+    swapInPreferenceList(assignment, held, partition * assignment.replicas + rank, slot);
   }
   return true;
 }
 
-interface Exchange {
+interface PreferenceSwap {
   readonly partition: number;
   /** The replica slot whose node moves up to the preference-list position that is being balanced. */
   readonly slot: number;
 }
 
-function exchangeChain(
+function findSwapChain(
   assignment: Assignment,
   rank: number,
   gives: (node: number) => boolean,
   takes: (node: number) => boolean,
-): Exchange[] | undefined {
+): PreferenceSwap[] | undefined {
   const { owners, partitions, replicas, nodes } = assignment;
   const partitionsOf: number[][] = Array.from({ length: nodes }, () => []);
   for (let partition = 0; partition < partitions; partition++) {
     partitionsOf[owners[partition * replicas + rank]].push(partition);
   }
-  const reachedBy = new Array<Exchange | undefined>(nodes);
+  const reachedBy = new Array<PreferenceSwap | undefined>(nodes);
   const queue: number[] = [];
   for (let node = 0; node < nodes; node++) if (gives(node)) queue.push(node);
   const sources = new Set(queue);
@@ -117,15 +117,15 @@ function exchangeChain(
         const other = owners[slot];
         if (sources.has(other) || reachedBy[other] !== undefined) continue;
         reachedBy[other] = { partition, slot };
-        if (takes(other)) return chainTo(other);
+        if (takes(other)) return traceSwapChainTo(other);
         queue.push(other);
       }
     }
   }
   return undefined;
 
-  function chainTo(end: number): Exchange[] {
-    const chain: Exchange[] = [];
+  function traceSwapChainTo(end: number): PreferenceSwap[] {
+    const chain: PreferenceSwap[] = [];
     let step = reachedBy[end];
     while (step !== undefined) {
       chain.push(step);

@@ -5,7 +5,7 @@ import { membersOf, sumBy } from './groups.js';
 const tolerance = 1e-6;
 
 /** Slot counts for one level of the zone/host/node hierarchy. The arrays have one entry per zone, host or node. */
-interface Level {
+interface HierarchyLevel {
   /** The fractional number of replica slots that each zone, host or node should have. */
   readonly shares: Float64Array;
   /** The number of replica slots that each zone, host or node holds now. */
@@ -39,35 +39,37 @@ export function slotQuotas(
   const { hostOf, hosts, hostZone, zones, hostReplicasMin, hostReplicasMax, zoneCap } = domains;
   const zoneReplicasMin = sumBy(hostReplicasMin, hostZone, zones);
   const zoneReplicasMax = sumBy(hostReplicasMax, hostZone, zones);
-  const nodes: Level = {
+  const nodes: HierarchyLevel = {
     shares: shares.map((share) => share * partitions),
     held,
     least: () => 0,
     most: () => partitions,
     quotas: new Int32Array(shares.length),
   };
-  const machines: Level = {
+  const machines: HierarchyLevel = {
     shares: sumBy(nodes.shares, hostOf, hosts),
     held: sumBy(held, hostOf, hosts),
     least: (host) => hostReplicasMin[host] * partitions,
     most: (host) => hostReplicasMax[host] * partitions,
     quotas: new Int32Array(hosts),
   };
-  const regions: Level = {
+  const regions: HierarchyLevel = {
     shares: sumBy(machines.shares, hostZone, zones),
     held: sumBy(machines.held, hostZone, zones),
     least: (zone) => zoneReplicasMin[zone] * partitions,
     most: (zone) => Math.min(zoneCap, zoneReplicasMax[zone]) * partitions,
     quotas: new Int32Array(zones),
   };
-  apportion(regions, [...regions.quotas.keys()], partitions * replicas);
-  for (const [zone, group] of membersOf(hostZone, zones).entries()) apportion(machines, group, regions.quotas[zone]);
-  for (const [host, group] of membersOf(hostOf, hosts).entries()) apportion(nodes, group, machines.quotas[host]);
+  roundSharesToQuotas(regions, [...regions.quotas.keys()], partitions * replicas);
+  for (const [zone, group] of membersOf(hostZone, zones).entries())
+    roundSharesToQuotas(machines, group, regions.quotas[zone]);
+  for (const [host, group] of membersOf(hostOf, hosts).entries())
+    roundSharesToQuotas(nodes, group, machines.quotas[host]);
   return nodes.quotas;
 }
 
 /** Rounds the fractional slot shares of a group of zones, hosts or nodes down or up, so that they sum to `total`. */
-function apportion(level: Level, group: readonly number[], total: number): void {
+function roundSharesToQuotas(level: HierarchyLevel, group: readonly number[], total: number): void {
   const { shares, held, least, most, quotas } = level;
   let left = total;
   for (const member of group) {

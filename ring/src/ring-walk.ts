@@ -1,8 +1,8 @@
-import { type Assignment, mayTake, swap } from './assignment.js';
+import { type Assignment, mayTakeSlot, reassignSlot } from './assignment.js';
 import { partitionStarts, type TokenRing } from './token-ring.js';
 
 /** State of one pass over all partitions, in which each walks the token ring to find nodes for its replicas. */
-interface Walk {
+interface RingWalkState {
   readonly assignment: Assignment;
   readonly ring: TokenRing;
   /** For each partition, the index of the first ring token at or after its start. */
@@ -28,7 +28,7 @@ interface Walk {
 export function walkRing(assignment: Assignment, ring: TokenRing): void {
   const starts = partitionStarts(ring, assignment.partitions);
   for (const reach of [assignment.replicas, 4 * assignment.replicas, Number.POSITIVE_INFINITY]) {
-    const walk: Walk = {
+    const walk: RingWalkState = {
       assignment,
       ring,
       starts,
@@ -37,13 +37,13 @@ export function walkRing(assignment: Assignment, ring: TokenRing): void {
       belowQuota: assignment.quotas.reduce((count, quota, node) => count + (assignment.load[node] < quota ? 1 : 0), 0),
     };
     for (let partition = 0; partition < assignment.partitions && walk.belowQuota > 0; partition++) {
-      if (hasDonor(assignment, partition)) walkFrom(walk, partition, reach);
+      if (hasOwnerAboveQuota(assignment, partition)) walkFrom(walk, partition, reach);
     }
   }
 }
 
 /** Walks the ring clockwise from a partition's start, over at most `reach` nodes, giving slots to those below quota. */
-function walkFrom(walk: Walk, partition: number, reach: number): void {
+function walkFrom(walk: RingWalkState, partition: number, reach: number): void {
   const { assignment, ring, visitedBy } = walk;
   const { load, quotas } = assignment;
   const tokens = ring.nodes.length;
@@ -61,16 +61,16 @@ function walkFrom(walk: Walk, partition: number, reach: number): void {
     visitedBy[node] = partition;
     met++;
     if (load[node] >= quotas[node]) continue;
-    const slot = slotToGive(assignment, partition, node);
+    const slot = chooseSlotForNode(assignment, partition, node);
     if (slot < 0) continue;
-    swap(assignment, slot, node);
+    reassignSlot(assignment, slot, node);
     if (load[node] === quotas[node]) walk.belowQuota--;
-    if (!hasDonor(assignment, partition)) return;
+    if (!hasOwnerAboveQuota(assignment, partition)) return;
   }
 }
 
 /** The first token from here on whose node is below its quota; one must exist. Union-find with path halving. */
-function firstBelowQuota(walk: Walk, from: number): number {
+function firstBelowQuota(walk: RingWalkState, from: number): number {
   const { skip, ring } = walk;
   const { load, quotas } = walk.assignment;
   let token = from;
@@ -85,7 +85,7 @@ function firstBelowQuota(walk: Walk, from: number): number {
   }
 }
 
-function hasDonor(assignment: Assignment, partition: number): boolean {
+function hasOwnerAboveQuota(assignment: Assignment, partition: number): boolean {
   const { owners, replicas, load, quotas } = assignment;
   for (let slot = partition * replicas; slot < (partition + 1) * replicas; slot++) {
     if (load[owners[slot]] > quotas[owners[slot]]) return true;
@@ -94,14 +94,14 @@ function hasDonor(assignment: Assignment, partition: number): boolean {
 }
 
 /** The slot of this partition that `node` should take: a placeholder's, else that of the owner most above quota. */
-function slotToGive(assignment: Assignment, partition: number, node: number): number {
+function chooseSlotForNode(assignment: Assignment, partition: number, node: number): number {
   const { owners, replicas, load, quotas, nodes } = assignment;
   let best = -1;
   let bestSurplus = 0;
   for (let slot = partition * replicas; slot < (partition + 1) * replicas; slot++) {
     const owner = owners[slot];
     const surplus = owner >= nodes ? Number.POSITIVE_INFINITY : load[owner] - quotas[owner];
-    if (surplus > bestSurplus && mayTake(assignment, slot, node)) {
+    if (surplus > bestSurplus && mayTakeSlot(assignment, slot, node)) {
       best = slot;
       bestSurplus = surplus;
     }

@@ -7,7 +7,7 @@ const tokensPerWeight = 32;
 const tokensPerNodeMax = 1_024;
 
 /** A token is packed for sorting as position × this + node index. Its 32 + 16 bits fit exactly into a double. */
-const nodeSpan = 65_536;
+const nodeIndexRange = 65_536;
 
 /** The points of all nodes on the ring of 32-bit positions, sorted by position, then node. */
 export interface TokenRing {
@@ -31,15 +31,15 @@ export function tokenRing(nodes: readonly RingNode[]): TokenRing {
     const start = hashName(node.id, 0);
     const stride = hashName(node.id, 0x9e3779b9) | 1;
     for (let token = 0; token < counts[index]; token++) {
-      sorted[filled++] = mix((start + Math.imul(token, stride)) | 0) * nodeSpan + index;
+      sorted[filled++] = murmurFinalize((start + Math.imul(token, stride)) | 0) * nodeIndexRange + index;
     }
   }
   sorted.sort();
   const positions = new Uint32Array(filled);
   const owners = new Uint16Array(filled);
   for (let token = 0; token < filled; token++) {
-    positions[token] = Math.floor(sorted[token] / nodeSpan);
-    owners[token] = sorted[token] % nodeSpan;
+    positions[token] = Math.floor(sorted[token] / nodeIndexRange);
+    owners[token] = sorted[token] % nodeIndexRange;
   }
   return { positions, nodes: owners };
 }
@@ -57,7 +57,7 @@ export function partitionStarts(ring: TokenRing, partitions: number): Uint32Arra
 }
 
 /**
- * A 32-bit FNV-1a hash of a name, over both bytes of every UTF-16 unit, finished with {@link mix}:
+ * A 32-bit FNV-1a hash of a name, over both bytes of every UTF-16 unit, finished with {@link murmurFinalize}:
  * FNV alone leaves names that differ in the last character close together on the ring.
  */
 function hashName(name: string, seed: number): number {
@@ -67,11 +67,11 @@ function hashName(name: string, seed: number): number {
     hash = Math.imul(hash ^ (unit & 0xff), 0x01000193);
     hash = Math.imul(hash ^ (unit >>> 8), 0x01000193);
   }
-  return mix(hash);
+  return murmurFinalize(hash);
 }
 
 /** The finalizer of MurmurHash3 (Appleby): a bijection in which each bit of the input flips half of the output. */
-function mix(value: number): number {
+function murmurFinalize(value: number): number {
   let hash = value;
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);

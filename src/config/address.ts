@@ -17,16 +17,16 @@ export function parseAddress(text: string): Address | undefined {
 
 /** True when only this machine can reach `host`. */
 export function isLoopback(host: string): boolean {
-  return /^(localhost|\[::1\]|127(\.\d{1,3}){3})$/.test(plainHost(host));
+  return /^(localhost|\[::1\]|127(\.\d{1,3}){3})$/.test(canonicalHost(host));
 }
 
 /** True for the addresses that mean "every interface": a peer cannot dial them. */
 export function isWildcard(host: string): boolean {
-  return /^(0\.0\.0\.0|\[::\]|\[::ffff:0:0\])$/.test(plainHost(host));
+  return /^(0\.0\.0\.0|\[::\]|\[::ffff:0:0\])$/.test(canonicalHost(host));
 }
 
 /** The host in the canonical form of URLs: `0` becomes 0.0.0.0, and `0:0:0:0:0:0:0:1` becomes [::1]. */
-function plainHost(host: string): string {
+function canonicalHost(host: string): string {
   const address = host.replace(/%.*$/, '');
   const url = `http://${address.includes(':') ? `[${address}]` : address}/`;
   return URL.canParse(url) ? new URL(url).hostname : host;

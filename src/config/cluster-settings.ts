@@ -53,11 +53,11 @@ function setting<T>(name: string, settingKind: SettingKind<T>, help: string): Cl
   return { name, kind: settingKind, help };
 }
 
-const all: readonly ClusterSetting<unknown>[] = Object.values(schema);
+const allClusterSettings: readonly ClusterSetting<unknown>[] = Object.values(schema);
 
 /** Name and description of every cluster-wide setting. */
 export function clusterSettingNames(): readonly { readonly name: string; readonly help: string }[] {
-  return all;
+  return allClusterSettings;
 }
 
 /**
@@ -65,10 +65,10 @@ export function clusterSettingNames(): readonly { readonly name: string; readonl
  *
  * @example clusterSettingRefusal('log.level', 'loud') = 'log.level is "loud" and must be one of "debug", …'
  */
-export function clusterSettingRefusal(name: string, value: string | undefined): string | undefined {
-  const found = all.find((candidate) => candidate.name === name);
+export function clusterSettingError(name: string, value: string | undefined): string | undefined {
+  const found = allClusterSettings.find((candidate) => candidate.name === name);
   if (found === undefined) {
-    const names = all.map((candidate) => candidate.name);
+    const names = allClusterSettings.map((candidate) => candidate.name);
     const close = nearest(name, names);
     const hint = close === undefined ? `there are ${names.join(', ')}` : `did you mean ${close}?`;
     return `${name} is no setting of a whole cluster; ${hint}`;
@@ -78,8 +78,8 @@ export function clusterSettingRefusal(name: string, value: string | undefined): 
 }
 
 /** A valid value in the canonical form that every release can read: "32mb" becomes "32000000B". */
-export function clusterSettingText(name: string, value: string): string {
-  const found = all.find((candidate) => candidate.name === name)?.kind;
+export function canonicalSettingValue(name: string, value: string): string {
+  const found = allClusterSettings.find((candidate) => candidate.name === name)?.kind;
   const parsed = found?.parse(value);
   if (found === undefined || parsed === undefined) return value;
   return String(JSON.parse(found.format(parsed)));

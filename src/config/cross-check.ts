@@ -23,8 +23,8 @@ const MiB = 2 ** 20;
  * Peak memory under load as a multiple of `storage.max_memory`, because of buffers that wait to be freed. The memory of
  * the runtime comes on top.
  */
-const MEMORY_FACTOR = 1.5;
-const RUNTIME_BYTES = 128 * MiB;
+const PEAK_MEMORY_FACTOR = 1.5;
+const RUNTIME_BYTES_PER_PROCESS = 128 * MiB;
 
 /** A violated constraint between several settings. */
 export interface BrokenRule {
@@ -54,9 +54,9 @@ export function warningsAbout(config: MemDbConfig, { memoryLimitBytes }: Machine
 
 /** Warns if the data may grow until the kernel's OOM killer ends the server. */
 function memoryWarnings({ node, storage }: MemDbConfig, limitBytes: number): string[] {
-  const needs = (bytes: number): number => bytes * MEMORY_FACTOR + node.processes * RUNTIME_BYTES;
+  const needs = (bytes: number): number => bytes * PEAK_MEMORY_FACTOR + node.processes * RUNTIME_BYTES_PER_PROCESS;
   if (needs(storage.memoryBytesMax || node.processes * MEMORY_BYTES_MAX) <= limitBytes) return [];
-  const fits = Math.floor((limitBytes - needs(0)) / MEMORY_FACTOR / MiB) * MiB;
+  const fits = Math.floor((limitBytes - needs(0)) / PEAK_MEMORY_FACTOR / MiB) * MiB;
   const least = node.processes * minMemoryPerProcess(storage);
   const fewer = node.processes > 1 ? ', or lower node.processes' : '';
   const remedy =
@@ -73,7 +73,7 @@ function memoryWarnings({ node, storage }: MemDbConfig, limitBytes: number): str
 }
 
 /** Checks the rules that involve more than one setting. */
-export function crossCheck(config: MemDbConfig, machine: MachineFacts): BrokenRule[] {
+export function checkCrossSettingRules(config: MemDbConfig, machine: MachineFacts): BrokenRule[] {
   const broken: BrokenRule[] = [];
   const { node, cluster, storage, limits, tls, redis, manager } = config;
 
@@ -154,11 +154,11 @@ export function crossCheck(config: MemDbConfig, machine: MachineFacts): BrokenRu
       message: 'manager.cert_file is set, but not manager.key_file: HTTPS needs both',
     });
   }
-  return broken.length === 0 && node.processes > 1 ? brokenByProcesses(config) : broken;
+  return broken.length === 0 && node.processes > 1 ? checkMultiProcessRules(config) : broken;
 }
 
 /** Checks the additional rules for a server with several processes. */
-function brokenByProcesses({ node, storage, redis }: MemDbConfig): BrokenRule[] {
+function checkMultiProcessRules({ node, storage, redis }: MemDbConfig): BrokenRule[] {
   const { processes, listen, advertise } = node;
   const messages: string[] = [];
   const lastPort = listen.port + processes - 1;

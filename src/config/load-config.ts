@@ -2,8 +2,8 @@ import { nearest, unwrapText } from '@memdb/protocol';
 import { parse as parseToml, TomlError } from 'smol-toml';
 import type { MemDbConfig } from './config.js';
 import { ConfigError, type ConfigProblem } from './config-error.js';
-import { crossCheck, warningsAbout } from './cross-check.js';
-import { type AnySetting, assemble, type MachineFacts, type Setting, settings } from './schema.js';
+import { checkCrossSettingRules, warningsAbout } from './cross-check.js';
+import { type AnySetting, assembleConfig, type MachineFacts, type Setting, settings } from './schema.js';
 
 /** The sources of values, weakest first: file, environment, flags. The caller has already read them. */
 export interface ConfigSources {
@@ -23,14 +23,14 @@ export interface LoadedConfig {
 }
 
 /** `MEMDB_` environment variables that are meant for client commands, and that a node therefore ignores. */
-const environmentOfClients: ReadonlySet<string> = new Set(['MEMDB_URL']);
+const clientOnlyVariables: ReadonlySet<string> = new Set(['MEMDB_URL']);
 
 /** Matches the variables that Kubernetes injects into pods for a service named `memdb…`. They are not settings. */
 const kubernetesServiceVariable = /_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT(_\d+_(TCP|UDP)(_\w+)?)?)$/;
 
 const settingByName: ReadonlyMap<string, AnySetting> = new Map(settings.map((setting) => [nameOf(setting), setting]));
 const settingByVariable: ReadonlyMap<string, AnySetting> = new Map(
-  settings.map((setting) => [variableOf(setting), setting]),
+  settings.map((setting) => [environmentVariableOf(setting), setting]),
 );
 
 /** A setting's full name, `section.key`, as used in messages and in `--set`. */
@@ -39,7 +39,7 @@ export function nameOf(setting: Pick<AnySetting, 'section' | 'key'>): string {
 }
 
 /** The name of a setting's environment variable: `MEMDB_SECTION_KEY`. */
-export function variableOf(setting: Pick<AnySetting, 'section' | 'key'>): string {
+export function environmentVariableOf(setting: Pick<AnySetting, 'section' | 'key'>): string {
   return `MEMDB_${setting.section}_${setting.key}`.toUpperCase();
 }
 
@@ -50,16 +50,16 @@ export function variableOf(setting: Pick<AnySetting, 'section' | 'key'>): string
  * @example loadConfig({ file: { name: 'memdb.toml', text }, environment: process.env, machine: { hostName } }).config
  */
 export function loadConfig(sources: ConfigSources): LoadedConfig {
-  const merge = new Merge();
+  const merge = new SettingsMerger();
   if (sources.file !== undefined) readFile(sources.file.name, sources.file.text, merge);
   readEnvironment(sources.environment ?? {}, merge);
   for (const { flag, key, value } of sources.flags ?? []) merge.add(flag, key, unwrapText(value));
 
   if (merge.problems.length > 0) throw new ConfigError(merge.problems);
-  const assembled = (): MemDbConfig => assemble((setting) => merge.read(setting), sources.machine);
+  const assembled = (): MemDbConfig => assembleConfig((setting) => merge.read(setting), sources.machine);
   merge.clampToSupported(assembled().node.processes);
   const config = assembled();
-  const broken = crossCheck(config, sources.machine);
+  const broken = checkCrossSettingRules(config, sources.machine);
   if (broken.length > 0) {
     throw new ConfigError(
       broken.map((rule) => ({
@@ -73,7 +73,7 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
 }
 
 /** Collects values, origins and everything that is wrong, so that all problems are reported at once. */
-class Merge {
+class SettingsMerger {
   readonly values: Map<string, unknown> = new Map();
   readonly origins: Map<string, string> = new Map();
   readonly problems: ConfigProblem[] = [];
@@ -82,12 +82,16 @@ class Merge {
   add(source: string, name: string, raw: unknown): void {
     const setting = settingByName.get(name);
     if (setting === undefined) {
-      this.problems.push({ source, key: name, message: unknownName(name) });
+      this.problems.push({ source, key: name, message: unknownSettingMessage(name) });
       return;
     }
     const value = setting.kind.parse(raw);
     if (value === undefined) {
-      this.problems.push({ source, key: name, message: `${name} = ${show(raw)} must be ${setting.kind.allowed}` });
+      this.problems.push({
+        source,
+        key: name,
+        message: `${name} = ${formatRawValue(raw)} must be ${setting.kind.allowed}`,
+      });
       return;
     }
     this.values.set(name, value);
@@ -112,7 +116,7 @@ class Merge {
   }
 }
 
-function readFile(fileName: string, text: string, merge: Merge): void {
+function readFile(fileName: string, text: string, merge: SettingsMerger): void {
   let document: Record<string, unknown>;
   try {
     document = parseToml(text);
@@ -125,7 +129,7 @@ function readFile(fileName: string, text: string, merge: Merge): void {
   }
   for (const [section, content] of Object.entries(document)) {
     if (typeof content !== 'object' || content === null || Array.isArray(content) || content instanceof Date) {
-      const message = `${section} is outside a section: ${suggestion(section)}`;
+      const message = `${section} is outside a section: ${suggestSettingName(section)}`;
       merge.problems.push({ source: fileName, key: section, message });
       continue;
     }
@@ -135,9 +139,9 @@ function readFile(fileName: string, text: string, merge: Merge): void {
   }
 }
 
-function readEnvironment(environment: Readonly<Record<string, string | undefined>>, merge: Merge): void {
+function readEnvironment(environment: Readonly<Record<string, string | undefined>>, merge: SettingsMerger): void {
   for (const [variable, value] of Object.entries(environment)) {
-    if (value === undefined || !variable.startsWith('MEMDB_') || environmentOfClients.has(variable)) continue;
+    if (value === undefined || !variable.startsWith('MEMDB_') || clientOnlyVariables.has(variable)) continue;
     const setting = settingByVariable.get(variable);
     if (setting !== undefined) {
       merge.add(`environment ${variable}`, nameOf(setting), unwrapText(value));
@@ -153,12 +157,12 @@ function readEnvironment(environment: Readonly<Record<string, string | undefined
   }
 }
 
-function unknownName(name: string): string {
-  return `unknown key ${name}; ${suggestion(name)}`;
+function unknownSettingMessage(name: string): string {
+  return `unknown key ${name}; ${suggestSettingName(name)}`;
 }
 
-function suggestion(name: string): string {
-  const near = nearest(name, settingByName.keys()) ?? sameLastPart(name);
+function suggestSettingName(name: string): string {
+  const near = nearest(name, settingByName.keys()) ?? findSameKeyInAnySection(name);
   if (near !== undefined) return `did you mean ${near}?`;
   const inSection = settings.filter((setting) => setting.section === name.split('.')[0]);
   if (inSection.length > 0) return `[${name.split('.')[0]}] has ${inSection.map((setting) => setting.key).join(', ')}`;
@@ -166,13 +170,13 @@ function suggestion(name: string): string {
 }
 
 /** Finds `limits.max_value` for `storage.max_value` or a bare `max_value`: the right key in the wrong place. */
-function sameLastPart(name: string): string | undefined {
+function findSameKeyInAnySection(name: string): string | undefined {
   const key = name.split('.').at(-1);
   const setting = settings.find((candidate) => candidate.key === key);
   return setting === undefined ? undefined : nameOf(setting);
 }
 
-function show(raw: unknown): string {
+function formatRawValue(raw: unknown): string {
   if (raw instanceof Date) return raw.toISOString();
   const text = typeof raw === 'bigint' ? String(raw) : (JSON.stringify(raw) ?? String(raw));
   return text.length > 120 ? `${text.slice(0, 117)}...` : text;

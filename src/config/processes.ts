@@ -7,7 +7,7 @@ export const PROCESSES_MAX = 128;
  * Most processes that `node.processes = "auto"` starts. Their consecutive ports must stay below the default HTTP port,
  * 100 higher, and connections grow quadratically since each process connects to every other.
  */
-const AUTO_MAX = 64;
+const AUTO_PROCESSES_MAX = 64;
 /** Minimum number of partitions per process. With fewer, a single partition is a large part of a process's load. */
 export const PARTITIONS_PER_PROCESS_MIN = 4;
 export const MEMORY_BYTES_MIN: number = 64 * 2 ** 20;
@@ -23,8 +23,12 @@ export function minMemoryPerProcess({ eviction, segmentBytes }: MemDbConfig['sto
 
 /** Resolves `node.processes = "auto"`: one process per core, as far as there are enough partitions and memory. */
 export function autoProcesses(cores: number, partitions: number, storage: MemDbConfig['storage']): number {
-  const byMemory = storage.memoryBytesMax === 0 ? AUTO_MAX : storage.memoryBytesMax / minMemoryPerProcess(storage);
-  return Math.max(1, Math.floor(Math.min(cores, AUTO_MAX, partitions / PARTITIONS_PER_PROCESS_MIN, byMemory)));
+  const byMemory =
+    storage.memoryBytesMax === 0 ? AUTO_PROCESSES_MAX : storage.memoryBytesMax / minMemoryPerProcess(storage);
+  return Math.max(
+    1,
+    Math.floor(Math.min(cores, AUTO_PROCESSES_MAX, partitions / PARTITIONS_PER_PROCESS_MIN, byMemory)),
+  );
 }
 
 /** The address of a server's process, counted from 1. The processes use consecutive ports. */

@@ -62,8 +62,8 @@ const redis = section('redis');
 const manager = section('manager');
 const log = section('log');
 
-const nameOrEmpty = new RegExp(`^$|${PLACE_NAME.source}`);
-const file = { ...kind.text('empty, or the path of a file', /^[^\0]*$/), none: '' };
+const placeNameOrEmptyPattern = new RegExp(`^$|${PLACE_NAME.source}`);
+const filePathKind = { ...kind.text('empty, or the path of a file', /^[^\0]*$/), none: '' };
 
 const nodeSettings = {
   dataDir: node(
@@ -87,13 +87,13 @@ const nodeSettings = {
   ),
   zone: node(
     'zone',
-    kind.text(`empty, or ${PLACE_NAME_RULE}`, nameOrEmpty),
+    kind.text(`empty, or ${PLACE_NAME_RULE}`, placeNameOrEmptyPattern),
     '',
     'replicas are spread over zones first; after the node has joined, use `memdb move`',
   ),
   host: node(
     'host',
-    kind.text(`empty, or ${PLACE_NAME_RULE}`, nameOrEmpty),
+    kind.text(`empty, or ${PLACE_NAME_RULE}`, placeNameOrEmptyPattern),
     '',
     'replicas are spread over hosts; empty means the host name; after the node has joined, use `memdb move`',
   ),
@@ -213,11 +213,11 @@ const limitsSettings = {
 };
 
 const tlsSettings = {
-  certFile: tls('cert', file, '', 'certificate chain of this node in PEM; empty: no TLS'),
-  keyFile: tls('key', file, '', 'its private key in PEM'),
+  certFile: tls('cert', filePathKind, '', 'certificate chain of this node in PEM; empty: no TLS'),
+  keyFile: tls('key', filePathKind, '', 'its private key in PEM'),
   caFile: tls(
     'ca',
-    file,
+    filePathKind,
     '',
     'authority that signs the certificates of the other nodes, in PEM; empty means those that Node.js trusts',
   ),
@@ -241,10 +241,10 @@ const redisSettings = {
 const managerSettings = {
   listen: manager('listen', kind.address, { host: '127.0.0.1', port: 8080 }, 'REST API and dashboard'),
   grpcListen: manager<Address | null>('grpc_listen', kind.addressOr('off'), null, 'where gRPC clients connect'),
-  tokenFile: manager('token_file', file, '', 'holds a bearer token that is always accepted; empty: none'),
+  tokenFile: manager('token_file', filePathKind, '', 'holds a bearer token that is always accepted; empty: none'),
   dataTokenFile: manager(
     'data_token_file',
-    file,
+    filePathKind,
     '',
     'holds a bearer token that gives access to data only; empty: none',
   ),
@@ -255,8 +255,8 @@ const managerSettings = {
     [],
     'web pages of other origins that may use the REST API',
   ),
-  certFile: manager('cert_file', file, '', 'certificate chain in PEM, for HTTPS; empty: plain HTTP'),
-  keyFile: manager('key_file', file, '', 'its private key in PEM'),
+  certFile: manager('cert_file', filePathKind, '', 'certificate chain in PEM, for HTTPS; empty: plain HTTP'),
+  keyFile: manager('key_file', filePathKind, '', 'its private key in PEM'),
 };
 
 const logSettings = {
@@ -291,7 +291,7 @@ const schema: Readonly<Record<keyof MemDbConfig, Readonly<Record<string, AnySett
 export const settings: readonly AnySetting[] = Object.values(schema).flatMap((fields) => Object.values(fields));
 
 /** Builds the typed configuration from the individual settings. */
-export function assemble(read: ReadSetting, machine: MachineFacts): MemDbConfig {
+export function assembleConfig(read: ReadSetting, machine: MachineFacts): MemDbConfig {
   const readAll = <T>(fields: { readonly [Field in keyof T]: Setting<T[Field]> }): T =>
     Object.fromEntries(Object.entries<AnySetting>(fields).map(([field, setting]) => [field, read(setting)])) as T;
   const node = readAll(nodeSettings);
@@ -330,7 +330,7 @@ export function assemble(read: ReadSetting, machine: MachineFacts): MemDbConfig 
   };
 }
 
-/** The inverse of `assemble`: the value of each setting in a configuration. */
+/** The inverse of `assembleConfig`: the value of each setting in a configuration. */
 export function valuesOf(config: MemDbConfig): Map<AnySetting, unknown> {
   const sections: Record<string, Record<string, unknown>> = {
     ...config,

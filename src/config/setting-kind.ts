@@ -28,7 +28,7 @@ export function text(allowed: string, pattern: RegExp): SettingKind<string> {
 export function oneOf<const T extends string>(...choices: readonly T[]): SettingKind<T> {
   return {
     allowed: `one of ${choices.map((choice) => `"${choice}"`).join(', ')}`,
-    parse: (raw) => choices.find((choice) => choice === plainWord(raw)),
+    parse: (raw) => choices.find((choice) => choice === normalizeKeyword(raw)),
     format: (value) => JSON.stringify(value),
   };
 }
@@ -36,7 +36,7 @@ export function oneOf<const T extends string>(...choices: readonly T[]): Setting
 export function integer(minimum: number, maximum: number): SettingKind<number> {
   return {
     allowed: `a whole number from ${minimum} to ${maximum}`,
-    parse: (raw) => within(asNumber(raw), minimum, maximum, Number.isSafeInteger),
+    parse: (raw) => numberIfInRange(asNumber(raw), minimum, maximum, Number.isSafeInteger),
     format: String,
   };
 }
@@ -46,7 +46,7 @@ export function integerOrAuto(minimum: number, maximum: number): SettingKind<num
   const number = integer(minimum, maximum);
   return {
     allowed: `${number.allowed}, or "auto"`,
-    parse: (raw) => (plainWord(raw) === 'auto' ? 'auto' : number.parse(raw)),
+    parse: (raw) => (normalizeKeyword(raw) === 'auto' ? 'auto' : number.parse(raw)),
     format: (value) => JSON.stringify(value),
   };
 }
@@ -54,7 +54,7 @@ export function integerOrAuto(minimum: number, maximum: number): SettingKind<num
 export function powerOfTwo(minimum: number, maximum: number): SettingKind<number> {
   return {
     allowed: `a power of two from ${minimum} to ${maximum}`,
-    parse: (raw) => within(asNumber(raw), minimum, maximum, isPowerOfTwo),
+    parse: (raw) => numberIfInRange(asNumber(raw), minimum, maximum, isPowerOfTwo),
     format: String,
   };
 }
@@ -62,7 +62,7 @@ export function powerOfTwo(minimum: number, maximum: number): SettingKind<number
 export function decimal(minimum: number, maximum: number): SettingKind<number> {
   return {
     allowed: `a number from ${minimum} to ${maximum}`,
-    parse: (raw) => within(asNumber(raw), minimum, maximum, Number.isFinite),
+    parse: (raw) => numberIfInRange(asNumber(raw), minimum, maximum, Number.isFinite),
     format: (value) => (Number.isInteger(value) ? `${value}.0` : String(value)),
   };
 }
@@ -83,7 +83,7 @@ export function bytes(
     parse: (raw) => {
       const value = typeof raw === 'string' ? parseBytes(raw) : asNumber(raw);
       if (value === 0 && zeroMeans !== undefined) return 0;
-      return within(value, minimum, accepted, Number.isSafeInteger);
+      return numberIfInRange(value, minimum, accepted, Number.isSafeInteger);
     },
     supportedMax: maximum,
     format: (value) => (value === 0 ? '0' : JSON.stringify(formatBytes(value))),
@@ -109,7 +109,12 @@ export function durationMs(minimum: number, maximum: number): SettingKind<number
   return {
     allowed: `${example}, such as "100ms" or "2s"`,
     parse: (raw) =>
-      within(typeof raw === 'string' ? parseDurationMs(raw) : undefined, minimum, maximum, Number.isSafeInteger),
+      numberIfInRange(
+        typeof raw === 'string' ? parseDurationMs(raw) : undefined,
+        minimum,
+        maximum,
+        Number.isSafeInteger,
+      ),
     format: (value) => JSON.stringify(formatDurationMs(value)),
   };
 }
@@ -124,7 +129,7 @@ export const address: SettingKind<Address> = {
 export function addressOr(word: string): SettingKind<Address | null> {
   return {
     allowed: `${address.allowed}, or "${word}"`,
-    parse: (raw) => (plainWord(raw) === word ? null : address.parse(raw)),
+    parse: (raw) => (normalizeKeyword(raw) === word ? null : address.parse(raw)),
     none: null,
     format: (value) => (value === null ? JSON.stringify(word) : address.format(value)),
   };
@@ -160,7 +165,7 @@ export function origins(lengthMax: number): SettingKind<readonly string[]> {
 }
 
 /** Normalizes a word: "Sync " becomes "sync", true and "yes" become "on", false and "no" become "off". */
-function plainWord(raw: unknown): unknown {
+function normalizeKeyword(raw: unknown): unknown {
   const word = typeof raw === 'string' ? raw.trim().toLowerCase() : raw;
   if (word === true || word === 'true' || word === 'yes') return 'on';
   return word === false || word === 'false' || word === 'no' ? 'off' : word;
@@ -176,7 +181,7 @@ function asNumber(raw: unknown): number | undefined {
   return typeof raw === 'string' && /^\s*\d+(\.\d+)?\s*$/.test(raw) ? Number(raw) : undefined;
 }
 
-function within(
+function numberIfInRange(
   value: number | undefined,
   minimum: number,
   maximum: number,

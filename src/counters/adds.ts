@@ -7,9 +7,9 @@ import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { WriteQueues, type WriteQueuesOptions } from '../replicas/write-queues.js';
 import type { ReplyError } from '../replies/replies.js';
 import type { Request } from '../replies/request.js';
-import { LEASE_SHORT, REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
+import { CLOCK_LEASE_EXHAUSTED, REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
-import { ADD_TIMEOUT, ENTRY_FULL, OVERFLOW, TOO_MANY_ENTRIES } from './errors.js';
+import { ADD_TIMEOUT, COUNTER_OVERFLOW_ERROR, NODE_TOTAL_OVERFLOW_ERROR, TOO_MANY_ENTRIES } from './errors.js';
 import { addToEntry, CounterSum } from './sum.js';
 
 export interface CounterAddsOptions extends WriteQueuesOptions {
@@ -54,24 +54,24 @@ export class CounterAdds extends WriteQueues {
    * list of entries grows.
    */
   add(request: Request, set: ReplicaSet, amount: CounterAdd): void {
-    const refusal = this.#add(request, set, amount);
+    const refusal = this.#tryAdd(request, set, amount);
     if (refusal === undefined) return;
     this.#options.replies.error(request.target, request.opcode, request.correlation, refusal);
   }
 
-  #add(request: Request, set: ReplicaSet, { amountHigh, amountLow, subtracts }: CounterAdd): ReplyError | undefined {
+  #tryAdd(request: Request, set: ReplicaSet, { amountHigh, amountLow, subtracts }: CounterAdd): ReplyError | undefined {
     const { store, lamport, self, sets } = this.#options;
     const { hash, bytes, view, keyStart, keyLength } = request.keyValue;
     const lane = this.laneOf(set, request.consistency);
     const unavailable = this.unavailable(lane);
     if (unavailable !== undefined) return unavailable;
-    const admission = store.admissionForClient(store.entries.bytesOf(keyLength), RecordKind.counterEntry);
+    const admission = store.admissionForClient(store.entries.entryRecordBytes(keyLength), RecordKind.counterEntry);
     if (admission !== 'ok') return REFUSAL_BY_ADMISSION[admission];
     const entries = this.#entries;
     entries.clear();
-    store.entries.collect(hash, view, keyStart, keyLength, entries);
-    this.#sum.of(entries);
-    this.#sum.plus(store.entries.registerHigh, store.entries.registerLow);
+    store.entries.collectEntries(hash, view, keyStart, keyLength, entries);
+    this.#sum.setToSumOf(entries);
+    this.#sum.addInt64(store.entries.registerHigh, store.entries.registerLow);
     const generation = store.entries.generationOf(partitionOfHash(hash, sets.partitions));
     let index = entries.find(self, generation);
     if (index === -1) {
@@ -80,12 +80,12 @@ export class CounterAdds extends WriteQueues {
       entries.push(self, generation, 0, 0, 0, 0, 0);
     }
     const counter = lamport.next(entries.counter(index));
-    if (counter === 0) return LEASE_SHORT;
-    if (!this.#sum.canAdd(amountHigh, amountLow, subtracts)) return OVERFLOW;
-    if (!addToEntry(entries, index, counter, amountHigh, amountLow, subtracts)) return ENTRY_FULL;
+    if (counter === 0) return CLOCK_LEASE_EXHAUSTED;
+    if (!this.#sum.canAdd(amountHigh, amountLow, subtracts)) return COUNTER_OVERFLOW_ERROR;
+    if (!addToEntry(entries, index, counter, amountHigh, amountLow, subtracts)) return NODE_TOTAL_OVERFLOW_ERROR;
     const lsn = store.entries.append(hash, bytes, keyStart, keyLength, entries, index);
     this.#appended = true;
-    this.#stream(set, lsn);
+    this.#streamToReplicas(set, lsn);
     this.queues[lane].push(request, lsn, counter, store.appended);
     return undefined;
   }
@@ -102,11 +102,11 @@ export class CounterAdds extends WriteQueues {
     if (store.lastLsn > store.syncedLsn && store.durability === 'interval') store.syncNow(done);
   }
 
-  #stream(set: ReplicaSet, lsn: number): void {
+  #streamToReplicas(set: ReplicaSet, lsn: number): void {
     const { streams, self, store } = this.#options;
     const { segment, offset, bytes } = store.appended;
     for (const member of set.members) {
-      if (member !== self) streams[member]?.enqueueOwnEntry(segment, offset, bytes, lsn);
+      if (member !== self) streams[member]?.enqueueOwnCounterEntry(segment, offset, bytes, lsn);
     }
   }
 }

@@ -2,7 +2,7 @@ import { type ReplyError, refusal } from '../replies/replies.js';
 
 /** The error for an add that would take a counter's value out of the signed 64-bit range. */
 
-export const OVERFLOW: ReplyError = refusal(
+export const COUNTER_OVERFLOW_ERROR: ReplyError = refusal(
   'counter-overflow',
   'the value of the counter would leave the 64-bit range; nothing was added',
 );
@@ -11,12 +11,12 @@ export const OVERFLOW: ReplyError = refusal(
  * The error for an add that would overflow this node's running total of additions or of subtractions, although the
  * counter's value would fit. Both totals only grow.
  */
-export const ENTRY_FULL: ReplyError = refusal(
+export const NODE_TOTAL_OVERFLOW_ERROR: ReplyError = refusal(
   'counter-overflow',
   'all that this node has ever added to the counter, or subtracted from it, would pass 2^64; nothing was added: add with consistency serial, which has no such bound',
 );
 
-export const OUT_OF_RANGE: ReplyError = refusal(
+export const COUNTER_OUT_OF_RANGE_ERROR: ReplyError = refusal(
   'counter-overflow',
   'adds at several nodes at once have pushed the value of the counter out of the 64-bit range; subtract until it is back',
 );
@@ -32,7 +32,7 @@ export const ADD_TIMEOUT: ReplyError = {
   message: 'not enough replicas answered before the deadline; the add may count: do not repeat it blindly',
 };
 
-export const TOO_MANY_HELD: ReplyError = refusal(
+export const TOO_MANY_UNSYNCED_REPLIES_ERROR: ReplyError = refusal(
   'overloaded',
   'too many answers about counters wait for the disk of this node',
 );

@@ -19,7 +19,7 @@ export class MergedEntries {
    * contradict each other.
    */
   add(entries: CounterEntryList, bit: number): void {
-    for (let index = 0; index < entries.count; index++) this.#merge(entries, index, bit);
+    for (let index = 0; index < entries.count; index++) this.#mergeEntry(entries, index, bit);
   }
 
   /** Bit mask of the replicas that hold the newest state of every merged entry, and so need no read repair. */
@@ -28,7 +28,7 @@ export class MergedEntries {
   }
 
   /** Whether `entries` contains every merged entry, in its merged state or a newer one. */
-  isHeldIn(entries: CounterEntryList): boolean {
+  areAllContainedIn(entries: CounterEntryList): boolean {
     const { list } = this;
     for (let index = 0; index < list.count; index++) {
       const at = entries.find(list.node(index), list.generation(index));
@@ -41,12 +41,12 @@ export class MergedEntries {
    * Fills `into` with the merged entries that a replica, identified by its mask `bit`, lacks or holds in an older
    * state.
    */
-  lackedBy(bit: number, into: CounterEntryList): void {
+  collectEntriesMissingFrom(bit: number, into: CounterEntryList): void {
     into.clear();
     for (const [index, holders] of this.#holders.entries()) if ((holders & bit) === 0) into.pushFrom(this.list, index);
   }
 
-  #merge(entries: CounterEntryList, index: number, bit: number): void {
+  #mergeEntry(entries: CounterEntryList, index: number, bit: number): void {
     const { list } = this;
     const at = list.find(entries.node(index), entries.generation(index));
     if (at === -1) {
@@ -55,7 +55,7 @@ export class MergedEntries {
       return;
     }
     const order = Math.sign(entries.counter(index) - list.counter(at));
-    assertGrown(entries, index, list, at, order);
+    assertTotalsMonotonic(entries, index, list, at, order);
     if (order === 0) this.#holders[at] |= bit;
     if (order <= 0) return;
     this.#holders[at] = bit;
@@ -74,9 +74,15 @@ export class MergedEntries {
  * Throws unless two states of a counter entry are consistent: the newer state's totals of additions and subtractions
  * must be at least the older one's, and equal timestamps must have equal totals.
  */
-function assertGrown(left: CounterEntryList, at: number, right: CounterEntryList, other: number, order: number): void {
-  const added = compare(left.addedHigh(at), left.addedLow(at), right.addedHigh(other), right.addedLow(other));
-  const subtracted = compare(
+function assertTotalsMonotonic(
+  left: CounterEntryList,
+  at: number,
+  right: CounterEntryList,
+  other: number,
+  order: number,
+): void {
+  const added = compareU64(left.addedHigh(at), left.addedLow(at), right.addedHigh(other), right.addedLow(other));
+  const subtracted = compareU64(
     left.subtractedHigh(at),
     left.subtractedLow(at),
     right.subtractedHigh(other),
@@ -88,6 +94,6 @@ function assertGrown(left: CounterEntryList, at: number, right: CounterEntryList
   throw new Error(`counter entry of node ${node}, generation ${generation}: its sums do not follow each other`);
 }
 
-function compare(high: number, low: number, otherHigh: number, otherLow: number): number {
+function compareU64(high: number, low: number, otherHigh: number, otherLow: number): number {
   return Math.sign(high !== otherHigh ? high - otherHigh : low - otherLow);
 }

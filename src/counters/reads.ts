@@ -16,10 +16,10 @@ import { RecordKind } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import type { HeldReplies } from '../replies/held-replies.js';
-import { DISK_BEHIND, TOO_MANY_READS } from '../replies/read-errors.js';
+import { TOO_MANY_READS, TOO_MANY_REPLIES_AWAIT_DISK } from '../replies/read-errors.js';
 import type { ReplyContext, Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
-import { OUT_OF_RANGE } from './errors.js';
+import { COUNTER_OUT_OF_RANGE_ERROR } from './errors.js';
 import { MergedEntries } from './merged-entries.js';
 import { CounterSum } from './sum.js';
 
@@ -53,7 +53,7 @@ class CounterRead extends QuorumRead {
     this.own.clear();
   }
 
-  vote(at: number, entries: CounterEntryList): void {
+  recordReplicaEntries(at: number, entries: CounterEntryList): void {
     this.answered |= 1 << at;
     this.merged.add(entries, 1 << at);
     this.holders = this.answered & this.merged.holders;
@@ -85,17 +85,17 @@ export class CounterReads extends QuorumReads<CounterRead> {
   readLocal({ target, correlation, deadlineMs, keyValue }: Request): void {
     const { store, replies, held } = this.#options;
     this.#entries.clear();
-    store.entries.collect(keyValue.hash, keyValue.view, keyValue.keyStart, keyValue.keyLength, this.#entries);
-    this.#sum.of(this.#entries);
-    this.#sum.plus(store.entries.registerHigh, store.entries.registerLow);
-    if (!this.#sum.isInRange) replies.error(target, Opcode.counterGet, correlation, OUT_OF_RANGE);
+    store.entries.collectEntries(keyValue.hash, keyValue.view, keyValue.keyStart, keyValue.keyLength, this.#entries);
+    this.#sum.setToSumOf(this.#entries);
+    this.#sum.addInt64(store.entries.registerHigh, store.entries.registerLow);
+    if (!this.#sum.isInRange) replies.error(target, Opcode.counterGet, correlation, COUNTER_OUT_OF_RANGE_ERROR);
     else if (store.entries.lastLsn <= store.durableLsn) {
       const at = replies.begin(target, Opcode.counterGet, 0, correlation, COUNTER_VALUE_BYTES);
       this.#sum.write(target.out.view, at);
-    } else if (held.full) replies.error(target, Opcode.counterGet, correlation, DISK_BEHIND);
+    } else if (held.full) replies.error(target, Opcode.counterGet, correlation, TOO_MANY_REPLIES_AWAIT_DISK);
     else {
       const { lastLsn } = store;
-      const at = held.begin(lastLsn, deadlineMs, target, Opcode.counterGet, 0, correlation, COUNTER_VALUE_BYTES);
+      const at = held.holdReply(lastLsn, deadlineMs, target, Opcode.counterGet, 0, correlation, COUNTER_VALUE_BYTES);
       this.#sum.write(held.out.view, at);
     }
   }
@@ -131,7 +131,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
   protected override querySelf(read: CounterRead): void {
     const { entries, lastLsn, syncedLsn } = this.#options.store;
     read.own.clear();
-    entries.collect(read.hash, viewOf(read.name), 0, read.name.length, read.own);
+    entries.collectEntries(read.hash, viewOf(read.name), 0, read.name.length, read.own);
     read.hasRegister ||= entries.hasRegister;
     if (entries.lastLsn > syncedLsn) this.#awaitSynced(read, lastLsn);
     else this.onOwnDurable(read);
@@ -149,8 +149,8 @@ export class CounterReads extends QuorumReads<CounterRead> {
   }
 
   protected override onOwnDurable(read: CounterRead): void {
-    if (!read.isRepairing) read.vote(read.set.selfIndex, read.own);
-    else if (read.merged.isHeldIn(read.own)) read.holders |= 1 << read.set.selfIndex;
+    if (!read.isRepairing) read.recordReplicaEntries(read.set.selfIndex, read.own);
+    else if (read.merged.areAllContainedIn(read.own)) read.holders |= 1 << read.set.selfIndex;
     this.advance(read);
   }
 
@@ -165,13 +165,13 @@ export class CounterReads extends QuorumReads<CounterRead> {
     const hasRegister = readCounterEntries(view, start, end, this.#entries);
     read.hasRegister ||= hasRegister;
     if (read.isRepairing) read.answered |= 1 << at;
-    else read.vote(at, this.#entries);
+    else read.recordReplicaEntries(at, this.#entries);
   }
 
   protected override sendRepair(read: CounterRead, link: PeerLink, at: number): void {
     this.#readRepairs.value++;
     const lacked = this.#entries;
-    read.merged.lackedBy(1 << at, lacked);
+    read.merged.collectEntriesMissingFrom(1 << at, lacked);
     const { name } = read;
     const bodyBytes = counterListBytes(lacked, name.length);
     const body = link.begin(Opcode.counterMerge, 0, read.id, this.remainingMs(read), bodyBytes);
@@ -182,8 +182,8 @@ export class CounterReads extends QuorumReads<CounterRead> {
     this.#readRepairs.value++;
     const { store, turn, onOwnWritesRecovered } = this.#options;
     const { selfIndex } = read.set;
-    read.merged.lackedBy(1 << selfIndex, this.#entries);
-    if (mergeInto(store, read.hash, read.name, this.#entries, onOwnWritesRecovered)) {
+    read.merged.collectEntriesMissingFrom(1 << selfIndex, this.#entries);
+    if (mergeEntriesIntoStore(store, read.hash, read.name, this.#entries, onOwnWritesRecovered)) {
       turn.wake();
       this.querySelf(read);
     } else read.failed |= 1 << selfIndex;
@@ -192,13 +192,13 @@ export class CounterReads extends QuorumReads<CounterRead> {
   protected override finish(read: CounterRead): void {
     const { target, opcode, correlation, deadlineMs, name, hash, hasRegister } = read;
     const { replies } = this.#options;
-    this.#sum.of(read.merged.list);
+    this.#sum.setToSumOf(read.merged.list);
     this.release(read);
     if (target === undefined) return;
     // One replica's register may be undecided, so this needs a serial read, which is linearizable.
     if (hasRegister) {
       this.#options.onRegister({ target, opcode, correlation, deadlineMs }, name, hash, this.#sum.value);
-    } else if (!this.#sum.isInRange) replies.error(target, Opcode.counterGet, correlation, OUT_OF_RANGE);
+    } else if (!this.#sum.isInRange) replies.error(target, Opcode.counterGet, correlation, COUNTER_OUT_OF_RANGE_ERROR);
     else if (target.closed) target.inflight--;
     else {
       const at = replies.begin(target, Opcode.counterGet, 0, correlation, COUNTER_VALUE_BYTES);
@@ -218,7 +218,7 @@ const NO_BYTES = new Uint8Array(0);
 /**
  * Stores those of a counter's `entries` that are newer than the local ones. Returns false as soon as the log is full.
  */
-export function mergeInto(
+export function mergeEntriesIntoStore(
   store: Store,
   hash: number,
   name: Uint8Array,
@@ -226,7 +226,7 @@ export function mergeInto(
   onOwnWritesRecovered: () => void,
 ): boolean {
   // Like a repair, this may exceed the memory limit, since it only restores acknowledged adds.
-  const size = store.entries.bytesOf(name.length);
+  const size = store.entries.entryRecordBytes(name.length);
   for (let index = 0; index < entries.count; index++) {
     if (store.admission(size, RecordKind.tombstone) !== 'ok') return false;
     const kept = store.entries.merge(hash, name, 0, name.length, entries, index);

@@ -9,8 +9,8 @@ import {
 import { COUNTER_ANSWERS_HELD_MAX } from '../model/limits.js';
 import { type Replies, type ReplyTarget, refusal } from '../replies/replies.js';
 import type { Store } from '../storage/store.js';
-import { TOO_MANY_HELD } from './errors.js';
-import { mergeInto } from './reads.js';
+import { TOO_MANY_UNSYNCED_REPLIES_ERROR } from './errors.js';
+import { mergeEntriesIntoStore } from './reads.js';
 
 /**
  * The replica side of counter reads: reports a counter's per-node entries to coordinators, and stores entries that this
@@ -38,7 +38,7 @@ export class CounterReplica {
    * Handles a `counterEntries` request: replies with the local entries of the named counter. Throws `ProtocolError` if
    * the body, `bytes[body, end)`, is malformed.
    */
-  onEntries(
+  onEntriesRequest(
     target: ReplyTarget,
     correlation: number,
     bytes: Uint8Array,
@@ -51,16 +51,16 @@ export class CounterReplica {
     const entries = this.#entries;
     const { entries: own } = this.#store;
     entries.clear();
-    own.collect(hash, view, start, length, entries);
+    own.collectEntries(hash, view, start, length, entries);
     const answer = encodeCounterEntries(entries, own.hasRegister);
-    this.#answer(target, Opcode.counterEntries, correlation, answer, own.lastLsn);
+    this.#replyOnceSynced(target, Opcode.counterEntries, correlation, answer, own.lastLsn);
   }
 
   /**
    * Handles a `counterMerge` request (read repair): stores the sent counter entries that are newer than the local ones.
    * Throws `ProtocolError` if the body, `bytes[body, end)`, is malformed.
    */
-  onMerge(
+  onMergeRequest(
     target: ReplyTarget,
     correlation: number,
     bytes: Uint8Array,
@@ -71,7 +71,7 @@ export class CounterReplica {
     const { start, length } = readCounterMerge(view, body, end, this.#entries);
     const hash = counterHash(bytes, view, start, length, this.#hashSeed);
     const name = Uint8Array.prototype.slice.call(bytes, start, start + length);
-    if (!mergeInto(this.#store, hash, name, this.#entries, this.#onOwnWritesRecovered)) {
+    if (!mergeEntriesIntoStore(this.#store, hash, name, this.#entries, this.#onOwnWritesRecovered)) {
       this.#replies.error(
         target,
         Opcode.counterMerge,
@@ -80,12 +80,13 @@ export class CounterReplica {
       );
       return;
     }
-    this.#answer(target, Opcode.counterMerge, correlation, NO_BYTES, this.#store.lastLsn);
+    this.#replyOnceSynced(target, Opcode.counterMerge, correlation, NO_BYTES, this.#store.lastLsn);
   }
 
-  #answer(target: ReplyTarget, opcode: number, correlation: number, body: Uint8Array, lsn: number): void {
+  #replyOnceSynced(target: ReplyTarget, opcode: number, correlation: number, body: Uint8Array, lsn: number): void {
     if (lsn <= this.#store.syncedLsn) this.#replies.body(target, opcode, 0, correlation, body);
-    else if (this.#held >= COUNTER_ANSWERS_HELD_MAX) this.#replies.error(target, opcode, correlation, TOO_MANY_HELD);
+    else if (this.#held >= COUNTER_ANSWERS_HELD_MAX)
+      this.#replies.error(target, opcode, correlation, TOO_MANY_UNSYNCED_REPLIES_ERROR);
     else {
       this.#held++;
       this.#store.whenSynced(() => {

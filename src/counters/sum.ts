@@ -1,7 +1,7 @@
 import type { CounterEntryList } from '@memdb/protocol';
 
 const TWO_32 = 4294967296;
-const HIGH_END: number = 2 ** 31;
+const INT64_HIGH_WORD_LIMIT: number = 2 ** 31;
 
 /**
  * The value of a counter: what its entries added, less what they subtracted, plus its register. It may leave the signed
@@ -18,19 +18,19 @@ export class CounterSum {
   low = 0;
 
   /** Sets this sum to the total of a counter's entries: all their additions minus all their subtractions. */
-  of(entries: CounterEntryList): void {
+  setToSumOf(entries: CounterEntryList): void {
     let high = 0;
     let low = 0;
     for (let index = 0; index < entries.count; index++) {
       high += entries.addedHigh(index) - entries.subtractedHigh(index);
       low += entries.addedLow(index) - entries.subtractedLow(index);
     }
-    this.#set(high, low);
+    this.#setNormalized(high, low);
   }
 
   /** Adds the signed 64-bit number `high` × 2^32 + `low` to this sum. Used for the Paxos-managed part of a counter. */
-  plus(high: number, low: number): void {
-    this.#set(this.high + high, this.low + low);
+  addInt64(high: number, low: number): void {
+    this.#setNormalized(this.high + high, this.low + low);
   }
 
   /** The sum as a bigint, even if it exceeds the 64-bit range. Allocates, so it is not for the hot path. */
@@ -40,7 +40,7 @@ export class CounterSum {
 
   /** Whether the value fits into a signed 64-bit integer. */
   get isInRange(): boolean {
-    return this.high >= -HIGH_END && this.high < HIGH_END;
+    return this.high >= -INT64_HIGH_WORD_LIMIT && this.high < INT64_HIGH_WORD_LIMIT;
   }
 
   /**
@@ -50,7 +50,7 @@ export class CounterSum {
   canAdd(amountHigh: number, amountLow: number, subtracts: boolean): boolean {
     const sign = subtracts ? -1 : 1;
     const high = this.high + sign * amountHigh + Math.floor((this.low + sign * amountLow) / TWO_32);
-    return subtracts ? high >= -HIGH_END : high < HIGH_END;
+    return subtracts ? high >= -INT64_HIGH_WORD_LIMIT : high < INT64_HIGH_WORD_LIMIT;
   }
 
   /** Writes the sum at offset `at`, as a signed 64-bit integer. The caller has checked `isInRange`. */
@@ -59,7 +59,7 @@ export class CounterSum {
     view.setInt32(at + 4, this.high, true);
   }
 
-  #set(high: number, low: number): void {
+  #setNormalized(high: number, low: number): void {
     const carry = Math.floor(low / TWO_32);
     this.high = high + carry;
     this.low = low - carry * TWO_32;

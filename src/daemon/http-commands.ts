@@ -8,10 +8,10 @@ import {
   checkArity,
   type KeyEstimate,
   type ServerContext,
-  unknownCommand,
+  unknownCommandError,
 } from '../redis/commands/command.js';
 import { execute } from '../redis/commands/execute.js';
-import { KeyWindow } from '../redis/commands/key-window.js';
+import { KeyConcurrencyLimiter } from '../redis/commands/key-window.js';
 import {
   DoubleReply,
   NULL_ARRAY,
@@ -21,9 +21,9 @@ import {
   Status,
   VerbatimReply,
 } from '../redis/commands/reply.js';
-import { bytesIn } from '../redis/commands/reply-size.js';
+import { replyValueBytes } from '../redis/commands/reply-size.js';
 import type { Scripts } from '../redis/commands/scripts.js';
-import { COMMANDS, isRead } from '../redis/commands/table.js';
+import { COMMANDS, isReadOnlyCommand } from '../redis/commands/table.js';
 import { SERVER_INFO } from '../redis/endpoint/connection-state.js';
 import { errorText } from '../redis/endpoint/error-text.js';
 import { TransactionQueue } from '../redis/endpoint/transaction-queue.js';
@@ -53,9 +53,16 @@ export class HttpCommands implements CommandRunner {
   }
 
   run(commands: readonly CommandWords[], bound: ReplyBound, log: CallerLog): Promise<readonly CommandReply[]> {
-    const pipeline = { context: this.#context(log), bound, order: new KeyOrder(), window: new KeyWindow() };
+    const pipeline = {
+      context: this.#makeServerContext(log),
+      bound,
+      order: new PerKeyCommandQueue(),
+      window: new KeyConcurrencyLimiter(),
+    };
     return Promise.all(
-      commands.map(async (words) => plainReply(await catchAsReply(() => run(words, pipeline), isRead(words[0])))),
+      commands.map(async (words) =>
+        toResp2Reply(await catchAsReply(() => run(words, pipeline), isReadOnlyCommand(words[0]))),
+      ),
     );
   }
 
@@ -67,18 +74,20 @@ export class HttpCommands implements CommandRunner {
     const queue = new TransactionQueue(this.#database, () => 0);
     queue.open();
     const reply = await catchAsReply(async () => {
-      const queued = commands.map(commandOf);
+      const queued = commands.map(lookUpCommand);
       for (const [command, given] of queued) queue.add(command, given);
-      const steps = queue.steps(this.#context(log));
+      const steps = queue.steps(this.#makeServerContext(log));
       const keys = new Set(steps.flatMap(({ plans }) => plans.map(({ key }) => byteText(key))));
       const writesSeveral = keys.size > 1 && queued.some(([command]) => mayWrite(command));
-      const replies = (await withPartialOutcome(queue.run(steps), writesSeveral)) as readonly Reply[];
-      return Promise.all(queued.map(([command], at) => catchAsReply(() => admitted(replies[at], command, bound))));
+      const replies = (await markPartialWriteUnknown(queue.run(steps), writesSeveral)) as readonly Reply[];
+      return Promise.all(
+        queued.map(([command], at) => catchAsReply(() => countAgainstReplyLimit(replies[at], command, bound))),
+      );
     });
-    return reply instanceof Error ? reply : (reply as readonly Reply[]).map(plainReply);
+    return reply instanceof Error ? reply : (reply as readonly Reply[]).map(toResp2Reply);
   }
 
-  #context(log: CallerLog): ServerContext {
+  #makeServerContext(log: CallerLog): ServerContext {
     return {
       nowMs: this.#options.nowMs(),
       scripts: this.#options.scripts,
@@ -101,11 +110,11 @@ export class HttpCommands implements CommandRunner {
 }
 
 /** Runs commands on the same key one after another. A command on all keys runs alone. */
-class KeyOrder {
+class PerKeyCommandQueue {
   readonly #last: Map<string, Promise<unknown>> = new Map();
   #lastOnAll: Promise<unknown> | undefined;
 
-  after(keys: readonly string[], run: () => Promise<Reply>): Promise<Reply> {
+  runAfterCommandsOnKeys(keys: readonly string[], run: () => Promise<Reply>): Promise<Reply> {
     const earlier = new Set([this.#lastOnAll, ...keys.map((key) => this.#last.get(key))]);
     earlier.delete(undefined);
     const reply = earlier.size === 0 ? run() : Promise.allSettled(earlier).then(run);
@@ -113,7 +122,7 @@ class KeyOrder {
     return reply;
   }
 
-  afterAll(run: () => Reply | Promise<Reply>): Promise<Reply> {
+  runAfterAllCommands(run: () => Reply | Promise<Reply>): Promise<Reply> {
     const reply = Promise.allSettled(new Set([this.#lastOnAll, ...this.#last.values()])).then(run);
     this.#last.clear();
     this.#lastOnAll = reply;
@@ -122,9 +131,9 @@ class KeyOrder {
 }
 
 /** Looks up a Redis command by name and checks its argument count. Throws `RedisError` if either is wrong. */
-function commandOf([name, ...given]: CommandWords): [Command, Arguments] {
+function lookUpCommand([name, ...given]: CommandWords): [Command, Arguments] {
   const command = COMMANDS.get(byteText(name).toLowerCase());
-  if (command === undefined) throw unknownCommand(name, given);
+  if (command === undefined) throw unknownCommandError(name, given);
   checkArity(command, given);
   return [command, given];
 }
@@ -133,30 +142,30 @@ function commandOf([name, ...given]: CommandWords): [Command, Arguments] {
 interface Pipeline {
   readonly context: ServerContext;
   readonly bound: ReplyBound;
-  readonly order: KeyOrder;
-  readonly window: KeyWindow;
+  readonly order: PerKeyCommandQueue;
+  readonly window: KeyConcurrencyLimiter;
 }
 
 function run(words: CommandWords, { context, bound, order, window }: Pipeline): Promise<Reply> {
-  const [command, given] = commandOf(words);
-  const admit = (reply: Reply): Reply => admitted(reply, command, bound);
+  const [command, given] = lookUpCommand(words);
+  const admit = (reply: Reply): Reply => countAgainstReplyLimit(reply, command, bound);
   switch (command.kind) {
     case 'keys':
     case 'script': {
       const { plans, join } = command.step(given, context);
       const keys = plans.map(({ key }) => byteText(key));
-      return order.after(keys, async () => {
+      return order.runAfterCommandsOnKeys(keys, async () => {
         const { database } = context;
         if (plans.length <= 1) return admit(await join(await Promise.all(plans.map((one) => execute(database, one)))));
         // Each value counts against the size limit of the reply as soon as it arrives.
         const parts = window.map(plans, (plan) => execute(database, plan).then(admit));
-        return join(await withPartialOutcome(parts, mayWrite(command)));
+        return join(await markPartialWriteUnknown(parts, mayWrite(command)));
       });
     }
     case 'server': {
       const answer = async (): Promise<Reply> =>
-        admit(await withPartialOutcome(command.run(given, context), mayWrite(command)));
-      return command.isAboutAllKeys ? order.afterAll(answer) : answer();
+        admit(await markPartialWriteUnknown(command.run(given, context), mayWrite(command)));
+      return command.isAboutAllKeys ? order.runAfterAllCommands(answer) : answer();
     }
     case 'session':
       throw new RedisError(`ERR '${command.name}' is about a connection, and requests over HTTP have none`);
@@ -171,7 +180,10 @@ function mayWrite({ kind, flags }: Command): boolean {
  * Awaits `work`. If it writes several keys and fails, some may have been written, so the error is rethrown with outcome
  * "unknown".
  */
-async function withPartialOutcome<Result>(work: Result | Promise<Result>, writesSeveral: boolean): Promise<Result> {
+async function markPartialWriteUnknown<Result>(
+  work: Result | Promise<Result>,
+  writesSeveral: boolean,
+): Promise<Result> {
   try {
     return await work;
   } catch (error) {
@@ -182,9 +194,9 @@ async function withPartialOutcome<Result>(work: Result | Promise<Result>, writes
 }
 
 /** Counts a reply against the size limit. Throws MemDbError if it exceeds the limit. */
-function admitted(reply: Reply, command: Command, bound: ReplyBound): Reply {
-  if (mayWrite(command)) bound.admitWrite(bytesIn(reply));
-  else bound.admitRead(bytesIn(reply));
+function countAgainstReplyLimit(reply: Reply, command: Command, bound: ReplyBound): Reply {
+  if (mayWrite(command)) bound.admitWrite(replyValueBytes(reply));
+  else bound.admitRead(replyValueBytes(reply));
   return reply;
 }
 
@@ -200,11 +212,11 @@ async function catchAsReply(answer: () => Reply | Promise<Reply>, onlyReads = fa
 }
 
 /** Converts a reply to the types of RESP2. */
-function plainReply(reply: Reply): CommandReply {
+function toResp2Reply(reply: Reply): CommandReply {
   if (reply === NULL_ARRAY) return null;
   if (reply instanceof Status) return { status: reply.text };
   if (reply instanceof VerbatimReply || reply instanceof DoubleReply) return reply.text;
-  if (reply instanceof Resp3Reply) return plainReply(reply.value.plain);
-  if (reply instanceof Map) return [...reply].flatMap(([name, value]) => [name, plainReply(value)]);
-  return Array.isArray(reply) ? reply.map(plainReply) : (reply as CommandReply);
+  if (reply instanceof Resp3Reply) return toResp2Reply(reply.value.plain);
+  if (reply instanceof Map) return [...reply].flatMap(([name, value]) => [name, toResp2Reply(value)]);
+  return Array.isArray(reply) ? reply.map(toResp2Reply) : (reply as CommandReply);
 }

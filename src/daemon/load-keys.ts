@@ -13,7 +13,7 @@ export interface LoadedKeys {
   readonly warnings: readonly string[];
 }
 
-const uses = {
+const purposeByRole = {
   node: 'which nodes need among themselves',
   admin: 'which the manager shows to the nodes',
   client: 'which programs connect with',
@@ -22,13 +22,13 @@ const uses = {
 /** Reads the keys file, which must hold a key of role `needed`. Throws `ConfigError` with advice. */
 export function loadKeys(path: string, io: CliIo, needed: KeyRole = 'node'): LoadedKeys {
   const keys = readKeys(path, io);
-  if (keys.ring.preferred(needed) === undefined) throw problem(path, missingRoleText(needed));
+  if (keys.ring.preferred(needed) === undefined) throw keysConfigError(path, missingRoleText(needed));
   return keys;
 }
 
 /** The error text for a keys file that has no key of this role. The caller prefixes it with the file's name. */
 export function missingRoleText(role: KeyRole): string {
-  return `holds no key of role "${role}", ${uses[role]}; append the output of: memdb keygen --role ${role}`;
+  return `holds no key of role "${role}", ${purposeByRole[role]}; append the output of: memdb keygen --role ${role}`;
 }
 
 /** Like `loadKeys`, but the file may lack any role. */
@@ -46,10 +46,10 @@ function readText(path: string, io: CliIo): string {
     bytes = io.readFile(path);
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
-    throw problem(path, `${error.message}; ${keysAdvice(path, systemErrorCode(error.cause))}`);
+    throw keysConfigError(path, `${error.message}; ${keysAdvice(path, systemErrorCode(error.cause))}`);
   }
   const text = asText(bytes);
-  if (text === undefined) throw problem(path, 'is not UTF-8 text');
+  if (text === undefined) throw keysConfigError(path, 'is not UTF-8 text');
   return text;
 }
 
@@ -67,6 +67,6 @@ function keysAdvice(path: string, code: string): string {
   );
 }
 
-function problem(source: string, message: string): ConfigError {
+function keysConfigError(source: string, message: string): ConfigError {
   return new ConfigError([{ source, key: 'auth.keys_file', message }]);
 }

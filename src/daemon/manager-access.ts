@@ -36,9 +36,9 @@ export class AccessFiles {
     this.#options = options;
     this.#config = config;
     onSignals(['SIGHUP'], () => this.#reload('SIGHUP'));
-    this.#watch(config);
+    this.#watchFiles(config);
     const { ring, warnings } = loadKeys(config.auth.keysFile, io, 'admin');
-    this.#access = accessOf(config, ring, io);
+    this.#access = loadManagerAccess(config, ring, io);
     this.#warn(warnings);
   }
 
@@ -62,11 +62,11 @@ export class AccessFiles {
       const { config, applied } = plan;
       // A file without an admin key is applied too, or the last one could not be revoked.
       const { ring, warnings } = readKeys(config.auth.keysFile, io);
-      this.#access = accessOf(config, ring, io);
+      this.#access = loadManagerAccess(config, ring, io);
       this.#config = config;
       this.#onChange(this.#access);
       telemetry.setLevel(config.log.level);
-      if (applied.length > 0) this.#watch(config);
+      if (applied.length > 0) this.#watchFiles(config);
       this.#warn(warnings);
       if (ring.preferred('admin') === undefined) this.#warn([`${config.auth.keysFile} ${missingRoleText('admin')}`]);
       telemetry.log('info', 'reloaded', { cause, applied: applied.join(', '), keys: ring.describe() });
@@ -74,7 +74,7 @@ export class AccessFiles {
     });
   }
 
-  #watch({ auth, manager }: MemDbConfig): void {
+  #watchFiles({ auth, manager }: MemDbConfig): void {
     for (const unwatch of this.#unwatch) unwatch();
     const tokenFiles = [manager.tokenFile, manager.dataTokenFile].filter((path) => path !== undefined);
     this.#unwatch = [
@@ -88,7 +88,7 @@ export class AccessFiles {
   }
 }
 
-function accessOf({ manager }: MemDbConfig, ring: KeyRing, io: CliIo): ManagerAccess {
+function loadManagerAccess({ manager }: MemDbConfig, ring: KeyRing, io: CliIo): ManagerAccess {
   return {
     adminKeys: ring.all('admin'),
     clientKeys: ring.all('client'),

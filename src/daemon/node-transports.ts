@@ -7,7 +7,7 @@ import type { Telemetry } from '../ports/telemetry.js';
 import type { Transport } from '../ports/transport.js';
 import { type NodeTls, registerTlsMetrics } from './node-tls.js';
 
-const REDIS_TLS_WANTED = '-ERR this node speaks TLS: connect with rediss:// in place of redis://\r\n';
+const REDIS_TLS_REQUIRED_REPLY = '-ERR this node speaks TLS: connect with rediss:// in place of redis://\r\n';
 
 /** The transports for a node's incoming and outgoing connections. */
 export interface NodeTransports {
@@ -47,5 +47,5 @@ export function makeTransports(
         telemetry.log('warn', 'tls-failed', { remote: formatAddress(remote), reason });
       },
     });
-  return { nodes: make(tlsWantedFrame()), redis: make(Buffer.from(REDIS_TLS_WANTED), listenRedis) };
+  return { nodes: make(tlsWantedFrame()), redis: make(Buffer.from(REDIS_TLS_REQUIRED_REPLY), listenRedis) };
 }

@@ -10,7 +10,7 @@ export interface ReloadPlan {
   readonly needRestart: readonly string[];
 }
 
-const reloadable = /^(limits\..+|log\.level|auth\.keys_file)$/;
+const reloadableSettingsPattern = /^(limits\..+|log\.level|auth\.keys_file)$/;
 
 /**
  * Compares the current configuration with a newly read one, and sorts the changed settings into those that apply at
@@ -25,18 +25,18 @@ export function planReload(current: MemDbConfig, wanted: MemDbConfig): ReloadPla
       limits: wanted.limits,
       log: { ...current.log, level: wanted.log.level },
     },
-    applied: changed.filter((name) => reloadable.test(name)),
-    needRestart: changed.filter((name) => !reloadable.test(name)),
+    applied: changed.filter((name) => reloadableSettingsPattern.test(name)),
+    needRestart: changed.filter((name) => !reloadableSettingsPattern.test(name)),
   };
 }
 
-const managerReloadable = /^(log\.level|auth\.keys_file|manager\.(data_)?token_file)$/;
+const managerReloadableSettingsPattern = /^(log\.level|auth\.keys_file|manager\.(data_)?token_file)$/;
 /** Matches the settings that a manager uses. It often shares its file with a node, whose other settings it ignores. */
-const readByManager = /^(manager\..+|log\..+|auth\..+|tls\..+|cluster\.(name|seeds)|limits\.max_value)$/;
+const managerSettingsPattern = /^(manager\..+|log\..+|auth\..+|tls\..+|cluster\.(name|seeds)|limits\.max_value)$/;
 
 /** Sorts a manager's changed settings into those that apply at once and those that need a restart. */
 export function planManagerReload(current: MemDbConfig, wanted: MemDbConfig): ReloadPlan {
-  const changed = changedKeys(current, wanted).filter((name) => readByManager.test(name));
+  const changed = changedKeys(current, wanted).filter((name) => managerSettingsPattern.test(name));
   const { tokenFile, dataTokenFile } = wanted.manager;
   return {
     config: {
@@ -45,8 +45,8 @@ export function planManagerReload(current: MemDbConfig, wanted: MemDbConfig): Re
       manager: { ...current.manager, tokenFile, dataTokenFile },
       log: { ...current.log, level: wanted.log.level },
     },
-    applied: changed.filter((name) => managerReloadable.test(name)),
-    needRestart: changed.filter((name) => !managerReloadable.test(name)),
+    applied: changed.filter((name) => managerReloadableSettingsPattern.test(name)),
+    needRestart: changed.filter((name) => !managerReloadableSettingsPattern.test(name)),
   };
 }
 

@@ -16,7 +16,7 @@ import { StopRequest } from '../terminal/stop-request.js';
 import { HttpCommands } from './http-commands.js';
 import { AccessFiles } from './manager-access.js';
 import { isListenFailure, listenError } from './start-error.js';
-import { followTls, loadTls, type TlsFiles } from './tls-files.js';
+import { loadTls, reloadTlsOnFileChange, type TlsFiles } from './tls-files.js';
 
 export interface RunManagerOptions {
   readonly load: () => LoadedConfig;
@@ -38,7 +38,7 @@ export async function runManager({ load, withParent, context }: RunManagerOption
     const manager = await start(config, accessFiles.access, credentials, telemetry, context, parent);
     accessFiles.follow((access) => manager.setAccess(access));
     credentials?.onReplaced((renewed) => manager.setTls(renewed));
-    if (files && credentials) followTls(credentials, files, context.io, telemetry);
+    if (files && credentials) reloadTlsOnFileChange(credentials, files, context.io, telemetry);
     return await untilStopped(manager, telemetry, parent);
   } catch (error) {
     parent?.send({ kind: 'failed', message: describeFailure(error, context).message });
@@ -111,7 +111,7 @@ async function untilStopped(
   parent: ParentChannel | undefined,
 ): Promise<ExitCode> {
   const stop = new StopRequest(['SIGTERM', 'SIGINT']);
-  stop.onAgain(() => {
+  stop.onRepeatedSignal(() => {
     telemetry.log('warn', 'stopped-at-once', { message: 'second stop signal: exiting without waiting' });
     telemetry.flush();
     process.exit(ExitCode.failed);

@@ -12,7 +12,7 @@ import { listenError } from './start-error.js';
 export function onStopSignals(stop: (cause: StopCause) => void, stopNow: () => void): StopRequest {
   const request = new StopRequest(['SIGTERM', 'SIGINT']);
   void request.requested.then(stop);
-  request.onAgain(stopNow);
+  request.onRepeatedSignal(stopNow);
   return request;
 }
 

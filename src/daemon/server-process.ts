@@ -9,10 +9,10 @@ import { createNode, type Node } from '../node/node.js';
 import { FileDisk } from '../platform/disk/file-disk.js';
 import { watchForChange } from '../platform/disk/file-watch.js';
 import { processDirectory } from '../platform/disk/process-directories.js';
-import { clientsPossible, descriptorsMax } from '../platform/network/descriptor-limit.js';
+import { clientConnectionsMax, descriptorsMax } from '../platform/network/descriptor-limit.js';
 import type { HttpHealth } from '../platform/network/http-health.js';
 import type { ListenTcp } from '../platform/network/tcp-listener.js';
-import { isFirstProcess, OwnProcess, onSignals } from '../platform/process/own-process.js';
+import { isPidOne, OwnProcess, onSignals } from '../platform/process/own-process.js';
 import type { ParentChannel } from '../platform/process/parent-channel.js';
 import { sourceStack } from '../platform/process/source-stack.js';
 import { SystemKeyAgreement, SystemRandom } from '../platform/process/system-random.js';
@@ -30,14 +30,14 @@ import { makeTransports } from './node-transports.js';
 import type { ProcessHealth } from './processes/assignment.js';
 import { planReload, tryReload } from './reload.js';
 import { onStopSignals, serveHealth } from './server-controls.js';
-import { damageError, listenError } from './start-error.js';
-import { followTls } from './tls-files.js';
+import { damagedLogError, listenError } from './start-error.js';
+import { reloadTlsOnFileChange } from './tls-files.js';
 
 /** The interval at which a starting node is polled for readiness. */
 const readyPollMs = 10;
 /** Minimum interval between log lines on why the node is not serving yet, if they differ only in their numbers. */
-const waitingLogMs = 2000;
-const reserveDelayMs = 5000;
+const waitReasonLogIntervalMs = 2000;
+const diskReserveDelayMs = 5000;
 /** Time that a drain gets on top of the request timeout, to close connections and sync. */
 const drainGraceMs = 10_000;
 
@@ -90,12 +90,12 @@ export class ServerProcess {
     onSignals(['SIGHUP'], () => this.reload('SIGHUP'));
     // Until the node has started, the default action of a signal ends it, even while it reads its log. PID 1 of a
     // container has no default action, so it needs the handlers now.
-    if (isFirstProcess()) this.#handleStopSignals();
+    if (isPidOne()) this.#handleStopSignals();
     this.ended = new Promise((resolve) => {
       this.#resolveEnded = resolve;
     });
     const { loaded, supervised } = options;
-    this.#config = withinDescriptors(loaded.config);
+    this.#config = capConnectionsToDescriptorLimit(loaded.config);
     const { storage, node, auth, log, redis } = loaded.config;
     const keys = loadKeys(auth.keysFile, options.io);
     this.#keys = keys.ring;
@@ -127,8 +127,8 @@ export class ServerProcess {
       telemetry,
       config: this.#config,
       keys: this.#keys,
-      onFatal: (error) => this.#fatal(error),
-      onDeparted: (departure) => this.#depart(departure),
+      onFatal: (error) => this.#exitOnFatalError(error),
+      onDeparted: (departure) => this.#exitAfterLeavingCluster(departure),
       onClusterSettings: ({ logLevel }) => {
         this.#clusterLogLevel = logLevel;
         telemetry.setLevel(logLevel ?? this.#config.log.level);
@@ -162,7 +162,7 @@ export class ServerProcess {
   /** Resolves when all Redis connections are answered and closed. */
   finishRedis(): Promise<void> {
     const { redis } = this.#node;
-    return new Promise((resolve) => (redis === undefined ? resolve() : redis.finish(resolve)));
+    return new Promise((resolve) => (redis === undefined ? resolve() : redis.closeGracefully(resolve)));
   }
 
   metricsText(): Promise<string> {
@@ -175,7 +175,7 @@ export class ServerProcess {
 
   /** Resolves once connections are accepted; the cluster may form later. Rejects with advice for the operator. */
   async start(): Promise<void> {
-    process.on('uncaughtException', (error) => this.#fatal(error));
+    process.on('uncaughtException', (error) => this.#exitOnFatalError(error));
     this.#options.parent?.onGone(() => this.stop('the parent process ended'));
     const warning = unencryptedWarning(this.#config, this.#tls);
     if (warning !== undefined) this.#warn('not-encrypted', warning);
@@ -187,18 +187,19 @@ export class ServerProcess {
     } catch (error) {
       await this.#http?.close();
       this.#telemetry.flush();
-      if (error instanceof StorageError && error.code === 'corrupt') throw damageError(error, this.#config);
+      if (error instanceof StorageError && error.code === 'corrupt') throw damagedLogError(error, this.#config);
       if (!(error instanceof ListenFailure)) throw error;
       const { setting, address } = error;
-      throw listenError(address, this.#flag(setting === 'node.listen' ? '--listen' : setting), error);
+      throw listenError(address, this.#addressFlagToSuggest(setting === 'node.listen' ? '--listen' : setting), error);
     }
     this.#started = true;
     notifyReady();
-    if (!isFirstProcess()) this.#handleStopSignals();
+    if (!isPidOne()) this.#handleStopSignals();
     this.#watchKeys();
-    if (this.#tls !== undefined) followTls(this.#tls.credentials, this.#tls.files, this.#options.io, this.#telemetry);
+    if (this.#tls !== undefined)
+      reloadTlsOnFileChange(this.#tls.credentials, this.#tls.files, this.#options.io, this.#telemetry);
     // The disk space reserve is allocated late, so that the log's files get their space first.
-    this.#timers.start(reserveDelayMs, () => this.#disk?.keepReserve());
+    this.#timers.start(diskReserveDelayMs, () => this.#disk?.keepReserve());
     if (this.#isReloadPending) this.reload('SIGHUP');
     this.#announceServing();
   }
@@ -234,7 +235,7 @@ export class ServerProcess {
       return;
     }
     tryReload(this.#telemetry, cause, () => {
-      const plan = planReload(this.#config, withinDescriptors(this.#options.load().config));
+      const plan = planReload(this.#config, capConnectionsToDescriptorLimit(this.#options.load().config));
       const { config, applied } = plan;
       const keys = loadKeys(config.auth.keysFile, this.#options.io);
       this.#config = config;
@@ -264,14 +265,14 @@ export class ServerProcess {
     const { http } = this.#config.node;
     if (http === undefined || this.#options.supervised !== undefined) return;
     const health = { live: () => undefined, ready: () => this.#node.ready(), metrics: () => this.metricsText() };
-    this.#http = await serveHealth(http, health, this.#tls, this.#flag('--http'));
+    this.#http = await serveHealth(http, health, this.#tls, this.#addressFlagToSuggest('--http'));
   }
 
   /**
    * The command-line flag that a listen error suggests for choosing another address: `own`, or `memdb dev --port` if
    * `memdb dev` started this node.
    */
-  #flag(own: string): string {
+  #addressFlagToSuggest(own: string): string {
     const { parent, supervised } = this.#options;
     return parent === undefined || supervised !== undefined ? own : 'memdb dev --port';
   }
@@ -287,7 +288,7 @@ export class ServerProcess {
     const reason = this.#node.ready();
     if (reason !== undefined) {
       if (reason !== reasonBefore) {
-        this.#logWaiting(reason);
+        this.#logWaitReason(reason);
         this.#options.parent?.send({ kind: 'waiting', reason });
       }
       this.#timers.start(readyPollMs, () => this.#announceServing(reason));
@@ -302,16 +303,16 @@ export class ServerProcess {
     this.#options.parent?.send({ kind: 'serving', id: uuid, number });
   }
 
-  #logWaiting(message: string): void {
+  #logWaitReason(message: string): void {
     const subject = message.replaceAll(/\d+/g, '');
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - (this.#waitingLoggedMs.get(subject) ?? Number.NEGATIVE_INFINITY) < waitingLogMs) return;
+    if (nowMs - (this.#waitingLoggedMs.get(subject) ?? Number.NEGATIVE_INFINITY) < waitReasonLogIntervalMs) return;
     this.#waitingLoggedMs.set(subject, nowMs);
     this.#telemetry.log('info', 'waiting', { message });
   }
 
   /** Ends the process once its node is no longer a cluster member: with 0 if it left gracefully, with 1 if removed. */
-  #depart({ isOrderly, isEmpty, message }: Departure): void {
+  #exitAfterLeavingCluster({ isOrderly, isEmpty, message }: Departure): void {
     const { topology, uuid } = this.#node;
     const serverStays = siblingsOf(topology?.nodes ?? [], uuid).some(({ standing }) => standing === 'member');
     this.#options.parent?.send({ kind: 'departed', message, isOrderly, isEmpty, serverStays });
@@ -319,7 +320,7 @@ export class ServerProcess {
   }
 
   /** Handles a fatal error by exiting at once, without draining, because no further write may be acknowledged. */
-  #fatal(error: Error): void {
+  #exitOnFatalError(error: Error): void {
     // A MemDbError is not a bug: the other nodes refused this one, and the message says what to do.
     if (error instanceof MemDbError) this.#exit(ExitCode.failed, 'error', 'refused', error.message);
     this.#telemetry.log('error', 'fatal', { message: error.message, stack: sourceStack(error.stack ?? '') });
@@ -338,7 +339,7 @@ export class ServerProcess {
 }
 
 /** Lowers `limits.max_connections` to what the file descriptor limits of the processes allow. */
-function withinDescriptors(config: MemDbConfig): MemDbConfig {
-  const connectionsMax = Math.min(config.limits.connectionsMax, clientsPossible * config.node.processes);
+function capConnectionsToDescriptorLimit(config: MemDbConfig): MemDbConfig {
+  const connectionsMax = Math.min(config.limits.connectionsMax, clientConnectionsMax * config.node.processes);
   return { ...config, limits: { ...config.limits, connectionsMax } };
 }

@@ -38,7 +38,7 @@ function listenMessage(address: Address, flag: string, error: unknown): string {
 }
 
 /** Explains a damaged log. The advice depends on whether other nodes hold replicas of the data. */
-export function damageError(error: StorageError, { cluster, node }: MemDbConfig): CliError {
+export function damagedLogError(error: StorageError, { cluster, node }: MemDbConfig): CliError {
   const own = formatAddress(node.advertise);
   const isAlone = !cluster.seeds.some((seed) => formatAddress(seed) !== own);
   const hasReplicas = !isAlone && cluster.replicationFactor > 1;

@@ -8,7 +8,7 @@ import { CliError } from '../terminal/cli-error.js';
 import type { CliIo } from '../terminal/cli-io.js';
 
 /** Certificate and key are renewed one after the other, so they are read only after this long without a change. */
-const SETTLE_MS = 1500;
+const RELOAD_DEBOUNCE_MS = 1500;
 
 /** The paths of the PEM files, and the section of the configuration that names them. */
 export interface TlsFiles {
@@ -20,16 +20,21 @@ export interface TlsFiles {
 
 /** Reads and checks the files. Throws `ConfigError` that names the file and says what is wrong with it. */
 export function loadTls(files: TlsFiles, io: CliIo): TlsCredentials {
-  return withConfigError(files, () => new TlsCredentials(readTexts(files, io)));
+  return withConfigError(files, () => new TlsCredentials(readPemFiles(files, io)));
 }
 
 /** Reloads the files for new connections whenever they change. Unusable files are logged and change nothing. */
-export function followTls(credentials: TlsCredentials, files: TlsFiles, io: CliIo, telemetry: Telemetry): void {
+export function reloadTlsOnFileChange(
+  credentials: TlsCredentials,
+  files: TlsFiles,
+  io: CliIo,
+  telemetry: Telemetry,
+): void {
   const timers = new SystemTimers();
   let timer: Timer | undefined;
   const reload = (): void => {
     try {
-      withConfigError(files, () => credentials.replace(readTexts(files, io)));
+      withConfigError(files, () => credentials.replace(readPemFiles(files, io)));
       telemetry.log('info', 'certificate-reloaded', {
         file: files.certFile,
         validUntil: new Date(credentials.expiresMs).toISOString(),
@@ -43,14 +48,14 @@ export function followTls(credentials: TlsCredentials, files: TlsFiles, io: CliI
   };
   const settle = (): void => {
     if (timer !== undefined) timers.stop(timer);
-    timer = timers.start(SETTLE_MS, reload);
+    timer = timers.start(RELOAD_DEBOUNCE_MS, reload);
   };
   for (const path of [files.certFile, files.keyFile, files.caFile]) {
     if (path !== undefined) watchForChange(path, settle);
   }
 }
 
-function readTexts({ certFile, keyFile, caFile }: TlsFiles, io: CliIo): TlsTexts {
+function readPemFiles({ certFile, keyFile, caFile }: TlsFiles, io: CliIo): TlsTexts {
   const read = (part: keyof TlsTexts, path: string): string => {
     try {
       return Buffer.from(io.readFile(path)).toString();

@@ -67,7 +67,7 @@ export class ConflictLog {
   }
 
   /** Whether the per-second limit allows recording another conflict. On the hot path if every write conflicts. */
-  isWithinRate(): boolean {
+  isWithinRateLimit(): boolean {
     const { nowMs } = this.#turn;
     if (nowMs - this.#windowMs >= 1000) {
       this.#windowMs = nowMs;
@@ -77,14 +77,14 @@ export class ConflictLog {
   }
 
   /** Notes a conflict, with copies of the key `bytes[start, +length)` and of both values. */
-  note(bytes: Uint8Array, start: number, length: number, winner: VersionBytes, loser: VersionBytes): void {
+  recordConflict(bytes: Uint8Array, start: number, length: number, winner: VersionBytes, loser: VersionBytes): void {
     this.#inWindow++;
     const { nowMs, wallMs } = this.#turn;
     const conflict = {
       atMs: wallMs,
       key: Uint8Array.prototype.slice.call(bytes, start, start + length),
-      winner: copyOf(winner),
-      loser: copyOf(loser),
+      winner: copyConflictVersion(winner),
+      loser: copyConflictVersion(loser),
     };
     if (this.#kept.length === CONFLICTS_KEPT) this.#forgetOldest();
     this.#kept.push({ notedMs: nowMs, conflict });
@@ -105,7 +105,7 @@ export class ConflictLog {
   }
 }
 
-function copyOf({ counter, node, kind, bytes, valueStart, valueLength }: VersionBytes): ConflictVersion {
+function copyConflictVersion({ counter, node, kind, bytes, valueStart, valueLength }: VersionBytes): ConflictVersion {
   if (kind === RecordKind.tombstone) return { counter, node, value: undefined, valueBytes: 0 };
   const end = valueStart + Math.min(valueLength, CONFLICT_VALUE_BYTES_MAX);
   return { counter, node, value: Uint8Array.prototype.slice.call(bytes, valueStart, end), valueBytes: valueLength };

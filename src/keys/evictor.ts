@@ -48,16 +48,16 @@ const STEP_PAUSE_MS = 1;
 /** Caps the elapsed time used to compute how many keys to evict next, so that a long pause does not cause a burst. */
 const ELAPSED_MS_MAX = 20;
 /** How long a peer's report of being over its limits stays valid: ten times the interval between reports. */
-const PRESSURE_KEPT_MS = 200;
+const PRESSURE_REPORT_TTL_MS = 200;
 /**
  * Once writes have waited for memory for this many periodic checks (one second), the evictor stops assuming that
  * expired values will free enough, and evicts live keys instead.
  */
-const AWAITED_SWEEPS_MAX = 50;
+const WRITE_WAIT_TICKS_MAX = 50;
 /**
  * Work charged for moving to the next partition, in index slots, against the search budget of one batch of evictions.
  */
-const PARTITION_SLOTS = 16;
+const PARTITION_SWITCH_COST_SLOTS = 16;
 /**
  * While memory use is too high, each tick lowers the eviction threshold by this fraction of the overshoot. While it is
  * low, each tick raises the threshold by `CEILING_INCREASE_FRACTION` of `max_memory`.
@@ -105,7 +105,7 @@ export class Evictor {
     this.#memoryBytesMax = limits.memoryBytesMax;
     this.#ceiling = limits.memoryBytesMax * EVICTION_CEILING_START_FRACTION;
     this.#evictions = telemetry.counter('evictions_total', 'Keys that this node evicted.');
-    this.onLiveness();
+    this.onLivenessChanged();
     if (limits.memoryBytesMax === 0) return;
     telemetry.gauge('eviction_ceiling_bytes', 'What may be held before keys are evicted.', () => this.#ceiling);
   }
@@ -121,16 +121,18 @@ export class Evictor {
   }
 
   /** Recomputes this node's share of the evictions, after a member has become reachable or is suspected to be down. */
-  onLiveness(): void {
+  onLivenessChanged(): void {
     const { sets, remover } = this.#options;
     const partitions = Array.from({ length: sets.partitions }, (_, partition) => partition);
     const held = partitions.filter((partition) => sets.ofPartition(partition).selfIndex !== -1);
     this.#share =
-      held.length === 0 ? 0 : held.filter((partition) => remover.isFirstReachable(partition)).length / held.length;
+      held.length === 0
+        ? 0
+        : held.filter((partition) => remover.isFirstReachableReplica(partition)).length / held.length;
   }
 
   /** Records a peer's report of how many keys it holds beyond its limits. */
-  onPressure(member: number, keys: number): void {
+  onPeerMemoryPressure(member: number, keys: number): void {
     if (keys === 0) this.#pressures.delete(member);
     else this.#pressures.set(member, { keys, reportedMs: this.#options.turn.nowMs });
   }
@@ -170,7 +172,7 @@ export class Evictor {
     if (max !== this.#memoryBytesMax) this.#ceiling *= max / this.#memoryBytesMax;
     this.#memoryBytesMax = max;
     this.#awaitedSweeps = this.#awaitedBytes === 0 ? 0 : this.#awaitedSweeps + 1;
-    this.#freeingBytes = this.#awaitedSweeps < AWAITED_SWEEPS_MAX ? this.#options.expiry.freeingBytes : 0;
+    this.#freeingBytes = this.#awaitedSweeps < WRITE_WAIT_TICKS_MAX ? this.#options.expiry.freeingBytes : 0;
     const tooMuch = store.accountedBytes - this.#freeingBytes - max * EVICTION_HIGH_USAGE_FRACTION;
     if (tooMuch > 0) {
       this.#ceiling = Math.max(
@@ -182,13 +184,13 @@ export class Evictor {
     }
     this.#awaitedBytesBefore = this.#awaitedBytes;
     this.#awaitedBytes = 0;
-    this.#reportExcess();
-    if (this.#timer === undefined) this.#step();
+    this.#reportExcessToPeers();
+    if (this.#timer === undefined) this.#evictBatch();
   }
 
-  #reportExcess(): void {
+  #reportExcessToPeers(): void {
     const { links, self, turn } = this.#options;
-    const excess = Math.max(0, this.#excess());
+    const excess = Math.max(0, this.#excessKeyCount());
     if (excess === 0 && !this.#hasReportedExcess) return;
     this.#hasReportedExcess = excess > 0;
     for (const link of links) {
@@ -198,13 +200,13 @@ export class Evictor {
     }
     const { nowMs } = turn;
     for (const [member, { reportedMs }] of this.#pressures) {
-      if (nowMs - reportedMs > PRESSURE_KEPT_MS) this.#pressures.delete(member);
+      if (nowMs - reportedMs > PRESSURE_REPORT_TTL_MS) this.#pressures.delete(member);
     }
   }
 
   /** Evicts one batch of keys, and schedules the next batch while any node exceeds its limits. */
-  #step(): void {
-    const excess = this.#greatestExcess();
+  #evictBatch(): void {
+    const excess = this.#greatestExcessOfAnyNode();
     if (excess <= 0) {
       this.#allowance = 0;
       return;
@@ -212,11 +214,11 @@ export class Evictor {
     const { store, sets, turn, timers, remover } = this.#options;
     this.#timer = timers.start(STEP_PAUSE_MS, () => {
       this.#timer = undefined;
-      this.#step();
+      this.#evictBatch();
     });
     const elapsedMs = Math.min(ELAPSED_MS_MAX, turn.nowMs - this.#steppedMs);
     this.#steppedMs = turn.nowMs;
-    const timeConstantMs = this.#isUrgent() ? EVICTION_URGENT_TIME_CONSTANT_MS : EVICTION_TIME_CONSTANT_MS;
+    const timeConstantMs = this.#isNearHardLimit() ? EVICTION_URGENT_TIME_CONSTANT_MS : EVICTION_TIME_CONSTANT_MS;
     const due = this.#allowance + (excess * this.#share * elapsedMs) / timeConstantMs;
     this.#allowance = Math.min(due, excess, EVICTION_KEYS_PER_STEP_MAX);
     let left = Math.floor(this.#allowance);
@@ -228,8 +230,8 @@ export class Evictor {
       // Any replica may be the proposer of a serial key.
       const isHeld = candidates.includesSerial
         ? sets.ofPartition(this.#partition).coordinates
-        : remover.isFirstReachable(this.#partition);
-      const mine = isHeld && this.#hasExcessIn(this.#partition);
+        : remover.isFirstReachableReplica(this.#partition);
+      const mine = isHeld && this.#isAnyReplicaOverLimit(this.#partition);
       const segment = mine && candidates.next(this.#partition, slots) ? candidates.segment : undefined;
       const outcome = segment && remover.remove(segment, candidates.offset, candidates.hash);
       if (outcome === 'no-capacity') break;
@@ -239,14 +241,14 @@ export class Evictor {
       }
       slots -= candidates.slot - before;
       if (mine && !candidates.isAtEnd(this.#partition)) continue;
-      slots -= PARTITION_SLOTS;
+      slots -= PARTITION_SWITCH_COST_SLOTS;
       this.#partition = (this.#partition + 1) % sets.partitions;
       candidates.slot = 0;
     }
   }
 
   /** Whether memory use or the key count is so close to its limit that writes will soon be refused. */
-  #isUrgent(): boolean {
+  #isNearHardLimit(): boolean {
     const { limits, store } = this.#options;
     const { memoryBytesMax, entriesMax } = limits;
     if (memoryBytesMax !== 0 && store.accountedBytes > memoryBytesMax * EVICTION_URGENT_FRACTION) return true;
@@ -254,25 +256,25 @@ export class Evictor {
   }
 
   /** The largest number of keys by which any node, including this one, exceeds its limits. */
-  #greatestExcess(): number {
-    let greatest = this.#excess();
+  #greatestExcessOfAnyNode(): number {
+    let greatest = this.#excessKeyCount();
     for (const { keys } of this.#pressures.values()) greatest = Math.max(greatest, keys);
     return greatest;
   }
 
   /** Whether any replica of the partition exceeds its memory or entry limit. */
-  #hasExcessIn(partition: number): boolean {
-    if (this.#excess() > 0) return true;
+  #isAnyReplicaOverLimit(partition: number): boolean {
+    if (this.#excessKeyCount() > 0) return true;
     return this.#options.sets.preference(partition).some((member) => this.#pressures.has(member));
   }
 
   /** By how many keys this node exceeds its limits. */
-  #excess(): number {
+  #excessKeyCount(): number {
     const { limits, store } = this.#options;
     const { candidates } = store;
     const entries = limits.entriesMax === 0 ? 0 : store.keys - limits.entriesMax;
     if (limits.memoryBytesMax === 0) return entries;
     const bytes = candidates.heldBytes - this.#freeingBytes + this.#awaitedBytesBefore - this.#ceiling;
-    return bytes <= 0 ? entries : Math.max(entries, Math.ceil(bytes / candidates.versionBytes));
+    return bytes <= 0 ? entries : Math.max(entries, Math.ceil(bytes / candidates.averageRecordBytes));
   }
 }

@@ -2,7 +2,7 @@ import { copyBytes, Flag, Opcode, STAMP_BYTES, writeStamp } from '@memdb/protoco
 import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { HeldReplies } from '../replies/held-replies.js';
-import { DISK_BEHIND } from '../replies/read-errors.js';
+import { TOO_MANY_REPLIES_AWAIT_DISK } from '../replies/read-errors.js';
 import { type Replies, returnedExpiryMs } from '../replies/replies.js';
 import type { Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
@@ -50,12 +50,12 @@ export class LocalReads {
     const bodyBytes = STAMP_BYTES + valueLength + expiryBytes(expiresAtMs);
     const { durable } = found;
     if (!durable && held.full) {
-      replies.error(target, opcode, correlation, DISK_BEHIND);
+      replies.error(target, opcode, correlation, TOO_MANY_REPLIES_AWAIT_DISK);
       return;
     }
     const at = durable
       ? replies.begin(target, opcode, flags, correlation, bodyBytes)
-      : held.begin(store.lastLsn, deadlineMs, target, opcode, flags, correlation, bodyBytes);
+      : held.holdReply(store.lastLsn, deadlineMs, target, opcode, flags, correlation, bodyBytes);
     const out = durable ? target.out : held.out;
     writeStamp(out.view, at, found.counter, found.node);
     copyBytes(out.bytes, out.view, at + STAMP_BYTES, found.bytes, found.view, found.valueStart, valueLength);

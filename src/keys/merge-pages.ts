@@ -11,12 +11,12 @@ import {
 /**
  * Where a merged scan page ends: at the end of the partition, or at the last point that every replica's page covers.
  */
-export type MergedReach =
+export type MergedPageEnd =
   | { readonly kind: 'end' }
   | { readonly kind: 'place'; readonly position: number; readonly after: Uint8Array };
 
 /** A point in the scan order, which sorts keys by a position derived from their hash, and then by their bytes. */
-interface Bound {
+interface ScanOrderPoint {
   /** The position in the partition's hash order; 2^32 means the end of the partition. */
   readonly position: number;
   readonly after: Uint8Array;
@@ -47,15 +47,17 @@ export function mergePages(
   hashSeed: number,
   present: (key: Uint8Array) => void,
   includesUncertain = false,
-): MergedReach {
+): MergedPageEnd {
   const cursors = pages.map((page) => new PageCursor(page, hashSeed));
-  const limit = cursors.map((cursor) => cursor.bound()).reduce((low, bound) => (order(bound, low) < 0 ? bound : low));
+  const limit = cursors
+    .map((cursor) => cursor.bound())
+    .reduce((low, bound) => (compareScanOrder(bound, low) < 0 ? bound : low));
   for (;;) {
     let lowest: PageCursor | undefined;
     for (const cursor of cursors) {
-      if (!cursor.isAtEnd && (lowest === undefined || order(cursor, lowest) < 0)) lowest = cursor;
+      if (!cursor.isAtEnd && (lowest === undefined || compareScanOrder(cursor, lowest) < 0)) lowest = cursor;
     }
-    if (lowest === undefined || !isWithin(lowest, limit)) break;
+    if (lowest === undefined || !isAtOrBeforeLimit(lowest, limit)) break;
     const { after: key, position } = lowest;
     let newest: ScanEntry = lowest.entry;
     let watermark = NO_STAMP;
@@ -66,19 +68,19 @@ export function mergePages(
         if (isNewer(cursor.watermark, watermark)) watermark = cursor.watermark;
         continue;
       }
-      if (replaces(cursor.entry, newest)) newest = cursor.entry;
-      if (!cursor.entry.serial && (plain === undefined || replaces(cursor.entry, plain.entry))) {
+      if (isNewerEntry(cursor.entry, newest)) newest = cursor.entry;
+      if (!cursor.entry.serial && (plain === undefined || isNewerEntry(cursor.entry, plain.entry))) {
         plain = { entry: cursor.entry, watermark: cursor.watermark };
       }
       hasValue ||= !cursor.entry.absent;
-      cursor.move();
+      cursor.advance();
     }
     // The plain version wins if its replica has purged the serial deletion: the key was written again since.
     if (newest.serial && newest.absent && plain !== undefined && isNewer(plain.watermark, newest.stamp))
       newest = plain.entry;
     // A value at or below the purge watermark of a replica that lacks the key is deleted: its own replica made its page
     // before the deletion arrived, and the other one has purged the deletion since.
-    if (includesUncertain ? hasValue : !newest.absent && isAbove(newest, watermark)) present(key);
+    if (includesUncertain ? hasValue : !newest.absent && isNewerThanPurgeWatermark(newest, watermark)) present(key);
   }
   if (limit.position === TWO_32) return { kind: 'end' };
   return { kind: 'place', ...limit };
@@ -97,7 +99,7 @@ class PageCursor {
   constructor(page: ReplicaPage, hashSeed: number) {
     this.#page = page;
     this.#hashSeed = hashSeed;
-    this.#read();
+    this.#loadCurrentEntry();
   }
 
   get isAtEnd(): boolean {
@@ -112,13 +114,13 @@ class PageCursor {
     return this.#page.entries[this.#index];
   }
 
-  move(): void {
+  advance(): void {
     this.#index++;
-    this.#read();
+    this.#loadCurrentEntry();
   }
 
   /** The point in the scan order up to which this replica's page lists all keys. */
-  bound(): Bound {
+  bound(): ScanOrderPoint {
     const { reach, position, entries } = this.#page;
     if (reach === ScanReach.end) return { position: TWO_32, after: NO_BYTES };
     if (reach === ScanReach.position) return { position, after: NO_BYTES };
@@ -126,7 +128,7 @@ class PageCursor {
     return { position: this.#positionOf(key), after: key };
   }
 
-  #read(): void {
+  #loadCurrentEntry(): void {
     if (this.isAtEnd) return;
     this.after = this.entry.key;
     this.position = this.#positionOf(this.after);
@@ -141,17 +143,17 @@ class PageCursor {
   }
 }
 
-function order(left: Bound, right: Bound): number {
+function compareScanOrder(left: ScanOrderPoint, right: ScanOrderPoint): number {
   return left.position - right.position || Buffer.compare(left.after, right.after);
 }
 
 /** Whether `key` comes at or before `limit` in the scan order. */
-function isWithin(key: Bound, limit: Bound): boolean {
-  return order(key, limit) <= 0;
+function isAtOrBeforeLimit(key: ScanOrderPoint, limit: ScanOrderPoint): boolean {
+  return compareScanOrder(key, limit) <= 0;
 }
 
 /** Whether `entry` is the newer version, by the rules of model/version-order.ts. */
-function replaces(entry: ScanEntry, other: ScanEntry): boolean {
+function isNewerEntry(entry: ScanEntry, other: ScanEntry): boolean {
   const { stamp, absent, serial } = entry;
   if (serial !== other.serial) return serial;
   if (isNewer(stamp, other.stamp)) return true;
@@ -165,7 +167,7 @@ function replaces(entry: ScanEntry, other: ScanEntry): boolean {
  * state always is. A key's first Paxos proposal carries the timestamp of the version that it replaces, so it also
  * counts as newer when the two timestamps are equal.
  */
-function isAbove({ serial, isOpening, stamp }: ScanEntry, watermark: WireStamp): boolean {
+function isNewerThanPurgeWatermark({ serial, isOpening, stamp }: ScanEntry, watermark: WireStamp): boolean {
   return serial || (isOpening === true ? !isNewer(watermark, stamp) : isNewer(stamp, watermark));
 }
 

@@ -1,5 +1,5 @@
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
-import { OVERWRITTEN, WRITE_TIMEOUT } from '../replies/write-errors.js';
+import { OVERWRITTEN_BY_LATER_WRITE_ERROR, WRITE_TIMEOUT } from '../replies/write-errors.js';
 
 /**
  * A pending write that replicas refused as stale, and that a later write of this node to the same key has overwritten.
@@ -49,7 +49,7 @@ export class OvertakenWrites {
   }
 
   /** Makes the overtaken writes that wait for the write at LSN `from` wait for the write at LSN `to` instead. */
-  move(from: number, to: number): void {
+  redirectToLaterWrite(from: number, to: number): void {
     for (const write of this.#writes) if (write.lsn === from) write.lsn = to;
   }
 
@@ -57,23 +57,23 @@ export class OvertakenWrites {
    * Fails, with an unknown outcome, the overtaken writes that wait for the write at `lsn`. Called when that write is
    * resubmitted through Paxos.
    */
-  abandon(lsn: number): void {
+  failWritesWaitingFor(lsn: number): void {
     this.#writes = this.#writes.filter((write) => {
       if (write.lsn !== lsn) return true;
-      this.#replies.error(write.target, write.opcode, write.correlation, OVERWRITTEN);
+      this.#replies.error(write.target, write.opcode, write.correlation, OVERWRITTEN_BY_LATER_WRITE_ERROR);
       return false;
     });
   }
 
   /** Fails all overtaken writes with the given error. */
-  giveUp(why: ReplyError): void {
+  failAll(why: ReplyError): void {
     for (const { target, opcode, correlation } of this.#writes.splice(0)) {
       this.#replies.error(target, opcode, correlation, why);
     }
   }
 
   /** Acknowledges the writes that were overtaken by the write at `lsn`. Hot path, but normally the list is empty. */
-  answer(lsn: number): void {
+  acknowledgeWritesWaitingFor(lsn: number): void {
     if (this.#writes.length === 0) return;
     this.#writes = this.#writes.filter((write) => {
       if (write.lsn !== lsn) return true;
@@ -83,7 +83,7 @@ export class OvertakenWrites {
   }
 
   /** Fails the writes that are past their deadline, with an unknown outcome. */
-  expire(nowMs: number): void {
+  failTimedOutWrites(nowMs: number): void {
     this.#writes = this.#writes.filter((write) => {
       if (write.deadlineMs > nowMs) return true;
       this.#replies.error(write.target, write.opcode, write.correlation, WRITE_TIMEOUT);

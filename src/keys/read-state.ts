@@ -36,7 +36,7 @@ export interface ReadMemory {
 }
 
 /** A buffer that keeps its memory between operations unless one was large. */
-class Scratch {
+class ScratchBuffer {
   bytes: Uint8Array = new Uint8Array(64);
   view: DataView = new DataView(this.bytes.buffer);
   length = 0;
@@ -47,17 +47,17 @@ class Scratch {
   }
 
   set(from: Uint8Array, start: number, length: number): void {
-    if (length > this.bytes.length) this.#replace(Math.max(length, this.bytes.length * 2));
+    if (length > this.bytes.length) this.#reallocate(Math.max(length, this.bytes.length * 2));
     this.bytes.set(from.subarray(start, start + length));
     this.length = length;
   }
 
   release(): void {
     this.length = 0;
-    if (this.bytes.length > SCRATCH_KEPT_BYTES) this.#replace(64);
+    if (this.bytes.length > SCRATCH_KEPT_BYTES) this.#reallocate(64);
   }
 
-  #replace(capacity: number): void {
+  #reallocate(capacity: number): void {
     if (this.bytes.length > SCRATCH_KEPT_BYTES) this.#memory.bytes -= this.bytes.length;
     if (capacity > SCRATCH_KEPT_BYTES) this.#memory.bytes += capacity;
     this.bytes = new Uint8Array(capacity);
@@ -108,8 +108,8 @@ export class KeyRead extends QuorumRead {
   localCounter = 0;
   localNode = 0;
   localKind: number = RecordKind.value;
-  readonly key: Scratch;
-  readonly value: Scratch;
+  readonly key: ScratchBuffer;
+  readonly value: ScratchBuffer;
   /** For a `quorumGet`: each replica's answer. */
   answers: ReplicaAnswer[] | undefined;
   /** Size of the values in `answers`. */
@@ -119,8 +119,8 @@ export class KeyRead extends QuorumRead {
   constructor(memory: ReadMemory) {
     super();
     this.#memory = memory;
-    this.key = new Scratch(memory);
-    this.value = new Scratch(memory);
+    this.key = new ScratchBuffer(memory);
+    this.value = new ScratchBuffer(memory);
   }
 
   /** True for a `quorumGet`, which queries all replicas because its reply lists each replica's answer. */
@@ -149,7 +149,7 @@ export class KeyRead extends QuorumRead {
    * Records the version reported by the replica at index `at`, and keeps it if it is the newest so far. Expiry is only
    * checked when the read finishes.
    */
-  vote(at: number, reported: ReportedVersion): void {
+  recordReplicaVersion(at: number, reported: ReportedVersion): void {
     const { kind, counter, node, expiresAtMs, bytes, start, length } = reported;
     const bit = 1 << at;
     this.answered |= bit;
@@ -158,7 +158,7 @@ export class KeyRead extends QuorumRead {
       this.#watermarkCounters[at] = counter;
       this.#watermarkNodes[at] = node;
     } else {
-      // Any version replaces a mere purge watermark here; `#applyWatermarks` compares the two afterwards.
+      // Any version replaces a mere purge watermark here; `#applyPurgeWatermarks` compares the two afterwards.
       const order =
         this.kind === VersionKind.never
           ? 1
@@ -173,7 +173,7 @@ export class KeyRead extends QuorumRead {
         this.value.set(bytes, start, length);
       } else if (order === 0) this.holders |= bit;
     }
-    if (this.#absent !== 0) this.#applyWatermarks();
+    if (this.#absent !== 0) this.#applyPurgeWatermarks();
     if (this.answers === undefined) return;
     const value = kind === VersionKind.value ? bytes.slice(start, start + length) : undefined;
     this.#answerBytes += length;
@@ -199,7 +199,7 @@ export class KeyRead extends QuorumRead {
    * this timestamp", so it counts as holding any deletion up to there. A value at or below a watermark is treated as
    * deleted: it comes from a replica or a delayed message that missed the deletion.
    */
-  #applyWatermarks(): void {
+  #applyPurgeWatermarks(): void {
     let top = 0;
     let topNode = 0;
     for (let member = 0; 1 << member <= this.#absent; member++) {
@@ -243,7 +243,7 @@ export class KeyRead extends QuorumRead {
   }
 
   /** The reply to a `quorumGet` at `wallMs`: the newest version, and each replica's answer or the lack of one. */
-  report(wallMs: number): QuorumGetReply {
+  buildQuorumGetReply(wallMs: number): QuorumGetReply {
     const { counter, node, kind, value, expiresAtMs, set } = this;
     const answers = new Map(this.answers?.map((answer) => [answer.node, answer]));
     const isGone = kind !== VersionKind.value || this.#purged;
@@ -251,7 +251,7 @@ export class KeyRead extends QuorumRead {
     const replicas = set.members.filter((_, at) => (set.currentMask & (1 << at)) !== 0);
     const responses = replicas.map((replica): QuorumGetResponse => {
       const answer = answers.get(replica);
-      if (answer === undefined) return { node: replica, kind: 'error', error: noAnswer(replica) };
+      if (answer === undefined) return { node: replica, kind: 'error', error: replicaTimeoutError(replica) };
       // An eviction has the stamp of the value that it evicts, so the kinds must be compared too.
       const isNewest = compareStamps(answer.counter, answer.stampNode, counter, node) === 0;
       if (isNewest && recordKindOf(answer.kind) === recordKindOf(kind)) return { node: replica, kind: 'same' };
@@ -278,7 +278,7 @@ export class KeyRead extends QuorumRead {
   }
 
   /** Whether a version with this stamp and `RecordKind` is at least as new as the newest one seen. */
-  isSatisfiedBy(counter: number, node: number, kind: number): boolean {
+  isAtLeastNewestVersion(counter: number, node: number, kind: number): boolean {
     return compareVersions(counter, node, kind, this.counter, this.node, recordKindOf(this.kind)) >= 0;
   }
 
@@ -290,7 +290,7 @@ export class KeyRead extends QuorumRead {
   }
 }
 
-function noAnswer(node: number): MemDbError {
+function replicaTimeoutError(node: number): MemDbError {
   return new MemDbError('unavailable', 'this replica did not answer in time', { outcome: 'not-applied', node });
 }
 

@@ -38,7 +38,7 @@ export interface KeyReadsOptions extends QuorumReadsOptions {
 }
 
 /** Number of buckets in the hash table of reads in flight; a power of two. */
-const BUCKETS = 2048;
+const IN_FLIGHT_READ_BUCKETS = 2048;
 
 /**
  * Coordinates quorum reads of plain (non-Paxos) keys: read repair puts the newest reported version on a majority before
@@ -49,7 +49,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   readonly #options: KeyReadsOptions;
   readonly #memory: ReadMemory = { bytes: 0 };
   /** Unanswered reads by the hash of their key. */
-  readonly inFlight: HashChains<KeyRead> = new HashChains(BUCKETS);
+  readonly inFlight: HashChains<KeyRead> = new HashChains(IN_FLIGHT_READ_BUCKETS);
   /** Finished read objects, for reuse. */
   readonly #free: KeyRead[] = [];
   readonly #reported: ReportedVersion = new ReportedVersion();
@@ -105,10 +105,10 @@ export class KeyReads extends QuorumReads<KeyRead> {
   protected override start(read: KeyRead): void {
     const { sets } = this.#options;
     const isReplica = sets.ofPartition(read.partition).selfIndex !== -1;
-    const has = isReplica && this.#lookup(read);
+    const has = isReplica && this.#lookupKey(read);
     const { found } = this.#options.store;
     if (has && found.serial) {
-      this.#startSerial(read);
+      this.#startFastSerialRead(read);
       return;
     }
     // A `quorumGet` shows each answer, so its replicas must not abbreviate theirs to `same`.
@@ -123,14 +123,14 @@ export class KeyReads extends QuorumReads<KeyRead> {
    * Starts a fast read of a Paxos-managed key: asks the other replicas whether they accepted the same ballot as the
    * local record in `store.found`. Falls back to a full Paxos read if the local record does not allow that.
    */
-  #startSerial(read: KeyRead): void {
+  #startFastSerialRead(read: KeyRead): void {
     const { sets, store, turn } = this.#options;
     const { head, lsn, expiresAtMs } = store.found;
     const isSupported = sets.format >= FORMAT_SERIAL_STREAMS && read.opcode !== Opcode.quorumGet;
     const isAlive = expiresAtMs === 0 || expiresAtMs > turn.wallMs;
     const isVoted = head.isVote && isFirm(head) && lsn <= store.syncedLsn;
     if (!isSupported || read.consistency !== Consistency.quorum || !isVoted || !isAlive) {
-      this.#becomeSerial(read);
+      this.#continueAsSerialRead(read);
       return;
     }
     read.localCounter = head.acceptedCounter;
@@ -139,7 +139,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     super.start(read);
   }
 
-  #lookup({ hash, key }: KeyRead): boolean {
+  #lookupKey({ hash, key }: KeyRead): boolean {
     return this.#options.store.lookup(hash, key.view, 0, key.length);
   }
 
@@ -185,14 +185,14 @@ export class KeyReads extends QuorumReads<KeyRead> {
       // first. All that matters is whether the replica holds the result, or a newer version.
       const kind = reported.kind === VersionKind.same ? read.localKind : recordKindOf(reported.kind);
       read.answered |= 1 << at;
-      if (read.isSatisfiedBy(reported.counter, reported.node, kind)) read.holders |= 1 << at;
+      if (read.isAtLeastNewestVersion(reported.counter, reported.node, kind)) read.holders |= 1 << at;
       return;
     }
     reported.expiresAtMs = readVersionExpiry(view, start, valueAt, end, reported.kind === VersionKind.value);
     reported.bytes = bytes;
     reported.start = valueAt + expiryBytes(reported.expiresAtMs);
     reported.length = end - reported.start;
-    read.vote(at, reported);
+    read.recordReplicaVersion(at, reported);
   }
 
   /**
@@ -201,11 +201,11 @@ export class KeyReads extends QuorumReads<KeyRead> {
    */
   protected override querySelf(read: KeyRead): void {
     const { store } = this.#options;
-    const has = this.#lookup(read);
+    const has = this.#lookupKey(read);
     const { found } = store;
-    // If `localKind` is serial, `#startSerial` has just checked this record.
+    // If `localKind` is serial, `#startFastSerialRead` has just checked this record.
     if (has && found.serial && read.localKind !== RecordKind.serial) {
-      this.#becomeSerial(read);
+      this.#continueAsSerialRead(read);
       return;
     }
     if (has) found.verify();
@@ -222,7 +222,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     reported.bytes = found.bytes;
     reported.start = found.valueStart;
     reported.length = isValue ? found.valueLength : 0;
-    read.vote(read.set.selfIndex, reported);
+    read.recordReplicaVersion(read.set.selfIndex, reported);
     this.advance(read);
   }
 
@@ -233,10 +233,10 @@ export class KeyReads extends QuorumReads<KeyRead> {
     }
     // The wait may have been for an older version. This node is a holder if its present one is new enough, and durable.
     const { found, lastLsn } = this.#options.store;
-    const has = this.#lookup(read);
-    if (has && found.serial) this.#becomeSerial(read);
+    const has = this.#lookupKey(read);
+    if (has && found.serial) this.#continueAsSerialRead(read);
     // A deletion that was purged meanwhile counts by the purge watermark.
-    else if (!read.isSatisfiedBy(found.counter, found.node, has ? found.kind : RecordKind.tombstone)) return;
+    else if (!read.isAtLeastNewestVersion(found.counter, found.node, has ? found.kind : RecordKind.tombstone)) return;
     else if (has && !found.durable) this.awaitDurable(read, lastLsn);
     else {
       read.holders |= 1 << read.set.selfIndex;
@@ -261,7 +261,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
    */
   protected override onRefused(read: KeyRead, at: number, view: DataView, body: number, end: number): void {
     const code = end - body >= 2 ? view.getUint16(body, true) : 0;
-    if (code === ErrorCode['serial-key']) this.#becomeSerial(read);
+    if (code === ErrorCode['serial-key']) this.#continueAsSerialRead(read);
     else this.onReplicaFailed(read, at);
   }
 
@@ -272,7 +272,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     this.#free.push(read);
   }
 
-  #becomeSerial(read: KeyRead): void {
+  #continueAsSerialRead(read: KeyRead): void {
     const { target, opcode, correlation, deadlineMs, hash, key } = read;
     const name = key.bytes.slice(0, key.length);
     this.release(read);
@@ -311,7 +311,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     version.valueLength = value.length;
     version.expiresAtMs = read.expiresAtMs;
     const stored = replica.store(recordKindOf(read.kind), read.counter, read.node, version);
-    if (stored === 'serial') this.#becomeSerial(read);
+    if (stored === 'serial') this.#continueAsSerialRead(read);
     else if (stored === 'full') read.failed |= 1 << set.selfIndex;
     else if (store.lastLsn <= store.durableLsn) read.holders |= 1 << set.selfIndex;
     else {
@@ -326,7 +326,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     if (target === undefined) return;
     // A serial value expires only through a round.
     if (read.localKind === RecordKind.serial && read.expiresAtMs !== 0 && read.expiresAtMs <= turn.wallMs) {
-      this.#becomeSerial(read);
+      this.#continueAsSerialRead(read);
       return;
     }
     if (read.answers !== undefined) {
@@ -334,7 +334,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
       this.readRepair(read, read.answered);
       // The key has turned serial on this node meanwhile: the serial read answers.
       if (read.id === 0) return;
-      replies.quorumGet(target, correlation, read.report(turn.wallMs));
+      replies.quorumGet(target, correlation, read.buildQuorumGetReply(turn.wallMs));
     } else if (!read.hasValue(turn.wallMs)) replies.stamp(target, opcode, Flag.absent, correlation, counter, node);
     else if (opcode === Opcode.contains) replies.stamp(target, opcode, 0, correlation, counter, node);
     else replies.value(target, opcode, correlation, read);

@@ -14,7 +14,7 @@ import type { Store } from '../storage/store.js';
 
 /** Deletes expired or evicted values of serial (Paxos-managed) keys, by running Paxos rounds. */
 export interface SerialRemover {
-  drives(segment: Segment, offset: number, hash: number): boolean;
+  isResponsibleForDeleting(segment: Segment, offset: number, hash: number): boolean;
   remove(segment: Segment, offset: number, hash: number): boolean;
 }
 
@@ -46,7 +46,7 @@ export class Remover {
    * Whether this node is the partition's first reachable replica, and so responsible for deleting its evicted and
    * expired non-Paxos values.
    */
-  isFirstReachable(partition: number): boolean {
+  isFirstReachableReplica(partition: number): boolean {
     const { sets, self, reachable } = this.#options;
     for (const member of sets.preference(partition)) {
       if (member === self) return true;
@@ -67,9 +67,11 @@ export class Remover {
     if (segment.lsnAt(offset) > store.durableLsn) return 'skipped';
     if (store.admission(recordBytes(keyLength, 0), RecordKind.tombstone) !== 'ok') return 'no-capacity';
     if (segment.kindAt(offset) === RecordKind.serial) {
-      return serial.drives(segment, offset, hash) && serial.remove(segment, offset, hash) ? 'removed' : 'skipped';
+      return serial.isResponsibleForDeleting(segment, offset, hash) && serial.remove(segment, offset, hash)
+        ? 'removed'
+        : 'skipped';
     }
-    if (!this.isFirstReachable(partitionOfHash(hash, sets.partitions))) return 'skipped';
+    if (!this.isFirstReachableReplica(partitionOfHash(hash, sets.partitions))) return 'skipped';
     const [counter, node] = [recordCounter(view, offset), recordNode(view, offset)];
     const keyStart = offset + RECORD_HEADER_BYTES;
     const lsn = store.append(

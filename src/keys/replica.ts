@@ -23,9 +23,9 @@ import { KeyValue } from '../model/key-value.js';
 import {
   EXPIRY_BYTES,
   expiryBytes,
-  isConsensus,
-  isEntryShape,
+  isPaxosRecordKind,
   isValidExpiry,
+  isWellFormedCounterEntry,
   nameHash,
   namespaceOf,
   RECORD_HEADER_BYTES,
@@ -38,7 +38,7 @@ import { isFirm } from '../model/serial-record.js';
 import { compareVersions } from '../model/version-order.js';
 import type { HeldReplies } from '../replies/held-replies.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../replies/replies.js';
-import { SERIAL_KEY } from '../replies/serial-errors.js';
+import { KEY_IS_SERIAL_ERROR } from '../replies/serial-errors.js';
 import type { Store } from '../storage/store.js';
 
 /**
@@ -105,7 +105,7 @@ export class Replica {
     const durable = !has || found.durable;
     const at = durable
       ? this.#replies.begin(target, Opcode.readVersion, 0, correlation, bodyBytes)
-      : this.#held.begin(
+      : this.#held.holdReply(
           store.lastLsn,
           Number.POSITIVE_INFINITY,
           target,
@@ -135,7 +135,7 @@ export class Replica {
     const isSame =
       head.acceptedCounter === readCounter(view, body + 4) && head.acceptedNode === view.getUint16(body + 12, true);
     if (!isVoted || !isSame || !isFirm(head)) {
-      this.#replies.error(target, Opcode.readVersion, correlation, SERIAL_KEY);
+      this.#replies.error(target, Opcode.readVersion, correlation, KEY_IS_SERIAL_ERROR);
       return;
     }
     const at = this.#replies.begin(target, Opcode.readVersion, 0, correlation, VERSION_HEADER_BYTES);
@@ -151,8 +151,8 @@ export class Replica {
     const body = start + FRAME_HEADER_BYTES;
     const keyLength = checkedKeyLength(view, body, end, false);
     const kind = view.getUint8(body);
-    if (isConsensus(kind)) {
-      this.#repairSerial(target, bytes, view, start, end, keyLength);
+    if (isPaxosRecordKind(kind)) {
+      this.#storeHandedOverPaxosState(target, bytes, view, start, end, keyLength);
       return;
     }
     const isPlain = kind === RecordKind.value || kind === RecordKind.tombstone;
@@ -170,7 +170,10 @@ export class Replica {
       throw new ProtocolError('bad-request', body, `repair with counter ${counter} above the sender's clock`);
     }
     const node = view.getUint16(body + 12, true);
-    if (kind === RecordKind.counterEntry && !isEntryShape(view, keyStart, keyLength, node, end - valueStart)) {
+    if (
+      kind === RecordKind.counterEntry &&
+      !isWellFormedCounterEntry(view, keyStart, keyLength, node, end - valueStart)
+    ) {
       throw new ProtocolError('bad-request', body, `repair with a counter entry of ${keyLength} bytes by node ${node}`);
     }
     const version = this.#version;
@@ -182,11 +185,12 @@ export class Replica {
     version.valueLength = end - valueStart;
     version.expiresAtMs = expiresAtMs;
     const stored = this.store(kind, counter, node, version);
-    if (stored === 'serial') this.#replies.error(target, Opcode.repair, correlation, SERIAL_KEY);
-    else if (stored === 'full') this.#replies.error(target, Opcode.repair, correlation, LOG_FULL);
+    if (stored === 'serial') this.#replies.error(target, Opcode.repair, correlation, KEY_IS_SERIAL_ERROR);
+    else if (stored === 'full') this.#replies.error(target, Opcode.repair, correlation, LOG_FULL_ERROR);
     else if (this.#store.lastLsn <= this.#store.durableLsn) {
       this.#replies.begin(target, Opcode.repair, 0, correlation, 0);
-    } else this.#held.begin(this.#store.lastLsn, Number.POSITIVE_INFINITY, target, Opcode.repair, 0, correlation, 0);
+    } else
+      this.#held.holdReply(this.#store.lastLsn, Number.POSITIVE_INFINITY, target, Opcode.repair, 0, correlation, 0);
   }
 
   /**
@@ -224,7 +228,7 @@ export class Replica {
    * Stores the Paxos state of a key or counter that a former replica hands over, merging it with the local state as a
    * partition transfer does.
    */
-  #repairSerial(
+  #storeHandedOverPaxosState(
     target: ReplyTarget,
     bytes: Uint8Array,
     view: DataView,
@@ -249,11 +253,14 @@ export class Replica {
     const store = this.#store;
     const key = Uint8Array.prototype.slice.call(bytes, keyStart, keyStart + keyLength);
     const correlation = frameCorrelation(view, start);
-    if (store.admission(store.serial.bytesOf(keyLength, transferred) + BALLOT_BYTES, RecordKind.tombstone) !== 'ok') {
-      this.#replies.error(target, Opcode.repair, correlation, LOG_FULL);
+    if (
+      store.admission(store.serial.stateRecordBytes(keyLength, transferred) + BALLOT_BYTES, RecordKind.tombstone) !==
+      'ok'
+    ) {
+      this.#replies.error(target, Opcode.repair, correlation, LOG_FULL_ERROR);
       return;
     }
-    store.takeTransferred(namespace, nameHash(namespace, key, this.#hashSeed), key, transferred);
+    store.storeTransferredState(namespace, nameHash(namespace, key, this.#hashSeed), key, transferred);
     store.whenSynced(() => this.#replies.body(target, Opcode.repair, 0, correlation, NO_BYTES));
   }
 }
@@ -262,7 +269,7 @@ export class Replica {
 export type StoreOutcome = 'stored' | 'full' | 'serial';
 
 const NO_BYTES = new Uint8Array(0);
-const LOG_FULL: ReplyError = refusal('overloaded', 'no free space in the log of this node');
+const LOG_FULL_ERROR: ReplyError = refusal('overloaded', 'no free space in the log of this node');
 
 /**
  * Reads the optional expiry time that precedes the value in a frame with a key's version; 0 if the frame has none.

@@ -23,7 +23,7 @@ import {
   recordLsnLow,
   recordNode,
 } from '../model/record.js';
-import { headAt, isFirm, recordHasValue, valueExpiresAtMs } from '../model/serial-record.js';
+import { isFirm, readSharedSerialHead, recordHasValue, valueExpiresAtMs } from '../model/serial-record.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import type { ScanWindow } from '../storage/index/ordered-scan.js';
@@ -32,7 +32,7 @@ import { NO_WATERMARK, type Watermark } from '../storage/index/watermarks.js';
 /** Receives a finished, encoded scan page, and the highest LSN among its records (0 if it has none). */
 export type OnPage = (body: Uint8Array, lsn: number) => void;
 
-interface Job {
+interface PendingPage {
   readonly namespace: number;
   readonly partition: number;
   readonly prefix: Uint8Array;
@@ -49,9 +49,9 @@ interface Job {
 /**
  * Fixed cost, in keys, charged to the scan budget for each index range visited, so that empty ranges also use it up.
  */
-const WINDOW_COST = 32;
+const INDEX_RANGE_COST_KEYS = 32;
 /** Converts checksummed bytes to scan budget by a right shift: 2 KiB cost as much as visiting one key. */
-const VERIFIED_SHIFT = 11;
+const VERIFIED_BYTES_PER_KEY_LOG2 = 11;
 const TWO_32 = 4294967296;
 const NO_BYTES = new Uint8Array(0);
 
@@ -63,7 +63,7 @@ export class ScanPages {
   readonly #window: ScanWindow;
   readonly #timers: Timers;
   readonly #turn: Turn;
-  readonly #jobs: Job[] = [];
+  readonly #jobs: PendingPage[] = [];
   #timer: Timer | undefined;
   /** How many more keys all scans together may visit until the next timer tick refills this budget. */
   #budget: number = SCAN_KEYS_PER_TICK;
@@ -80,7 +80,7 @@ export class ScanPages {
   }
 
   /** Builds the scan page of keys or counters that begins at `place`. `done` may be called synchronously or later. */
-  make(namespace: number, place: ScanPlace, prefix: Uint8Array, done: OnPage): void {
+  buildPage(namespace: number, place: ScanPlace, prefix: Uint8Array, done: OnPage): void {
     const { partition, position, after } = place;
     const entries = new OutgoingBuffer();
     this.#jobs.push({
@@ -96,7 +96,7 @@ export class ScanPages {
       lsn: 0,
       watermark: undefined,
     });
-    if (this.#jobs.length === 1) this.#run();
+    if (this.#jobs.length === 1) this.#processPendingPages();
   }
 
   stop(): void {
@@ -106,67 +106,67 @@ export class ScanPages {
   }
 
   /** Works on the pending scan pages round-robin, one slice at a time, until this tick's budget is used up. */
-  #run(): void {
+  #processPendingPages(): void {
     while (this.#budget > 0) {
       const job = this.#jobs.shift();
       if (job === undefined) break;
-      if (!this.#slice(job)) this.#jobs.push(job);
+      if (!this.#scanNextSlice(job)) this.#jobs.push(job);
     }
     this.#timer ??= this.#timers.start(0, () => {
       this.#timer = undefined;
       this.#budget = SCAN_KEYS_PER_TICK;
-      if (this.#jobs.length > 0) this.#run();
+      if (this.#jobs.length > 0) this.#processPendingPages();
     });
   }
 
   /**
    * Adds the next range of the index to a scan page. Returns true if the page is complete and was passed to `job.done`.
    */
-  #slice(job: Job): boolean {
+  #scanNextSlice(job: PendingPage): boolean {
     const window = this.#window;
     // A page has one purge watermark, which explains its missing keys. So it ends early if the watermark moves.
     const watermark = job.namespace === Namespace.key ? window.watermarkOf(job.partition) : NO_WATERMARK;
     job.watermark ??= watermark;
-    if (!isSame(watermark, job.watermark)) return this.#finish(job, ScanReach.position);
+    if (!isSameWatermark(watermark, job.watermark)) return this.#finishPage(job, ScanReach.position);
     window.collect(job.partition, job.position, job.after, job.prefix, job.namespace);
-    this.#budget -= WINDOW_COST + window.seen;
+    this.#budget -= INDEX_RANGE_COST_KEYS + window.seen;
     const nowMs = this.#turn.wallMs;
     let verifiedBytes = 0;
     for (let place = 0; place < window.count; place++) {
-      if (job.entries.end >= SCAN_PAGE_BYTES) return this.#finish(job, ScanReach.lastEntry);
+      if (job.entries.end >= SCAN_PAGE_BYTES) return this.#finishPage(job, ScanReach.lastEntry);
       // The rest of a window of large records has to wait.
       if (verifiedBytes >= SCAN_SLICE_BYTES) {
-        this.#budget -= verifiedBytes >>> VERIFIED_SHIFT;
+        this.#budget -= verifiedBytes >>> VERIFIED_BYTES_PER_KEY_LOG2;
         job.position = window.positionOf(place - 1);
         job.after = window.keyOf(place - 1);
-        return this.#sliceEnds(job, ScanReach.lastEntry);
+        return this.#finishPageIfOutOfSlices(job, ScanReach.lastEntry);
       }
       window.verify(place);
-      verifiedBytes += this.#append(job, place, nowMs);
+      verifiedBytes += this.#appendRecordToPage(job, place, nowMs);
     }
-    this.#budget -= verifiedBytes >>> VERIFIED_SHIFT;
-    if (window.truncated) return this.#finish(job, ScanReach.lastEntry);
-    if (window.end === TWO_32) return this.#finish(job, ScanReach.end);
+    this.#budget -= verifiedBytes >>> VERIFIED_BYTES_PER_KEY_LOG2;
+    if (window.truncated) return this.#finishPage(job, ScanReach.lastEntry);
+    if (window.end === TWO_32) return this.#finishPage(job, ScanReach.end);
     job.position = window.end;
     job.after = NO_BYTES;
-    return this.#sliceEnds(job, ScanReach.position);
+    return this.#finishPageIfOutOfSlices(job, ScanReach.position);
   }
 
   /**
    * Counts a finished slice of work on a scan page. Once the page has used `SCAN_PAGE_SLICES`, completes it and returns
    * true.
    */
-  #sliceEnds(job: Job, reach: number): boolean {
+  #finishPageIfOutOfSlices(job: PendingPage, reach: number): boolean {
     job.slices++;
     if (job.slices < SCAN_PAGE_SLICES || (reach === ScanReach.lastEntry && job.count === 0)) return false;
-    return this.#finish(job, reach);
+    return this.#finishPage(job, reach);
   }
 
   /**
    * Adds the record at index `place` of the current index range to the scan page, and returns the record's size in
    * bytes.
    */
-  #append(job: Job, place: number, nowMs: number): number {
+  #appendRecordToPage(job: PendingPage, place: number, nowMs: number): number {
     const segment = this.#window.segmentOf(place);
     const offset = this.#window.offsetOf(place);
     const { bytes, view } = segment;
@@ -179,7 +179,7 @@ export class ScanPages {
     const keyLength = this.#window.keyLengthOf(place);
     const keyStart = offset + RECORD_HEADER_BYTES;
     // Under a mere promise the version is still plain. An accepted state beats all plain ones, and ranks by ballot.
-    const head = kindOf(kindLength) === RecordKind.serial ? headAt(view, offset) : undefined;
+    const head = kindOf(kindLength) === RecordKind.serial ? readSharedSerialHead(view, offset) : undefined;
     const serial = head !== undefined && counter !== 0 && (isFirm(head) || 'opening');
     if (head !== undefined && serial !== true) {
       counter = serial === 'opening' ? head.baseCounter : head.stampCounter;
@@ -191,7 +191,7 @@ export class ScanPages {
     return lengthOf(kindLength);
   }
 
-  #finish(job: Job, reach: number): true {
+  #finishPage(job: PendingPage, reach: number): true {
     const { entries, count, lsn, watermark = NO_WATERMARK } = job;
     const position = reach === ScanReach.position ? job.position : 0;
     job.done(encodeReplicaPage(reach, position, watermark, count, entries.bytes.subarray(0, entries.end)), lsn);
@@ -199,6 +199,6 @@ export class ScanPages {
   }
 }
 
-function isSame(left: Watermark, right: Watermark): boolean {
+function isSameWatermark(left: Watermark, right: Watermark): boolean {
   return left.counter === right.counter && left.node === right.node && left.cutoffMs === right.cutoffMs;
 }

@@ -68,7 +68,7 @@ class Scan extends QuorumRead {
     this.own = undefined;
   }
 
-  vote(at: number, page: ReplicaPage): void {
+  recordReplicaPage(at: number, page: ReplicaPage): void {
     this.pages.push(page);
     this.answered |= 1 << at;
     // No read repair: the next page is merged from a quorum again.
@@ -100,7 +100,7 @@ export class Scans extends QuorumReads<Scan> {
   /** Handles a client's request for the next scan page, with the body `bytes[start, end)`. Throws `ProtocolError`. */
   scan(request: Request, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const { place, prefix } = decodeScanRequest(bytes, view, start, end);
-    this.#begin(request, new Scan(request.opcode, place, prefix));
+    this.#startScan(request, new Scan(request.opcode, place, prefix));
   }
 
   /**
@@ -110,11 +110,11 @@ export class Scans extends QuorumReads<Scan> {
   scanCandidates(replyTo: ReplyContext, place: ScanPlace, prefix: Uint8Array): void {
     const scan = new Scan(replyTo.opcode, place, prefix);
     scan.includesUncertain = true;
-    this.#begin(replyTo, scan);
+    this.#startScan(replyTo, scan);
   }
 
-  #begin({ target, opcode, correlation, deadlineMs }: ReplyContext, scan: Scan): void {
-    const error = this.#refusalOf(opcode, scan);
+  #startScan({ target, opcode, correlation, deadlineMs }: ReplyContext, scan: Scan): void {
+    const error = this.#admissionError(opcode, scan);
     if (error !== undefined) {
       this.#options.replies.error(target, opcode, correlation, error);
       return;
@@ -122,7 +122,7 @@ export class Scans extends QuorumReads<Scan> {
     scan.target = target;
     scan.correlation = correlation;
     scan.deadlineMs = deadlineMs;
-    scan.partitionsMax = this.#partitionsOfReply();
+    scan.partitionsMax = this.#maxPartitionsPerReply();
     this.start(scan);
   }
 
@@ -130,7 +130,7 @@ export class Scans extends QuorumReads<Scan> {
    * How many partitions one scan reply may cover, so that its work is bounded even if few keys match the prefix. The
    * size of a partition is estimated from the local store.
    */
-  #partitionsOfReply(): number {
+  #maxPartitionsPerReply(): number {
     const { sets, store } = this.#options;
     const { keys, tombstones, entries } = store.stats();
     let held = 0;
@@ -141,12 +141,12 @@ export class Scans extends QuorumReads<Scan> {
     return Math.min(SCAN_PARTITIONS_MAX, Math.ceil(SCAN_REPLY_VERSIONS / versionsEach));
   }
 
-  #refusalOf(opcode: number, place: ScanPlace): ReplyError | undefined {
+  #admissionError(opcode: number, place: ScanPlace): ReplyError | undefined {
     const { links, sets } = this.#options;
-    if (this.pending >= SCANS_MAX) return TOO_MANY;
-    if (place.partition >= sets.partitions) return NO_PARTITION;
+    if (this.pending >= SCANS_MAX) return TOO_MANY_SCANS_ERROR;
+    if (place.partition >= sets.partitions) return UNKNOWN_PARTITION_ERROR;
     const older = links.find((link) => link?.isUp === true && !supportsScan(link, opcode));
-    return older && tooOld(older.number);
+    return older && peerTooOldError(older.number);
   }
 
   protected override query(scan: Scan, link: PeerLink): void {
@@ -162,7 +162,7 @@ export class Scans extends QuorumReads<Scan> {
     const { id } = scan;
     const { selfIndex } = scan.set;
     if (pages.full) {
-      scan.refusal = TOO_BUSY;
+      scan.refusal = REPLICAS_BUSY_ERROR;
       this.onReplicaFailed(scan, selfIndex);
       return;
     }
@@ -174,12 +174,12 @@ export class Scans extends QuorumReads<Scan> {
       if (lsn > store.durableLsn) this.awaitDurable(scan, lsn);
       else this.onOwnDurable(scan);
     };
-    pages.make(scan.namespace, scan, scan.prefix, onPage);
+    pages.buildPage(scan.namespace, scan, scan.prefix, onPage);
   }
 
   protected override onOwnDurable(scan: Scan): void {
     if (scan.own === undefined) return;
-    scan.vote(scan.set.selfIndex, scan.own);
+    scan.recordReplicaPage(scan.set.selfIndex, scan.own);
     this.advance(scan);
   }
 
@@ -191,11 +191,11 @@ export class Scans extends QuorumReads<Scan> {
     start: number,
     end: number,
   ): void {
-    scan.vote(at, decodeReplicaPage(bytes, view, start, end));
+    scan.recordReplicaPage(at, decodeReplicaPage(bytes, view, start, end));
   }
 
   protected override onRefused(scan: Scan, at: number): void {
-    scan.refusal = TOO_BUSY;
+    scan.refusal = REPLICAS_BUSY_ERROR;
     this.onReplicaFailed(scan, at);
   }
 
@@ -210,18 +210,18 @@ export class Scans extends QuorumReads<Scan> {
     const reach = mergePages(scan.pages, seed, present, scan.includesUncertain);
     const { partition } = scan;
     if (reach.kind === 'place') {
-      this.#answer(scan, { partition, position: reach.position, after: reach.after });
+      this.#replyWithPage(scan, { partition, position: reach.position, after: reach.after });
       return;
     }
     if (partition + 1 === sets.partitions) {
-      this.#answer(scan, undefined);
+      this.#replyWithPage(scan, undefined);
       return;
     }
     scan.partition++;
     scan.position = 0;
     scan.after = NO_BYTES;
     scan.partitions++;
-    if (scan.keys.end >= SCAN_PAGE_BYTES / 2 || scan.partitions === scan.partitionsMax) this.#answer(scan, scan);
+    if (scan.keys.end >= SCAN_PAGE_BYTES / 2 || scan.partitions === scan.partitionsMax) this.#replyWithPage(scan, scan);
     else this.start(scan);
   }
 
@@ -229,7 +229,7 @@ export class Scans extends QuorumReads<Scan> {
    * Bit mask of the replicas worth waiting for. Unreachable ones are left out, since a client can simply retry the
    * page.
    */
-  protected override awaitable({ queried, set }: Scan): number {
+  protected override replicasWorthAwaiting({ queried, set }: Scan): number {
     return queried | this.reachable(set);
   }
 
@@ -238,11 +238,11 @@ export class Scans extends QuorumReads<Scan> {
    * none.
    */
   protected override expire(scan: Scan): void {
-    if (scan.partitions > 0) this.#answer(scan, scan);
+    if (scan.partitions > 0) this.#replyWithPage(scan, scan);
     else super.expire(scan);
   }
 
-  #answer(scan: Scan, next: ScanPlace | undefined): void {
+  #replyWithPage(scan: Scan, next: ScanPlace | undefined): void {
     const { target, opcode, correlation, keys, count } = scan;
     this.release(scan);
     this.#answered.value++;
@@ -257,22 +257,22 @@ function supportsScan({ features }: PeerLink, opcode: number): boolean {
   return (features & needed) === needed;
 }
 
-function tooOld(node: number): ReplyError {
+function peerTooOldError(node: number): ReplyError {
   return refusal(
     'not-supported',
     `node ${node} is of an earlier release, which cannot list counters: upgrade it first`,
   );
 }
 
-const TOO_MANY: ReplyError = refusal(
+const TOO_MANY_SCANS_ERROR: ReplyError = refusal(
   'overloaded',
   `this node coordinates ${SCANS_MAX} scans already; try again in a moment, or let fewer scans run at once`,
 );
-const TOO_BUSY: ReplyError = refusal(
+const REPLICAS_BUSY_ERROR: ReplyError = refusal(
   'overloaded',
   'too few replicas have capacity for another scan now; try again in a moment, or let fewer scans run at once',
 );
-const NO_PARTITION: ReplyError = refusal(
+const UNKNOWN_PARTITION_ERROR: ReplyError = refusal(
   'bad-request',
   'the scan names a partition that this cluster does not have; it was begun in another cluster',
 );

@@ -17,14 +17,14 @@ import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
 import type { PendingWrites } from '../replicas/pending-writes.js';
 import { WriteLoad } from '../replicas/write-load.js';
-import { CONSISTENCIES, WriteQueues, type WriteQueuesOptions } from '../replicas/write-queues.js';
+import { QUEUED_CONSISTENCY_LEVELS, WriteQueues, type WriteQueuesOptions } from '../replicas/write-queues.js';
 import type { ReplyError } from '../replies/replies.js';
 import { Request } from '../replies/request.js';
 import {
-  BECAME_SERIAL,
-  ENTRIES_FULL,
-  LEASE_SHORT,
-  OVERWRITTEN,
+  CLOCK_LEASE_EXHAUSTED,
+  KEY_BECAME_SERIAL_ERROR,
+  MAX_ENTRIES_REACHED,
+  OVERWRITTEN_BY_LATER_WRITE_ERROR,
   REFUSAL_BY_ADMISSION,
   RESTAMP_FAILED,
   WRITE_TIMEOUT,
@@ -116,7 +116,7 @@ export class KeyWrites extends WriteQueues {
     const length = RECORD_HEADER_BYTES + expiryBytes(1) + bytes;
     return (
       this.load.refusal(inflight, bytes) !== undefined ||
-      this.#admission(inflight, bytes, length, RecordKind.tombstone) === 'busy' ||
+      this.#checkStoreAdmission(inflight, bytes, length, RecordKind.tombstone) === 'busy' ||
       !this.#options.lamport.hasStamps(0, 1)
     );
   }
@@ -136,7 +136,7 @@ export class KeyWrites extends WriteQueues {
    * Whether the store can accept a write of `length` bytes now. A short, unpipelined write may use the store's reserved
    * capacity. Hot path.
    */
-  #admission(inflight: number, valueLength: number, length: number, kind: number): Admission {
+  #checkStoreAdmission(inflight: number, valueLength: number, length: number, kind: number): Admission {
     const { store } = this.#options;
     return WriteLoad.mayUseReserve(inflight, valueLength)
       ? store.admission(length, kind)
@@ -154,7 +154,7 @@ export class KeyWrites extends WriteQueues {
     const known = store.lookup(hash, view, keyStart, keyLength);
     if (store.found.serial) {
       // Earlier writes to the key become rounds first, so that the writes of a connection keep their order.
-      if (this.oldestLsnOf(set) < store.found.lsn) this.#convertToSerial(keyValue);
+      if (this.oldestLsnOf(set) < store.found.lsn) this.#resubmitPendingWritesAsSerial(keyValue);
       this.#options.onSerial(request, undefined);
       return;
     }
@@ -166,27 +166,27 @@ export class KeyWrites extends WriteQueues {
     }
     const kind = opcode === Opcode.delete ? RecordKind.tombstone : RecordKind.value;
     const length = RECORD_HEADER_BYTES + keyLength + expiryBytes(expiresAtMs) + valueLength;
-    const admission = this.#admission(target.inflight, valueLength, length, kind);
+    const admission = this.#checkStoreAdmission(target.inflight, valueLength, length, kind);
     if (admission !== 'ok') {
       replies.error(target, opcode, correlation, REFUSAL_BY_ADMISSION[admission]);
       return;
     }
     if (kind === RecordKind.value && store.isFull && !(known && store.found.kind === RecordKind.value)) {
-      replies.error(target, opcode, correlation, ENTRIES_FULL);
+      replies.error(target, opcode, correlation, MAX_ENTRIES_REACHED);
       return;
     }
     const currentCounter = store.found.counter;
     const counter = lamport.next(currentCounter);
     if (counter === 0) {
-      replies.error(target, opcode, correlation, LEASE_SHORT);
+      replies.error(target, opcode, correlation, CLOCK_LEASE_EXHAUSTED);
       return;
     }
     if (known && request.token < currentCounter) {
       this.#conflicts.value++;
-      if (this.conflicts.isWithinRate()) {
+      if (this.conflicts.isWithinRateLimit()) {
         store.found.verify();
         const winner = { counter, node: self, kind, bytes, valueStart, valueLength };
-        this.conflicts.note(bytes, keyStart, keyLength, winner, store.found);
+        this.conflicts.recordConflict(bytes, keyStart, keyLength, winner, store.found);
       }
     }
     const lsn = store.appendNext(
@@ -202,7 +202,7 @@ export class KeyWrites extends WriteQueues {
       valueLength,
       expiresAtMs,
     );
-    if (set.members.length !== 1) this.#stream(set, lsn);
+    if (set.members.length !== 1) this.#streamToReplicas(set, lsn);
     this.#latest[lane] = lsn;
     const quorum = this.quorums[lane];
     if (quorum.current === 1 && quorum.next === 0 && lsn <= store.durableLsn) {
@@ -210,7 +210,7 @@ export class KeyWrites extends WriteQueues {
     } else this.queues[lane].push(request, lsn, counter, store.appended);
   }
 
-  #stream(set: ReplicaSet, lsn: number): void {
+  #streamToReplicas(set: ReplicaSet, lsn: number): void {
     const { streams, self, store } = this.#options;
     const { members } = set;
     for (let at = 0; at < members.length; at++) {
@@ -221,17 +221,17 @@ export class KeyWrites extends WriteQueues {
   }
 
   protected override onAcknowledged(lsn: number): void {
-    this.#overtaken.answer(lsn);
+    this.#overtaken.acknowledgeWritesWaitingFor(lsn);
   }
 
   override failAll(why: ReplyError): void {
     super.failAll(why);
-    this.#overtaken.giveUp(why);
+    this.#overtaken.failAll(why);
   }
 
   override expire(nowMs: number): void {
     this.load.sweep(this.readLsn, this.#options.store.lastLsn, nowMs);
-    this.#overtaken.expire(nowMs);
+    this.#overtaken.failTimedOutWrites(nowMs);
     super.expire(nowMs);
   }
 
@@ -245,17 +245,17 @@ export class KeyWrites extends WriteQueues {
     if (node === this.#options.self && !serial) return;
     for (let lane = 0; lane < this.queues.length; lane++) {
       const queue = this.queues[lane];
-      const slot = queue.find(lsn);
+      const slot = queue.slotOfLsn(lsn);
       if (slot === -1) continue;
-      const set = this.setAt(lane);
+      const set = this.replicaSetOfLane(lane);
       const at = set.members.indexOf(member);
       if (at === -1) return;
       if (serial) {
-        const request = this.#requestOf(queue, slot);
-        if (request !== undefined) this.#convertToSerial(request.keyValue);
+        const request = this.#rebuildRequest(queue, slot);
+        if (request !== undefined) this.#resubmitPendingWritesAsSerial(request.keyValue);
         return;
       }
-      queue.refuse(slot, at, counter);
+      queue.recordRefusal(slot, at, counter);
       const possible = (set.currentMask | set.nextMask) & ~queue.refused(slot);
       if (!isQuorum(set, possible, this.quorums[lane])) this.supersede(queue, slot, lane);
       return;
@@ -267,7 +267,7 @@ export class KeyWrites extends WriteQueues {
    * coordinated a later write to the same key, the refused write is not retried, so that the two keep their order.
    */
   protected override supersede(queue: PendingWrites, slot: number, lane: number): void {
-    const request = this.#requestOf(queue, slot);
+    const request = this.#rebuildRequest(queue, slot);
     if (request === undefined) return;
     const { store, lamport, replies, self } = this.#options;
     const { target, opcode, correlation, deadlineMs, keyValue } = request;
@@ -275,31 +275,31 @@ export class KeyWrites extends WriteQueues {
     const oldLsn = queue.lsn(slot);
     store.lookup(hash, view, keyStart, keyLength);
     if (store.found.serial) {
-      this.#convertToSerial(keyValue);
+      this.#resubmitPendingWritesAsSerial(keyValue);
       return;
     }
-    const later = this.#laterWrite(lane, oldLsn, keyValue);
+    const later = this.#laterPendingWriteLsn(lane, oldLsn, keyValue);
     if (later !== 0) {
       // Writes pipelined on one connection keep their order: the earlier one must not get the higher stamp. It counts
       // as done, and overwritten, once the later one is.
-      this.#overtaken.move(oldLsn, later);
+      this.#overtaken.redirectToLaterWrite(oldLsn, later);
       const counter = queue.counter(slot);
       this.#overtaken.add({ lsn: later, hash, target, opcode, correlation, counter, deadlineMs });
-      queue.answer(slot);
+      queue.markAnswered(slot);
       return;
     }
-    if (this.#hasWeakerWrite(lane, oldLsn) && this.#hasWrittenSince(oldLsn, keyValue)) {
+    if (this.#hasLaterWeakerConsistencyWrite(lane, oldLsn) && this.#hasWrittenSince(oldLsn, keyValue)) {
       // The later write needed fewer replicas and may be answered already, so this one must not get a stamp above it.
-      queue.answer(slot);
-      replies.error(target, opcode, correlation, OVERWRITTEN);
+      queue.markAnswered(slot);
+      replies.error(target, opcode, correlation, OVERWRITTEN_BY_LATER_WRITE_ERROR);
       return;
     }
-    const set = this.setAt(lane);
-    const mayBeAdopted = queue.mayBeAdopted(slot) || this.#mayBeAdopted(set, queue.refused(slot));
+    const set = this.replicaSetOfLane(lane);
+    const mayBeAdopted = queue.mayBeAdopted(slot) || this.#mayBeAdoptedByPaxos(set, queue.refused(slot));
     const length = valueStart + valueLength - keyStart + RECORD_HEADER_BYTES;
     const counter =
       store.admission(length, RecordKind.tombstone) === 'ok' ? lamport.next(queue.supersedingCounter(slot)) : 0;
-    queue.answer(slot);
+    queue.markAnswered(slot);
     if (counter === 0) {
       replies.error(target, opcode, correlation, RESTAMP_FAILED);
       return;
@@ -319,10 +319,10 @@ export class KeyWrites extends WriteQueues {
       valueLength,
       expiresAtMs,
     );
-    this.#stream(set, lsn);
+    this.#streamToReplicas(set, lsn);
     queue.push(request, lsn, counter, store.appended);
     if (mayBeAdopted) queue.noteMayBeAdopted();
-    this.#overtaken.move(oldLsn, lsn);
+    this.#overtaken.redirectToLaterWrite(oldLsn, lsn);
   }
 
   /**
@@ -330,13 +330,13 @@ export class KeyWrites extends WriteQueues {
    * majority that excludes this node and the replicas in `refused`, which all have newer versions. With three or four
    * replicas no such majority exists.
    */
-  #mayBeAdopted(set: ReplicaSet, refused: number): boolean {
+  #mayBeAdoptedByPaxos(set: ReplicaSet, refused: number): boolean {
     const own = set.selfIndex === -1 ? 0 : 1 << set.selfIndex;
     return isQuorum(set, (set.currentMask | set.nextMask) & ~refused & ~own, quorumOf(set, Consistency.quorum));
   }
 
   /** Rebuilds the request of a waiting write from its record in the log; undefined if it was answered already. */
-  #requestOf(queue: PendingWrites, slot: number): Request | undefined {
+  #rebuildRequest(queue: PendingWrites, slot: number): Request | undefined {
     const target = queue.target(slot);
     const segment = queue.segment(slot);
     if (target === undefined || segment === undefined) return undefined;
@@ -363,9 +363,9 @@ export class KeyWrites extends WriteQueues {
   /**
    * Resubmits all pending writes to a key through Paxos, in order, because the key has become serial (Paxos-managed).
    */
-  #convertToSerial(key: KeyValue): void {
+  #resubmitPendingWritesAsSerial(key: KeyValue): void {
     const found = this.queues.flatMap((queue) => {
-      const slots = queue.size === 0 ? [] : queue.unanswered().filter((slot) => queue.isWriteTo(key, slot));
+      const slots = queue.size === 0 ? [] : queue.unansweredSlots().filter((slot) => queue.isWriteTo(key, slot));
       return slots.map((slot) => ({ queue, slot, lsn: queue.lsn(slot) }));
     });
     for (const { queue, slot, lsn } of found.sort((a, b) => a.lsn - b.lsn)) this.#resubmitAsSerial(queue, slot, lsn);
@@ -377,14 +377,14 @@ export class KeyWrites extends WriteQueues {
    * up under an earlier timestamp, the write fails with an unknown outcome instead.
    */
   #resubmitAsSerial(queue: PendingWrites, slot: number, lsn: number): void {
-    const request = this.#requestOf(queue, slot);
+    const request = this.#rebuildRequest(queue, slot);
     if (request === undefined) return;
     const { target, opcode, correlation } = request;
     const id = operationIdOfStamp({ counter: queue.counter(slot), node: this.#options.self });
-    queue.answer(slot);
+    queue.markAnswered(slot);
     // There is no callback when the round ends, so the writes that this one has overtaken fail now.
-    this.#overtaken.abandon(lsn);
-    if (queue.mayBeAdopted(slot)) this.#options.replies.error(target, opcode, correlation, BECAME_SERIAL);
+    this.#overtaken.failWritesWaitingFor(lsn);
+    if (queue.mayBeAdopted(slot)) this.#options.replies.error(target, opcode, correlation, KEY_BECAME_SERIAL_ERROR);
     else this.#options.onSerial(request, id);
   }
 
@@ -392,16 +392,16 @@ export class KeyWrites extends WriteQueues {
    * LSN of the newest pending write to `key` that was made after `lsn`, at the same or a stronger consistency level; 0
    * if there is none.
    */
-  #laterWrite(lane: number, lsn: number, key: KeyValue): number {
+  #laterPendingWriteLsn(lane: number, lsn: number, key: KeyValue): number {
     let later = 0;
-    const end = lane - (lane % CONSISTENCIES) + CONSISTENCIES;
-    for (let at = lane; at < end; at++) later = Math.max(later, this.queues[at].laterWrite(lsn, key));
+    const end = lane - (lane % QUEUED_CONSISTENCY_LEVELS) + QUEUED_CONSISTENCY_LEVELS;
+    for (let at = lane; at < end; at++) later = Math.max(later, this.queues[at].newestWriteLsnAfter(lsn, key));
     return later;
   }
 
   /** Whether a write at a weaker consistency level was made to the same replica set after `lsn`. */
-  #hasWeakerWrite(lane: number, lsn: number): boolean {
-    for (let at = lane - (lane % CONSISTENCIES); at < lane; at++) if (this.#latest[at] > lsn) return true;
+  #hasLaterWeakerConsistencyWrite(lane: number, lsn: number): boolean {
+    for (let at = lane - (lane % QUEUED_CONSISTENCY_LEVELS); at < lane; at++) if (this.#latest[at] > lsn) return true;
     return false;
   }
 

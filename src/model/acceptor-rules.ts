@@ -24,13 +24,13 @@ export type VersionIdentity = Pick<SerialState, 'accepted' | 'stamp' | 'content'
  * Whether a Paxos acceptor must refuse `ballot`: it is below the key's promise or, if the key has no promise, below
  * `watermark`, up to which promises may have been purged.
  */
-function refuses({ promised }: SerialState, ballot: Ballot, watermark: number): boolean {
+function mustRefuseBallot({ promised }: SerialState, ballot: Ballot, watermark: number): boolean {
   return promised.counter === 0 ? ballot.counter < watermark : compareBallots(ballot, promised) < 0;
 }
 
 /** Handles a Paxos Prepare: returns the state with `ballot` promised, or undefined if a higher ballot was promised. */
-export function promise(state: SerialState, ballot: Ballot, watermark = 0): SerialState | undefined {
-  return refuses(state, ballot, watermark) ? undefined : { ...state, promised: ballot };
+export function promiseBallot(state: SerialState, ballot: Ballot, watermark = 0): SerialState | undefined {
+  return mustRefuseBallot(state, ballot, watermark) ? undefined : { ...state, promised: ballot };
 }
 
 /**
@@ -39,7 +39,7 @@ export function promise(state: SerialState, ballot: Ballot, watermark = 0): Seri
  * read or round finds it, however far the replicas' clocks differ, as long as none is set back. So this needs no round.
  * An accepted state expires only by a round.
  */
-export function reportedAt(state: SerialState, wallMs: number): SerialState {
+export function stateWithExpiryApplied(state: SerialState, wallMs: number): SerialState {
   const { accepted, expiresAtMs } = state;
   if (accepted.counter !== 0 || expiresAtMs === 0 || expiresAtMs > wallMs) return state;
   return { ...state, content: SerialContent.tombstone, value: FRESH_SERIAL_STATE.value, expiresAtMs: 0 };
@@ -50,20 +50,20 @@ export function reportedAt(state: SerialState, wallMs: number): SerialState {
  * the proposal's ballot; `proposal.promised` is the proposer's next ballot, which is promised at the same time. The
  * caller has ruled out a duplicate with `hasAccepted`.
  */
-export function accept(state: SerialState, proposal: SerialState, watermark = 0): SerialState | undefined {
-  return refuses(state, proposal.accepted, watermark) ? undefined : { ...proposal, isVote: true };
+export function acceptProposal(state: SerialState, proposal: SerialState, watermark = 0): SerialState | undefined {
+  return mustRefuseBallot(state, proposal.accepted, watermark) ? undefined : { ...proposal, isVote: true };
 }
 
 /**
- * Whether the acceptor may `accept` an opening (a key's first proposal, without Prepare) on the plain version `base`
+ * Whether the acceptor may `acceptProposal` an opening (a key's first proposal, without Prepare) on the plain version `base`
  * (docs/design/serial-keys.md#openings). It must have promised nothing, and hold no newer version. `state` comes from
- * `reportedAt`, so an expired value counts as a newer deletion.
+ * `stateWithExpiryApplied`, so an expired value counts as a newer deletion.
  */
-export function canAcceptOpening(state: SerialState, base: SerialBase): boolean {
+export function canAcceptFirstProposal(state: SerialState, base: SerialBase): boolean {
   if (state.promised.counter !== 0) return false;
   // The key is absent on both sides, so their purge watermarks do not matter.
   if (state.content === SerialContent.never && base.content !== SerialContent.value) return true;
-  return comparePlain(state, base) <= 0;
+  return comparePlainVersions(state, base) <= 0;
 }
 
 /** Whether the acceptor has voted for the proposal of this ballot. */
@@ -76,7 +76,7 @@ export function hasAccepted(state: SerialState, ballot: Ballot): boolean {
  * proposer's next ballot must still be promised, since the answer implies that. Nothing between the two ballots was
  * accepted here, or `hasAccepted` would not hold. Undefined if that ballot or a higher one is promised already.
  */
-export function acceptAgain(state: SerialState, proposal: SerialState): SerialState | undefined {
+export function handleDuplicateAccept(state: SerialState, proposal: SerialState): SerialState | undefined {
   return compareBallots(proposal.promised, state.promised) > 0 ? { ...state, promised: proposal.promised } : undefined;
 }
 
@@ -85,9 +85,17 @@ export function acceptAgain(state: SerialState, proposal: SerialState): SerialSt
  * promise check, or a state below the promise would put an older value on a majority
  * (docs/design/serial-keys.md#relayed-states-obey-promises). What the other acceptor promised does not matter here.
  */
-export function acceptRelayed(state: SerialState, incoming: SerialState, watermark = 0): SerialState | undefined {
+export function acceptStateFromRepair(
+  state: SerialState,
+  incoming: SerialState,
+  watermark = 0,
+): SerialState | undefined {
   // An opening that a replica lacks is not decided, and may be wrong. A round settles it.
-  if (incoming.accepted.counter === 0 || incoming.base !== undefined || refuses(state, incoming.accepted, watermark))
+  if (
+    incoming.accepted.counter === 0 ||
+    incoming.base !== undefined ||
+    mustRefuseBallot(state, incoming.accepted, watermark)
+  )
     return undefined;
   if (hasAccepted(state, incoming.accepted)) return undefined;
   return { ...incoming, isVote: true, promised: incoming.accepted };
@@ -123,7 +131,7 @@ export function isNewer(one: VersionIdentity, other: VersionIdentity): boolean {
   if (one.content === SerialContent.never || other.content === SerialContent.never) {
     return one.content !== SerialContent.never;
   }
-  return comparePlain(one, other) > 0;
+  return comparePlainVersions(one, other) > 0;
 }
 
 /**
@@ -135,7 +143,7 @@ export function isNewer(one: VersionIdentity, other: VersionIdentity): boolean {
 export function outranks(one: VersionIdentity, other: VersionIdentity): boolean {
   const ballots = compareBallots(one.accepted, other.accepted);
   if (isFirmState(one) || isFirmState(other)) return isFirmState(one) && (ballots > 0 || !isFirmState(other));
-  const order = comparePlain(one.base ?? one, other.base ?? other) || ballots;
+  const order = comparePlainVersions(one.base ?? one, other.base ?? other) || ballots;
   // A deletion beats a purge watermark with the same stamp, because the deletion identifies its operation.
   return order > 0 || (order === 0 && other.content === SerialContent.never && one.content !== SerialContent.never);
 }
@@ -145,7 +153,7 @@ export function isFirmState({ accepted, base }: VersionIdentity): boolean {
   return accepted.counter !== 0 && base === undefined;
 }
 
-function comparePlain({ stamp, content }: SerialBase, other: SerialBase): number {
+function comparePlainVersions({ stamp, content }: SerialBase, other: SerialBase): number {
   const { counter, node } = other.stamp;
   return compareVersions(
     stamp.counter,

@@ -1,6 +1,6 @@
 import { briefBytes, type KeyChange, SerialContent, viewOf, type WireStamp } from '@memdb/protocol';
 import { SerialHead } from '@memdb/protocol/internal';
-import { Change, Condition, Effect, Expiry, NUMBER_MAX, NUMBER_MIN, type WideAdd } from './change.js';
+import { type BigIntAdd, Change, Condition, Effect, Expiry, NUMBER_MAX, NUMBER_MIN } from './change.js';
 import { Span } from './span.js';
 
 /** The content of a key. `value` is undefined if it has none, and `expiresAtMs` is 0 if it never expires. */
@@ -17,14 +17,14 @@ export type ChangeOutcome =
   | { readonly kind: 'unmet' }
   | { readonly kind: 'no-number' | 'too-long' };
 
-const NUMBER = /^(?:0|-?[1-9][0-9]{0,18})$/;
+const CANONICAL_INTEGER_PATTERN = /^(?:0|-?[1-9][0-9]{0,18})$/;
 const DIGITS_MAX = 20;
 const SMALL_DIGITS_MAX = 15;
 const [MINUS, ZERO] = Buffer.from('-0');
 
 /** Double buffer for the digits of sums, so that an add does not overwrite the previous value. */
-const SUMS = new Uint8Array(2 * DIGITS_MAX);
-const SUMS_VIEW = viewOf(SUMS);
+const SUM_DIGITS_BUFFER = new Uint8Array(2 * DIGITS_MAX);
+const SUM_DIGITS_VIEW = viewOf(SUM_DIGITS_BUFFER);
 
 /**
  * Applies a conditional write to a key's `head` and `value` in place; the caller assigns the new timestamp. Modifies
@@ -46,7 +46,7 @@ export function applyChangeTo(
     value.length = 0;
     return 'applied';
   }
-  const next = valueAfter(change, hasValue, value);
+  const next = valueAfterChange(change, hasValue, value);
   if (typeof next === 'string') return next;
   if (next.length > valueBytesMax) return 'too-long';
   value.pointToSame(next);
@@ -75,25 +75,29 @@ function isConditionMet(change: Change, head: SerialHead, hasValue: boolean, val
   }
 }
 
-const NEXT = new Span();
+const NEXT_VALUE_SPAN = new Span();
 
-function valueAfter(change: Change, hasValue: boolean, value: Span): Span | 'no-number' | 'unmet' {
+function valueAfterChange(change: Change, hasValue: boolean, value: Span): Span | 'no-number' | 'unmet' {
   const { effect } = change;
   if (effect === Effect.keep) return value;
   if (effect === Effect.put || (effect === Effect.append && !hasValue)) return change.value;
   if (effect === Effect.append) {
-    NEXT.pointToAll(briefBytes(value.length + change.value.length));
-    change.value.copyTo(NEXT.bytes, NEXT.view, value.copyTo(NEXT.bytes, NEXT.view, 0));
-    return NEXT;
+    NEXT_VALUE_SPAN.pointToAll(briefBytes(value.length + change.value.length));
+    change.value.copyTo(
+      NEXT_VALUE_SPAN.bytes,
+      NEXT_VALUE_SPAN.view,
+      value.copyTo(NEXT_VALUE_SPAN.bytes, NEXT_VALUE_SPAN.view, 0),
+    );
+    return NEXT_VALUE_SPAN;
   }
-  const number = hasValue ? smallNumberOf(value) : 0;
-  if (change.wide === undefined && !Number.isNaN(number)) return digitsOf(number + change.amount, value);
+  const number = hasValue ? parseSmallInteger(value) : 0;
+  if (change.wide === undefined && !Number.isNaN(number)) return formatSumAsDigits(number + change.amount, value);
   const wide = change.wide ?? { amount: BigInt(change.amount), least: NUMBER_MIN, most: NUMBER_MAX, saturates: false };
-  return wideSum(hasValue ? numberOf(value.subarray()) : 0n, wide);
+  return addBigIntWithinBounds(hasValue ? parseInt64(value.subarray()) : 0n, wide);
 }
 
 /** Parses a value as a canonical decimal integer of at most 15 digits; NaN for anything else. */
-function smallNumberOf({ bytes, start, length }: Span): number {
+function parseSmallInteger({ bytes, start, length }: Span): number {
   const end = start + length;
   const first = length > 1 && bytes[start] === MINUS ? start + 1 : start;
   if (length === 0 || end - first > SMALL_DIGITS_MAX || (bytes[first] === ZERO && length > 1)) return Number.NaN;
@@ -106,54 +110,59 @@ function smallNumberOf({ bytes, start, length }: Span): number {
   return first === start ? number : -number;
 }
 
-function digitsOf(sum: number, before: Span): Span {
-  const end = before.bytes === SUMS && before.start < DIGITS_MAX ? 2 * DIGITS_MAX : DIGITS_MAX;
+function formatSumAsDigits(sum: number, before: Span): Span {
+  const end = before.bytes === SUM_DIGITS_BUFFER && before.start < DIGITS_MAX ? 2 * DIGITS_MAX : DIGITS_MAX;
   let at = end;
   let rest = Math.abs(sum);
   do {
     const next = Math.floor(rest / 10);
-    SUMS[--at] = ZERO + (rest - next * 10);
+    SUM_DIGITS_BUFFER[--at] = ZERO + (rest - next * 10);
     rest = next;
   } while (rest !== 0);
-  if (sum < 0) SUMS[--at] = MINUS;
-  return NEXT.point(SUMS, SUMS_VIEW, at, end - at);
+  if (sum < 0) SUM_DIGITS_BUFFER[--at] = MINUS;
+  return NEXT_VALUE_SPAN.point(SUM_DIGITS_BUFFER, SUM_DIGITS_VIEW, at, end - at);
 }
 
-function wideSum(
+function addBigIntWithinBounds(
   number: bigint | undefined,
-  { amount, least, most, saturates }: WideAdd,
+  { amount, least, most, saturates }: BigIntAdd,
 ): Span | 'no-number' | 'unmet' {
   if (number === undefined) return 'no-number';
   const sum = number + amount;
   const isWithin = sum >= least && sum <= most;
   if (!isWithin && !saturates) return 'unmet';
-  return NEXT.pointToAll(Buffer.from(`${isWithin ? sum : sum < least ? least : most}`));
+  return NEXT_VALUE_SPAN.pointToAll(Buffer.from(`${isWithin ? sum : sum < least ? least : most}`));
 }
 
 /** Parses a value as a signed 64-bit integer in canonical decimal; undefined otherwise, as for `007` or ` 7`. */
-export function numberOf(value: Uint8Array): bigint | undefined {
+export function parseInt64(value: Uint8Array): bigint | undefined {
   if (value.length > DIGITS_MAX) return undefined;
   const text = String.fromCharCode(...value);
-  if (!NUMBER.test(text)) return undefined;
+  if (!CANONICAL_INTEGER_PATTERN.test(text)) return undefined;
   const number = BigInt(text);
   return number >= NUMBER_MIN && number <= NUMBER_MAX ? number : undefined;
 }
 
-const HEAD = new SerialHead();
-const VALUE = new Span();
-const CHANGE = new Change();
+const SCRATCH_HEAD = new SerialHead();
+const SCRATCH_VALUE = new Span();
+const SCRATCH_CHANGE = new Change();
 
 /** Computes the outcome of a conditional write on a private copy of a key, as held by a transaction or a script. */
 export function applyChange(content: KeyContent, change: KeyChange, valueBytesMax: number): ChangeOutcome {
-  HEAD.content = content.value === undefined ? SerialContent.tombstone : SerialContent.value;
-  HEAD.expiresAtMs = content.expiresAtMs;
-  HEAD.stampCounter = content.stamp.counter;
-  HEAD.stampNode = content.stamp.node;
-  if (content.value === undefined) VALUE.clear();
-  else VALUE.pointToAll(content.value);
-  const kind = applyChangeTo(HEAD, VALUE, CHANGE.load(change), valueBytesMax);
+  SCRATCH_HEAD.content = content.value === undefined ? SerialContent.tombstone : SerialContent.value;
+  SCRATCH_HEAD.expiresAtMs = content.expiresAtMs;
+  SCRATCH_HEAD.stampCounter = content.stamp.counter;
+  SCRATCH_HEAD.stampNode = content.stamp.node;
+  if (content.value === undefined) SCRATCH_VALUE.clear();
+  else SCRATCH_VALUE.pointToAll(content.value);
+  const kind = applyChangeTo(SCRATCH_HEAD, SCRATCH_VALUE, SCRATCH_CHANGE.load(change), valueBytesMax);
   if (kind !== 'applied') return { kind };
-  const isWhole = VALUE.bytes !== SUMS;
-  const value = HEAD.content !== SerialContent.value ? undefined : isWhole ? VALUE.subarray() : VALUE.copy();
-  return { kind, value, expiresAtMs: HEAD.expiresAtMs };
+  const isWhole = SCRATCH_VALUE.bytes !== SUM_DIGITS_BUFFER;
+  const value =
+    SCRATCH_HEAD.content !== SerialContent.value
+      ? undefined
+      : isWhole
+        ? SCRATCH_VALUE.subarray()
+        : SCRATCH_VALUE.copy();
+  return { kind, value, expiresAtMs: SCRATCH_HEAD.expiresAtMs };
 }

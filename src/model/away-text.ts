@@ -1,16 +1,16 @@
 import { serversOf, type WireNode } from '@memdb/protocol';
 
 /** The most unreachable nodes that a message lists by name; the rest appear as "N more". */
-const NAMED_MAX = 5;
+const NODES_LISTED_MAX = 5;
 
-type AwayNode = Pick<WireNode, 'number' | 'uuid' | 'address' | 'standing'>;
+type NodeSummary = Pick<WireNode, 'number' | 'uuid' | 'address' | 'standing'>;
 
 /**
  * The input for explaining why a cluster reconfiguration is blocked: which nodes are unreachable, and which it needs.
  */
 export interface ReconfigurationWait {
   /** The nodes in the current cluster configuration. */
-  readonly nodes: readonly AwayNode[];
+  readonly nodes: readonly NodeSummary[];
   readonly isAway: (node: number) => boolean;
   /** Whether the reconfiguration needs the node with this number in order to proceed. */
   readonly isAwaited: (node: number) => boolean;
@@ -27,34 +27,34 @@ export function blockingNodesText({ nodes, isAway, isAwaited, isPending }: Recon
   const lost = lostMajorityText(nodes, isAway);
   if (lost !== undefined) return lost;
   const away = nodes.filter(({ number }) => isAway(number) && isAwaited(number));
-  return away.length === 0 ? undefined : awayText(away, isPending);
+  return away.length === 0 ? undefined : unreachableNodesAdvice(away, isPending);
 }
 
 /**
  * The message for an operator when a majority of the nodes is unreachable, so that the cluster cannot even remove them.
  * Undefined while a majority is reachable.
  */
-export function lostMajorityText(nodes: readonly AwayNode[], isAway: (node: number) => boolean): string | undefined {
+export function lostMajorityText(nodes: readonly NodeSummary[], isAway: (node: number) => boolean): string | undefined {
   const voters = serversOf(nodes.filter(({ standing }) => standing === 'member')).map(([first]) => first);
   const away = voters.filter(({ number }) => isAway(number));
   const lacking = Math.floor(voters.length / 2) + 1 - (voters.length - away.length);
   if (lacking <= 0) return undefined;
   const which = away.length === lacking ? (lacking === 1 ? 'it' : 'them') : `${lacking} of them`;
-  return `${namesOf(away)} cannot be reached, and without a majority of its nodes a cluster can neither change nor remove any: bring ${which} back. If that is impossible: memdb salvage saves what is left for a new cluster`;
+  return `${formatNodeList(away)} cannot be reached, and without a majority of its nodes a cluster can neither change nor remove any: bring ${which} back. If that is impossible: memdb salvage saves what is left for a new cluster`;
 }
 
-function awayText(nodes: readonly AwayNode[], isPending: boolean): string {
+function unreachableNodesAdvice(nodes: readonly NodeSummary[], isPending: boolean): string {
   const [one, them, are] = nodes.length === 1 ? [`${nodes[0].number}`, 'it', 'it is'] : ['NODE', 'them', 'they are'];
   const ways: string[] = [];
   // A joining node cannot be removed, since it is no member yet. A leaving one cannot be replaced.
   if (nodes.every(({ standing }) => standing !== 'joining')) ways.push(`memdb remove ${one}`);
   if (isPending) ways.push('memdb change abort');
   else if (nodes.every(({ standing }) => standing === 'member')) ways.push(`memdb replace ${one} and a new node`);
-  return `${namesOf(nodes)} cannot be reached: bring ${them} back, or, if ${are} gone for good, ${ways.join(', or ')}`;
+  return `${formatNodeList(nodes)} cannot be reached: bring ${them} back, or, if ${are} gone for good, ${ways.join(', or ')}`;
 }
 
-function namesOf(nodes: readonly AwayNode[]): string {
-  const names = nodes.slice(0, NAMED_MAX).map(({ number, address }) => `node ${number} (${address})`);
-  if (nodes.length > NAMED_MAX) names.push(`${nodes.length - NAMED_MAX} more`);
+function formatNodeList(nodes: readonly NodeSummary[]): string {
+  const names = nodes.slice(0, NODES_LISTED_MAX).map(({ number, address }) => `node ${number} (${address})`);
+  if (nodes.length > NODES_LISTED_MAX) names.push(`${nodes.length - NODES_LISTED_MAX} more`);
   return names.join(', ');
 }

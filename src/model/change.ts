@@ -17,14 +17,14 @@ export const NUMBER_MAX: bigint = 2n ** 63n - 1n;
 const SMALL_NUMBER_MAX = 999_999_999_999_999;
 
 /** The operands of an add that needs bigint arithmetic, because its amount is large or its result has bounds. */
-export type WideAdd = Omit<KeyChange['effect'] & { readonly kind: 'add' }, 'kind'>;
+export type BigIntAdd = Omit<KeyChange['effect'] & { readonly kind: 'add' }, 'kind'>;
 
-const FIXED_BYTES = 4;
-const FLAG = 16;
-const AMOUNTS_BYTES = 24;
+const CHANGE_HEADER_BYTES = 4;
+const MODIFIER_FLAG_BIT = 16;
+const ADD_OPERANDS_BYTES = 24;
 const TWO_32 = 4294967296;
-const SIGN = 0x80000000;
-const ONES = 0xffffffff;
+const INT32_SIGN_BIT = 0x80000000;
+const UINT32_ALL_ONES = 0xffffffff;
 
 /**
  * A reusable, zero-copy form of `KeyChange`. It represents every write to a key that goes through Paxos, including
@@ -43,7 +43,7 @@ export class Change {
   readonly value: Span = new Span();
   /** The amount that the effect `add` adds. Ignored if `wide` holds bigint operands instead. */
   amount = 0;
-  wide: WideAdd | undefined = undefined;
+  wide: BigIntAdd | undefined = undefined;
   /** The key's new expiry in Unix milliseconds, if `expiry` is `Expiry.at`. */
   expiresAtMs = 0;
   unlessSet = false;
@@ -103,7 +103,7 @@ export class Change {
 
   /** Decodes the common kinds of change without allocating. Returns false for a rare or malformed one. */
   #readFastPath(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
-    let at = start + FIXED_BYTES;
+    let at = start + CHANGE_HEADER_BYTES;
     if (at > end) return false;
     const { condition, effect, expiry, returns } = this.reset(
       bytes[start],
@@ -127,15 +127,16 @@ export class Change {
       this.expiresAtMs = readCounter(view, at);
       at += 8;
     }
-    if (effect === Effect.add) return at + AMOUNTS_BYTES === end && this.#readSmallAdd(view, at);
+    if (effect === Effect.add) return at + ADD_OPERANDS_BYTES === end && this.#readSmallAdd(view, at);
     if (effect >= Effect.put) at += this.value.point(bytes, view, at, end - at).length;
     return at === end;
   }
 
   #readSmallAdd(view: DataView, at: number): boolean {
     this.amount = view.getUint32(at, true) + view.getInt32(at + 4, true) * TWO_32;
-    const hasNoLeast = view.getUint32(at + 8, true) === 0 && view.getUint32(at + 12, true) === SIGN;
-    const hasNoMost = view.getUint32(at + 16, true) === ONES && view.getUint32(at + 20, true) === SIGN - 1;
+    const hasNoLeast = view.getUint32(at + 8, true) === 0 && view.getUint32(at + 12, true) === INT32_SIGN_BIT;
+    const hasNoMost =
+      view.getUint32(at + 16, true) === UINT32_ALL_ONES && view.getUint32(at + 20, true) === INT32_SIGN_BIT - 1;
     return hasNoLeast && hasNoMost && Math.abs(this.amount) <= SMALL_NUMBER_MAX;
   }
 
@@ -143,17 +144,17 @@ export class Change {
   get bytes(): number {
     const { condition } = this;
     const compared = condition === Condition.stamp ? STAMP_BYTES : condition >= Condition.value ? 4 : 0;
-    const rest = (this.expiry === Expiry.at ? 8 : 0) + (this.effect === Effect.add ? AMOUNTS_BYTES : 0);
-    return FIXED_BYTES + compared + this.compared.length + rest + this.value.length;
+    const rest = (this.expiry === Expiry.at ? 8 : 0) + (this.effect === Effect.add ? ADD_OPERANDS_BYTES : 0);
+    return CHANGE_HEADER_BYTES + compared + this.compared.length + rest + this.value.length;
   }
 
   write(bytes: Uint8Array, view: DataView, start: number): void {
     const { condition, wide } = this;
     bytes[start] = condition;
-    bytes[start + 1] = this.effect | (wide?.saturates === true ? FLAG : 0);
-    bytes[start + 2] = this.expiry | (this.unlessSet ? FLAG : 0);
+    bytes[start + 1] = this.effect | (wide?.saturates === true ? MODIFIER_FLAG_BIT : 0);
+    bytes[start + 2] = this.expiry | (this.unlessSet ? MODIFIER_FLAG_BIT : 0);
     bytes[start + 3] = this.returns;
-    let at = start + FIXED_BYTES;
+    let at = start + CHANGE_HEADER_BYTES;
     if (condition === Condition.stamp) {
       writeStamp(view, at, this.stampCounter, this.stampNode);
       at += STAMP_BYTES;

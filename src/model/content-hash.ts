@@ -3,7 +3,7 @@ const PRIME_2 = 0x85ebca77;
 const PRIME_3 = 0xc2b2ae3d;
 const PRIME_4 = 0x27d4eb2f;
 /** From this length on, a native copy followed by hashing is faster than doing both in one pass. */
-const TWO_PASSES_BYTES = 2048;
+const COPY_THEN_HASH_MIN_BYTES = 2048;
 
 /**
  * XXH32 (Yann Collet, xxHash specification 0.1.1) with seed 0 over `view[start, end)`, where `end - start` is a
@@ -41,7 +41,7 @@ export function contentHash(view: DataView, start: number, end: number): number 
  * overlap. Hot path: once for each write, measured by `bench/micro/storage.ts`.
  */
 export function copyHashed(view: DataView, start: number, source: DataView, from: number, length: number): number {
-  if (length >= TWO_PASSES_BYTES) return copyThenHash(view, start, source, from, length);
+  if (length >= COPY_THEN_HASH_MIN_BYTES) return copyThenHash(view, start, source, from, length);
   let a = mixLane((PRIME_1 + PRIME_2) | 0, view.getInt32(start, true));
   let b = mixLane(PRIME_2 | 0, view.getInt32(start + 4, true));
   let c = mixLane(0, view.getInt32(start + 8, true));
@@ -69,14 +69,14 @@ export function copyHashed(view: DataView, start: number, source: DataView, from
     a = mixLane(a, copyWord(view, at, source, next));
     b = mixLane(b, copyWord(view, at + 4, source, next + 4));
     c = mixLane(c, copyWord(view, at + 8, source, next + 8));
-    d = mixLane(d, copyRest(view, at + 12, source, next + 12, rest - 12));
+    d = mixLane(d, copyTrailingBytes(view, at + 12, source, next + 12, rest - 12));
   }
   let hash = (mergeLanes(a, b, c, d) + 16 + ((length + 3) & ~3)) | 0;
   if (rest <= 12) {
     for (const wordsEnd = at + (rest & 12); at < wordsEnd; at += 4, next += 4) {
       hash = mixTailWord(hash, copyWord(view, at, source, next));
     }
-    if ((rest & 3) !== 0) hash = mixTailWord(hash, copyRest(view, at, source, next, rest & 3));
+    if ((rest & 3) !== 0) hash = mixTailWord(hash, copyTrailingBytes(view, at, source, next, rest & 3));
   }
   return avalanche(hash);
 }
@@ -96,7 +96,7 @@ function copyWord(view: DataView, at: number, source: DataView, from: number): n
 }
 
 /** Copies the last one to three bytes as one 32-bit word, padded with zeros, and returns that word. */
-function copyRest(view: DataView, at: number, source: DataView, from: number, count: number): number {
+function copyTrailingBytes(view: DataView, at: number, source: DataView, from: number, count: number): number {
   let word = source.getUint8(from);
   if (count >= 2) word |= source.getUint8(from + 1) << 8;
   if (count === 3) word |= source.getUint8(from + 2) << 16;

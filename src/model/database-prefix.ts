@@ -7,18 +7,20 @@ export const DATABASES = 16;
  * The keys of databases 1 to 15 begin with these three bytes and their number. No UTF-8 text begins with them, and
  * hardly any other key.
  */
-const [FIRST, SECOND, THIRD] = [0xff, 0x64, 0x62];
+const [PREFIX_BYTE_0, PREFIX_BYTE_1, PREFIX_BYTE_2] = [0xff, 0x64, 0x62];
 export const DATABASE_PREFIX_BYTES = 4;
 
 export function databaseKeyPrefix(database: number): Uint8Array {
-  return database === 0 ? new Uint8Array(0) : Uint8Array.of(FIRST, SECOND, THIRD, database);
+  return database === 0 ? new Uint8Array(0) : Uint8Array.of(PREFIX_BYTE_0, PREFIX_BYTE_1, PREFIX_BYTE_2, database);
 }
 
 /** The number of the Redis database that a key belongs to, read from the key's prefix; 0 if it has none. Hot path. */
 export function databaseAt(view: DataView, start: number, length: number): number {
-  if (length < DATABASE_PREFIX_BYTES || view.getUint8(start) !== FIRST) return 0;
+  if (length < DATABASE_PREFIX_BYTES || view.getUint8(start) !== PREFIX_BYTE_0) return 0;
   const database = view.getUint8(start + 3);
-  return view.getUint8(start + 1) === SECOND && view.getUint8(start + 2) === THIRD && database < DATABASES
+  return view.getUint8(start + 1) === PREFIX_BYTE_1 &&
+    view.getUint8(start + 2) === PREFIX_BYTE_2 &&
+    database < DATABASES
     ? database
     : 0;
 }

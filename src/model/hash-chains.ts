@@ -29,7 +29,7 @@ export class HashChains<T extends Chained<T>> {
   }
 
   /** True if there is certainly no item with this hash; false if there may be one. Hot path. */
-  hasNone(hash: number): boolean {
+  isBucketEmpty(hash: number): boolean {
     return this.size === 0 || this.#buckets[hash & this.#mask] === undefined;
   }
 

@@ -22,7 +22,7 @@ export interface LamportClockOptions {
  * How many timestamps the clock reserves on disk at a time (one "lease"). 2^24 last for minutes at full load, and allow
  * half a billion restarts before counters reach 2^53.
  */
-export const LEASE_AHEAD = 16_777_216;
+export const TIMESTAMPS_PER_LEASE = 16_777_216;
 /** Upper limit for a Lamport counter sent by a client, so that a broken client cannot exhaust the clock's range. */
 export const CLIENT_COUNTER_MAX: number = 2 ** 52;
 /** How far one client frame may move the clock. */
@@ -42,7 +42,7 @@ export class LamportClock {
   }
 
   /** Whether the durably reserved range of timestamps (the lease) still has one left to issue. */
-  get leased(): boolean {
+  get canIssueTimestamp(): boolean {
     return this.current < this.#leaseEnd;
   }
 
@@ -68,11 +68,11 @@ export class LamportClock {
     const counter = Math.max(watermark, this.current) + 1;
     if (counter > this.#leaseEnd) {
       this.observe(watermark);
-      this.extend();
+      this.extendLease();
       return 0;
     }
     this.current = counter;
-    if (this.#leaseEnd - counter < LEASE_AHEAD / 2) this.extend();
+    if (this.#leaseEnd - counter < TIMESTAMPS_PER_LEASE / 2) this.extendLease();
     return counter;
   }
 
@@ -82,7 +82,7 @@ export class LamportClock {
   hasStamps(watermark: number, count: number): boolean {
     if (Math.max(watermark, this.current) + count <= this.#leaseEnd) return true;
     this.observe(watermark);
-    this.extend();
+    this.extendLease();
     return false;
   }
 
@@ -90,15 +90,15 @@ export class LamportClock {
    * Durably reserves more timestamps, and calls `done` once one can be issued. Does nothing if a reservation is already
    * in progress.
    */
-  extend(done?: () => void): void {
+  extendLease(done?: () => void): void {
     if (this.#leasing) return;
     this.#leasing = true;
-    const end = this.current + LEASE_AHEAD;
+    const end = this.current + TIMESTAMPS_PER_LEASE;
     this.#lease(end, () => {
       this.#leasing = false;
       this.#leaseEnd = end;
-      if (this.leased) done?.();
-      else this.extend(done);
+      if (this.canIssueTimestamp) done?.();
+      else this.extendLease(done);
     });
   }
 }

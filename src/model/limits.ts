@@ -37,7 +37,7 @@ export const PEER_REPLY_BYTES_MAX: number = maxReplyFrameBytes(VALUE_BYTES_HARD_
 /**
  * Once this many replication frames to a peer are unacknowledged, small batches of records are held back and merged.
  */
-export const STREAM_FRAMES_EAGER = 4;
+export const STREAM_FRAMES_BEFORE_BATCHING = 4;
 
 /** The most refused records that one replication acknowledgement (`streamAck`) lists: 20 bytes each, so 80 KiB. */
 export const STREAM_REFUSALS_MAX = 4096;
@@ -80,7 +80,7 @@ export const LOOKAHEAD_FRAMES_MIN = 4;
  * Keys are prefetched only if the store holds at least this many. Fewer fit in the processor's cache anyway: 20,000
  * records of 140 bytes are 3 MB.
  */
-export const WARM_KEYS_MIN = 20_000;
+export const PREFETCH_STORED_KEYS_MIN = 20_000;
 
 /**
  * A connection is closed if it reads none of its pending output for this long, or stalls in the middle of sending a
@@ -92,7 +92,7 @@ export const SESSION_STALL_MS = 30_000;
  * How often to send a keep-alive to a peer while a large frame from it is still arriving. Shorter than the peer's ping
  * interval (`link-watch.ts`).
  */
-export const SLOW_FRAME_MS = 250;
+export const SLOW_FRAME_KEEPALIVE_MS = 250;
 
 /** How often connections are checked for timeouts and stalls. */
 export const SESSION_SWEEP_MS = 500;
@@ -215,7 +215,7 @@ export const TRANSFER_LIST_VERSIONS = 4096;
 export const TRANSFER_LIST_SLICES = 64;
 
 /** Partitions that a node receives at once: one waits for its source's disk while another one's page is in flight. */
-export const TRANSFER_FILLS_MAX = 4;
+export const INCOMING_TRANSFERS_MAX = 4;
 
 /** Default rate at which a node receives transfers: 128 pages a second, an eighth of a core. */
 export const TRANSFER_BYTES_PER_SECOND: number = 32 * 1024 * 1024;
@@ -287,7 +287,7 @@ export const SCAN_REPLY_VERSIONS = 8192;
  * Timing of purges, which erase tombstones and expired values. Simulations shorten these times. The `…ShortMs` values
  * apply while memory is low.
  */
-export interface PurgePace {
+export interface PurgeTiming {
   /** How often a node looks for partitions to purge. */
   readonly tickMs: number;
   /** A partition is purged at most this often, since each purge takes messages and a record. */
@@ -305,7 +305,7 @@ export interface PurgePace {
   readonly remembersMs: number;
   readonly remembersShortMs: number;
 }
-export const PURGE_PACE: PurgePace = {
+export const PURGE_TIMING: PurgeTiming = {
   tickMs: 100,
   intervalMs: 2000,
   intervalShortMs: 500,
@@ -379,7 +379,7 @@ export const EXPIRY_SLOTS_PER_TICK = 4096;
 /** The most expired values that a node deletes early (before the periodic purge) in one tick: 25,000 a second. */
 export const EXPIRY_REMOVED_PER_TICK = 512;
 /** An expired record above this size is worth deleting early, to free its memory. A smaller one waits for its purge. */
-export const EXPIRED_LONG_BYTES = 256;
+export const EXPIRED_EARLY_DELETE_BYTES = 256;
 
 /**
  * Target duration of one background checksum pass (the scrub) over all memory and files. A pass takes longer if the
@@ -446,7 +446,7 @@ export const SERIAL_BATCH_IDS_MAX = 255;
  * How many operation ids a Paxos-managed key usually keeps to deduplicate retries (63 × 28 bytes = 1.7 KiB). Each
  * queued operation allows `SERIAL_REMEMBERED_PER_WAITING` more. `serial/id-retention.ts` has the whole rule.
  */
-export const SERIAL_REMEMBERED = 63;
+export const SERIAL_REMEMBERED_IDS = 63;
 export const SERIAL_REMEMBERED_PER_WAITING = 4;
 /**
  * An id in a key's deduplication list counts as old after one to two times this long. A key keeps at most 8 old ids
@@ -499,7 +499,7 @@ export const SERIAL_CONTENDED_MS = 1000;
  * How long a key's first Paxos proposal, which needs all replicas, waits at least for the rest once a majority has
  * accepted it: a few syncs of a busy disk.
  */
-export const SERIAL_OPENING_WAIT_MS = 8;
+export const SERIAL_FIRST_PROPOSAL_WAIT_MS = 8;
 /** Bounds of a preempted proposer's randomized exponential backoff. A round takes about 1 ms. */
 export const SERIAL_BACKOFF_MS_MIN = 2;
 export const SERIAL_BACKOFF_MS_MAX = 100;
@@ -507,12 +507,12 @@ export const SERIAL_BACKOFF_MS_MAX = 100;
  * A Paxos phase that is unanswered after this long begins again in a new ballot, if another replica can be asked. The
  * timeout then doubles up to the maximum, since disks may take seconds to sync.
  */
-export const SERIAL_PHASE_MS = 500;
-export const SERIAL_PHASE_MS_MAX = 16_000;
+export const SERIAL_PHASE_TIMEOUT_MS = 500;
+export const SERIAL_PHASE_TIMEOUT_MS_MAX = 16_000;
 /**
  * How many Paxos-managed keys on which this replica is behind are caught up per tick. Each takes a full Paxos round.
  */
-export const SERIAL_SETTLE_KEYS_PER_TICK = 8;
+export const SERIAL_CATCH_UP_KEYS_PER_TICK = 8;
 /**
  * The most Paxos-managed keys that a replica tracks as needing catch-up: usually 200 bytes each, and 4 MiB in all with
  * keys of 4 KiB.
@@ -520,7 +520,7 @@ export const SERIAL_SETTLE_KEYS_PER_TICK = 8;
 export const SERIAL_LAGGING_KEYS_MAX = 1024;
 /**
  * A replica that is behind on a key starts a catch-up Paxos round after this long, times its rank in the preference
- * list. By then a live proposer has finished (`SERIAL_PHASE_MS`), and so has the round of a replica of earlier rank.
+ * list. By then a live proposer has finished (`SERIAL_PHASE_TIMEOUT_MS`), and so has the round of a replica of earlier rank.
  */
 export const SERIAL_LAGGING_AFTER_MS = 1000;
 
@@ -581,10 +581,10 @@ export const WATCH_STEP_BYTES: number = 4 * 1024 * 1024;
 export const WATCH_STEP_BYTES_MAX: number = 32 * 1024 * 1024;
 /**
  * How many keys the change feed reads concurrently at the start of a batch. Later groups of reads grow up to
- * `WATCH_READS_WAVE`, which is 8 ms of work.
+ * `WATCH_CONCURRENT_READS_MAX`, which is 8 ms of work.
  */
-export const WATCH_READS_FIRST = 16;
-export const WATCH_READS_WAVE = 2048;
+export const WATCH_CONCURRENT_READS_INITIAL = 16;
+export const WATCH_CONCURRENT_READS_MAX = 2048;
 /**
  * Once the change feed's replies for one batch total this many bytes, the remaining watchers wait for the next batch.
  */

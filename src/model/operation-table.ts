@@ -44,7 +44,7 @@ export interface Operation {
 type Row = readonly [requiredRole: RequiredRole, part: HandlerComponent, effect?: 'reads' | 'writes'];
 
 /** Every operation of the protocol. A new one needs a line here, and a case in the component that handles it. */
-const ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
+const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
   get: ['client', 'keys', 'reads'],
   set: ['client', 'keys', 'writes'],
   delete: ['client', 'keys', 'writes'],
@@ -119,9 +119,11 @@ const ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
 };
 
 /** All operations, in the order of the table. */
-export const OPERATIONS: readonly Operation[] = Object.entries(ROWS).map(([name, [requiredRole, part, effect]]) => {
-  return { name, opcode: Opcode[name as keyof typeof Opcode], requiredRole, part, effect };
-});
+export const OPERATIONS: readonly Operation[] = Object.entries(OPERATION_ROWS).map(
+  ([name, [requiredRole, part, effect]]) => {
+    return { name, opcode: Opcode[name as keyof typeof Opcode], requiredRole, part, effect };
+  },
+);
 
 const BY_OPCODE: readonly (Operation | undefined)[] = Array.from({ length: 256 }, (_, opcode) =>
   OPERATIONS.find((operation) => operation.opcode === opcode),
@@ -143,17 +145,17 @@ export function isRead(opcode: number): boolean {
   return BY_OPCODE[opcode]?.effect === 'reads';
 }
 
-const LEVELS = Object.fromEntries(Object.entries(Consistency).map(([name, level]) => [level, name]));
+const CONSISTENCY_NAMES = Object.fromEntries(Object.entries(Consistency).map(([name, level]) => [level, name]));
 
 /** The name of a consistency in logs and metrics; undefined for an invalid one. */
-export function levelName(level: number): string | undefined {
-  return LEVELS[level];
+export function consistencyName(level: number): string | undefined {
+  return CONSISTENCY_NAMES[level];
 }
 
 /**
  * The consistency level of a request, given the first byte of its body (`selector`). A `quorumGet` uses that byte for
  * its number of replies, and always counts as `quorum`. Hot path.
  */
-export function levelOf(opcode: number, selector: number): number {
+export function consistencyOfRequest(opcode: number, selector: number): number {
   return opcode === Opcode.quorumGet ? Consistency.quorum : selector;
 }

@@ -13,7 +13,7 @@ interface Place {
  * Validates a node's zone and host names: returns an error message, or undefined if both are valid. A name that the
  * cluster already uses is always accepted.
  */
-export function placeRefusal(
+export function zoneOrHostNameError(
   { nodes }: { readonly nodes: readonly Place[] },
   zone: string,
   host: string,

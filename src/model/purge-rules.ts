@@ -8,14 +8,14 @@ import {
 } from '@memdb/protocol';
 import { fillSerialHead, highestRemembered, NO_BASE, SerialHead } from '@memdb/protocol/internal';
 import { kindOf, RecordKind, recordCounter, recordKindLength, recordNode } from './record.js';
-import { absentFromMs, NEVER_ABSENT, readHead } from './serial-record.js';
+import { absentFromMs, NEVER_ABSENT, readSerialHead } from './serial-record.js';
 
 /**
  * A purge watermark (docs/design/replication.md#purging-deletions) covers a key that is deleted, or expired by the
  * watermark's cutoff, if the stamp is at or below it. For a serial key, the ballot and the operation ids count too.
  */
 
-const HEAD = new SerialHead();
+const SCRATCH_HEAD = new SerialHead();
 
 /**
  * Whether the record at `view[offset]` is a deletion or an expired value covered by the purge watermark (the bound up
@@ -24,7 +24,10 @@ const HEAD = new SerialHead();
 export function isRecordPurgedBy(watermark: WireFloor, view: DataView, offset: number): boolean {
   const kind = kindOf(recordKindLength(view, offset));
   if (kind === RecordKind.serial) {
-    return watermark.serial !== undefined && isHeadPurgedBy(watermark, HEAD, view, readHead(HEAD, view, offset));
+    return (
+      watermark.serial !== undefined &&
+      isHeadPurgedBy(watermark, SCRATCH_HEAD, view, readSerialHead(SCRATCH_HEAD, view, offset))
+    );
   }
   if (compareStamps(recordCounter(view, offset), recordNode(view, offset), watermark.counter, watermark.node) > 0)
     return false;
@@ -39,7 +42,7 @@ export function isRecordPurgedBy(watermark: WireFloor, view: DataView, offset: n
 export function isRecordErasableBy(watermark: WireFloor, view: DataView, offset: number): boolean {
   if (!isRecordPurgedBy(watermark, view, offset)) return false;
   const isSerial = kindOf(recordKindLength(view, offset)) === RecordKind.serial;
-  return !isSerial || HEAD.promisedCounter < (watermark.serial?.counter ?? 0);
+  return !isSerial || SCRATCH_HEAD.promisedCounter < (watermark.serial?.counter ?? 0);
 }
 
 /**
@@ -48,7 +51,7 @@ export function isRecordErasableBy(watermark: WireFloor, view: DataView, offset:
  */
 export function isStatePurgedBy(watermark: WireFloor, state: SerialState): boolean {
   if (watermark.serial === undefined || state.accepted.counter === 0) return false;
-  return isHeadPurgedBy(watermark, fillSerialHead(HEAD, state), viewOf(state.operations), 0);
+  return isHeadPurgedBy(watermark, fillSerialHead(SCRATCH_HEAD, state), viewOf(state.operations), 0);
 }
 
 function isHeadPurgedBy({ serial, cutoffMs }: WireFloor, head: SerialHead, view: DataView, at: number): boolean {

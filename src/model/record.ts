@@ -68,25 +68,25 @@ export function nameHash(namespace: number, key: Uint8Array, seed: number): numb
 }
 
 /** Whether a record of this kind holds a Paxos acceptor's state, for a key or for a counter. Hot path. */
-export function isConsensus(kind: number): boolean {
+export function isPaxosRecordKind(kind: number): boolean {
   return kind === RecordKind.serial || kind === RecordKind.register;
 }
 
 /** The record kind that stores a Paxos acceptor's state for a key or for a counter, depending on `namespace`. */
-export function consensusKind(namespace: number): RecordKind {
+export function paxosRecordKindOf(namespace: number): RecordKind {
   return namespace === Namespace.counter ? RecordKind.register : RecordKind.serial;
 }
 
 /** Whether a record of this kind is a value, a tombstone, or the Paxos state of a key or counter. Hot path. */
 export function isVersion(kind: number): boolean {
-  return kind === RecordKind.value || kind === RecordKind.tombstone || isConsensus(kind);
+  return kind === RecordKind.value || kind === RecordKind.tombstone || isPaxosRecordKind(kind);
 }
 
 /**
  * Whether records of this kind are indexed, and exchanged with peers: versions of keys and registers, and entries of
  * counters. All other kinds are local to a node. Hot path.
  */
-export function isData(kind: number): boolean {
+export function isReplicatedKind(kind: number): boolean {
   return kind >= RecordKind.value && kind !== RecordKind.meta && kind <= RecordKind.register;
 }
 
@@ -161,7 +161,7 @@ export const ENTRY_VALUE_BYTES = 16;
  * Whether a record is a well-formed counter entry: its key and value have valid lengths, and the node number in its key
  * equals `node`, the record's writer.
  */
-export function isEntryShape(
+export function isWellFormedCounterEntry(
   view: DataView,
   keyStart: number,
   keyLength: number,
@@ -180,7 +180,7 @@ export function isSupportedRecord(view: DataView, offset: number): boolean {
   const kind = kindOf(kindLength);
   if (flags === 0 && kind < RecordKind.serial) return true;
   const keyLength = recordKeyLength(view, offset);
-  if (isConsensus(kind)) {
+  if (isPaxosRecordKind(kind)) {
     const end = offset + lengthOf(kindLength);
     const body = offset + RECORD_HEADER_BYTES + keyLength;
     if (flags !== 0 || !isSerialState(view, body, end, recordCounter(view, offset))) return false;
@@ -189,7 +189,7 @@ export function isSupportedRecord(view: DataView, offset: number): boolean {
   if (kind === RecordKind.counterEntry) {
     const keyStart = offset + RECORD_HEADER_BYTES;
     const valueLength = lengthOf(kindLength) - RECORD_HEADER_BYTES - keyLength;
-    return flags === 0 && isEntryShape(view, keyStart, keyLength, recordNode(view, offset), valueLength);
+    return flags === 0 && isWellFormedCounterEntry(view, keyStart, keyLength, recordNode(view, offset), valueLength);
   }
   if (flags !== RecordFlag.expires || kindOf(kindLength) !== RecordKind.value) return false;
   return (

@@ -1,7 +1,7 @@
 import { SERIAL_FIXED_BYTES, SerialContent, serialContent, serialExpiresAtMs } from '@memdb/protocol';
 import { NO_BASE, SerialHead } from '@memdb/protocol/internal';
 import {
-  isConsensus,
+  isPaxosRecordKind,
   kindOf,
   RECORD_HEADER_BYTES,
   RecordKind,
@@ -15,7 +15,7 @@ import {
 /**
  * Offset of the Paxos state within the record at `offset`. Clamped to `view`, since the key's length may be corrupted.
  */
-export function serialBodyAt(view: DataView, offset: number): number {
+export function serialStateOffset(view: DataView, offset: number): number {
   return Math.min(offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset), view.byteLength - SERIAL_FIXED_BYTES);
 }
 
@@ -23,16 +23,16 @@ export function serialBodyAt(view: DataView, offset: number): number {
  * Decodes the Paxos state of the record at `offset` into `head`, and returns the offset of the record's list of
  * operation ids. Hot path.
  */
-export function readHead(head: SerialHead, view: DataView, offset: number): number {
-  return head.read(view, serialBodyAt(view, offset), recordCounter(view, offset), recordNode(view, offset));
+export function readSerialHead(head: SerialHead, view: DataView, offset: number): number {
+  return head.read(view, serialStateOffset(view, offset), recordCounter(view, offset), recordNode(view, offset));
 }
 
-const HEAD = new SerialHead();
+const SCRATCH_HEAD = new SerialHead();
 
 /** Decodes the Paxos state of the record at `offset` into a shared object, which the next call overwrites. Hot path. */
-export function headAt(view: DataView, offset: number): SerialHead {
-  readHead(HEAD, view, offset);
-  return HEAD;
+export function readSharedSerialHead(view: DataView, offset: number): SerialHead {
+  readSerialHead(SCRATCH_HEAD, view, offset);
+  return SCRATCH_HEAD;
 }
 
 /**
@@ -46,14 +46,14 @@ export function isFirm(head: SerialHead): boolean {
 /** Whether the record at `offset` (plain or serial) holds a value, expired or not. */
 export function recordHasValue(view: DataView, offset: number): boolean {
   const kind = kindOf(recordKindLength(view, offset));
-  if (!isConsensus(kind)) return kind === RecordKind.value;
-  return serialContent(view, serialBodyAt(view, offset)) === SerialContent.value;
+  if (!isPaxosRecordKind(kind)) return kind === RecordKind.value;
+  return serialContent(view, serialStateOffset(view, offset)) === SerialContent.value;
 }
 
 /** When the value of a plain or serial record expires, in Unix milliseconds; 0 for never. */
 export function valueExpiresAtMs(view: DataView, offset: number): number {
-  if (!isConsensus(kindOf(recordKindLength(view, offset)))) return recordExpiresAtMs(view, offset);
-  return serialExpiresAtMs(view, serialBodyAt(view, offset));
+  if (!isPaxosRecordKind(kindOf(recordKindLength(view, offset)))) return recordExpiresAtMs(view, offset);
+  return serialExpiresAtMs(view, serialStateOffset(view, offset));
 }
 
 /** Sentinel result of `absentFromMs` for a record that is neither a deletion nor expiring, and so is never purged. */
@@ -64,6 +64,6 @@ export function absentFromMs(kind: number, view: DataView, offset: number): numb
   if (kind === RecordKind.value) return recordExpiresAtMs(view, offset) || NEVER_ABSENT;
   if (kind === RecordKind.tombstone) return 0;
   if (kind !== RecordKind.serial) return NEVER_ABSENT;
-  const body = serialBodyAt(view, offset);
+  const body = serialStateOffset(view, offset);
   return serialContent(view, body) === SerialContent.value ? serialExpiresAtMs(view, body) || NEVER_ABSENT : 0;
 }

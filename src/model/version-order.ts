@@ -1,5 +1,5 @@
 import { compareStamps } from '@memdb/protocol';
-import { isConsensus, RecordKind } from './record.js';
+import { isPaxosRecordKind, RecordKind } from './record.js';
 
 /**
  * Orders two versions of a key: above 0 if the first is newer. A serial (Paxos) version beats every plain one, and its
@@ -16,8 +16,8 @@ export function compareVersions(
   otherNode: number,
   otherKind: number,
 ): number {
-  if (kind !== otherKind && (isConsensus(kind) || isConsensus(otherKind))) {
-    return isConsensus(kind) ? 1 : -1;
+  if (kind !== otherKind && (isPaxosRecordKind(kind) || isPaxosRecordKind(otherKind))) {
+    return isPaxosRecordKind(kind) ? 1 : -1;
   }
   const order = compareStamps(counter, node, otherCounter, otherNode);
   if (order !== 0 || kind === otherKind) return order;

@@ -6,13 +6,13 @@ import type { NodeState } from './status.js';
  * Consecutive failed checks (one per second) before this node's address is reported unreachable. A running member
  * dials at least every four seconds.
  */
-const CHECKS_MIN = 6;
+const FAILED_CHECKS_BEFORE_WARNING = 6;
 
 /**
  * Notices that other nodes cannot dial the address that this node advertises, as when a container publishes too few
  * ports. Every member connects to every other, so a member that answers this node must also have connected to it.
  */
-export class AddressWatch {
+export class AddressReachabilityCheck {
   /** A message for the operator if peers cannot dial this node's address; otherwise undefined. */
   problem: string | undefined;
   readonly #node: NodeState;
@@ -33,7 +33,7 @@ export class AddressWatch {
       ({ number, uuid }) => membership?.reachable(number) === true && !connected.has(uuid),
     );
     this.#absent = new Map(absent.map(({ number }) => [number, (this.#absent.get(number) ?? 0) + 1]));
-    const [member] = [...this.#absent].find(([, checks]) => checks >= CHECKS_MIN) ?? [];
+    const [member] = [...this.#absent].find(([, checks]) => checks >= FAILED_CHECKS_BEFORE_WARNING) ?? [];
     const problem =
       member === undefined
         ? undefined

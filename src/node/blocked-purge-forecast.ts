@@ -3,9 +3,9 @@ import type { Telemetry } from '../ports/telemetry.js';
 import type { LimitReading } from './limit-readings.js';
 
 /** Purging is reported as blocked only after this many checks, since every restart and transfer blocks it briefly. */
-const CHECKS_MIN = 5;
+const BLOCKED_CHECKS_BEFORE_REPORT = 5;
 /** Memory growth is measured over at most this many checks. */
-const CHECKS_MAX = 60;
+const GROWTH_WINDOW_CHECKS = 60;
 const MEMORY_LIMITS: readonly string[] = ['max_memory', 'log', 'container'];
 
 /** Estimates how long the memory lasts while deleted and expired keys cannot be purged. */
@@ -23,8 +23,8 @@ export class BlockedPurgeForecast {
   /** Updates the forecast of when memory will be full, from the current usage. Called once a second. */
   check(isBlocked: boolean, readings: readonly LimitReading[]): void {
     const now = readings.filter(({ name }) => MEMORY_LIMITS.includes(name));
-    this.#history = isBlocked ? [...this.#history, now].slice(-CHECKS_MAX) : [];
-    this.block = this.#history.length < CHECKS_MIN ? undefined : {};
+    this.#history = isBlocked ? [...this.#history, now].slice(-GROWTH_WINDOW_CHECKS) : [];
+    this.block = this.#history.length < BLOCKED_CHECKS_BEFORE_REPORT ? undefined : {};
     if (this.block === undefined) return;
     for (const { name, subject, used, max } of now) {
       const before = this.#history[0].find((reading) => reading.name === name)?.used ?? used;

@@ -7,14 +7,14 @@ import type { MajorityClock } from '../cluster/links/majority-clock.js';
 import type { PeerLinkContext } from '../cluster/links/peer-link.js';
 import { Transfers } from '../cluster/rebalance/transfers.js';
 import { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
-import { clusterSettingRefusal } from '../config/cluster-settings.js';
+import { clusterSettingError } from '../config/cluster-settings.js';
 import { Replica } from '../keys/replica.js';
-import { PURGE_PACE, WATCH_LIMITS } from '../model/limits.js';
+import { PURGE_TIMING, WATCH_LIMITS } from '../model/limits.js';
 import type { Operations } from '../server/operations.js';
 import { OperationsForWatches } from '../server/operations-for-watches.js';
 import { ReplicationComponents } from '../server/replication-components.js';
 import { Watches } from '../watch/watches.js';
-import { type NodeOptions, offeredFormat } from './options.js';
+import { highestAllowedFormatVersion, type NodeOptions } from './options.js';
 import type { NodeComponents } from './recovery.js';
 import { StorageShare } from './share.js';
 
@@ -63,7 +63,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   const { timers, random, telemetry, config, part } = ports;
   const { turn } = link;
   const { store, lamport, replies, held, identity } = components;
-  store.entries.begin(self, identity.generation);
+  store.entries.loadGenerations(self, identity.generation);
   const replica = new Replica(store, replies, held, topology.hashSeed);
   const records = new MemberRecords(store);
   const membership = new Membership({
@@ -96,7 +96,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     },
     describe: () => ({ ...options.describe(), epoch: link.epoch(), logEnd: store.syncedLsn }),
     seeds: config.cluster.seeds,
-    known: records.known,
+    known: records.savedMembers,
     voters: () => {
       const voters = votersOf(epochs.current);
       return epochs.current.nodes.filter(({ number }) => voters.includes(number)).map(({ uuid }) => uuid);
@@ -128,7 +128,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     eviction: config.storage.eviction === 'reject' ? undefined : store.bounds,
     generation: identity.generation,
     operationsMax: config.limits.serialOperationsMax ?? SERIAL_OPERATIONS_MAX,
-    purgePace: config.limits.purge ?? PURGE_PACE,
+    purgePace: config.limits.purge ?? PURGE_TIMING,
   });
   const watches = new Watches({
     ...common,
@@ -140,10 +140,10 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   const epochs = new Epochs({
     ...common,
     generation: identity.generation,
-    format: offeredFormat(config),
+    format: highestAllowedFormatVersion(config),
     onRefused: ports.onFatal,
     isPrepared: (next, onPrepared) => transfers.isPrepared(next, onPrepared),
-    onLogging: (next, lsn) => replication.onLogging(next, lsn),
+    onLogging: (next, lsn) => replication.beforeEpochIsLogged(next, lsn),
     onAccepted: () => reconfigurer.onAccepted(),
     onEpoch: (next) => {
       options.onEpoch(next);
@@ -177,13 +177,13 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   const reconfigurer = new Reconfigurer({
     ...common,
     epochs,
-    format: offeredFormat(config),
+    format: highestAllowedFormatVersion(config),
     addressOf: (node) => membership.addressOf(node),
     progress: () => transfers.progress(),
     isSurplus: part !== undefined && part.process > part.processes,
     isDiskless: config.storage.durability === 'none',
     isReleased: (entry) => transfers.isReleased(entry),
-    settingRefusal: clusterSettingRefusal,
+    settingRefusal: clusterSettingError,
   });
   const joining = (): string | undefined => {
     if (nodeOf(epochs.current, self)?.standing !== 'joining') return undefined;

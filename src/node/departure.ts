@@ -23,17 +23,17 @@ export function departureOf(number: number, last: WireTopology | undefined, isEm
     return {
       isOrderly: false,
       isEmpty,
-      message: `the change that was to admit this node was aborted; ${START_OVER}`,
+      message: `the change that was to admit this node was aborted; ${REJOIN_ADVICE}`,
     };
   }
   const why = number === 0 ? ', or has left it, or the change that was to admit it was aborted' : '';
-  const advice = isEmpty ? `it holds no data; ${START_OVER}` : `${KEEP}, then ${START_OVER}`;
+  const advice = isEmpty ? `it holds no data; ${REJOIN_ADVICE}` : `${KEEP_DIRECTORY_ADVICE}, then ${REJOIN_ADVICE}`;
   return { isOrderly: false, isEmpty, message: `this node was removed from the cluster${why}; ${advice}` };
 }
 
-const START_OVER = 'empty its data directory to join as a new node';
+const REJOIN_ADVICE = 'empty its data directory to join as a new node';
 /**
  * Advice to keep a removed node's data directory, since it may hold the only copy of writes made at consistency `one`.
  */
-const KEEP =
+const KEEP_DIRECTORY_ADVICE =
   'it did not hand over what it has, and its data directory may hold writes that no other node has: keep it until you have looked for them (memdb log dump FILE prints a file of its log)';

@@ -11,7 +11,7 @@ import type { PeerLink } from '../cluster/links/peer-link.js';
 import { isSameSecret } from '../model/same-secret.js';
 import { formatAddress } from '../ports/address.js';
 import type { Identity } from './identity.js';
-import { type NodeKeys, type NodeOptions, offeredFormat } from './options.js';
+import { highestAllowedFormatVersion, type NodeKeys, type NodeOptions } from './options.js';
 import type { NodeState } from './status.js';
 
 /** Handshake options for dialing a peer. Throws if there is no key of role `node`. */
@@ -25,7 +25,7 @@ export function dialingHandshake(node: NodeState, identity: Identity, options: N
     keyId: key.id,
     secret: key.secret,
     advertisedAddress: formatAddress(node.address),
-    ...common(node, identity, options),
+    ...commonHandshakeOptions(node, identity, options),
   };
 }
 
@@ -34,7 +34,7 @@ const REDIAL_PAUSE_MS = 200;
 /**
  * Limit on the total of all pauses between redials, so that they finish before peers close links with a removed key.
  */
-const REDIALS_MS = 2000;
+const REDIAL_PAUSES_TOTAL_MS_MAX = 2000;
 
 /** Redials the links whose authentication key was removed, one at a time, so that the node keeps its quorum. */
 export function redialWithCurrentKey(links: ReadonlySet<PeerLink>, options: NodeOptions): void {
@@ -44,7 +44,9 @@ export function redialWithCurrentKey(links: ReadonlySet<PeerLink>, options: Node
   });
   if (link === undefined) return;
   link.reset('its key was removed');
-  options.timers.start(Math.min(REDIAL_PAUSE_MS, REDIALS_MS / links.size), () => redialWithCurrentKey(links, options));
+  options.timers.start(Math.min(REDIAL_PAUSE_MS, REDIAL_PAUSES_TOTAL_MS_MAX / links.size), () =>
+    redialWithCurrentKey(links, options),
+  );
 }
 
 /** Handshake options for accepting a connection from a node or client. */
@@ -55,7 +57,7 @@ export function acceptingHandshake(node: NodeState, identity: Identity, options:
     isOfOtherRole: (role, keyId) => keys.secret(roleName(role), keyId) === undefined,
     nodeNumber: node.number,
     refuses: (peer) => peerRefusal(node, peer),
-    ...common(node, identity, options),
+    ...commonHandshakeOptions(node, identity, options),
   };
 }
 
@@ -85,11 +87,11 @@ function secretOf(keys: NodeKeys, role: Role, keyId: string): Uint8Array | undef
   return keys.secret(roleName(role), keyId) ?? (role === Role.client ? keys.secret('admin', keyId) : undefined);
 }
 
-function common(node: NodeState, { uuid, generation, bootNonce }: Identity, options: NodeOptions) {
+function commonHandshakeOptions(node: NodeState, { uuid, generation, bootNonce }: Identity, options: NodeOptions) {
   const features = (options.features ?? FEATURES_KNOWN) & ~(options.disk === undefined ? 0 : Feature.diskless);
   return {
     clusterId: node.topology?.clusterId ?? new Uint8Array(16),
-    features: features | featuresOfFormat(offeredFormat(options.config)),
+    features: features | featuresOfFormat(highestAllowedFormatVersion(options.config)),
     random: (bytes: Uint8Array) => options.random.fill(bytes),
     keyAgreement: options.keyAgreement,
     identity: parseUuid(uuid),

@@ -32,7 +32,7 @@ export function keyspaceOf(
   const { keys, tombstones, entries } = store.stats();
   return {
     databases: store.census
-      .take(nowMs)
+      .countsByDatabase(nowMs)
       .map((held) => ({ ...held, keys: scaled(held.keys), expiring: scaled(held.expiring) })),
     versions: scaled(keys + tombstones + entries),
   };

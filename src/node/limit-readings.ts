@@ -36,12 +36,19 @@ export interface LimitedComponents {
  * compaction needs space.
  */
 const DISK_LEFT_BYTES_MIN = 1e9;
-const NOT_EVICTED =
+const EVICTION_INSUFFICIENT_MESSAGE =
   'eviction frees too little, since counters and deletions that a dead node has not confirmed stay, and serial keys unless storage.eviction = "allkeys-lru"';
 
 /** Reads the current usage of every resource limit that applies to the node. */
 export function readLimits(node: LimitedComponents): LimitReading[] {
-  const readings = [memory(node), entries(node), log(node), disk(node), container(node), connections(node)];
+  const readings = [
+    memory(node),
+    readEntriesLimit(node),
+    readLogSizeLimit(node),
+    disk(node),
+    readContainerMemoryLimit(node),
+    readConnectionLimit(node),
+  ];
   return readings.filter((reading) => reading !== undefined);
 }
 
@@ -58,17 +65,17 @@ function memory({ store, evicts }: LimitedComponents): LimitReading | undefined 
   const max = store.bounds.memoryBytesMax;
   if (max === 0) return undefined;
   // Garbage is not counted as used, because compaction frees it when memory gets short.
-  const { heldBytes: used, versionBytes } = store.candidates;
+  const { heldBytes: used, averageRecordBytes } = store.candidates;
   return {
     ...{ name: 'max_memory', unit: 'bytes', used, max, evicts },
     subject: `storage.max_memory (${showBytes(max)})`,
     remedy: storageRemedy(evicts),
-    isFull: store.accountedBytes + versionBytes > max,
+    isFull: store.accountedBytes + averageRecordBytes > max,
     refusal: store.isShortOfMemory && !store.isFull ? 'memory-full' : undefined,
   };
 }
 
-function entries({ store, evicts }: LimitedComponents): LimitReading | undefined {
+function readEntriesLimit({ store, evicts }: LimitedComponents): LimitReading | undefined {
   const max = store.bounds.entriesMax;
   if (max === 0) return undefined;
   return {
@@ -82,11 +89,13 @@ function entries({ store, evicts }: LimitedComponents): LimitReading | undefined
 
 function storageRemedy(evicts: boolean): string {
   const raise = 'delete keys, or raise it and restart the node';
-  return evicts ? `${NOT_EVICTED}; ${raise}` : `${raise}; for a cache, set storage.eviction = "lru" or "allkeys-lru"`;
+  return evicts
+    ? `${EVICTION_INSUFFICIENT_MESSAGE}; ${raise}`
+    : `${raise}; for a cache, set storage.eviction = "lru" or "allkeys-lru"`;
 }
 
 /** Reads the usage of the log's maximum size, which follows from the fixed number of segments that it can address. */
-function log({ store }: LimitedComponents): LimitReading {
+function readLogSizeLimit({ store }: LimitedComponents): LimitReading {
   const { accountedBytes: used, unusedBytes } = store;
   return {
     ...{ name: 'log', unit: 'bytes', used, max: used + unusedBytes, evicts: false },
@@ -110,7 +119,7 @@ function disk({ store, disk }: LimitedComponents): LimitReading | undefined {
   };
 }
 
-function container({ process }: LimitedComponents): LimitReading | undefined {
+function readContainerMemoryLimit({ process }: LimitedComponents): LimitReading | undefined {
   const memory = process?.containerMemory();
   if (memory === undefined) return undefined;
   return {
@@ -125,7 +134,7 @@ function container({ process }: LimitedComponents): LimitReading | undefined {
  * Reads the usage of the connection limit. It applies to the native and the Redis port separately, so the busier
  * counts.
  */
-function connections({ server, redis, connectionsMax }: LimitedComponents): LimitReading {
+function readConnectionLimit({ server, redis, connectionsMax }: LimitedComponents): LimitReading {
   const clients = server.clientSessions.filter(({ role }) => role === Role.client).length;
   const used = Math.max(clients, redis()?.connections ?? 0);
   const max = connectionsMax();

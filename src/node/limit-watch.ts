@@ -4,7 +4,7 @@ import type { Telemetry } from '../ports/telemetry.js';
 import type { FailureCounts } from '../replies/failure-counts.js';
 import { type LimitedComponents, type LimitReading, readLimits } from './limit-readings.js';
 
-type State = LimitReport['state'];
+type LimitState = LimitReport['state'];
 
 /** A limit becomes `near` when this fraction of it is used, and stays so until usage falls below `CLEAR_FRACTION`. */
 const NEAR_FRACTION = 0.8;
@@ -12,9 +12,9 @@ const CLEAR_FRACTION = 0.75;
 /**
  * After a refused write a limit stays `reached` for this many checks (one per second), so that its state does not flap.
  */
-const REFUSAL_CHECKS = 10;
-const STATES: readonly State[] = ['ok', 'near', 'reached'];
-const LEVELS = { ok: 'info', near: 'warn', reached: 'error' } as const;
+const CHECKS_REACHED_AFTER_REFUSAL = 10;
+const STATES: readonly LimitState[] = ['ok', 'near', 'reached'];
+const LOG_LEVEL_BY_STATE = { ok: 'info', near: 'warn', reached: 'error' } as const;
 
 /** Reports which limits of a node are near or reached: in its status, its log and its metrics. */
 export class LimitWatch {
@@ -49,20 +49,20 @@ export class LimitWatch {
     this.#isLogIdle = lastLsn === this.#checkedLsn;
     this.#checkedLsn = lastLsn;
     for (const [code, counts] of Object.entries(this.#refused)) {
-      if (counts.push(this.#failures.total(code)) > REFUSAL_CHECKS) counts.shift();
+      if (counts.push(this.#failures.total(code)) > CHECKS_REACHED_AFTER_REFUSAL) counts.shift();
     }
     for (const limit of this.report()) {
       const { name, state, used, max } = limit;
       const before = this.#checked.get(name);
       this.#checked.set(name, limit);
-      if (before === undefined) this.#register(name);
+      if (before === undefined) this.#registerLimitGauges(name);
       if (state === (before?.state ?? 'ok')) continue;
       const message = limit.message || 'usage is below the limit again';
-      this.#telemetry.log(LEVELS[state], `limit-${state}`, { limit: name, used, max, message });
+      this.#telemetry.log(LOG_LEVEL_BY_STATE[state], `limit-${state}`, { limit: name, used, max, message });
     }
   }
 
-  #stateOf({ name, used, max, evicts, isFull, refusal, leftMin = 0 }: LimitReading): State {
+  #stateOf({ name, used, max, evicts, isFull, refusal, leftMin = 0 }: LimitReading): LimitState {
     const before = this.#checked.get(name)?.state ?? 'ok';
     if (refusal !== undefined && this.#failures.total(refusal) > this.#refused[refusal][0]) return 'reached';
     // A cache is full whenever writes are ahead of eviction. It is stuck only if the log gets no evictions.
@@ -72,7 +72,7 @@ export class LimitWatch {
     return used >= max * fraction || max - used < (leftMin * NEAR_FRACTION) / fraction ? 'near' : 'ok';
   }
 
-  #register(name: string): void {
+  #registerLimitGauges(name: string): void {
     const checked = (): LimitReport => this.#checked.get(name) as LimitReport;
     const labels = { limit: name };
     const help =
@@ -83,7 +83,7 @@ export class LimitWatch {
   }
 }
 
-function messageOf({ subject, remedy, unit, used, max }: LimitReading, state: State): string {
+function messageOf({ subject, remedy, unit, used, max }: LimitReading, state: LimitState): string {
   if (state === 'reached') {
     const refused = { bytes: 'writes', keys: 'writes of new keys', connections: 'new clients' }[unit];
     return `${subject} is reached, and ${refused} are refused: ${remedy}`;

@@ -27,11 +27,11 @@ import { departureOf } from './departure.js';
 import { acceptingHandshake, dialingHandshake, peerRefusal, redialWithCurrentKey } from './handshakes.js';
 import { type Keyspace, keyspaceOf } from './keyspace.js';
 import { ListenFailure } from './listen-failure.js';
-import { type NodeConfig, type NodeOptions, offeredFormat } from './options.js';
+import { highestAllowedFormatVersion, type NodeConfig, type NodeOptions } from './options.js';
 import { type NodeComponents, recoverComponents } from './recovery.js';
 import { makeRedisServer } from './redis.js';
 import { SelfChecks } from './self-checks.js';
-import { makeServer, type Serving } from './serving.js';
+import { makeServer, type ServingComponents } from './serving.js';
 import { nodeStatus, registerGauges } from './status.js';
 
 type Phase = 'new' | 'running' | 'draining' | 'stopped';
@@ -67,7 +67,7 @@ export class Node {
   #phase: Phase = 'new';
   /** The store, the Lamport clock and other local components; undefined until the data directory is recovered. */
   #components: NodeComponents | undefined;
-  #serving: Serving | undefined;
+  #serving: ServingComponents | undefined;
   /** The server for Redis clients; undefined if the Redis endpoint is off. */
   #redis: RedisServer | undefined;
   #checks: SelfChecks | undefined;
@@ -90,7 +90,7 @@ export class Node {
   constructor(options: NodeOptions) {
     this.#options = options;
     this.#config = options.config;
-    this.#limits = this.#limitsInForce();
+    this.#limits = this.#computeEffectiveLimits();
     this.#clock = new MajorityClock(options.clock);
     this.#turn = new Turn(options.timers, {
       monotonicMs: () => options.clock.monotonicMs(),
@@ -190,7 +190,7 @@ export class Node {
       return;
     }
     this.#phase = 'running';
-    this.#whenStarted(() => this.#listen(done));
+    this.#whenStorageIsReady(() => this.#listen(done));
     this.#turn.wake();
   }
 
@@ -198,8 +198,8 @@ export class Node {
    * Calls `begin` once the node can issue Lamport stamps and its log is writable, or once the disk turns out to be
    * full (the node then serves only reads).
    */
-  #whenStarted(begin: () => void): void {
-    const { lamport, store } = this.#recovered();
+  #whenStorageIsReady(begin: () => void): void {
+    const { lamport, store } = this.#requireRecoveredComponents();
     let hasStamps = false;
     let hasBegun = false;
     const check = (): void => {
@@ -212,7 +212,7 @@ export class Node {
       check();
       if (!hasBegun && this.#phase === 'running') this.#options.timers.start(DISK_POLL_MS, poll);
     };
-    lamport.extend(() => {
+    lamport.extendLease(() => {
       hasStamps = true;
       check();
     });
@@ -239,7 +239,7 @@ export class Node {
   reload({ limits }: NodeConfig): void {
     redialWithCurrentKey(this.#openLinks, this.#options);
     this.#config = { ...this.#config, limits };
-    this.#limits = this.#limitsInForce();
+    this.#limits = this.#computeEffectiveLimits();
   }
 
   /**
@@ -256,7 +256,7 @@ export class Node {
     server?.stopAccepting();
     this.#redis?.stopAccepting();
     this.#cluster?.watches.refuseAll(SHUTTING_DOWN);
-    for (const session of server?.clientSessions ?? []) this.#components?.replies.goodbye(session, SHUTTING_DOWN);
+    for (const session of server?.clientSessions ?? []) this.#components?.replies.sendGoodbye(session, SHUTTING_DOWN);
     const { timers, clock } = this.#options;
     const beganMs = clock.monotonicMs();
     const poll = (): void => {
@@ -323,19 +323,19 @@ export class Node {
     const { telemetry } = this.#options;
     const bootstrap = this.#makeBootstrap((topology) => this.#onBootstrapped(topology, serving));
     this.#bootstrap = bootstrap;
-    const serving: Serving = makeServer(this, {
+    const serving: ServingComponents = makeServer(this, {
       ports: this.#options,
       turn: this.#turn,
-      components: this.#recovered(),
+      components: this.#requireRecoveredComponents(),
       bootstrap,
-      handshake: () => acceptingHandshake(this, this.#recovered().identity, this.#options),
+      handshake: () => acceptingHandshake(this, this.#requireRecoveredComponents().identity, this.#options),
       limits: () => this.#limits,
       closing: () => (this.#phase === 'running' ? undefined : SHUTTING_DOWN),
       cluster: () => this.#cluster,
     });
     this.#serving = serving;
     registerGauges(this, telemetry);
-    this.#checks = new SelfChecks(this, this.#options, this.#recovered(), {
+    this.#checks = new SelfChecks(this, this.#options, this.#requireRecoveredComponents(), {
       server: serving.server,
       redis: () => this.#redis,
       connectionsMax: () => this.#limits.connectionsMax,
@@ -358,7 +358,7 @@ export class Node {
     });
   }
 
-  #listenForRedis({ operations }: Serving, done: (error?: Error) => void): void {
+  #listenForRedis({ operations }: ServingComponents, done: (error?: Error) => void): void {
     const { redis, telemetry } = this.#options;
     if (redis === undefined) {
       done();
@@ -368,7 +368,7 @@ export class Node {
       ports: this.#options,
       redis,
       turn: this.#turn,
-      components: this.#recovered(),
+      components: this.#requireRecoveredComponents(),
       operations,
       limits: () => this.#limits,
     });
@@ -382,7 +382,7 @@ export class Node {
   #makeBootstrap(onBootstrapped: (topology: WireTopology) => void): Bootstrap {
     const { timers } = this.#options;
     const { cluster } = this.#config;
-    const { store } = this.#recovered();
+    const { store } = this.#requireRecoveredComponents();
     const self = this;
     return new Bootstrap({
       get self() {
@@ -392,12 +392,12 @@ export class Node {
       initialMembers: cluster.founders,
       name: cluster.name,
       placing: { partitions: cluster.partitions, replicationFactor: cluster.replicationFactor },
-      format: offeredFormat(this.#config),
+      format: highestAllowedFormatVersion(this.#config),
       store,
       timers,
       link: this.#linkContext(),
       onBootstrapped,
-      onRemoved: () => this.#depart(undefined),
+      onRemoved: () => this.#shutDownAfterRemoval(undefined),
       onRefused: this.#options.onFatal,
     });
   }
@@ -409,9 +409,9 @@ export class Node {
     return { address, http: http === undefined ? '' : formatAddress(http), zone, host, weight };
   }
 
-  #onBootstrapped(topology: WireTopology, { operations }: Serving): void {
+  #onBootstrapped(topology: WireTopology, { operations }: ServingComponents): void {
     const { telemetry } = this.#options;
-    const components = this.#recovered();
+    const components = this.#requireRecoveredComponents();
     const self = topology.nodes.find((node) => node.uuid === this.uuid);
     if (self === undefined) throw new Error(`epoch ${topology.epoch} does not name this node`);
     this.#number = self.number;
@@ -453,7 +453,7 @@ export class Node {
       members: topology.nodes.length,
       pending: topology.pending !== undefined,
     });
-    if (memberNumber(topology, this.uuid) === 0) this.#depart(last);
+    if (memberNumber(topology, this.uuid) === 0) this.#shutDownAfterRemoval(last);
   }
 
   /**
@@ -469,9 +469,9 @@ export class Node {
     this.#topology = topology;
     const agreed = clusterSettings(topology.settings);
     this.#clusterSettings = agreed;
-    this.#limits = this.#limitsInForce();
+    this.#limits = this.#computeEffectiveLimits();
     this.#options.onClusterSettings?.(agreed);
-    const { operationLog } = this.#recovered();
+    const { operationLog } = this.#requireRecoveredComponents();
     operationLog.sampleEvery = agreed.tracedEvery ?? SAMPLED_EVERY;
     operationLog.slowMs = agreed.slowOperationMs ?? SLOW_OPERATION_MS;
     this.#setTransferRate();
@@ -481,7 +481,7 @@ export class Node {
    * Computes the effective limits: cluster-wide settings override the configuration, and the connection limit is
    * divided among a server's processes.
    */
-  #limitsInForce(): NodeConfig['limits'] {
+  #computeEffectiveLimits(): NodeConfig['limits'] {
     const { requestTimeoutMs, inflightMax, connectionsMax } = this.#clusterSettings;
     const configured = this.#config.limits;
     return {
@@ -499,11 +499,15 @@ export class Node {
   }
 
   /** Shuts this node down because the cluster no longer lists it. `last` is the previous topology, if known. */
-  #depart(last: WireTopology | undefined): void {
+  #shutDownAfterRemoval(last: WireTopology | undefined): void {
     // Until its log is closed the node may learn of later epochs, which do not list it either.
     if (this.#hasDeparted) return;
     this.#hasDeparted = true;
-    const departure = departureOf(this.#number, last, this.#recovered().store.partitionVersions.isEmpty);
+    const departure = departureOf(
+      this.#number,
+      last,
+      this.#requireRecoveredComponents().store.partitionVersions.isEmpty,
+    );
     const { telemetry, onDeparted } = this.#options;
     telemetry.log(departure.isOrderly ? 'info' : 'error', 'departed', { message: departure.message });
     if (onDeparted === undefined) this.drain(() => {});
@@ -525,25 +529,25 @@ export class Node {
     this.#cluster?.replication.flush();
     for (const link of this.#openLinks) link.flush();
     this.#components?.store.commit();
-    this.#syncLease();
+    this.#syncClockLease();
     this.#components?.replies.flush();
   }
 
-  #syncLease(): void {
+  #syncClockLease(): void {
     const done = this.#leaseDone;
     if (done === undefined) return;
     this.#leaseDone = undefined;
     this.#components?.store.syncNow(done);
   }
 
-  #recovered(): NodeComponents {
+  #requireRecoveredComponents(): NodeComponents {
     if (this.#components === undefined) throw new Error('the node has not recovered yet');
     return this.#components;
   }
 
   #linkContext(): PeerLinkContext {
     const { timers, random, transport, telemetry } = this.#options;
-    const { lamport, identity } = this.#recovered();
+    const { lamport, identity } = this.#requireRecoveredComponents();
     return {
       timers,
       random,

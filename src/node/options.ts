@@ -3,7 +3,7 @@ import type { ClusterSettings } from '../config/cluster-settings.js';
 import type { Compression, MemDbConfig } from '../config/config.js';
 import type { KeyRole } from '../config/key-ring.js';
 import { FORMAT_HIGHEST } from '../model/cluster-format.js';
-import type { PurgePace, WatchLimits } from '../model/limits.js';
+import type { PurgeTiming, WatchLimits } from '../model/limits.js';
 import type { Clock } from '../ports/clock.js';
 import type { Disk } from '../ports/disk.js';
 import type { HostProcess } from '../ports/host-process.js';
@@ -29,12 +29,12 @@ export interface NodeConfig {
     readonly serialOperationsMax?: number;
     /** Overrides the internal limits of watches, for tests and the simulator. Users cannot configure it. */
     readonly watch?: WatchLimits;
-    readonly purge?: PurgePace;
+    readonly purge?: PurgeTiming;
   };
 }
 
 /** The highest data format version to which a node with this configuration lets its cluster upgrade. */
-export function offeredFormat({ cluster: { format = 'auto' } }: NodeConfig): number {
+export function highestAllowedFormatVersion({ cluster: { format = 'auto' } }: NodeConfig): number {
   return format === 'auto' ? FORMAT_HIGHEST : format;
 }
 

@@ -12,7 +12,9 @@ export function previewOf(
   if (topology === undefined || store === undefined) throw new RangeError('the cluster is not formed yet');
   const { keys, tombstones, liveBytes } = store.stats();
   const recordBytes = liveBytes / Math.max(1, keys + tombstones);
-  const held = Array.from({ length: topology.partitions }, (_, partition) => store.partitionVersions.keysOf(partition));
+  const held = Array.from({ length: topology.partitions }, (_, partition) =>
+    store.partitionVersions.keyCountOf(partition),
+  );
   const here = held.filter((count) => count > 0);
   // Hashing spreads keys evenly, so partitions held elsewhere are about as large as those held here.
   const usual = here.reduce((sum, count) => sum + count, 0) / Math.max(1, here.length);

@@ -59,13 +59,13 @@ export function recoverComponents(options: NodeOptions, turn: Turn, wiring: Reco
     onCapacity: () => turn.wake(),
     onFatal,
   });
-  registerBounds(options, store);
+  registerCapacityGauges(options, store);
   const lamport = new LamportClock({
-    start: Math.max(leaseMark(store), store.highestLamportCounter()),
+    start: Math.max(readClockLeaseBound(store), store.highestLamportCounter()),
     // The sync waits for the end of the turn. In mode `interval` a sync calls `onDurable` synchronously, and a stamp
     // may be needed in the middle of an earlier `onDurable` call.
     lease: (mark, done) => {
-      saveMark(store, mark);
+      saveClockLeaseBound(store, mark);
       wiring.onLease(done);
     },
   });
@@ -76,7 +76,7 @@ export function recoverComponents(options: NodeOptions, turn: Turn, wiring: Reco
 }
 
 /** Registers gauges for free disk space and the memory limit, which alerts compare with the node's usage. */
-function registerBounds({ disk, telemetry }: NodeOptions, { bounds }: Store): void {
+function registerCapacityGauges({ disk, telemetry }: NodeOptions, { bounds }: Store): void {
   if (disk !== undefined) {
     const help = 'Bytes that the file system of the data directory has left.';
     telemetry.gauge('disk_free_bytes', help, () => freeBytesOf(disk));
@@ -85,19 +85,19 @@ function registerBounds({ disk, telemetry }: NodeOptions, { bounds }: Store): vo
     telemetry.gauge('memory_max_bytes', 'storage.max_memory.', () => bounds.memoryBytesMax);
 }
 
-const LEASE = 'clock-lease';
+const CLOCK_LEASE_META_NAME = 'clock-lease';
 
 /**
  * Reads the persisted upper bound of the Lamport counters that were used before this start; 0 in a new data directory.
  */
-function leaseMark(store: Store): number {
-  const value = store.meta(LEASE);
+function readClockLeaseBound(store: Store): number {
+  const value = store.meta(CLOCK_LEASE_META_NAME);
   return value === undefined ? 0 : readCounter(viewOf(value), 0);
 }
 
 /** Logs a new upper bound for the Lamport clock. Counters up to it may be used once the record is synced. */
-function saveMark(store: Store, mark: number): void {
+function saveClockLeaseBound(store: Store, mark: number): void {
   const value = new Uint8Array(8);
   writeCounter(viewOf(value), 0, mark);
-  store.putMeta(LEASE, value);
+  store.putMeta(CLOCK_LEASE_META_NAME, value);
 }

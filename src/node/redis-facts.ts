@@ -4,7 +4,7 @@ import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import type { NodeConfig, NodeOptions } from './options.js';
 import type { NodeState } from './status.js';
 
-export interface FactSources {
+export interface RedisInfoSources {
   readonly node: NodeState;
   readonly server: RedisServer;
   readonly ports: NodeOptions;
@@ -17,15 +17,15 @@ const DAY_SECONDS = 86_400;
  * Builds the sections of Redis's INFO reply, with the field names that Redis tools expect. Unmeasured fields are
  * omitted.
  */
-export function factsOf(sources: FactSources): InfoSections {
+export function redisInfoSections(sources: RedisInfoSources): InfoSections {
   const { node, server, ports, limits } = sources;
   return {
-    Server: () => serverFacts(sources),
+    Server: () => serverInfoSection(sources),
     Clients: () => ({ connected_clients: server.connections, maxclients: limits.connectionsMax, blocked_clients: 0 }),
     Memory: () => ({
-      ...inBytes('used_memory', node.store?.accountedBytes ?? 0),
-      ...(node.process && inBytes('used_memory_rss', node.process.residentBytes())),
-      ...inBytes('maxmemory', memoryLimit(sources)),
+      ...byteSizeFields('used_memory', node.store?.accountedBytes ?? 0),
+      ...(node.process && byteSizeFields('used_memory_rss', node.process.residentBytes())),
+      ...byteSizeFields('maxmemory', memoryLimit(sources)),
       maxmemory_policy: evictionPolicy(sources),
     }),
     Persistence: () => ({ loading: node.ready() === undefined ? 0 : 1, aof_enabled: ports.disk === undefined ? 0 : 1 }),
@@ -39,12 +39,12 @@ export function factsOf(sources: FactSources): InfoSections {
     }),
     Replication: () => ({ role: 'master', connected_slaves: 0 }),
     Cluster: () => ({ cluster_enabled: 0 }),
-    Keyspace: () => keyspaceFacts(node),
+    Keyspace: () => keyspaceInfoSection(node),
   };
 }
 
 /** The CONFIG GET settings that come from the node's configuration. */
-export function settingsOf(sources: FactSources): Fields {
+export function redisConfigSettings(sources: RedisInfoSources): Fields {
   const { server, ports, limits } = sources;
   return {
     port: server.port,
@@ -56,7 +56,7 @@ export function settingsOf(sources: FactSources): Fields {
   };
 }
 
-function serverFacts({ node: { process }, server, ports }: FactSources): Fields {
+function serverInfoSection({ node: { process }, server, ports }: RedisInfoSources): Fields {
   const seconds = process && Math.max(0, Math.round((ports.clock.wallMs() - process.startedAtMs) / 1000));
   return {
     ...SERVER_INFO,
@@ -67,7 +67,7 @@ function serverFacts({ node: { process }, server, ports }: FactSources): Fields 
   };
 }
 
-function keyspaceFacts(node: NodeState): Fields {
+function keyspaceInfoSection(node: NodeState): Fields {
   const lines = (node.keyspace?.databases ?? []).flatMap(({ keys, expiring, averageTtlMs }, database) =>
     keys === 0 ? [] : [[`db${database}`, `keys=${keys},expires=${expiring},avg_ttl=${averageTtlMs}`]],
   );
@@ -75,17 +75,17 @@ function keyspaceFacts(node: NodeState): Fields {
 }
 
 /** The limit on `used_memory`. Each process of a server has its share of `storage.max_memory`. */
-function memoryLimit({ node }: FactSources): number {
+function memoryLimit({ node }: RedisInfoSources): number {
   return node.store?.bounds.memoryBytesMax ?? 0;
 }
 
 /** The name of the Redis eviction policy that is closest to this node's configured one. */
-function evictionPolicy({ ports }: FactSources): string {
+function evictionPolicy({ ports }: RedisInfoSources): string {
   return ports.config.storage.eviction === 'reject' ? 'noeviction' : 'allkeys-lru';
 }
 
 /** Builds two INFO fields for a size: `name` in bytes, and `name_human` in a form like `1.50M`. */
-function inBytes(name: string, bytes: number): Fields {
+function byteSizeFields(name: string, bytes: number): Fields {
   const power = [1, 2, 3, 4].filter((one) => bytes >= 1024 ** one).length;
   const human = power === 0 ? `${bytes}B` : `${(bytes / 1024 ** power).toFixed(2)}${'BKMGT'[power]}`;
   return { [name]: bytes, [`${name}_human`]: human };

@@ -4,7 +4,7 @@ import type { Operations } from '../server/operations.js';
 import { estimateOf } from './keyspace.js';
 import type { NodeConfig, NodeOptions, RedisOptions } from './options.js';
 import type { NodeComponents } from './recovery.js';
-import { type FactSources, factsOf, settingsOf } from './redis-facts.js';
+import { type RedisInfoSources, redisConfigSettings, redisInfoSections } from './redis-facts.js';
 import type { NodeState } from './status.js';
 
 export interface RedisWiring {
@@ -21,7 +21,7 @@ export function makeRedisServer(node: NodeState, wiring: RedisWiring): RedisServ
   const { ports, redis, turn, components, operations, limits } = wiring;
   const { timers, telemetry } = ports;
   const { lamport } = components;
-  const sources = (): FactSources => ({ node, server, ports, limits: limits() });
+  const sources = (): RedisInfoSources => ({ node, server, ports, limits: limits() });
   const server: RedisServer = new RedisServer({
     transport: redis.transport,
     clientKeys: redis.clientKeys,
@@ -39,8 +39,8 @@ export function makeRedisServer(node: NodeState, wiring: RedisWiring): RedisServ
       // A node that owns nothing yet has no estimate, and counts with a scan.
       return keyspace === undefined ? { keys: 0, versions: 0 } : estimateOf(keyspace, database);
     },
-    facts: () => factsOf(sources()),
-    settings: () => settingsOf(sources()),
+    facts: () => redisInfoSections(sources()),
+    settings: () => redisConfigSettings(sources()),
   });
   return server;
 }

@@ -1,5 +1,5 @@
 import type { Timer, Timers } from '../ports/timers.js';
-import { AddressWatch } from './address-watch.js';
+import { AddressReachabilityCheck } from './address-watch.js';
 import { BlockedPurgeForecast } from './blocked-purge-forecast.js';
 import { type LimitedComponents, readLimits } from './limit-readings.js';
 import { LimitWatch } from './limit-watch.js';
@@ -7,12 +7,12 @@ import type { NodeOptions } from './options.js';
 import type { NodeComponents } from './recovery.js';
 import type { NodeState } from './status.js';
 
-const CHECK_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 
 /** Checks that a node runs on itself once a second, to warn its operator. */
 export class SelfChecks {
   readonly limits: LimitWatch;
-  readonly address: AddressWatch;
+  readonly address: AddressReachabilityCheck;
   readonly purges: BlockedPurgeForecast;
   readonly #node: NodeState;
   readonly #limited: LimitedComponents;
@@ -30,7 +30,7 @@ export class SelfChecks {
     this.#limited = { ...ports, store, evicts, disk, process };
     this.limits = new LimitWatch(this.#limited, failures, telemetry);
     this.purges = new BlockedPurgeForecast(telemetry);
-    this.address = new AddressWatch(node, telemetry);
+    this.address = new AddressReachabilityCheck(node, telemetry);
     this.#timers = timers;
     this.#check();
   }
@@ -44,6 +44,6 @@ export class SelfChecks {
     const isBlocked = this.#node.replication?.purger.isBlocked === true;
     this.purges.check(isBlocked, isBlocked ? readLimits(this.#limited) : []);
     this.address.check();
-    this.#timer = this.#timers.start(CHECK_MS, () => this.#check());
+    this.#timer = this.#timers.start(CHECK_INTERVAL_MS, () => this.#check());
   }
 }

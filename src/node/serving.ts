@@ -32,14 +32,14 @@ export interface ServingOptions {
 }
 
 /** The components that answer requests. */
-export interface Serving {
+export interface ServingComponents {
   readonly server: Server;
   readonly operations: Operations;
   readonly snapshots: SnapshotSessions;
 }
 
 /** Builds the server for clients, administrators and other nodes; it does not listen yet. */
-export function makeServer(node: NodeState, options: ServingOptions): Serving {
+export function makeServer(node: NodeState, options: ServingOptions): ServingComponents {
   const { ports, turn, components, bootstrap, handshake, limits, closing, cluster } = options;
   const { transport, timers, telemetry, random, clock, process } = ports;
   const { identity, store, lamport, replies, held, operationLog } = components;

@@ -5,12 +5,12 @@ import type { Timer, Timers } from '../ports/timers.js';
 import type { Store } from '../storage/store.js';
 import type { NodeConfig } from './options.js';
 
-const STEP_MS = 1000;
+const UPDATE_INTERVAL_MS = 1000;
 /**
  * The memory limit normally shrinks by no more than this factor per update, since compaction is slow to free the data
  * that was handed over to other nodes.
  */
-const DECAY_PER_STEP = 0.97;
+const MEMORY_LIMIT_DECAY_PER_UPDATE = 0.97;
 /** While the limit is being lowered step by step, it stays at most this factor above the memory in use. */
 const HEADROOM_FACTOR = 1.5;
 
@@ -45,13 +45,13 @@ export class StorageShare {
    */
   update(): void {
     const { totals, store, timers } = this.#options;
-    const share = this.#share();
-    const lagging = Math.min(this.#memoryBytes * DECAY_PER_STEP, store.accountedBytes * HEADROOM_FACTOR);
+    const share = this.#partitionFraction();
+    const lagging = Math.min(this.#memoryBytes * MEMORY_LIMIT_DECAY_PER_UPDATE, store.accountedBytes * HEADROOM_FACTOR);
     this.#memoryBytes = Math.min(MEMORY_BYTES_MAX, Math.max(totals.memoryBytesMax * share, MEMORY_BYTES_MIN, lagging));
     store.bounds.memoryBytesMax = Math.min(totals.memoryBytesMax, Math.floor(this.#memoryBytes));
     store.bounds.entriesMax = Math.ceil(totals.entriesMax * share);
     this.stop();
-    this.#timer = timers.start(STEP_MS, () => this.update());
+    this.#timer = timers.start(UPDATE_INTERVAL_MS, () => this.update());
   }
 
   stop(): void {
@@ -59,7 +59,7 @@ export class StorageShare {
   }
 
   /** This process's fraction of the server's partitions. Never 0, because a limit of 0 means no limit. */
-  #share(): number {
+  #partitionFraction(): number {
     const { uuid, holdings } = this.#options;
     const topology = this.#options.topology();
     const server = siblingsOf(topology.nodes, uuid);

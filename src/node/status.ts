@@ -13,7 +13,7 @@ import type { ReplicationComponents } from '../server/replication-components.js'
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 import type { Keyspace } from './keyspace.js';
-import { type NodeConfig, offeredFormat } from './options.js';
+import { highestAllowedFormatVersion, type NodeConfig } from './options.js';
 
 /** A read-only view of `Node`. The components are undefined until they are opened. */
 export interface NodeState {
@@ -52,7 +52,7 @@ export function nodeStatus(node: NodeState): object {
     ready: node.ready() ?? true,
     address: formatAddress(node.address),
     epoch: topology?.epoch ?? 0,
-    formats: { known: FORMAT_HIGHEST, offered: offeredFormat(node.config) } satisfies NodeFormats,
+    formats: { known: FORMAT_HIGHEST, offered: highestAllowedFormatVersion(node.config) } satisfies NodeFormats,
     counter: node.lamport?.current ?? 0,
     // `MemberView` says what each field holds.
     members: (membership?.view() ?? []).map((member) => {
@@ -111,16 +111,18 @@ export function registerGauges(node: NodeState, telemetry: Telemetry): void {
   telemetry.gauge('log_durable_lsn', 'LSN up to which the log is durable.', () => store.durableLsn);
   telemetry.gauge('pending_requests', 'Requests of clients not answered yet.', () => node.replication?.pending ?? 0);
   telemetry.gauge('members_reachable', 'Members that answer, this node included.', () => {
-    return reachableOf(node).length;
+    return reachableMembersOf(node).length;
   });
   telemetry.gauge('members_unreachable', 'Members of the cluster that do not answer this node.', () => {
-    return (node.topology?.nodes.length ?? 0) - reachableOf(node).length;
+    return (node.topology?.nodes.length ?? 0) - reachableMembersOf(node).length;
   });
   telemetry.gauge(
     'partitions_without_quorum',
     'Partitions for which this node reaches no majority of replicas.',
     () => {
-      return node.topology === undefined ? 0 : withoutQuorum(node.topology, new Set(reachableOf(node)));
+      return node.topology === undefined
+        ? 0
+        : countPartitionsWithoutQuorum(node.topology, new Set(reachableMembersOf(node)));
     },
   );
   telemetry.gauge('epochs_behind', 'Epochs that others know to be in force and this node has not entered.', () => {
@@ -135,12 +137,15 @@ export function registerGauges(node: NodeState, telemetry: Telemetry): void {
 }
 
 /** The member numbers of all nodes that this node can reach. */
-function reachableOf({ topology, membership }: NodeState): number[] {
+function reachableMembersOf({ topology, membership }: NodeState): number[] {
   const numbers = (topology?.nodes ?? []).map(({ number }) => number);
   return numbers.filter((number) => membership?.reachable(number));
 }
 
-function withoutQuorum({ partitions, replicas, owners }: WireTopology, reachable: ReadonlySet<number>): number {
+function countPartitionsWithoutQuorum(
+  { partitions, replicas, owners }: WireTopology,
+  reachable: ReadonlySet<number>,
+): number {
   const majority = Math.floor(replicas / 2) + 1;
   let count = 0;
   for (let partition = 0; partition < partitions; partition++) {

@@ -4,11 +4,11 @@ import type { DiskReply, DiskReplyError, DiskRequest } from './disk-worker.js';
 import { startWorkerThread, type WorkerThread } from './worker-thread.js';
 
 /** The completion callback of a request to the disk thread. On an error, `reply` holds no data. */
-type Done = (error: DiskError | undefined, reply: DiskReply) => void;
+type DiskRequestCallback = (error: DiskError | undefined, reply: DiskReply) => void;
 
-interface Waiting {
+interface PendingDiskRequest {
   readonly request: DiskRequest;
-  readonly done: Done;
+  readonly done: DiskRequestCallback;
 }
 
 /**
@@ -17,11 +17,11 @@ interface Waiting {
  */
 export class DiskThread {
   /** The unanswered requests, oldest first. The worker answers them in this order. */
-  #waiting: Waiting[] = [];
+  #waiting: PendingDiskRequest[] = [];
   #worker: WorkerThread<DiskRequest> | undefined;
 
-  send(request: DiskRequest, done: Done): void {
-    this.#worker ??= this.#start();
+  send(request: DiskRequest, done: DiskRequestCallback): void {
+    this.#worker ??= this.#startWorker();
     this.#worker.keepAlive(true);
     this.#worker.post(request);
     this.#waiting.push({ request, done });
@@ -35,27 +35,27 @@ export class DiskThread {
     await worker?.end();
   }
 
-  #start(): WorkerThread<DiskRequest> {
+  #startWorker(): WorkerThread<DiskRequest> {
     return startWorkerThread<DiskRequest, DiskReply>(new URL('./disk-worker.js', import.meta.url), {
       onReady: () => {},
-      onReply: (reply) => this.#settle(reply),
-      onFailed: (error) => this.#failAll(error),
+      onReply: (reply) => this.#completeOldestRequest(reply),
+      onFailed: (error) => this.#failAllRequests(error),
     });
   }
 
-  #settle(reply: DiskReply): void {
+  #completeOldestRequest(reply: DiskReply): void {
     const waiting = this.#waiting.shift();
     if (this.#waiting.length === 0) this.#worker?.keepAlive(false);
-    waiting?.done(reply.error && failureOf(waiting.request, reply.error), reply);
+    waiting?.done(reply.error && diskErrorOfReply(waiting.request, reply.error), reply);
   }
 
-  #failAll(error: Error): void {
+  #failAllRequests(error: Error): void {
     this.#worker = undefined;
     for (const { request, done } of this.#waiting.splice(0)) done(toDiskError(request.name, request.kind, error), {});
   }
 }
 
-function failureOf({ name, kind }: DiskRequest, error: DiskReplyError): DiskError {
+function diskErrorOfReply({ name, kind }: DiskRequest, error: DiskReplyError): DiskError {
   if (error.kind === undefined) return toDiskError(name, kind, error);
   return new DiskError(error.kind, name, error.message, undefined, error.offset);
 }

@@ -7,9 +7,9 @@ import { createFile } from './disk/file-calls.js';
 import { answerRequests } from './worker-thread.js';
 
 /** A file operation for the disk worker thread. `path` is absolute; `name` is the path shown in error messages. */
-export type DiskRequest = Action & { readonly name: string; readonly path: string; readonly bytes: number };
+export type DiskRequest = DiskAction & { readonly name: string; readonly path: string; readonly bytes: number };
 
-type Action =
+type DiskAction =
   /** Creates a file of `bytes` zeros. */
   | { readonly kind: 'preallocate' }
   /** Creates a compressed file from the first `bytes` of the file `from`. */
@@ -42,9 +42,9 @@ export interface DiskReplyError {
 const zeros = new Uint8Array(1024 * 1024);
 const device = new DeviceReader();
 
-answerRequests(perform, ({ content }) => (content === undefined ? [] : [content.buffer as ArrayBuffer]));
+answerRequests(performDiskRequest, ({ content }) => (content === undefined ? [] : [content.buffer as ArrayBuffer]));
 
-function perform(request: DiskRequest): DiskReply {
+function performDiskRequest(request: DiskRequest): DiskReply {
   const { name, path, bytes } = request;
   try {
     switch (request.kind) {
@@ -62,11 +62,11 @@ function perform(request: DiskRequest): DiskReply {
       }
     }
   } catch (error) {
-    return { error: replyError(error) };
+    return { error: toReplyError(error) };
   }
 }
 
-function replyError(error: unknown): DiskReplyError {
+function toReplyError(error: unknown): DiskReplyError {
   if (error instanceof DiskError) {
     const { kind, message, offset } = error;
     return { code: '', kind, message, offset };

@@ -49,7 +49,7 @@ function startThread<Request, Reply, Query, Answer>(events: LuaThreadEvents<Repl
     try {
       for (let next: { message: Query } | undefined = { message: first }; next; next = receiveMessageOnPort(port)) {
         port.postMessage(events.onQuery(next.message));
-        const answered = announce(counts, ANSWERED);
+        const answered = incrementAndNotify(counts, ANSWERED);
         if (performance.now() > untilMs) return;
         Atomics.wait(counts, QUERIED, answered, NEXT_QUERY_WAIT_MS);
       }
@@ -73,7 +73,7 @@ export function serveScriptRequests<Request, Reply, Query, Answer>(
   const { lua, port, counts } = workerData as ThreadData;
   const queryMainThread = (query: Query): Answer => {
     port.postMessage(query);
-    const before = (announce(counts, QUERIED) - 1) | 0;
+    const before = (incrementAndNotify(counts, QUERIED) - 1) | 0;
     while (Atomics.load(counts, ANSWERED) === before) Atomics.wait(counts, ANSWERED, before);
     return receiveMessageOnPort(port)?.message;
   };
@@ -81,7 +81,7 @@ export function serveScriptRequests<Request, Reply, Query, Answer>(
 }
 
 /** Counts a message, and wakes the thread that waits for it. Returns the new count. */
-function announce(counts: Int32Array, index: number): number {
+function incrementAndNotify(counts: Int32Array, index: number): number {
   const count = (Atomics.add(counts, index, 1) + 1) | 0;
   Atomics.notify(counts, index);
   return count;

@@ -46,18 +46,18 @@ const OPERANDS: readonly (readonly [first: number, last: number, integers: numbe
  * The highest sub-opcode after the prefix 0xfc that is a numeric conversion. Higher ones are bulk copies and fills,
  * whose cost cannot be metered.
  */
-const LAST_CONVERSION = 7;
+const LAST_CONVERSION_OPCODE = 7;
 
 /** Instruments a WebAssembly module to count its steps and export a `Meter`. Throws on an unsupported instruction. */
 export function withMeter(module: Uint8Array): Uint8Array {
   const sections = sectionsOf(module);
-  const listOf = (id: number): List => sections.get(id) as List;
-  const counter = leb(listOf(Section.global).count);
+  const listOf = (id: number): WasmSection => sections.get(id) as WasmSection;
+  const counter = encodeLeb128(listOf(Section.global).count);
   const [get, set] = [Op.globalGet, Op.globalSet].map((op) => [op, ...counter]);
   const check = [...get, Op.i64Const, 0, Op.i64LessThan, Op.if, Type.none, Op.unreachable, Op.end];
   const step = Uint8Array.from([...get, Op.i64Const, 1, Op.i64Subtract, ...set, ...check]);
   const code = listOf(Section.code);
-  const bodies = new Reader(code.parts[0]);
+  const bodies = new WasmReader(code.parts[0]);
   code.parts = Array.from({ length: code.count }, () => sized(meteredBody(bodies.sized(), step)));
 
   const add = (id: number, entry: Iterable<number>): number => {
@@ -75,26 +75,29 @@ export function withMeter(module: Uint8Array): Uint8Array {
   };
   for (const [name, [type, body]] of Object.entries(functions)) {
     // Imported functions come first in the numbering, and Lua imports nothing else.
-    const index = listOf(Section.import).count + add(Section.function, leb(type));
+    const index = listOf(Section.import).count + add(Section.function, encodeLeb128(type));
     add(Section.code, sized([Uint8Array.of(0, ...body, Op.end)]));
-    add(Section.export, [...sized([Buffer.from(name)]), 0, ...leb(index)]);
+    add(Section.export, [...sized([Buffer.from(name)]), 0, ...encodeLeb128(index)]);
   }
-  const written = [...sections].flatMap(([id, { count, parts }]) => [Uint8Array.of(id), sized([leb(count), ...parts])]);
+  const written = [...sections].flatMap(([id, { count, parts }]) => [
+    Uint8Array.of(id),
+    sized([encodeLeb128(count), ...parts]),
+  ]);
   return Buffer.concat([module.subarray(0, HEADER_BYTES), ...written]);
 }
 
 /** The content of a section: the number of its entries, and their bytes. */
-interface List {
+interface WasmSection {
   count: number;
   parts: Uint8Array[];
 }
 
-function sectionsOf(module: Uint8Array): Map<number, List> {
-  const sections = new Map<number, List>();
-  const reader = new Reader(module.subarray(HEADER_BYTES));
-  while (!reader.isOver) {
+function sectionsOf(module: Uint8Array): Map<number, WasmSection> {
+  const sections = new Map<number, WasmSection>();
+  const reader = new WasmReader(module.subarray(HEADER_BYTES));
+  while (!reader.isAtEnd) {
     const id = reader.byte();
-    const content = new Reader(reader.sized());
+    const content = new WasmReader(reader.sized());
     sections.set(id, { count: content.integer(), parts: [content.rest()] });
   }
   return sections;
@@ -102,49 +105,49 @@ function sectionsOf(module: Uint8Array): Map<number, List> {
 
 /** Returns a function's bytecode in pieces, with the counting code `step` inserted at its start and in each loop. */
 function meteredBody(body: Uint8Array, step: Uint8Array): Uint8Array[] {
-  const reader = new Reader(body);
+  const reader = new WasmReader(body);
   // Each group of local variables has a count and a type.
   reader.skipIntegers(2 * reader.integer());
-  const parts = [reader.passed(), step];
-  while (!reader.isOver) {
+  const parts = [reader.takeConsumedBytes(), step];
+  while (!reader.isAtEnd) {
     const op = reader.byte();
     skipOperands(reader, op);
-    if (op === Op.loop) parts.push(reader.passed(), step);
+    if (op === Op.loop) parts.push(reader.takeConsumedBytes(), step);
   }
-  return [...parts, reader.passed()];
+  return [...parts, reader.takeConsumedBytes()];
 }
 
-function skipOperands(reader: Reader, op: number): void {
+function skipOperands(reader: WasmReader, op: number): void {
   const integers = OPERANDS.find(([first, last]) => op >= first && op <= last)?.[2];
   if (integers !== undefined) reader.skipIntegers(integers);
   else if (op === Op.brTable) reader.skipIntegers(reader.integer() + 1);
   else if (op === Op.f32Const || op === Op.f64Const) reader.bytes(op === Op.f32Const ? 4 : 8);
-  else if (op !== Op.prefix || reader.integer() > LAST_CONVERSION) {
+  else if (op !== Op.prefix || reader.integer() > LAST_CONVERSION_OPCODE) {
     throw new Error(`the steps of WebAssembly's instruction 0x${op.toString(16)} cannot be counted`);
   }
 }
 
 /** Encodes an unsigned integer as LEB128. */
-function leb(value: number): Uint8Array {
-  return value < 0x80 ? Uint8Array.of(value) : Uint8Array.of((value & 0x7f) | 0x80, ...leb(value >>> 7));
+function encodeLeb128(value: number): Uint8Array {
+  return value < 0x80 ? Uint8Array.of(value) : Uint8Array.of((value & 0x7f) | 0x80, ...encodeLeb128(value >>> 7));
 }
 
 /** Concatenates the parts, and prefixes them with their total length in LEB128. */
 function sized(parts: readonly Uint8Array[]): Uint8Array {
   const bytes = Buffer.concat(parts);
-  return Buffer.concat([leb(bytes.length), bytes]);
+  return Buffer.concat([encodeLeb128(bytes.length), bytes]);
 }
 
-class Reader {
+class WasmReader {
   readonly #bytes: Uint8Array;
   #at = 0;
-  #passed = 0;
+  #takeConsumedBytes = 0;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
   }
 
-  get isOver(): boolean {
+  get isAtEnd(): boolean {
     return this.#at >= this.#bytes.length;
   }
 
@@ -177,9 +180,9 @@ class Reader {
   }
 
   /** Returns the bytes that were consumed since the previous call of this method. */
-  passed(): Uint8Array {
-    const from = this.#passed;
-    this.#passed = this.#at;
+  takeConsumedBytes(): Uint8Array {
+    const from = this.#takeConsumedBytes;
+    this.#takeConsumedBytes = this.#at;
     return this.#bytes.subarray(from, this.#at);
   }
 }

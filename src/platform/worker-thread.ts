@@ -2,8 +2,8 @@ import { parentPort, Worker, type WorkerOptions } from 'node:worker_threads';
 import type { Thread, ThreadEvents } from '../ports/thread.js';
 
 /** A message with a sequence number. Requests count from 1, and a reply repeats its request's number; 0 means ready. */
-type Numbered<Body> = readonly [number: number, body: Body];
-const READY = 0;
+type NumberedMessage<Body> = readonly [number: number, body: Body];
+const READY_MESSAGE_NUMBER = 0;
 
 export interface WorkerThread<Request> extends Thread<Request> {
   /** Sets whether the thread keeps the process alive. Initially it does not. */
@@ -23,18 +23,18 @@ export function startWorkerThread<Request, Reply>(
 ): WorkerThread<Request> {
   // The worker needs none of the main thread's source maps, loaders and coverage.
   const worker = new Worker(program, { ...options, execArgv: [], env: {} });
-  let posted = READY;
-  let due = READY;
+  let posted = READY_MESSAGE_NUMBER;
+  let due = READY_MESSAGE_NUMBER;
   let problem: Error | undefined;
   let hasEnded = false;
   const fail = (error: Error): void => {
     problem ??= error;
     void worker.terminate();
   };
-  worker.on('message', ([number, reply]: Numbered<Reply>) => {
+  worker.on('message', ([number, reply]: NumberedMessage<Reply>) => {
     if (hasEnded) return;
     if (number !== due) fail(new Error(`reply ${due} of the thread is missing`));
-    else if (due++ === READY) onReady();
+    else if (due++ === READY_MESSAGE_NUMBER) onReady();
     else onReply(reply);
   });
   worker.on('messageerror', ({ message }) => fail(new Error(`a reply of the thread cannot be read: ${message}`)));
@@ -45,7 +45,7 @@ export function startWorkerThread<Request, Reply>(
   });
   worker.unref();
   return {
-    post: (request) => worker.postMessage([++posted, request] satisfies Numbered<Request>),
+    post: (request) => worker.postMessage([++posted, request] satisfies NumberedMessage<Request>),
     keepAlive: (isKept) => (isKept ? worker.ref() : worker.unref()),
     end: async () => {
       hasEnded = true;
@@ -59,12 +59,12 @@ export function answerRequests<Request, Reply>(
   answer: (request: Request) => Reply,
   movedOf: (reply: Reply) => ArrayBuffer[] = () => [],
 ): void {
-  parentPort?.on('message', ([number, request]: Numbered<Request>) => {
+  parentPort?.on('message', ([number, request]: NumberedMessage<Request>) => {
     const reply = answer(request);
-    parentPort?.postMessage([number, reply] satisfies Numbered<Reply>, movedOf(reply));
+    parentPort?.postMessage([number, reply] satisfies NumberedMessage<Reply>, movedOf(reply));
   });
   parentPort?.on('messageerror', ({ message }) => {
     throw new Error(`a request to the thread cannot be read: ${message}`);
   });
-  parentPort?.postMessage([READY]);
+  parentPort?.postMessage([READY_MESSAGE_NUMBER]);
 }

@@ -7,7 +7,7 @@ import type { OutgoingStream } from './outgoing-stream.js';
  */
 export const CURSOR_SAVE_INTERVAL_MS = 1000;
 
-const PREFIX = 'cursor/';
+const CURSOR_META_PREFIX = 'cursor/';
 
 /** The persisted replication cursors: for each peer the LSN up to which it has acknowledged everything. */
 export class Cursors {
@@ -17,26 +17,26 @@ export class Cursors {
   constructor(store: Store) {
     this.#store = store;
     for (const name of store.metaNames()) {
-      const value = name.startsWith(PREFIX) ? store.meta(name) : undefined;
+      const value = name.startsWith(CURSOR_META_PREFIX) ? store.meta(name) : undefined;
       if (value === undefined) continue;
       const view = new DataView(value.buffer, value.byteOffset, value.byteLength);
-      this.#saved.set(Number(name.slice(PREFIX.length)), readCounter(view, 0));
+      this.#saved.set(Number(name.slice(CURSOR_META_PREFIX.length)), readCounter(view, 0));
     }
   }
 
   /** The saved cursor of a peer; 0 if it has none. */
-  of(peer: number): number {
+  savedLsnOf(peer: number): number {
     return this.#saved.get(peer) ?? 0;
   }
 
   /** Creates the replication cursor of a new member at `lsn`, since no earlier record is meant for that member. */
-  begin(peer: number, lsn: number): void {
-    if (!this.#saved.has(peer)) this.#put(peer, lsn);
+  initializeCursor(peer: number, lsn: number): void {
+    if (!this.#saved.has(peer)) this.#persistCursor(peer, lsn);
   }
 
   /** Lowers a cursor, so that the records above `lsn` are sent again. */
-  lower(peer: number, lsn: number): void {
-    if (this.of(peer) > lsn) this.#put(peer, lsn);
+  rewindCursor(peer: number, lsn: number): void {
+    if (this.savedLsnOf(peer) > lsn) this.#persistCursor(peer, lsn);
   }
 
   /**
@@ -48,15 +48,15 @@ export class Cursors {
       if (stream === undefined) continue;
       const cursor = Math.min(stream.cursor, this.#store.syncedLsn);
       // Saving cursors advances the log itself, which must not cause another save.
-      if (cursor <= this.of(peer) + this.#saved.size + 1) continue;
-      this.#put(peer, cursor);
+      if (cursor <= this.savedLsnOf(peer) + this.#saved.size + 1) continue;
+      this.#persistCursor(peer, cursor);
     }
   }
 
-  #put(peer: number, cursor: number): void {
+  #persistCursor(peer: number, cursor: number): void {
     const value = new Uint8Array(8);
     writeCounter(new DataView(value.buffer), 0, cursor);
     this.#saved.set(peer, cursor);
-    this.#store.putMeta(`${PREFIX}${peer}`, value);
+    this.#store.putMeta(`${CURSOR_META_PREFIX}${peer}`, value);
   }
 }

@@ -25,12 +25,12 @@ import type { Store } from '../storage/store.js';
 
 const TWO_32 = 4294967296;
 /** Most traced records whose arrival is awaited at once. By default one record in 64 is traced. */
-const TRACED_MAX = 64;
+const AWAITED_TRACES_MAX = 64;
 
 /**
  * A streamed record that was refused as stale: its LSN at the sender, and the Lamport stamp of the newer local version.
  */
-interface Refusal {
+interface RefusedRecord {
   readonly lsn: number;
   readonly counter: number;
   readonly node: number;
@@ -52,7 +52,7 @@ export class IncomingStream {
   readonly #senderLsns: number[] = [];
   /** For each unacknowledged batch of records: whether it must be synced to disk before it is acknowledged. */
   readonly #needsSync: boolean[] = [];
-  readonly #refusals: Refusal[] = [];
+  readonly #refusals: RefusedRecord[] = [];
   /** Traces that the sender has announced for records which have not arrived yet. */
   #traced: { readonly trace: WireTrace; readonly arrivedMs: number; readonly traces: Traces }[] = [];
   #streamId = 0;
@@ -67,21 +67,21 @@ export class IncomingStream {
   }
 
   /** Stores one streamed batch of log records. Throws `ProtocolError` when it is malformed or fails its checksums. */
-  onRun(epoch: number, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  onRecordBatch(epoch: number, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const body = start + FRAME_HEADER_BYTES;
     if (end - body < STREAM_RUN_HEADER_BYTES) throw new ProtocolError('bad-request', start, 'streamRun is cut');
     const streamId = runStreamId(view, body);
     // A run after a refused one must not be acknowledged: the acknowledgement would cover the refused one.
     if (streamId === this.#refusedStreamId) return;
-    if (streamId !== this.#streamId) this.#begin(streamId);
+    if (streamId !== this.#streamId) this.#resetForStream(streamId);
     if (frameEpoch(view, start) !== epoch) {
-      this.#refuse(streamId, 'wrong-epoch', `this node is in epoch ${epoch}`);
+      this.#refuseStream(streamId, 'wrong-epoch', `this node is in epoch ${epoch}`);
       return;
     }
     this.#lastLsn = runLastLsn(view, body);
-    const stored = this.#ingest(bytes, view, body, end);
+    const stored = this.#storeRecords(bytes, view, body, end);
     if (!stored || this.#refusals.length > STREAM_REFUSALS_HELD_MAX) {
-      this.#refuse(streamId, 'overloaded', 'no free space in the log of this node');
+      this.#refuseStream(streamId, 'overloaded', 'no free space in the log of this node');
       return;
     }
     this.#ownLsns.push(this.#store.lastLsn);
@@ -96,23 +96,23 @@ export class IncomingStream {
   /** Registers a trace for the record whose LSN in the sender's log is `trace.place`. */
   traceRecord(trace: WireTrace, arrivedMs: number, traces: Traces): void {
     if (trace.place <= this.#lastLsn) {
-      traces.awaitDurable(trace, arrivedMs);
+      traces.logSpanWhenDurable(trace, arrivedMs);
       return;
     }
-    if (this.#traced.length === TRACED_MAX) this.#traced.shift();
+    if (this.#traced.length === AWAITED_TRACES_MAX) this.#traced.shift();
     this.#traced.push({ trace, arrivedMs, traces });
   }
 
   #onTracedArrived(): void {
     const lastLsn = this.#lastLsn;
     for (const { trace, arrivedMs, traces } of this.#traced) {
-      if (trace.place <= lastLsn) traces.awaitDurable(trace, arrivedMs);
+      if (trace.place <= lastLsn) traces.logSpanWhenDurable(trace, arrivedMs);
     }
     this.#traced = this.#traced.filter(({ trace }) => trace.place > lastLsn);
   }
 
   /** Appends the records of a streamed batch to the local store; returns false if the store is full. */
-  #ingest(bytes: Uint8Array, view: DataView, body: number, end: number): boolean {
+  #storeRecords(bytes: Uint8Array, view: DataView, body: number, end: number): boolean {
     try {
       return this.#store.ingestRun(
         {
@@ -158,7 +158,7 @@ export class IncomingStream {
     this.#refusals.push({ lsn, counter, node, serial });
   };
 
-  #begin(streamId: number): void {
+  #resetForStream(streamId: number): void {
     this.#streamId = streamId;
     this.#refusedStreamId = -1;
     this.#ownLsns.length = 0;
@@ -167,8 +167,8 @@ export class IncomingStream {
     this.#refusals.length = 0;
   }
 
-  #refuse(streamId: number, code: 'wrong-epoch' | 'overloaded', message: string): void {
-    this.#begin(streamId);
+  #refuseStream(streamId: number, code: 'wrong-epoch' | 'overloaded', message: string): void {
+    this.#resetForStream(streamId);
     this.#refusedStreamId = streamId;
     this.#target.inflight++;
     this.#replies.error(this.#target, Opcode.streamRun, streamId, { code, outcome: 'not-applied', message });
@@ -188,7 +188,7 @@ export class IncomingStream {
   }
 
   /** Sends one acknowledgement of the stream up to `lsn`, which lists the refused records `refusals[from, to)`. */
-  #sendAck(lsn: number, refusals: readonly Refusal[], from: number, to: number): void {
+  #sendAck(lsn: number, refusals: readonly RefusedRecord[], from: number, to: number): void {
     this.#target.inflight++;
     const bodyBytes = STREAM_ACK_HEADER_BYTES + (to - from) * STREAM_REFUSAL_BYTES;
     let at = this.#replies.begin(this.#target, Opcode.streamAck, 0, 0, bodyBytes);

@@ -16,7 +16,7 @@ import {
   writeStreamRunHeader,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { STREAM_FRAMES_EAGER, STREAM_RUN_BYTES_MAX, STREAM_WINDOW_BYTES } from '../model/limits.js';
+import { STREAM_FRAMES_BEFORE_BATCHING, STREAM_RUN_BYTES_MAX, STREAM_WINDOW_BYTES } from '../model/limits.js';
 import { RecordKind, recordChecksum, recordSalt } from '../model/record.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { LogCursor } from '../storage/log/log-cursor.js';
@@ -35,7 +35,7 @@ type StreamState =
 /**
  * Why filling a catch-up frame stopped: it is full (`more`), the log ended (`end`), or a record awaits a sync (`held`).
  */
-type GatherResult = 'more' | 'end' | 'held';
+type CatchUpFrameResult = 'more' | 'end' | 'held';
 
 /** Delay before a replication stream restarts after the peer refused it. */
 const REFUSED_RETRY_MS = 100;
@@ -145,7 +145,7 @@ export class OutgoingStream {
     if (this.#state.kind === 'refused') this.#options.timers.stop(this.#state.timer);
     this.#link = undefined;
     this.#state = { kind: 'down' };
-    this.#forgetSent();
+    this.#clearQueuedAndUnacknowledged();
   }
 
   /** Queues an appended record (`bytes` includes its padding), to be sent at the end of the turn. Hot path. */
@@ -172,7 +172,7 @@ export class OutgoingStream {
    * Queues a record with this node's share of a counter, which must be synced to disk before it is sent
    * (docs/design/quorum.md#counters). Later records wait behind it, since an acknowledgement covers a prefix.
    */
-  enqueueOwnEntry(segment: Segment, offset: number, bytes: number, lsn: number): void {
+  enqueueOwnCounterEntry(segment: Segment, offset: number, bytes: number, lsn: number): void {
     if (this.#state.kind !== 'live') return;
     this.enqueue(segment, offset, bytes, lsn);
     this.#runSyncLsns[this.#runSyncLsns.length - 1] = lsn;
@@ -231,20 +231,20 @@ export class OutgoingStream {
    */
   onStreamRefused(streamId: number): void {
     if (streamId !== this.#streamId || this.#state.kind === 'down' || this.#state.kind === 'refused') return;
-    this.#forgetSent();
+    this.#clearQueuedAndUnacknowledged();
     this.#windowBytes = STREAM_RUN_BYTES_MAX;
     this.#state = { kind: 'refused', timer: this.#options.timers.start(REFUSED_RETRY_MS, () => this.#restart()) };
   }
 
   #restart(): void {
-    this.#forgetSent();
+    this.#clearQueuedAndUnacknowledged();
     this.#streamId = (this.#streamId + 1) >>> 0;
     this.#sentLsn = this.acknowledgedLsn;
     this.#state = { kind: 'catching-up', cursor: this.#options.store.logCursor(this.acknowledgedLsn) };
     this.flush();
   }
 
-  #forgetSent(): void {
+  #clearQueuedAndUnacknowledged(): void {
     this.#dropQueued();
     this.#sentLastLsns.length = 0;
     this.#sentBytes.length = 0;
@@ -265,7 +265,7 @@ export class OutgoingStream {
     if (link === undefined || this.#runSegments.length === 0) return;
     // While a few frames are in flight, small runs wait for an acknowledgement and are sent together: sending them one
     // by one would not speed up the peer's group commit.
-    if (this.#sentLastLsns.length >= STREAM_FRAMES_EAGER && this.#queuedBytes < STREAM_RUN_BYTES_MAX) return;
+    if (this.#sentLastLsns.length >= STREAM_FRAMES_BEFORE_BATCHING && this.#queuedBytes < STREAM_RUN_BYTES_MAX) return;
     let sent = 0;
     const { syncedLsn } = this.#options.store;
     while (sent < this.#runSegments.length && this.#unacknowledgedBytes < this.#windowBytes) {
@@ -304,8 +304,9 @@ export class OutgoingStream {
   #flushCatchUp(cursor: LogCursor): void {
     const link = this.#link;
     if (link === undefined) return;
-    let found: GatherResult = 'more';
-    while (found === 'more' && this.#unacknowledgedBytes < this.#windowBytes) found = this.#sendGathered(link, cursor);
+    let found: CatchUpFrameResult = 'more';
+    while (found === 'more' && this.#unacknowledgedBytes < this.#windowBytes)
+      found = this.#sendCatchUpFrame(link, cursor);
     // The cursor reached the end of the log in this turn, so the next record appended is the first live one.
     if (found === 'end') this.#state = { kind: 'live' };
   }
@@ -314,12 +315,12 @@ export class OutgoingStream {
    * Sends one catch-up frame of log records meant for the peer. Their position-dependent checksums are adjusted as if
    * the frame were a segment of generation 0.
    */
-  #sendGathered(link: PeerLink, cursor: LogCursor): GatherResult {
+  #sendCatchUpFrame(link: PeerLink, cursor: LogCursor): CatchUpFrameResult {
     const { syncedLsn } = this.#options.store;
     let frame = -1;
     let bytes = 0;
     let lastLsn = 0;
-    let found: GatherResult = 'more';
+    let found: CatchUpFrameResult = 'more';
     while (bytes < STREAM_RUN_BYTES_MAX) {
       if (!cursor.next()) {
         found = 'end';

@@ -2,10 +2,10 @@ import { BodyReader, BodyWriter, readCounter, viewOf, type WireTopology } from '
 import { preferenceListOf } from '../cluster/epochs/epoch-roles.js';
 import type { Store } from '../storage/store.js';
 
-/** The name of the meta record in which `OwnedSince` is saved. Each entry is u32 partition, u16 node, u64 LSN. */
-const META = 'owned-since';
+/** The name of the meta record in which `NewReplicaStartLsns` is saved. Each entry is u32 partition, u16 node, u64 LSN. */
+const META_RECORD_NAME = 'owned-since';
 
-interface Entry {
+interface StreamStartEntry {
   readonly partition: number;
   readonly node: number;
   readonly lsn: number;
@@ -17,25 +17,25 @@ interface Entry {
  *
  * A replica without an entry has owned its partition for as long as the log goes back.
  */
-export class OwnedSince {
+export class NewReplicaStartLsns {
   readonly #store: Store;
   /** The LSN after which writes are streamed to a new replica, by node number and then by partition. */
   readonly #lsns: Map<number, Map<number, number>> = new Map();
 
   constructor(store: Store) {
     this.#store = store;
-    const kept = store.meta(META);
+    const kept = store.meta(META_RECORD_NAME);
     if (kept === undefined) return;
-    const reader = new BodyReader(META, kept, viewOf(kept), 0, kept.length);
+    const reader = new BodyReader(META_RECORD_NAME, kept, viewOf(kept), 0, kept.length);
     while (reader.at < reader.end) {
       const partition = reader.u32('partition');
       const node = reader.u16('node');
-      this.#set({ partition, node, lsn: readCounter(viewOf(kept), reader.skip(8, 'LSN')) });
+      this.#setStartLsn({ partition, node, lsn: readCounter(viewOf(kept), reader.skip(8, 'LSN')) });
     }
   }
 
   /** The LSN after which a partition's writes are streamed to `node`; 0 means all. Hot path while a peer catches up. */
-  of(node: number, partition: number): number {
+  startLsnOf(node: number, partition: number): number {
     return this.#lsns.get(node)?.get(partition) ?? 0;
   }
 
@@ -44,7 +44,7 @@ export class OwnedSince {
    * before the partition's oldest unanswered write in `oldest`, which needs the new replicas too. Drops entries up to
    * `passed(node)`, which that node's stream has already passed. Called before `next` is logged.
    */
-  onLogging(
+  beforeEpochIsLogged(
     current: WireTopology,
     next: WireTopology,
     self: number,
@@ -55,18 +55,18 @@ export class OwnedSince {
     for (const [node, lsns] of this.#lsns) {
       for (const [partition, since] of lsns) if (since <= passed(node)) lsns.delete(partition);
     }
-    const gained: Entry[] = [];
+    const gained: StreamStartEntry[] = [];
     for (let partition = 0; partition < next.partitions; partition++) {
       const replicas = replicasIn(current, partition);
       const since = Math.min(lsn, (oldest.get(partition) ?? Number.POSITIVE_INFINITY) - 1);
       for (const node of replicasIn(next, partition))
         if (!replicas.has(node) && node !== self) gained.push({ partition, node, lsn: since });
     }
-    for (const entry of gained) this.#set(entry);
+    for (const entry of gained) this.#setStartLsn(entry);
     if (gained.length > 0) this.#save();
   }
 
-  #set({ partition, node, lsn }: Entry): void {
+  #setStartLsn({ partition, node, lsn }: StreamStartEntry): void {
     const lsns = this.#lsns.get(node) ?? new Map<number, number>();
     this.#lsns.set(node, lsns);
     lsns.set(partition, lsn);
@@ -75,7 +75,7 @@ export class OwnedSince {
   #save(): void {
     const body = new BodyWriter();
     for (const [node, lsns] of this.#lsns) for (const [partition, lsn] of lsns) body.u32(partition).u16(node).u64(lsn);
-    this.#store.putMeta(META, body.finish());
+    this.#store.putMeta(META_RECORD_NAME, body.finish());
   }
 }
 

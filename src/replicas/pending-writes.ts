@@ -118,19 +118,19 @@ export class PendingWrites {
     this.#mayBeAdopted[this.slotAt(this.#size - 1)] = 1;
   }
   /** Records that a replica refused the write because it holds a newer version with this Lamport counter. */
-  refuse(slot: number, memberIndex: number, counter: number): void {
+  recordRefusal(slot: number, memberIndex: number, counter: number): void {
     this.#refused[slot] |= 1 << memberIndex;
     if (counter > this.#supersedingCounter[slot]) this.#supersedingCounter[slot] = counter;
   }
   /** The slots of the writes that are not answered, in order. Not hot. */
-  unanswered(): number[] {
+  unansweredSlots(): number[] {
     return Array.from({ length: this.#size }, (_, index) => this.slotAt(index)).filter(
       (slot) => this.#target[slot] !== undefined,
     );
   }
 
   /** Copies a pending write from a queue of the previous topology epoch, forgetting which replicas refused it. */
-  takeOver(queue: PendingWrites, slot: number): void {
+  copyWriteFrom(queue: PendingWrites, slot: number): void {
     const target = queue.target(slot);
     const segment = queue.segment(slot);
     if (target === undefined || segment === undefined) return;
@@ -146,20 +146,20 @@ export class PendingWrites {
   }
 
   /** Marks an entry as answered. */
-  answer(slot: number): void {
+  markAnswered(slot: number): void {
     if (this.#target[slot] === undefined) return;
     this.#target[slot] = undefined;
     this.#load.remove(this.#bytes[slot]);
   }
   pop(): void {
-    this.answer(this.#head);
+    this.markAnswered(this.#head);
     this.#segment[this.#head] = undefined;
     this.#head = (this.#head + 1) & this.#mask;
     this.#size--;
   }
 
   /** The slot of the entry with this LSN, -1 when there is none. Binary search: LSNs ascend from the head. */
-  find(lsn: number): number {
+  slotOfLsn(lsn: number): number {
     let low = 0;
     let high = this.#size - 1;
     while (low <= high) {
@@ -191,7 +191,7 @@ export class PendingWrites {
   }
 
   /** LSN of the newest write to the key after `lsn`; 0 if there is none. */
-  laterWrite(lsn: number, key: KeyValue): number {
+  newestWriteLsnAfter(lsn: number, key: KeyValue): number {
     for (let index = this.#size - 1; index >= 0; index--) {
       const slot = this.slotAt(index);
       if (this.#lsn[slot] <= lsn) return 0;

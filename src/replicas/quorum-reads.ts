@@ -121,7 +121,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
    * Bit mask of the replicas whose answers may still arrive. By default all, since one that is down may be back before
    * the read's deadline.
    */
-  protected awaitable({ set }: R): number {
+  protected replicasWorthAwaiting({ set }: R): number {
     return set.currentMask | set.nextMask;
   }
 
@@ -171,7 +171,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     if (read === undefined) return;
     const at = read.set.members.indexOf(link.number);
     if ((read.answered & (1 << at)) !== 0) return;
-    read.target?.trace?.mark(`node ${link.number}`);
+    read.target?.trace?.markStage(`node ${link.number}`);
     this.merge(read, at, bytes, view, start + FRAME_HEADER_BYTES, end);
     this.advance(read);
   }
@@ -181,7 +181,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     const read = this.matchReply(link, view, start, end);
     if (read?.isRepairing !== true) return;
     read.holders |= 1 << read.set.members.indexOf(link.number);
-    read.target?.trace?.mark(`written back to node ${link.number}`);
+    read.target?.trace?.markStage(`written back to node ${link.number}`);
     this.advance(read);
   }
 
@@ -216,7 +216,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     if (!read.isRepairing) {
       if (!this.hasEnoughAnswers(read)) return;
       read.isRepairing = true;
-      read.target?.trace?.mark('quorum');
+      read.target?.trace?.markStage('quorum');
       if (!read.isQuorum(read.holders)) this.readRepair(read, read.answered);
     }
     if (read.id !== 0 && read.isQuorum(read.holders)) this.finish(read);
@@ -247,7 +247,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     read.failed |= 1 << at;
     this.#queryRemaining(read);
     if (read.id !== id) return;
-    const possible = this.awaitable(read) & ~(read.failed & ~read.done);
+    const possible = this.replicasWorthAwaiting(read) & ~(read.failed & ~read.done);
     if (!read.isQuorum(possible)) this.fail(read, read.refusal);
   }
 

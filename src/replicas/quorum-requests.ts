@@ -2,7 +2,7 @@ import { Flag, FRAME_HEADER_BYTES, frameCorrelation, frameEpoch, frameFlags } fr
 import { isQuorum, type Quorum } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { REPAIR_SLOT } from '../cluster/rebalance/outgoing-requests.js';
+import { REPAIR_CORRELATION_TAG } from '../cluster/rebalance/outgoing-requests.js';
 
 const NO_REPLICAS: ReplicaSet = {
   index: 0,
@@ -105,7 +105,7 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
     const mask = this.#slots.length - 1;
     let id = this.#latest;
     do id = (id + 1) >>> 0 || 1;
-    while (this.#slots[id & mask] !== undefined || (id & 0xffff) === REPAIR_SLOT);
+    while (this.#slots[id & mask] !== undefined || (id & 0xffff) === REPAIR_CORRELATION_TAG);
     this.#latest = id;
     this.#slots[id & mask] = request;
     this.#size++;

@@ -3,7 +3,7 @@ import type { WireTopology } from '@memdb/protocol';
 import type { Store } from '../storage/store.js';
 import { Cursors } from './cursors.js';
 import type { OutgoingStream } from './outgoing-stream.js';
-import { OwnedSince } from './owned-since.js';
+import { NewReplicaStartLsns } from './owned-since.js';
 
 /** A topology epoch that was written to the log, and may not have taken effect yet. */
 interface LoggedEpoch {
@@ -24,19 +24,19 @@ export class StreamPositions {
   readonly #store: Store;
   readonly #self: number;
   readonly #cursors: Cursors;
-  readonly #ownedSince: OwnedSince;
+  readonly #ownedSince: NewReplicaStartLsns;
   #logged: LoggedEpoch | undefined;
 
   constructor(store: Store, self: number) {
     this.#store = store;
     this.#self = self;
     this.#cursors = new Cursors(store);
-    this.#ownedSince = new OwnedSince(store);
+    this.#ownedSince = new NewReplicaStartLsns(store);
   }
 
   /** The persisted LSN up to which a peer has acknowledged everything; its replication stream resumes there. */
   cursorOf(peer: number): number {
-    return this.#cursors.of(peer);
+    return this.#cursors.savedLsnOf(peer);
   }
 
   /**
@@ -45,25 +45,30 @@ export class StreamPositions {
    * catch-up.
    */
   streamStartLsn(replica: number, partition: number): number {
-    return Math.max(this.#ownedSince.of(replica, partition), this.#store.droppedLsn(partition));
+    return Math.max(this.#ownedSince.startLsnOf(replica, partition), this.#store.droppedLsn(partition));
   }
 
   /**
    * Rewinds the persisted stream positions just before the topology `next` is logged; `lsn` is the log's end. `oldest`
    * has each partition's lowest unanswered LSN: those writes must be acknowledged again by the replicas of `next`.
    */
-  onLogging(current: WireTopology, next: WireTopology, lsn: number, oldest: ReadonlyMap<number, number>): void {
+  beforeEpochIsLogged(
+    current: WireTopology,
+    next: WireTopology,
+    lsn: number,
+    oldest: ReadonlyMap<number, number>,
+  ): void {
     const lowest = Math.min(lsn + 1, ...oldest.values());
-    this.#ownedSince.onLogging(current, next, this.#self, lsn, oldest, (peer) => {
-      return Math.min(this.#cursors.of(peer), lowest - 1);
+    this.#ownedSince.beforeEpochIsLogged(current, next, this.#self, lsn, oldest, (peer) => {
+      return Math.min(this.#cursors.savedLsnOf(peer), lowest - 1);
     });
     const restartLsn = Math.min(lowest, this.#logged?.restartLsn ?? lowest);
     this.#logged = { epoch: next.epoch, restartLsn };
     const known = new Set(current.nodes.map(({ number }) => number));
     for (const { number } of next.nodes) {
       if (number === this.#self) continue;
-      if (known.has(number)) this.#cursors.lower(number, restartLsn - 1);
-      else this.#cursors.begin(number, restartLsn - 1);
+      if (known.has(number)) this.#cursors.rewindCursor(number, restartLsn - 1);
+      else this.#cursors.initializeCursor(number, restartLsn - 1);
     }
   }
 
@@ -77,14 +82,17 @@ export class StreamPositions {
     for (const [peer, stream] of streams.entries()) {
       stream?.onEpoch(restartLsn);
       const acknowledgedLsn = stream?.acknowledgedLsn ?? Number.POSITIVE_INFINITY;
-      assert(this.#cursors.of(peer) <= acknowledgedLsn, `the log is ahead of what member ${peer} has acknowledged`);
+      assert(
+        this.#cursors.savedLsnOf(peer) <= acknowledgedLsn,
+        `the log is ahead of what member ${peer} has acknowledged`,
+      );
     }
   }
 
   /**
    * Persists the replication cursors that have advanced, except while a logged topology epoch has yet to take effect.
    */
-  save(streams: readonly (OutgoingStream | undefined)[]): void {
+  saveCursors(streams: readonly (OutgoingStream | undefined)[]): void {
     if (this.#logged === undefined) this.#cursors.save(streams);
   }
 }

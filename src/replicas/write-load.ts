@@ -5,7 +5,7 @@ import { type ReplyError, refusal } from '../replies/replies.js';
  * A write counts as late if it is still unanswered after this many periodic checks: 60 ms, ten times a usual quorum
  * wait.
  */
-const LATE_SWEEPS = 3;
+const SWEEPS_UNTIL_WRITE_IS_LATE = 3;
 /**
  * Limit on the bytes of unanswered writes while some are late. It is not lower, since replicas may just be far away.
  */
@@ -16,13 +16,13 @@ const PENDING_BYTES_MIN: number = 1024 * 1024;
  */
 const PENDING_BYTES_MAX: number = 4 * 1024 * 1024;
 /** A write of up to this many bytes counts as short: refusing it would cost about as much as performing it. */
-const SHORT_BYTES = 4096;
+const SHORT_WRITE_BYTES_MAX = 4096;
 /** The event loop counts as overloaded if the periodic check runs more than this many milliseconds late. */
-const BUSY_MS = 10;
+const EVENT_LOOP_BUSY_DELAY_MS = 10;
 /** The adaptive limit on the bytes of unanswered long writes never falls below this. */
-const LONG_BYTES_MIN: number = 256 * 1024;
+const LONG_WRITE_LIMIT_BYTES_MIN: number = 256 * 1024;
 /** The adaptive limit on the bytes of unanswered long writes grows by this factor at each check that runs on time. */
-const GROWTH = 1.1;
+const LONG_WRITE_LIMIT_GROWTH = 1.1;
 
 const OVERLOADED: ReplyError = refusal(
   'overloaded',
@@ -38,24 +38,24 @@ const OVERLOADED: ReplyError = refusal(
  */
 export class WriteLoad {
   #bytes = 0;
-  /** Total bytes of the unanswered writes that are longer than `SHORT_BYTES`. */
+  /** Total bytes of the unanswered writes that are longer than `SHORT_WRITE_BYTES_MAX`. */
   #longBytes = 0;
   #isLate = false;
   /** The log's last LSN at each of the latest periodic checks, oldest first; used to detect late writes. */
-  readonly #ends: number[] = new Array(LATE_SWEEPS).fill(-1);
+  readonly #lastLsnAtRecentSweeps: number[] = new Array(SWEEPS_UNTIL_WRITE_IS_LATE).fill(-1);
   #sweptMs: number = Number.POSITIVE_INFINITY;
   #longBytesMax: number = PENDING_BYTES_MAX;
 
   /** Counts the bytes of a write that begins to wait for its replicas. Hot path. */
   add(bytes: number): void {
     this.#bytes += bytes;
-    if (bytes > SHORT_BYTES) this.#longBytes += bytes;
+    if (bytes > SHORT_WRITE_BYTES_MAX) this.#longBytes += bytes;
   }
 
   /** Stops counting the bytes of a write that no longer waits for its replicas. Hot path. */
   remove(bytes: number): void {
     this.#bytes -= bytes;
-    if (bytes > SHORT_BYTES) this.#longBytes -= bytes;
+    if (bytes > SHORT_WRITE_BYTES_MAX) this.#longBytes -= bytes;
   }
 
   /**
@@ -63,21 +63,21 @@ export class WriteLoad {
    * the oldest unanswered write and the log's last LSN.
    */
   sweep(oldestLsn: number, lastLsn: number, nowMs: number): void {
-    this.#isLate = oldestLsn <= this.#ends[0];
-    this.#ends.shift();
-    this.#ends.push(lastLsn);
-    const isBusy = nowMs - this.#sweptMs > SWEEP_INTERVAL_MS + BUSY_MS;
+    this.#isLate = oldestLsn <= this.#lastLsnAtRecentSweeps[0];
+    this.#lastLsnAtRecentSweeps.shift();
+    this.#lastLsnAtRecentSweeps.push(lastLsn);
+    const isBusy = nowMs - this.#sweptMs > SWEEP_INTERVAL_MS + EVENT_LOOP_BUSY_DELAY_MS;
     this.#sweptMs = nowMs;
     this.#longBytesMax = isBusy
-      ? Math.max(this.#longBytesMax / 2, LONG_BYTES_MIN)
-      : Math.min(this.#longBytesMax * GROWTH, PENDING_BYTES_MAX);
+      ? Math.max(this.#longBytesMax / 2, LONG_WRITE_LIMIT_BYTES_MIN)
+      : Math.min(this.#longBytesMax * LONG_WRITE_LIMIT_GROWTH, PENDING_BYTES_MAX);
   }
 
   /**
    * Whether a write may use the log's reserved space: only if it is short and its connection's only request. Hot path.
    */
   static mayUseReserve(inflight: number, bytes: number): boolean {
-    return inflight <= 1 && bytes <= SHORT_BYTES;
+    return inflight <= 1 && bytes <= SHORT_WRITE_BYTES_MAX;
   }
 
   /** Whether records of this total size can be added without any of them being refused. */
@@ -90,7 +90,7 @@ export class WriteLoad {
    * request of a connection is admitted, unless it is long and long writes are at their limit. Hot path.
    */
   refusal(inflight: number, bytes: number): ReplyError | undefined {
-    if (bytes > SHORT_BYTES && this.#longBytes >= this.#longBytesMax) return OVERLOADED;
+    if (bytes > SHORT_WRITE_BYTES_MAX && this.#longBytes >= this.#longBytesMax) return OVERLOADED;
     if (inflight <= 1) return undefined;
     return this.#bytes < (this.#isLate ? PENDING_BYTES_MIN : PENDING_BYTES_MAX) ? undefined : OVERLOADED;
   }

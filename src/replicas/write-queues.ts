@@ -18,7 +18,7 @@ export interface WriteQueuesOptions {
 }
 
 /** Number of consistency levels that have queues: `one`, `quorum` and `all`. */
-export const CONSISTENCIES = 3;
+export const QUEUED_CONSISTENCY_LEVELS = 3;
 const REPLICAS_MAX = 16;
 
 /**
@@ -59,11 +59,11 @@ export abstract class WriteQueues {
   protected onAcknowledged(_lsn: number): void {}
 
   protected laneOf(set: ReplicaSet, consistency: number): number {
-    return set.index * CONSISTENCIES + consistency - 1;
+    return set.index * QUEUED_CONSISTENCY_LEVELS + consistency - 1;
   }
 
-  protected setAt(lane: number): ReplicaSet {
-    return this.#options.sets.sets[Math.floor(lane / CONSISTENCIES)];
+  protected replicaSetOfLane(lane: number): ReplicaSet {
+    return this.#options.sets.sets[Math.floor(lane / QUEUED_CONSISTENCY_LEVELS)];
   }
 
   /**
@@ -73,14 +73,16 @@ export abstract class WriteQueues {
    */
   onEpoch(): void {
     const { sets } = this.#options;
-    const pending = this.queues.flatMap((queue, lane) => queue.unanswered().map((slot) => ({ queue, slot, lane })));
+    const pending = this.queues.flatMap((queue, lane) =>
+      queue.unansweredSlots().map((slot) => ({ queue, slot, lane })),
+    );
     pending.sort((one, other) => one.queue.lsn(one.slot) - other.queue.lsn(other.slot));
     this.load = new WriteLoad();
     this.quorums = sets.sets.flatMap((set) => [1, 2, 3].map((consistency) => quorumOf(set, consistency)));
     this.queues = this.quorums.map(() => new PendingWrites(this.load));
     for (const { queue, slot, lane } of pending) {
       const set = sets.ofHash(queue.hash(slot));
-      this.queues[this.laneOf(set, (lane % CONSISTENCIES) + 1)].takeOver(queue, slot);
+      this.queues[this.laneOf(set, (lane % QUEUED_CONSISTENCY_LEVELS) + 1)].copyWriteFrom(queue, slot);
     }
     this.onLiveness();
   }
@@ -92,7 +94,7 @@ export abstract class WriteQueues {
       return members.reduce((bits, member, at) => bits | (reachable(member) ? 1 << at : 0), 0);
     });
     this.#available = Uint8Array.from(this.quorums, (quorum, lane) => {
-      const set = this.setAt(lane);
+      const set = this.replicaSetOfLane(lane);
       return isQuorum(set, this.#reachable[set.index], quorum) ? 1 : 0;
     });
   }
@@ -100,7 +102,7 @@ export abstract class WriteQueues {
   /** Why a write could not be acknowledged now; undefined while enough replicas can be reached. Hot path. */
   protected unavailable(lane: number): ReplyError | undefined {
     if (this.#available[lane] === 1) return undefined;
-    const set = this.setAt(lane);
+    const set = this.replicaSetOfLane(lane);
     return unavailable(this.#reachable[set.index], this.quorums[lane], set);
   }
 
@@ -119,7 +121,7 @@ export abstract class WriteQueues {
   /** Lowers each partition's entry in `oldest` to the LSN of its oldest unanswered write. */
   collectOldestLsns(oldest: Map<number, number>): void {
     for (const queue of this.queues) {
-      for (const slot of queue.unanswered()) {
+      for (const slot of queue.unansweredSlots()) {
         const partition = partitionOfHash(queue.hash(slot), this.#options.sets.partitions);
         oldest.set(partition, Math.min(queue.lsn(slot), oldest.get(partition) ?? Number.POSITIVE_INFINITY));
       }
@@ -132,14 +134,14 @@ export abstract class WriteQueues {
     const isInPartition = (queue: PendingWrites, slot: number): boolean =>
       partitionOfHash(queue.hash(slot), partitions) === partition;
     return this.queues.some(
-      (queue) => queue.size !== 0 && queue.unanswered().some((slot) => isInPartition(queue, slot)),
+      (queue) => queue.size !== 0 && queue.unansweredSlots().some((slot) => isInPartition(queue, slot)),
     );
   }
 
   /** Whether a write of `session` to a key with this hash is not answered yet. */
   isInFlight(session: object, hash: number): boolean {
-    const first = this.#options.sets.ofHash(hash).index * CONSISTENCIES;
-    for (let lane = first; lane < first + CONSISTENCIES; lane++) {
+    const first = this.#options.sets.ofHash(hash).index * QUEUED_CONSISTENCY_LEVELS;
+    for (let lane = first; lane < first + QUEUED_CONSISTENCY_LEVELS; lane++) {
       if (this.queues[lane].isInFlight(session, hash)) return true;
     }
     return false;
@@ -148,7 +150,7 @@ export abstract class WriteQueues {
   /** The lowest LSN of a write that waits for these replicas; infinity when there is none. Hot path. */
   oldestLsnOf({ index }: ReplicaSet): number {
     let lowest = Number.POSITIVE_INFINITY;
-    for (let lane = index * CONSISTENCIES; lane < (index + 1) * CONSISTENCIES; lane++) {
+    for (let lane = index * QUEUED_CONSISTENCY_LEVELS; lane < (index + 1) * QUEUED_CONSISTENCY_LEVELS; lane++) {
       const queue = this.queues[lane];
       if (queue.size !== 0) lowest = Math.min(lowest, queue.lsn(queue.headSlot));
     }
@@ -158,13 +160,13 @@ export abstract class WriteQueues {
   /** Answers the writes that enough replicas hold now. Called after a sync or a peer's acknowledgement. Hot path. */
   release(): void {
     for (let lane = 0; lane < this.queues.length; lane++) {
-      if (this.queues[lane].size !== 0) this.#release(this.queues[lane], lane);
+      if (this.queues[lane].size !== 0) this.#answerCommittedWrites(this.queues[lane], lane);
     }
   }
 
-  #release(queue: PendingWrites, lane: number): void {
+  #answerCommittedWrites(queue: PendingWrites, lane: number): void {
     const { replies, self } = this.#options;
-    const set = this.setAt(lane);
+    const set = this.replicaSetOfLane(lane);
     const quorum = this.quorums[lane];
     const commitLsn = this.#commitPoint(set, quorum);
     while (queue.size !== 0) {
@@ -175,7 +177,7 @@ export abstract class WriteQueues {
         if (lsn > commitLsn) return;
         // The commit point includes replicas that refused the write, so the others are counted one by one. Waiting for
         // more of them would block all later writes, and they may be down.
-        if (queue.refused(slot) !== 0 && !isQuorum(set, this.#holders(set, lsn, queue.refused(slot)), quorum)) {
+        if (queue.refused(slot) !== 0 && !isQuorum(set, this.#replicasHolding(set, lsn, queue.refused(slot)), quorum)) {
           this.supersede(queue, slot, lane);
         } else {
           replies.stamp(target, queue.opcode(slot), 0, queue.correlation(slot), queue.counter(slot), self);
@@ -200,7 +202,7 @@ export abstract class WriteQueues {
     let count = 0;
     for (let at = 0; at < set.members.length; at++) {
       if ((replicas & (1 << at)) === 0) continue;
-      const lsn = this.#heldLsn(set, at);
+      const lsn = this.#acknowledgedLsnOf(set, at);
       let rank = count++;
       for (; rank > 0 && sorted[rank - 1] < lsn; rank--) sorted[rank] = sorted[rank - 1];
       sorted[rank] = lsn;
@@ -209,29 +211,29 @@ export abstract class WriteQueues {
   }
 
   /** Bit mask of the replicas that have acknowledged the record with this LSN, and did not refuse it. */
-  #holders(set: ReplicaSet, lsn: number, refused: number): number {
+  #replicasHolding(set: ReplicaSet, lsn: number, refused: number): number {
     let holders = 0;
     for (let at = 0; at < set.members.length; at++) {
-      if ((refused & (1 << at)) === 0 && this.#heldLsn(set, at) >= lsn) holders |= 1 << at;
+      if ((refused & (1 << at)) === 0 && this.#acknowledgedLsnOf(set, at) >= lsn) holders |= 1 << at;
     }
     return holders;
   }
 
-  #heldLsn({ members, selfIndex }: ReplicaSet, at: number): number {
+  #acknowledgedLsnOf({ members, selfIndex }: ReplicaSet, at: number): number {
     return at === selfIndex ? this.ownLsn : (this.#options.streams[members[at]]?.acknowledgedLsn ?? 0);
   }
 
   /** Fails all waiting writes. */
   failAll(why: ReplyError): void {
-    this.#answerDue(Number.POSITIVE_INFINITY, why);
+    this.#failOverdueWrites(Number.POSITIVE_INFINITY, why);
   }
 
   /** Answers writes that have passed their deadline. Their outcome is unknown, because they may be stored somewhere. */
   expire(nowMs: number): void {
-    this.timeouts.value += this.#answerDue(nowMs, this.timeout);
+    this.timeouts.value += this.#failOverdueWrites(nowMs, this.timeout);
   }
 
-  #answerDue(dueMs: number, error: ReplyError): number {
+  #failOverdueWrites(dueMs: number, error: ReplyError): number {
     let answered = 0;
     for (const queue of this.queues) {
       for (let index = 0; index < queue.size; index++) {
@@ -239,7 +241,7 @@ export abstract class WriteQueues {
         const target = queue.target(slot);
         if (target === undefined || queue.deadlineMs(slot) > dueMs) continue;
         this.#options.replies.error(target, queue.opcode(slot), queue.correlation(slot), error);
-        queue.answer(slot);
+        queue.markAnswered(slot);
         answered++;
       }
       while (queue.size !== 0 && queue.target(queue.headSlot) === undefined) queue.pop();

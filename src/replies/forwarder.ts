@@ -24,7 +24,7 @@ import { isRead } from '../model/operation-table.js';
 import type { Turn } from '../ports/turn.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from './replies.js';
 import type { ReplyContext } from './request.js';
-import { SERIAL_UNKNOWN } from './serial-errors.js';
+import { SERIAL_TIMEOUT_OUTCOME_UNKNOWN } from './serial-errors.js';
 import type { Traces } from './traces.js';
 
 export interface ForwarderOptions {
@@ -36,7 +36,7 @@ export interface ForwarderOptions {
 }
 
 /** The fields of a serial (Paxos) operation that are needed to forward it to another node. */
-export interface SerialForwarded extends Omit<ReplyContext, 'target'> {
+export interface ForwardableSerialOperation extends Omit<ReplyContext, 'target'> {
   readonly target: ReplyTarget | undefined;
   readonly hash: number;
   readonly isWrite: boolean;
@@ -59,7 +59,7 @@ export interface SerialSender<Operation> {
 }
 
 /** A slot for a forwarded request; it is free while `target` is undefined. */
-export interface Forwarded<Operation> {
+export interface ForwardedRequest<Operation> {
   readonly slot: number;
   target: ReplyTarget | undefined;
   /** Counts the uses of the slot, so that a late reply to an earlier use is recognized. */
@@ -69,7 +69,7 @@ export interface Forwarded<Operation> {
   member: number;
   hash: number;
   /** The next request in the same bucket of `HashChains`. */
-  following: Forwarded<Operation> | undefined;
+  following: ForwardedRequest<Operation> | undefined;
   deadlineMs: number;
   replicas: Uint16Array | undefined;
   /** The request's body, kept only for a plain (non-Paxos) read, so that it can be resent to another replica. */
@@ -88,15 +88,15 @@ const FORWARDED_MAX = 65_536;
  * Number of periodic checks (half a second) after which a replica that owes an answer and has sent nothing counts as
  * silent; clients use the same rule. Checks are counted, not time, so that a pause of this node is not blamed on it.
  */
-const SILENT_SWEEPS: number = 500 / SWEEP_INTERVAL_MS;
+const SWEEPS_UNTIL_REPLICA_IS_SILENT: number = 500 / SWEEP_INTERVAL_MS;
 /**
  * A replica with this many bytes of unanswered requests is not considered silent, since a slow link may explain the
  * delay.
  */
-const SLOW_BYTES: number = 256 * 1024;
+const SLOW_LINK_BYTES: number = 256 * 1024;
 const NO_REPLICAS = new Uint16Array(0);
 /** Number of buckets in the hash table of forwarded requests; must be a power of two. */
-const BUCKETS = 2048;
+const IN_FLIGHT_BUCKETS = 2048;
 /**
  * Longest reply that holds only a Lamport stamp and a number, as for an applied write. A longer reply carries a value.
  */
@@ -114,14 +114,14 @@ const DECIDED_ERRORS: ReadonlySet<number> = new Set([
  * A plain write that was sent is never retried, because the first attempt may arrive late and hide a newer write of
  * another client (docs/design/quorum.md#a-sent-write-is-never-sent-again). Reads fail over freely.
  */
-export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
+export class Forwarder<Operation extends ForwardableSerialOperation = ForwardableSerialOperation> {
   /** Callbacks that encode and retry serial (Paxos) operations. Set once, before the first one is forwarded. */
   sender!: SerialSender<Operation>;
   readonly #options: ForwarderOptions;
-  readonly #slots: Forwarded<Operation>[] = [];
+  readonly #slots: ForwardedRequest<Operation>[] = [];
   readonly #free: number[] = [];
   /** Unanswered requests by the hash of their key. */
-  readonly inFlight: HashChains<Forwarded<Operation>> = new HashChains(BUCKETS);
+  readonly inFlight: HashChains<ForwardedRequest<Operation>> = new HashChains(IN_FLIGHT_BUCKETS);
   /** Number of unanswered forwarded requests that are serial (Paxos) operations. */
   serialInFlight = 0;
   /** For each member: when it last sent anything, and for how many periodic checks since then it has owed an answer. */
@@ -147,10 +147,10 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
   /** Forwards a request, on a key with this hash, to the first of `replicas` that can be reached. */
   forward(replyTo: ReplyContext, replicas: Uint16Array, hash: number, body: OutgoingBuffer): void {
     const { target, opcode, correlation } = replyTo;
-    const member = this.choose(replicas);
+    const member = this.chooseReplica(replicas);
     const forwarded = member === 0 ? undefined : this.#allocateSlot(replyTo, target, hash, body.end);
     if (forwarded === undefined) {
-      this.#refuse(target, opcode, correlation, false, member === 0 ? NO_REPLICA : TOO_MANY);
+      this.#refuse(target, opcode, correlation, false, member === 0 ? NO_REACHABLE_REPLICA : TOO_MANY_FORWARDED);
       return;
     }
     forwarded.replicas = replicas;
@@ -168,7 +168,13 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     const forwarded = mayGo ? this.#allocateSlot(operation, target, hash, body.end) : undefined;
     if (forwarded === undefined) {
       if (target !== undefined)
-        this.#refuse(target, opcode, correlation, isWrite && isRepeated, member === 0 ? NO_REPLICA : TOO_MANY);
+        this.#refuse(
+          target,
+          opcode,
+          correlation,
+          isWrite && isRepeated,
+          member === 0 ? NO_REACHABLE_REPLICA : TOO_MANY_FORWARDED,
+        );
       this.sender.onEnded(operation, false);
     } else {
       forwarded.operation = operation;
@@ -185,7 +191,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     target: ReplyTarget,
     hash: number,
     bytes: number,
-  ): Forwarded<Operation> | undefined {
+  ): ForwardedRequest<Operation> | undefined {
     const slot = this.#free.pop() ?? this.#newSlot();
     if (slot === -1) return undefined;
     const forwarded = this.#slots[slot];
@@ -210,7 +216,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     const bodyBytes = end - start - FRAME_HEADER_BYTES;
     const flags = frameFlags(view, start) & (Flag.absent | Flag.error | Flag.expires);
     const isRepeated = mayBeApplied(forwarded);
-    this.#end(forwarded, (flags & Flag.error) === 0);
+    this.#finishRequest(forwarded, (flags & Flag.error) === 0);
     if (target.closed) {
       target.inflight--;
       return;
@@ -229,11 +235,19 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
 
   /** The link to a member went down. Reads and serial operations fail over; plain writes end as `unknown`. */
   onLost(member: number): void {
-    for (const forwarded of this.#sentTo(member)) {
+    for (const forwarded of this.#unansweredRequestsTo(member)) {
       const { opcode, operation, replicas = NO_REPLICAS } = forwarded;
-      const next = operation === undefined ? this.choose(replicas, member) : this.sender.nextReplica(operation, member);
+      const next =
+        operation === undefined ? this.chooseReplica(replicas, member) : this.sender.nextReplica(operation, member);
       if (this.#failOver(forwarded, next)) continue;
-      this.#fail(forwarded, isRead(opcode) ? LOST_READ : operation === undefined ? LOST_WRITE : SERIAL_UNKNOWN);
+      this.#fail(
+        forwarded,
+        isRead(opcode)
+          ? READ_CONNECTION_LOST
+          : operation === undefined
+            ? WRITE_CONNECTION_LOST
+            : SERIAL_TIMEOUT_OUTCOME_UNKNOWN,
+      );
     }
   }
 
@@ -247,25 +261,29 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
       if (target === undefined) continue;
       const isSerial = operation !== undefined;
       if (deadlineMs > nowMs) awaited.set(member, (awaited.get(member) ?? 0) + bytes);
-      else this.#fail(forwarded, isRead(opcode) ? TIMEOUT_READ : isSerial ? SERIAL_UNKNOWN : TIMEOUT_WRITE);
+      else
+        this.#fail(
+          forwarded,
+          isRead(opcode) ? TIMEOUT_READ : isSerial ? SERIAL_TIMEOUT_OUTCOME_UNKNOWN : TIMEOUT_WRITE,
+        );
     }
     for (const [member, bytes] of awaited) {
       const heardMs = this.#options.links[member]?.heardMs ?? 0;
       const before = this.#silences[member];
-      const isCounted = before?.heardMs === heardMs && bytes < SLOW_BYTES;
+      const isCounted = before?.heardMs === heardMs && bytes < SLOW_LINK_BYTES;
       this.#silences[member] = { heardMs, sweeps: isCounted ? before.sweeps + 1 : 0 };
       if (this.isResponsive(member)) continue;
-      for (const forwarded of this.#sentTo(member)) {
+      for (const forwarded of this.#unansweredRequestsTo(member)) {
         const { operation, replicas = NO_REPLICAS } = forwarded;
         const next =
-          operation === undefined ? this.choose(replicas, member) : this.sender.nextReplica(operation, member);
+          operation === undefined ? this.chooseReplica(replicas, member) : this.sender.nextReplica(operation, member);
         if (!this.#isSilent(next)) this.#failOver(forwarded, next);
       }
     }
   }
 
   /** The unanswered requests to a member, in their order. */
-  #sentTo(member: number): Forwarded<Operation>[] {
+  #unansweredRequestsTo(member: number): ForwardedRequest<Operation>[] {
     const sent = this.#slots.filter((forwarded) => forwarded.target !== undefined && forwarded.member === member);
     return sent.sort((a, b) => a.order - b.order);
   }
@@ -273,11 +291,11 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
   /**
    * Retries a read or a serial (Paxos) operation at member `next`. Returns false for a plain write, or if `next` is 0.
    */
-  #failOver(forwarded: Forwarded<Operation>, next: number): boolean {
+  #failOver(forwarded: ForwardedRequest<Operation>, next: number): boolean {
     const { body, operation } = forwarded;
     if (next === 0) return false;
     if (operation !== undefined) {
-      this.#release(forwarded);
+      this.#freeSlot(forwarded);
       this.sender.onLost(operation, next);
     } else if (body !== undefined) this.#send(forwarded, next, body, viewOf(body));
     return operation !== undefined || body !== undefined;
@@ -313,7 +331,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
    * Whether a forwarded request of `session` on this hash has to end before a later one may begin at `member`
    * (`KeyRouter`). Hot path while nothing is in flight.
    */
-  isInFlight(session: object, hash: number, isWrite: boolean, isSerial: boolean, member: number): boolean {
+  hasConflictingRequest(session: object, hash: number, isWrite: boolean, isSerial: boolean, member: number): boolean {
     for (let earlier = this.inFlight.first(hash); earlier !== undefined; earlier = earlier.following) {
       if (earlier.hash !== hash || earlier.target?.session !== session) continue;
       const isSameRoute = earlier.member === member && (earlier.operation !== undefined) === isSerial;
@@ -328,7 +346,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
   }
 
   /** Picks the first responsive replica other than `except`, or else the first reachable one; 0 if there is none. */
-  choose(replicas: Uint16Array, except = 0): number {
+  chooseReplica(replicas: Uint16Array, except = 0): number {
     for (const member of replicas) if (member !== except && this.isResponsive(member)) return member;
     for (const member of replicas) if (member !== except && this.#options.reachable(member)) return member;
     return 0;
@@ -338,15 +356,15 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     const silence = this.#silences[member];
     return (
       silence !== undefined &&
-      silence.sweeps >= SILENT_SWEEPS &&
+      silence.sweeps >= SWEEPS_UNTIL_REPLICA_IS_SILENT &&
       silence.heardMs === this.#options.links[member]?.heardMs
     );
   }
 
-  #send(forwarded: Forwarded<Operation>, member: number, bytes: Uint8Array, view: DataView): void {
+  #send(forwarded: ForwardedRequest<Operation>, member: number, bytes: Uint8Array, view: DataView): void {
     const link = this.#options.links[member];
     if (link?.isUp !== true) {
-      this.#fail(forwarded, mayBeApplied(forwarded) ? SERIAL_UNKNOWN : NO_REPLICA);
+      this.#fail(forwarded, mayBeApplied(forwarded) ? SERIAL_TIMEOUT_OUTCOME_UNKNOWN : NO_REACHABLE_REPLICA);
       return;
     }
     forwarded.use = (forwarded.use + 1) & 0xffff;
@@ -355,7 +373,7 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     const correlation = ((forwarded.use << 16) | forwarded.slot) >>> 0;
     const trace = forwarded.target?.trace;
     if (trace !== undefined) {
-      trace.mark(`sent to node ${member}`);
+      trace.markStage(`sent to node ${member}`);
       this.#options.traces.propagate(member, trace, TraceAbout.forwarded, correlation);
     }
     const at = link.begin(forwarded.opcode, Flag.forwarded, correlation, remainingMs, forwarded.bytes);
@@ -368,19 +386,19 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
     }
   }
 
-  #fail(forwarded: Forwarded<Operation>, error: ReplyError): void {
+  #fail(forwarded: ForwardedRequest<Operation>, error: ReplyError): void {
     const { target, opcode, correlation } = forwarded;
-    this.#end(forwarded, false);
+    this.#finishRequest(forwarded, false);
     if (target !== undefined) this.#options.replies.error(target, opcode, correlation, error);
   }
 
-  #end(forwarded: Forwarded<Operation>, isAnswered: boolean): void {
+  #finishRequest(forwarded: ForwardedRequest<Operation>, isAnswered: boolean): void {
     const { operation } = forwarded;
-    this.#release(forwarded);
+    this.#freeSlot(forwarded);
     if (operation !== undefined) this.sender.onEnded(operation, isAnswered);
   }
 
-  #release(forwarded: Forwarded<Operation>): void {
+  #freeSlot(forwarded: ForwardedRequest<Operation>): void {
     this.inFlight.remove(forwarded);
     forwarded.target = undefined;
     forwarded.replicas = undefined;
@@ -395,23 +413,23 @@ export class Forwarder<Operation extends SerialForwarded = SerialForwarded> {
 }
 
 /** Whether the request was sent to another replica before, so that it may be applied even if this one refuses it. */
-function mayBeApplied({ operation }: Forwarded<SerialForwarded>): boolean {
+function mayBeApplied({ operation }: ForwardedRequest<ForwardableSerialOperation>): boolean {
   return operation?.isWrite === true && operation.isRepeated;
 }
 
-const NO_REPLICA: ReplyError = refusal(
+const NO_REACHABLE_REPLICA: ReplyError = refusal(
   'unavailable',
   'no replica of this key can be reached from this node; start one, or ask another node',
 );
-const TOO_MANY: ReplyError = refusal(
+const TOO_MANY_FORWARDED: ReplyError = refusal(
   'overloaded',
   'too many requests are being forwarded by this node; try again in a moment',
 );
-const LOST_READ: ReplyError = refusal(
+const READ_CONNECTION_LOST: ReplyError = refusal(
   'unavailable',
   'the connection to the replica was lost and no other can be reached; try again',
 );
-const LOST_WRITE: ReplyError = {
+const WRITE_CONNECTION_LOST: ReplyError = {
   code: 'connection-lost',
   outcome: 'unknown',
   message:

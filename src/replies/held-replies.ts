@@ -48,7 +48,7 @@ export class HeldReplies {
    * Holds a reply until `lsn` is durable, or until the monotonic `deadlineMs` (infinity if the requester has its own
    * timeout). Returns the offset in `out` at which the caller must write the body at once.
    */
-  begin(
+  holdReply(
     lsn: number,
     deadlineMs: number,
     target: ReplyTarget,

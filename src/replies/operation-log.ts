@@ -24,7 +24,7 @@ export class OperationLog {
    * Logs a sampled operation: as a warning if it was slow, else at debug level. `fields` is called only if a line is
    * written.
    */
-  note(fields: () => LogFields, tookMs: number): void {
+  logOperation(fields: () => LogFields, tookMs: number): void {
     if (tookMs < this.slowMs) {
       if (this.#telemetry.isVerbose === false) return;
       this.#telemetry.log('debug', 'operation', { ...fields(), tookMs: Math.round(tookMs) });

@@ -7,7 +7,7 @@ export const TOO_MANY_READS: ReplyError = refusal(
   'too many quorum reads are in flight on this node; try again in a moment',
 );
 
-export const DISK_BEHIND: ReplyError = refusal(
+export const TOO_MANY_REPLIES_AWAIT_DISK: ReplyError = refusal(
   'overloaded',
   'too many answers wait for the disk of this node; try again in a moment',
 );

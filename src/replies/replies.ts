@@ -88,7 +88,7 @@ export class Replies {
     const offset = out.reserve(FRAME_HEADER_BYTES + bodyBytes);
     const counter = this.#lamport.current;
     writeFrameHeader(out.view, offset, bodyBytes, opcode, flags | Flag.reply, correlation, 0, counter, this.#epoch());
-    this.#answered(target);
+    this.#markAnsweredAndScheduleFlush(target);
     return offset + FRAME_HEADER_BYTES;
   }
 
@@ -139,12 +139,12 @@ export class Replies {
    * Notifies a client that its connection is about to be closed, as at shutdown. The client sends new requests
    * elsewhere, and disconnects once it has its outstanding replies.
    */
-  goodbye(target: ReplyTarget, error: ReplyError): void {
+  sendGoodbye(target: ReplyTarget, error: ReplyError): void {
     if (target.closed) return;
     writeGoodbye(target.out, this.#lamport.current, this.#epoch(), { ...error, node: this.#nodeNumber() });
-    // It answers no request, so this makes up for the decrement in `#answered`.
+    // It answers no request, so this makes up for the decrement in `#markAnsweredAndScheduleFlush`.
     target.inflight++;
-    this.#answered(target);
+    this.#markAnsweredAndScheduleFlush(target);
   }
 
   /** Sends a reply whose body is already encoded. */
@@ -160,7 +160,7 @@ export class Replies {
   /**
    * Sends the encoded reply to a read-only request, or an `overloaded` error if too much output is already buffered.
    */
-  report(target: ReplyTarget, opcode: number, correlation: number, bytes: Uint8Array): void {
+  sendUnlessSaturated(target: ReplyTarget, opcode: number, correlation: number, bytes: Uint8Array): void {
     const { saturation } = target;
     if (saturation === undefined) this.body(target, opcode, 0, correlation, bytes);
     else this.error(target, opcode, correlation, saturation);
@@ -179,10 +179,10 @@ export class Replies {
     }
     const returnedExpiry = { ...reply, expiresAtMs: returnedExpiryMs(target, reply.expiresAtMs) };
     writeQuorumGetReply(target.out, correlation, this.#lamport.current, this.#epoch(), returnedExpiry);
-    this.#answered(target);
+    this.#markAnsweredAndScheduleFlush(target);
   }
 
-  #answered(target: ReplyTarget): void {
+  #markAnsweredAndScheduleFlush(target: ReplyTarget): void {
     target.inflight--;
     if (target.dirty) return;
     target.dirty = true;

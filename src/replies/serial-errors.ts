@@ -6,12 +6,12 @@ import { type ReplyError, refusal } from './replies.js';
  * The error for a plain operation on a key that is serial (managed by Paxos). The coordinator then retries through
  * Paxos.
  */
-export const SERIAL_KEY: ReplyError = refusal(
+export const KEY_IS_SERIAL_ERROR: ReplyError = refusal(
   'serial-key',
   'the key takes serial operations only: this replica has promised or accepted in a round on it',
 );
 
-export const TOO_MANY_WAITING: ReplyError = refusal(
+export const TOO_MANY_WAITING_FOR_KEY: ReplyError = refusal(
   'overloaded',
   'too many serial operations wait for this key; try again in a moment, or spread them over more keys',
 );
@@ -26,19 +26,19 @@ export const TOO_MANY_AWAITING_REPLICA: ReplyError = refusal(
   'too many serial operations wait for a node that is about to own their keys; try again in a moment',
 );
 
-export const SERIAL_NOT_APPLIED: ReplyError = refusal(
+export const SERIAL_TIMEOUT_NOT_APPLIED: ReplyError = refusal(
   'timeout',
   'no majority of the replicas answered before the deadline, and nothing was proposed; try again',
 );
 
-export const SERIAL_UNKNOWN: ReplyError = {
+export const SERIAL_TIMEOUT_OUTCOME_UNKNOWN: ReplyError = {
   code: 'timeout',
   outcome: 'unknown',
   message:
     'no majority of the replicas accepted before the deadline; the operation may have been applied, or may yet be: ask with resolve(error.operationId)',
 };
 
-export const FORGOTTEN: ReplyError = {
+export const OPERATION_FORGOTTEN_ERROR: ReplyError = {
   code: 'operation-forgotten',
   outcome: 'unknown',
   message:
@@ -49,22 +49,22 @@ export const FORGOTTEN: ReplyError = {
  * The error for a first attempt whose operation id is older than the ids that the key remembers. Nothing was applied,
  * so the client may retry under a new id.
  */
-export const STALE: ReplyError = refusal(
+export const STALE_OPERATION_ERROR: ReplyError = refusal(
   'operation-forgotten',
   'the id of this operation is older than what the key remembers; try again with a new one',
 );
 
-export const CANCELLED: ReplyError = refusal(
+export const OPERATION_CANCELLED_ERROR: ReplyError = refusal(
   'aborted',
   'not applied, and it never will be: it was cancelled by resolve(), or its comparison failed',
 );
 
-export const OVERTAKEN: ReplyError = refusal(
+export const OVERTAKEN_BY_LATER_WRITE_ERROR: ReplyError = refusal(
   'aborted',
   'not applied: its answer was lost with a node, and a later write of this connection to the key is applied already',
 );
 
-export const NO_NUMBER: ReplyError = refusal(
+export const VALUE_NOT_INTEGER_ERROR: ReplyError = refusal(
   'no-number',
   'the value is not a whole number of 64 bits in decimal digits, so nothing was added',
 );

@@ -2,7 +2,7 @@ import { Opcode, requestIdOf, TRACE_BYTES, TraceAbout, type WireTrace, writeTrac
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { TRACES_MAX } from '../model/limits.js';
-import { levelName, levelOf, operationName } from '../model/operation-table.js';
+import { consistencyName, consistencyOfRequest, operationName } from '../model/operation-table.js';
 import type { Clock } from '../ports/clock.js';
 import type { LogFields } from '../ports/telemetry.js';
 import type { Store } from '../storage/store.js';
@@ -37,7 +37,7 @@ export class Trace {
   }
 
   /** Records that the traced operation has reached the named stage now. */
-  mark(stage: string): void {
+  markStage(stage: string): void {
     if (this.isOver || this.#stages.length === STAGES_MAX) return;
     this.#stages.push(stage);
     this.#atMs.push(this.#clock.monotonicMs() - this.startedMs);
@@ -57,7 +57,7 @@ export function traceFields(id: RequestId, { opcode, selector, keyHash }: Trace 
   return {
     requestId: requestIdOf(id),
     operation: operationName(opcode),
-    consistency: levelName(levelOf(opcode, selector)),
+    consistency: consistencyName(consistencyOfRequest(opcode, selector)),
     keyHash: keyHash.toString(16).padStart(8, '0'),
   };
 }
@@ -137,30 +137,30 @@ export class Traces {
 
   /** Called when a peer has acknowledged this node's log up to `lsn`; records that stage in the traced writes. */
   onAcknowledged(member: number, lsn: number): void {
-    if (this.#writes.length !== 0) this.#reached(member, lsn, `node ${member}`);
+    if (this.#writes.length !== 0) this.#markStageOfAcknowledgedWrites(member, lsn, `node ${member}`);
   }
 
   /**
    * Called when this node's log is durable up to `lsn`; records that stage in traces, and logs finished replica spans.
    */
   onDurable(lsn: number): void {
-    if (this.#writes.length !== 0) this.#reached(0, lsn, 'log');
+    if (this.#writes.length !== 0) this.#markStageOfAcknowledgedWrites(0, lsn, 'log');
     if (this.#spans.length === 0) return;
     for (const span of this.#spans) if (span.lsn <= lsn) this.#logSpan(span);
     this.#spans = this.#spans.filter((span) => span.lsn > lsn);
   }
 
   /** Logs this replica's span of another node's traced operation, once everything now in the local log is durable. */
-  awaitDurable(remoteTrace: WireTrace, arrivedMs: number): void {
+  logSpanWhenDurable(remoteTrace: WireTrace, arrivedMs: number): void {
     const { store } = this.#options;
     const span = { remoteTrace, arrivedMs, lsn: store.lastLsn };
     if (span.lsn <= store.durableLsn) this.#logSpan(span);
     else if (this.#spans.length < TRACES_MAX) this.#spans.push(span);
   }
 
-  #reached(member: number, lsn: number, stage: string): void {
+  #markStageOfAcknowledgedWrites(member: number, lsn: number, stage: string): void {
     for (const { trace, lsn: own, awaited } of this.#writes) {
-      if (own <= lsn && awaited.delete(member)) trace.mark(stage);
+      if (own <= lsn && awaited.delete(member)) trace.markStage(stage);
     }
     this.#writes = this.#writes.filter(({ trace, awaited }) => !trace.isOver && awaited.size !== 0);
   }
@@ -172,6 +172,6 @@ export class Traces {
       path: 'replica',
       from: remoteTrace.node,
     });
-    log.note(fields, clock.monotonicMs() - arrivedMs);
+    log.logOperation(fields, clock.monotonicMs() - arrivedMs);
   }
 }

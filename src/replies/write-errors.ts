@@ -18,7 +18,7 @@ export function unavailable(reachable: number, quorum: Quorum, set: ReplicaSet):
   );
 }
 
-const OR_EVICT = 'or set storage.eviction: "lru" evicts plain keys, and "allkeys-lru" serial keys too';
+const EVICTION_ADVICE = 'or set storage.eviction: "lru" evicts plain keys, and "allkeys-lru" serial keys too';
 
 export const REFUSAL_BY_ADMISSION: Record<'busy' | 'disk-full' | 'memory-full', ReplyError> = {
   busy: refusal('overloaded', 'the next log segment is still being prepared; try again in a moment'),
@@ -26,15 +26,15 @@ export const REFUSAL_BY_ADMISSION: Record<'busy' | 'disk-full' | 'memory-full', 
     'storage-full',
     'the disk of this node is full: free space under node.data_dir; writing resumes by itself',
   ),
-  'memory-full': refusal('memory-full', `storage.max_memory is reached: delete data, raise it, ${OR_EVICT}`),
+  'memory-full': refusal('memory-full', `storage.max_memory is reached: delete data, raise it, ${EVICTION_ADVICE}`),
 };
 
-export const ENTRIES_FULL: ReplyError = refusal(
+export const MAX_ENTRIES_REACHED: ReplyError = refusal(
   'memory-full',
-  `storage.max_entries is reached: delete keys, raise it, ${OR_EVICT}`,
+  `storage.max_entries is reached: delete keys, raise it, ${EVICTION_ADVICE}`,
 );
 
-export const LEASE_SHORT: ReplyError = refusal(
+export const CLOCK_LEASE_EXHAUSTED: ReplyError = refusal(
   'clock-ahead',
   'the node is extending its clock lease; try again in a moment',
 );
@@ -52,14 +52,14 @@ export const RESTAMP_FAILED: ReplyError = {
   message: 'a newer version superseded the write and it could not be stamped again; read the key to find out',
 };
 
-export const OVERWRITTEN: ReplyError = {
+export const OVERWRITTEN_BY_LATER_WRITE_ERROR: ReplyError = {
   code: 'unavailable',
   outcome: 'unknown',
   message:
     'a newer version superseded the write, and a later write of this connection to the key, at a weaker consistency, stands above it; read the key to find out',
 };
 
-export const BECAME_SERIAL: ReplyError = {
+export const KEY_BECAME_SERIAL_ERROR: ReplyError = {
   code: 'unavailable',
   outcome: 'unknown',
   message:

@@ -21,7 +21,13 @@ import {
   viewOf,
 } from '@memdb/protocol';
 import { fillSerialHead, SerialHead } from '@memdb/protocol/internal';
-import { accept, acceptAgain, hasAccepted, promise, reportedAt } from '../model/acceptor-rules.js';
+import {
+  acceptProposal,
+  handleDuplicateAccept,
+  hasAccepted,
+  promiseBallot,
+  stateWithExpiryApplied,
+} from '../model/acceptor-rules.js';
 import { nameHash, RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
@@ -76,11 +82,15 @@ export class SerialAcceptor {
       this.read(namespace, this.#hashOf(namespace, key), key, answer);
     } else if (opcode === Opcode.serialPrepare) {
       const { namespace, ballot, key } = decodeSerialPrepare(bytes, view, body, end);
-      checkCounter(view, start, ballot.counter);
+      assertCounterWithinSenderClock(view, start, ballot.counter);
       this.prepare(namespace, this.#hashOf(namespace, key), key, ballot, answer);
     } else {
       const { namespace, key, proposal } = decodeSerialAccept(bytes, view, body, end);
-      checkCounter(view, start, Math.max(proposal.accepted.counter, proposal.promised.counter, proposal.stamp.counter));
+      assertCounterWithinSenderClock(
+        view,
+        start,
+        Math.max(proposal.accepted.counter, proposal.promised.counter, proposal.stamp.counter),
+      );
       if (namespace === Namespace.counter && !isRegisterState(proposal)) {
         throw new ProtocolError('bad-request', body, 'the state of a register is malformed');
       }
@@ -93,7 +103,7 @@ export class SerialAcceptor {
    * Sends a client this node's Paxos state of a key. The request is only for diagnosis, so the cluster's epoch is not
    * checked. The state is encoded in format version 1, which every client can decode.
    */
-  inspect(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  sendStateToClient(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const correlation = frameCorrelation(view, start);
     const { namespace, key } = decodeSerialRead(bytes, view, start + FRAME_HEADER_BYTES, end);
     this.read(namespace, this.#hashOf(namespace, key), key, (given) => {
@@ -101,7 +111,7 @@ export class SerialAcceptor {
       if (isReplyError(given)) this.#replies.error(target, opcode, correlation, given);
       else if (given.kind === 'state') {
         const state = { ...given.state, forgottenRetries: undefined, base: undefined };
-        this.#replies.report(target, opcode, correlation, encodeSerialAnswer({ kind: 'state', state }));
+        this.#replies.sendUnlessSaturated(target, opcode, correlation, encodeSerialAnswer({ kind: 'state', state }));
       }
     });
   }
@@ -122,10 +132,10 @@ export class SerialAcceptor {
     const held = this.#stateOf(namespace, hash, key);
     const state = ownSerialState(held);
     const watermark = this.#store.serial.watermarkOf(namespace, hash);
-    const next = promise(state, ballot, watermark.serial?.counter);
+    const next = promiseBallot(state, ballot, watermark.serial?.counter);
     this.#ballots.contend(hash, this.#turn.nowMs);
-    if (next === undefined) this.#refuse(state, watermark.serial?.counter, answer);
-    else if (this.#persist(namespace, hash, key, next, state, answer)) {
+    if (next === undefined) this.#refuseBallot(state, watermark.serial?.counter, answer);
+    else if (this.#persistState(namespace, hash, key, next, state, answer)) {
       const reported = { kind: 'state', state: this.#withExpiryApplied(next) } as const;
       this.#whenSynced(() => answer(watermark.serial === undefined ? reported : { ...reported, floor: watermark }));
     }
@@ -133,31 +143,35 @@ export class SerialAcceptor {
 
   #withExpiryApplied(state: SerialState): SerialState {
     // Only a value that expires needs the clock.
-    return state.expiresAtMs === 0 ? state : reportedAt(state, this.#turn.wallMs);
+    return state.expiresAtMs === 0 ? state : stateWithExpiryApplied(state, this.#turn.wallMs);
   }
 
   /** Handles a Paxos Accept request. Keeps no reference to `key` or `proposal`, since their buffers may be reused. */
   accept(namespace: number, hash: number, key: Uint8Array, proposal: SerialState, answer: OnAnswer): void {
     const state = this.#stateOf(namespace, hash, key);
     if (hasAccepted(state, proposal.accepted)) {
-      const next = acceptAgain(state, proposal);
-      if (next !== undefined && !this.#persist(namespace, hash, key, next, state, answer)) return;
+      const next = handleDuplicateAccept(state, proposal);
+      if (next !== undefined && !this.#persistState(namespace, hash, key, next, state, answer)) return;
     } else {
       const watermark = this.#store.serial.watermarkOf(namespace, hash).serial?.counter;
       // Unlike a record on a stream, this proposal may be in no log, so a purge has not waited for it.
-      const isClosed = this.#ballots.isClosed(hash, proposal.accepted.counter, fillSerialHead(new SerialHead(), state));
-      const next = isClosed && namespace === Namespace.key ? undefined : accept(state, proposal, watermark);
+      const isClosed = this.#ballots.isBallotForbiddenByPurge(
+        hash,
+        proposal.accepted.counter,
+        fillSerialHead(new SerialHead(), state),
+      );
+      const next = isClosed && namespace === Namespace.key ? undefined : acceptProposal(state, proposal, watermark);
       if (next === undefined) {
-        this.#refuse(state, watermark, answer);
+        this.#refuseBallot(state, watermark, answer);
         return;
       }
-      if (!this.#persist(namespace, hash, key, next, state, answer)) return;
+      if (!this.#persistState(namespace, hash, key, next, state, answer)) return;
     }
     this.#whenSynced(() => answer({ kind: 'accepted' }));
   }
 
   /** Refuses a ballot. The refusal names the higher promise, so it is sent only once that promise is on disk. */
-  #refuse(state: SerialState, watermark: number | undefined, answer: OnAnswer): void {
+  #refuseBallot(state: SerialState, watermark: number | undefined, answer: OnAnswer): void {
     const promised = state.promised.counter === 0 ? { ...state.promised, counter: watermark ?? 0 } : state.promised;
     this.#whenSynced(() => answer({ kind: 'refused', promised }));
   }
@@ -167,7 +181,7 @@ export class SerialAcceptor {
   }
 
   /** Stores a key's new Paxos state. If the store has no capacity for it, answers with an error and returns false. */
-  #persist(
+  #persistState(
     namespace: number,
     hash: number,
     key: Uint8Array,
@@ -177,9 +191,9 @@ export class SerialAcceptor {
   ): boolean {
     const store = this.#store;
     // Like a repair, consensus may exceed the memory limit.
-    const admission = store.admission(store.serial.bytesOf(key.length, next), RecordKind.tombstone);
+    const admission = store.admission(store.serial.stateRecordBytes(key.length, next), RecordKind.tombstone);
     if (admission !== 'ok') answer(REFUSAL_BY_ADMISSION[admission]);
-    else store.serial.keep(namespace, hash, key, next, held);
+    else store.serial.appendState(namespace, hash, key, next, held);
     return admission === 'ok';
   }
 
@@ -196,7 +210,7 @@ export class SerialAcceptor {
 }
 
 /** Throws if a Lamport counter in a frame exceeds the sender's own clock, which means that the frame is corrupted. */
-function checkCounter(view: DataView, start: number, counter: number): void {
+function assertCounterWithinSenderClock(view: DataView, start: number, counter: number): void {
   if (counter <= frameCounter(view, start)) return;
   throw new ProtocolError('bad-request', start, `counter ${counter} above the sender's clock`);
 }

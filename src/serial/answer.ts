@@ -8,49 +8,65 @@ import {
   writeCounter,
   writeStamp,
 } from '@memdb/protocol';
-import { OUT_OF_RANGE, OVERFLOW } from '../counters/errors.js';
+import { COUNTER_OUT_OF_RANGE_ERROR, COUNTER_OVERFLOW_ERROR } from '../counters/errors.js';
 import { NUMBER_MAX, NUMBER_MIN } from '../model/change.js';
 import type { Replies, ReplyTarget } from '../replies/replies.js';
 import {
-  CANCELLED,
-  FORGOTTEN,
-  NO_NUMBER,
-  OVERTAKEN,
+  OPERATION_CANCELLED_ERROR,
+  OPERATION_FORGOTTEN_ERROR,
+  OVERTAKEN_BY_LATER_WRITE_ERROR,
   RESULT_LOST,
-  STALE,
+  STALE_OPERATION_ERROR,
+  VALUE_NOT_INTEGER_ERROR,
   VALUE_TOO_LONG,
 } from '../replies/serial-errors.js';
 import type { SerialOperation } from './operation.js';
 
 /** Maps each kind of failed result of a serial (Paxos) operation to the error that the client receives. */
-const FAILURES = {
-  'no-number': NO_NUMBER,
+const ERROR_BY_RESULT_KIND = {
+  'no-number': VALUE_NOT_INTEGER_ERROR,
   'too-long': VALUE_TOO_LONG,
   'result-lost': RESULT_LOST,
-  overflow: OVERFLOW,
-  cancelled: CANCELLED,
-  overtaken: OVERTAKEN,
+  overflow: COUNTER_OVERFLOW_ERROR,
+  cancelled: OPERATION_CANCELLED_ERROR,
+  overtaken: OVERTAKEN_BY_LATER_WRITE_ERROR,
 } as const;
 
 /** The member numbers of the Paxos acceptors that hold the decided state from which a reply is built. */
-export interface Holders {
+export interface DecidedStateHolders {
   readonly holders: readonly number[];
 }
 
 /** Writes the reply for the decided result of an operation. Hot path. */
-export function answer(replies: Replies, target: ReplyTarget, operation: SerialOperation, round: Holders): void {
+export function writeOperationReply(
+  replies: Replies,
+  target: ReplyTarget,
+  operation: SerialOperation,
+  round: DecidedStateHolders,
+): void {
   const { opcode, correlation, result, task } = operation;
   const { kind, counter, node } = result;
-  if (kind === 'forgotten') replies.error(target, opcode, correlation, operation.isRepeated ? FORGOTTEN : STALE);
-  else if (kind !== 'applied' && kind !== 'unmet') replies.error(target, opcode, correlation, FAILURES[kind]);
-  else if (opcode === Opcode.change || opcode === Opcode.cas) answerChange(replies, target, operation);
+  if (kind === 'forgotten')
+    replies.error(
+      target,
+      opcode,
+      correlation,
+      operation.isRepeated ? OPERATION_FORGOTTEN_ERROR : STALE_OPERATION_ERROR,
+    );
+  else if (kind !== 'applied' && kind !== 'unmet')
+    replies.error(target, opcode, correlation, ERROR_BY_RESULT_KIND[kind]);
+  else if (opcode === Opcode.change || opcode === Opcode.cas) writeChangeReply(replies, target, operation);
   else if (task === 'change') replies.stamp(target, opcode, 0, correlation, counter, node);
-  else if (task === 'read') answerRead(replies, target, operation, round);
-  else answerNumber(replies, target, operation);
+  else if (task === 'read') writeReadReply(replies, target, operation, round);
+  else writeNumberReply(replies, target, operation);
 }
 
 /** Writes the reply to a `change` or `cas` request (`ChangeReply`, `CasReply`). Only the former includes the expiry. */
-function answerChange(replies: Replies, target: ReplyTarget, { opcode, correlation, result }: SerialOperation): void {
+function writeChangeReply(
+  replies: Replies,
+  target: ReplyTarget,
+  { opcode, correlation, result }: SerialOperation,
+): void {
   const isApplied = result.kind === 'applied';
   // A refusal may be replaced by an error if its connection is saturated. A client must learn of an applied change.
   const saturation = isApplied ? undefined : target.saturation;
@@ -67,7 +83,12 @@ function answerChange(replies: Replies, target: ReplyTarget, { opcode, correlati
   }
 }
 
-function answerRead(replies: Replies, target: ReplyTarget, operation: SerialOperation, round: Holders): void {
+function writeReadReply(
+  replies: Replies,
+  target: ReplyTarget,
+  operation: SerialOperation,
+  round: DecidedStateHolders,
+): void {
   const { opcode, correlation, result } = operation;
   const { counter, node, hasValue, expiresAtMs } = result;
   if (opcode === Opcode.quorumGet) {
@@ -81,7 +102,7 @@ function answerRead(replies: Replies, target: ReplyTarget, operation: SerialOper
 }
 
 /** Writes a reply that carries a number: the value of a counter, or the status code of a `resolve` request. */
-function answerNumber(
+function writeNumberReply(
   replies: Replies,
   target: ReplyTarget,
   { task, opcode, correlation, result }: SerialOperation,
@@ -91,7 +112,8 @@ function answerNumber(
   if (task === 'add') replies.body(target, opcode, 0, correlation, encodeSerialAddReply({ stamp, value: number }));
   else if (task === 'resolve') {
     replies.body(target, opcode, 0, correlation, encodeResolveReply({ resolution: Number(number), stamp }));
-  } else if (number < NUMBER_MIN || number > NUMBER_MAX) replies.error(target, opcode, correlation, OUT_OF_RANGE);
+  } else if (number < NUMBER_MIN || number > NUMBER_MAX)
+    replies.error(target, opcode, correlation, COUNTER_OUT_OF_RANGE_ERROR);
   else {
     const body = Buffer.alloc(REGISTER_NUMBER_BYTES);
     body.writeBigInt64LE(number);

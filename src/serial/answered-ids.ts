@@ -1,7 +1,7 @@
 import type { SerialOperation } from './operation.js';
 
 /** How many operation ids in flight are tracked; a power of two. With more, the range of answered ids starts afresh. */
-const CAPACITY = 16_384;
+const TRACKED_IDS_MAX = 16_384;
 
 /**
  * Tracks a range of this node's operation ids that were all answered without a retry. Each forwarded write carries the
@@ -10,8 +10,8 @@ const CAPACITY = 16_384;
  */
 export class AnsweredIds {
   /** Ring buffer of the sequence numbers of operations that are not yet in the answered range, in ascending order. */
-  readonly #sequences: Float64Array = new Float64Array(CAPACITY);
-  readonly #isAnswered: Uint8Array = new Uint8Array(CAPACITY);
+  readonly #sequences: Float64Array = new Float64Array(TRACKED_IDS_MAX);
+  readonly #isAnswered: Uint8Array = new Uint8Array(TRACKED_IDS_MAX);
   #head = 0;
   #size = 0;
   #above: number;
@@ -24,8 +24,8 @@ export class AnsweredIds {
   }
 
   /** Starts tracking an operation that has just got its id, and attaches the current range of answered ids to it. */
-  begin(operation: SerialOperation): void {
-    if (this.#size === CAPACITY) this.#restart();
+  trackOperation(operation: SerialOperation): void {
+    if (this.#size === TRACKED_IDS_MAX) this.#startNewRange();
     const slot = this.#slotAt(this.#size++);
     this.#sequences[slot] = operation.sequence;
     this.#isAnswered[slot] = 0;
@@ -37,10 +37,10 @@ export class AnsweredIds {
    * Records that the operation with this sequence number has ended. If it was not answered, it may still arrive or be
    * retried, so the range of answered ids starts afresh above it.
    */
-  end(sequence: number, isAnswered: boolean): void {
+  onOperationEnded(sequence: number, isAnswered: boolean): void {
     if (sequence <= this.#upTo || this.#size === 0) return;
     if (!isAnswered) {
-      this.#restart();
+      this.#startNewRange();
       return;
     }
     let low = 0;
@@ -56,13 +56,13 @@ export class AnsweredIds {
     }
   }
 
-  #restart(): void {
+  #startNewRange(): void {
     this.#above = this.#sequences[this.#slotAt(this.#size - 1)];
     this.#upTo = this.#above;
     this.#size = 0;
   }
 
   #slotAt(index: number): number {
-    return (this.#head + index) & (CAPACITY - 1);
+    return (this.#head + index) & (TRACKED_IDS_MAX - 1);
   }
 }

@@ -11,36 +11,36 @@ import type { SerialOperation } from './operation.js';
  * The node number and Lamport clock that timestamp new versions. The caller ensures that the clock is ahead of the
  * key's current timestamp, and has reserved enough timestamps for the whole Paxos round.
  */
-export interface Stamper {
+export interface TimestampSource {
   readonly self: number;
   readonly lamport: LamportClock;
 }
 
 /** Deletes the key's value in the draft (the Paxos proposal being built) if it has expired at `wallMs`. Hot path. */
-export function expire(draft: SerialDraft, wallMs: number, { self, lamport }: Stamper): void {
+export function deleteValueIfExpired(draft: SerialDraft, wallMs: number, { self, lamport }: TimestampSource): void {
   const { head } = draft;
   if (head.expiresAtMs === 0 || head.expiresAtMs > wallMs) return;
   head.content = SerialContent.tombstone;
   head.expiresAtMs = 0;
   draft.value.length = 0;
-  draft.stamp(lamport.next(0), self);
+  draft.setStamp(lamport.next(0), self);
 }
 
 /**
  * Applies an operation to the draft (the Paxos proposal being built), and sets the operation's result. A duplicate of
  * an earlier operation is not applied again. Hot path.
  */
-export function apply(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): void {
+export function applyOperation(draft: SerialDraft, operation: SerialOperation, stamper: TimestampSource): void {
   const { head } = draft;
   const { result, task } = operation;
   if (operation.proposed !== undefined && reuseProposedResult(draft, operation)) return;
   if (operation.isWrite && (operation.sequence !== 0 || operation.isRepeated) && deduplicate(draft, operation)) return;
   result.set('applied', head.stampCounter, head.stampNode);
   if (task === 'change') change(draft, operation, stamper);
-  else if (task === 'read') draft.returnValueIn(result);
-  else if (task === 'add') add(draft, operation, stamper);
+  else if (task === 'read') draft.copyValueToResult(result);
+  else if (task === 'add') applyCounterAdd(draft, operation, stamper);
   else if (task === 'sum') result.number = draft.number + operation.amount;
-  else if (task === 'resolve') resolve(draft, operation);
+  else if (task === 'resolve') resolveOperationOutcome(draft, operation);
 }
 
 /**
@@ -63,16 +63,16 @@ function deduplicate(draft: SerialDraft, operation: SerialOperation): boolean {
   const { result, sequence } = operation;
   const index = sequence === 0 ? -1 : remembered.find(operation);
   if (index === -1) {
-    if (isCoveredPlainWrite(draft, operation)) result.set('applied', sequence, operation.sessionLow);
-    else if (isForgotten(head, operation)) result.set('forgotten', 0, 0);
-    else if (sequence !== 0 && remembered.hasLater(operation)) {
+    if (isPlainWriteAlreadyApplied(draft, operation)) result.set('applied', sequence, operation.sessionLow);
+    else if (mayBeAppliedAndForgotten(head, operation)) result.set('forgotten', 0, 0);
+    else if (sequence !== 0 && remembered.hasLaterWriteOfConnection(operation)) {
       remembered.add(operation, SerialVerdict.cancelled, 0, 0);
       result.set('overtaken', 0, 0);
     } else return false;
-  } else if (remembered.isAppliedAt(index)) answerApplied(draft, operation, index);
+  } else if (remembered.isAppliedAt(index)) setResultOfAppliedRetry(draft, operation, index);
   else if (remembered.verdictAt(index) === SerialVerdict.cancelled) result.set('cancelled', 0, 0);
-  else if (remembered.hasLater(operation)) result.set('overtaken', 0, 0);
-  else answerFailed(draft, operation);
+  else if (remembered.hasLaterWriteOfConnection(operation)) result.set('overtaken', 0, 0);
+  else setResultOfFailedRetry(draft, operation);
   return true;
 }
 
@@ -81,7 +81,7 @@ function deduplicate(draft: SerialDraft, operation: SerialOperation): boolean {
  * the key's Paxos history began from that write, or a later write of the same coordinator has overwritten it. Applying
  * it again would reorder it after that later write, which may come from the same connection.
  */
-function isCoveredPlainWrite({ head, remembered }: SerialDraft, operation: SerialOperation): boolean {
+function isPlainWriteAlreadyApplied({ head, remembered }: SerialDraft, operation: SerialOperation): boolean {
   const { opcode, sequence, sessionLow, sessionHigh } = operation;
   const isPlain = sequence !== 0 && sessionHigh === 0 && (opcode === Opcode.set || opcode === Opcode.delete);
   // In format 1 serial operations have such ids too.
@@ -99,7 +99,7 @@ function isCoveredPlainWrite({ head, remembered }: SerialDraft, operation: Seria
  * A first attempt can only have been overtaken by a retry or by a `resolve`, and `forgotten` covers those. A stricter
  * check would keep a distant client from ever writing a key that others write all the time.
  */
-function isForgotten({ forgotten, forgottenRetries }: SerialHead, operation: SerialOperation): boolean {
+function mayBeAppliedAndForgotten({ forgotten, forgottenRetries }: SerialHead, operation: SerialOperation): boolean {
   const { sequence, isRepeated, isElsewhere, since } = operation;
   if (sequence !== 0 && sequence <= forgotten) return true;
   return isRepeated && (isElsewhere ? sequence <= forgottenRetries : since < forgottenRetries);
@@ -109,14 +109,14 @@ function isForgotten({ forgotten, forgottenRetries }: SerialHead, operation: Ser
  * Sets the result for a retry of a write that was already applied. Old values are not kept, so if the write asks for a
  * value other than the key's current one, the result is `result-lost`.
  */
-function answerApplied(draft: SerialDraft, operation: SerialOperation, index: number): void {
+function setResultOfAppliedRetry(draft: SerialDraft, operation: SerialOperation, index: number): void {
   const { remembered, head } = draft;
   const { result, task, change } = operation;
-  if (operation.isElsewhere) remembered.noteRepeated(index);
+  if (operation.isElsewhere) remembered.markRetried(index);
   const { counter, node } = result.set('applied', remembered.counterAt(index), remembered.nodeAt(index));
   if (task === 'add') result.number = remembered.numbers[index];
   else if (change.returns === Returns.after && counter === head.stampCounter && node === head.stampNode)
-    draft.returnValueIn(result);
+    draft.copyValueToResult(result);
   else if (change.returns === Returns.after || change.returns === Returns.before) result.kind = 'result-lost';
 }
 
@@ -124,27 +124,27 @@ function answerApplied(draft: SerialDraft, operation: SerialOperation, index: nu
  * Sets the result for a retry of a write that already failed. The reason for the failure is not stored, so it is
  * recomputed by a dry run on the key's current state.
  */
-function answerFailed(draft: SerialDraft, operation: SerialOperation): void {
+function setResultOfFailedRetry(draft: SerialDraft, operation: SerialOperation): void {
   const { head } = draft;
   const { result, task, change, valueBytesMax } = operation;
   const [triedHead, triedValue] = [Object.assign(new SerialHead(), head), new Span().pointToSame(draft.value)];
   const kind = task === 'change' ? applyChangeTo(triedHead, triedValue, change, valueBytesMax) : 'overflow';
   result.set(kind === 'applied' ? 'cancelled' : kind, head.stampCounter, head.stampNode);
-  if (kind === 'unmet' && change.returns !== Returns.nothing) draft.returnValueIn(result);
+  if (kind === 'unmet' && change.returns !== Returns.nothing) draft.copyValueToResult(result);
 }
 
-function change(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): void {
+function change(draft: SerialDraft, operation: SerialOperation, stamper: TimestampSource): void {
   const { result, change } = operation;
   const { returns } = change;
-  if (returns === Returns.before) draft.returnValueIn(result);
+  if (returns === Returns.before) draft.copyValueToResult(result);
   result.kind = applyChangeTo(draft.head, draft.value, change, operation.valueBytesMax);
   if (result.kind === 'applied') recordWrite(draft, operation, stamper);
   else rememberFailure(draft, operation);
   if (returns === Returns.after || (returns === Returns.refused && result.kind === 'unmet'))
-    draft.returnValueIn(result);
+    draft.copyValueToResult(result);
 }
 
-function add(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): void {
+function applyCounterAdd(draft: SerialDraft, operation: SerialOperation, stamper: TimestampSource): void {
   const { result } = operation;
   const number = draft.number + operation.amount;
   if (number < NUMBER_MIN || number > NUMBER_MAX) {
@@ -163,9 +163,9 @@ function add(draft: SerialDraft, operation: SerialOperation, stamper: Stamper): 
  * Gives the version just written a new Lamport timestamp, and adds the operation to the key's deduplication list.
  * Returns its index in that list, or -1 if the operation has no id.
  */
-function recordWrite(draft: SerialDraft, operation: SerialOperation, { self, lamport }: Stamper): number {
+function recordWrite(draft: SerialDraft, operation: SerialOperation, { self, lamport }: TimestampSource): number {
   const counter = lamport.next(0);
-  draft.stamp(counter, self);
+  draft.setStamp(counter, self);
   operation.result.counter = counter;
   operation.result.node = self;
   // A proposer of format 1 does not remember the version that it takes over, so each version needs an id of its own.
@@ -196,7 +196,7 @@ function rememberFailure({ remembered, head }: SerialDraft, operation: SerialOpe
  * Handles a `resolve` request, which asks whether the operation with a given id was applied. If it was not, its id is
  * recorded as cancelled, so that the answer stays true even if the operation arrives later.
  */
-function resolve({ remembered, head }: SerialDraft, operation: SerialOperation): void {
+function resolveOperationOutcome({ remembered, head }: SerialDraft, operation: SerialOperation): void {
   const { result } = operation;
   const index = remembered.find(operation);
   result.set('applied', index === -1 ? 0 : remembered.counterAt(index), index === -1 ? 0 : remembered.nodeAt(index));

@@ -3,7 +3,7 @@ import type { SerialHead } from '@memdb/protocol/internal';
 import { SERIAL_CONTENDED_MS } from '../model/limits.js';
 
 /** Size of the tables that are indexed by key hash; a power of two. */
-const SLOTS = 4096;
+const KEY_HASH_SLOTS = 4096;
 
 /**
  * Tracks which Paxos ballots may no longer be used because a purge of deleted keys was proposed, which logged promises
@@ -22,9 +22,9 @@ export class Ballots {
    * because of them. It applies to all keys; `#doubtedLsns` has the same bound for each slot of key hashes.
    */
   #doubtedLsn: number;
-  readonly #doubtedLsns: Float64Array = new Float64Array(SLOTS);
-  readonly #contendedHashes: Uint32Array = new Uint32Array(SLOTS);
-  readonly #contendedUntilMs: Float64Array = new Float64Array(SLOTS);
+  readonly #doubtedLsns: Float64Array = new Float64Array(KEY_HASH_SLOTS);
+  readonly #contendedHashes: Uint32Array = new Uint32Array(KEY_HASH_SLOTS);
+  readonly #contendedUntilMs: Float64Array = new Float64Array(KEY_HASH_SLOTS);
 
   constructor(partitions: number, lastLsn: number) {
     this.#closedCounters = new Float64Array(partitions);
@@ -36,7 +36,7 @@ export class Ballots {
    * Forbids ballots below `counter` for the partition's deleted or expired keys, because a proposed purge may erase
    * those keys along with their Paxos promises (docs/design/serial-keys.md#purging).
    */
-  close(partition: number, counter: number, cutoffMs: number): void {
+  forbidBallotsBelow(partition: number, counter: number, cutoffMs: number): void {
     this.#closedCounters[partition] = Math.max(this.#closedCounters[partition], counter);
     this.#closedMs[partition] = Math.max(this.#closedMs[partition], cutoffMs);
   }
@@ -45,7 +45,11 @@ export class Ballots {
    * Whether ballot `counter` is unsafe to use for a key, because other replicas may have purged the deleted or expired
    * key, and so lost their Paxos promise.
    */
-  isClosed(hash: number, counter: number, { acceptedCounter, content, expiresAtMs }: SerialHead): boolean {
+  isBallotForbiddenByPurge(
+    hash: number,
+    counter: number,
+    { acceptedCounter, content, expiresAtMs }: SerialHead,
+  ): boolean {
     const partition = partitionOfHash(hash, this.#closedCounters.length);
     if (counter >= this.#closedCounters[partition]) return false;
     const isAlive = content === SerialContent.value && (expiresAtMs === 0 || expiresAtMs > this.#closedMs[partition]);
@@ -65,25 +69,25 @@ export class Ballots {
    * Called when this node gives up a round on the key, or cannot log its own proposal.
    */
   doubt(hash: number, lsn: number): void {
-    this.#doubtedLsns[hash & (SLOTS - 1)] = lsn;
+    this.#doubtedLsns[hash & (KEY_HASH_SLOTS - 1)] = lsn;
   }
 
   /**
    * Whether this node may skip Prepare for a key, because a quorum accepted its proposal logged at `lsn`, and thereby
    * promised its next ballot. Valid only while no round on the key is in flight.
    */
-  isPromised(hash: number, lsn: number): boolean {
-    return lsn > this.#doubtedLsn && lsn > this.#doubtedLsns[hash & (SLOTS - 1)];
+  isNextBallotPromised(hash: number, lsn: number): boolean {
+    return lsn > this.#doubtedLsn && lsn > this.#doubtedLsns[hash & (KEY_HASH_SLOTS - 1)];
   }
 
   /** Marks a key with this hash as contended: several nodes are proposing on it. */
   contend(hash: number, nowMs: number): void {
-    this.#contendedHashes[hash & (SLOTS - 1)] = hash;
-    this.#contendedUntilMs[hash & (SLOTS - 1)] = nowMs + SERIAL_CONTENDED_MS;
+    this.#contendedHashes[hash & (KEY_HASH_SLOTS - 1)] = hash;
+    this.#contendedUntilMs[hash & (KEY_HASH_SLOTS - 1)] = nowMs + SERIAL_CONTENDED_MS;
   }
 
   isContended(hash: number, nowMs: number): boolean {
-    const slot = hash & (SLOTS - 1);
+    const slot = hash & (KEY_HASH_SLOTS - 1);
     return this.#contendedHashes[slot] === hash && this.#contendedUntilMs[slot] > nowMs;
   }
 }

@@ -19,17 +19,17 @@ import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRequests, type QuorumRequestsOptions } from '../replicas/quorum-requests.js';
 import type { Replies, ReplyError } from '../replies/replies.js';
 import {
-  SERIAL_NOT_APPLIED,
-  SERIAL_UNKNOWN,
+  SERIAL_TIMEOUT_NOT_APPLIED,
+  SERIAL_TIMEOUT_OUTCOME_UNKNOWN,
   TOO_MANY_BYTES_WAITING,
-  TOO_MANY_WAITING,
+  TOO_MANY_WAITING_FOR_KEY,
 } from '../replies/serial-errors.js';
-import { ENTRIES_FULL, REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
-import { answer } from './answer.js';
+import { MAX_ENTRIES_REACHED, REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
+import { writeOperationReply } from './answer.js';
 import { IdRetention } from './id-retention.js';
 import { OperationPool, type SerialOperation } from './operation.js';
 import { Proposer } from './proposer.js';
-import { ANSWERED, RoundDriver, type RoundOptions, type SerialContext } from './round-driver.js';
+import { ALREADY_ANSWERED_DEADLINE, RoundDriver, type RoundOptions, type SerialContext } from './round-driver.js';
 import { StreamedProposals } from './streamed-proposals.js';
 
 /** Buckets in the hash table of keys with operations in flight; a power of two. */
@@ -90,7 +90,8 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   add(operation: SerialOperation): void {
     if (operation.isRepeated) this.expectRetries();
     let driver = this.driverOf(operation);
-    const refusal = (driver?.size ?? 0) >= SERIAL_WAITING_MAX ? TOO_MANY_WAITING : this.#capacityError(operation);
+    const refusal =
+      (driver?.size ?? 0) >= SERIAL_WAITING_MAX ? TOO_MANY_WAITING_FOR_KEY : this.#capacityError(operation);
     if (refusal !== undefined) {
       this.refuse(operation, refusal);
       return;
@@ -105,7 +106,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     const isAlone = driver.set.members.length === 1 && this.options.store.durability === 'none';
     driver.add(operation);
     // Without a disk or a peer to wait for, batching gains nothing.
-    if (isAlone && this.#dueCount === 1) this.#step();
+    if (isAlone && this.#dueCount === 1) this.#startScheduledAttempts();
   }
 
   /** Replies with an error to an operation that is not queued for any Paxos round, and returns it to the pool. */
@@ -128,7 +129,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     }
     if (namespace !== Namespace.key || !store.isFull) return undefined;
     const has = store.lookup(hash, key.view, key.start, key.length);
-    return has && store.found.kind === RecordKind.value ? undefined : ENTRIES_FULL;
+    return has && store.found.kind === RecordKind.value ? undefined : MAX_ENTRIES_REACHED;
   }
 
   /** The `RoundDriver` that runs the Paxos rounds of the operation's key; undefined if the key is idle. Hot path. */
@@ -155,7 +156,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
    * The lowest Lamport counter that a Paxos attempt in flight in the partition may have used for a ballot or a version;
    * undefined if the partition has no operation in flight.
    */
-  oldestIn(partition: number): number | undefined {
+  oldestCounterInPartition(partition: number): number | undefined {
     const { partitions } = this.options.sets;
     const drivers = this.inFlight.all().filter(({ hash }) => partitionOfHash(hash, partitions) === partition);
     if (drivers.length === 0) return undefined;
@@ -167,20 +168,20 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
    */
   flush(): void {
     const { store } = this.options;
-    if (this.#dueCount !== 0) this.#step();
+    if (this.#dueCount !== 0) this.#startScheduledAttempts();
     // In mode `sync` the commit at the end of the turn syncs anyway.
     if (this.#isAppended && store.durability === 'interval') store.syncNow(this.#onSynced);
     this.#isAppended = false;
   }
 
-  #step(): void {
+  #startScheduledAttempts(): void {
     // The list may grow meanwhile.
-    for (let at = 0; at < this.#dueCount; at++) this.#due[at].step();
+    for (let at = 0; at < this.#dueCount; at++) this.#due[at].startScheduledAttempt();
     this.#dueCount = 0;
   }
 
   readonly #onSynced = (): void => {
-    this.streamed.release();
+    this.streamed.advanceAcknowledgedProposals();
     this.options.turn.wake();
   };
 
@@ -197,7 +198,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   }
 
   protected override onReplicaFailed(driver: RoundDriver, at: number): void {
-    driver.lose(at);
+    driver.onAcceptorFailed(at);
   }
 
   /**
@@ -213,15 +214,15 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   }
 
   /** Fails all operations, because this node is no longer a member. */
-  giveUp(why: ReplyError): void {
-    for (const driver of this.inFlight.all()) driver.abandon(why);
+  failAllOperations(why: ReplyError): void {
+    for (const driver of this.inFlight.all()) driver.failAllOperations(why);
   }
 
   override onLost(member: number): void {
     this.expectRetries();
     for (const driver of this.inFlight.all()) {
       const at = driver.set.members.indexOf(member);
-      if (at !== -1) driver.lose(at);
+      if (at !== -1) driver.onAcceptorFailed(at);
     }
   }
 
@@ -274,13 +275,13 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   answer(operation: SerialOperation, driver: RoundDriver): void {
     if (operation.target === undefined) return;
     this.#operations.value++;
-    answer(this.options.replies, operation.target, operation, driver);
+    writeOperationReply(this.options.replies, operation.target, operation, driver);
   }
 
   fail(operation: SerialOperation, error: ReplyError): void {
     const { target, opcode, correlation, isWrite, isSent, isRepeated } = operation;
     operation.target = undefined;
-    operation.deadlineMs = ANSWERED;
+    operation.deadlineMs = ALREADY_ANSWERED_DEADLINE;
     if (target === undefined) return;
     // This attempt had no effect, but an earlier one may have had.
     const outcome = isWrite && (isSent || isRepeated) ? 'unknown' : 'not-applied';
@@ -289,7 +290,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
 
   expire(operation: SerialOperation): void {
     const isUnknown = operation.isWrite && (operation.isSent || operation.isRepeated);
-    this.fail(operation, isUnknown ? SERIAL_UNKNOWN : SERIAL_NOT_APPLIED);
+    this.fail(operation, isUnknown ? SERIAL_TIMEOUT_OUTCOME_UNKNOWN : SERIAL_TIMEOUT_NOT_APPLIED);
   }
 
   release(operation: SerialOperation): void {

@@ -1,7 +1,7 @@
 import { briefCopy, Namespace, REGISTER_NUMBER_BYTES, SerialContent, type SerialState, viewOf } from '@memdb/protocol';
 import { fillSerialHead, NO_BASE, SerialHead, serialStateOf } from '@memdb/protocol/internal';
 import { RecordKind } from '../model/record.js';
-import { readHead } from '../model/serial-record.js';
+import { readSerialHead } from '../model/serial-record.js';
 import { Span } from '../model/span.js';
 import type { FoundRecord } from '../storage/index/found-record.js';
 import { RememberedOperations } from './remembered-operations.js';
@@ -30,7 +30,7 @@ export class SerialDraft {
    */
   loadRecord(namespace: number, found: FoundRecord): void {
     const { bytes, view } = found;
-    const at = readHead(this.head, view, found.offset);
+    const at = readSerialHead(this.head, view, found.offset);
     this.value.point(bytes, view, found.valueStart, found.valueLength);
     this.#loadOperations(namespace, bytes, view, at);
   }
@@ -47,7 +47,7 @@ export class SerialDraft {
    * if `has` is false. A value that has expired at `wallMs` is loaded as a deletion with the same timestamp, which is
    * how acceptors report it.
    */
-  loadPlain(has: boolean, found: FoundRecord, wallMs: number): void {
+  loadPlainVersion(has: boolean, found: FoundRecord, wallMs: number): void {
     const { head } = this;
     const isValue = has && found.kind === RecordKind.value && (found.expiresAtMs === 0 || found.expiresAtMs > wallMs);
     head.content = isValue ? SerialContent.value : has ? SerialContent.tombstone : SerialContent.never;
@@ -72,17 +72,17 @@ export class SerialDraft {
     this.#hasSharedValue = false;
     this.#isRegister = namespace === Namespace.counter;
     remembered.load(bytes, view, at, head.operations, this.#isRegister);
-    if (!head.isCompact) head.forgottenRetries = remembered.impliedBound(head);
+    if (!head.isCompact) head.forgottenRetries = remembered.inferHighestDroppedId(head);
     if (!this.#isRegister) return;
     this.number = value.length === 0 ? 0n : value.view.getBigInt64(value.start, true);
-    remembered.loadNumbers(value);
+    remembered.loadAddResults(value);
   }
 
   /**
    * Marks operation ids up to the sequence number `forgotten` as possibly applied but no longer known, because an
    * earlier state of the key may have been purged along with its deduplication list.
    */
-  inheritForgotten(forgotten: number): void {
+  markIdsForgottenUpTo(forgotten: number): void {
     const { head } = this;
     head.forgotten = Math.max(head.forgotten, forgotten);
     head.forgottenRetries = Math.max(head.forgottenRetries, forgotten);
@@ -93,14 +93,14 @@ export class SerialDraft {
    * which the opening was based joins the deduplication list; otherwise a retry could apply that write a second time
    * (docs/design/serial-keys.md#a-promise-refuses-plain-writes).
    */
-  makeFirm(): void {
+  convertOpeningToOrdinaryState(): void {
     const { head } = this;
     if (head.baseContent > SerialContent.never) this.remembered.addPlainWrite(head.baseCounter, head.baseNode);
     head.baseContent = NO_BASE;
   }
 
   /** Gives the draft a new Lamport timestamp, after an operation has written or deleted the value. */
-  stamp(counter: number, node: number): void {
+  setStamp(counter: number, node: number): void {
     this.head.stampCounter = counter;
     this.head.stampNode = node;
     this.isWritten = true;
@@ -108,7 +108,7 @@ export class SerialDraft {
   }
 
   /** Puts the current value, if there is one, into the result. */
-  returnValueIn(result: SerialResult): void {
+  copyValueToResult(result: SerialResult): void {
     const { head, value } = this;
     if (head.content !== SerialContent.value) return;
     const isLong = value.length > RESULT_COPIED_BYTES_MAX;

@@ -1,6 +1,6 @@
 import {
   SERIAL_EXTRA_IDS_PER_SWEEP,
-  SERIAL_REMEMBERED,
+  SERIAL_REMEMBERED_IDS,
   SERIAL_REMEMBERED_MS,
   SERIAL_REMEMBERED_PER_WAITING,
   SERIAL_RETRY_WINDOW_MS,
@@ -44,8 +44,8 @@ export class IdRetention {
   }
 
   /** How many ids a key may remember, given `waiting` queued operations and `held` ids remembered now. Hot path. */
-  limitFor(waiting: number, held: number): number {
-    const usual = Math.min(SERIAL_REMEMBERED + SERIAL_REMEMBERED_PER_WAITING * waiting, this.#operationsMax);
+  maxIdsToKeep(waiting: number, held: number): number {
+    const usual = Math.min(SERIAL_REMEMBERED_IDS + SERIAL_REMEMBERED_PER_WAITING * waiting, this.#operationsMax);
     if (this.#extraBudget <= 0) return usual;
     this.#extraBudget -= Math.max(0, held - usual);
     return this.#operationsMax;

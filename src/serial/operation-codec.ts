@@ -42,7 +42,7 @@ export function readOperation(
   const { opcode } = request;
   const isCas = opcode === Opcode.cas;
   const hasValue = isCas || opcode === Opcode.set || opcode === Opcode.change;
-  const at = readHead(operation, request, bytes, view, start, end);
+  const at = readKeyAndOperationId(operation, request, bytes, view, start, end);
   const options = bytes[start + 1];
   const isExpiryValid = (options & RequestOption.expiresAt) === 0 || (hasValue && (options & RequestOption.ttl) === 0);
   if (at !== -1 && isExpiryValid && readValues(operation, opcode, options, bytes, view, at, end)) return;
@@ -54,7 +54,7 @@ export function readOperation(
  * Decodes a request's options, key, expiry and operation id. Returns the offset after them, or -1 if they are
  * malformed.
  */
-function readHead(
+function readKeyAndOperationId(
   operation: SerialOperation,
   request: Request,
   bytes: Uint8Array,
@@ -129,7 +129,7 @@ function readValues(
 export function writeOperation(operation: SerialOperation, out: OutgoingBuffer): void {
   const { task, opcode, key, change, sequence } = operation;
   if (task === 'add' || task === 'sum') {
-    out.append(counterBodyOf(operation));
+    out.append(encodeCounterRequestBody(operation));
     return;
   }
   const isWrite = task === 'change';
@@ -174,7 +174,7 @@ function writeId(operation: SerialOperation, view: DataView, at: number, hasRang
 }
 
 /** Encodes the request body for forwarding a counter's add or read. Allocates, so it is not for the hot path. */
-function counterBodyOf({
+function encodeCounterRequestBody({
   task,
   key,
   amount,

@@ -17,7 +17,7 @@ import { type ProposedResult, SerialResult } from './result.js';
 export type SerialTask = 'read' | 'change' | 'add' | 'sum' | 'resolve' | 'settle';
 
 /** The highest connection number that a node embeds in the operation ids it assigns (PROTOCOL.md, "Operation ids"). */
-export const CONNECTIONS_MAX: number = 2 ** 31 - 1;
+export const CONNECTION_NUMBER_MAX: number = 2 ** 31 - 1;
 
 /** Length of the longest signed 64-bit number in decimal. */
 const NUMBER_TEXT_BYTES = 20;
@@ -110,7 +110,7 @@ export class SerialOperation {
     return this;
   }
 
-  answerTo({ target, opcode, correlation, deadlineMs }: ReplyContext): this {
+  setReplyContext({ target, opcode, correlation, deadlineMs }: ReplyContext): this {
     this.target = target;
     this.opcode = opcode;
     this.correlation = correlation;

@@ -8,7 +8,7 @@ import { RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { OutgoingStream } from '../replicas/outgoing-stream.js';
 import type { Store } from '../storage/store.js';
-import { apply, expire } from './apply.js';
+import { applyOperation, deleteValueIfExpired } from './apply.js';
 import type { Ballots } from './ballots.js';
 import { SerialDraft } from './draft.js';
 import type { IdRetention } from './id-retention.js';
@@ -36,10 +36,10 @@ const STAMPS_PER_ROUND_MAX: number = SERIAL_BATCH_MAX + 3;
  * Placeholder that means "choose a new ballot once the proposal is built". The ballot can then equal the new version's
  * timestamp, so the record stores only one of the two.
  */
-const FRESH_BALLOT = 0;
+const BALLOT_TO_BE_CHOSEN = 0;
 
 /**
- * Builds the Paxos proposals of all rounds of this node (docs/design/serial-keys.md#rounds). Each `make…` moves waiting
+ * Builds the Paxos proposals of all rounds of this node (docs/design/serial-keys.md#rounds). Each `buildProposal…` moves waiting
  * operations into the round's batch and leaves the proposal in `draft`, which the caller sends at once. It returns
  * false, and changes nothing, if its preconditions do not hold. Hot path.
  */
@@ -75,17 +75,17 @@ export class Proposer {
   makeWithoutPrepare(round: Round, mayOpen: boolean): boolean {
     const { store, turn } = this.#options;
     const { set, namespace, hash } = round;
-    const has = this.#lookup(round);
+    const has = this.#lookupKey(round);
     const { found } = store;
     if (!set.coordinates || !this.hasStamps(found.counter)) return false;
     if (has) found.verify();
     if (found.serial) return this.#continueOwnBallot(round);
     // This node must be able to store the record, since an opening is only sent on the replication streams.
-    const isPossible = mayOpen && this.#isCompact && namespace === Namespace.key && set.nextMask === 0;
+    const isPossible = mayOpen && this.#supportsStreamedProposals && namespace === Namespace.key && set.nextMask === 0;
     if (!isPossible || store.admission(RECORD_HEADER_BYTES, RecordKind.tombstone) !== 'ok') return false;
-    this.draft.loadPlain(has, found, turn.wallMs);
-    this.draft.inheritForgotten(store.serial.forgottenOf(hash));
-    this.#make(round, FRESH_BALLOT, true);
+    this.draft.loadPlainVersion(has, found, turn.wallMs);
+    this.draft.markIdsForgottenUpTo(store.serial.purgedOperationSequenceOf(hash));
+    this.#buildProposal(round, BALLOT_TO_BE_CHOSEN, true);
     return true;
   }
 
@@ -93,11 +93,12 @@ export class Proposer {
     const { self, store, ballots } = this.#options;
     const { head, lsn } = store.found;
     const isAlone = round.set.members.length === 1 && head.acceptedCounter !== 0 && head.stampNode === self;
-    const isPromised = this.#isOwnProposal() && ballots.isPromised(round.hash, lsn);
-    if (!isAlone && (!isPromised || ballots.isClosed(round.hash, head.promisedCounter, head))) return false;
+    const isPromised = this.#isOwnProposal() && ballots.isNextBallotPromised(round.hash, lsn);
+    if (!isAlone && (!isPromised || ballots.isBallotForbiddenByPurge(round.hash, head.promisedCounter, head)))
+      return false;
     this.draft.loadRecord(round.namespace, store.found);
-    this.draft.makeFirm();
-    this.#make(round, isAlone ? FRESH_BALLOT : head.promisedCounter, true);
+    this.draft.convertOpeningToOrdinaryState();
+    this.#buildProposal(round, isAlone ? BALLOT_TO_BE_CHOSEN : head.promisedCounter, true);
     return true;
   }
 
@@ -117,15 +118,15 @@ export class Proposer {
    * when only a majority accepted the opening, which takes all replicas to decide. Returns false if another proposer
    * has intervened.
    */
-  makeFirm(round: Round): boolean {
+  rebuildOpeningAsOrdinaryProposal(round: Round): boolean {
     const { store } = this.#options;
     const { found } = store;
-    if (!this.#lookup(round) || !found.serial || found.lsn !== round.lsn || !this.hasStamps(0)) return false;
+    if (!this.#lookupKey(round) || !found.serial || found.lsn !== round.lsn || !this.hasStamps(0)) return false;
     found.verify();
     this.draft.loadRecord(round.namespace, found);
-    this.draft.makeFirm();
+    this.draft.convertOpeningToOrdinaryState();
     this.#canAcceptLocally = true;
-    this.#finish(round, found.head.promisedCounter);
+    this.#finishProposal(round, found.head.promisedCounter);
     return true;
   }
 
@@ -139,52 +140,59 @@ export class Proposer {
     const { head } = draft;
     const { self, store } = this.#options;
     draft.loadState(round.namespace, base);
-    if (head.acceptedCounter === 0 || head.baseContent !== NO_BASE) draft.inheritForgotten(forgotten);
-    draft.makeFirm();
+    if (head.acceptedCounter === 0 || head.baseContent !== NO_BASE) draft.markIdsForgottenUpTo(forgotten);
+    draft.convertOpeningToOrdinaryState();
     // The node that wrote this version may still need to know whether it became part of the history.
     if (head.content !== SerialContent.never) {
       if (head.acceptedCounter === 0) draft.remembered.addPlainWrite(head.stampCounter, head.stampNode);
-      else if (this.#isCompact) draft.remembered.addVersion(head.stampCounter, head.stampNode);
+      else if (this.#supportsStreamedProposals) draft.remembered.addVersion(head.stampCounter, head.stampNode);
     }
-    const isReplica = round.set.selfIndex !== -1 && this.#lookup(round) && store.found.serial;
+    const isReplica = round.set.selfIndex !== -1 && this.#lookupKey(round) && store.found.serial;
     const { promisedCounter, promisedNode } = store.found.head;
     if (isReplica) store.found.verify();
-    this.#make(round, ballot.counter, isReplica && promisedCounter === ballot.counter && promisedNode === self);
+    this.#buildProposal(
+      round,
+      ballot.counter,
+      isReplica && promisedCounter === ballot.counter && promisedNode === self,
+    );
   }
 
-  #make(round: Round, ballot: number, canAcceptLocally: boolean): void {
+  #buildProposal(round: Round, ballot: number, canAcceptLocally: boolean): void {
     const options = this.#options;
     const { draft } = this;
     const { head, remembered } = draft;
     const { waiting, batch } = round;
     const since = options.lamport.current;
-    const isCompact = this.#isCompact;
-    const most = this.#retention.limitFor(waiting.size, remembered.count);
+    const isCompact = this.#supportsStreamedProposals;
+    const most = this.#retention.maxIdsToKeep(waiting.size, remembered.count);
     head.isCompact = isCompact;
     this.#canAcceptLocally = canAcceptLocally;
-    if (head.expiresAtMs !== 0) expire(draft, options.turn.wallMs, options);
+    if (head.expiresAtMs !== 0) deleteValueIfExpired(draft, options.turn.wallMs, options);
     let ids = 0;
     while (batch.size < SERIAL_BATCH_MAX && ids < SERIAL_BATCH_IDS_MAX) {
       const operation = waiting.shift();
       if (operation === undefined) break;
       batch.push(operation);
       operation.since ||= since;
-      if (isCompact && operation.answeredUpTo !== 0) remembered.dropAnswered(operation);
-      apply(draft, operation, options);
+      if (isCompact && operation.answeredUpTo !== 0) remembered.dropAnsweredIds(operation);
+      applyOperation(draft, operation, options);
       operation.isSent = true;
       if (operation.sequence !== 0) ids++;
     }
     // The key may have had versions that are purged, so its absence needs a stamp above theirs.
     if (isCompact && head.content === SerialContent.never && round.namespace === Namespace.key) {
       head.content = SerialContent.tombstone;
-      draft.stamp(options.lamport.next(0), options.self);
+      draft.setStamp(options.lamport.next(0), options.self);
     }
-    if (remembered.count !== 0) remembered.forget(head, most, this.#retention.oldCounter, batch.size);
+    if (remembered.count !== 0) remembered.dropOldestIds(head, most, this.#retention.oldCounter, batch.size);
     round.stampCounter = draft.isWritten ? head.stampCounter : 0;
-    this.#finish(round, ballot === FRESH_BALLOT ? round.stampCounter || options.lamport.next(0) : ballot);
+    this.#finishProposal(
+      round,
+      ballot === BALLOT_TO_BE_CHOSEN ? round.stampCounter || options.lamport.next(0) : ballot,
+    );
   }
 
-  #finish(round: Round, ballot: number): void {
+  #finishProposal(round: Round, ballot: number): void {
     const { self, generation, lamport } = this.#options;
     const { head } = this.draft;
     this.draft.finish();
@@ -200,11 +208,11 @@ export class Proposer {
    * Accepts the built proposal locally by appending it to the log, and queues the record on the replication streams.
    * Returns its LSN; 0 if this node cannot accept it, or the cluster's format version is too old to stream proposals.
    */
-  stream({ namespace, hash, key, set }: Round): number {
+  logAndReplicateProposal({ namespace, hash, key, set }: Round): number {
     const { self, store, streams } = this.#options;
     const { head, remembered, value } = this.draft;
     const { members } = set;
-    if (!this.#canAcceptLocally || !(this.#isCompact || members.length === 1)) return 0;
+    if (!this.#canAcceptLocally || !(this.#supportsStreamedProposals || members.length === 1)) return 0;
     const operations = remembered.span;
     const bytes = RECORD_HEADER_BYTES + key.length + head.bytes + operations.length + value.length;
     // Like a repair, consensus may exceed the memory limit.
@@ -217,11 +225,11 @@ export class Proposer {
     return lsn;
   }
 
-  get #isCompact(): boolean {
+  get #supportsStreamedProposals(): boolean {
     return this.#options.sets.format >= FORMAT_SERIAL_STREAMS;
   }
 
-  #lookup({ namespace, hash, key }: Round): boolean {
+  #lookupKey({ namespace, hash, key }: Round): boolean {
     return this.#options.store.lookup(hash, key.view, key.start, key.length, namespace);
   }
 }

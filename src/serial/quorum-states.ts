@@ -25,7 +25,7 @@ export function decidedState(answers: readonly StateAnswer[], wallMs: number): S
   const isDecided = states.every((state) => {
     return state.isVote && isFirmState(state) && compareBallots(state.accepted, first.accepted) === 0;
   });
-  const state = isDecided ? first : agreedVersion(states);
+  const state = isDecided ? first : agreedPlainVersion(states);
   return state !== undefined && state.expiresAtMs !== 0 && state.expiresAtMs <= wallMs ? undefined : state;
 }
 
@@ -37,13 +37,14 @@ export function decidedState(answers: readonly StateAnswer[], wallMs: number): S
  * highest stamp of all, proves that every replica held the deletions below it
  * (docs/design/replication.md#purging-deletions).
  */
-function agreedVersion(states: readonly SerialState[]): SerialState | undefined {
+function agreedPlainVersion(states: readonly SerialState[]): SerialState | undefined {
   if (states.some(({ promised }) => promised.counter !== 0)) return undefined;
   const [first, ...others] = states;
-  if (others.every(({ content, stamp }) => content === first.content && order(stamp, first.stamp) === 0)) return first;
+  if (others.every(({ content, stamp }) => content === first.content && compareWireStamps(stamp, first.stamp) === 0))
+    return first;
   if (states.some(({ content }) => content === SerialContent.value)) return undefined;
   return states.find(({ content, stamp }) => {
-    return content === SerialContent.never && states.every((other) => order(other.stamp, stamp) <= 0);
+    return content === SerialContent.never && states.every((other) => compareWireStamps(other.stamp, stamp) <= 0);
   });
 }
 
@@ -52,7 +53,7 @@ function agreedVersion(states: readonly SerialState[]): SerialState | undefined 
  * id that a purge of deleted keys may have erased. A state that any of the acceptors has purged is ignored, since plain
  * (non-Paxos) writes may have followed it.
  */
-export function baseStateOf(answers: readonly StateAnswer[]): {
+export function chooseProposalBase(answers: readonly StateAnswer[]): {
   readonly state: SerialState;
   readonly forgotten: number;
 } {
@@ -66,6 +67,6 @@ export function baseStateOf(answers: readonly StateAnswer[]): {
   };
 }
 
-function order(one: WireStamp, other: WireStamp): number {
+function compareWireStamps(one: WireStamp, other: WireStamp): number {
   return compareStamps(one.counter, one.node, other.counter, other.node);
 }

@@ -17,19 +17,19 @@ import type { SerialOperation } from './operation.js';
  * A Paxos round drops at most this many old ids from a key's deduplication list for each operation in the round. So a
  * list of 1023 ids shrinks to 63 within 320 operations.
  */
-const FORGOTTEN_PER_ADDED = 4;
+const IDS_DROPPED_PER_OPERATION_MAX = 4;
 /**
  * Buffer size, in entries: the longest deduplication list, plus the ids that one Paxos round can add (one per
  * operation, and two for the versions on which the round builds).
  */
 const CAPACITY: number = SERIAL_OPERATIONS_MAX + SERIAL_BATCH_IDS_MAX + 2;
 
-const SIZE = APPLIED_OPERATION_BYTES;
-const SESSION_LOW = 8;
-const SESSION_HIGH = 12;
-const STAMP = 16;
-const NODE = 24;
-const VERDICT = 26;
+const ENTRY_BYTES = APPLIED_OPERATION_BYTES;
+const SESSION_LOW_OFFSET = 8;
+const SESSION_HIGH_OFFSET = 12;
+const STAMP_OFFSET = 16;
+const NODE_OFFSET = 24;
+const VERDICT_OFFSET = 26;
 
 /**
  * A key's deduplication list: the ids and outcomes of its recent operations, oldest first, loaded while a Paxos round
@@ -43,24 +43,24 @@ export class RememberedOperations {
    */
   readonly numbers: BigInt64Array = new BigInt64Array(CAPACITY);
   #hasNumbers = false;
-  readonly #bytes: Uint8Array = new Uint8Array(CAPACITY * SIZE);
+  readonly #bytes: Uint8Array = new Uint8Array(CAPACITY * ENTRY_BYTES);
   readonly #view: DataView = viewOf(this.#bytes);
   readonly #span: Span = new Span();
 
   /** The bytes of the remembered operations, encoded as in the log. */
   get span(): Span {
-    return this.#span.point(this.#bytes, this.#view, 0, this.count * SIZE);
+    return this.#span.point(this.#bytes, this.#view, 0, this.count * ENTRY_BYTES);
   }
 
   /** Loads `count` operations from `bytes[start…]`. */
   load(bytes: Uint8Array, view: DataView, start: number, count: number, hasNumbers: boolean): void {
     this.count = count;
     this.#hasNumbers = hasNumbers;
-    if (count !== 0) this.#span.point(bytes, view, start, count * SIZE).copyTo(this.#bytes, this.#view, 0);
+    if (count !== 0) this.#span.point(bytes, view, start, count * ENTRY_BYTES).copyTo(this.#bytes, this.#view, 0);
   }
 
   /** Loads the result of each remembered add into `numbers`, from a counter's stored value. */
-  loadNumbers({ view, start, length }: Span): void {
+  loadAddResults({ view, start, length }: Span): void {
     for (let index = 0; index < this.count; index++) {
       this.numbers[index] = length === 0 ? 0n : view.getBigInt64(start + (index + 1) * REGISTER_NUMBER_BYTES, true);
     }
@@ -70,13 +70,13 @@ export class RememberedOperations {
   find({ sequence, sessionLow, sessionHigh }: SerialOperation): number {
     const view = this.#view;
     const low = sequence | 0;
-    for (let at = 0, end = this.count * SIZE; at < end; at += SIZE) {
+    for (let at = 0, end = this.count * ENTRY_BYTES; at < end; at += ENTRY_BYTES) {
       if (view.getInt32(at, true) !== low || readCounter(view, at) !== sequence) continue;
       if (
-        view.getInt32(at + SESSION_LOW, true) === sessionLow &&
-        view.getInt32(at + SESSION_HIGH, true) === sessionHigh
+        view.getInt32(at + SESSION_LOW_OFFSET, true) === sessionLow &&
+        view.getInt32(at + SESSION_HIGH_OFFSET, true) === sessionHigh
       ) {
-        return at / SIZE;
+        return at / ENTRY_BYTES;
       }
     }
     return -1;
@@ -84,16 +84,16 @@ export class RememberedOperations {
 
   /** The outcome (a `SerialVerdict`) of the remembered operation at `index`. */
   verdictAt(index: number): number {
-    return this.#bytes[index * SIZE + VERDICT];
+    return this.#bytes[index * ENTRY_BYTES + VERDICT_OFFSET];
   }
 
   /** The Lamport counter of the version that the remembered operation at `index` wrote or found. */
   counterAt(index: number): number {
-    return readCounter(this.#view, index * SIZE + STAMP);
+    return readCounter(this.#view, index * ENTRY_BYTES + STAMP_OFFSET);
   }
 
   nodeAt(index: number): number {
-    return this.#view.getUint16(index * SIZE + NODE, true);
+    return this.#view.getUint16(index * ENTRY_BYTES + NODE_OFFSET, true);
   }
 
   /** Whether the remembered operation at `index` took effect. */
@@ -103,8 +103,8 @@ export class RememberedOperations {
   }
 
   /** Marks the applied operation at `index` as retried, since more attempts of it may still arrive. */
-  noteRepeated(index: number): void {
-    if (this.isAppliedAt(index)) this.#bytes[index * SIZE + VERDICT] = SerialVerdict.repeated;
+  markRetried(index: number): void {
+    if (this.isAppliedAt(index)) this.#bytes[index * ENTRY_BYTES + VERDICT_OFFSET] = SerialVerdict.repeated;
   }
 
   /** Whether a remembered operation wrote or found the version with this stamp. */
@@ -116,20 +116,20 @@ export class RememberedOperations {
   }
 
   /** Whether a later operation of the same connection was applied; false if the id names no connection. */
-  hasLater({ sequence, sessionLow, sessionHigh }: SerialOperation): boolean {
+  hasLaterWriteOfConnection({ sequence, sessionLow, sessionHigh }: SerialOperation): boolean {
     if (sessionHigh <= 0) return false;
     const view = this.#view;
     for (let index = this.count - 1; index >= 0; index--) {
-      const at = index * SIZE;
-      if (view.getInt32(at + SESSION_HIGH, true) !== sessionHigh || !this.isAppliedAt(index)) continue;
-      if (view.getInt32(at + SESSION_LOW, true) === sessionLow) return readCounter(view, at) > sequence;
+      const at = index * ENTRY_BYTES;
+      if (view.getInt32(at + SESSION_HIGH_OFFSET, true) !== sessionHigh || !this.isAppliedAt(index)) continue;
+      if (view.getInt32(at + SESSION_LOW_OFFSET, true) === sessionLow) return readCounter(view, at) > sequence;
     }
     return false;
   }
 
   /** Remembers an operation with its `SerialVerdict` and the stamp of its version, and returns its index. */
   add({ sequence, sessionLow, sessionHigh }: SerialOperation, verdict: number, counter: number, node: number): number {
-    return this.#add(sequence, sessionLow, sessionHigh, verdict, counter, node);
+    return this.#appendEntry(sequence, sessionLow, sessionHigh, verdict, counter, node);
   }
 
   /**
@@ -137,7 +137,7 @@ export class RememberedOperations {
    * id.
    */
   addVersion(counter: number, node: number): void {
-    if (!this.hasVersion(counter, node)) this.#add(0, node, 0, SerialVerdict.applied, counter, node);
+    if (!this.hasVersion(counter, node)) this.#appendEntry(0, node, 0, SerialVerdict.applied, counter, node);
   }
 
   /**
@@ -145,29 +145,30 @@ export class RememberedOperations {
    * id.
    */
   addPlainWrite(counter: number, node: number): void {
-    this.#add(counter, node, 0, SerialVerdict.applied, counter, node);
+    this.#appendEntry(counter, node, 0, SerialVerdict.applied, counter, node);
   }
 
   /** Whether the list has an applied plain (non-Paxos) write that the given operation's coordinator made after it. */
   hasLaterPlainWrite({ sequence, sessionLow }: SerialOperation): boolean {
     const view = this.#view;
     for (let index = 0; index < this.count; index++) {
-      const at = index * SIZE;
+      const at = index * ENTRY_BYTES;
       const isOfNode =
-        view.getInt32(at + SESSION_HIGH, true) === 0 && view.getInt32(at + SESSION_LOW, true) === sessionLow;
+        view.getInt32(at + SESSION_HIGH_OFFSET, true) === 0 &&
+        view.getInt32(at + SESSION_LOW_OFFSET, true) === sessionLow;
       if (isOfNode && readCounter(view, at) > sequence && this.isAppliedAt(index)) return true;
     }
     return false;
   }
 
-  #add(sequence: number, low: number, high: number, verdict: number, counter: number, node: number): number {
+  #appendEntry(sequence: number, low: number, high: number, verdict: number, counter: number, node: number): number {
     const view = this.#view;
-    const at = this.count * SIZE;
+    const at = this.count * ENTRY_BYTES;
     writeCounter(view, at, sequence);
-    view.setInt32(at + SESSION_LOW, low, true);
-    view.setInt32(at + SESSION_HIGH, high, true);
-    writeCounter(view, at + STAMP, counter);
-    view.setUint32(at + NODE, node | (verdict << 16), true);
+    view.setInt32(at + SESSION_LOW_OFFSET, low, true);
+    view.setInt32(at + SESSION_HIGH_OFFSET, high, true);
+    writeCounter(view, at + STAMP_OFFSET, counter);
+    view.setUint32(at + NODE_OFFSET, node | (verdict << 16), true);
     if (this.#hasNumbers) this.numbers[this.count] = 0n;
     return this.count++;
   }
@@ -176,18 +177,19 @@ export class RememberedOperations {
    * Drops the ids that the given operation's sender reports as answered without a retry. No duplicate of them can
    * arrive.
    */
-  dropAnswered({ answeredAbove, answeredUpTo, sessionLow, sessionHigh }: SerialOperation): void {
+  dropAnsweredIds({ answeredAbove, answeredUpTo, sessionLow, sessionHigh }: SerialOperation): void {
     const view = this.#view;
     let kept = 0;
     for (let index = 0; index < this.count; index++) {
-      const at = index * SIZE;
-      const high = view.getInt32(at + SESSION_HIGH, true);
+      const at = index * ENTRY_BYTES;
+      const high = view.getInt32(at + SESSION_HIGH_OFFSET, true);
       const sequence = readCounter(view, at);
       // A node reports on the operations of all its connections.
       const isOfSender =
-        view.getInt32(at + SESSION_LOW, true) === sessionLow && (sessionHigh > 0 ? high > 0 : high === sessionHigh);
+        view.getInt32(at + SESSION_LOW_OFFSET, true) === sessionLow &&
+        (sessionHigh > 0 ? high > 0 : high === sessionHigh);
       const isAnswered = isOfSender && sequence > answeredAbove && sequence <= answeredUpTo;
-      if (!isAnswered || this.verdictAt(index) !== SerialVerdict.applied) this.#move(index, kept++, 1);
+      if (!isAnswered || this.verdictAt(index) !== SerialVerdict.applied) this.#moveEntries(index, kept++, 1);
     }
     this.count = kept;
   }
@@ -197,16 +199,20 @@ export class RememberedOperations {
    * Records the highest dropped id in `head`, so that a late retry is not applied twice. Each call drops only a few ids
    * per operation of the round, because a small round may be followed by the retries of many clients.
    */
-  forget(head: SerialHead, most: number, old: number, roundSize: number): void {
+  dropOldestIds(head: SerialHead, most: number, old: number, roundSize: number): void {
     const view = this.#view;
     const { count } = this;
     let dropped = 0;
-    for (const droppedMax = Math.min(count, FORGOTTEN_PER_ADDED * roundSize); dropped < droppedMax; dropped++) {
-      const sequence = readCounter(view, dropped * SIZE);
+    for (
+      const droppedMax = Math.min(count, IDS_DROPPED_PER_OPERATION_MAX * roundSize);
+      dropped < droppedMax;
+      dropped++
+    ) {
+      const sequence = readCounter(view, dropped * ENTRY_BYTES);
       // The stamp alone is not enough: an operation that wrote nothing has that of the version it found, or none.
       const top = Math.max(sequence, this.counterAt(dropped));
       // A client may `resolve` at any time. In format 1 a shorter list would also count as complete.
-      const isAskedLate = !head.isCompact || view.getInt32(dropped * SIZE + SESSION_HIGH, true) < 0;
+      const isAskedLate = !head.isCompact || view.getInt32(dropped * ENTRY_BYTES + SESSION_HIGH_OFFSET, true) < 0;
       const left = count - dropped;
       if (left <= most && (top >= old || (isAskedLate && left <= SERIAL_OPERATIONS_MIN))) break;
       if (this.verdictAt(dropped) !== SerialVerdict.applied) head.forgotten = Math.max(head.forgotten, sequence);
@@ -216,7 +222,7 @@ export class RememberedOperations {
     // 1 is below every sequence. It marks that operations were forgotten, even if none can arrive again.
     if (!head.isCompact) head.forgotten ||= 1;
     this.count -= dropped;
-    this.#move(dropped, 0, this.count);
+    this.#moveEntries(dropped, 0, this.count);
   }
 
   /**
@@ -225,16 +231,16 @@ export class RememberedOperations {
    * list is complete above `forgotten`. Otherwise the oldest remembered version is the bound: the node that applied an
    * operation had a clock above its sequence, so all later versions have higher counters.
    */
-  impliedBound({ forgotten, stampCounter }: SerialHead): number {
+  inferHighestDroppedId({ forgotten, stampCounter }: SerialHead): number {
     if (forgotten === 0 || this.count < SERIAL_OPERATIONS_MIN) return forgotten;
     let oldest = 0;
     for (let index = 0; index < this.count && oldest === 0; index++) oldest = this.counterAt(index);
     return Math.max(forgotten, oldest || stampCounter);
   }
 
-  #move(from: number, to: number, count: number): void {
+  #moveEntries(from: number, to: number, count: number): void {
     if (from === to) return;
-    this.#bytes.copyWithin(to * SIZE, from * SIZE, (from + count) * SIZE);
+    this.#bytes.copyWithin(to * ENTRY_BYTES, from * ENTRY_BYTES, (from + count) * ENTRY_BYTES);
     if (this.#hasNumbers) this.numbers.copyWithin(to, from, from + count);
   }
 }

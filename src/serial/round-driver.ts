@@ -13,9 +13,9 @@ import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import {
   SERIAL_BACKOFF_MS_MAX,
   SERIAL_BACKOFF_MS_MIN,
-  SERIAL_PHASE_MS,
-  SERIAL_PHASE_MS_MAX,
-  SERIAL_REMEMBERED,
+  SERIAL_PHASE_TIMEOUT_MS,
+  SERIAL_PHASE_TIMEOUT_MS_MAX,
+  SERIAL_REMEMBERED_IDS,
 } from '../model/limits.js';
 import type { Random } from '../ports/random.js';
 import type { Timer, Timers } from '../ports/timers.js';
@@ -23,10 +23,10 @@ import type { ReplyError } from '../replies/replies.js';
 import type { Trace, Traces } from '../replies/traces.js';
 import { unavailable } from '../replies/write-errors.js';
 import { isReplyError, type OnAnswer, type SerialAcceptor } from './acceptor.js';
-import { apply } from './apply.js';
+import { applyOperation } from './apply.js';
 import type { SerialOperation } from './operation.js';
 import type { Proposer, ProposerOptions } from './proposer.js';
-import { baseStateOf, decidedState, type StateAnswer } from './quorum-states.js';
+import { chooseProposalBase, decidedState, type StateAnswer } from './quorum-states.js';
 import { SerialResult } from './result.js';
 import { Round } from './round.js';
 
@@ -95,7 +95,7 @@ export class RoundDriver extends Round {
    * Whether the next attempt must begin with Prepare: after a failed attempt, the local record may show a promise that
    * no quorum has given.
    */
-  #isInDoubt = false;
+  #mustPrepare = false;
   /**
    * The highest ballot counter that an acceptor has named when refusing this driver. The next ballot must exceed it.
    */
@@ -105,7 +105,7 @@ export class RoundDriver extends Round {
    * Timeout of one Paxos phase. It doubles after each timeout, so that replicas with slow disks eventually answer in
    * time.
    */
-  #timeoutMs: number = SERIAL_PHASE_MS;
+  #timeoutMs: number = SERIAL_PHASE_TIMEOUT_MS;
   /** Traces of the sampled operations on this key. */
   #traces: Trace[] | undefined = undefined;
   #timer: Timer | undefined = undefined;
@@ -121,7 +121,7 @@ export class RoundDriver extends Round {
     this.hash = hash;
     this.#attempts = 0;
     this.#preemptedBy = 0;
-    this.#timeoutMs = SERIAL_PHASE_MS;
+    this.#timeoutMs = SERIAL_PHASE_TIMEOUT_MS;
     this.#findReplicas();
   }
 
@@ -134,8 +134,8 @@ export class RoundDriver extends Round {
   isInFlight(session: object, reads: boolean, writes: boolean): boolean {
     if (!writes && (!reads || this.reads === 0)) return false;
     return (
-      hasOperationOf(this.waiting.first, session, reads, writes) ||
-      hasOperationOf(this.batch.first, session, reads, writes)
+      hasOperationOfSession(this.waiting.first, session, reads, writes) ||
+      hasOperationOfSession(this.batch.first, session, reads, writes)
     );
   }
 
@@ -162,7 +162,7 @@ export class RoundDriver extends Round {
     if (!operation.isWrite) this.reads++;
     const trace = operation.target?.trace;
     if (trace !== undefined) this.#traces = [...(this.#traces ?? []), trace];
-    if (this.#phase === 'idle') this.#scheduleOrRelease();
+    if (this.#phase === 'idle') this.#scheduleAttemptOrGoIdle();
   }
 
   /**
@@ -173,14 +173,14 @@ export class RoundDriver extends Round {
   onEpoch(): void {
     this.#abortAttempt();
     this.#findReplicas();
-    this.#scheduleOrRelease();
+    this.#scheduleAttemptOrGoIdle();
   }
 
   /** Aborts the current Paxos attempt, and fails all operations on this key with `error`. */
-  abandon(error: ReplyError): void {
+  failAllOperations(error: ReplyError): void {
     this.#abortAttempt();
-    this.#dropWaiting(() => true, error);
-    this.#scheduleOrRelease();
+    this.#failQueuedOperations(() => true, error);
+    this.#scheduleAttemptOrGoIdle();
   }
 
   /** Handles an acceptor's answer to the current request. */
@@ -195,21 +195,21 @@ export class RoundDriver extends Round {
     this.#markTraces(`node ${this.set.members[at]}`);
     if (answer.kind === 'state') this.#answers.push(answer);
     if (!this.isQuorum(this.answered)) return;
-    if (this.#phase === 'reading') this.#onRead();
-    else if (this.#phase === 'preparing') this.#onPrepared();
+    if (this.#phase === 'reading') this.#onReadQuorum();
+    else if (this.#phase === 'preparing') this.#onPrepareQuorum();
     else this.onDecided(this.answered);
   }
 
   override onRefused(at: number, promised: number): void {
     this.#preemptedBy = Math.max(this.#preemptedBy, promised);
-    this.lose(at);
+    this.onAcceptorFailed(at);
   }
 
   /** Counts an acceptor as failed, because it refused or became unreachable. */
-  lose(at: number): void {
+  onAcceptorFailed(at: number): void {
     if (!this.#isAwaitingReplies || (this.answered & (1 << at)) !== 0) return;
     this.failed |= 1 << at;
-    if (!this.isQuorum(this.#expected)) this.#retry();
+    if (!this.isQuorum(this.#answeredOrPendingMask)) this.#retry();
   }
 
   /** Fails operations that are past their deadline, and begins another attempt if acceptors do not answer. */
@@ -221,16 +221,19 @@ export class RoundDriver extends Round {
     }
     let due = this.waiting.first;
     while (due !== undefined && due.deadlineMs > nowMs) due = due.next;
-    if (due !== undefined) this.#dropWaiting(({ deadlineMs }) => deadlineMs <= nowMs);
+    if (due !== undefined) this.#failQueuedOperations(({ deadlineMs }) => deadlineMs <= nowMs);
     if (this.size === 0) {
       this.#abortAttempt();
-      this.#scheduleOrRelease();
+      this.#scheduleAttemptOrGoIdle();
     } else if (!this.#isAwaitingReplies) return;
     // Too few acceptors remain for a quorum, so waiting cannot help.
-    else if (!this.isQuorum(this.#expected)) this.#retry();
+    else if (!this.isQuorum(this.#answeredOrPendingMask)) this.#retry();
     // Unless a reachable replica was not asked, or has refused, another attempt would only add load to slow disks.
-    else if (nowMs - this.beganMs > this.#timeoutMs && (context.reachable(this.set) & ~this.#expected) !== 0) {
-      this.#timeoutMs = Math.min(SERIAL_PHASE_MS_MAX, 2 * this.#timeoutMs);
+    else if (
+      nowMs - this.beganMs > this.#timeoutMs &&
+      (context.reachable(this.set) & ~this.#answeredOrPendingMask) !== 0
+    ) {
+      this.#timeoutMs = Math.min(SERIAL_PHASE_TIMEOUT_MS_MAX, 2 * this.#timeoutMs);
       this.#retry();
     }
   }
@@ -240,12 +243,12 @@ export class RoundDriver extends Round {
   }
 
   /** Bit mask of the replicas that have answered the current request, or still may. */
-  get #expected(): number {
+  get #answeredOrPendingMask(): number {
     return this.queried & ~(this.failed & ~this.answered);
   }
 
   /** Fails the waiting operations that match `matches`, with `error` or else with a timeout. */
-  #dropWaiting(matches: (operation: SerialOperation) => boolean, error?: ReplyError): void {
+  #failQueuedOperations(matches: (operation: SerialOperation) => boolean, error?: ReplyError): void {
     for (const operation of this.waiting.drain()) {
       if (!matches(operation)) {
         this.waiting.push(operation);
@@ -253,11 +256,11 @@ export class RoundDriver extends Round {
       }
       if (error === undefined) this.#context.expire(operation);
       else this.#context.fail(operation, error);
-      this.#release(operation);
+      this.#releaseOperation(operation);
     }
   }
 
-  #release(operation: SerialOperation): void {
+  #releaseOperation(operation: SerialOperation): void {
     if (!operation.isWrite) this.reads--;
     this.#context.release(operation);
   }
@@ -265,72 +268,73 @@ export class RoundDriver extends Round {
   /**
    * Schedules the next Paxos attempt or, if no operation is queued, returns this driver to the coordinator for reuse.
    */
-  #scheduleOrRelease(): void {
+  #scheduleAttemptOrGoIdle(): void {
     const context = this.#context;
     if (this.waiting.size !== 0) {
       this.#phase = 'due';
       context.schedule(this);
       return;
     }
-    if (this.#isInDoubt) context.options.ballots.doubt(this.hash, context.options.store.lastLsn);
-    this.#isInDoubt = false;
+    if (this.#mustPrepare) context.options.ballots.doubt(this.hash, context.options.store.lastLsn);
+    this.#mustPrepare = false;
     this.#phase = 'idle';
     this.#traces = undefined;
     context.done(this);
   }
 
   /** Starts the scheduled attempt: a quorum read if all queued operations are reads, otherwise a Paxos round. */
-  step(): void {
+  startScheduledAttempt(): void {
     if (this.#phase !== 'due') return;
     const context = this.#context;
     const alive = context.reachable(this.set);
     if (!this.isQuorum(alive)) {
       // An operation that may have been accepted somewhere waits for its deadline, or for more replicas.
-      this.#dropWaiting(({ isSent }) => !isSent, unavailable(alive, this.quorum, this.set));
-      if (this.waiting.size === 0) this.#scheduleOrRelease();
+      this.#failQueuedOperations(({ isSent }) => !isSent, unavailable(alive, this.quorum, this.set));
+      if (this.waiting.size === 0) this.#scheduleAttemptOrGoIdle();
       else this.#backOff();
-    } else if (this.#attempts === 0 && this.reads === this.size && areAllReads(this.waiting.first)) this.#read(alive);
-    else if (!this.#isInDoubt && context.proposer.makeWithoutPrepare(this, this.#attempts === 0)) {
+    } else if (this.#attempts === 0 && this.reads === this.size && areAllReads(this.waiting.first))
+      this.#sendRead(alive);
+    else if (!this.#mustPrepare && context.proposer.makeWithoutPrepare(this, this.#attempts === 0)) {
       this.#ballot = NO_BALLOT;
-      this.#propose(alive);
-    } else this.#prepare(alive);
+      this.#sendProposal(alive);
+    } else this.#sendPrepare(alive);
   }
 
-  #begin(phase: Phase): void {
+  #enterPhase(phase: Phase): void {
     this.#phase = phase;
     if (this.#traces !== undefined) this.#markTraces(phase);
     this.beganMs = this.#context.options.turn.nowMs;
   }
 
-  #read(alive: number): void {
+  #sendRead(alive: number): void {
     const { namespace, hash } = this;
     const key = this.key.copy();
     // Reads that arrive later wait for the next attempt, since a write may have been acknowledged in between.
     for (const operation of this.waiting.drain()) this.batch.push(operation);
-    this.#begin('reading');
+    this.#enterPhase('reading');
     this.#sendToAcceptors(alive, Opcode.serialRead, encodeSerialRead({ namespace, key }), (answer) =>
       this.#context.options.acceptor.read(namespace, hash, key, answer),
     );
   }
 
-  #onRead(): void {
+  #onReadQuorum(): void {
     const context = this.#context;
     const state = decidedState(this.#answers, context.options.turn.wallMs);
     if (state === undefined) {
       this.#requeueBatch();
       this.#attempts = 1;
-      this.#scheduleOrRelease();
+      this.#scheduleAttemptOrGoIdle();
       return;
     }
     const { draft } = context.proposer;
     draft.loadState(this.namespace, state);
     for (let operation = this.batch.first; operation !== undefined; operation = operation.next) {
-      apply(draft, operation, context.options);
+      applyOperation(draft, operation, context.options);
     }
     this.#answerBatch();
   }
 
-  #prepare(alive: number): void {
+  #sendPrepare(alive: number): void {
     const { self, generation, lamport, acceptor } = this.#context.options;
     const ballot = { counter: lamport.next(this.#preemptedBy), node: self, generation };
     if (ballot.counter === 0) {
@@ -340,40 +344,40 @@ export class RoundDriver extends Round {
     const { namespace, hash } = this;
     const key = this.key.copy();
     this.#ballot = ballot;
-    this.#begin('preparing');
+    this.#enterPhase('preparing');
     this.#sendToAcceptors(alive, Opcode.serialPrepare, encodeSerialPrepare({ namespace, ballot, key }), (answer) =>
       acceptor.prepare(namespace, hash, key, ballot, answer),
     );
   }
 
-  #onPrepared(): void {
+  #onPrepareQuorum(): void {
     const context = this.#context;
     const alive = context.reachable(this.set);
-    const { state, forgotten } = baseStateOf(this.#answers);
+    const { state, forgotten } = chooseProposalBase(this.#answers);
     // With too few acceptors the proposal could not be decided, and its outcome would be unknown.
     if (!this.isQuorum(alive) || !context.proposer.hasStamps(state.stamp.counter)) {
       this.#retry();
       return;
     }
     // If another node drove this busy key before, its clients may now send retries.
-    const isBusy = countOperations(state.operations) >= SERIAL_REMEMBERED;
+    const isBusy = countOperations(state.operations) >= SERIAL_REMEMBERED_IDS;
     if (isBusy && state.accepted.node !== context.options.self) context.expectRetries();
     context.forget(this);
     context.proposer.makePrepared(this, this.#ballot, state, forgotten);
-    this.#propose(alive);
+    this.#sendProposal(alive);
   }
 
   /**
    * Sends the proposal just built to the acceptors: as a log record on the replication streams if this node can accept
    * it, otherwise as separate Accept requests.
    */
-  #propose(alive: number): void {
+  #sendProposal(alive: number): void {
     const context = this.#context;
     const { proposer, options } = context;
-    this.#begin('accepting');
+    this.#enterPhase('accepting');
     this.clear();
     this.refused = 0;
-    this.lsn = proposer.stream(this);
+    this.lsn = proposer.logAndReplicateProposal(this);
     if (this.lsn !== 0) {
       this.queried = alive;
       if (this.#traces !== undefined) for (const trace of this.#traces) options.traces.traceWrite(trace, this.set);
@@ -390,19 +394,22 @@ export class RoundDriver extends Round {
     }
   }
 
-  override onOpeningOnMajority(): void {
+  override onFirstProposalReachedMajority(): void {
     const context = this.#context;
-    if (context.proposer.makeFirm(this)) this.#propose(context.reachable(this.set));
+    if (context.proposer.rebuildOpeningAsOrdinaryProposal(this)) this.#sendProposal(context.reachable(this.set));
     else this.#retry();
   }
 
   override onDecided(holders: number): void {
     this.answered = holders;
-    this.#isInDoubt = false;
+    this.#mustPrepare = false;
     this.#attempts = 0;
     this.#preemptedBy = 0;
     // The timeout shrinks step by step, or slow disks would time out again after each quick round.
-    if (this.#timeoutMs > SERIAL_PHASE_MS && 4 * (this.#context.options.turn.nowMs - this.beganMs) < this.#timeoutMs) {
+    if (
+      this.#timeoutMs > SERIAL_PHASE_TIMEOUT_MS &&
+      4 * (this.#context.options.turn.nowMs - this.beganMs) < this.#timeoutMs
+    ) {
       this.#timeoutMs /= 2;
     }
     this.#answerBatch();
@@ -413,9 +420,9 @@ export class RoundDriver extends Round {
     context.forget(this);
     for (let operation = this.batch.shift(); operation !== undefined; operation = this.batch.shift()) {
       context.answer(operation, this);
-      this.#release(operation);
+      this.#releaseOperation(operation);
     }
-    this.#scheduleOrRelease();
+    this.#scheduleAttemptOrGoIdle();
   }
 
   /** Sends a request to the other replicas, and calls the local acceptor through `askSelf`. */
@@ -433,7 +440,7 @@ export class RoundDriver extends Round {
     if (selfIndex === -1) return;
     this.queried |= 1 << selfIndex;
     askSelf((answer) => {
-      if (id === this.id && isReplyError(answer)) this.lose(selfIndex);
+      if (id === this.id && isReplyError(answer)) this.onAcceptorFailed(selfIndex);
       else if (id === this.id && !isReplyError(answer)) this.onAnswer(selfIndex, answer);
       context.options.turn.wake();
     });
@@ -442,7 +449,7 @@ export class RoundDriver extends Round {
   /** Records a stage of the Paxos round in the trace of each operation that is being traced. */
   #markTraces(stage: string): void {
     const traces = this.#traces?.filter(({ isOver }) => !isOver) ?? [];
-    for (const trace of traces) trace.mark(stage);
+    for (const trace of traces) trace.markStage(stage);
     this.#traces = traces.length === 0 ? undefined : traces;
   }
 
@@ -452,12 +459,12 @@ export class RoundDriver extends Round {
     this.#abortAttempt();
     this.#attempts++;
     ballots.contend(this.hash, turn.nowMs);
-    if (this.size === 0) this.#scheduleOrRelease();
+    if (this.size === 0) this.#scheduleAttemptOrGoIdle();
     else this.#backOff();
   }
 
   #abortAttempt(): void {
-    this.#isInDoubt ||= this.#phase === 'preparing' || this.#phase === 'accepting';
+    this.#mustPrepare ||= this.#phase === 'preparing' || this.#phase === 'accepting';
     if (this.#phase === 'accepting') {
       const { self: node } = this.#context.options;
       for (let operation = this.batch.first; operation !== undefined; operation = operation.next) {
@@ -476,7 +483,7 @@ export class RoundDriver extends Round {
   #requeueBatch(): void {
     this.stop();
     for (const operation of [...this.batch.drain(), ...this.waiting.drain()]) {
-      if (operation.deadlineMs === ANSWERED) this.#release(operation);
+      if (operation.deadlineMs === ALREADY_ANSWERED_DEADLINE) this.#releaseOperation(operation);
       else this.waiting.push(operation);
     }
     this.#phase = 'idle';
@@ -489,7 +496,7 @@ export class RoundDriver extends Round {
     const span = Math.min(SERIAL_BACKOFF_MS_MAX, SERIAL_BACKOFF_MS_MIN * 2 ** Math.min(this.#attempts, 10));
     this.#timer = timers.start(span * (0.1 + random.uint32() / 2 ** 32), () => {
       this.#timer = undefined;
-      this.#scheduleOrRelease();
+      this.#scheduleAttemptOrGoIdle();
     });
   }
 
@@ -504,9 +511,14 @@ export class RoundDriver extends Round {
 /**
  * Sentinel value for `deadlineMs`: the operation was already answered with an error, though its Paxos round continues.
  */
-export const ANSWERED: number = Number.POSITIVE_INFINITY;
+export const ALREADY_ANSWERED_DEADLINE: number = Number.POSITIVE_INFINITY;
 
-function hasOperationOf(first: SerialOperation | undefined, session: object, reads: boolean, writes: boolean): boolean {
+function hasOperationOfSession(
+  first: SerialOperation | undefined,
+  session: object,
+  reads: boolean,
+  writes: boolean,
+): boolean {
   let operation = first;
   while (operation !== undefined && !(operation.target?.session === session && (operation.isWrite ? writes : reads))) {
     operation = operation.next;

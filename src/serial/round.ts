@@ -50,7 +50,7 @@ export abstract class Round extends QuorumRequest {
    * Called when an opening (a key's first proposal, which needs all replicas to be decided) is on disk at a majority,
    * and the remaining replicas are not worth waiting for.
    */
-  abstract onOpeningOnMajority(): void;
+  abstract onFirstProposalReachedMajority(): void;
 
   /**
    * Called when the replica at index `at` refuses the proposal, because it has promised a ballot with counter

@@ -8,12 +8,12 @@ import type { Turn } from '../ports/turn.js';
 import type { Forwarder, SerialSender } from '../replies/forwarder.js';
 import type { ReplyContext, Request } from '../replies/request.js';
 import { TOO_MANY_AWAITING_REPLICA } from '../replies/serial-errors.js';
-import { LEASE_SHORT } from '../replies/write-errors.js';
+import { CLOCK_LEASE_EXHAUSTED } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
 import { AnsweredIds } from './answered-ids.js';
 import type { Ballots } from './ballots.js';
 import type { SerialCoordinator } from './coordinator.js';
-import { CONNECTIONS_MAX, SerialOperation } from './operation.js';
+import { CONNECTION_NUMBER_MAX, SerialOperation } from './operation.js';
 import { setOperationId, writeOperation } from './operation-codec.js';
 
 export interface SerialRouterOptions {
@@ -72,7 +72,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
   onEpoch(): void {
     this.#awaitingEpochBytes = 0;
     for (const { operation, epoch } of this.#awaitingEpoch.splice(0))
-      this.submit(operation, this.proposerOf(operation, true), epoch);
+      this.submit(operation, this.chooseProposer(operation, true), epoch);
   }
 
   /**
@@ -116,12 +116,12 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     if (operation.isWrite && operation.sequence === 0) {
       operation.sequence = lamport.next(0);
       if (operation.sequence === 0) {
-        coordinator.refuse(operation, LEASE_SHORT);
+        coordinator.refuse(operation, CLOCK_LEASE_EXHAUSTED);
         return;
       }
       operation.sessionLow = self;
       operation.sessionHigh = this.#connectionNumberOf(operation.target?.session ?? this);
-      this.#answered.begin(operation);
+      this.#answered.trackOperation(operation);
     }
     if (sets.format < FORMAT_SERIAL_STREAMS) operation.answeredUpTo = 0;
     forwarder.forwardSerial(operation, member);
@@ -130,28 +130,29 @@ export class SerialRouter implements SerialSender<SerialOperation> {
   readonly write: SerialSender<SerialOperation>['write'] = writeOperation;
 
   onEnded(operation: SerialOperation, isAnswered: boolean): void {
-    if (this.#hasOwnId(operation)) this.#answered.end(operation.sequence, isAnswered && !operation.isRepeated);
+    if (this.#isIdAssignedByThisNode(operation))
+      this.#answered.onOperationEnded(operation.sequence, isAnswered && !operation.isRepeated);
     this.#options.coordinator.pool.release(operation);
   }
 
   nextReplica({ hash }: SerialOperation, lost: number): number {
     const { self, sets, forwarder } = this.#options;
-    return sets.ofHash(hash).coordinates ? self : forwarder.choose(sets.preferenceOfHash(hash), lost);
+    return sets.ofHash(hash).coordinates ? self : forwarder.chooseReplica(sets.preferenceOfHash(hash), lost);
   }
 
   onLost(operation: SerialOperation, next: number): void {
-    if (this.#hasOwnId(operation)) this.#answered.end(operation.sequence, false);
+    if (this.#isIdAssignedByThisNode(operation)) this.#answered.onOperationEnded(operation.sequence, false);
     operation.isRepeated = true;
     operation.isElsewhere = true;
     this.submit(operation, next, 0);
   }
 
-  #hasOwnId({ sequence, sessionLow, sessionHigh }: SerialOperation): boolean {
+  #isIdAssignedByThisNode({ sequence, sessionLow, sessionHigh }: SerialOperation): boolean {
     return sequence !== 0 && sessionHigh > 0 && sessionLow === this.#options.self;
   }
 
   /** Converts an ordinary get, set or delete request into a pooled operation that runs through Paxos. Hot path. */
-  operationOf(request: Request): SerialOperation {
+  createOperationFromRequest(request: Request): SerialOperation {
     const { opcode, keyValue } = request;
     const { bytes, view, hash } = keyValue;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
@@ -161,15 +162,15 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     if (opcode === Opcode.set) template.change.value.point(bytes, view, keyValue.valueStart, keyValue.valueLength);
     template.key.point(bytes, view, keyValue.keyStart, keyValue.keyLength);
     template.hash = hash;
-    return this.#options.coordinator.pool.copyOf(template.answerTo(request));
+    return this.#options.coordinator.pool.copyOf(template.setReplyContext(request));
   }
 
   /** Creates a pooled operation for a linearizable read of a key or of a counter. */
-  readOf(replyTo: ReplyContext, namespace: number, key: Uint8Array, hash: number): SerialOperation {
+  createReadOperation(replyTo: ReplyContext, namespace: number, key: Uint8Array, hash: number): SerialOperation {
     const template = this.#template.reset(namespace === Namespace.key ? 'read' : 'sum', namespace);
     template.key.pointToAll(key);
     template.hash = hash;
-    return this.#options.coordinator.pool.copyOf(template.answerTo(replyTo));
+    return this.#options.coordinator.pool.copyOf(template.setReplyContext(replyTo));
   }
 
   /**
@@ -177,7 +178,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
    * taken effect. Hot path.
    */
   submitWrite(request: Request, id: OperationId | undefined): void {
-    const operation = this.operationOf(request);
+    const operation = this.createOperationFromRequest(request);
     if (id !== undefined) {
       setOperationId(operation, id);
       operation.isRepeated = true;
@@ -185,29 +186,29 @@ export class SerialRouter implements SerialSender<SerialOperation> {
       // This node may not know the key's current proposer yet.
       this.#options.ballots.contend(operation.hash, this.#options.turn.nowMs);
     }
-    this.submit(operation, this.proposerOf(operation, false), 0);
+    this.submit(operation, this.chooseProposer(operation, false), 0);
   }
 
   /**
    * Finishes a counter's quorum read: reads the Paxos-managed part of its value, and adds `entries`, the sum of its
    * non-Paxos adds.
    */
-  submitSum(replyTo: ReplyContext, key: Uint8Array, hash: number, entries: bigint): void {
-    const operation = this.readOf(replyTo, Namespace.counter, key, hash);
+  submitCounterRead(replyTo: ReplyContext, key: Uint8Array, hash: number, entries: bigint): void {
+    const operation = this.createReadOperation(replyTo, Namespace.counter, key, hash);
     operation.amount = entries;
     // It stays here, because another node would read the entries again.
-    this.submit(operation, this.proposerOf(operation, true), 0);
+    this.submit(operation, this.chooseProposer(operation, true), 0);
   }
 
   /**
    * Chooses the member that should act as Paxos proposer for an operation. `isChosen` is true if the operation was
    * already routed to this node. Hot path.
    */
-  proposerOf(operation: SerialOperation, isChosen: boolean): number {
+  chooseProposer(operation: SerialOperation, isChosen: boolean): number {
     const { self, sets, store, turn, ballots, forwarder, coordinator } = this.#options;
     const { hash, key } = operation;
     const set = sets.ofHash(hash);
-    if (!set.coordinates) return forwarder.choose(sets.preferenceOfHash(hash));
+    if (!set.coordinates) return forwarder.chooseReplica(sets.preferenceOfHash(hash));
     // A serial quorumGet has no encoding in which it could be forwarded.
     if (isChosen || set.members.length === 1 || operation.opcode === Opcode.quorumGet) return self;
     const supportsOpenings = sets.format >= FORMAT_SERIAL_STREAMS;
@@ -246,7 +247,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
   #connectionNumberOf(session: object): number {
     const known = this.#connectionNumbers.get(session);
     if (known !== undefined) return known;
-    this.#lastNumber = (this.#lastNumber % CONNECTIONS_MAX) + 1;
+    this.#lastNumber = (this.#lastNumber % CONNECTION_NUMBER_MAX) + 1;
     this.#connectionNumbers.set(session, this.#lastNumber);
     return this.#lastNumber;
   }

@@ -1,9 +1,9 @@
 import { Namespace } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { Condition, Effect, Expiry, Returns } from '../model/change.js';
-import { SERIAL_LAGGING_AFTER_MS, SERIAL_SETTLE_KEYS_PER_TICK } from '../model/limits.js';
+import { SERIAL_CATCH_UP_KEYS_PER_TICK, SERIAL_LAGGING_AFTER_MS } from '../model/limits.js';
 import { RECORD_HEADER_BYTES, recordKeyLength } from '../model/record.js';
-import { headAt } from '../model/serial-record.js';
+import { readSharedSerialHead } from '../model/serial-record.js';
 import type { Turn } from '../ports/turn.js';
 import type { LaggingKey } from '../storage/index/lagging-keys.js';
 import type { Segment } from '../storage/log/segment.js';
@@ -12,7 +12,7 @@ import type { SerialCoordinator } from './coordinator.js';
 import { SerialOperation } from './operation.js';
 import type { SerialRouter } from './router.js';
 
-export interface SerialSettlerOptions {
+export interface SerialMaintenanceOptions {
   readonly self: number;
   readonly store: Store;
   readonly sets: ReplicaSets;
@@ -22,19 +22,19 @@ export interface SerialSettlerOptions {
 }
 
 /** Timeout of a background Paxos round. Nothing is lost on a timeout: a later check finds the key and tries again. */
-const SETTLE_TIMEOUT_MS = 2000;
+const MAINTENANCE_ROUND_TIMEOUT_MS = 2000;
 
 /**
  * Runs background Paxos rounds that no client asked for. They delete expired or evicted values, and catch up a replica
  * that lags because its higher promise makes it refuse the state that the other replicas have.
  */
-export class SerialSettler {
-  readonly #options: SerialSettlerOptions;
+export class SerialMaintenance {
+  readonly #options: SerialMaintenanceOptions;
   readonly #template: SerialOperation = new SerialOperation();
   /** For each key on which this replica is behind, the time at which to start a catch-up Paxos round. */
   readonly #dueMs: WeakMap<LaggingKey, number> = new WeakMap();
 
-  constructor(options: SerialSettlerOptions) {
+  constructor(options: SerialMaintenanceOptions) {
     this.#options = options;
   }
 
@@ -52,10 +52,10 @@ export class SerialSettler {
       const waitMs = (place === -1 ? preference.length : place + 1) * SERIAL_LAGGING_AFTER_MS;
       const dueMs = this.#dueMs.get(lagging) ?? nowMs + waitMs;
       this.#dueMs.set(lagging, dueMs);
-      if (nowMs < dueMs || begun === SERIAL_SETTLE_KEYS_PER_TICK) continue;
+      if (nowMs < dueMs || begun === SERIAL_CATCH_UP_KEYS_PER_TICK) continue;
       if (!store.lagging.removeAndCheck(lagging) || !sets.ofHash(lagging.hash).coordinates) continue;
       this.#template.reset('settle', lagging.namespace).key.pointToAll(lagging.key);
-      this.#begin(lagging.hash);
+      this.#startMaintenanceRound(lagging.hash);
       begun++;
     }
   }
@@ -64,9 +64,9 @@ export class SerialSettler {
    * Whether this node is responsible for deleting the Paxos-managed key whose record is at `offset`: it is the key's
    * current proposer or, if that one is down, the first live replica.
    */
-  drives({ view }: Segment, offset: number, hash: number): boolean {
+  isResponsibleForDeleting({ view }: Segment, offset: number, hash: number): boolean {
     const { self, sets, router } = this.#options;
-    const driver = headAt(view, offset).promisedNode;
+    const driver = readSharedSerialHead(view, offset).promisedNode;
     return (
       sets.ofHash(hash).coordinates &&
       (router.isLiveReplica(driver, hash) ? driver : router.preferredReplica(hash)) === self
@@ -79,19 +79,19 @@ export class SerialSettler {
    */
   remove({ bytes, view }: Segment, offset: number, hash: number): boolean {
     const { change, key } = this.#template.reset('change', Namespace.key);
-    const { stampCounter, stampNode } = headAt(view, offset);
+    const { stampCounter, stampNode } = readSharedSerialHead(view, offset);
     key.point(bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset));
     change.reset(Condition.stamp, Effect.remove, Expiry.keep, Returns.nothing);
     change.stampCounter = stampCounter;
     change.stampNode = stampNode;
-    return this.#begin(hash);
+    return this.#startMaintenanceRound(hash);
   }
 
-  #begin(hash: number): boolean {
+  #startMaintenanceRound(hash: number): boolean {
     const { coordinator, turn } = this.#options;
     const template = this.#template;
     template.hash = hash;
-    template.deadlineMs = turn.nowMs + SETTLE_TIMEOUT_MS;
+    template.deadlineMs = turn.nowMs + MAINTENANCE_ROUND_TIMEOUT_MS;
     if (coordinator.driverOf(template) !== undefined) return false;
     coordinator.add(coordinator.pool.copyOf(template));
     return true;

@@ -1,5 +1,5 @@
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
-import { SERIAL_OPENING_WAIT_MS } from '../model/limits.js';
+import { SERIAL_FIRST_PROPOSAL_WAIT_MS } from '../model/limits.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import type { OutgoingStream } from '../replicas/outgoing-stream.js';
@@ -16,7 +16,7 @@ export interface StreamedProposalsOptions {
 }
 
 /** The Paxos proposals in flight to one replica set. */
-interface Lane {
+interface ReplicaSetProposals {
   readonly set: ReplicaSet;
   /**
    * The proposals that still wait for a majority. `established` has the keys' first proposals that reached a majority,
@@ -35,7 +35,7 @@ interface Lane {
  */
 export class StreamedProposals {
   readonly #options: StreamedProposalsOptions;
-  #lanes: Lane[] = [];
+  #lanes: ReplicaSetProposals[] = [];
   /**
    * For each member, the LSN of the last proposal that timed out waiting for it. Until the member acknowledges that
    * LSN, proposals that already have a majority do not wait for it.
@@ -87,7 +87,7 @@ export class StreamedProposals {
    */
   onRefused(member: number, lsn: number, promised: number): void {
     for (const { set, proposed, established } of this.#lanes) {
-      const round = find(proposed, lsn) ?? find(established, lsn);
+      const round = findRoundByLsn(proposed, lsn) ?? findRoundByLsn(established, lsn);
       const at = set.members.indexOf(member);
       if (round === undefined || at === -1) continue;
       round.refused |= 1 << at;
@@ -97,16 +97,16 @@ export class StreamedProposals {
   }
 
   /** Advances the proposals that enough replicas now hold. Called after a sync or a peer's acknowledgement. */
-  release(): void {
+  advanceAcknowledgedProposals(): void {
     const lanes = this.#lanes;
     for (let index = 0; index < lanes.length; index++) {
       const lane = lanes[index];
-      if (lane.established.first !== undefined) this.#releaseEstablished(lane);
-      if (lane.proposed.first !== undefined) this.#releaseProposed(lane);
+      if (lane.established.first !== undefined) this.#advanceProposalsAwaitingAll(lane);
+      if (lane.proposed.first !== undefined) this.#advanceProposalsAwaitingMajority(lane);
     }
   }
 
-  #releaseProposed({ set, proposed, established }: Lane): void {
+  #advanceProposalsAwaitingMajority({ set, proposed, established }: ReplicaSetProposals): void {
     for (let round = proposed.first; round !== undefined; ) {
       const { later } = round;
       const reached = this.#acknowledgedBy(set, round.lsn);
@@ -115,40 +115,42 @@ export class StreamedProposals {
       if (round.isQuorum(holders)) {
         proposed.remove(round);
         if (!round.isOpening || holders === set.currentMask) round.onDecided(holders);
-        else if (this.#areWorthAwaiting(round, set.currentMask & ~holders)) this.#awaitRemaining(established, round);
-        else round.onOpeningOnMajority();
+        else if (this.#areReplicasWorthAwaiting(round, set.currentMask & ~holders))
+          this.#awaitRemainingReplicas(established, round);
+        else round.onFirstProposalReachedMajority();
       }
       round = later;
     }
   }
 
-  #releaseEstablished({ set, established }: Lane): void {
+  #advanceProposalsAwaitingAll({ set, established }: ReplicaSetProposals): void {
     for (let round = established.first; round !== undefined; round = established.first) {
       if (this.#acknowledgedBy(set, round.lsn) !== set.currentMask) return;
       established.remove(round);
       if (round.refused === 0) round.onDecided(set.currentMask);
-      else round.onOpeningOnMajority();
+      else round.onFirstProposalReachedMajority();
     }
   }
 
   /** The replicas that have acknowledged this LSN, as bits. */
   #acknowledgedBy(set: ReplicaSet, lsn: number): number {
     let reached = 0;
-    for (let at = 0; at < set.members.length; at++) if (this.#heldLsn(set, at) >= lsn) reached |= 1 << at;
+    for (let at = 0; at < set.members.length; at++) if (this.#acknowledgedLsnOf(set, at) >= lsn) reached |= 1 << at;
     return reached;
   }
 
   /** Whether the replicas in the bit mask `missing` are likely to accept the round's proposal soon. */
-  #areWorthAwaiting({ set, queried, failed }: Round, missing: number): boolean {
+  #areReplicasWorthAwaiting({ set, queried, failed }: Round, missing: number): boolean {
     if ((missing & ~(queried & ~failed)) !== 0) return false;
     const { members } = set;
     for (let at = 0; at < members.length; at++) {
-      if ((missing & (1 << at)) !== 0 && this.#heldLsn(set, at) < (this.#missedLsns[members[at]] ?? 0)) return false;
+      if ((missing & (1 << at)) !== 0 && this.#acknowledgedLsnOf(set, at) < (this.#missedLsns[members[at]] ?? 0))
+        return false;
     }
     return true;
   }
 
-  #heldLsn({ members, selfIndex }: ReplicaSet, at: number): number {
+  #acknowledgedLsnOf({ members, selfIndex }: ReplicaSet, at: number): number {
     const { store, streams } = this.#options;
     return at === selfIndex ? store.syncedLsn : (streams[members[at]]?.acknowledgedLsn ?? 0);
   }
@@ -157,12 +159,12 @@ export class StreamedProposals {
    * Lets a key's first proposal, already accepted by a majority, wait for the remaining replicas. It waits about as
    * long as the majority took, since the alternative, proposing again, would take at least that long.
    */
-  #awaitRemaining(established: RoundList, round: Round): void {
+  #awaitRemainingReplicas(established: RoundList, round: Round): void {
     const { turn, timers } = this.#options;
     const { nowMs } = turn;
-    round.dueMs = nowMs + Math.max(SERIAL_OPENING_WAIT_MS, nowMs - round.beganMs);
+    round.dueMs = nowMs + Math.max(SERIAL_FIRST_PROPOSAL_WAIT_MS, nowMs - round.beganMs);
     established.push(round);
-    this.#timer ??= timers.start(SERIAL_OPENING_WAIT_MS, this.#onTimer);
+    this.#timer ??= timers.start(SERIAL_FIRST_PROPOSAL_WAIT_MS, this.#onTimer);
   }
 
   readonly #onTimer = (): void => {
@@ -175,9 +177,9 @@ export class StreamedProposals {
           if ((reached & (1 << at)) === 0) this.#missedLsns[member] = round.lsn;
         }
         established.remove(round);
-        round.onOpeningOnMajority();
+        round.onFirstProposalReachedMajority();
       }
-      if (established.first !== undefined) this.#timer ??= timers.start(SERIAL_OPENING_WAIT_MS, this.#onTimer);
+      if (established.first !== undefined) this.#timer ??= timers.start(SERIAL_FIRST_PROPOSAL_WAIT_MS, this.#onTimer);
     }
   };
 
@@ -187,7 +189,7 @@ export class StreamedProposals {
   }
 }
 
-function find(list: RoundList, lsn: number): Round | undefined {
+function findRoundByLsn(list: RoundList, lsn: number): Round | undefined {
   let round = list.first;
   while (round !== undefined && round.lsn !== lsn) round = round.later;
   return round;

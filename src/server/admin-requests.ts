@@ -4,7 +4,7 @@ import type { HostProcess } from '../ports/host-process.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Timers } from '../ports/timers.js';
 import type { Replies } from '../replies/replies.js';
-import { NO_PROCESS, notThisNode, unknownOpcode } from './refusals.js';
+import { NO_OWN_PROCESS_ERROR, unknownOpcode, wrongNodeError } from './refusals.js';
 import type { Session } from './session.js';
 
 export interface AdminRequestsOptions {
@@ -36,28 +36,29 @@ export class AdminRequests {
     const body = start + FRAME_HEADER_BYTES;
     switch (opcode) {
       case Opcode.kill:
-        this.#kill(session, correlation, bytes, view, body, end);
+        this.#handleKillRequest(session, correlation, bytes, view, body, end);
         return;
       case Opcode.metrics:
         if (body !== end) throw new ProtocolError('bad-request', body, 'metrics has no body');
-        this.#metrics(session, correlation);
+        this.#sendMetrics(session, correlation);
         return;
       case Opcode.conflicts:
         if (body !== end) throw new ProtocolError('bad-request', body, 'conflicts has no body');
-        this.#conflicts(session, correlation);
+        this.#sendConflicts(session, correlation);
         return;
       default:
         replies.error(session, opcode, correlation, unknownOpcode(opcode));
     }
   }
 
-  #metrics(session: Session, correlation: number): void {
+  #sendMetrics(session: Session, correlation: number): void {
     const { replies, process } = this.#options;
-    if (process === undefined) replies.error(session, Opcode.metrics, correlation, NO_PROCESS);
-    else replies.report(session, Opcode.metrics, correlation, Buffer.from(JSON.stringify(process.metrics())));
+    if (process === undefined) replies.error(session, Opcode.metrics, correlation, NO_OWN_PROCESS_ERROR);
+    else
+      replies.sendUnlessSaturated(session, Opcode.metrics, correlation, Buffer.from(JSON.stringify(process.metrics())));
   }
 
-  #conflicts(session: Session, correlation: number): void {
+  #sendConflicts(session: Session, correlation: number): void {
     const remembered = this.#options.conflicts()?.list();
     const version = ({ value, ...stamp }: ConflictVersion): object => ({ ...stamp, value: base64(value) });
     const conflicts = (remembered?.conflicts ?? []).map(({ atMs, key, winner, loser }) => ({
@@ -67,14 +68,21 @@ export class AdminRequests {
       loser: version(loser),
     }));
     const text = JSON.stringify({ sinceMs: remembered?.sinceMs, conflicts });
-    this.#options.replies.report(session, Opcode.conflicts, correlation, Buffer.from(text));
+    this.#options.replies.sendUnlessSaturated(session, Opcode.conflicts, correlation, Buffer.from(text));
   }
 
-  #kill(session: Session, correlation: number, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  #handleKillRequest(
+    session: Session,
+    correlation: number,
+    bytes: Uint8Array,
+    view: DataView,
+    start: number,
+    end: number,
+  ): void {
     const { replies, timers, telemetry, process, node } = this.#options;
     const kill = decodeKill(bytes, view, start, end);
     if (kill.node !== node || process === undefined) {
-      const error = process === undefined ? NO_PROCESS : notThisNode(kill.node, node);
+      const error = process === undefined ? NO_OWN_PROCESS_ERROR : wrongNodeError(kill.node, node);
       replies.error(session, Opcode.kill, correlation, error);
       return;
     }

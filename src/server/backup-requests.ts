@@ -34,19 +34,19 @@ export class BackupRequests {
     switch (opcode) {
       case Opcode.backupOpen:
         if (body !== end) throw new ProtocolError('bad-request', body, 'backupOpen has no body');
-        this.#open(target, correlation);
+        this.#openSnapshot(target, correlation);
         return;
       case Opcode.backupRead: {
         const { session, id, generation, offset, length } = decodeChunkRequest(bytes, view, body, end);
         if (length === 0) {
           if (this.#sessions.unpin(session, id, generation))
-            this.#replies.report(target, opcode, correlation, NO_BYTES);
-          else this.#replies.error(target, opcode, correlation, NO_SESSION);
+            this.#replies.sendUnlessSaturated(target, opcode, correlation, NO_BYTES);
+          else this.#replies.error(target, opcode, correlation, UNKNOWN_SNAPSHOT_ERROR);
           return;
         }
         const chunk = this.#sessions.read(session, id, generation, offset, length);
-        if (chunk === undefined) this.#replies.error(target, opcode, correlation, NO_SESSION);
-        else this.#replies.report(target, opcode, correlation, chunk);
+        if (chunk === undefined) this.#replies.error(target, opcode, correlation, UNKNOWN_SNAPSHOT_ERROR);
+        else this.#replies.sendUnlessSaturated(target, opcode, correlation, chunk);
         return;
       }
       default:
@@ -55,18 +55,18 @@ export class BackupRequests {
     }
   }
 
-  #open(target: ReplyTarget, correlation: number): void {
+  #openSnapshot(target: ReplyTarget, correlation: number): void {
     if (this.#sessions.full) {
-      this.#replies.error(target, Opcode.backupOpen, correlation, TOO_MANY);
+      this.#replies.error(target, Opcode.backupOpen, correlation, TOO_MANY_BACKUPS);
       return;
     }
     this.#sessions.open((session) => {
-      if (session === undefined) this.#replies.error(target, Opcode.backupOpen, correlation, BUSY);
-      else this.#replies.body(target, Opcode.backupOpen, 0, correlation, encodeSnapshot(this.#describe(session)));
+      if (session === undefined) this.#replies.error(target, Opcode.backupOpen, correlation, LOG_BUSY_ERROR);
+      else this.#replies.body(target, Opcode.backupOpen, 0, correlation, encodeSnapshot(this.#toWireSnapshot(session)));
     });
   }
 
-  #describe({ id, lastLsn, segments }: SnapshotSession): WireSnapshot {
+  #toWireSnapshot({ id, lastLsn, segments }: SnapshotSession): WireSnapshot {
     return {
       session: id,
       node: this.#node,
@@ -84,15 +84,15 @@ export class BackupRequests {
 }
 
 const NO_BYTES = new Uint8Array(0);
-const TOO_MANY: ReplyError = refusal(
+const TOO_MANY_BACKUPS: ReplyError = refusal(
   'overloaded',
   'this node serves as many backups as it can already; wait until one of them has ended',
 );
-const BUSY: ReplyError = refusal(
+const LOG_BUSY_ERROR: ReplyError = refusal(
   'overloaded',
   'the log of this node did not quiesce within two seconds; try again in a moment',
 );
-const NO_SESSION: ReplyError = refusal(
+const UNKNOWN_SNAPSHOT_ERROR: ReplyError = refusal(
   'bad-request',
   'this node does not hold that snapshot any more (it restarted, or nothing was asked for 30 s); open another',
 );

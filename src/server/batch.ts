@@ -16,7 +16,7 @@ import type { Operations } from './operations.js';
 import { BATCH_FULL } from './refusals.js';
 
 /** Kinds of items in a batch reply (PROTOCOL.md, "Batches"). */
-const ITEM = { value: 0, absent: 1, error: 2 } as const;
+const ITEM_KIND = { value: 0, absent: 1, error: 2 } as const;
 
 /** Bytes of the results that wait for the last item of their batch, summed over all batches of a node. */
 export interface BatchMemory {
@@ -73,7 +73,7 @@ export class Batch implements ReplyTarget {
     const { keyValue } = request;
     const set = this.#opcode === Opcode.setMany;
     const items = this.#parseItems(set, keyValue.view, at, end);
-    if (items.length === 0) this.#answer();
+    if (items.length === 0) this.#sendBatchReply();
     request.opcode = set ? Opcode.set : Opcode.get;
     for (const [index, { keyStart, keyLength, valueLength }] of items.entries()) {
       this.inflight++;
@@ -93,7 +93,7 @@ export class Batch implements ReplyTarget {
   /** Collects the replies of finished items, and sends the batch's reply once all items are answered. */
   flush(): void {
     this.#collectResults();
-    if (this.#unanswered === 0) this.#answer();
+    if (this.#unanswered === 0) this.#sendBatchReply();
   }
 
   /** Moves the reply frames of finished items from the output buffer into the batch's list of results. */
@@ -103,7 +103,7 @@ export class Batch implements ReplyTarget {
       const body = at + FRAME_HEADER_BYTES;
       const end = at + frameBytes(view, at);
       const flags = frameFlags(view, at);
-      const result = this.#encode(flags, bytes, body, end);
+      const result = this.#encodeItemResult(flags, bytes, body, end);
       this.#results[frameCorrelation(view, at)] = result;
       this.#bytes += result.length;
       this.#memory.bytes += result.length;
@@ -112,13 +112,13 @@ export class Batch implements ReplyTarget {
     this.out.clearAndShrink();
   }
 
-  #encode(flags: number, bytes: Uint8Array, body: number, end: number): Uint8Array {
+  #encodeItemResult(flags: number, bytes: Uint8Array, body: number, end: number): Uint8Array {
     const error = (flags & Flag.error) !== 0;
     const absent = (flags & Flag.absent) !== 0;
     const value = !error && !absent && this.#opcode === Opcode.getMany;
     const valueLength = value ? end - body - STAMP_BYTES : 0;
     const item = new Uint8Array(4 + (end - body) + (value ? 4 : 0));
-    item[0] = error ? ITEM.error : absent ? ITEM.absent : ITEM.value;
+    item[0] = error ? ITEM_KIND.error : absent ? ITEM_KIND.absent : ITEM_KIND.value;
     if (!value) item.set(bytes.subarray(body, end), 4);
     else {
       item.set(bytes.subarray(body, body + STAMP_BYTES), 4);
@@ -128,7 +128,7 @@ export class Batch implements ReplyTarget {
     return item;
   }
 
-  #answer(): void {
+  #sendBatchReply(): void {
     const target = this.#target;
     this.#memory.bytes -= this.#bytes;
     if (target.closed) {

@@ -44,15 +44,15 @@ import {
   badExpiry,
   badTtl,
   batchTooLarge,
-  CLOCK_AHEAD,
+  CLIENT_CLOCK_TOO_FAR_AHEAD,
   frameTooLarge,
   isValidTtl,
-  NO_OPTIONS,
   NOT_BOOTSTRAPPED,
   PEERS_ONLY,
   type RequestLimits,
   requestTooLarge,
   tooManyInFlight,
+  UNSUPPORTED_OPTIONS,
   unknownOpcode,
 } from './refusals.js';
 import type { ReplicationComponents } from './replication-components.js';
@@ -90,8 +90,8 @@ export class ClientRequests {
 
   /** Decodes and dispatches one request frame. Throws `ProtocolError` when it is malformed. Hot path. */
   onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    const request = this.#begin(target, view, start);
-    const refusal = this.#generalRefusal(request) ?? this.#run(request, bytes, view, start, end);
+    const request = this.#beginRequest(target, view, start);
+    const refusal = this.#generalRefusal(request) ?? this.#dispatchRequest(request, bytes, view, start, end);
     if (refusal !== undefined) this.#options.operations.refuse(request, refusal);
   }
 
@@ -105,11 +105,11 @@ export class ClientRequests {
 
   /** Refuses a request frame without reading its body. */
   refuse(target: ReplyTarget, view: DataView, start: number, error: ReplyError): void {
-    this.#options.operations.refuse(this.#begin(target, view, start), error);
+    this.#options.operations.refuse(this.#beginRequest(target, view, start), error);
   }
 
   /** Fills the reused `Request` object from a frame's header, and counts the request as in flight. */
-  #begin(target: ReplyTarget, view: DataView, start: number): Request {
+  #beginRequest(target: ReplyTarget, view: DataView, start: number): Request {
     const request = this.#request;
     target.inflight++;
     request.target = target;
@@ -129,11 +129,19 @@ export class ClientRequests {
   #generalRefusal({ target, token }: Request): ReplyError | undefined {
     const { inflightMax } = this.#options.limits();
     if (target.inflight > inflightMax) return tooManyInFlight(inflightMax);
-    return this.#options.closing() ?? (this.#options.lamport.observeClient(token) ? undefined : CLOCK_AHEAD);
+    return (
+      this.#options.closing() ?? (this.#options.lamport.observeClient(token) ? undefined : CLIENT_CLOCK_TOO_FAR_AHEAD)
+    );
   }
 
   /** Dispatches a request, or returns why it is refused. */
-  #run(request: Request, bytes: Uint8Array, view: DataView, start: number, end: number): ReplyError | undefined {
+  #dispatchRequest(
+    request: Request,
+    bytes: Uint8Array,
+    view: DataView,
+    start: number,
+    end: number,
+  ): ReplyError | undefined {
     const { target, opcode, correlation } = request;
     const { replies, backups, reconfigurer, status } = this.#options;
     const operation = operationOf(opcode);
@@ -143,15 +151,15 @@ export class ClientRequests {
     switch (operation?.part) {
       case 'keys':
         if (end > body && view.getUint8(body) === Consistency.serial && opcode !== Opcode.quorumGet) {
-          return this.#onSerial(request, bytes, view, body, end);
+          return this.#onSerialRequest(request, bytes, view, body, end);
         }
-        return this.#onKey(request, bytes, view, start, end);
+        return this.#onKeyRequest(request, bytes, view, start, end);
       case 'serial':
-        return this.#onSerial(request, bytes, view, body, end);
+        return this.#onSerialRequest(request, bytes, view, body, end);
       case 'batches':
-        return this.#onBatch(request, bytes, view, body, end);
+        return this.#onBatchRequest(request, bytes, view, body, end);
       case 'counters':
-        return this.#onCounter(request, bytes, view, body, end);
+        return this.#onCounterRequest(request, bytes, view, body, end);
       case 'scans':
         this.#options.operations.scan(request, bytes, view, body, end);
         return undefined;
@@ -161,7 +169,7 @@ export class ClientRequests {
       case 'acceptor': {
         const replication = this.#options.replication();
         if (replication === undefined) return NOT_BOOTSTRAPPED;
-        replication.serial.acceptor.inspect(target, bytes, view, start, end);
+        replication.serial.acceptor.sendStateToClient(target, bytes, view, start, end);
         return undefined;
       }
       case 'backups':
@@ -172,7 +180,8 @@ export class ClientRequests {
         return undefined;
       case 'self':
         if (opcode === Opcode.ping) replies.body(target, opcode, 0, correlation, bytes.subarray(body, end));
-        else if (opcode === Opcode.status) replies.report(target, opcode, correlation, json(status()));
+        else if (opcode === Opcode.status)
+          replies.sendUnlessSaturated(target, opcode, correlation, encodeJson(status()));
         else return this.#sendTopology(request);
         return undefined;
       default:
@@ -181,7 +190,13 @@ export class ClientRequests {
   }
 
   /** Decodes and runs a get, set, delete, contains or quorumGet; returns an error if it is refused. Hot path. */
-  #onKey(request: Request, bytes: Uint8Array, view: DataView, start: number, end: number): ReplyError | undefined {
+  #onKeyRequest(
+    request: Request,
+    bytes: Uint8Array,
+    view: DataView,
+    start: number,
+    end: number,
+  ): ReplyError | undefined {
     checkKeyRequest(view, start, end);
     const { opcode, keyValue } = request;
     const options = keyRequestOptions(view, start);
@@ -195,7 +210,7 @@ export class ClientRequests {
         options === RequestOption.deadline && (opcode === Opcode.get || opcode === Opcode.quorumGet);
       if (!request.returnsExpiry) {
         const refusal =
-          opcode === Opcode.set ? readExpiry(request, options, view, keyValue.valueStart, end) : NO_OPTIONS;
+          opcode === Opcode.set ? readExpiry(request, options, view, keyValue.valueStart, end) : UNSUPPORTED_OPTIONS;
         if (refusal !== undefined) return refusal;
         keyValue.valueStart = setRequestValueStart(view, start);
       }
@@ -207,13 +222,19 @@ export class ClientRequests {
   }
 
   /** Decodes and runs a single-key operation at consistency `serial` (through Paxos). Hot path. */
-  #onSerial(request: Request, bytes: Uint8Array, view: DataView, body: number, end: number): ReplyError | undefined {
+  #onSerialRequest(
+    request: Request,
+    bytes: Uint8Array,
+    view: DataView,
+    body: number,
+    end: number,
+  ): ReplyError | undefined {
     readOperation(this.#operation, request, bytes, view, body, end);
     return this.#runSerially(request, this.#operation);
   }
 
   #runSerially(request: Request, operation: SerialOperation): ReplyError | undefined {
-    const isValid = operation.task === 'read' ? operation.sequence === 0 : this.#isValidId(request, operation);
+    const isValid = operation.task === 'read' ? operation.sequence === 0 : this.#isValidOperationId(request, operation);
     if (!request.isForwarded && !isValid) return BAD_OPERATION_ID;
     this.#options.operations.runSerially(request, operation);
     return undefined;
@@ -223,12 +244,18 @@ export class ClientRequests {
    * Checks the operation id of a serial (Paxos) write, or of a query for its outcome: a client must have issued it,
    * with a sequence number no higher than the request's Lamport counter.
    */
-  #isValidId({ token }: Request, { task, sequence, isFromClient }: SerialOperation): boolean {
+  #isValidOperationId({ token }: Request, { task, sequence, isFromClient }: SerialOperation): boolean {
     // A resolve may come from another process than the operation did, and no node may have seen that sequence yet.
     return isFromClient && (sequence <= token || (task === 'resolve' && this.#options.lamport.observeClient(sequence)));
   }
 
-  #onCounter(request: Request, bytes: Uint8Array, view: DataView, body: number, end: number): ReplyError | undefined {
+  #onCounterRequest(
+    request: Request,
+    bytes: Uint8Array,
+    view: DataView,
+    body: number,
+    end: number,
+  ): ReplyError | undefined {
     const { operations } = this.#options;
     const { opcode, keyValue } = request;
     const isAdd = opcode === Opcode.counterAdd;
@@ -243,7 +270,7 @@ export class ClientRequests {
     }
     const add = isAdd ? decodeCounterAdd(view, body, end) : undefined;
     if (add === undefined) checkKeyRequest(view, body - FRAME_HEADER_BYTES, end);
-    if (add === undefined && view.getUint8(body + 1) !== 0) return NO_OPTIONS;
+    if (add === undefined && view.getUint8(body + 1) !== 0) return UNSUPPORTED_OPTIONS;
     request.consistency = view.getUint8(body);
     keyValue.bytes = bytes;
     keyValue.view = view;
@@ -254,7 +281,13 @@ export class ClientRequests {
   }
 
   /** Decodes and runs a getMany or setMany; returns an error if the whole batch is refused. */
-  #onBatch(request: Request, bytes: Uint8Array, view: DataView, body: number, end: number): ReplyError | undefined {
+  #onBatchRequest(
+    request: Request,
+    bytes: Uint8Array,
+    view: DataView,
+    body: number,
+    end: number,
+  ): ReplyError | undefined {
     const { operations, replies } = this.#options;
     const { opcode, keyValue } = request;
     let at = body + BATCH_FIXED_BYTES;
@@ -263,7 +296,7 @@ export class ClientRequests {
     if (count > BATCH_ITEMS_MAX) return batchTooLarge(count);
     const options = view.getUint8(body + 1);
     if (options !== 0) {
-      const refusal = opcode === Opcode.setMany ? readExpiry(request, options, view, at, end) : NO_OPTIONS;
+      const refusal = opcode === Opcode.setMany ? readExpiry(request, options, view, at, end) : UNSUPPORTED_OPTIONS;
       if (refusal !== undefined) return refusal;
       at += TTL_BYTES;
     }
@@ -280,7 +313,7 @@ export class ClientRequests {
   #sendTopology({ target, opcode, correlation }: Request): ReplyError | undefined {
     const topology = this.#options.topology();
     if (topology === undefined) return NOT_BOOTSTRAPPED;
-    this.#options.replies.report(target, opcode, correlation, encodeTopology(topology));
+    this.#options.replies.sendUnlessSaturated(target, opcode, correlation, encodeTopology(topology));
     return undefined;
   }
 }
@@ -293,7 +326,7 @@ function readExpiry(
   at: number,
   end: number,
 ): ReplyError | undefined {
-  if (options !== RequestOption.ttl && options !== RequestOption.expiresAt) return NO_OPTIONS;
+  if (options !== RequestOption.ttl && options !== RequestOption.expiresAt) return UNSUPPORTED_OPTIONS;
   if (at + TTL_BYTES > end) throw new ProtocolError('bad-request', at, 'expiry is cut');
   if (options === RequestOption.ttl) {
     request.ttlMs = readCounter(view, at);
@@ -303,6 +336,6 @@ function readExpiry(
   return isValidExpiry(request.expiresAtMs) ? undefined : badExpiry(request.expiresAtMs);
 }
 
-function json(value: object): Uint8Array {
+function encodeJson(value: object): Uint8Array {
   return Buffer.from(JSON.stringify(value));
 }

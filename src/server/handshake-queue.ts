@@ -27,23 +27,23 @@ export class HandshakeQueue {
 
   add(hello: PendingHello, isUrgent: boolean): void {
     (isUrgent ? this.#urgent : this.#others).add(hello);
-    this.#schedule();
+    this.#scheduleNextBatch();
   }
 
   /** Schedules the next batch of handshakes. Sockets are read between batches, so closed connections are noticed. */
-  #schedule(): void {
+  #scheduleNextBatch(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    this.#timers.endOfTurn(this.#answer);
+    this.#timers.endOfTurn(this.#answerQueuedHellos);
   }
 
-  readonly #answer = (): void => {
+  readonly #answerQueuedHellos = (): void => {
     this.#isScheduled = false;
     let answered = 0;
     for (const waiting of [this.#urgent, this.#others]) {
       for (const hello of waiting) {
         if (answered === HELLOS_PER_TURN) {
-          this.#schedule();
+          this.#scheduleNextBatch();
           return;
         }
         waiting.delete(hello);

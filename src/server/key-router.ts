@@ -26,7 +26,7 @@ import type { SerialCoordinator } from '../serial/coordinator.js';
 import type { SerialOperation } from '../serial/operation.js';
 import type { SerialRouter } from '../serial/router.js';
 import type { Store } from '../storage/store.js';
-import { EARLIER_UNANSWERED, EVICTION_TOO_SLOW, NOT_REPLICA, TOO_MANY_QUEUED } from './refusals.js';
+import { EVICTION_TOO_SLOW, NOT_REPLICA, TIMEOUT_BEHIND_EARLIER_OPERATION, TOO_MANY_QUEUED } from './refusals.js';
 
 export interface KeyRouterOptions {
   readonly self: number;
@@ -66,8 +66,8 @@ interface KeyQueue {
 /** Number of buckets in the hash table of per-key queues; must be a power of two. */
 const QUEUE_BUCKETS = 256;
 /** Memory that a waiting operation takes beside its key and values. */
-const FIXED_BYTES = 500;
-const KEY = new Span();
+const WAITING_OPERATION_OVERHEAD_BYTES = 500;
+const SCRATCH_KEY_SPAN = new Span();
 
 /**
  * Routes the operations on keys that `Operations` has checked: to the plain writes or reads of this node, to a serial
@@ -101,9 +101,9 @@ export class KeyRouter {
     // The usual case: no earlier operation can conflict.
     const isPlain = request.consistency !== Consistency.serial;
     const isFree =
-      isPlain && set.coordinates && this.#isIdle(request.keyValue.hash) && !this.#mayHaveToWait(request, set);
-    if (isFree) this.#beginPlain(request, set);
-    else this.#runInOrder(request);
+      isPlain && set.coordinates && this.#isKeyIdle(request.keyValue.hash) && !this.#mayHaveToWait(request, set);
+    if (isFree) this.#beginPlainOperation(request, set);
+    else this.#beginOrEnqueueRequest(request);
   }
 
   /**
@@ -123,18 +123,24 @@ export class KeyRouter {
     return (
       evictor !== undefined &&
       opcode === Opcode.set &&
-      evictor.mustWriteWait(keyValue.hash, KEY.point(bytes, view, keyStart, keyLength), valueLength)
+      evictor.mustWriteWait(keyValue.hash, SCRATCH_KEY_SPAN.point(bytes, view, keyStart, keyLength), valueLength)
     );
   }
 
-  #runInOrder(request: Request): void {
+  #beginOrEnqueueRequest(request: Request): void {
     const { replies } = this.#options;
-    if (!this.#hasQueue(request.target.session, request.keyValue.hash) && this.#begin(request)) return;
+    if (!this.#hasQueue(request.target.session, request.keyValue.hash) && this.#tryBeginRequest(request)) return;
     const copy = request.copy();
     const { target, opcode, correlation, deadlineMs, keyValue } = copy;
     const fail = (error: ReplyError): void => replies.error(target, opcode, correlation, error);
     const bytes = keyValue.bytes.length;
-    this.#wait(keyValue.hash, { target, deadlineMs, bytes, begin: () => this.#begin(copy), fail });
+    this.#enqueueOperation(keyValue.hash, {
+      target,
+      deadlineMs,
+      bytes,
+      begin: () => this.#tryBeginRequest(copy),
+      fail,
+    });
   }
 
   /**
@@ -146,9 +152,12 @@ export class KeyRouter {
     const { task, hash } = operation;
     // Adds to a counter commute, and a resolve asks about another operation.
     if (task === 'add' || task === 'resolve')
-      router.submit(operation, router.proposerOf(operation, isForwarded), epoch);
-    else if (this.#hasQueue(target.session, hash) || !this.#beginSerially(operation, target, isForwarded, epoch)) {
-      this.#waitSerially(operation, target, isForwarded, epoch, false);
+      router.submit(operation, router.chooseProposer(operation, isForwarded), epoch);
+    else if (
+      this.#hasQueue(target.session, hash) ||
+      !this.#tryBeginSerialOperation(operation, target, isForwarded, epoch)
+    ) {
+      this.#enqueueSerialOperation(operation, target, isForwarded, epoch, false);
     }
   }
 
@@ -156,10 +165,15 @@ export class KeyRouter {
    * Begins a serial (Paxos) operation; returns false if it must wait for an earlier operation of its connection, or
    * for eviction. Hot path.
    */
-  #beginSerially(operation: SerialOperation, { session }: ReplyTarget, isForwarded: boolean, epoch: number): boolean {
+  #tryBeginSerialOperation(
+    operation: SerialOperation,
+    { session }: ReplyTarget,
+    isForwarded: boolean,
+    epoch: number,
+  ): boolean {
     const { self, router, evictor } = this.#options;
     const { key, hash, isWrite } = operation;
-    const member = router.proposerOf(operation, isForwarded);
+    const member = router.chooseProposer(operation, isForwarded);
     if (!this.#mayBegin(session, hash, isWrite, true, member, isForwarded)) return false;
     const bytes = evictor === undefined || member !== self || operation.isRepeated ? 0 : operation.writtenBytes;
     if (bytes !== 0 && evictor?.mustWriteWait(hash, key, bytes) === true) return false;
@@ -167,7 +181,7 @@ export class KeyRouter {
     return true;
   }
 
-  #waitSerially(
+  #enqueueSerialOperation(
     operation: SerialOperation,
     target: ReplyTarget,
     isForwarded: boolean,
@@ -175,9 +189,9 @@ export class KeyRouter {
     isFirst: boolean,
   ): void {
     const { key, hash, deadlineMs, heldBytes } = operation;
-    const begin = (): boolean => this.#beginSerially(operation, target, isForwarded, epoch);
+    const begin = (): boolean => this.#tryBeginSerialOperation(operation, target, isForwarded, epoch);
     const fail = (error: ReplyError): void => this.#options.coordinator.refuse(operation, error);
-    this.#wait(hash, { target, deadlineMs, bytes: key.length + heldBytes, begin, fail }, isFirst);
+    this.#enqueueOperation(hash, { target, deadlineMs, bytes: key.length + heldBytes, begin, fail }, isFirst);
   }
 
   /**
@@ -185,16 +199,16 @@ export class KeyRouter {
    * its connection may be retried likewise at another node, so the read waits for them, at the front of the key's
    * queue.
    */
-  onSerial(replyTo: ReplyContext, key: Uint8Array, hash: number): void {
-    const operation = this.#options.router.readOf(replyTo, Namespace.key, key, hash);
-    if (!this.#beginSerially(operation, replyTo.target, false, 0))
-      this.#waitSerially(operation, replyTo.target, false, 0, true);
+  retryReadAsSerial(replyTo: ReplyContext, key: Uint8Array, hash: number): void {
+    const operation = this.#options.router.createReadOperation(replyTo, Namespace.key, key, hash);
+    if (!this.#tryBeginSerialOperation(operation, replyTo.target, false, 0))
+      this.#enqueueSerialOperation(operation, replyTo.target, false, 0, true);
   }
 
   /**
    * Begins a request; returns false if it must wait for an earlier one of its connection, or for eviction. Hot path.
    */
-  #begin(request: Request): boolean {
+  #tryBeginRequest(request: Request): boolean {
     const { opcode, consistency, isForwarded, keyValue } = request;
     const { self, sets, forwarder, router, coordinator } = this.#options;
     const { hash } = keyValue;
@@ -203,17 +217,17 @@ export class KeyRouter {
     if (request.precedesWrite && !this.#mayBegin(session, hash, true, false, self, false)) return false;
     if (consistency !== Consistency.serial || opcode === Opcode.quorumGet) {
       const set = sets.ofHash(hash);
-      const member = set.coordinates ? self : forwarder.choose(sets.preferenceOfHash(hash));
+      const member = set.coordinates ? self : forwarder.chooseReplica(sets.preferenceOfHash(hash));
       if (this.#mayBegin(session, hash, isWrite, false, member, isForwarded)) {
         if (set.coordinates && this.#awaitsEviction(request)) return false;
-        this.#beginPlain(request, set);
+        this.#beginPlainOperation(request, set);
         return true;
       }
       // On a key that is known to be serial, it can follow the earlier serial operations on their route.
-      if (!set.coordinates || !this.#isSerial(keyValue)) return false;
+      if (!set.coordinates || !this.#isSerialKey(keyValue)) return false;
     }
-    const operation = router.operationOf(request);
-    const proposer = router.proposerOf(operation, false);
+    const operation = router.createOperationFromRequest(request);
+    const proposer = router.chooseProposer(operation, false);
     const mayBegin = this.#mayBegin(session, hash, isWrite, true, proposer, isForwarded);
     const isBegun = mayBegin && !(proposer === self && this.#awaitsEviction(request));
     if (isBegun) router.submit(operation, proposer, 0);
@@ -221,28 +235,28 @@ export class KeyRouter {
     return isBegun;
   }
 
-  #isSerial({ hash, view, keyStart, keyLength }: KeyValue): boolean {
+  #isSerialKey({ hash, view, keyStart, keyLength }: KeyValue): boolean {
     const { store } = this.#options;
     return store.lookup(hash, view, keyStart, keyLength) && store.found.serial;
   }
 
   /** Begins a plain (non-Paxos) read or write here, or forwards it if this node is not a replica. Hot path. */
-  #beginPlain(request: Request, set: ReplicaSet): void {
+  #beginPlainOperation(request: Request, set: ReplicaSet): void {
     const { opcode } = request;
-    if (!set.coordinates) this.#forward(request);
-    else if (opcode === Opcode.set || opcode === Opcode.delete) this.#write(request, set);
+    if (!set.coordinates) this.#forwardToReplica(request);
+    else if (opcode === Opcode.set || opcode === Opcode.delete) this.#coordinateWrite(request, set);
     else if (isLocalRead(request, set)) this.#options.localReads.read(request);
     else this.#options.reads.read(request);
   }
 
-  #write(request: Request, set: ReplicaSet): void {
+  #coordinateWrite(request: Request, set: ReplicaSet): void {
     const { writes, traces } = this.#options;
     writes.write(request, set);
     const { trace } = request.target;
     if (trace !== undefined) traces.traceWrite(trace, set);
   }
 
-  #forward(request: Request): void {
+  #forwardToReplica(request: Request): void {
     const { target, opcode, correlation, keyValue } = request;
     const { forwarder, sets, replies } = this.#options;
     // This node was still a replica when the request began to wait.
@@ -258,13 +272,13 @@ export class KeyRouter {
   }
 
   /** Whether no operation on a key with this hash is in flight or queued, except local plain writes. Hot path. */
-  #isIdle(hash: number): boolean {
+  #isKeyIdle(hash: number): boolean {
     const { coordinator, forwarder, reads } = this.#options;
     return (
-      this.#queues.hasNone(hash) &&
-      coordinator.inFlight.hasNone(hash) &&
-      forwarder.inFlight.hasNone(hash) &&
-      reads.inFlight.hasNone(hash)
+      this.#queues.isBucketEmpty(hash) &&
+      coordinator.inFlight.isBucketEmpty(hash) &&
+      forwarder.inFlight.isBucketEmpty(hash) &&
+      reads.inFlight.isBucketEmpty(hash)
     );
   }
 
@@ -291,7 +305,7 @@ export class KeyRouter {
   ): boolean {
     const { self, writes, reads, coordinator, forwarder } = this.#options;
     const isHere = member === self;
-    if (forwarder.isInFlight(session, hash, isWrite, isSerial, member)) return false;
+    if (forwarder.hasConflictingRequest(session, hash, isWrite, isSerial, member)) return false;
     if (!(isHere && isSerial) && coordinator.isInFlight(session, hash, isWrite, true)) return false;
     if (isForwarded) return true;
     if (isWrite && (reads.isInFlight(session, hash) || coordinator.isInFlight(session, hash, true, false)))
@@ -300,12 +314,12 @@ export class KeyRouter {
   }
 
   /** Queues an operation behind the others of its session on this hash, or with `isFirst` in front of them. */
-  #wait(hash: number, operation: WaitingOperation, isFirst = false): void {
+  #enqueueOperation(hash: number, operation: WaitingOperation, isFirst = false): void {
     if (this.#waitingBytes > ORDER_WAITING_BYTES_MAX) {
       operation.fail(TOO_MANY_QUEUED);
       return;
     }
-    this.#waitingBytes += operation.bytes + FIXED_BYTES;
+    this.#waitingBytes += operation.bytes + WAITING_OPERATION_OVERHEAD_BYTES;
     const { session } = operation.target;
     const queue = this.#queueOf(session, hash);
     if (queue !== undefined) queue.waiting.splice(isFirst ? 0 : queue.waiting.length, 0, operation);
@@ -318,8 +332,8 @@ export class KeyRouter {
       // Dequeue it first: a read that begins may find its key serial, and rejoin the queue at the front.
       let next = queue.waiting.shift();
       while (next?.begin() === true) {
-        next.target.trace?.mark('begun');
-        this.#waitingBytes -= next.bytes + FIXED_BYTES;
+        next.target.trace?.markStage('begun');
+        this.#waitingBytes -= next.bytes + WAITING_OPERATION_OVERHEAD_BYTES;
         next = queue.waiting.shift();
       }
       if (next === undefined) this.#queues.remove(queue);
@@ -334,8 +348,8 @@ export class KeyRouter {
       if (due.length === 0) continue;
       queue.waiting = queue.waiting.filter(({ deadlineMs }) => deadlineMs > nowMs);
       for (const { bytes, fail } of due) {
-        this.#waitingBytes -= bytes + FIXED_BYTES;
-        fail(this.#options.evictor?.hasWaitingWrites === true ? EVICTION_TOO_SLOW : EARLIER_UNANSWERED);
+        this.#waitingBytes -= bytes + WAITING_OPERATION_OVERHEAD_BYTES;
+        fail(this.#options.evictor?.hasWaitingWrites === true ? EVICTION_TOO_SLOW : TIMEOUT_BEHIND_EARLIER_OPERATION);
       }
     }
   }

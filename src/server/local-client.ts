@@ -38,7 +38,7 @@ import type { Operations } from './operations.js';
  * Callbacks for the result of one `LocalClient` call. Not a promise, because the simulator runs watches without
  * promises.
  */
-export interface Receiver<Result> {
+export interface ResultReceiver<Result> {
   readonly resolve: (result: Result) => void;
   readonly reject: (error: MemDbError) => void;
 }
@@ -49,17 +49,17 @@ export interface LocalSession {
   readonly saturation: ReplyError | undefined;
 }
 
-type Decoder<Result> = (bytes: Uint8Array, view: DataView, body: number, end: number, flags: number) => Result;
+type ReplyDecoder<Result> = (bytes: Uint8Array, view: DataView, body: number, end: number, flags: number) => Result;
 
-interface Call {
-  readonly decode: Decoder<never>;
-  readonly receiver: Receiver<never>;
+interface PendingCall {
+  readonly decode: ReplyDecoder<never>;
+  readonly receiver: ResultReceiver<never>;
 }
 
 const NO_BYTES = new Uint8Array(0);
 /** Scratch object shared by all local clients. That is safe, since the callee copies what it needs before returning. */
-const OPERATION = new SerialOperation();
-const KEY_AND_VALUE = new OutgoingBuffer();
+const SCRATCH_OPERATION = new SerialOperation();
+const KEY_AND_VALUE_BUFFER = new OutgoingBuffer();
 
 /**
  * An in-process client: offers this node's operations as typed calls. Results arrive at the end of an event-loop
@@ -73,7 +73,7 @@ export class LocalClient implements ReplyTarget {
   readonly #operations: Operations;
   readonly #token: () => number;
   readonly #request: Request = new Request();
-  readonly #calls: Map<number, Call> = new Map();
+  readonly #calls: Map<number, PendingCall> = new Map();
   #correlation = 0;
 
   /** `token` gives the Lamport counter up to which the caller may have seen versions. */
@@ -91,74 +91,83 @@ export class LocalClient implements ReplyTarget {
     return this.session.saturation;
   }
 
-  get(key: Uint8Array, consistency: number, receiver: Receiver<KeyContent>): void {
-    const request = this.#begin(Opcode.get, contentOf, receiver);
+  get(key: Uint8Array, consistency: number, receiver: ResultReceiver<KeyContent>): void {
+    const request = this.#beginCall(Opcode.get, decodeKeyContent, receiver);
     request.returnsExpiry = true;
-    this.#operations.run(withKey(request, consistency, key, NO_BYTES));
+    this.#operations.run(fillKeyRequest(request, consistency, key, NO_BYTES));
   }
 
   /**
    * Reads one replica for a read-modify-write, after all earlier operations of the session on the key. If this node
    * can answer at once, `receiver` is called before the method returns.
    */
-  getBeforeWrite(key: Uint8Array, receiver: Receiver<KeyContent>): void {
+  getBeforeWrite(key: Uint8Array, receiver: ResultReceiver<KeyContent>): void {
     const { out } = this;
     const start = out.end;
-    const request = this.#begin(Opcode.get, contentOf, receiver);
+    const request = this.#beginCall(Opcode.get, decodeKeyContent, receiver);
     const { correlation } = request;
     request.returnsExpiry = true;
     request.precedesWrite = true;
-    this.#operations.run(withKey(request, Consistency.one, key, NO_BYTES));
+    this.#operations.run(fillKeyRequest(request, Consistency.one, key, NO_BYTES));
     if (out.end === start || frameCorrelation(out.view, start) !== correlation) return;
     if (start + frameBytes(out.view, start) !== out.end) return;
-    this.#settle(out.bytes, out.view, start);
+    this.#deliverReply(out.bytes, out.view, start);
     out.end = start;
   }
 
-  contains(key: Uint8Array, consistency: number, receiver: Receiver<boolean>): void {
-    this.#operations.run(withKey(this.#begin(Opcode.contains, isPresent, receiver), consistency, key, NO_BYTES));
+  contains(key: Uint8Array, consistency: number, receiver: ResultReceiver<boolean>): void {
+    this.#operations.run(
+      fillKeyRequest(this.#beginCall(Opcode.contains, isPresent, receiver), consistency, key, NO_BYTES),
+    );
   }
 
   /** Writes a value at consistency `quorum`. `expiresAtMs` is in Unix milliseconds, or 0 for no expiry. */
-  set(key: Uint8Array, value: Uint8Array, expiresAtMs: number, receiver: Receiver<void>): void {
-    const request = this.#begin(Opcode.set, nothing, receiver);
+  set(key: Uint8Array, value: Uint8Array, expiresAtMs: number, receiver: ResultReceiver<void>): void {
+    const request = this.#beginCall(Opcode.set, decodeNothing, receiver);
     request.expiresAtMs = expiresAtMs;
-    this.#operations.run(withKey(request, Consistency.quorum, key, value));
-    KEY_AND_VALUE.clearAndShrink();
+    this.#operations.run(fillKeyRequest(request, Consistency.quorum, key, value));
+    KEY_AND_VALUE_BUFFER.clearAndShrink();
   }
 
   /** Deletes a key at consistency `quorum`. */
-  delete(key: Uint8Array, receiver: Receiver<void>): void {
-    this.#operations.run(withKey(this.#begin(Opcode.delete, nothing, receiver), Consistency.quorum, key, NO_BYTES));
+  delete(key: Uint8Array, receiver: ResultReceiver<void>): void {
+    this.#operations.run(
+      fillKeyRequest(this.#beginCall(Opcode.delete, decodeNothing, receiver), Consistency.quorum, key, NO_BYTES),
+    );
   }
 
-  change(key: Uint8Array, change: KeyChange, receiver: Receiver<ChangeReply>): void {
-    const request = withKey(this.#begin(Opcode.change, decodeChangeReply, receiver), Consistency.serial, key, NO_BYTES);
-    OPERATION.reset('change', Namespace.key).change.load(change);
-    OPERATION.key.point(KEY_AND_VALUE.bytes, KEY_AND_VALUE.view, 0, key.length);
-    this.#operations.runSerially(request, OPERATION);
+  change(key: Uint8Array, change: KeyChange, receiver: ResultReceiver<ChangeReply>): void {
+    const request = fillKeyRequest(
+      this.#beginCall(Opcode.change, decodeChangeReply, receiver),
+      Consistency.serial,
+      key,
+      NO_BYTES,
+    );
+    SCRATCH_OPERATION.reset('change', Namespace.key).change.load(change);
+    SCRATCH_OPERATION.key.point(KEY_AND_VALUE_BUFFER.bytes, KEY_AND_VALUE_BUFFER.view, 0, key.length);
+    this.#operations.runSerially(request, SCRATCH_OPERATION);
   }
 
   /** Reads a counter at consistency `quorum`. */
-  getCounter(name: Uint8Array, receiver: Receiver<bigint>): void {
-    const request = this.#begin(Opcode.counterGet, counterValueOf, receiver);
-    this.#operations.runCounter(withKey(request, Consistency.quorum, name, NO_BYTES), undefined);
+  getCounter(name: Uint8Array, receiver: ResultReceiver<bigint>): void {
+    const request = this.#beginCall(Opcode.counterGet, counterValueOf, receiver);
+    this.#operations.runCounter(fillKeyRequest(request, Consistency.quorum, name, NO_BYTES), undefined);
   }
 
-  scan(place: ScanPlace, prefix: Uint8Array, receiver: Receiver<ScanReply>): void {
+  scan(place: ScanPlace, prefix: Uint8Array, receiver: ResultReceiver<ScanReply>): void {
     const body = encodeScanRequest(place, prefix);
-    this.#operations.scan(this.#begin(Opcode.scan, decodeScanReply, receiver), body, viewOf(body), 0, body.length);
+    this.#operations.scan(this.#beginCall(Opcode.scan, decodeScanReply, receiver), body, viewOf(body), 0, body.length);
   }
 
   /** Scans one page, returning every key that may have a value, for a caller that then reads each of them at quorum. */
-  scanCandidates(namespace: number, place: ScanPlace, prefix: Uint8Array, receiver: Receiver<ScanReply>): void {
+  scanCandidates(namespace: number, place: ScanPlace, prefix: Uint8Array, receiver: ResultReceiver<ScanReply>): void {
     const opcode = namespace === Namespace.key ? Opcode.scan : Opcode.counterScan;
-    this.#operations.scanCandidates(this.#begin(opcode, decodeScanReply, receiver), place, prefix);
+    this.#operations.scanCandidates(this.#beginCall(opcode, decodeScanReply, receiver), place, prefix);
   }
 
   /** Polls the change feed. */
-  watch(poll: WatchRequest, receiver: Receiver<WatchReply>): void {
-    const request = this.#begin(Opcode.watch, decodeWatchReply, receiver);
+  watch(poll: WatchRequest, receiver: ResultReceiver<WatchReply>): void {
+    const request = this.#beginCall(Opcode.watch, decodeWatchReply, receiver);
     request.deadlineMs += poll.waitMs;
     this.#operations.watch(request, poll);
   }
@@ -166,14 +175,14 @@ export class LocalClient implements ReplyTarget {
   /** Passes each buffered reply to the callbacks of its call. Runs at the end of an event-loop iteration. */
   flush(): void {
     const { out } = this;
-    for (let at = 0; at < out.end; at += frameBytes(out.view, at)) this.#settle(out.bytes, out.view, at);
+    for (let at = 0; at < out.end; at += frameBytes(out.view, at)) this.#deliverReply(out.bytes, out.view, at);
     out.clearAndShrink();
   }
 
-  #begin<Result>(opcode: number, decode: Decoder<Result>, receiver: Receiver<Result>): Request {
+  #beginCall<Result>(opcode: number, decode: ReplyDecoder<Result>, receiver: ResultReceiver<Result>): Request {
     const request = this.#request;
     const correlation = this.#correlation++ >>> 0;
-    this.#calls.set(correlation, { decode: decode as Decoder<never>, receiver });
+    this.#calls.set(correlation, { decode: decode as ReplyDecoder<never>, receiver });
     this.inflight++;
     request.target = this;
     request.opcode = opcode;
@@ -186,7 +195,7 @@ export class LocalClient implements ReplyTarget {
     return request;
   }
 
-  #settle(bytes: Uint8Array, view: DataView, start: number): void {
+  #deliverReply(bytes: Uint8Array, view: DataView, start: number): void {
     const correlation = frameCorrelation(view, start);
     const call = this.#calls.get(correlation);
     if (call === undefined) return;
@@ -199,14 +208,14 @@ export class LocalClient implements ReplyTarget {
   }
 }
 
-function withKey(request: Request, consistency: number, key: Uint8Array, value: Uint8Array): Request {
+function fillKeyRequest(request: Request, consistency: number, key: Uint8Array, value: Uint8Array): Request {
   const { keyValue } = request;
-  KEY_AND_VALUE.clear();
-  KEY_AND_VALUE.append(key);
-  if (value.length !== 0) KEY_AND_VALUE.append(value);
+  KEY_AND_VALUE_BUFFER.clear();
+  KEY_AND_VALUE_BUFFER.append(key);
+  if (value.length !== 0) KEY_AND_VALUE_BUFFER.append(value);
   request.consistency = consistency;
-  keyValue.bytes = KEY_AND_VALUE.bytes;
-  keyValue.view = KEY_AND_VALUE.view;
+  keyValue.bytes = KEY_AND_VALUE_BUFFER.bytes;
+  keyValue.view = KEY_AND_VALUE_BUFFER.view;
   keyValue.keyStart = 0;
   keyValue.keyLength = key.length;
   keyValue.valueStart = key.length;
@@ -214,11 +223,11 @@ function withKey(request: Request, consistency: number, key: Uint8Array, value: 
   return request;
 }
 
-const nothing: Decoder<void> = () => {};
-const isPresent: Decoder<boolean> = (_bytes, _view, _body, _end, flags) => (flags & Flag.absent) === 0;
-const counterValueOf: Decoder<bigint> = (_bytes, view, body, end) => decodeCounterValue(view, body, end);
+const decodeNothing: ReplyDecoder<void> = () => {};
+const isPresent: ReplyDecoder<boolean> = (_bytes, _view, _body, _end, flags) => (flags & Flag.absent) === 0;
+const counterValueOf: ReplyDecoder<bigint> = (_bytes, view, body, end) => decodeCounterValue(view, body, end);
 
-function contentOf(bytes: Uint8Array, view: DataView, body: number, end: number, flags: number): KeyContent {
+function decodeKeyContent(bytes: Uint8Array, view: DataView, body: number, end: number, flags: number): KeyContent {
   const stamp = { counter: stampCounter(view, body), node: stampNode(view, body) };
   if ((flags & Flag.absent) !== 0) return { value: undefined, expiresAtMs: 0, stamp };
   const expires = (flags & Flag.expires) !== 0;

@@ -2,7 +2,7 @@ import { FRAME_HEADER_BYTES, frameOpcode, keyHash, Opcode } from '@memdb/protoco
 import { LOOKAHEAD_FRAMES_MAX, LOOKAHEAD_FRAMES_MIN } from '../model/limits.js';
 
 /** What `Lookahead` needs in order to prefetch keys into the processor's cache. */
-export interface Warmable {
+export interface PrefetchTarget {
   readonly hashSeed: number;
   /** Whether the store is large enough for its lookups to miss the processor's cache. */
   readonly worthWarming: boolean;
@@ -11,8 +11,8 @@ export interface Warmable {
 }
 
 /** Offset of the key length in a request's body, after one byte each for consistency and options. */
-const KEY_LENGTH_AT = 2;
-const KEY_AT = 4;
+const KEY_LENGTH_OFFSET_IN_BODY = 2;
+const KEY_OFFSET_IN_BODY = 4;
 
 /**
  * Hashes the keys of pipelined requests before the first is handled, and has the store prefetch them all into the
@@ -20,10 +20,10 @@ const KEY_AT = 4;
  * only affects speed, and ignores malformed frames. Hot path: `bench -- speed` measures it.
  */
 export class Lookahead {
-  readonly #replication: () => Warmable | undefined;
+  readonly #replication: () => PrefetchTarget | undefined;
   readonly #hashes: Float64Array = new Float64Array(LOOKAHEAD_FRAMES_MAX);
 
-  constructor(replication: () => Warmable | undefined) {
+  constructor(replication: () => PrefetchTarget | undefined) {
     this.#replication = replication;
   }
 
@@ -36,17 +36,17 @@ export class Lookahead {
     let values = false;
     let count = 0;
     let at = start;
-    while (count < LOOKAHEAD_FRAMES_MAX && end - at >= FRAME_HEADER_BYTES + KEY_AT) {
+    while (count < LOOKAHEAD_FRAMES_MAX && end - at >= FRAME_HEADER_BYTES + KEY_OFFSET_IN_BODY) {
       const next = at + view.getUint32(at, true) + 4;
       if (next > end || next < at + FRAME_HEADER_BYTES) break;
       const opcode = frameOpcode(view, at);
       // These operations have their key at the same offset. Batches are not prefetched.
       if ((opcode >= Opcode.get && opcode <= Opcode.contains) || opcode === Opcode.cas || opcode === Opcode.change) {
         const body = at + FRAME_HEADER_BYTES;
-        const keyLength = view.getUint16(body + KEY_LENGTH_AT, true);
-        if (body + KEY_AT + keyLength > next) break;
+        const keyLength = view.getUint16(body + KEY_LENGTH_OFFSET_IN_BODY, true);
+        if (body + KEY_OFFSET_IN_BODY + keyLength > next) break;
         if (opcode === Opcode.get) values = true;
-        hashes[count++] = keyHash(bytes, view, body + KEY_AT, keyLength, hashSeed);
+        hashes[count++] = keyHash(bytes, view, body + KEY_OFFSET_IN_BODY, keyLength, hashSeed);
       }
       at = next;
     }

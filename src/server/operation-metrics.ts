@@ -1,4 +1,4 @@
-import { levelName, levelOf, operationName } from '../model/operation-table.js';
+import { consistencyName, consistencyOfRequest, operationName } from '../model/operation-table.js';
 import type { Clock } from '../ports/clock.js';
 import type { Counter, Histogram, Telemetry } from '../ports/telemetry.js';
 import type { OperationLog } from '../replies/operation-log.js';
@@ -6,8 +6,8 @@ import { type Request, RequestTarget } from '../replies/request.js';
 import { type RequestId, Trace, traceFields } from '../replies/traces.js';
 
 /** Slots per opcode in the arrays of metrics, one for each consistency level; a power of two. */
-const LEVEL_SLOTS = 8;
-const SLOTS: number = 256 * LEVEL_SLOTS;
+const CONSISTENCY_SLOTS = 8;
+const METRIC_SLOTS: number = 256 * CONSISTENCY_SLOTS;
 /** Time constant of the moving average of the request rate. */
 const RATE_WINDOW_MS = 5000;
 
@@ -20,8 +20,8 @@ export class OperationMetrics {
   readonly #clock: Clock;
   readonly #telemetry: Telemetry;
   readonly #log: OperationLog;
-  readonly #counters: (Counter | undefined)[] = new Array(SLOTS).fill(undefined);
-  readonly #histograms: (Histogram | undefined)[] = new Array(SLOTS).fill(undefined);
+  readonly #counters: (Counter | undefined)[] = new Array(METRIC_SLOTS).fill(undefined);
+  readonly #histograms: (Histogram | undefined)[] = new Array(METRIC_SLOTS).fill(undefined);
   /** Number of operations since the last one that was sampled for timing and tracing. */
   #sinceLastSample = 0;
   #nextId: RequestId | undefined;
@@ -51,9 +51,9 @@ export class OperationMetrics {
 
   /** Counts an operation; `level` is its consistency, or 0 if it has none. Hot path. */
   count(opcode: number, level: number): void {
-    const slot = opcode * LEVEL_SLOTS + (level & (LEVEL_SLOTS - 1));
+    const slot = opcode * CONSISTENCY_SLOTS + (level & (CONSISTENCY_SLOTS - 1));
     const counter = this.#counters[slot];
-    if (counter === undefined) this.#countFirst(opcode, level, slot);
+    if (counter === undefined) this.#registerAndIncrementCounter(opcode, level, slot);
     else counter.value++;
   }
 
@@ -79,30 +79,32 @@ export class OperationMetrics {
     this.#nextId = undefined;
     const { opcode, consistency, keyValue } = request;
     const trace = new Trace(this.#clock, id, opcode, consistency, keyValue.hash);
-    request.target = new RequestTarget(request.target, request.returnsExpiry, trace, () => this.#end(trace, path));
+    request.target = new RequestTarget(request.target, request.returnsExpiry, trace, () =>
+      this.#finishTrace(trace, path),
+    );
   }
 
-  #countFirst(opcode: number, level: number, slot: number): void {
-    const labels = { operation: operationName(opcode), consistency: levelName(level) ?? '' };
+  #registerAndIncrementCounter(opcode: number, level: number, slot: number): void {
+    const labels = { operation: operationName(opcode), consistency: consistencyName(level) ?? '' };
     const counter = this.#telemetry.counter('operations_total', 'Requests of clients; of a batch, each item.', labels);
     this.#counters[slot] = counter;
     counter.value++;
   }
 
-  #end(trace: Trace, path: string): void {
+  #finishTrace(trace: Trace, path: string): void {
     const { id, opcode, selector, startedMs } = trace;
     trace.isOver = true;
     const tookMs = this.#clock.monotonicMs() - startedMs;
-    const level = levelOf(opcode, selector);
+    const level = consistencyOfRequest(opcode, selector);
     this.#histogram(opcode, level)?.observe(tookMs / 1000);
-    this.#log.note(() => ({ ...traceFields(id, trace), path, stages: trace.stages }), tookMs);
+    this.#log.logOperation(() => ({ ...traceFields(id, trace), path, stages: trace.stages }), tookMs);
   }
 
   #histogram(opcode: number, level: number): Histogram | undefined {
     const operation = operationName(opcode);
-    const consistency = levelName(level);
+    const consistency = consistencyName(level);
     if (operation === undefined || consistency === undefined) return undefined;
-    const slot = opcode * LEVEL_SLOTS + level;
+    const slot = opcode * CONSISTENCY_SLOTS + level;
     this.#histograms[slot] ??= this.#telemetry.histogram(
       'operation_seconds',
       'From the frame to the reply, of one in 64 (or log.sample) of the operations on keys and counters that this node took from clients.',

@@ -15,7 +15,7 @@ import { WATCH_STEP_BYTES_MAX } from '../model/limits.js';
 import { nameHash } from '../model/record.js';
 import type { Timers } from '../ports/timers.js';
 import { TARGET_SATURATED } from '../replies/replies.js';
-import type { ListedPage, NameRead, WatchReads } from '../watch/watch-reads.js';
+import type { KeyNamePage, WatchedKeyRead, WatchReads } from '../watch/watch-reads.js';
 import { LISTING_DONE } from '../watch/watch-tokens.js';
 import { LocalClient, type LocalSession } from './local-client.js';
 import type { Operations } from './operations.js';
@@ -25,10 +25,10 @@ import type { ReplicationComponents } from './replication-components.js';
  * Number of scan positions per partition. A watch's initial scan encodes its progress as one number: `partition *
  * POSITIONS + position in the partition`.
  */
-const POSITIONS: number = 2 ** 32;
+const POSITIONS_PER_PARTITION: number = 2 ** 32;
 const NO_BYTES = new Uint8Array(0);
 const NO_STAMP = { counter: 0, node: 0 };
-const UNLIMITED: LocalSession = { closed: false, saturation: undefined };
+const SESSION_WITHOUT_BACKPRESSURE: LocalSession = { closed: false, saturation: undefined };
 
 /** Reads and lists keys for watches, with the same operations that clients use. */
 export class OperationsForWatches implements WatchReads {
@@ -42,7 +42,7 @@ export class OperationsForWatches implements WatchReads {
     this.#replication = replication;
   }
 
-  read(namespace: number, names: readonly NameRead[], out: OutgoingBuffer, done: () => void): void {
+  read(namespace: number, names: readonly WatchedKeyRead[], out: OutgoingBuffer, done: () => void): void {
     const client: LocalClient = new LocalClient(this.#operations, {
       closed: false,
       get saturation() {
@@ -51,7 +51,7 @@ export class OperationsForWatches implements WatchReads {
     });
     let missing = names.length;
     /** Records the result of reading one key. `version` is undefined if the read failed, or its value did not fit. */
-    const end = (name: NameRead, version: WatchedVersion | undefined): void => {
+    const end = (name: WatchedKeyRead, version: WatchedVersion | undefined): void => {
       if (version === undefined) name.hasFailed = client.saturation === undefined;
       else {
         name.start = out.end;
@@ -78,7 +78,7 @@ export class OperationsForWatches implements WatchReads {
     }
   }
 
-  list(namespace: number, prefix: string, after: number, done: (page: ListedPage | undefined) => void): void {
+  list(namespace: number, prefix: string, after: number, done: (page: KeyNamePage | undefined) => void): void {
     const { sets, hashSeed } = this.#replication;
     const names: string[] = [];
     const lsns: number[] = [];
@@ -86,18 +86,22 @@ export class OperationsForWatches implements WatchReads {
       for (const key of keys) {
         const hash = nameHash(namespace, key, hashSeed);
         names.push(byteText(key));
-        lsns.push(partitionOfHash(hash, sets.partitions) * POSITIONS + scanPosition(hash) + 1);
+        lsns.push(partitionOfHash(hash, sets.partitions) * POSITIONS_PER_PARTITION + scanPosition(hash) + 1);
       }
-      const reachLsn = next === undefined ? LISTING_DONE : next.partition * POSITIONS + next.position;
+      const reachLsn = next === undefined ? LISTING_DONE : next.partition * POSITIONS_PER_PARTITION + next.position;
       // Long keys with one hash may fill a whole page without moving the position.
       if (next !== undefined && reachLsn <= after) scan(next);
       else done({ names, lsns, reachLsn });
     };
     const scan = (place: ScanPlace): void => {
-      const client = new LocalClient(this.#operations, UNLIMITED);
+      const client = new LocalClient(this.#operations, SESSION_WITHOUT_BACKPRESSURE);
       client.scanCandidates(namespace, place, textBytes(prefix), { resolve, reject: () => done(undefined) });
     };
-    scan({ partition: Math.floor(after / POSITIONS), position: after % POSITIONS, after: NO_BYTES });
+    scan({
+      partition: Math.floor(after / POSITIONS_PER_PARTITION),
+      position: after % POSITIONS_PER_PARTITION,
+      after: NO_BYTES,
+    });
   }
 }
 

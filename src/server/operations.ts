@@ -12,7 +12,7 @@ import {
   type WatchRequest,
 } from '@memdb/protocol';
 import { Expiry } from '../model/change.js';
-import { levelOf } from '../model/operation-table.js';
+import { consistencyOfRequest } from '../model/operation-table.js';
 import { expiryAfter, isValidExpiry } from '../model/record.js';
 import type { Clock } from '../ports/clock.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -30,10 +30,10 @@ import {
   isValidTtl,
   KEY_EMPTY,
   keyTooLarge,
-  NO_OPTIONS,
   NOT_BOOTSTRAPPED,
   NOT_REPLICA,
   type RequestLimits,
+  UNSUPPORTED_OPTIONS,
   valueTooLarge,
 } from './refusals.js';
 import type { ReplicationComponents } from './replication-components.js';
@@ -110,15 +110,15 @@ export class Operations {
 
   /** Validates and runs a get, set, delete, contains or quorumGet, alone or as an item of a batch. Hot path. */
   run(request: Request): void {
-    const refusal = this.#run(request);
+    const refusal = this.#runOrReturnRefusal(request);
     if (refusal !== undefined) this.refuse(request, refusal);
   }
 
-  #run(request: Request): ReplyError | undefined {
+  #runOrReturnRefusal(request: Request): ReplyError | undefined {
     const { opcode, consistency, ttlMs, keyValue } = request;
     const { keyLength } = keyValue;
     const limits = this.#options.limits();
-    this.metrics.count(opcode, levelOf(opcode, consistency));
+    this.metrics.count(opcode, consistencyOfRequest(opcode, consistency));
     if (keyLength === 0) return KEY_EMPTY;
     // A key that was stored before the limit was lowered can still be read and deleted.
     if (keyLength > limits.keyBytesMax && opcode === Opcode.set) return keyTooLarge(keyLength, limits);
@@ -133,7 +133,7 @@ export class Operations {
     const set = replication.sets.ofHash(hash);
     if (!set.coordinates && request.isForwarded) return NOT_REPLICA;
     if (request.returnsExpiry) request.target = new RequestTarget(request.target, true);
-    this.#sample(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
+    this.#sampleIfDue(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     replication.keys.run(request, set);
     return undefined;
   }
@@ -161,7 +161,7 @@ export class Operations {
     if (valueLength > limits.valueBytesMax) return valueTooLarge(valueLength, limits);
     const replication = this.#options.replication();
     if (replication === undefined) return NOT_BOOTSTRAPPED;
-    if (namespace !== Namespace.key && task !== 'resolve' && task !== 'add') return NO_OPTIONS;
+    if (namespace !== Namespace.key && task !== 'resolve' && task !== 'add') return UNSUPPORTED_OPTIONS;
     if (task === 'change' && change.expiry === Expiry.at && (ttlMs !== 0 || expiresAtMs !== 0)) {
       change.expiresAtMs = ttlMs === 0 ? expiresAtMs : expiryAfter(this.#options.turn.beginMs, ttlMs);
     }
@@ -175,8 +175,8 @@ export class Operations {
     request.keyValue.hash = operation.hash;
     request.consistency = Consistency.serial;
     if (request.returnsExpiry) request.target = new RequestTarget(request.target, true);
-    this.#sample(request, 'serial', replication);
-    replication.keys.runSerially(operation.answerTo(request), request);
+    this.#sampleIfDue(request, 'serial', replication);
+    replication.keys.runSerially(operation.setReplyContext(request), request);
     return undefined;
   }
 
@@ -200,7 +200,7 @@ export class Operations {
     keyValue.hash = hash;
     const set = replication.sets.ofHash(hash);
     if (!set.coordinates && request.isForwarded) return NOT_REPLICA;
-    this.#sample(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
+    this.#sampleIfDue(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     const { target } = request;
     if (!set.coordinates) {
       const name = keyValue.copyKey();
@@ -208,7 +208,7 @@ export class Operations {
       body.append(
         amount === undefined
           ? encodeCounterGet(consistency, name)
-          : encodeCounterAdd(consistency, name, signed(amount)),
+          : encodeCounterAdd(consistency, name, signedAmountOf(amount)),
       );
       replication.forwarder.forward(request, replication.sets.preferenceOfHash(hash), hash, body);
       return undefined;
@@ -249,7 +249,7 @@ export class Operations {
   }
 
   /** Times and traces the operation if it is its turn to be sampled. Hot path. */
-  #sample(request: Request, path: string, { traces }: ReplicationComponents): void {
+  #sampleIfDue(request: Request, path: string, { traces }: ReplicationComponents): void {
     if (this.metrics.isSampleDue()) this.metrics.sample(request, path, () => traces.nextId());
   }
 }
@@ -258,7 +258,7 @@ function isConsistency(consistency: number): boolean {
   return consistency >= Consistency.one && consistency <= Consistency.serial;
 }
 
-function signed({ amountHigh, amountLow, subtracts }: CounterAdd): bigint {
+function signedAmountOf({ amountHigh, amountLow, subtracts }: CounterAdd): bigint {
   const amount = (BigInt(amountHigh) << 32n) | BigInt(amountLow);
   return subtracts ? -amount : amount;
 }

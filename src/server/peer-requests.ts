@@ -90,7 +90,7 @@ const CLOCK_BYTES = 8;
 export class PeerRequests {
   readonly #options: PeerRequestsOptions;
   /** The trace that a peer has announced for the next request that it forwards. */
-  #announced: { readonly session: Session; readonly trace: WireTrace } | undefined;
+  #announcedTrace: { readonly session: Session; readonly trace: WireTrace } | undefined;
 
   constructor(options: PeerRequestsOptions) {
     this.#options = options;
@@ -108,36 +108,38 @@ export class PeerRequests {
       case 'streams':
         if (opcode !== Opcode.streamRun) throw new ProtocolError('bad-request', start, 'a streamAck is no request');
         session.stream ??= new IncomingStream(store, replies, session, this.#options.turn);
-        session.stream.onRun(this.#options.epoch(), bytes, view, start, end);
+        session.stream.onRecordBatch(this.#options.epoch(), bytes, view, start, end);
         return;
       case 'replica': {
         const replica = this.#options.replica();
-        if (!this.#admits(session, view, start) || replica === undefined) return;
+        if (!this.#admitOrRefuseRequest(session, view, start) || replica === undefined) return;
         if (opcode === Opcode.readVersion) replica.readVersion(session, bytes, view, start, end);
         else replica.repair(session, bytes, view, start, end);
         return;
       }
       case 'entries': {
         const counters = this.#options.counters();
-        if (!this.#admits(session, view, start) || counters === undefined) return;
-        if (opcode === Opcode.counterEntries) counters.onEntries(session, correlation, bytes, view, body, end);
-        else counters.onMerge(session, correlation, bytes, view, body, end);
+        if (!this.#admitOrRefuseRequest(session, view, start) || counters === undefined) return;
+        if (opcode === Opcode.counterEntries) counters.onEntriesRequest(session, correlation, bytes, view, body, end);
+        else counters.onMergeRequest(session, correlation, bytes, view, body, end);
         return;
       }
       case 'acceptor': {
         const acceptor = this.#options.acceptor();
-        if (!this.#admits(session, view, start) || acceptor === undefined) return;
+        if (!this.#admitOrRefuseRequest(session, view, start) || acceptor === undefined) return;
         acceptor.onRequest(session, bytes, view, start, end);
         return;
       }
       case 'scans':
-        if ((frameFlags(view, start) & Flag.forwarded) !== 0) this.#scan(session, bytes, view, start, end);
+        if ((frameFlags(view, start) & Flag.forwarded) !== 0) this.#sendScanPage(session, bytes, view, start, end);
         else this.#options.clientRequests.onRequest(session, bytes, view, start, end);
         return;
       case 'log': {
         const request = decodeLogNamesRequest(bytes, view, body, end);
-        if (!this.#admits(session, view, start)) return;
-        this.#options.logPages()?.answer(session, request, this.#request(session, view, start).answer);
+        if (!this.#admitOrRefuseRequest(session, view, start)) return;
+        this.#options
+          .logPages()
+          ?.answerChangedKeysQuery(session, request, this.#peerRequestOf(session, view, start).answer);
         return;
       }
       case 'gossip':
@@ -154,19 +156,19 @@ export class PeerRequests {
         if (opcode === Opcode.topology) this.#onTopology(session, correlation);
         else if (opcode === Opcode.ping) {
           session.inflight++;
-          replies.body(session, opcode, 0, correlation, this.#pong(bytes.subarray(body, end)));
+          replies.body(session, opcode, 0, correlation, this.#pingReplyBody(bytes.subarray(body, end)));
         } else this.#options.clientRequests.onRequest(session, bytes, view, start, end);
         return;
       case 'epochs': {
         session.inflight++;
         const epochs = this.#options.epochs();
         if (opcode === Opcode.pledge) {
-          bootstrap.onPledgeRequest(this.#request(session, view, start), bytes.slice(body, end));
+          bootstrap.onPledgeRequest(this.#peerRequestOf(session, view, start), bytes.slice(body, end));
         } else if (epochs !== undefined && (opcode === Opcode.announceEpoch || this.#options.epoch() !== 0)) {
-          epochs.onRequest(this.#request(session, view, start), bytes, view, body, end);
+          epochs.onRequest(this.#peerRequestOf(session, view, start), bytes, view, body, end);
         } else if (opcode === Opcode.announceEpoch) {
-          bootstrap.onAnnounced(this.#request(session, view, start), bytes.slice(body, end));
-        } else this.#refuseEpoch(session, view, start);
+          bootstrap.onAnnounced(this.#peerRequestOf(session, view, start), bytes.slice(body, end));
+        } else this.#refuseWithWrongEpoch(session, view, start);
         return;
       }
       case 'transfers':
@@ -179,16 +181,16 @@ export class PeerRequests {
         this.#onAntiEntropy(session, view, start, end);
         return;
       default:
-        if (this.#announced?.session === session && this.#announced.trace.place === correlation) {
-          this.#options.operations.metrics.sampleNextAs(this.#announced.trace);
-          this.#announced = undefined;
+        if (this.#announcedTrace?.session === session && this.#announcedTrace.trace.place === correlation) {
+          this.#options.operations.metrics.sampleNextAs(this.#announcedTrace.trace);
+          this.#announcedTrace = undefined;
         }
         this.#options.clientRequests.onRequest(session, bytes, view, start, end);
     }
   }
 
   /** Builds the reply to a `ping`: an echo of its body, or this node's wall clock if the body is eight zero bytes. */
-  #pong(body: Uint8Array): Uint8Array {
+  #pingReplyBody(body: Uint8Array): Uint8Array {
     if (body.length !== CLOCK_BYTES || body.some((byte) => byte !== 0)) return body;
     const clockBytes = new Uint8Array(CLOCK_BYTES);
     writeCounter(viewOf(clockBytes), 0, Math.max(0, Math.floor(this.#options.clock.wallMs())));
@@ -208,16 +210,16 @@ export class PeerRequests {
     const { clock } = this.#options;
     const traces = this.#options.traces();
     if (traces === undefined) return;
-    if (trace.about === TraceAbout.forwarded) this.#announced = { session, trace };
+    if (trace.about === TraceAbout.forwarded) this.#announcedTrace = { session, trace };
     else if (trace.about === TraceAbout.record) session.stream?.traceRecord(trace, clock.monotonicMs(), traces);
-    else traces.awaitDurable(trace, clock.monotonicMs());
+    else traces.logSpanWhenDurable(trace, clock.monotonicMs());
   }
 
   #onGossip(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     session.inflight++;
     const { state } = session;
     const membership = this.#options.membership();
-    const request = this.#request(session, view, start);
+    const request = this.#peerRequestOf(session, view, start);
     if (membership === undefined || state.kind !== 'open') {
       request.refuse('not-founded', 'this node is in no cluster yet');
       return;
@@ -246,7 +248,7 @@ export class PeerRequests {
     session.inflight++;
     const { antiEntropy, replica, epoch } = this.#options;
     const requestEpoch = frameEpoch(view, start);
-    if (replica() === undefined || requestEpoch !== epoch()) this.#refuseEpoch(session, view, start);
+    if (replica() === undefined || requestEpoch !== epoch()) this.#refuseWithWrongEpoch(session, view, start);
     else {
       const body = start + FRAME_HEADER_BYTES;
       antiEntropy.onRequest(session, frameOpcode(view, start), frameCorrelation(view, start), view, body, end);
@@ -259,7 +261,8 @@ export class PeerRequests {
     const body = { bytes, view, start: start + FRAME_HEADER_BYTES, end };
     if (opcode !== Opcode.purgeSurvey) {
       if (frameEpoch(view, start) === this.#options.epoch()) purger?.onNotice(opcode, body);
-    } else if (this.#admits(session, view, start)) purger?.onSurvey(session, frameCorrelation(view, start), body);
+    } else if (this.#admitOrRefuseRequest(session, view, start))
+      purger?.onSurvey(session, frameCorrelation(view, start), body);
   }
 
   #onTransfer(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
@@ -274,38 +277,38 @@ export class PeerRequests {
     }
     session.inflight++;
     if (counts) {
-      transfers.onRequest(this.#request(session, view, start), bytes, view, start + FRAME_HEADER_BYTES, end);
-    } else this.#refuseEpoch(session, view, start);
+      transfers.onRequest(this.#peerRequestOf(session, view, start), bytes, view, start + FRAME_HEADER_BYTES, end);
+    } else this.#refuseWithWrongEpoch(session, view, start);
   }
 
-  #refuseEpoch(session: Session, view: DataView, start: number): void {
+  #refuseWithWrongEpoch(session: Session, view: DataView, start: number): void {
     const message = `this node is in epoch ${this.#options.epoch()}, the request was made in ${frameEpoch(view, start)}`;
-    this.#request(session, view, start).refuse('wrong-epoch', message);
+    this.#peerRequestOf(session, view, start).refuse('wrong-epoch', message);
   }
 
   /**
    * Counts a request as in flight. Refuses it and returns false if it is from another topology epoch, or if too many
    * replies are waiting for the disk.
    */
-  #admits(session: Session, view: DataView, start: number): boolean {
+  #admitOrRefuseRequest(session: Session, view: DataView, start: number): boolean {
     session.inflight++;
     const epoch = this.#options.epoch();
     if (epoch === 0 || frameEpoch(view, start) !== epoch) {
-      this.#refuseEpoch(session, view, start);
+      this.#refuseWithWrongEpoch(session, view, start);
       return false;
     }
     if (!this.#options.held.full) return true;
-    this.#request(session, view, start).refuse('overloaded', 'too many answers wait for the disk of this node');
+    this.#peerRequestOf(session, view, start).refuse('overloaded', 'too many answers wait for the disk of this node');
     return false;
   }
 
   /** Answers a scan's coordinator with one page of this replica's keys. */
-  #scan(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  #sendScanPage(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const opcode = frameOpcode(view, start);
     const correlation = frameCorrelation(view, start);
     const { replies, held, store, scanPages } = this.#options;
     const pages = scanPages();
-    if (!this.#admits(session, view, start) || pages === undefined) return;
+    if (!this.#admitOrRefuseRequest(session, view, start) || pages === undefined) return;
     if (pages.full) {
       replies.error(session, opcode, correlation, refusal('overloaded', 'too many scans ask this replica at once'));
       return;
@@ -317,14 +320,22 @@ export class PeerRequests {
     const onPage = (body: Uint8Array, lsn: number): void => {
       if (session.closed || lsn <= store.durableLsn) replies.body(session, opcode, 0, correlation, body);
       else {
-        const at = held.begin(store.lastLsn, Number.POSITIVE_INFINITY, session, opcode, 0, correlation, body.length);
+        const at = held.holdReply(
+          store.lastLsn,
+          Number.POSITIVE_INFINITY,
+          session,
+          opcode,
+          0,
+          correlation,
+          body.length,
+        );
         held.out.bytes.set(body, at);
       }
     };
-    pages.make(scannedNamespace(opcode), place, prefix, onPage);
+    pages.buildPage(scannedNamespace(opcode), place, prefix, onPage);
   }
 
-  #request(session: Session, view: DataView, start: number): PeerRequest {
+  #peerRequestOf(session: Session, view: DataView, start: number): PeerRequest {
     const { replies } = this.#options;
     const opcode = frameOpcode(view, start);
     const correlation = frameCorrelation(view, start);

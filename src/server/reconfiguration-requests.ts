@@ -62,7 +62,12 @@ export class ReconfigurationRequests {
       return;
     }
     try {
-      replies.report(target, opcode, correlation, Buffer.from(JSON.stringify(this.#options.preview(request))));
+      replies.sendUnlessSaturated(
+        target,
+        opcode,
+        correlation,
+        Buffer.from(JSON.stringify(this.#options.preview(request))),
+      );
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
       refuse(refusal('bad-request', error.message));

@@ -20,7 +20,7 @@ export const NOT_REPLICA: ReplyError = refusal(
   'not-replica',
   'this node holds no replica of the key; refresh the topology',
 );
-export const NO_OPTIONS: ReplyError = refusal(
+export const UNSUPPORTED_OPTIONS: ReplyError = refusal(
   'not-supported',
   'the request has options that this version does not know',
 );
@@ -29,7 +29,7 @@ export const BAD_OPERATION_ID: ReplyError = refusal(
   'bad-request',
   'a serial operation that changes a key needs an id of its client, no newer than the counter of its frame',
 );
-export const CLOCK_AHEAD: ReplyError = refusal(
+export const CLIENT_CLOCK_TOO_FAR_AHEAD: ReplyError = refusal(
   'clock-ahead',
   'the session token is more than 2^32 ahead of this node; it was made by another cluster, or is damaged',
 );
@@ -43,9 +43,12 @@ export const ADMINS_ONLY: ReplyError = refusal(
   'not-permitted',
   'only an administrator may ask this; it needs a key of role "admin"',
 );
-export const NO_PROCESS: ReplyError = refusal('not-supported', 'this node does not own the process that it runs in');
+export const NO_OWN_PROCESS_ERROR: ReplyError = refusal(
+  'not-supported',
+  'this node does not own the process that it runs in',
+);
 
-export function notThisNode(meant: string, node: string): ReplyError {
+export function wrongNodeError(meant: string, node: string): ReplyError {
   return refusal('bad-request', `node ${meant} is meant, but this is node ${node}; refresh the topology`);
 }
 
@@ -101,7 +104,7 @@ export const TOO_MANY_QUEUED: ReplyError = refusal(
   'overloaded',
   'too many operations wait for earlier ones of their connections on the same keys; have fewer in flight at once',
 );
-export const EARLIER_UNANSWERED: ReplyError = refusal(
+export const TIMEOUT_BEHIND_EARLIER_OPERATION: ReplyError = refusal(
   'timeout',
   'an earlier operation of this connection on the key was not answered before the deadline of this one; try again',
 );

@@ -9,7 +9,7 @@ import type { Session } from './session.js';
  * The error for a connection whose authentication key was removed. Its code makes clients reconnect and retry, which
  * succeeds if they have a valid key by then.
  */
-export const KEY_REMOVED: ReplyError = refusal(
+export const AUTH_KEY_REMOVED: ReplyError = refusal(
   'shutting-down',
   "the key of this connection was removed from the node's keys file, or changed; connect with a current key",
 );
@@ -21,7 +21,7 @@ export const KEY_REMOVED: ReplyError = refusal(
 const PEER_GRACE_MS = 3000;
 
 /** Closes the connections whose authentication key was removed from the keys file, or got a new secret or role. */
-export class RemovedKeys {
+export class RevokedKeySweeper {
   readonly #replies: Replies;
   readonly #telemetry: Telemetry;
   /** For each connection whose authentication key was removed, the time at which it will be closed. */
@@ -50,7 +50,7 @@ export class RemovedKeys {
       if (role === Role.node) continue;
       // Requests in flight are still answered, so that their outcome is known.
       session.isRefused = true;
-      this.#replies.goodbye(session, KEY_REMOVED);
+      this.#replies.sendGoodbye(session, AUTH_KEY_REMOVED);
     }
   }
 }

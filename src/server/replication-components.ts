@@ -17,10 +17,10 @@ import { Scans } from '../keys/scans.js';
 import { KeyWrites } from '../keys/writes.js';
 import { recordHash } from '../model/counter-entry.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { type PurgePace, SWEEP_INTERVAL_MS, WARM_KEYS_MIN } from '../model/limits.js';
+import { PREFETCH_STORED_KEYS_MIN, type PurgeTiming, SWEEP_INTERVAL_MS } from '../model/limits.js';
 import { operationOf } from '../model/operation-table.js';
-import { isConsensus, RecordKind } from '../model/record.js';
-import { headAt } from '../model/serial-record.js';
+import { isPaxosRecordKind, RecordKind } from '../model/record.js';
+import { readSharedSerialHead } from '../model/serial-record.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -42,7 +42,7 @@ import { Ballots } from '../serial/ballots.js';
 import { SerialCoordinator } from '../serial/coordinator.js';
 import type { SerialOperation } from '../serial/operation.js';
 import { SerialRouter } from '../serial/router.js';
-import { SerialSettler } from '../serial/settler.js';
+import { SerialMaintenance } from '../serial/settler.js';
 import type { LogCursor } from '../storage/log/log-cursor.js';
 import type { Store } from '../storage/store.js';
 import { KeyRouter } from './key-router.js';
@@ -67,7 +67,7 @@ export interface ReplicationComponentsOptions {
   readonly generation: number;
   /** Most operation ids that a serial (Paxos-managed) key remembers in order to recognize retries. */
   readonly operationsMax: number;
-  readonly purgePace: PurgePace;
+  readonly purgePace: PurgeTiming;
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
@@ -92,7 +92,7 @@ export class ReplicationComponents {
     readonly coordinator: SerialCoordinator;
     readonly router: SerialRouter;
   };
-  readonly #settler: SerialSettler;
+  readonly #settler: SerialMaintenance;
   readonly keys: KeyRouter;
   readonly antiEntropy: AntiEntropy;
   readonly purger: Purger;
@@ -122,7 +122,7 @@ export class ReplicationComponents {
       'streams_refused_total',
       'Streams that a peer refused because it was full; each restarts.',
     );
-    this.#makeStreams(topology);
+    this.#createMissingStreams(topology);
     const { sets, streams, hashSeed } = this;
     const { replies, turn, eviction } = options;
     const onOwnWritesRecovered = (): void => this.onOwnWritesRecovered();
@@ -146,17 +146,20 @@ export class ReplicationComponents {
     const coordinator = new SerialCoordinator({ ...shared, acceptor });
     const router = new SerialRouter({ ...shared, coordinator });
     this.serial = { acceptor, coordinator, router };
-    this.#settler = new SerialSettler({ ...shared, coordinator, router });
+    this.#settler = new SerialMaintenance({ ...shared, coordinator, router });
 
     this.writes = new KeyWrites({ ...shared, onSerial: (request, id) => router.submitWrite(request, id) });
-    this.reads = new KeyReads({ ...shared, onSerial: (replyTo, key, hash) => this.keys.onSerial(replyTo, key, hash) });
+    this.reads = new KeyReads({
+      ...shared,
+      onSerial: (replyTo, key, hash) => this.keys.retryReadAsSerial(replyTo, key, hash),
+    });
     const { writes, reads } = this;
     this.purger = new Purger({
       ...shared,
       pendingLsn: (set) => writes.oldestLsnOf(set),
       closeBallots: (partition, counter, cutoffMs) => {
-        ballots.close(partition, counter, cutoffMs);
-        return coordinator.oldestIn(partition) ?? counter;
+        ballots.forbidBallotsBelow(partition, counter, cutoffMs);
+        return coordinator.oldestCounterInPartition(partition) ?? counter;
       },
     });
     const remover = new Remover({ ...shared, serial: this.#settler });
@@ -167,7 +170,7 @@ export class ReplicationComponents {
     this.keys = new KeyRouter({ ...shared, writes, reads, localReads, coordinator, router, evictor });
     this.counters = {
       adds: new CounterAdds(shared),
-      reads: new CounterReads({ ...shared, onRegister: (...read) => router.submitSum(...read) }),
+      reads: new CounterReads({ ...shared, onRegister: (...read) => router.submitCounterRead(...read) }),
       replica: new CounterReplica(store, replies, hashSeed, onOwnWritesRecovered),
     };
 
@@ -185,11 +188,11 @@ export class ReplicationComponents {
    * Called just before a new topology epoch is appended to the log after `lsn`. Persists the replication stream
    * positions that a restart in that epoch would need.
    */
-  onLogging(next: WireTopology, lsn: number): void {
+  beforeEpochIsLogged(next: WireTopology, lsn: number): void {
     const oldest = new Map<number, number>();
     this.writes.collectOldestLsns(oldest);
     this.counters.adds.collectOldestLsns(oldest);
-    this.#positions.onLogging(this.#topology, next, lsn, oldest);
+    this.#positions.beforeEpochIsLogged(this.#topology, next, lsn, oldest);
   }
 
   /**
@@ -206,14 +209,14 @@ export class ReplicationComponents {
     if (!isMember) {
       this.writes.failAll(NODE_REMOVED);
       this.counters.adds.failAll(NODE_REMOVED);
-      this.serial.coordinator.giveUp(NODE_REMOVED);
+      this.serial.coordinator.failAllOperations(NODE_REMOVED);
     }
     for (const [number, stream] of this.streams.entries()) {
       if (stream === undefined || members.has(number)) continue;
       stream.close();
       this.streams[number] = undefined;
     }
-    if (isMember) this.#makeStreams(topology);
+    if (isMember) this.#createMissingStreams(topology);
     this.writes.onEpoch();
     this.#positions.onEpoch(topology.epoch, this.streams);
     this.reads.onEpoch();
@@ -224,7 +227,7 @@ export class ReplicationComponents {
     this.scans.onEpoch();
     this.antiEntropy.onEpoch(topology);
     this.purger.onEpoch(topology);
-    this.#evictor?.onLiveness();
+    this.#evictor?.onLivenessChanged();
     this.writes.release();
     this.counters.adds.release();
   }
@@ -245,7 +248,7 @@ export class ReplicationComponents {
   /** Whether this node has a write, a Paxos round or a counter increment in flight in the partition. */
   hasPendingIn(partition: number): boolean {
     const { writes, counters, serial } = this;
-    const hasRound = serial.coordinator.oldestIn(partition) !== undefined;
+    const hasRound = serial.coordinator.oldestCounterInPartition(partition) !== undefined;
     return hasRound || writes.hasPendingIn(partition) || counters.adds.hasPendingIn(partition);
   }
 
@@ -265,12 +268,12 @@ export class ReplicationComponents {
 
   /** Whether prefetching pays off: the store has so many keys that lookups miss the processor's cache. */
   get worthWarming(): boolean {
-    return this.#options.store.keys >= WARM_KEYS_MIN;
+    return this.#options.store.keys >= PREFETCH_STORED_KEYS_MIN;
   }
 
   /** Prefetches keys that are about to be looked up: see `Store.warm`. Hot path. */
   warm(hashes: Float64Array, count: number, values: boolean): void {
-    this.#options.store.warm(hashes, count, values);
+    this.#options.store.prefetchKeys(hashes, count, values);
   }
 
   /**
@@ -313,7 +316,7 @@ export class ReplicationComponents {
   onLiveness(member: number, reachable: boolean): void {
     this.writes.onLiveness();
     this.counters.adds.onLiveness();
-    this.#evictor?.onLiveness();
+    this.#evictor?.onLivenessChanged();
     if (reachable) return;
     this.reads.onLost(member);
     this.counters.reads.onLost(member);
@@ -328,30 +331,30 @@ export class ReplicationComponents {
     // Traces first: an answer ends its trace, which would then lack the time of the sync.
     this.traces.onDurable(lsn);
     this.writes.release();
-    this.serial.coordinator.streamed.release();
+    this.serial.coordinator.streamed.advanceAcknowledgedProposals();
     this.reads.onDurable(lsn);
     this.scans.onDurable(lsn);
-    this.#releaseCounters();
+    this.#continueSyncedCounterOperations();
   }
 
   /**
    * Continues the counter operations whose records are synced. Counters always wait for a sync, whatever
    * `storage.durability` is.
    */
-  #releaseCounters(): void {
+  #continueSyncedCounterOperations(): void {
     this.counters.adds.release();
     this.counters.reads.onDurable(this.#options.store.syncedLsn);
   }
 
   readonly #onCountersSynced = (): void => {
-    this.#releaseCounters();
+    this.#continueSyncedCounterOperations();
     // The streams may now send the entries that they held back.
     this.#options.turn.wake();
   };
 
   /** Called when a member reports memory pressure: the number of keys by which it exceeds its storage limits. */
   onPressure(member: number, keys: number): void {
-    this.#evictor?.onPressure(member, keys);
+    this.#evictor?.onPeerMemoryPressure(member, keys);
   }
 
   /**
@@ -417,10 +420,10 @@ export class ReplicationComponents {
 
   /** Persists how far each peer has acknowledged its replication stream. Called during a graceful shutdown. */
   saveCursors(): void {
-    this.#positions.save(this.streams);
+    this.#positions.saveCursors(this.streams);
   }
 
-  #makeStreams(topology: WireTopology): void {
+  #createMissingStreams(topology: WireTopology): void {
     const { self, store, timers, links } = this.#options;
     for (const { number } of topology.nodes) {
       if (number === self || this.streams[number] !== undefined) continue;
@@ -436,7 +439,7 @@ export class ReplicationComponents {
         onProgress: () => {
           this.traces.onAcknowledged(number, stream.acknowledgedLsn);
           this.writes.release();
-          this.serial.coordinator.streamed.release();
+          this.serial.coordinator.streamed.advanceAcknowledgedProposals();
           this.counters.adds.release();
         },
       });
@@ -501,7 +504,7 @@ export class ReplicationComponents {
   };
 
   readonly #saveCursors = (): void => {
-    this.#positions.save(this.streams);
+    this.#positions.saveCursors(this.streams);
     this.#options.turn.wake();
     this.#cursorTimer = this.#options.timers.start(CURSOR_SAVE_INTERVAL_MS, this.#saveCursors);
   };
@@ -511,6 +514,6 @@ export class ReplicationComponents {
  * Whether a log record is a Paxos proposal that must be streamed to replicas, not a mere promise or a relayed state.
  */
 function isProposal(view: DataView, { kind, offset }: LogCursor): boolean {
-  const head = isConsensus(kind) ? headAt(view, offset) : undefined;
+  const head = isPaxosRecordKind(kind) ? readSharedSerialHead(view, offset) : undefined;
   return head?.isVote === true && head.promisesNext;
 }

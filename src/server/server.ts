@@ -24,9 +24,9 @@ import type { ClientRequests } from './client-requests.js';
 import { HandshakeQueue } from './handshake-queue.js';
 import type { Lookahead } from './lookahead.js';
 import type { PeerRequests } from './peer-requests.js';
-import { NO_OPTIONS, type RequestLimits } from './refusals.js';
-import { KEY_REMOVED, RemovedKeys } from './removed-keys.js';
-import { OutgoingPool, Session } from './session.js';
+import { type RequestLimits, UNSUPPORTED_OPTIONS } from './refusals.js';
+import { AUTH_KEY_REMOVED, RevokedKeySweeper } from './removed-keys.js';
+import { OutputBufferPool, Session } from './session.js';
 
 export interface ServerOptions {
   readonly transport: Transport;
@@ -57,15 +57,15 @@ export class Server {
   #listener: Listener | undefined;
   #timer: Timer | undefined;
   #nextId = 1;
-  readonly #buffers: OutgoingPool = new OutgoingPool();
+  readonly #buffers: OutputBufferPool = new OutputBufferPool();
   readonly #handshakes: HandshakeQueue;
-  readonly #removedKeys: RemovedKeys;
+  readonly #removedKeys: RevokedKeySweeper;
 
   constructor(options: ServerOptions) {
     this.#options = options;
     const { telemetry, timers } = options;
     this.#handshakes = new HandshakeQueue(timers);
-    this.#removedKeys = new RemovedKeys(options.replies, telemetry);
+    this.#removedKeys = new RevokedKeySweeper(options.replies, telemetry);
     this.#accepted = telemetry.counter('connections_accepted_total', 'Connections accepted.');
     this.#refused = telemetry.counter('connections_refused_total', 'Connections refused at limits.max_connections.');
     this.#unauthenticated = telemetry.counter('authentication_failures_total', 'Handshakes that did not prove a key.');
@@ -121,20 +121,20 @@ export class Server {
     const session = new Session(this.#nextId++, connection, {
       turn,
       telemetry,
-      handshake: () => ({ ...handshake(), refusesClients: this.#refusesClients }),
+      handshake: () => ({ ...handshake(), refusesClients: this.#clientLimitRefusal }),
       buffers: this.#buffers,
       handshakes: this.#handshakes,
-      maxFrameBytes: (role) => this.#frameBytesFor(role),
+      maxFrameBytes: (role) => this.#maxFrameBytesForRole(role),
       onRequest: (session, bytes, view, start, end) => {
         const { role } = session;
-        if (session.isRefused) clientRequests.refuse(session, view, start, KEY_REMOVED);
+        if (session.isRefused) clientRequests.refuse(session, view, start, AUTH_KEY_REMOVED);
         else if (
           ((session.features & FEATURES_KNOWN) | Feature.diskless) !== FEATURES_KNOWN &&
           !hasNegotiatedFeatures(session.features, view, start, end)
         ) {
           if (role === Role.node)
             throw new ProtocolError('bad-request', start, 'needs a feature that was not agreed on');
-          clientRequests.refuse(session, view, start, NO_OPTIONS);
+          clientRequests.refuse(session, view, start, UNSUPPORTED_OPTIONS);
         } else if (role === Role.node) peerRequests.onRequest(session, bytes, view, start, end);
         else if (role === Role.admin && operationOf(frameOpcode(view, start))?.requiredRole === 'admin') {
           adminRequests.onRequest(session, bytes, view, start, end);
@@ -170,14 +170,14 @@ export class Server {
    * Returns the refusal message for a new client once `limits.max_connections` is reached. Nodes and administrators are
    * exempt, so that the cluster keeps working and the limit can be raised.
    */
-  readonly #refusesClients = (): string | undefined => {
+  readonly #clientLimitRefusal = (): string | undefined => {
     const { connectionsMax } = this.#options.limits();
     if (this.#clients.size < connectionsMax) return undefined;
     this.#refused.value++;
     return `This node has ${connectionsMax} connections of clients, as many as limits.max_connections allows.`;
   };
 
-  #frameBytesFor(role: number): number {
+  #maxFrameBytesForRole(role: number): number {
     if (role === Role.node) return PEER_FRAME_BYTES_MAX;
     const { keyBytesMax, valueBytesMax } = this.#options.limits();
     return maxFrameBytes(keyBytesMax, valueBytesMax);

@@ -19,7 +19,7 @@ import {
   SESSION_OUTPUT_PAUSE_BYTES,
   SESSION_STALL_MS,
   SESSION_SWEEP_MS,
-  SLOW_FRAME_MS,
+  SLOW_FRAME_KEEPALIVE_MS,
 } from '../model/limits.js';
 import type { LogLevel, Telemetry } from '../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../ports/transport.js';
@@ -41,7 +41,7 @@ export type SessionState =
 
 export interface SessionContext {
   readonly turn: Turn;
-  readonly buffers: OutgoingPool;
+  readonly buffers: OutputBufferPool;
   readonly handshakes: HandshakeQueue;
   readonly telemetry: Telemetry;
   readonly handshake: () => ServerHandshakeOptions;
@@ -63,19 +63,19 @@ export interface SessionContext {
  * Most idle output buffers that the pool keeps: about the number of connections answered per event-loop iteration
  * under load.
  */
-const KEPT_MAX = 64;
+const IDLE_BUFFERS_MAX = 64;
 
 /** Shares output buffers, so that memory grows with the active connections and not with the open ones. */
-export class OutgoingPool {
+export class OutputBufferPool {
   readonly #idle: OutgoingBuffer[] = [];
 
-  take(): OutgoingBuffer {
+  acquireBuffer(): OutgoingBuffer {
     return this.#idle.pop() ?? new OutgoingBuffer();
   }
 
   /** Returns an empty output buffer to the pool. */
-  give(buffer: OutgoingBuffer): void {
-    if (this.#idle.length < KEPT_MAX) this.#idle.push(buffer);
+  releaseBuffer(buffer: OutgoingBuffer): void {
+    if (this.#idle.length < IDLE_BUFFERS_MAX) this.#idle.push(buffer);
   }
 }
 
@@ -161,7 +161,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
 
   /** The output buffer. It is borrowed from a pool only while there is output, so an idle connection holds none. */
   get out(): OutgoingBuffer {
-    this.#out ??= this.#context.buffers.take();
+    this.#out ??= this.#context.buffers.acquireBuffer();
     return this.#out;
   }
 
@@ -183,7 +183,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
       this.#reader.push(bytes, view, start, end);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
-      this.#malformed(view, start, error.message);
+      this.#closeAfterMalformedFrame(view, start, error.message);
       return;
     }
     if (!this.#reader.midFrame) this.#partialFrameMs = 0;
@@ -196,7 +196,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
    */
   #keepAlive(): void {
     const { nowMs } = this.#context.turn;
-    if (this.#partialFrameMs !== 0 && nowMs - this.#partialFrameMs < SLOW_FRAME_MS) return;
+    if (this.#partialFrameMs !== 0 && nowMs - this.#partialFrameMs < SLOW_FRAME_KEEPALIVE_MS) return;
     if (this.#partialFrameMs !== 0) this.#context.onSlowFrame(this);
     this.#partialFrameMs = nowMs;
   }
@@ -209,14 +209,14 @@ export class Session implements ConnectionHandler, ReplyTarget {
   }
 
   onClose(error?: Error): void {
-    if (!this.closed) this.#ended('debug', 'session-ended', error?.message ?? 'closed by the peer');
+    if (!this.closed) this.#markClosed('debug', 'session-ended', error?.message ?? 'closed by the peer');
   }
 
   flush(): void {
     if (this.#out === undefined) return;
     if (this.closed) this.#out.clear();
     else flushTo(this.#out, this.#connection);
-    this.#context.buffers.give(this.#out);
+    this.#context.buffers.releaseBuffer(this.#out);
     this.#out = undefined;
     if (this.closed) return;
     if (this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES && !this.#paused) {
@@ -238,10 +238,10 @@ export class Session implements ConnectionHandler, ReplyTarget {
       if (nowMs - this.#state.startedMs <= HANDSHAKE_TIMEOUT_MS) return;
       this.close('warn', 'session-silent', `no authentication within ${HANDSHAKE_TIMEOUT_MS} ms`);
     } else if (this.#paused) {
-      if (!this.#isStuckAt(this.#connection.takenBytes())) return;
+      if (!this.#isStalledAt(this.#connection.takenBytes())) return;
       this.close('warn', 'session-stalled', `took no replies for ${SESSION_STALL_MS} ms`);
     } else if (this.#reader.midFrame) {
-      if (!this.#isStuckAt(this.#reader.cutBytes)) return;
+      if (!this.#isStalledAt(this.#reader.cutBytes)) return;
       this.close('warn', 'session-stalled', `sent no more of a frame that it had begun for ${SESSION_STALL_MS} ms`);
     } else this.#quietSweeps = 0;
   }
@@ -250,7 +250,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
    * Whether the byte count `progress` has not moved for too long. Counts periodic checks instead of time, so that a
    * pause of this process is not blamed on the peer.
    */
-  #isStuckAt(progress: number): boolean {
+  #isStalledAt(progress: number): boolean {
     if (progress !== this.#progress) {
       this.#progress = progress;
       this.#quietSweeps = 0;
@@ -261,7 +261,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
   /** Closes the connection at once; the reason goes to the log. */
   close(level: LogLevel, event: string, reason: string): void {
     if (this.closed) return;
-    this.#ended(level, event, reason);
+    this.#markClosed(level, event, reason);
     this.#connection.destroy();
   }
 
@@ -269,11 +269,11 @@ export class Session implements ConnectionHandler, ReplyTarget {
   end(): void {
     if (this.closed) return;
     this.flush();
-    this.#ended('debug', 'session-ended', 'the node is stopping');
+    this.#markClosed('debug', 'session-ended', 'the node is stopping');
     this.#connection.end();
   }
 
-  #ended(level: LogLevel, event: string, reason: string): void {
+  #markClosed(level: LogLevel, event: string, reason: string): void {
     this.closed = true;
     this.#reader.stop();
     this.#context.telemetry.log(level, event, { session: this.id, remote: this.remote, reason });
@@ -309,18 +309,18 @@ export class Session implements ConnectionHandler, ReplyTarget {
   /** Refuses and skips an oversized frame, so that the connection's other requests continue. */
   #onFrameTooLarge(view: DataView, start: number, frameBytes: number): void {
     if (this.#state.kind === 'open') this.#context.onTooLarge(this, view, start, frameBytes);
-    else this.#malformed(view, start, `a frame of ${frameBytes} bytes before authentication`);
+    else this.#closeAfterMalformedFrame(view, start, `a frame of ${frameBytes} bytes before authentication`);
   }
 
   /** Closes the connection after a malformed frame. A peer that tries TLS is notified that this node has none. */
-  #malformed(view: DataView, start: number, reason: string): void {
+  #closeAfterMalformedFrame(view: DataView, start: number, reason: string): void {
     if (this.#state.kind !== 'handshaking' || !beginsTls(view, start)) {
       this.close('warn', 'session-malformed', reason);
       return;
     }
     this.out.append(tlsUnknownFrame());
     this.flush();
-    this.#ended('warn', 'session-refused', 'it speaks TLS, for which this node has no tls.cert and tls.key');
+    this.#markClosed('warn', 'session-refused', 'it speaks TLS, for which this node has no tls.cert and tls.key');
     this.#connection.end();
   }
 
@@ -334,7 +334,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
         // A node with a copied directory did prove its key, and a client over the limit may have the right one.
         const isProven = step.isProven === true;
         if (!isProven && !NON_AUTH_REFUSALS.has(step.code)) this.#context.onAuthenticationFailed();
-        this.#ended(isProven ? 'debug' : 'warn', 'session-refused', step.reason);
+        this.#markClosed(isProven ? 'debug' : 'warn', 'session-refused', step.reason);
         this.#connection.end();
         return;
       }

@@ -3,7 +3,7 @@ import { NO_BASE } from '@memdb/protocol/internal';
 import { kindOfContent } from '../model/acceptor-rules.js';
 import { isRecordPurgedBy } from '../model/purge-rules.js';
 import {
-  isConsensus,
+  isPaxosRecordKind,
   kindOf,
   RECORD_HEADER_BYTES,
   RecordKind,
@@ -12,9 +12,9 @@ import {
   recordKindLength,
   recordNode,
 } from '../model/record.js';
-import { headAt } from '../model/serial-record.js';
+import { readSharedSerialHead } from '../model/serial-record.js';
 import type { KeyDirectory } from './index/key-directory.js';
-import { ANTI_ENTROPY_TABLE_WORDS, bucketOfHash, toggle } from './index/partition-digests.js';
+import { ANTI_ENTROPY_TABLE_WORDS, bucketOfHash, xorVersionIntoDigest } from './index/partition-digests.js';
 import {
   PartitionSurvey,
   type Survey,
@@ -25,8 +25,8 @@ import {
 import {
   encodeWatermark,
   higherWatermark,
+  isAnyComponentHigher,
   NO_WATERMARK,
-  risesAbove,
   SERIAL_PURGES_META,
   type StoredWatermark,
   type Watermark,
@@ -34,7 +34,7 @@ import {
 } from './index/watermarks.js';
 import type { Admission } from './log/options.js';
 import type { Segment } from './log/segment.js';
-import { damagedMemory, verifyRecord } from './log/verify-record.js';
+import { damagedMemoryError, verifyRecord } from './log/verify-record.js';
 
 /**
  * Identifies a key's newest version in the lists that replicas exchange to find differences. For a counter entry (one
@@ -62,7 +62,7 @@ export interface MetaWriter {
  * What replicas use to find their differences: digest tables, the versions of a bucket, records. Answers reflect the
  * current index, durable or not, so the caller must wait for the log before it sends them.
  *
- * `list` walks one partition at 2 ns a slot: 10 µs with a million keys, 200 µs with 20 million. `tableOf` walks it, at
+ * `listBucketVersions` walks one partition at 2 ns a slot: 10 µs with a million keys, 200 µs with 20 million. `digestTableOf` walks it, at
  * 30 ns a key, only while two watermarks differ and the partition has tombstones.
  */
 export class PartitionVersions {
@@ -74,7 +74,7 @@ export class PartitionVersions {
   /** How long an expired value is kept before it is purged, so that change-feed watchers can still see it. */
   expiredKeptMs = 0;
 
-  /** `list` calls `onBarePromise` for each key that has a Paxos promise but no accepted proposal. */
+  /** `listBucketVersions` calls `onBarePromise` for each key that has a Paxos promise but no accepted proposal. */
   constructor(directory: KeyDirectory, metas: MetaWriter, onBarePromise: OnKey) {
     this.#onBarePromise = onBarePromise;
     this.#directory = directory;
@@ -92,7 +92,7 @@ export class PartitionVersions {
   }
 
   /** Removes a key's tombstone from the index; in the log it still hides older versions. False if there is none. */
-  erase(hash: number, view: DataView, keyStart: number, keyLength: number): boolean {
+  eraseTombstone(hash: number, view: DataView, keyStart: number, keyLength: number): boolean {
     const { index, segments } = this.#directory;
     const location = index.find(hash, view, keyStart, keyLength, Namespace.key);
     if (location === 0) return false;
@@ -124,7 +124,7 @@ export class PartitionVersions {
   }
 
   /** Number of keys in the partition, deleted ones included. */
-  keysOf(partition: number): number {
+  keyCountOf(partition: number): number {
     return this.#directory.index.countOf(partition);
   }
 
@@ -136,7 +136,7 @@ export class PartitionVersions {
   /**
    * Returns one 64-bit digest of a whole partition, the XOR of its bucket digests, for a quick check between replicas.
    */
-  rootOf(partition: number): { readonly first: number; readonly second: number } {
+  rootDigestOf(partition: number): { readonly first: number; readonly second: number } {
     const { words } = this.#directory.versions;
     const base = partition * ANTI_ENTROPY_TABLE_WORDS;
     let first = 0;
@@ -152,14 +152,14 @@ export class PartitionVersions {
    * Returns a copy of the partition's anti-entropy digests, omitting versions that this replica or the peer may have
    * purged. `other` is the peer's purge watermark.
    */
-  tableOf(partition: number, other: Watermark): Int32Array {
+  digestTableOf(partition: number, other: Watermark): Int32Array {
     const { versions, index, segments, watermarks } = this.#directory;
     const base = partition * ANTI_ENTROPY_TABLE_WORDS;
     const table = versions.words.slice(base, base + ANTI_ENTROPY_TABLE_WORDS);
     const own = watermarks.of(partition);
     if (
       versions.purgeableKeys[partition] === 0 ||
-      !(risesAbove(other, own) || versions.hasLateArrival[partition] === 1)
+      !(isAnyComponentHigher(other, own) || versions.hasLateArrival[partition] === 1)
     )
       return table;
     index.each(partition, (hash, location) => {
@@ -167,7 +167,7 @@ export class PartitionVersions {
       const { view } = segment;
       const offset = segments.offsetAt(location);
       if (isRecordPurgedBy(other, view, offset) || isRecordPurgedBy(own, view, offset)) {
-        toggle(table, 0, hash, segment.kindAt(offset), view, offset);
+        xorVersionIntoDigest(table, 0, hash, segment.kindAt(offset), view, offset);
       }
     });
     return table;
@@ -177,7 +177,12 @@ export class PartitionVersions {
    * Lists the newest version of up to `limit` keys in one hash bucket, for anti-entropy. Omits Paxos states that the
    * local purge watermark or the peer's (`other`) covers, but includes plain tombstones that they cover.
    */
-  list(partition: number, bucket: number, limit: number, other: Watermark = NO_WATERMARK): ListedVersion[] {
+  listBucketVersions(
+    partition: number,
+    bucket: number,
+    limit: number,
+    other: Watermark = NO_WATERMARK,
+  ): ListedVersion[] {
     const { index, segments, versions, watermarks } = this.#directory;
     const watermark = higherWatermark(watermarks.of(partition), other);
     const listed: ListedVersion[] = [];
@@ -188,20 +193,20 @@ export class PartitionVersions {
       const segment = segments.segmentAt(location);
       const offset = segments.offsetAt(location);
       const kind = segment.kindAt(offset);
-      toggle(table, 0, hash, kind, segment.view, offset);
+      xorVersionIntoDigest(table, 0, hash, kind, segment.view, offset);
       // The digest covers neither the plain version under a bare promise nor the id of a counter entry.
-      const isBare = isConsensus(kind) && recordCounter(segment.view, offset) === 0;
+      const isBare = isPaxosRecordKind(kind) && recordCounter(segment.view, offset) === 0;
       if (isBare || kind === RecordKind.counterEntry) verifyRecord(segment, offset);
       if (isBare) this.#onBarePromise(hash, segment, offset);
       const isListed = listed.length < limit && !isPurgedState(watermark, segment, offset);
-      if (isListed) listed.push(this.#listed(hash, segment, offset));
+      if (isListed) listed.push(this.#toListedVersion(hash, segment, offset));
       last = { segment, offset };
     });
     const at = bucket * 2;
     const base = partition * ANTI_ENTROPY_TABLE_WORDS + at;
     const isAsCounted = table[at] === versions.words[base] && table[at + 1] === versions.words[base + 1];
     // A bit flipped in a stamp, current or since replaced. The table would differ from all others for good.
-    if (!isAsCounted) throw damagedMemory(last?.segment ?? segments.ordered[0], last?.offset ?? 0);
+    if (!isAsCounted) throw damagedMemoryError(last?.segment ?? segments.ordered[0], last?.offset ?? 0);
     return listed;
   }
 
@@ -217,30 +222,33 @@ export class PartitionVersions {
         const [segment, offset] = [segments.segmentAt(location), segments.offsetAt(location)];
         if (segment.kindAt(offset) === RecordKind.counterEntry) return;
         if (!isPurgedState(watermarks.of(partition), segment, offset))
-          listed.push(this.#listed(hash, segment, offset, true));
+          listed.push(this.#toListedVersion(hash, segment, offset, true));
       });
     }
-    const entries = new Set(versions.filter(isEntry).map(({ hash }) => hash));
+    const entries = new Set(versions.filter(isCounterEntry).map(({ hash }) => hash));
     if (entries.size === 0) return listed;
-    this.#eachEntry(partition, (version) => {
+    this.#forEachCounterEntry(partition, (version) => {
       if (entries.has(version.hash)) listed.push(version);
     });
     return listed;
   }
 
   /** Visits every counter entry in the partition by walking its index, at 5 ns a slot. */
-  #eachEntry(partition: number, visit: (version: ListedVersion, segment: Segment, offset: number) => void): void {
+  #forEachCounterEntry(
+    partition: number,
+    visit: (version: ListedVersion, segment: Segment, offset: number) => void,
+  ): void {
     const { index, segments, versions } = this.#directory;
     if (versions.entries[partition] === 0) return;
     index.each(partition, (hash, location) => {
       const segment = segments.segmentAt(location);
       const offset = segments.offsetAt(location);
       if (segment.kindAt(offset) !== RecordKind.counterEntry) return;
-      visit(this.#listed(hash, segment, offset), segment, offset);
+      visit(this.#toListedVersion(hash, segment, offset), segment, offset);
     });
   }
 
-  #listed(hash: number, segment: Segment, offset: number, isTransfer = false): ListedVersion {
+  #toListedVersion(hash: number, segment: Segment, offset: number, isTransfer = false): ListedVersion {
     return listedVersion(segment, offset, hash, this.#directory.hashSeed, isTransfer);
   }
 
@@ -248,7 +256,7 @@ export class PartitionVersions {
    * Prepares a purge of tombstones: computes the partition's digests, and how far this replica allows the purge
    * watermark to rise.
    */
-  survey(request: SurveyRequest, bounds: SurveyBounds): Survey {
+  surveyForPurge(request: SurveyRequest, bounds: SurveyBounds): Survey {
     return new PartitionSurvey(this.#directory, request, bounds);
   }
 
@@ -260,7 +268,7 @@ export class PartitionVersions {
   purge(partition: number, agreed: Watermark, lsn: number): number | undefined {
     const own = this.#directory.watermarks.of(partition);
     const watermark = { ...higherWatermark(own, agreed), lsn: Math.max(own.lsn, Math.min(lsn, this.purgeableLsn)) };
-    return this.#log(partition, watermark) ? this.#directory.purge(partition, watermark) : undefined;
+    return this.#logWatermark(partition, watermark) ? this.#directory.purge(partition, watermark) : undefined;
   }
 
   /**
@@ -268,7 +276,7 @@ export class PartitionVersions {
    * any replica. Erases nothing. Returns false if the log has no space to record the new watermark.
    */
   adoptSerialWatermark(partition: number, { serial, cutoffMs }: Watermark): boolean {
-    return serial === undefined || this.#adopt(partition, { ...NO_WATERMARK, serial, cutoffMs });
+    return serial === undefined || this.#raiseWatermarkTo(partition, { ...NO_WATERMARK, serial, cutoffMs });
   }
 
   /**
@@ -279,21 +287,21 @@ export class PartitionVersions {
    * Adopting it any earlier loses acknowledged writes.
    */
   adoptWatermark(partition: number, watermark: Watermark): boolean {
-    return this.watermarkOf(partition).counter !== 0 || this.#adopt(partition, watermark);
+    return this.watermarkOf(partition).counter !== 0 || this.#raiseWatermarkTo(partition, watermark);
   }
 
-  #adopt(partition: number, other: Watermark): boolean {
+  #raiseWatermarkTo(partition: number, other: Watermark): boolean {
     const { watermarks, versions } = this.#directory;
     const own = watermarks.of(partition);
-    if (!risesAbove(other, own)) return true;
+    if (!isAnyComponentHigher(other, own)) return true;
     const watermark = { ...higherWatermark(own, other), lsn: own.lsn };
-    if (!this.#log(partition, watermark)) return false;
+    if (!this.#logWatermark(partition, watermark)) return false;
     watermarks.raise(partition, watermark);
     versions.hasLateArrival[partition] = 1;
     return true;
   }
 
-  #log(partition: number, watermark: StoredWatermark): boolean {
+  #logWatermark(partition: number, watermark: StoredWatermark): boolean {
     const metas = this.#metas;
     if (metas.admission(WATERMARK_RECORD_BYTES, RecordKind.tombstone) !== 'ok') return false;
     const isFirst = watermark.serial !== undefined && this.#directory.metas.lsnOf(SERIAL_PURGES_META) === 0;
@@ -303,25 +311,25 @@ export class PartitionVersions {
   }
 
   /** Calls `onRecord` with the log record of each `wanted` version that is still in the index. */
-  find(partition: number, wanted: readonly ListedVersion[], onRecord: OnRecord): void {
+  forEachWantedRecord(partition: number, wanted: readonly ListedVersion[], onRecord: OnRecord): void {
     const { index, segments } = this.#directory;
     const found: { readonly segment: Segment; readonly offset: number }[] = [];
     for (const version of wanted) {
-      if (isEntry(version)) continue;
+      if (isCounterEntry(version)) continue;
       index.eachOfHash(version.hash, (location) => {
         const segment = segments.segmentAt(location);
         const offset = segments.offsetAt(location);
         const isWanted = (isTransfer: boolean): boolean => {
-          const held = this.#listed(version.hash, segment, offset, isTransfer);
-          return held.counter === version.counter && held.node === version.node && !isEntry(held);
+          const held = this.#toListedVersion(version.hash, segment, offset, isTransfer);
+          return held.counter === version.counter && held.node === version.node && !isCounterEntry(held);
         };
         if (isWanted(false) || isWanted(true)) found.push({ segment, offset });
       });
     }
-    const entries = new Set(wanted.filter(isEntry).map(nameOf));
+    const entries = new Set(wanted.filter(isCounterEntry).map(versionIdOf));
     if (entries.size > 0) {
-      this.#eachEntry(partition, (version, segment, offset) => {
-        if (entries.has(nameOf(version))) found.push({ segment, offset });
+      this.#forEachCounterEntry(partition, (version, segment, offset) => {
+        if (entries.has(versionIdOf(version))) found.push({ segment, offset });
       });
     }
     for (const { segment, offset } of found) {
@@ -331,11 +339,11 @@ export class PartitionVersions {
   }
 }
 
-function isEntry({ kind }: ListedVersion): boolean {
+function isCounterEntry({ kind }: ListedVersion): boolean {
   return kind === RecordKind.counterEntry;
 }
 
-function nameOf({ hash, counter, node }: ListedVersion): string {
+function versionIdOf({ hash, counter, node }: ListedVersion): string {
   return `${hash} ${counter} ${node}`;
 }
 
@@ -362,7 +370,7 @@ export function listedVersion(
   isTransfer: boolean,
 ): ListedVersion {
   const kind = kindOf(recordKindLength(view, offset));
-  const head = isConsensus(kind) ? headAt(view, offset) : undefined;
+  const head = isPaxosRecordKind(kind) ? readSharedSerialHead(view, offset) : undefined;
   // A bare promise is local to this acceptor. Other replicas may lack only the plain version under it.
   if (head?.acceptedCounter === 0) {
     return { hash, counter: head.stampCounter, node: head.stampNode, kind: kindOfContent(head.content) };

@@ -1,8 +1,8 @@
 import { BALLOT_BYTES, copyBytes } from '@memdb/protocol';
 import { contentHash } from '../model/content-hash.js';
 import {
-  isConsensus,
-  isData,
+  isPaxosRecordKind,
+  isReplicatedKind,
   isSupportedRecord,
   isVersion,
   kindOf,
@@ -15,7 +15,7 @@ import {
   recordLsnLow,
   recordSalt,
 } from '../model/record.js';
-import { type KeyDirectory, Verdict } from './index/key-directory.js';
+import { type KeyDirectory, VersionVerdict } from './index/key-directory.js';
 import type { SerialIntake } from './index/serial-intake.js';
 import type { ActiveLog } from './log/active-log.js';
 import { BATCH_HEADER_BYTES } from './log/batch-header.js';
@@ -46,7 +46,7 @@ export interface RecordRun {
 }
 
 /** Maximum number of records whose index slots are prefetched into the CPU cache at once. */
-const WARM_RECORDS_MAX = 64;
+const PREFETCH_RECORDS_MAX = 64;
 
 /**
  * Called for each refused record, with its LSN at the sender (low 32 bits) and the stamp that supersedes it. `serial`
@@ -67,7 +67,7 @@ export class RunIntake {
   readonly #directory: KeyDirectory;
   readonly #log: ActiveLog;
   readonly #serial: SerialIntake;
-  readonly #hashes: Float64Array = new Float64Array(WARM_RECORDS_MAX);
+  readonly #hashes: Float64Array = new Float64Array(PREFETCH_RECORDS_MAX);
   /** Size of the largest record in the batch that was last passed to `verify`. */
   largest = 0;
   /** Whether the batch last passed to `verify` contains counter entries. */
@@ -91,14 +91,14 @@ export class RunIntake {
     this.hasCounterEntries = false;
     this.hasSerialStates = false;
     while (at < end) {
-      if (end - at < RECORD_HEADER_BYTES) throw badRun(at - start, 'it ends inside a record');
+      if (end - at < RECORD_HEADER_BYTES) throw damagedRecordsError(at - start, 'it ends inside a record');
       const kindLength = recordKindLength(view, at);
       const length = lengthOf(kindLength);
       const size = paddedRecordBytes(length);
       const kind = kindOf(kindLength);
       const keyLength = recordKeyLength(view, at);
       if (size > end - at || length < RECORD_HEADER_BYTES + keyLength)
-        throw badRun(at - start, 'a length is impossible');
+        throw damagedRecordsError(at - start, 'a length is impossible');
       if (kind === RecordKind.batchHeader && length === BATCH_HEADER_BYTES) {
         // Not verified, because a batch header gets its checksum only when the batch is written.
         at += size;
@@ -106,17 +106,18 @@ export class RunIntake {
       }
       const lsnLow = recordLsnLow(view, at);
       const checksum = (contentHash(view, at + 8, at + size) + recordSalt(generation, at + salted, lsnLow)) | 0;
-      if (view.getInt32(at + 4, true) !== checksum) throw badRun(at - start, 'a checksum does not match');
-      if (isData(kind)) {
-        if (keyLength === 0 || !isSupportedRecord(view, at)) throw badRun(at - start, 'a record is not understood');
+      if (view.getInt32(at + 4, true) !== checksum) throw damagedRecordsError(at - start, 'a checksum does not match');
+      if (isReplicatedKind(kind)) {
+        if (keyLength === 0 || !isSupportedRecord(view, at))
+          throw damagedRecordsError(at - start, 'a record is not understood');
         if (kind === RecordKind.counterEntry) this.hasCounterEntries = true;
-        if (isConsensus(kind)) this.hasSerialStates = true;
+        if (isPaxosRecordKind(kind)) this.hasSerialStates = true;
         // The stored state may also carry this acceptor's own promise.
-        const stored = isConsensus(kind) ? size + BALLOT_BYTES : size;
+        const stored = isPaxosRecordKind(kind) ? size + BALLOT_BYTES : size;
         bytes += stored;
         if (stored > largest) largest = stored;
       } else if (kind !== RecordKind.meta) {
-        throw badRun(at - start, 'a record is of an unknown kind');
+        throw damagedRecordsError(at - start, 'a record is of an unknown kind');
       }
       at += size;
     }
@@ -127,21 +128,21 @@ export class RunIntake {
   /** Appends a peer's records to the log. The caller must have called `verify` and checked that the log has space. */
   store(run: RecordRun, onRefused: OnRefused): void {
     const { view, end } = run;
-    this.#directory.beginRun();
+    this.#directory.resetVerifiedRecord();
     let hashed = 0;
     let used = 0;
     for (let at = run.start; at < end; at += paddedRecordBytes(lengthOf(recordKindLength(view, at)))) {
       const kind = kindOf(recordKindLength(view, at));
-      if (!isData(kind)) continue;
+      if (!isReplicatedKind(kind)) continue;
       if (used === hashed) {
-        hashed = this.#warm(run, at);
+        hashed = this.#hashAndPrefetchKeys(run, at);
         used = 0;
       }
       const hash = this.#hashes[used++];
-      const isTaken = isConsensus(kind)
+      const isTaken = isPaxosRecordKind(kind)
         ? this.#handleSerialState(run, at, hash, onRefused)
         : this.#handleVersion(run, at, hash, onRefused);
-      if (isTaken) this.#copy(run, at, hash);
+      if (isTaken) this.#appendAndIndexRecord(run, at, hash);
     }
   }
 
@@ -166,11 +167,11 @@ export class RunIntake {
   #handleVersion(run: RecordRun, at: number, hash: number, onRefused: OnRefused): boolean {
     const directory = this.#directory;
     const { view } = run;
-    const verdict = directory.judge(view, at, hash);
-    if (verdict === Verdict.newest) return true;
-    directory.verifyHeld();
+    const verdict = directory.compareWithIndexed(view, at, hash);
+    if (verdict === VersionVerdict.newest) return true;
+    directory.verifyComparedRecord();
     // A later state of a counter entry includes the earlier one, so nothing was refused.
-    if (verdict === Verdict.duplicate || !isVersion(kindOf(recordKindLength(view, at)))) return false;
+    if (verdict === VersionVerdict.duplicate || !isVersion(kindOf(recordKindLength(view, at)))) return false;
     const { heldCounter, heldNode, heldSerial } = directory;
     if (heldSerial && run.source === 'transfer') this.#serial.storePeerState(run, at, hash, true);
     else {
@@ -181,17 +182,17 @@ export class RunIntake {
   }
 
   /** Hashes the keys of the next records from `start` on, prefetches their index slots, and returns how many. */
-  #warm(run: RecordRun, start: number): number {
+  #hashAndPrefetchKeys(run: RecordRun, start: number): number {
     const directory = this.#directory;
     const { view, end } = run;
     let count = 0;
     let at = start;
-    while (at < end && count < WARM_RECORDS_MAX) {
+    while (at < end && count < PREFETCH_RECORDS_MAX) {
       const kindLength = recordKindLength(view, at);
-      if (isData(kindOf(kindLength))) this.#hashes[count++] = directory.hashAt(run, at);
+      if (isReplicatedKind(kindOf(kindLength))) this.#hashes[count++] = directory.hashAt(run, at);
       at += paddedRecordBytes(lengthOf(kindLength));
     }
-    directory.index.warm(this.#hashes, count, false);
+    directory.index.prefetchKeys(this.#hashes, count, false);
     return count;
   }
 
@@ -199,11 +200,11 @@ export class RunIntake {
    * Appends a peer's record to the log with a local LSN and checksum salt, and indexes it. Its key must be the one
    * last looked up in the index.
    */
-  #copy(run: RecordRun, at: number, hash: number): void {
+  #appendAndIndexRecord(run: RecordRun, at: number, hash: number): void {
     const { bytes, view } = run;
     const log = this.#log;
     const size = paddedRecordBytes(lengthOf(recordKindLength(view, at)));
-    const offset = log.place(size, run.end - at);
+    const offset = log.reserveRecordSpace(size, run.end - at);
     const segment = log.active;
     const own = segment.view;
     copyBytes(segment.bytes, own, offset, bytes, view, at, size);
@@ -212,12 +213,12 @@ export class RunIntake {
     own.setUint32(offset, lsnLow, true);
     const checksum = view.getInt32(at + 4, true) + recordSalt(segment.generation, offset, lsnLow) - theirs;
     own.setInt32(offset + 4, checksum | 0, true);
-    log.advance(size);
-    this.#directory.admitFound(segment, offset, hash);
+    log.advancePastRecord(size);
+    this.#directory.indexAtFoundSlot(segment, offset, hash);
   }
 }
 
-function badRun(offset: number, why: string): StorageError {
+function damagedRecordsError(offset: number, why: string): StorageError {
   return new StorageError(
     'bad-run',
     segmentPath(0),

@@ -10,7 +10,7 @@ export interface SnapshotSession {
   readonly segments: readonly SnapshotSegment[];
 }
 
-interface Open {
+interface OpenSnapshot {
   readonly snapshot: LogSnapshot;
   timer: Timer;
 }
@@ -26,7 +26,7 @@ const TRIES_MAX = 200;
 export class SnapshotSessions {
   readonly #store: Store;
   readonly #timers: Timers;
-  readonly #open: Map<number, Open> = new Map();
+  readonly #open: Map<number, OpenSnapshot> = new Map();
   #lastId: number;
   #opening = 0;
 
@@ -52,13 +52,13 @@ export class SnapshotSessions {
     this.#store.syncNow(() => {
       // Compaction is paused only after the sync, because on a full disk the sync waits for compaction to free space.
       this.#store.pauseCompaction();
-      this.#take(TRIES_MAX, done);
+      this.#takeSnapshotWithRetries(TRIES_MAX, done);
     });
   }
 
   /** A view of `length` bytes at `offset` of a segment; undefined for an unknown session, segment or range. */
   read(id: number, segmentId: number, generation: number, offset: number, length: number): Uint8Array | undefined {
-    const found = this.#use(id)?.segments.find(
+    const found = this.#touchSession(id)?.segments.find(
       ({ segment }) => segment.id === segmentId && segment.generation === generation,
     );
     if (found === undefined || offset + length > found.bytes) return undefined;
@@ -68,7 +68,7 @@ export class SnapshotSessions {
 
   /** Unpins a segment that the reader has finished; may be repeated. False for an unknown session. */
   unpin(id: number, segmentId: number, generation: number): boolean {
-    const snapshot = this.#use(id);
+    const snapshot = this.#touchSession(id);
     snapshot?.unpin(segmentId, generation);
     return snapshot !== undefined;
   }
@@ -87,7 +87,7 @@ export class SnapshotSessions {
   }
 
   /** Returns the snapshot of a session and restarts its idle timer. */
-  #use(id: number): LogSnapshot | undefined {
+  #touchSession(id: number): LogSnapshot | undefined {
     const open = this.#open.get(id);
     if (open === undefined) return undefined;
     this.#timers.stop(open.timer);
@@ -95,11 +95,11 @@ export class SnapshotSessions {
     return open.snapshot;
   }
 
-  #take(tries: number, done: (session: SnapshotSession | undefined) => void): void {
+  #takeSnapshotWithRetries(tries: number, done: (session: SnapshotSession | undefined) => void): void {
     const lastLsn = this.#store.syncedLsn;
     const snapshot = this.#store.snapshot();
     if (snapshot === undefined && tries > 0) {
-      this.#timers.start(RETRY_MS, () => this.#take(tries - 1, done));
+      this.#timers.start(RETRY_MS, () => this.#takeSnapshotWithRetries(tries - 1, done));
       return;
     }
     this.#opening--;

@@ -3,9 +3,9 @@ import type { SerialHead } from '@memdb/protocol/internal';
 import { contentHash, copyHashed } from '../model/content-hash.js';
 import { EVICTION_CEILING_START_FRACTION, entriesSlack } from '../model/limits.js';
 import {
-  consensusKind,
   expiryBytes,
   paddedRecordBytes,
+  paxosRecordKindOf,
   RECORD_HEADER_BYTES,
   RecordFlag,
   RecordKind,
@@ -24,9 +24,9 @@ import type { KeyCensus } from './index/key-census.js';
 import type { KeyDirectory } from './index/key-directory.js';
 import type { LaggingKeys } from './index/lagging-keys.js';
 import { ScanWindow } from './index/ordered-scan.js';
-import { dropMetaName, encodeDrop, PartitionDrops } from './index/partition-drop.js';
+import { dropMetaName, encodeDroppedLsn, PartitionDrops } from './index/partition-drop.js';
 import { decodePlacement, encodePlacement, PLACEMENT_META, type Placement } from './index/placement.js';
-import { rebuild } from './index/rebuild.js';
+import { rebuildIndex } from './index/rebuild.js';
 import { SerialIntake } from './index/serial-intake.js';
 import { SerialStates } from './index/serial-states.js';
 import { ActiveLog, type LogFiles } from './log/active-log.js';
@@ -111,7 +111,7 @@ export class Store {
   /** LSN of the newest record at the time of the last `commit` call. */
   #committedLsn: number;
   /** Whether a write was refused for lack of space since `onCapacity` was last called. */
-  #refused = false;
+  #hasRefusedWrite = false;
   #closed = false;
 
   private constructor(options: StoreOptions, recovered: RecoveredLog, pool: BufferPool) {
@@ -119,7 +119,7 @@ export class Store {
     this.bounds = { memoryBytesMax: options.memoryBytesMax, entriesMax: options.entriesMax };
     this.#directory = recovered.directory;
     this.partitionVersions = new PartitionVersions(recovered.directory, this, (...key) =>
-      this.#serialIntake.onBarePromise(...key),
+      this.#serialIntake.onPromiseWithoutAccept(...key),
     );
     this.expired = new ExpiredKeys(recovered.directory);
     this.candidates = new EvictionCandidates(recovered.directory, options.eviction === 'allkeys-lru');
@@ -206,14 +206,14 @@ export class Store {
     if (kept?.partitions !== placement.partitions || kept.hashSeed !== placement.hashSeed) {
       this.putMeta(PLACEMENT_META, encodePlacement(placement));
     }
-    if (this.#directory.isPlacedAs(placement)) return;
+    if (this.#directory.hasPlacement(placement)) return;
     const { isEmpty } = this.#directory;
     // The cursor verifies every record. The rebuild trusts record lengths, and a flipped bit would mislead it.
     const cursor = this.logCursor(0);
     while (!isEmpty && cursor.next());
-    this.#compactor.abandon();
-    this.#directory.place(placement);
-    if (!isEmpty) rebuild(this.#directory);
+    this.#compactor.abortCompaction();
+    this.#directory.resetForPlacement(placement);
+    if (!isEmpty) rebuildIndex(this.#directory);
   }
 
   /**
@@ -231,7 +231,7 @@ export class Store {
     const { index, segments } = this.#directory;
     const location = this.#directory.locate(hash, view, keyStart, keyLength, namespace);
     const { found } = this;
-    if (location === 0) return found.miss(this.#directory.watermarks, index.foundPartition);
+    if (location === 0) return found.setNotFound(this.#directory.watermarks, index.foundPartition);
     found.read(segments.segmentAt(location), segments.offsetAt(location), keyLength);
     // A stamp above all indexed ones is rare: a plain version under a bare promise, or a flipped bit. A flipped bit
     // would push the clocks of all nodes ahead for good.
@@ -242,8 +242,8 @@ export class Store {
   }
 
   /** Prefetches into the CPU cache what lookups of these hashes will read; with `values`, the values too. Hot path. */
-  warm(hashes: Float64Array, count: number, values: boolean): void {
-    this.#directory.index.warm(hashes, count, values);
+  prefetchKeys(hashes: Float64Array, count: number, values: boolean): void {
+    this.#directory.index.prefetchKeys(hashes, count, values);
   }
 
   /** Whether a record of `bytes` (with header) can be appended now. Tombstones may exceed the memory bound. Hot path. */
@@ -255,7 +255,7 @@ export class Store {
       // The last segment that the table allows is reserved for deletions, since only they can free space then.
       if ((max > 0 && this.accountedBytes + size > max) || !this.#directory.segments.mayGrow) admission = 'memory-full';
     }
-    if (admission !== 'ok') this.#refused = true;
+    if (admission !== 'ok') this.#hasRefusedWrite = true;
     return admission;
   }
 
@@ -335,7 +335,7 @@ export class Store {
     const log = this.#log;
     const expiry = expiryBytes(expiresAtMs);
     const size = recordBytes(keyLength, expiry + valueLength);
-    const offset = log.place(size);
+    const offset = log.reserveRecordSpace(size);
     const segment = log.active;
     const { bytes: own, view } = segment;
     const lsnLow = (log.lastLsn + 1) >>> 0;
@@ -351,9 +351,9 @@ export class Store {
     copyBytes(own, view, keyAt + keyLength + expiry, valueBytes, this.#valueView, valueStart, valueLength);
     const checksum = contentHash(view, offset + 8, offset + size) + recordSalt(segment.generation, offset, lsnLow);
     view.setInt32(offset + 4, checksum | 0, true);
-    const lsn = log.advance(size);
-    if (kind === RecordKind.meta) this.#directory.metas.admit(segment, offset, lsn);
-    else this.#directory.admit(segment, offset, hash);
+    const lsn = log.advancePastRecord(size);
+    if (kind === RecordKind.meta) this.#directory.metas.indexRecord(segment, offset, lsn);
+    else this.#directory.indexIfNewest(segment, offset, hash);
     const { appended } = this;
     appended.segment = segment;
     appended.offset = offset;
@@ -396,7 +396,7 @@ export class Store {
     if (counter <= this.found.counter) throw new Error(`stamp ${counter} is not above ${this.found.counter}`);
     const log = this.#log;
     const size = recordBytes(keyLength, valueLength);
-    const offset = log.place(size);
+    const offset = log.reserveRecordSpace(size);
     const segment = log.active;
     const own = segment.view;
     const lsnLow = (log.lastLsn + 1) >>> 0;
@@ -405,8 +405,8 @@ export class Store {
     writeRecordHeader(own, offset, kind, RECORD_HEADER_BYTES + length, keyLength, counter, node, 0);
     const content = copyHashed(own, offset + 8, view, keyStart, length);
     own.setInt32(offset + 4, (content + recordSalt(segment.generation, offset, lsnLow)) | 0, true);
-    const lsn = log.advance(size);
-    this.#directory.admitNext(segment, offset, size, kind, counter, hash);
+    const lsn = log.advancePastRecord(size);
+    this.#directory.indexNextVersion(segment, offset, size, kind, counter, hash);
     const { appended } = this;
     appended.segment = segment;
     appended.offset = offset;
@@ -422,20 +422,20 @@ export class Store {
     const log = this.#log;
     const length = RECORD_HEADER_BYTES + key.length + head.bytes + operations.length + value.length;
     const size = paddedRecordBytes(length);
-    const offset = log.place(size);
+    const offset = log.reserveRecordSpace(size);
     const segment = log.active;
     const { bytes, view } = segment;
     const lsnLow = (log.lastLsn + 1) >>> 0;
     view.setUint32(offset + size - 4, 0, true);
     view.setUint32(offset, lsnLow, true);
-    const kind = consensusKind(namespace);
+    const kind = paxosRecordKindOf(namespace);
     writeRecordHeader(view, offset, kind, length, key.length, head.acceptedCounter, head.acceptedNode, 0);
     const operationsAt = head.write(view, key.copyTo(bytes, view, offset + RECORD_HEADER_BYTES));
     value.copyTo(bytes, view, operations.copyTo(bytes, view, operationsAt));
     const checksum = contentHash(view, offset + 8, offset + size) + recordSalt(segment.generation, offset, lsnLow);
     view.setInt32(offset + 4, checksum | 0, true);
-    const lsn = log.advance(size);
-    this.#directory.admitFound(segment, offset, hash);
+    const lsn = log.advancePastRecord(size);
+    this.#directory.indexAtFoundSlot(segment, offset, hash);
     const { appended } = this;
     appended.segment = segment;
     appended.offset = offset;
@@ -452,7 +452,7 @@ export class Store {
   ingestRun(run: RecordRun, onRefused: OnRefused): boolean {
     const size = this.#intake.verify(run);
     if (this.#closed || this.#log.admissionForRun(size, this.#intake.largest) !== 'ok') {
-      this.#refused = true;
+      this.#hasRefusedWrite = true;
       return false;
     }
     if (this.#intake.hasCounterEntries) this.entries.checkIncomingRun(run.bytes, run.view, run.start, run.end);
@@ -469,8 +469,8 @@ export class Store {
    * Stores the Paxos state of a key or counter that was transferred from a former replica. Call `admission` first to
    * check for space.
    */
-  takeTransferred(namespace: number, hash: number, key: Uint8Array, state: SerialState): void {
-    this.#serialIntake.takeTransferred(namespace, hash, key, state);
+  storeTransferredState(namespace: number, hash: number, key: Uint8Array, state: SerialState): void {
+    this.#serialIntake.storeTransferredState(namespace, hash, key, state);
   }
 
   /**
@@ -496,10 +496,10 @@ export class Store {
    * `done` is called in a later turn, once the versions are out of the index; until then they can still supersede
    * arriving ones. The records stay in the log until compaction.
    */
-  drop(partition: number, done: () => void): void {
+  dropPartition(partition: number, done: () => void): void {
     const directory = this.#directory;
-    this.entries.open(partition);
-    this.putMeta(dropMetaName(partition), encodeDrop(this.#log.lastLsn));
+    this.entries.startNewGeneration(partition);
+    this.putMeta(dropMetaName(partition), encodeDroppedLsn(this.#log.lastLsn));
     directory.dropped[partition] = this.#log.lastLsn;
     directory.watermarks.forget(partition);
     this.#drops.begin(partition, done);
@@ -525,7 +525,7 @@ export class Store {
   /** Writes and syncs the appended records, after any sync in progress. Call at the end of each event-loop turn. */
   commit(): void {
     const { lastLsn } = this.#log;
-    this.#compactor.keepUp(lastLsn - this.#committedLsn);
+    this.#compactor.compactAfterAppends(lastLsn - this.#committedLsn);
     this.#committedLsn = lastLsn;
     if (this.#files !== undefined) {
       this.#files.writer.commit();
@@ -569,7 +569,7 @@ export class Store {
 
   /** Writes and syncs what is left, then calls `done`. Nothing can be appended from now on. */
   close(done: (error?: Error) => void): void {
-    this.#stop();
+    this.#stopBackgroundWork();
     const files = this.#files;
     if (files === undefined) {
       done();
@@ -583,7 +583,7 @@ export class Store {
     return makeLogFiles(this.#options, recovered, sizes, {
       active: () => this.#log.active,
       expectsSpare: () => this.#files?.sealed.isReclaiming === true || this.#compactor.isBusy,
-      onFatal: (error) => this.#fail(error),
+      onFatal: (error) => this.#stopOnFatalError(error),
       onSpace: () => this.#announceCapacity(),
       onReady: () => {
         this.#log.attachFile();
@@ -593,21 +593,21 @@ export class Store {
   }
 
   #announceCapacity(): void {
-    if (!this.#refused || this.#closed) return;
-    this.#refused = false;
+    if (!this.#hasRefusedWrite || this.#closed) return;
+    this.#hasRefusedWrite = false;
     this.#options.onCapacity();
   }
 
-  #stop(): void {
+  #stopBackgroundWork(): void {
     this.#closed = true;
     this.#scrub.stop();
     this.#compactor.stop();
     this.#drops.stop();
   }
 
-  #fail(error: Error): void {
+  #stopOnFatalError(error: Error): void {
     if (this.#closed) return;
-    this.#stop();
+    this.#stopBackgroundWork();
     this.#files?.writer.stop();
     this.#files?.sealed.close(() => {});
     this.#files?.supply.close(() => {});

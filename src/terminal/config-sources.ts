@@ -37,7 +37,7 @@ export function configSources(
 }
 
 /** Commander argument parser for a repeatable option: appends each value to the previous ones. */
-export function collect(value: string, previous: readonly string[]): readonly string[] {
+export function collectRepeatedOption(value: string, previous: readonly string[]): readonly string[] {
   return [...previous, value];
 }
 

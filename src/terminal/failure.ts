@@ -29,7 +29,7 @@ const unreachableCodes: ReadonlySet<string> = new Set([
   'shutting-down',
 ]);
 
-const hints: Readonly<Record<string, string>> = {
+const hintsByErrorCode: Readonly<Record<string, string>> = {
   'wrong-cluster': 'the URL names nodes of different clusters, or this node moved; check the addresses',
   timeout: 'the cluster may be slow or cut off; try a longer --timeout',
   'not-founded':
@@ -62,7 +62,7 @@ const hintsByOrigin: Readonly<Record<ClusterOrigin, Readonly<Record<'nobody' | '
   },
 };
 
-const dashBefore = 'put -- before a value that begins with a dash, as in: memdb set KEY -- -x';
+const leadingDashHint = 'put -- before a value that begins with a dash, as in: memdb set KEY -- -x';
 
 /** How far a command got before it failed. This determines the exit code and the hint for an error. */
 export interface CommandState {
@@ -94,7 +94,7 @@ export function describeFailure(error: unknown, state: CommandState): Failure {
     const message = error.code === 'commander.help' ? 'name one of these commands' : usageText(error.message);
     // All our options have two dashes, so this is a value, as in `memdb set key -x`.
     const isValue = error.code === 'commander.unknownOption' && /'-[^-]/.test(message);
-    return { code: 'usage', message, exitCode: ExitCode.usage, hint: isValue ? dashBefore : undefined };
+    return { code: 'usage', message, exitCode: ExitCode.usage, hint: isValue ? leadingDashHint : undefined };
   }
   if (error instanceof ConfigError) {
     return { code: 'config-invalid', message: error.message, exitCode: ExitCode.failed, problems: error.problems };
@@ -110,7 +110,7 @@ function describeMemDbError(error: MemDbError, state: CommandState): Failure {
   const { mayWrite, partlyDone } = state;
   // If a node answered that it waits for the initial members, that is a better hint than "unreachable".
   const waits = cause instanceof MemDbError && cause.code === 'not-founded';
-  const hint = waits ? hints['not-founded'] : hintFor(code, state);
+  const hint = waits ? hintsByErrorCode['not-founded'] : hintFor(code, state);
   return {
     code,
     message,
@@ -127,7 +127,7 @@ function hintFor(code: string, { connected, needsAdmin, origin = 'url' }: Comman
   const { nobody, key, admin } = hintsByOrigin[origin];
   if (!connected && unreachableCodes.has(code)) return nobody;
   if (code === 'authentication-failed') return needsAdmin ? admin : key;
-  return code === 'not-permitted' ? admin : hints[code];
+  return code === 'not-permitted' ? admin : hintsByErrorCode[code];
 }
 
 function exitCodeOf(error: MemDbError, mayWrite: boolean): ExitCode {

@@ -29,7 +29,7 @@ export function processIo(): ProcessIo {
     try {
       return readWholeFile(resolve(path));
     } catch (error) {
-      throw unreadable(path, error);
+      throw unreadableFileError(path, error);
     }
   };
   return {
@@ -55,7 +55,7 @@ export function processIo(): ProcessIo {
         yield* path === '-' ? process.stdin : readFileChunks(resolve(path));
       } catch (error) {
         // Only errors of the file arrive here; those of the consumer do not enter the generator.
-        throw unreadable(path, error);
+        throw unreadableFileError(path, error);
       }
     },
     readFile,
@@ -116,14 +116,14 @@ async function readInput(bytesMax: number): Promise<Uint8Array> {
   return Buffer.concat(chunks);
 }
 
-const reasons: Readonly<Record<string, string>> = {
+const reasonByErrorCode: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file',
   EACCES: 'permission denied',
   EISDIR: 'it is a directory',
   ENOTDIR: 'part of the path is not a directory',
 };
 
-function unreadable(path: string, error: unknown): CliError {
-  const reason = reasons[systemErrorCode(error)] ?? messageOf(error);
+function unreadableFileError(path: string, error: unknown): CliError {
+  const reason = reasonByErrorCode[systemErrorCode(error)] ?? messageOf(error);
   return new CliError('file-unreadable', ExitCode.failed, `cannot read ${path}: ${reason}`, error);
 }

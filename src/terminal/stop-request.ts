@@ -5,7 +5,7 @@ import { SystemClock } from '../platform/process/system-time.js';
  * Signals closer together than this count as one. Under `npm start`, Ctrl-C arrives twice: from the terminal, and
  * forwarded by npm.
  */
-const sameRequestMs = 500;
+const duplicateSignalWindowMs = 500;
 
 /** What asked the process to end; `internal` is the process itself. */
 export type StopCause = ProcessSignal | 'internal';
@@ -22,13 +22,13 @@ export class StopRequest {
   readonly #clock: SystemClock = new SystemClock();
   #firstMs: number | undefined;
   #wasRepeated = false;
-  #onAgain: () => void = () => {};
+  #onRepeatedSignal: () => void = () => {};
 
   constructor(signals: readonly ProcessSignal[] = ['SIGTERM', 'SIGINT', 'SIGHUP']) {
     this.requested = new Promise((resolve) => {
       this.#resolve = resolve;
     });
-    this.#disconnect = onSignals(signals, (signal) => this.#received(signal));
+    this.#disconnect = onSignals(signals, (signal) => this.#onStopCause(signal));
   }
 
   /** Requests the stop from inside the process. */
@@ -37,8 +37,8 @@ export class StopRequest {
   }
 
   /** Calls `callback` for each stop signal after the first, and at once if a second one has already arrived. */
-  onAgain(callback: () => void): void {
-    this.#onAgain = callback;
+  onRepeatedSignal(callback: () => void): void {
+    this.#onRepeatedSignal = callback;
     if (this.#wasRepeated) callback();
   }
 
@@ -46,14 +46,14 @@ export class StopRequest {
     this.#disconnect();
   }
 
-  #received(cause: StopCause): void {
+  #onStopCause(cause: StopCause): void {
     const nowMs = this.#clock.monotonicMs();
     if (this.#firstMs === undefined) {
       this.#firstMs = nowMs;
       this.#resolve(cause);
-    } else if (nowMs - this.#firstMs >= sameRequestMs) {
+    } else if (nowMs - this.#firstMs >= duplicateSignalWindowMs) {
       this.#wasRepeated = true;
-      this.#onAgain();
+      this.#onRepeatedSignal();
     }
   }
 }

@@ -14,12 +14,12 @@ import {
   LOG_WALK_BYTES,
   type WatchLimits,
 } from '../model/limits.js';
-import { ENTRY_ID_BYTES, isData, namespaceOf, RecordKind } from '../model/record.js';
+import { ENTRY_ID_BYTES, isReplicatedKind, namespaceOf, RecordKind } from '../model/record.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import type { LogCursor } from '../storage/log/log-cursor.js';
 import type { Store } from '../storage/store.js';
-import { KeptDeletions } from './kept-deletions.js';
+import { TombstoneRetention } from './kept-deletions.js';
 import { PrefixSet } from './prefix-set.js';
 
 export interface LogPagesOptions {
@@ -31,7 +31,7 @@ export interface LogPagesOptions {
 }
 
 /** A scan of the log for the keys that match one request's prefixes. */
-class Walk {
+class PrefixLogScan {
   readonly cursor: LogCursor;
   /** Length of the key or counter name at the cursor. */
   nameLength = 0;
@@ -62,7 +62,7 @@ class Walk {
       this.#recordsLeft--;
       this.#bytes += cursor.bytes;
       // A mere promise counts too, because it takes over the plain version, whose record compaction then drops.
-      if (!isData(kind) || (namespaceOf(kind) === Namespace.key) !== (namespace === Namespace.key)) continue;
+      if (!isReplicatedKind(kind) || (namespaceOf(kind) === Namespace.key) !== (namespace === Namespace.key)) continue;
       this.nameLength = cursor.keyLength - (kind === RecordKind.counterEntry ? ENTRY_ID_BYTES : 0);
       if (this.#prefixes.matches(cursor.segment.bytes, cursor.keyStart, this.nameLength)) return true;
     }
@@ -74,7 +74,7 @@ class Walk {
 interface LongPoll {
   readonly requester: object;
   readonly namespace: number;
-  readonly walk: Walk;
+  readonly walk: PrefixLogScan;
   readonly untilMs: number;
   readonly done: (body: Uint8Array) => void;
 }
@@ -88,7 +88,7 @@ const NO_BYTES = new Uint8Array(0);
  */
 export class LogPages {
   readonly #options: LogPagesOptions;
-  readonly #deletions: KeptDeletions;
+  readonly #deletions: TombstoneRetention;
   /** Cached log cursors at the ends of recently served pages, by LSN. They save rescanning a segment from its start. */
   readonly #cursors: Map<number, LogCursor> = new Map();
   #waiting: LongPoll[] = [];
@@ -98,38 +98,38 @@ export class LogPages {
 
   constructor(options: LogPagesOptions) {
     this.#options = options;
-    this.#deletions = new KeptDeletions(options.store, options.limits.deletionsKeptMs);
+    this.#deletions = new TombstoneRetention(options.store, options.limits.deletionsKeptMs);
   }
 
   /**
    * Answers a query or long poll for the keys changed in this log, by calling `done` with the reply's body now or
    * later. `requester` identifies the connection.
    */
-  answer(requester: object, request: LogNamesRequest, done: (body: Uint8Array) => void): void {
+  answerChangedKeysQuery(requester: object, request: LogNamesRequest, done: (body: Uint8Array) => void): void {
     const { turn, timers, limits } = this.#options;
     const { namespace } = request;
-    if (namespace === Namespace.key) this.#deletions.onFollowed(turn.nowMs);
+    if (namespace === Namespace.key) this.#deletions.onLogReadByWatcher(turn.nowMs);
     this.#timer ??= timers.start(SWEEP_MS, this.#sweep);
-    const walk = new Walk(request, this.#cursorAt(request.afterLsn), limits.walkRecords);
+    const walk = new PrefixLogScan(request, this.#cursorAt(request.afterLsn), limits.walkRecords);
     if (!request.waits) {
       this.#makePage(walk, namespace, done);
       return;
     }
-    this.#answerWaiting((earlier) => earlier.requester === requester && earlier.namespace === namespace);
+    this.#answerLongPolls((earlier) => earlier.requester === requester && earlier.namespace === namespace);
     if (walk.next() || walk.isBudgetSpent) done(NO_BYTES);
     else this.#waiting.push({ requester, namespace, walk, untilMs: turn.nowMs + LOG_LONG_POLL_MS, done });
   }
 
   /** Answers the long polls that new log records match. */
   onDurable(): void {
-    if (this.#waiting.length !== 0) this.#answerWaiting(({ walk }) => walk.next() || walk.isBudgetSpent);
+    if (this.#waiting.length !== 0) this.#answerLongPolls(({ walk }) => walk.next() || walk.isBudgetSpent);
   }
 
   stop(): void {
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
   }
 
-  #makePage(walk: Walk, namespace: number, done: (body: Uint8Array) => void): void {
+  #makePage(walk: PrefixLogScan, namespace: number, done: (body: Uint8Array) => void): void {
     const { store } = this.#options;
     const { cursor } = walk;
     const out = new OutgoingBuffer();
@@ -178,7 +178,7 @@ export class LogPages {
     return isNear ? kept.copy() : store.logCursor(Math.min(afterLsn, store.lastLsn));
   }
 
-  #answerWaiting(isDue: (waiting: LongPoll) => boolean): void {
+  #answerLongPolls(isDue: (waiting: LongPoll) => boolean): void {
     const due = this.#waiting.filter(isDue);
     if (due.length !== 0) this.#waiting = this.#waiting.filter((waiting) => !due.includes(waiting));
     for (const { done } of due) done(NO_BYTES);
@@ -187,7 +187,7 @@ export class LogPages {
   readonly #sweep = (): void => {
     const { turn, timers } = this.#options;
     const { nowMs } = turn;
-    this.#answerWaiting(({ untilMs }) => untilMs <= nowMs);
+    this.#answerLongPolls(({ untilMs }) => untilMs <= nowMs);
     for (const [lsn, { segment }] of this.#cursors) if (segment.retired) this.#cursors.delete(lsn);
     const isActive = this.#deletions.tick(nowMs) || this.#waiting.length !== 0;
     if (!isActive) this.#cursors.clear();

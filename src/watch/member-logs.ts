@@ -56,7 +56,7 @@ export class MemberLogs {
   }
 
   /** A connected member whose release does not support watches; undefined if there is none. */
-  get olderMember(): number | undefined {
+  get memberWithoutWatchSupport(): number | undefined {
     return this.#options.links.find((link) => link?.isUp === true && (link.features & Feature.watch) === 0)?.number;
   }
 
@@ -98,7 +98,7 @@ export class MemberLogs {
   }
 
   /** Calls `wake` whenever one of the logs has a matching record, or its long poll times out (`LOG_LONG_POLL_MS`). */
-  wait({ namespace, prefixes, members, after }: LogsRequest, wake: () => void): void {
+  longPollLogs({ namespace, prefixes, members, after }: LogsRequest, wake: () => void): void {
     for (const [index, member] of members.entries()) {
       this.#query(member, { namespace, prefixes, afterLsn: after[index], waits: true }, wake);
     }
@@ -129,7 +129,7 @@ export class MemberLogs {
     const { waits } = request;
     if (this.#late.has(member)) return false;
     if (member === self) {
-      pages.answer(this, request, (body) =>
+      pages.answerChangedKeysQuery(this, request, (body) =>
         done(waits ? undefined : decodeLogNames(body, viewOf(body), 0, body.length)),
       );
       return true;

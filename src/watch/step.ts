@@ -1,6 +1,6 @@
 import { byteText, type LogNames, OutgoingBuffer } from '@memdb/protocol';
-import { WATCH_READS_FIRST, WATCH_READS_WAVE, WATCH_STEP_BYTES } from '../model/limits.js';
-import type { ListedPage, NameRead, WatchReads } from './watch-reads.js';
+import { WATCH_CONCURRENT_READS_INITIAL, WATCH_CONCURRENT_READS_MAX, WATCH_STEP_BYTES } from '../model/limits.js';
+import type { KeyNamePage, WatchedKeyRead, WatchReads } from './watch-reads.js';
 import { LISTING_DONE, type Positions, UNKNOWN_POSITION } from './watch-tokens.js';
 import type { Watcher } from './watcher.js';
 
@@ -12,7 +12,7 @@ interface LsnRange {
 }
 
 /** A key that at least one member's log reported as changed, or that the initial scan found. */
-interface ChangedKey extends NameRead {
+interface ChangedKey extends WatchedKeyRead {
   readonly places: LsnRange[];
   /** The groups of watchers whose prefix matches this key. */
   readonly groups: readonly PrefixGroup[];
@@ -27,20 +27,20 @@ interface PrefixGroup {
 }
 
 /** What one watcher gets from one step (one round of polling the logs and reading the changed keys). */
-export type Outcome =
+export type WatcherOutcome =
   /** The watcher may have missed changes, and continues from the current ends of the members' logs. */
   | { readonly kind: 'gap'; readonly positions: Positions }
   | {
       readonly kind: 'changes';
       readonly positions: Positions;
-      readonly versions: readonly NameRead[];
+      readonly versions: readonly WatchedKeyRead[];
       /** Whether the watcher is blocked because a changed key could not be read at quorum. */
       readonly isStuck: boolean;
       /** Whether the watcher has caught up with the end of every member's log that answered. */
       readonly isAtEnd: boolean;
     };
 
-const WAVE_GROWTH = 8;
+const READ_BATCH_GROWTH_FACTOR = 8;
 
 /**
  * One round of serving all waiting watchers. Each member's log supplies a page of changed keys, each key is read once
@@ -50,12 +50,12 @@ const WAVE_GROWTH = 8;
  * Invariants (docs/design/watch.md#positions): a position passes a record only with a version that was read after the
  * page of that record was made. Every read begins after the request that it answers has arrived.
  */
-export class Step {
+export class WatchStep {
   /** The key versions that were read for the watchers, encoded as in watch replies. */
   readonly versions: OutgoingBuffer = new OutgoingBuffer();
   readonly #after: Positions;
   readonly #logs: readonly (LogNames | undefined)[];
-  readonly #pages: readonly (ListedPage | undefined)[];
+  readonly #pages: readonly (KeyNamePage | undefined)[];
   readonly #groups: Map<string, PrefixGroup> = new Map();
   readonly #prefixLengths: readonly number[];
   readonly #names: Map<string, ChangedKey> = new Map();
@@ -70,7 +70,7 @@ export class Step {
     watchers: readonly Watcher[],
     after: Positions,
     logs: readonly (LogNames | undefined)[],
-    listed: ListedPage | undefined,
+    listed: KeyNamePage | undefined,
   ) {
     this.#after = after;
     this.#logs = logs;
@@ -78,18 +78,19 @@ export class Step {
     const followers = watchers.filter((watcher) => this.#resumePositions(watcher) !== undefined);
     for (const watcher of followers) this.#addToGroup(watcher);
     this.#prefixLengths = [...new Set(followers.map(({ prefix }) => prefix.length))];
-    const named = this.#pages.map((page, log) => (page === undefined ? [] : this.#gather(page, log)));
+    const named = this.#pages.map((page, log) => (page === undefined ? [] : this.#collectUndeliveredKeys(page, log)));
     // Keys are queued from the logs in turn, so that every position moves even if not all keys are read.
     const longest = Math.max(...named.map(({ length }) => length));
-    for (let rank = 0; rank < longest; rank++) for (const names of named) this.#enqueue(names[rank]);
-    for (const { request } of followers) for (const key of request.due) this.#enqueue(this.#nameOf(byteText(key)));
+    for (let rank = 0; rank < longest; rank++) for (const names of named) this.#enqueueKeyForReading(names[rank]);
+    for (const { request } of followers)
+      for (const key of request.due) this.#enqueueKeyForReading(this.#getOrAddChangedKey(byteText(key)));
   }
 
   /**
    * Reads the changed keys at quorum, up to `keysMax` keys or a byte limit. Batches start small, since values may be
    * long.
    */
-  read(reads: WatchReads, namespace: number, keysMax: number, done: (count: number) => void): void {
+  readChangedKeys(reads: WatchReads, namespace: number, keysMax: number, done: (count: number) => void): void {
     let count = 0;
     const wave = (most: number): void => {
       const bytes = this.versions.end;
@@ -101,17 +102,19 @@ export class Step {
       }
       const names = this.#queue.slice(count, count + size);
       count += size;
-      reads.read(namespace, names, this.versions, () => wave(Math.min(most * WAVE_GROWTH, WATCH_READS_WAVE)));
+      reads.read(namespace, names, this.versions, () =>
+        wave(Math.min(most * READ_BATCH_GROWTH_FACTOR, WATCH_CONCURRENT_READS_MAX)),
+      );
     };
-    wave(WATCH_READS_FIRST);
+    wave(WATCH_CONCURRENT_READS_INITIAL);
   }
 
   /**
    * The changes or gap to report to a watcher, and its new log positions. Valid only after the changed keys were read.
    */
-  outcomeOf(watcher: Watcher): Outcome {
+  outcomeOf(watcher: Watcher): WatcherOutcome {
     const from = this.#resumePositions(watcher);
-    if (from === undefined) return { kind: 'gap', positions: this.#ends(watcher) };
+    if (from === undefined) return { kind: 'gap', positions: this.#freshStartPositions(watcher) };
     const to = from.map((position, log) => Math.max(position, this.#pageFor(from, log)?.reachLsn ?? 0));
     const { names } = this.#groups.get(watcher.prefix) as PrefixGroup;
     let isStuck = watcher.isListing && this.#pages[this.#logs.length] === undefined;
@@ -125,10 +128,10 @@ export class Step {
         isStuck ||= hasFailed;
       }
     }
-    const versions = names.filter(({ end, places }) => end !== 0 && isBetween(places, from, to));
+    const versions = names.filter(({ end, places }) => end !== 0 && hasRecordBetween(places, from, to));
     for (const key of watcher.request.due) {
-      const name = this.#nameOf(byteText(key));
-      if (name.end !== 0 && !(name.name.startsWith(watcher.prefix) && isBetween(name.places, from, to)))
+      const name = this.#getOrAddChangedKey(byteText(key));
+      if (name.end !== 0 && !(name.name.startsWith(watcher.prefix) && hasRecordBetween(name.places, from, to)))
         versions.push(name);
     }
     const isAtEnd = to.every(
@@ -153,13 +156,13 @@ export class Step {
    * Positions for a watcher that starts afresh: the end of each log that answered, and the start of the initial key
    * scan (or its end, for a new watch "from now").
    */
-  #ends({ positions, request }: Watcher): Positions {
+  #freshStartPositions({ positions, request }: Watcher): Positions {
     const ends = this.#logs.map((page, log) => page?.endLsn ?? positions?.[log] ?? UNKNOWN_POSITION);
     return [...ends, request.isFromNow && request.token.length === 0 ? LISTING_DONE : 0];
   }
 
   /** The page of changes from one log; undefined if it begins beyond the watcher's position and would skip records. */
-  #pageFor(positions: Positions, log: number): ListedPage | undefined {
+  #pageFor(positions: Positions, log: number): KeyNamePage | undefined {
     return positions[log] >= this.#after[log] ? this.#pages[log] : undefined;
   }
 
@@ -172,10 +175,10 @@ export class Step {
   }
 
   /** Returns the keys in a log's page that some watcher has not received yet, in the order of their first records. */
-  #gather({ names, lsns }: ListedPage, log: number): ChangedKey[] {
+  #collectUndeliveredKeys({ names, lsns }: KeyNamePage, log: number): ChangedKey[] {
     const named: ChangedKey[] = [];
     for (let index = 0; index < names.length; index++) {
-      const name = this.#nameOf(names[index]);
+      const name = this.#getOrAddChangedKey(names[index]);
       const place = name.places.at(-1);
       if (place?.log === log) place.last = lsns[index];
       else {
@@ -188,7 +191,7 @@ export class Step {
     );
   }
 
-  #nameOf(text: string): ChangedKey {
+  #getOrAddChangedKey(text: string): ChangedKey {
     const known = this.#names.get(text);
     if (known !== undefined) return known;
     const groups: PrefixGroup[] = [];
@@ -201,7 +204,7 @@ export class Step {
     return name;
   }
 
-  #enqueue(name: ChangedKey | undefined): void {
+  #enqueueKeyForReading(name: ChangedKey | undefined): void {
     if (name === undefined || name.isQueued) return;
     name.isQueued = true;
     this.#queue.push(name);
@@ -210,6 +213,6 @@ export class Step {
 }
 
 /** Whether advancing a watcher's log positions from `from` to `to` may pass one of a key's records (`places`). */
-function isBetween(places: readonly LsnRange[], from: Positions, to: Positions): boolean {
+function hasRecordBetween(places: readonly LsnRange[], from: Positions, to: Positions): boolean {
   return places.some(({ log, first, last }) => last > from[log] && first <= to[log] && to[log] > from[log]);
 }

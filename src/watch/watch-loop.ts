@@ -13,8 +13,8 @@ import type { Turn } from '../ports/turn.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
 import type { LogsRequest, MemberLogs } from './member-logs.js';
 import { commonPrefix, coveringPrefixes } from './prefix-set.js';
-import { Step } from './step.js';
-import type { ListedPage, WatchReads } from './watch-reads.js';
+import { WatchStep } from './step.js';
+import type { KeyNamePage, WatchReads } from './watch-reads.js';
 import type { WatchReplies } from './watch-replies.js';
 import { LISTING_DONE, type Positions } from './watch-tokens.js';
 import type { Watcher } from './watcher.js';
@@ -38,7 +38,7 @@ export class WatchLoop {
   readonly #options: WatchLoopOptions;
   readonly #namespace: number;
   /** Sequence number of the latest step (round of polling the logs). Callbacks of earlier steps are ignored. */
-  #number = 0;
+  #stepNumber = 0;
   #isStepping = false;
   /** Whether another step (round of polling the logs) should follow the one in progress. */
   #isStepRequested = false;
@@ -57,7 +57,7 @@ export class WatchLoop {
   }
 
   add(watcher: Watcher): void {
-    watcher.servedAt = this.#number;
+    watcher.servedAt = this.#stepNumber;
     this.waiting.add(watcher);
     this.#scheduleStep();
   }
@@ -72,7 +72,7 @@ export class WatchLoop {
       if (!isOver && !(watcher.hasStepped && watcher.untilMs <= nowMs)) continue;
       this.waiting.delete(watcher);
       if (watcher.hasStepped) answers.sendVersions(watcher);
-      else answers.fail(watcher, TOO_FEW_LOGS);
+      else answers.fail(watcher, TOO_FEW_NODES_ANSWER);
     }
     if (this.waiting.size !== 0 && nowMs - this.#endedMs >= WATCH_IDLE_MS) this.#scheduleStep();
   }
@@ -81,7 +81,7 @@ export class WatchLoop {
   clear(): Watcher[] {
     const watchers = [...this.waiting];
     this.waiting.clear();
-    this.#number++;
+    this.#stepNumber++;
     this.#isStepping = false;
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
     this.#timer = undefined;
@@ -94,32 +94,33 @@ export class WatchLoop {
     if (this.#isStepping) return;
     this.#timer ??= timers.start(Math.max(0, this.#pausedUntilMs - turn.nowMs), () => {
       this.#timer = undefined;
-      if (this.waiting.size !== 0) this.#step([...this.waiting]);
+      if (this.waiting.size !== 0) this.#runStep([...this.waiting]);
     });
   }
 
-  #step(watchers: readonly Watcher[]): void {
+  #runStep(watchers: readonly Watcher[]): void {
     const { logs, reads, limits, keysRead } = this.#options;
-    const number = ++this.#number;
+    const number = ++this.#stepNumber;
     this.#isStepping = true;
     this.#isStepRequested = false;
     // Watchers that are far behind and those that are not take turns.
     const first = this.#hasLaggingWatchers ? longestWaiting(watchers) : undefined;
     if (first !== undefined) first.servedAt = number;
-    const request = this.#requestOf(watchers, first?.positions);
-    const onPages = (pages: readonly (LogNames | undefined)[], listed: ListedPage | undefined): void => {
-      if (number !== this.#number) return;
-      const step = new Step(watchers, request.after, pages, listed);
-      step.read(reads, this.#namespace, limits.stepKeys, (count) => {
+    const request = this.#buildLogsRequest(watchers, first?.positions);
+    const onPages = (pages: readonly (LogNames | undefined)[], listed: KeyNamePage | undefined): void => {
+      if (number !== this.#stepNumber) return;
+      const step = new WatchStep(watchers, request.after, pages, listed);
+      step.readChangedKeys(reads, this.#namespace, limits.stepKeys, (count) => {
         keysRead.value += count;
-        if (number === this.#number) this.#answer(watchers, step, pages, first === undefined);
+        if (number === this.#stepNumber) this.#answerWatchers(watchers, step, pages, first === undefined);
       });
     };
     logs.pages(request, (pages) => {
-      if (number !== this.#number) return;
+      if (number !== this.#stepNumber) return;
       const listedFrom = request.after[pages.length];
       // Without a majority of logs this node may be cut off, and its watchers would silently miss changes.
-      if (2 * pages.filter((page) => page !== undefined).length <= pages.length) this.#refuse(watchers);
+      if (2 * pages.filter((page) => page !== undefined).length <= pages.length)
+        this.#failWatchersWithoutLogMajority(watchers);
       else if (listedFrom === LISTING_DONE) onPages(pages, undefined);
       else {
         const prefix = commonPrefix(watchers.map((watcher) => watcher.prefix));
@@ -132,7 +133,7 @@ export class WatchLoop {
    * Builds the log query for these watchers, starting at `from` or else at their lowest positions. If no watcher has a
    * position, the logs only report where they end.
    */
-  #requestOf(watchers: readonly Watcher[], from?: Positions): LogsRequest {
+  #buildLogsRequest(watchers: readonly Watcher[], from?: Positions): LogsRequest {
     const { members } = this.#options.answers.tokens;
     const lowest = Array.from({ length: members.length + 1 }, () => LISTING_DONE);
     for (const { positions = [] } of watchers) {
@@ -142,7 +143,12 @@ export class WatchLoop {
     return { namespace: this.#namespace, members, prefixes, after: from ?? lowest };
   }
 
-  #answer(watchers: readonly Watcher[], step: Step, pages: readonly unknown[], isFromLowest: boolean): void {
+  #answerWatchers(
+    watchers: readonly Watcher[],
+    step: WatchStep,
+    pages: readonly unknown[],
+    isFromLowest: boolean,
+  ): void {
     const { answers } = this.#options;
     let bytes = 0;
     let replies = 0;
@@ -156,7 +162,7 @@ export class WatchLoop {
       const outcome = step.outcomeOf(watcher);
       const wasListing = watcher.isListing;
       if (outcome.positions.some((position, log) => position !== watcher.positions?.[log]))
-        watcher.servedAt = this.#number;
+        watcher.servedAt = this.#stepNumber;
       watcher.positions = outcome.positions;
       watcher.hasStepped = true;
       if (outcome.kind === 'gap') answers.sendStartOrGap(watcher);
@@ -172,30 +178,31 @@ export class WatchLoop {
     }
     this.#hasLaggingWatchers = isFromLowest && !isAtEnd;
     const pauseMs = watchers.length * WATCH_PAUSE_MS_PER_WATCHER + replies * WATCH_PAUSE_MS_PER_REPLY;
-    this.#end(WATCH_PAUSE_MS + (isAtEnd ? pauseMs : 0));
+    this.#finishStep(WATCH_PAUSE_MS + (isAtEnd ? pauseMs : 0));
     if (this.waiting.size === 0) return;
     if (!isAtEnd || this.#isStepRequested) this.#scheduleStep();
-    else this.#wait(pages);
+    else this.#longPollLogs(pages);
   }
 
   /** Long-polls the members' logs that answered the last query, and resumes the loop once one has a matching record. */
-  #wait(pages: readonly unknown[]): void {
-    const number = this.#number;
-    const { namespace, prefixes, members, after } = this.#requestOf([...this.waiting]);
+  #longPollLogs(pages: readonly unknown[]): void {
+    const number = this.#stepNumber;
+    const { namespace, prefixes, members, after } = this.#buildLogsRequest([...this.waiting]);
     const hasAnswered = (_: number, log: number): boolean => pages[log] !== undefined;
     const request = { namespace, prefixes, members: members.filter(hasAnswered), after: after.filter(hasAnswered) };
-    this.#options.logs.wait(request, () => {
-      if (number === this.#number) this.#scheduleStep();
+    this.#options.logs.longPollLogs(request, () => {
+      if (number === this.#stepNumber) this.#scheduleStep();
     });
   }
 
-  #refuse(watchers: readonly Watcher[]): void {
-    for (const watcher of watchers) if (this.waiting.delete(watcher)) this.#options.answers.fail(watcher, TOO_FEW_LOGS);
-    this.#end(WATCH_PAUSE_MS);
+  #failWatchersWithoutLogMajority(watchers: readonly Watcher[]): void {
+    for (const watcher of watchers)
+      if (this.waiting.delete(watcher)) this.#options.answers.fail(watcher, TOO_FEW_NODES_ANSWER);
+    this.#finishStep(WATCH_PAUSE_MS);
     if (this.waiting.size !== 0) this.#scheduleStep();
   }
 
-  #end(pauseMs: number): void {
+  #finishStep(pauseMs: number): void {
     this.#isStepping = false;
     this.#endedMs = this.#options.turn.nowMs;
     this.#pausedUntilMs = this.#endedMs + pauseMs;
@@ -206,7 +213,7 @@ function longestWaiting(watchers: readonly Watcher[]): Watcher {
   return watchers.reduce((longest, watcher) => (watcher.servedAt < longest.servedAt ? watcher : longest));
 }
 
-const TOO_FEW_LOGS: ReplyError = refusal(
+const TOO_FEW_NODES_ANSWER: ReplyError = refusal(
   'unavailable',
   'half of the nodes or more do not answer this one, so it cannot report what has changed; the watch resumes once they do',
 );

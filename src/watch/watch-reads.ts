@@ -1,7 +1,7 @@
 import type { OutgoingBuffer } from '@memdb/protocol';
 
 /** A page of key names, from a log or from the listing (the initial scan of existing keys). */
-export interface ListedPage {
+export interface KeyNamePage {
   readonly names: readonly string[];
   /** For each key in the page, its LSN in the log, or its position in the initial scan. */
   readonly lsns: readonly number[];
@@ -9,7 +9,7 @@ export interface ListedPage {
 }
 
 /** A key that is read for watchers, and the result. */
-export interface NameRead {
+export interface WatchedKeyRead {
   /** The key as a string with one character per byte. */
   readonly name: string;
   /**
@@ -26,7 +26,7 @@ export interface NameRead {
  */
 export interface WatchReads {
   /** Reads keys at quorum, and appends their encoded versions to `out`. Some are left out if `out` grows too long. */
-  read(namespace: number, names: readonly NameRead[], out: OutgoingBuffer, done: () => void): void;
+  read(namespace: number, names: readonly WatchedKeyRead[], out: OutgoingBuffer, done: () => void): void;
   /** Lists the next keys with a prefix after a position; the page is undefined if no quorum answered. */
-  list(namespace: number, prefix: string, after: number, done: (page: ListedPage | undefined) => void): void;
+  list(namespace: number, prefix: string, after: number, done: (page: KeyNamePage | undefined) => void): void;
 }

@@ -9,7 +9,7 @@ import {
 import type { Counter } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyError } from '../replies/replies.js';
-import type { NameRead } from './watch-reads.js';
+import type { WatchedKeyRead } from './watch-reads.js';
 import type { WatchTokens } from './watch-tokens.js';
 import type { Watcher } from './watcher.js';
 
@@ -41,7 +41,7 @@ export class WatchReplies {
   }
 
   /** Sends a watcher the given key versions, whose encoded bytes are in `read`, and returns their total size. */
-  sendVersions(watcher: Watcher, versions: readonly NameRead[] = [], read?: OutgoingBuffer): number {
+  sendVersions(watcher: Watcher, versions: readonly WatchedKeyRead[] = [], read?: OutgoingBuffer): number {
     const bytes = versions.reduce((sum, { start, end }) => sum + end - start, 0);
     let at = this.#writeHead(watcher, false, bytes);
     if (at === undefined || read === undefined) return 0;

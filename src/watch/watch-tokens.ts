@@ -15,23 +15,25 @@ export const LISTING_DONE: number = Number.MAX_SAFE_INTEGER;
  */
 export const UNKNOWN_POSITION: number = Number.MAX_SAFE_INTEGER;
 
-const FORMAT = 1;
+const TOKEN_FORMAT_VERSION = 1;
 /**
  * Size of a watch token's header: format (1 byte), padding (1), number of positions (2), hash of the watch's scope (8).
  */
-const FIXED_BYTES = 12;
+const TOKEN_HEADER_BYTES = 12;
 
 /** Whether the bytes are a well-formed watch resume token, from this or any other cluster. */
 export function isToken(token: Uint8Array): boolean {
-  if (token.length < FIXED_BYTES || token[0] !== FORMAT) return false;
+  if (token.length < TOKEN_HEADER_BYTES || token[0] !== TOKEN_FORMAT_VERSION) return false;
   const view = viewOf(token);
-  if (token.length !== FIXED_BYTES + 8 * view.getUint16(2, true)) return false;
+  if (token.length !== TOKEN_HEADER_BYTES + 8 * view.getUint16(2, true)) return false;
   return positionsIn(token).every(Number.isSafeInteger);
 }
 
 function positionsIn(token: Uint8Array): number[] {
   const view = viewOf(token);
-  return Array.from({ length: view.getUint16(2, true) }, (_, index) => readCounter(view, FIXED_BYTES + 8 * index));
+  return Array.from({ length: view.getUint16(2, true) }, (_, index) =>
+    readCounter(view, TOKEN_HEADER_BYTES + 8 * index),
+  );
 }
 
 /**
@@ -62,23 +64,23 @@ export class WatchTokens {
    */
   positionsOf(request: WatchRequest): Positions | undefined {
     const { token } = request;
-    if (token.length !== FIXED_BYTES + 8 * (this.members.length + 1)) return undefined;
+    if (token.length !== TOKEN_HEADER_BYTES + 8 * (this.members.length + 1)) return undefined;
     const view = viewOf(token);
-    const fits = this.#hashesOf(request).every((hash, index) => hash === view.getUint32(4 + 4 * index, true));
+    const fits = this.#scopeHashesOf(request).every((hash, index) => hash === view.getUint32(4 + 4 * index, true));
     return fits ? positionsIn(token) : undefined;
   }
 
   tokenOf(request: WatchRequest, positions: Positions): Uint8Array {
-    const token = new Uint8Array(FIXED_BYTES + 8 * positions.length);
+    const token = new Uint8Array(TOKEN_HEADER_BYTES + 8 * positions.length);
     const view = viewOf(token);
-    view.setUint8(0, FORMAT);
+    view.setUint8(0, TOKEN_FORMAT_VERSION);
     view.setUint16(2, positions.length, true);
-    for (const [index, hash] of this.#hashesOf(request).entries()) view.setUint32(4 + 4 * index, hash, true);
-    for (const [index, position] of positions.entries()) writeCounter(view, FIXED_BYTES + 8 * index, position);
+    for (const [index, hash] of this.#scopeHashesOf(request).entries()) view.setUint32(4 + 4 * index, hash, true);
+    for (const [index, position] of positions.entries()) writeCounter(view, TOKEN_HEADER_BYTES + 8 * index, position);
     return token;
   }
 
-  #hashesOf({ prefix, namespace }: WatchRequest): number[] {
+  #scopeHashesOf({ prefix, namespace }: WatchRequest): number[] {
     const view = viewOf(prefix);
     return this.#seeds.map((seed) => keyHash(prefix, view, 0, prefix.length, seed + namespace));
   }

@@ -73,8 +73,8 @@ export class Watches {
     }
     watcher.untilMs = turn.nowMs + request.waitMs;
     watcher.deadlineMs = deadlineMs;
-    this.#bytes += bytesOf(watcher);
-    this.#add(watcher);
+    this.#bytes += estimatedMemoryOf(watcher);
+    this.#assignWatcherToLoop(watcher);
     this.#timer ??= timers.start(WATCH_SWEEP_MS, this.#sweep);
   }
 
@@ -83,7 +83,7 @@ export class Watches {
     const tokens = new WatchTokens(topology);
     if (tokens.isSameAs(this.#answers.tokens)) return;
     this.#answers.tokens = tokens;
-    for (const watcher of this.#loops.flatMap((loop) => loop.clear())) this.#add(watcher);
+    for (const watcher of this.#loops.flatMap((loop) => loop.clear())) this.#assignWatcherToLoop(watcher);
   }
 
   /** Fails all watchers when the node stops. Their clients resume at another node. */
@@ -97,7 +97,7 @@ export class Watches {
     this.pages.stop();
   }
 
-  #add(watcher: Watcher): void {
+  #assignWatcherToLoop(watcher: Watcher): void {
     watcher.positions = this.#answers.tokens.positionsOf(watcher.request);
     watcher.hasStepped = false;
     this.#loops[2 * watcher.request.namespace + Number(watcher.isListing)].add(watcher);
@@ -106,8 +106,8 @@ export class Watches {
   #refusalOf({ request }: Watcher): ReplyError | undefined {
     if (request.token.length !== 0 && !isToken(request.token)) return BAD_TOKEN;
     if (request.prefix.length > KEY_BYTES_HARD_MAX) return PREFIX_TOO_LONG;
-    if (this.#bytes > WATCHERS_BYTES_MAX) return TOO_MANY;
-    const older = this.logs.olderMember;
+    if (this.#bytes > WATCHERS_BYTES_MAX) return TOO_MANY_WATCHES;
+    const older = this.logs.memberWithoutWatchSupport;
     if (older === undefined) return undefined;
     return refusal(
       'not-supported',
@@ -120,13 +120,13 @@ export class Watches {
     this.#bytes = 0;
     for (const loop of this.#loops) {
       loop.sweep(turn.nowMs);
-      for (const watcher of loop.waiting) this.#bytes += bytesOf(watcher);
+      for (const watcher of loop.waiting) this.#bytes += estimatedMemoryOf(watcher);
     }
     this.#timer = this.waiting === 0 ? undefined : timers.start(WATCH_SWEEP_MS, this.#sweep);
   };
 }
 
-function bytesOf({ request: { prefix, token, due } }: Watcher): number {
+function estimatedMemoryOf({ request: { prefix, token, due } }: Watcher): number {
   return due.reduce((sum, key) => sum + DUE_KEY_BYTES + key.length, WATCHER_BYTES + 2 * (prefix.length + token.length));
 }
 
@@ -138,4 +138,4 @@ const PREFIX_TOO_LONG: ReplyError = refusal(
   'key-too-large',
   `a prefix has at most ${KEY_BYTES_HARD_MAX} bytes, as a key`,
 );
-const TOO_MANY: ReplyError = refusal('overloaded', 'too many watches wait at this node; try another one');
+const TOO_MANY_WATCHES: ReplyError = refusal('overloaded', 'too many watches wait at this node; try another one');

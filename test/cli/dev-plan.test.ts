@@ -3,12 +3,12 @@ import { formatClusterFile, parseClusterFile } from '../../src/cli/cluster/clust
 import {
   nodeConfigText,
   nodeEnvironment,
+  planFromClusterFile,
   planNodes,
-  planOfRunning,
   redisUrlFor,
   urlFor,
 } from '../../src/cli/dev/dev-plan.js';
-import { commandName, servingText, withoutRedisText } from '../../src/cli/dev/dev-text.js';
+import { clusterReadyMessage, commandName, noRedisPortMessage } from '../../src/cli/dev/dev-text.js';
 import { KeyRing } from '../../src/config/key-ring.js';
 import { loadConfig } from '../../src/config/load-config.js';
 import type { CliIo } from '../../src/terminal/cli-io.js';
@@ -37,7 +37,7 @@ test("a node's Redis port is 200 above its data port, if that port exists", (t) 
   const keys = new KeyRing([{ id: 'app', role: 'client', secret: new Uint8Array(32) }]);
   t.regex(redisUrlFor(keys, plans) ?? '', /^redis:\/\/app:[\w-]{43}@127\.0\.0\.1:65534$/);
   t.is(redisUrlFor(keys, plans.slice(2)), null);
-  t.deepEqual(plans.slice(2).map(withoutRedisText), [
+  t.deepEqual(plans.slice(2).map(noRedisPortMessage), [
     'memdb: clients of Redis cannot connect to node3: there is no port 65536',
   ]);
 });
@@ -102,7 +102,7 @@ test("the cluster file round-trips, restores a node's plan, and rejects other JS
   t.deepEqual(parseClusterFile(formatClusterFile(cluster)), cluster);
   const { redisUrl, ...older } = cluster;
   t.deepEqual(parseClusterFile(JSON.stringify(older)), { ...cluster, redisUrl: null }, `without ${redisUrl}`);
-  t.deepEqual(planOfRunning(1, entry), plan);
+  t.deepEqual(planFromClusterFile(1, entry), plan);
   for (const text of ['', '{', '[]', 'null', '{"clientUrl":"x"}', '{"clientUrl":"x","adminUrl":"y","nodes":[{}]}']) {
     t.is(parseClusterFile(text), undefined, text);
   }
@@ -119,11 +119,14 @@ test('the commands that memdb dev suggests name only nodes that are still member
     redisUrl: 'redis://r',
     manager: null,
   };
-  const text = servingText({ ...cluster, nodes }, '.memdb', 'npx memdb');
+  const text = clusterReadyMessage({ ...cluster, nodes }, '.memdb', 'npx memdb');
   t.regex(text, /^MemDB serves: 3 nodes, data in \.memdb\n/);
   t.notRegex(text, /node3|null/);
   t.regex(text, /npx memdb kill 40\n {2}npx memdb dev start 4\n/);
-  t.regex(servingText({ ...cluster, nodes: nodes.slice(0, 1) }, '.memdb', 'npx memdb'), /^MemDB serves: 1 node,/);
+  t.regex(
+    clusterReadyMessage({ ...cluster, nodes: nodes.slice(0, 1) }, '.memdb', 'npx memdb'),
+    /^MemDB serves: 1 node,/,
+  );
 });
 
 test('suggested commands use npx only if it would run this program, not a registry package', (t) => {

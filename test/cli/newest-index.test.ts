@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { versionOf } from '../../src/cli/backup/backup-version.js';
+import { backupVersionOfRecord } from '../../src/cli/backup/backup-version.js';
 import { LogPurges } from '../../src/cli/backup/log-purges.js';
 import { NewestIndex } from '../../src/cli/backup/newest-index.js';
 import type { DescribedRecord } from '../../src/storage/recovery/log-inspect.js';
@@ -33,7 +33,8 @@ test('the restore index finds the newest version of each key exactly once, howev
       let deleted = 0;
       for (let low = 0; low < 2 ** 32; ) {
         const index = new NewestIndex(low, bytesMax);
-        for (const { file, record: one } of described) index.add(one.key, file, versionOf(one, file, purges));
+        for (const { file, record: one } of described)
+          index.add(one.key, file, backupVersionOfRecord(one, file, purges));
         const values = index.values();
         found.push(...values.map(({ file, offset }) => `${file}:${offset}`));
         deleted += index.count - values.length;

@@ -1,8 +1,8 @@
 import { gzipSync } from 'node:zlib';
 import test from 'ava';
 import { readCsv } from '../../src/cli/exchange/csv.js';
-import type { Imported } from '../../src/cli/exchange/entry.js';
-import { jsonOf, readJsonLines } from '../../src/cli/exchange/json-lines.js';
+import type { EntryOrRejection } from '../../src/cli/exchange/entry.js';
+import { entryToJson, readJsonLines } from '../../src/cli/exchange/json-lines.js';
 import { readFile } from '../../src/cli/exchange/read-file.js';
 import { readText } from '../../src/cli/exchange/read-text.js';
 
@@ -38,7 +38,7 @@ async function read(
   return results[0];
 }
 
-function show(line: Imported): string {
+function show(line: EntryOrRejection): string {
   if ('reason' in line) return `${line.place}: ${line.reason.slice(0, 30)}`;
   const { entry } = line;
   if (entry.kind === 'counter') return `counter ${Buffer.from(entry.name)}=${entry.value}`;
@@ -159,7 +159,7 @@ test('export and import round-trip every byte', async (t) => {
     { kind: 'key', key: Buffer.from([0, 255]), value: Buffer.from([254, 10]), expiresAtMs: undefined },
     { kind: 'counter', name: Buffer.from('hits'), value: -(2n ** 63n) },
   ] as const;
-  const text = entries.map((entry) => JSON.stringify(jsonOf(entry))).join('\n');
+  const text = entries.map((entry) => JSON.stringify(entryToJson(entry))).join('\n');
   const read: unknown[] = [];
   for await (const line of readJsonLines(readText(pieces(Buffer.from(text), 5), undefined, 'x'), now)) {
     read.push('entry' in line ? line.entry : line);

@@ -7,7 +7,7 @@ import {
   readManifest,
 } from '../../src/cli/backup/backup-manifest.js';
 import { type RestoreResult, restoreBackup } from '../../src/cli/backup/restore-backup.js';
-import type { ExistingKeys } from '../../src/cli/backup/restore-counters.js';
+import type { ExistingKeysPolicy } from '../../src/cli/backup/restore-counters.js';
 import { type BackupResult, takeBackup } from '../../src/cli/backup/take-backup.js';
 import { readSegment, verifyBackup } from '../../src/cli/backup/verify-backup.js';
 import type { Disk } from '../../src/ports/disk.js';
@@ -60,7 +60,7 @@ function manifestOf(disk: Disk): BackupManifest {
 function restore(
   client: Client | undefined,
   disk: Disk,
-  existing: ExistingKeys = 'refuse',
+  existing: ExistingKeysPolicy = 'refuse',
   indexBytesMax: number = INDEX_BYTES,
   nowMs: () => number = () => 0,
 ): Promise<RestoreResult> {

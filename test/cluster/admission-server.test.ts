@@ -27,7 +27,7 @@ function answer(start: {
     profile: { ...plain.profile, address: address ?? plain.profile.address },
   };
   let said: string | undefined = 'nothing';
-  admissions.onIntroduced(asked, 0, (refusal) => {
+  admissions.onAdmissionRequest(asked, 0, (refusal) => {
     said = refusal;
   });
   return said;
@@ -78,7 +78,7 @@ test('a node that is not yet admitted waits up to five seconds before refusing a
   const rightful = startOf('n1', 4, 0);
   const introduce = (nowMs: number): void => {
     const self = { ...rightful, profile: { ...rightful.profile, address: 'n2:10000' } };
-    admissions.onIntroduced(self, nowMs, (refusal) => said.push(refusal));
+    admissions.onAdmissionRequest(self, nowMs, (refusal) => said.push(refusal));
   };
   introduce(0);
   admissions.tick(4900);
@@ -115,7 +115,7 @@ test('only a ping reply, not late bytes, proves that the previous process of a r
       linkTo: () => link as unknown as PeerLink,
     });
     const said: (string | undefined)[] = [];
-    admissions.onIntroduced(startOf('n1', 4, 0), 5000, (refusal) => said.push(refusal));
+    admissions.onAdmissionRequest(startOf('n1', 4, 0), 5000, (refusal) => said.push(refusal));
     // These bytes were delayed on a slow link (seed 1705184500).
     link.heardMs = 5100;
     admissions.tick(5200);

@@ -11,8 +11,8 @@ import {
   pauseReconfiguration,
   type ReconfigurationRequest,
   refusalOf,
-  retire,
-  withoutReleased,
+  removeDepartedNodes,
+  withoutReleasedReplicas,
   withSetting,
 } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { viewOf } from '../harness/support/protocol-frames.js';
@@ -53,7 +53,7 @@ function act(
     return pauseReconfiguration(topology, !topology.pending.isPaused);
   }
   const departing = topology.nodes.find(({ standing }) => standing === 'departing');
-  if (departing !== undefined && kind < 6) return retire(topology, [departing.number]);
+  if (departing !== undefined && kind < 6) return removeDepartedNodes(topology, [departing.number]);
   const join: ReconfigurationRequest = { kind: 'join', record: record(fresh()) };
   const choices: readonly (readonly ReconfigurationRequest[])[] = [
     [join],
@@ -74,7 +74,7 @@ function act(
   if (requests.some((request) => refusalOf(topology, request) !== undefined)) return withSetting(topology, 'a', 'b');
   try {
     return beginReconfiguration(
-      withoutReleased(topology, ({ partition }) => partition % 2 === 0),
+      withoutReleasedReplicas(topology, ({ partition }) => partition % 2 === 0),
       requests,
     );
   } catch (error) {
@@ -136,7 +136,7 @@ test('a node that loses a partition stays listed as its former replica until it 
   t.true(joined.former.every(({ partition, node }) => before.owners[partition] === node));
   const [first] = joined.former;
   const again = beginReconfiguration(
-    withoutReleased(joined, (entry) => entry === first),
+    withoutReleasedReplicas(joined, (entry) => entry === first),
     [{ kind: 'join', record: record(5) }],
   );
   t.deepEqual(again.former, joined.former.slice(1));
@@ -168,7 +168,7 @@ test('a node that has left holds no partitions and no vote, and a later epoch re
   t.is(left.nodes.find(({ number }) => number === 3)?.standing, 'departing');
   t.deepEqual(votersOf(left), [1, 2, 4]);
   t.deepEqual(partitionsOf(left.owners, left.replicas, 3), []);
-  const gone = retire(left, [3]);
+  const gone = removeDepartedNodes(left, [3]);
   t.deepEqual(
     gone.nodes.map(({ number }) => number),
     [1, 2, 4],

@@ -27,7 +27,7 @@ test('a node that has left the cluster shuts down only once, even if another epo
   // Both epochs arrive at once, and the disk is slow.
   Object.assign(world.disk('n4').behaviour, { slowChance: 1, slowMs: 200 });
   world.resume('n4');
-  for (const epoch of [without, epochs.current]) cluster.node('n4').epochs?.learn(encodeTopology(epoch));
+  for (const epoch of [without, epochs.current]) cluster.node('n4').epochs?.learnDecidedEpoch(encodeTopology(epoch));
   t.true(world.runUntil(() => !world.isRunning('n4'), world.nowMs + 20_000));
   t.is(departures, 1);
   t.like(cluster.departed.get('n4'), { isOrderly: true });

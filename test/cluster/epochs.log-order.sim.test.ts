@@ -19,7 +19,7 @@ test('an old epoch that is announced again while a newer one is being synced is 
   const second = withSetting(first, 'log.level', 'warn');
   const third = withSetting(second, 'log.level', 'error');
   for (const name of ['n2', 'n3']) world.cut('n1', name);
-  for (const epoch of [second, third, second]) epochsOf('n1').learn(encodeTopology(epoch));
+  for (const epoch of [second, third, second]) epochsOf('n1').learnDecidedEpoch(encodeTopology(epoch));
   t.true(world.runUntil(() => epochsOf('n1').current.epoch === third.epoch, world.nowMs + 5000));
   world.run(world.nowMs + 1000);
   cluster.crash('n1', { powerLoss: true });

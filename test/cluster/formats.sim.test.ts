@@ -146,7 +146,7 @@ test('a node that is downgraded during a cluster format upgrade stays disconnect
   const run = running(8, ['n3']);
   const { cluster, world, until } = run;
   run.restart('n3', FORMAT_HIGHEST);
-  t.true(until(() => cluster.node('n1').epochs?.isUndecided === true));
+  t.true(until(() => cluster.node('n1').epochs?.hasUndecidedValue === true));
   for (const other of ['n2', 'n3']) {
     world.cut('n1', other);
     world.reset('n1', other);
@@ -176,7 +176,7 @@ test('a node exits when its log or a peer shows a newer cluster format version t
 
   const run = running(9, []);
   const { epochs } = run.cluster.node('n2');
-  epochs?.learn(encodeTopology(withFormat({ ...epochs.current, epoch: 2 }, FORMAT_HIGHEST + 1)));
+  epochs?.learnDecidedEpoch(encodeTopology(withFormat({ ...epochs.current, epoch: 2 }, FORMAT_HIGHEST + 1)));
   ends(t, run, 'n2', 'unsupported-version');
   run.restart('n2', FORMAT_HIGHEST);
   run.cluster.awaitReady();

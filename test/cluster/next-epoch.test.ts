@@ -151,9 +151,9 @@ test('a newer request about the same node or setting replaces the queued one, an
   for (let name = 1; name < QUEUED_REQUESTS_MAX; name++) t.true(queue.add(topology, join(name + 10), false, 0));
   t.false(queue.add(topology, join(9999), false, 0));
   // A joining node must repeat its request; an operator need not.
-  queue.sweep(topology, 5001);
+  queue.dropObsoleteRequests(topology, 5001);
   t.is(queue.size, 1);
-  queue.sweep(topology, 600_011);
+  queue.dropObsoleteRequests(topology, 600_011);
   t.is(queue.size, 0);
 });
 
@@ -167,19 +167,19 @@ test('operator requests stay queued during a reconfiguration; join and forwarded
   queue.add(changing, { kind: 'weigh', node: 3, weight: 2 }, false, 0);
   queue.add(changing, join(9), false, 0);
   const week = 7 * 86_400_000;
-  for (let nowMs = 0; nowMs <= week; nowMs += 60_000) queue.sweep(changing, nowMs);
+  for (let nowMs = 0; nowMs <= week; nowMs += 60_000) queue.dropObsoleteRequests(changing, nowMs);
   t.deepEqual(
     queue.all.map(({ request }) => request),
     [replicate, { kind: 'weigh', node: 3, weight: 2 }],
   );
   const without3 = { ...settled, nodes: settled.nodes.filter(({ number }) => number !== 3) };
-  queue.sweep(without3, week + 1);
+  queue.dropObsoleteRequests(without3, week + 1);
   t.deepEqual(
     queue.all.map(({ request }) => request),
     [replicate],
     'the node is gone that the other one was about',
   );
-  queue.sweep(without3, week + 600_001);
+  queue.dropObsoleteRequests(without3, week + 600_001);
   t.is(queue.size, 0);
 });
 
@@ -187,10 +187,10 @@ test('a queued abort request is dropped when its reconfiguration ends, so it can
   const first = beginReconfiguration(bootstrapped(3), [{ kind: 'leave', node: 3 }]);
   const queue = new RequestQueue();
   queue.add(first, { kind: 'abort' }, false, 0);
-  queue.sweep(first, 1);
+  queue.dropObsoleteRequests(first, 1);
   t.is(queue.size, 1);
   const second = { ...first, epoch: first.epoch + 2, pending: { ...(first.pending ?? t.fail()), begun: 4 } };
-  queue.sweep(second as WireTopology, 2);
+  queue.dropObsoleteRequests(second as WireTopology, 2);
   t.is(queue.size, 0);
 });
 

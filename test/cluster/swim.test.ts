@@ -1,15 +1,15 @@
 import test from 'ava';
 import type { SwimAction, SwimMessage } from '../../src/cluster/gossip/message.js';
 import { Swim } from '../../src/cluster/gossip/swim.js';
-import type { Claim, Member } from '../../src/cluster/links/member.js';
-import { FORGET_MS, RELAY_MS, ROUND_MS, TICK_MS } from '../../src/cluster/links/timing.js';
+import type { LivenessClaim, Member } from '../../src/cluster/links/member.js';
+import { FORGET_DEAD_AFTER_MS, INDIRECT_PROBE_TIMEOUT_MS, ROUND_MS, TICK_MS } from '../../src/cluster/links/timing.js';
 import { MEMBERS_MAX } from '../../src/model/limits.js';
 import { startOf } from '../harness/simulator/world/gossip-world.js';
 import { SimRandom } from '../harness/simulator/world/sim-random.js';
 
 const ALIVE = startOf('n2', 1, 0);
 
-function said(member: Member, claim: Partial<Claim>): Member {
+function said(member: Member, claim: Partial<LivenessClaim>): Member {
   return { ...member, claim: { ...member.claim, ...claim } };
 }
 
@@ -52,7 +52,7 @@ class LoneNode {
     }
   }
 
-  held(uuid: string): Claim | undefined {
+  held(uuid: string): LivenessClaim | undefined {
     return this.swim.others.get(uuid)?.claim;
   }
 }
@@ -163,7 +163,7 @@ test('a member that is asked for an indirect probe reports in time whether it re
   alone.take();
   t.like(alone.sent.at(-1), { to: 'n2', message: { kind: 'relayed', sequence: 9, reached: true } });
   alone.swim.receive('n2', { kind: 'relay', sequence: 10, target: 'n3', members: [] });
-  alone.run(RELAY_MS + TICK_MS);
+  alone.run(INDIRECT_PROBE_TIMEOUT_MS + TICK_MS);
   const refusal = alone.sent.find(({ message }) => message.kind === 'relayed' && message.sequence === 10);
   t.like(refusal, { to: 'n2', message: { kind: 'relayed', reached: false } });
 });
@@ -241,10 +241,10 @@ test('dead nodes are forgotten after a day and not learned again, except for mem
   const alone = new LoneNode(['n2', 'n3', 'n4'], ['n3']);
   const dead = { state: 'dead', by: 'n9', sinceMs: 0 } as const;
   alone.swim.merge(['n2', 'n3'].map((name) => said(startOf(name, 1, 0), dead)));
-  alone.swim.tick(0, FORGET_MS);
+  alone.swim.tick(0, FORGET_DEAD_AFTER_MS);
   alone.run(100 * ROUND_MS, ['n4']);
   t.true(alone.swim.others.has('n2'));
-  alone.nowMs += FORGET_MS;
+  alone.nowMs += FORGET_DEAD_AFTER_MS;
   alone.run(100 * ROUND_MS, ['n4']);
   t.deepEqual([...alone.swim.others.keys()], ['n3', 'n4']);
   alone.swim.merge([said(ALIVE, dead)]);

@@ -112,8 +112,8 @@ test('replicas that have not entered the pending epoch are not used as sources, 
   for (const name of ['n2', 'n3']) {
     // As when the log has no space for an epoch: it is known, but not entered.
     const epochs = reconfiguration.epochs(name);
-    const learn = epochs.learn.bind(epochs);
-    epochs.learn = (encoded) => {
+    const learn = epochs.learnDecidedEpoch.bind(epochs);
+    epochs.learnDecidedEpoch = (encoded) => {
       late.push(() => learn(encoded));
     };
   }

@@ -1,7 +1,7 @@
 import { REPLICAS_MAX } from '@memdb/protocol';
 import test from 'ava';
 import { ConfigError } from '../../src/config/config-error.js';
-import { type ConfigSources, loadConfig, nameOf, variableOf } from '../../src/config/load-config.js';
+import { type ConfigSources, environmentVariableOf, loadConfig, nameOf } from '../../src/config/load-config.js';
 import { changedKeys, printConfig } from '../../src/config/print-config.js';
 import { settings } from '../../src/config/schema.js';
 
@@ -227,7 +227,7 @@ test('every setting can be given by its environment variable', (t) => {
   for (const setting of settings) {
     const { section, key } = setting;
     const name = nameOf(setting);
-    const variable = variableOf(setting);
+    const variable = environmentVariableOf(setting);
     const part = printed.split(`[${section}]\n`)[1] ?? '';
     const line = part.split('\n').find((candidate) => candidate.startsWith(`${key} = `)) ?? '';
     const literal = (line.split(' = ')[1] ?? '').split(' #')[0]?.trim() ?? '';

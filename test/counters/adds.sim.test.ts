@@ -165,7 +165,7 @@ test('an add with an unknown consistency, or a serial add without an id, is refu
   t.like(counting.add('n1', 1n, LEVEL.one, 'x'.repeat(5000)).error, { code: 'key-too-large' });
 });
 
-test('when one node\'s adds to a counter total 2^64, the error names that limit and not a value overflow', (t) => {
+test("when one node's adds to a counter total 2^64, the error names that limit and not a value overflow", (t) => {
   const counting = new Counting(8);
   for (let round = 0; round < 2; round++) {
     t.is(counting.add('n1', VALUE_MAX, LEVEL.all).error, undefined);

@@ -36,7 +36,7 @@ test('the sum of counter entries and its overflow check match bigint arithmetic,
     fc.boolean(),
     (entries, amount, subtracts) => {
       const counted = new CounterSum();
-      counted.of(listOf(entries));
+      counted.setToSumOf(listOf(entries));
       const value = entries.reduce((total, [added, subtracted]) => total + added - subtracted, 0n);
       t.is(BigInt(counted.high) * 2n ** 32n + BigInt(counted.low), value);
       const inRange = value >= VALUE_MIN && value <= VALUE_MAX;
@@ -52,7 +52,7 @@ test('the sum of counter entries and its overflow check match bigint arithmetic,
   fc.assert(property, { numRuns: 400 });
 });
 
-test('an add increases a counter entry\'s total of additions or subtractions, and refuses a 64-bit overflow', (t) => {
+test("an add increases a counter entry's total of additions or subtractions, and refuses a 64-bit overflow", (t) => {
   const property = fc.property(sum, sum, amounts, fc.boolean(), (added, subtracted, amount, subtracts) => {
     const list = listOf([[added, subtracted]]);
     const raised = addToEntry(list, 0, 9, high(amount), low(amount), subtracts);
@@ -142,7 +142,7 @@ test('merging is commutative, associative and idempotent, and takes the larger o
       );
       for (const [index, replica] of replicas.entries()) {
         const lacking = new CounterEntryList();
-        merged.lackedBy(1 << index, lacking);
+        merged.collectEntriesMissingFrom(1 << index, lacking);
         const held = toList(replica);
         t.deepEqual(
           textOf(lacking),
@@ -193,7 +193,7 @@ test('three stores converge on the sum of all adds, despite crashes and dropped 
           peer.catchUp(store);
           peer.world.settle();
           let dropped = false;
-          store.world.store.drop(other, () => {
+          store.world.store.dropPartition(other, () => {
             dropped = true;
           });
           store.world.world.runUntil(() => dropped, store.world.world.nowMs + 1000);
@@ -213,7 +213,7 @@ test('three stores converge on the sum of all adds, despite crashes and dropped 
       for (const store of stores) t.is(store.value(`counter ${counter}`), expected, `counter ${counter}`);
     }
     const [one, two, three] = stores.map(({ world }) =>
-      [0, 1].map((partition) => world.store.partitionVersions.list(partition, 0, 1e6).length),
+      [0, 1].map((partition) => world.store.partitionVersions.listBucketVersions(partition, 0, 1e6).length),
     );
     t.deepEqual([two, three], [one, one]);
   });

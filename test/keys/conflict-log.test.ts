@@ -19,7 +19,7 @@ const key = new Uint8Array(Buffer.from('-key-'));
 test('the conflict log copies both versions of a conflict, and records a deletion without a value', (t) => {
   const log = new ConflictLog({ nowMs: 5000, wallMs: 9 } as Turn);
   const winner = version(8, 'new');
-  log.note(key, 1, 3, winner, version(7, 'old', RecordKind.tombstone));
+  log.recordConflict(key, 1, 3, winner, version(7, 'old', RecordKind.tombstone));
   winner.bytes.fill(0);
   const [conflict] = log.list().conflicts;
   t.is(Buffer.from(conflict?.key ?? []).toString(), 'key');
@@ -35,8 +35,8 @@ test('the conflict log is bounded in number, bytes and rate, and lists the newes
   for (let second = 1; second <= 10; second++) {
     turn.nowMs = second * 1000;
     for (let attempt = 0; attempt < 100; attempt++) {
-      if (!log.isWithinRate()) continue;
-      log.note(key, 0, 5, version(++noted, 'x'.repeat(1000)), version(0, 'y'));
+      if (!log.isWithinRateLimit()) continue;
+      log.recordConflict(key, 0, 5, version(++noted, 'x'.repeat(1000)), version(0, 'y'));
     }
   }
   t.is(noted, 10 * CONFLICTS_PER_SECOND_MAX);
@@ -54,7 +54,7 @@ test('the conflict log drops entries after a day and reports the period it cover
     turn.nowMs = nowMs;
     turn.wallMs = 500_000 + nowMs;
   };
-  const note = (counter: number): void => log.note(key, 0, 5, version(counter, 'x'), version(0, 'y'));
+  const note = (counter: number): void => log.recordConflict(key, 0, 5, version(counter, 'x'), version(0, 'y'));
   const counters = (): number[] => log.list().conflicts.map(({ winner }) => winner.counter);
   at(5000);
   t.is(log.list().sinceMs, 501_000, 'this log began then');

@@ -1,7 +1,7 @@
 import { createClient } from '@memdb/client';
 import { keyHash } from '@memdb/protocol';
 import test from 'ava';
-import { PURGE_PACE } from '../../src/model/limits.js';
+import { PURGE_TIMING } from '../../src/model/limits.js';
 import { RecordKind, recordExpiresAtMs } from '../../src/model/record.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
@@ -23,7 +23,7 @@ function setWallClock(world: SimWorld, name: string, nowMs: number): void {
 function running(
   seed: number,
   nodes = 3,
-  purgePace = PURGE_PACE,
+  purgePace = PURGE_TIMING,
 ): { cluster: SimCluster; world: SimWorld; session: SimSession } {
   const world = new SimWorld(seed);
   for (let number = 1; number <= nodes; number++) setWallClock(world, `n${number}`, NOON_MS);
@@ -56,7 +56,7 @@ function awaitCaughtUp(cluster: SimCluster, world: SimWorld, member: number): vo
 }
 
 test('every kind of read returns a value until its time to live is over, and absent from then on', (t) => {
-  const { session, world, cluster } = running(1, 3, { ...PURGE_PACE, intervalMs: DAY_MS });
+  const { session, world, cluster } = running(1, 3, { ...PURGE_TIMING, intervalMs: DAY_MS });
   const written = session.set('n1', 'k', 'v', LEVEL.all, 10_000);
   t.is(written.error, undefined);
   world.run(world.nowMs + 9_000);

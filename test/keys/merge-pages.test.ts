@@ -1,7 +1,7 @@
 import { keyHash, type ReplicaPage, type ScanEntry, ScanReach, scanPosition } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
-import { type MergedReach, mergePages } from '../../src/keys/merge-pages.js';
+import { type MergedPageEnd, mergePages } from '../../src/keys/merge-pages.js';
 
 const SEED = 7;
 
@@ -58,7 +58,7 @@ test('merged pages of any majority include keys written at quorum, and omit keys
         }
       }
       const found: string[] = [];
-      let reach: MergedReach = { kind: 'place', position: 0, after: new Uint8Array() };
+      let reach: MergedPageEnd = { kind: 'place', position: 0, after: new Uint8Array() };
       for (let at = 0; reach.kind === 'place'; at++) {
         const { leftOut, left, right, early } = steps[at % steps.length];
         const from: From = { position: reach.position, after: Buffer.from(reach.after).toString() };

@@ -32,14 +32,14 @@ test('an expired value that one replica has purged reads as absent, and is not r
     bytes: VALUE,
     length: 1,
   });
-  read.vote(0, reported);
+  read.recordReplicaVersion(0, reported);
   Object.assign(reported, { kind: VersionKind.never, expiresAtMs: 0, length: 0 });
-  read.vote(1, reported);
+  read.recordReplicaVersion(1, reported);
   t.is(read.kind, VersionKind.value);
   // Also where the clock of the coordinator is behind.
   t.false(read.hasValue(4000));
   t.is(read.holders, 0b11);
-  const answer = read.report(4000);
+  const answer = read.buildQuorumGetReply(4000);
   t.is(answer.value, undefined);
   t.true(answer.agreed);
 });

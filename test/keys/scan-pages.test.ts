@@ -15,7 +15,7 @@ interface Read {
 
 function readPage(world: StorageWorld, pages: ScanPages, place: ScanPlace, prefix = ''): Read {
   let read: Read | undefined;
-  pages.make(Namespace.key, place, Buffer.from(prefix), (body, lsn) => {
+  pages.buildPage(Namespace.key, place, Buffer.from(prefix), (body, lsn) => {
     const page = decodeReplicaPage(body, new DataView(body.buffer), 0, body.length);
     const keys = page.entries.map(({ key }) => Buffer.from(key).toString());
     const last = keys[keys.length - 1];
@@ -121,7 +121,7 @@ test('a scan page reports an expired value as deleted', (t) => {
   world.set('b', '', 1, 1);
   const absent = (): boolean[] => {
     const found: boolean[] = [];
-    pages.make(Namespace.key, start(0), new Uint8Array(), (body) => {
+    pages.buildPage(Namespace.key, start(0), new Uint8Array(), (body) => {
       const { entries } = decodeReplicaPage(body, new DataView(body.buffer), 0, body.length);
       found.push(...entries.map((entry) => entry.absent));
     });

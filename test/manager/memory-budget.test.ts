@@ -1,6 +1,10 @@
 import { EventEmitter } from 'node:events';
 import { MemoryBudget } from '@memdb/clustermanager/parts/data/memory-budget.js';
-import { BUDGET_BYTES_MAX, BUDGET_HELD_MS_MAX, RESERVATION_BYTES_MIN } from '@memdb/clustermanager/parts/limits.js';
+import {
+  BUDGET_BYTES_MAX,
+  RESERVATION_BYTES_MIN,
+  RESERVATION_EVICTABLE_AFTER_MS,
+} from '@memdb/clustermanager/parts/limits.js';
 import test from 'ava';
 
 /** A fake response that records whether it was destroyed. */
@@ -23,7 +27,7 @@ test('a full memory budget evicts only a request that has held memory for too lo
   t.throws(() => budget.reserveIfLarge(third, RESERVATION_BYTES_MIN), { message: /try again/ });
   budget.reserveIfLarge(third, RESERVATION_BYTES_MIN - 1);
   // The oldest holder is evicted, and only when its memory is needed.
-  nowMs = BUDGET_HELD_MS_MAX;
+  nowMs = RESERVATION_EVICTABLE_AFTER_MS;
   t.false(first.isCut);
   budget.reserveIfLarge(third, BUDGET_BYTES_MAX / 2);
   t.deepEqual([first.isCut, second.isCut], [true, false]);
@@ -38,7 +42,7 @@ test('a request that exceeds the memory budget does not evict itself', (t) => {
   const budget = new MemoryBudget(() => nowMs);
   const response = new Response();
   budget.reserveIfLarge(response, BUDGET_BYTES_MAX);
-  nowMs = 2 * BUDGET_HELD_MS_MAX;
+  nowMs = 2 * RESERVATION_EVICTABLE_AFTER_MS;
   t.throws(() => budget.reserveIfLarge(response, RESERVATION_BYTES_MIN));
   t.false(response.isCut);
 });

@@ -8,7 +8,7 @@ import {
   type PollResult,
   peerViewsOf,
 } from '@memdb/clustermanager/parts/cluster/node-view.js';
-import { difference, quantile, Rates } from '@memdb/clustermanager/parts/cluster/rates.js';
+import { histogramDelta, quantile, Rates } from '@memdb/clustermanager/parts/cluster/rates.js';
 import type { Watcher } from '@memdb/clustermanager/parts/cluster/watcher.js';
 import { EventLog } from '@memdb/clustermanager/parts/events/event-log.js';
 import test from 'ava';
@@ -178,8 +178,8 @@ test('quantiles interpolate within a bucket, and values above all bounds count a
   t.is(quantile([4, 0, 0], [1, 2], 0.5), 0.5);
   t.is(quantile([0, 4, 0], [1, 2], 0.5), 1.5);
   t.is(quantile([1, 0, 99], [1, 2], 0.99), 2);
-  t.deepEqual(difference([3, 5], [1, 5]), [2, 0]);
-  t.deepEqual(difference([1, 5], [3, 5]), [1, 5], 'a node that was started again counts anew');
+  t.deepEqual(histogramDelta([3, 5], [1, 5]), [2, 0]);
+  t.deepEqual(histogramDelta([1, 5], [3, 5]), [1, 5], 'a node that was started again counts anew');
 });
 
 test('rates are summed over all nodes, and a node restart does not make them negative', (t) => {

@@ -6,7 +6,11 @@ import { createGrpcTransport } from '@connectrpc/connect-node';
 import { createApp } from '@memdb/clustermanager/parts/api/app.js';
 import { createCalls } from '@memdb/clustermanager/parts/grpc/calls.js';
 import { KeyValue } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
-import { BUDGET_BYTES_MAX, BUDGET_HELD_MS_MAX, RESERVATION_BYTES_MIN } from '@memdb/clustermanager/parts/limits.js';
+import {
+  BUDGET_BYTES_MAX,
+  RESERVATION_BYTES_MIN,
+  RESERVATION_EVICTABLE_AFTER_MS,
+} from '@memdb/clustermanager/parts/limits.js';
 import { GrpcListener } from '@memdb/clustermanager/parts/platform/grpc-listener.js';
 import { HttpListener } from '@memdb/clustermanager/parts/platform/http-listener.js';
 import { StaticFiles } from '@memdb/clustermanager/parts/platform/static-files.js';
@@ -194,7 +198,7 @@ test('an idle gRPC watch holds no memory budget, so it is not evicted', async (t
   const { app, db } = await serve(t, { watch: () => ({ batches, token: 't', return: async () => {} }) });
   const events = db.watch({ prefix: key }, { headers })[Symbol.asyncIterator]();
   await events.next();
-  app.nowMs += BUDGET_HELD_MS_MAX;
+  app.nowMs += RESERVATION_EVICTABLE_AFTER_MS;
   fill(app, 0);
   changes.emit('change');
   t.is((await events.next()).value?.token, 't');

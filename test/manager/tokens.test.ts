@@ -66,7 +66,7 @@ test('the login rate limit is a token bucket per address that refills over time'
   const limit = new RateLimit({ burst: 3, refillMs: 1000, sourcesMax: 10 });
   for (let attempt = 0; attempt < 3; attempt++) {
     t.is(limit.waitMs('a', 0), 0);
-    limit.fail('a', 0);
+    limit.recordFailure('a', 0);
   }
   t.is(limit.waitMs('a', 0), 1000);
   t.is(limit.waitMs('a', 600), 400);
@@ -76,10 +76,10 @@ test('the login rate limit is a token bucket per address that refills over time'
 
 test('the login rate limit tracks a bounded number of addresses and evicts the least recent', (t) => {
   const limit = new RateLimit({ burst: 1, refillMs: 1000, sourcesMax: 2 });
-  limit.fail('a', 0);
-  limit.fail('b', 0);
-  limit.fail('a', 1);
-  limit.fail('c', 2);
+  limit.recordFailure('a', 0);
+  limit.recordFailure('b', 0);
+  limit.recordFailure('a', 1);
+  limit.recordFailure('c', 2);
   t.true(limit.waitMs('a', 2) > 0);
   t.is(limit.waitMs('b', 2), 0);
 });

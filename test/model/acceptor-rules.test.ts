@@ -1,11 +1,17 @@
 import { FRESH_SERIAL_STATE, SerialContent, type SerialState } from '@memdb/protocol';
 import { fillSerialHead, SerialHead } from '@memdb/protocol/internal';
 import test from 'ava';
-import { accept, acceptRelayed, canAcceptOpening, outranks, promise } from '../../src/model/acceptor-rules.js';
+import {
+  acceptProposal,
+  acceptStateFromRepair,
+  canAcceptFirstProposal,
+  outranks,
+  promiseBallot,
+} from '../../src/model/acceptor-rules.js';
 import type { SurveyReply } from '../../src/replicas/purge/messages.js';
 import { PurgeRound } from '../../src/replicas/purge/purge-round.js';
 import { Ballots } from '../../src/serial/ballots.js';
-import { baseStateOf, decidedState } from '../../src/serial/quorum-states.js';
+import { chooseProposalBase, decidedState } from '../../src/serial/quorum-states.js';
 import { ANTI_ENTROPY_TABLE_WORDS } from '../../src/storage/index/partition-digests.js';
 import { NO_WATERMARK } from '../../src/storage/index/watermarks.js';
 
@@ -23,7 +29,7 @@ const OPENING: SerialState = { ...firm(90), base: { stamp: plain(20).stamp, cont
 const WATERMARK = { counter: 50, node: 0, cutoffMs: 1000, serial: { counter: 50, forgotten: 7 } };
 const answers = (...states: SerialState[]) => states.map((state) => ({ kind: 'state', state }) as const);
 
-test('a key\'s first proposal outranks the version it replaces, but not newer writes or later Paxos states', (t) => {
+test("a key's first proposal outranks the version it replaces, but not newer writes or later Paxos states", (t) => {
   t.deepEqual(
     [plain(20), plain(21), firm(5)].map((other) => outranks(OPENING, other)),
     [true, false, false],
@@ -37,31 +43,34 @@ test('a key\'s first proposal outranks the version it replaces, but not newer wr
 test('a replica accepts a first proposal without Prepare unless it has a newer version or a promise', (t) => {
   const held = [FRESH_SERIAL_STATE, plain(20), plain(21), { ...plain(20), promised: ballot(1) }];
   t.deepEqual(
-    held.map((state) => canAcceptOpening(state, OPENING.base ?? t.fail())),
+    held.map((state) => canAcceptFirstProposal(state, OPENING.base ?? t.fail())),
     [true, true, false, false],
   );
 });
 
-test('a key\'s first proposal, accepted by only a majority, is neither returned by reads nor spread by repair', (t) => {
-  t.deepEqual([decidedState(answers(OPENING, OPENING), 1), acceptRelayed(plain(20), OPENING)], [undefined, undefined]);
+test("a key's first proposal, accepted by only a majority, is neither returned by reads nor spread by repair", (t) => {
+  t.deepEqual(
+    [decidedState(answers(OPENING, OPENING), 1), acceptStateFromRepair(plain(20), OPENING)],
+    [undefined, undefined],
+  );
   t.like(
-    [decidedState(answers(firm(90), firm(90)), 1), acceptRelayed(plain(20), firm(90))],
+    [decidedState(answers(firm(90), firm(90)), 1), acceptStateFromRepair(plain(20), firm(90))],
     Array(2).fill({ accepted: ballot(90) }),
   );
 });
 
 test('a key without a Paxos promise refuses ballots below the bound up to which keys were purged', (t) => {
   const taken = (counter: number) => [
-    promise(FRESH_SERIAL_STATE, ballot(counter), 50) !== undefined,
-    accept(FRESH_SERIAL_STATE, firm(counter), 50) !== undefined,
-    acceptRelayed(FRESH_SERIAL_STATE, firm(counter), 50) !== undefined,
+    promiseBallot(FRESH_SERIAL_STATE, ballot(counter), 50) !== undefined,
+    acceptProposal(FRESH_SERIAL_STATE, firm(counter), 50) !== undefined,
+    acceptStateFromRepair(FRESH_SERIAL_STATE, firm(counter), 50) !== undefined,
   ];
   t.deepEqual([taken(49), taken(50)], [Array(3).fill(false), Array(3).fill(true)]);
 });
 
 test('a proposer ignores a state that an acceptor has purged, and treats the purged operation ids as dropped', (t) => {
   const base = (state: SerialState) =>
-    baseStateOf([...answers(state), { kind: 'state', state: plain(60), floor: WATERMARK }]);
+    chooseProposalBase([...answers(state), { kind: 'state', state: plain(60), floor: WATERMARK }]);
   for (const purged of [firm(30, TOMBSTONE), { ...firm(30), expiresAtMs: 1000 }]) {
     t.deepEqual(base(purged), { state: plain(60), forgotten: 7 });
   }
@@ -70,10 +79,10 @@ test('a proposer ignores a state that an acceptor has purged, and treats the pur
 
 test('once a tombstone purge is proposed, older ballots are refused, except for keys with a live value', (t) => {
   const ballots = new Ballots(1, 0);
-  ballots.close(0, 50, 1000);
+  ballots.forbidBallotsBelow(0, 50, 1000);
   const states = [firm(30, TOMBSTONE), { ...firm(30), expiresAtMs: 1000 }, firm(30), firm(49, TOMBSTONE)];
   const closed = states.map((state) =>
-    ballots.isClosed(0, state.promised.counter, fillSerialHead(new SerialHead(), state)),
+    ballots.isBallotForbiddenByPurge(0, state.promised.counter, fillSerialHead(new SerialHead(), state)),
   );
   t.deepEqual(closed, [true, true, false, false]);
 });
@@ -95,5 +104,5 @@ test('a purge uses the lowest bound that any replica reports, once their digests
   t.is(round.onReplies([reply, reply, { ...reply, table: table.with(0, 1), limit: 70 }]), 'again');
   t.deepEqual(round.request.buckets, { low: 1, high: 0 });
   t.is(round.onReplies([reply, { ...reply, cutoffMs: 400, forgotten: 5 }, reply]), 'agreed');
-  t.deepEqual(round.agreed, { counter: 70, node: 0, cutoffMs: 400, serial: { counter: 70, forgotten: 5 } });
+  t.deepEqual(round.agreedWatermark, { counter: 70, node: 0, cutoffMs: 400, serial: { counter: 70, forgotten: 5 } });
 });

@@ -7,7 +7,7 @@ import {
   type KeyChange,
 } from '@memdb/protocol';
 import test from 'ava';
-import { applyChange, numberOf } from '../../src/model/apply-change.js';
+import { applyChange, parseInt64 } from '../../src/model/apply-change.js';
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 const add = { kind: 'add', amount: -3n, least: -(2n ** 63n), most: 2n ** 63n - 1n, saturates: true } as const;
@@ -72,6 +72,6 @@ test('a saturating add clamps to its bounds, and no value grows beyond the size 
   t.deepEqual(applyChange(held, { ...change, effect: { ...bounded, saturates: false } }, 99), { kind: 'unmet' });
   const append = { kind: 'append', value: text('6789') } as const;
   t.deepEqual(applyChange(held, { ...change, effect: append }, 4), { kind: 'too-long' });
-  t.is(numberOf(text(`${-(2n ** 63n)}`)), -(2n ** 63n));
-  t.is(numberOf(text('-9223372036854775809')), undefined);
+  t.is(parseInt64(text(`${-(2n ** 63n)}`)), -(2n ** 63n));
+  t.is(parseInt64(text('-9223372036854775809')), undefined);
 });

@@ -3,7 +3,7 @@ import {
   CLIENT_COUNTER_JUMP_MAX,
   CLIENT_COUNTER_MAX,
   LamportClock,
-  LEASE_AHEAD,
+  TIMESTAMPS_PER_LEASE,
 } from '../../src/model/lamport-clock.js';
 
 function leased(start: number): { clock: LamportClock; marks: number[]; grant: () => void } {
@@ -30,14 +30,14 @@ function leased(start: number): { clock: LamportClock; marks: number[]; grant: (
 test('the clock issues no timestamp before its reservation of that timestamp is on disk', (t) => {
   const { clock, grant } = leased(100);
   t.is(clock.next(0), 0);
-  t.false(clock.leased);
+  t.false(clock.canIssueTimestamp);
   grant();
   t.is(clock.next(0), 101);
 });
 
 test('stamps strictly increase, and exceed every observed counter and the requested minimum', (t) => {
   const { clock, grant } = leased(0);
-  clock.extend();
+  clock.extendLease();
   grant();
   const first = clock.next(0);
   clock.observe(500);
@@ -48,33 +48,33 @@ test('stamps strictly increase, and exceed every observed counter and the reques
 
 test('a restarted clock resumes after its reserved range, above every timestamp that it issued before', (t) => {
   const { clock, marks, grant } = leased(7);
-  clock.extend();
+  clock.extendLease();
   grant();
   let last = 0;
   for (let index = 0; index < 1000; index++) last = clock.next(0);
   const restarted = leased(marks[0]);
-  restarted.clock.extend();
+  restarted.clock.extendLease();
   restarted.grant();
   t.true(restarted.clock.next(0) > last);
 });
 
 test('the clock reserves more timestamps well before its reserved range is used up', (t) => {
   const { clock, marks, grant } = leased(0);
-  clock.extend();
+  clock.extendLease();
   grant();
-  clock.next(LEASE_AHEAD / 2 + 1);
+  clock.next(TIMESTAMPS_PER_LEASE / 2 + 1);
   t.is(marks.length, 2);
   t.true(clock.next(0) > 0);
 });
 
 test('after jumping past its reserved range, the clock issues no timestamp until a new range is on disk', (t) => {
   const { clock, grant } = leased(0);
-  clock.extend();
+  clock.extendLease();
   grant();
-  clock.observe(LEASE_AHEAD * 3);
+  clock.observe(TIMESTAMPS_PER_LEASE * 3);
   t.is(clock.next(0), 0);
   grant();
-  t.is(clock.next(0), LEASE_AHEAD * 3 + 1);
+  t.is(clock.next(0), TIMESTAMPS_PER_LEASE * 3 + 1);
 });
 
 test('a client cannot move the clock beyond 2^52 or by more than 2^32 at a time', (t) => {

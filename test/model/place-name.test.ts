@@ -2,7 +2,7 @@ import type { Client } from '@memdb/client';
 import test from 'ava';
 import { commandsFor } from '../../src/cli/command-table.js';
 import { runCli } from '../../src/cli/program.js';
-import { placeRefusal } from '../../src/model/place-name.js';
+import { zoneOrHostNameError } from '../../src/model/place-name.js';
 import type { CliIo } from '../../src/terminal/cli-io.js';
 
 const nodes = [{ number: 1, id: 'a1', address: 'h:1', standing: 'member', zone: 'old zone', host: 'é' }];
@@ -13,12 +13,13 @@ test('a zone or host name is accepted if it is well-formed or already used in th
     ['eu-1.a', 'h_1'],
     ['old zone', 'é'],
   ] as const) {
-    t.is(placeRefusal({ nodes }, zone, host), undefined);
+    t.is(zoneOrHostNameError({ nodes }, zone, host), undefined);
   }
   for (const zone of ['a b', '\u001b[31m', 'x'.repeat(64), '-a']) {
-    t.regex(placeRefusal({ nodes }, zone, 'h') ?? '', /^a zone must be empty, or 1 to 63 letters/);
+    t.regex(zoneOrHostNameError({ nodes }, zone, 'h') ?? '', /^a zone must be empty, or 1 to 63 letters/);
   }
-  for (const host of ['', 'ü', 'a b']) t.regex(placeRefusal({ nodes }, '', host) ?? '', /^a host must be 1 to 63/);
+  for (const host of ['', 'ü', 'a b'])
+    t.regex(zoneOrHostNameError({ nodes }, '', host) ?? '', /^a host must be 1 to 63/);
 });
 
 test('memdb move rejects an invalid zone or host name before it requests a reconfiguration', async (t) => {

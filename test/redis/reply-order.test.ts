@@ -9,24 +9,24 @@ test('replies are sent in request order, whatever order they complete in', (t) =
     [2, 0, 3, 1],
   ]) {
     const replies = new ReplyOrder();
-    const numbers = order.map(() => replies.begin());
+    const numbers = order.map(() => replies.assignRequestNumber());
     for (const at of order) {
       replies.bufferFor(numbers[at]).appendText(`${at};`);
-      replies.done(numbers[at]);
+      replies.markReplyWritten(numbers[at]);
     }
     t.is(Buffer.from(replies.out.bytes.subarray(0, replies.out.end)).toString(), '0;1;2;3;');
     t.is(replies.pending, 0);
-    t.is(replies.earlyBytes, 0);
+    t.is(replies.outOfOrderBytes, 0);
   }
 });
 
 test('reply order survives the wrap-around of 32-bit request numbers', (t) => {
   const replies = new ReplyOrder(2 ** 32 - 2);
-  const numbers = Uint32Array.from({ length: 4 }, () => replies.begin());
+  const numbers = Uint32Array.from({ length: 4 }, () => replies.assignRequestNumber());
   t.is(replies.pending, 4);
   for (const at of [3, 1, 0, 2]) {
     replies.bufferFor(numbers[at]).appendText(`${at};`);
-    replies.done(numbers[at]);
+    replies.markReplyWritten(numbers[at]);
   }
   t.is(Buffer.from(replies.out.bytes.subarray(0, replies.out.end)).toString(), '0;1;2;3;');
   t.is(replies.pending, 0);

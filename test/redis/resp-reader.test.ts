@@ -44,7 +44,7 @@ test('RESP requests are parsed however the input is split into chunks', (t) => {
     const heard = new RequestRecorder();
     for (let at = 0; at < STREAM.length; at += size) heard.push(STREAM.slice(at, at + size));
     t.deepEqual(heard.commands, COMMANDS, `pieces of ${size} bytes`);
-    t.is(heard.reader.waiting, 0);
+    t.is(heard.reader.bufferedBytes, 0);
   }
 });
 
@@ -59,7 +59,7 @@ test('a request that the handler defers is offered again before any later reques
     heard.reader.resume();
     t.deepEqual(heard.commands, COMMANDS.slice(0, at + 1));
   }
-  t.is(heard.reader.waiting, 0);
+  t.is(heard.reader.bufferedBytes, 0);
 });
 
 test('malformed RESP input is refused before memory is allocated for it', (t) => {

@@ -19,7 +19,7 @@ class KeptLines extends NullTelemetry {
 
 test.serial('a script that loops forever or crashes its thread fails, and queued scripts still run', async (t) => {
   const scripts = scriptLibrary();
-  t.teardown(() => scripts.stop());
+  t.teardown(() => scripts.shutDown());
   const run = async (text: string): Promise<unknown> => (await evaluate(scripts, text)).reply;
   const failures: readonly (readonly [script: string, problem: RegExp])[] = [
     [
@@ -45,7 +45,7 @@ test.serial('a script that loops forever or crashes its thread fails, and queued
 test.serial('a slow script restarts in the worker thread, and its first attempt has no effect', async (t) => {
   const telemetry = new KeptLines();
   const scripts = scriptLibrary({ telemetry });
-  t.teardown(() => scripts.stop());
+  t.teardown(() => scripts.shutDown());
   const script = `redis.log(redis.LOG_WARNING, 'hello', 2)
     for _ = 1, 20 do redis.call('incr', KEYS[1]) end ${SLOW}
     return {redis.call('getrange', KEYS[1], 0, 0), redis.pcall('set', 'other', 1).err:sub(1, 9)}`;
@@ -59,7 +59,7 @@ test.serial('a slow script restarts in the worker thread, and its first attempt 
 
 test.serial('a script with a long source runs in the main thread once the worker has compiled it', async (t) => {
   const scripts = scriptLibrary();
-  t.teardown(() => scripts.stop());
+  t.teardown(() => scripts.shutDown());
   const script = `local function unused(x) ${'x = x + 1 '.repeat(20_000)} end return redis.call('incr', KEYS[1])`;
   const first = evaluate(scripts, script, '1');
   t.true(first instanceof Promise);
@@ -69,7 +69,7 @@ test.serial('a script with a long source runs in the main thread once the worker
 
 test.serial('commands of a slow script yield to the event loop, and transfer only the bytes read', async (t) => {
   const scripts = scriptLibrary();
-  t.teardown(() => scripts.stop());
+  t.teardown(() => scripts.shutDown());
   let [turns, callsInTurn, mostCalls] = [0, 0, 0];
   const endTurn = (): void => {
     turns++;

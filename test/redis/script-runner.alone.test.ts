@@ -28,7 +28,7 @@ function withIdleThread(t: Teardown): { scripts: ScriptLibrary; sent: ScriptRequ
   };
   const slow = { value: 0 };
   const scripts = scriptLibrary({ lua, telemetry: Object.assign(new NullTelemetry(), { counter: () => slow }) });
-  t.teardown(() => scripts.stop());
+  t.teardown(() => scripts.shutDown());
   return { scripts, sent, slow };
 }
 

@@ -4,7 +4,7 @@ import type { KeyCommand } from '../../src/redis/commands/command.js';
 import type { Database } from '../../src/redis/commands/database.js';
 import { type KeyStep, KeyView } from '../../src/redis/commands/key-view.js';
 import { COMMANDS } from '../../src/redis/commands/table.js';
-import { type Step, transact } from '../../src/redis/commands/transaction.js';
+import { type ParsedCommand, runTransaction } from '../../src/redis/commands/transaction.js';
 
 const MiB = 2 ** 20;
 
@@ -13,7 +13,7 @@ function viewOf(value: string): KeyView {
   return new KeyView(content);
 }
 
-function stepOf(line: string): Step {
+function stepOf(line: string): ParsedCommand {
   const [name, ...given] = line.split(' ');
   const words = given.map((word) => Buffer.from(word));
   return (COMMANDS.get(name) as KeyCommand).step(words, { nowMs: 1 });
@@ -37,7 +37,7 @@ class SharedView {
       step: (_key: Uint8Array, step: KeyStep<unknown>) => step(this.view),
       pause: async () => void this.pauses++,
     };
-    return transact(database as unknown as Database, lines.map(stepOf), undefined);
+    return runTransaction(database as unknown as Database, lines.map(stepOf), undefined);
   }
 }
 

@@ -1,6 +1,6 @@
 import test from 'ava';
 import { Redis } from 'ioredis';
-import { CROSS_SLOT } from '../../src/redis/commands/key-view.js';
+import { CROSS_SLOT_ERROR } from '../../src/redis/commands/key-view.js';
 import { startNode, startNodeClient } from './support/node-client.js';
 
 const ABORTED = 'EXECABORT Transaction discarded because of previous errors.';
@@ -31,7 +31,7 @@ const SEQUENCES: readonly (readonly [lines: string, last: unknown])[] = [
   ['MULTI, CONFIG GET databases, WAIT 0 0, INFO none, EXEC', [['databases', '16'], 0, '']],
   ['WATCH a, SELECT 1, SELECT 0, MULTI, SET a 1, EXEC', ['OK']],
   // Unlike Redis: a key of the same name in another database is a second key.
-  ['WATCH new, SET new 1, SELECT 1, MULTI, SET new 2, EXEC', CROSS_SLOT],
+  ['WATCH new, SET new 1, SELECT 1, MULTI, SET new 2, EXEC', CROSS_SLOT_ERROR],
   // Unlike Redis: other commands without a key are refused in a transaction.
   ['MULTI, SCAN 0, EXEC', ABORTED],
   ['MULTI, SELECT 1, EXEC', ABORTED],

@@ -8,7 +8,7 @@ const KEYS = 9000;
 const TOGETHER = 500;
 
 /** Peers must accept a batch of records even if they hold newer versions for more than 4096 of its records. */
-test("replication from a node resumes after a network partition during which all its writes were overwritten", (t) => {
+test('replication from a node resumes after a network partition during which all its writes were overwritten', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start();

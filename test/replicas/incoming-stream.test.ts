@@ -30,6 +30,6 @@ test('a replicated batch with a bad checksum closes its connection, and does not
   });
   const record = FRAME_HEADER_BYTES + STREAM_RUN_HEADER_BYTES;
   writeRecordHeader(view, record, RecordKind.value, RECORD_HEADER_BYTES + 4, 4, 10, 2, 0);
-  t.throws(() => stream.onRun(0, bytes, view, 0, bytes.length), { instanceOf: ProtocolError });
+  t.throws(() => stream.onRecordBatch(0, bytes, view, 0, bytes.length), { instanceOf: ProtocolError });
   t.is(world.store.lastLsn, 0);
 });

@@ -152,7 +152,7 @@ class Contest {
 
   get isDriven(): boolean {
     const { replication } = this.#cluster.node(this.#driver);
-    return replication?.serial.coordinator.inFlight.hasNone(this.#hash) === false;
+    return replication?.serial.coordinator.inFlight.isBucketEmpty(this.#hash) === false;
   }
 
   /** Puts the proposer into an epoch in which only the other nodes own keys. */

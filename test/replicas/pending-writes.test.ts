@@ -28,10 +28,10 @@ test('the ring of pending writes agrees with a plain list, across growth and wra
         }
         if (queue.size !== list.length) return false;
         for (const wanted of list.slice(0, 3)) {
-          const slot = queue.find(wanted);
+          const slot = queue.slotOfLsn(wanted);
           if (slot === -1 || queue.counter(slot) !== wanted * 2 || queue.deadlineMs(slot) !== wanted * 3) return false;
         }
-        if (queue.find(lsn + 1) !== -1) return false;
+        if (queue.slotOfLsn(lsn + 1) !== -1) return false;
       }
       return true;
     }),

@@ -42,7 +42,7 @@ test('a former replica does not purge tombstones based on an anti-entropy reply 
   let answers = 0;
   antiEntropy.onReply = (link, bytes, view, start, end) => {
     if (frameOpcode(view, start) === Opcode.auditRoots && answers++ === 0) {
-      epochs.learn(committed);
+      epochs.learnDecidedEpoch(committed);
       // Keeps the others from taking over this node's partitions for now.
       for (const name of ['n1', 'n3', 'n4']) world.pause(name);
     }

@@ -19,7 +19,7 @@ test('a new replica is streamed only the writes in flight when it became one, an
   const next = { ...first, epoch: 2, owners: Uint16Array.of(2, 2) };
   const positions = new StreamPositions(store, 1);
   t.is(positions.streamStartLsn(2, 0), 0);
-  positions.onLogging(current, next, 100, new Map([[1, 90]]));
+  positions.beforeEpochIsLogged(current, next, 100, new Map([[1, 90]]));
   for (const each of [positions, new StreamPositions(store, 1)]) {
     t.deepEqual([each.streamStartLsn(2, 0), each.streamStartLsn(2, 1)], [100, 89]);
   }

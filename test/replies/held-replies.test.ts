@@ -21,7 +21,7 @@ test('a held reply is sent exactly when its record is durable, intact and in ord
         for (const [correlation, step] of steps.entries()) {
           lsn += step.step;
           sink.inflight++;
-          const at = held.begin(lsn, Number.POSITIVE_INFINITY, sink, 1, 0, correlation, step.bytes.length);
+          const at = held.holdReply(lsn, Number.POSITIVE_INFINITY, sink, 1, 0, correlation, step.bytes.length);
           held.out.bytes.set(step.bytes, at);
           expected.push({ correlation, lsn, body: step.bytes });
           durable = Math.min(lsn, durable + step.durable);
@@ -51,7 +51,7 @@ test('a held reply past its deadline is answered once, with a timeout, and the o
   sink.inflight = 3;
   const deadlines = [Number.POSITIVE_INFINITY, 100, 200];
   for (const [correlation, deadlineMs] of deadlines.entries()) {
-    const at = held.begin(5, deadlineMs, sink, 1, 0, correlation, 1);
+    const at = held.holdReply(5, deadlineMs, sink, 1, 0, correlation, 1);
     held.out.bytes[at] = 7;
   }
   held.expire(99);
@@ -85,7 +85,7 @@ test('the buffer of held replies frees the space of sent ones, even if it holds 
   for (let lsn = 1; lsn <= 64; lsn++) {
     t.false(held.full, `${lsn - 1} have left`);
     sink.inflight++;
-    const at = held.begin(lsn, Number.POSITIVE_INFINITY, sink, 1, 0, lsn, bytes);
+    const at = held.holdReply(lsn, Number.POSITIVE_INFINITY, sink, 1, 0, lsn, bytes);
     held.out.bytes[at] = lsn;
     held.onDurable(lsn - 1);
     replies.flush();

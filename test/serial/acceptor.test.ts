@@ -12,7 +12,7 @@ const kept: Ballot = { counter: 30, node: 1, generation: 1 };
 
 // Repair may deliver a state before the proposer's own Accept. After that Accept the proposer continues in ballot 30
 // without a Prepare. Unless the acceptor has promised 30, a round of ballot 25 could be decided in between and be lost.
-test('a Paxos Accept still promises the proposer\'s next ballot if a repair delivered the same state first', (t) => {
+test("a Paxos Accept still promises the proposer's next ballot if a repair delivered the same state first", (t) => {
   const world = new StorageWorld(1, { partitions: 1 });
   world.untilAdmitted(4096);
   const hash = world.hashOf('k');

@@ -5,16 +5,16 @@ import { SerialOperation } from '../../src/serial/operation.js';
 
 function begin(ids: AnsweredIds, sequence: number): SerialOperation {
   const operation = Object.assign(new SerialOperation(), { sequence });
-  ids.begin(operation);
+  ids.trackOperation(operation);
   return operation;
 }
 
 test('the range of answered ids grows when ids are answered in any order', (t) => {
   const ids = new AnsweredIds(10);
   for (const sequence of [11, 13, 14]) begin(ids, sequence);
-  ids.end(13, true);
+  ids.onOperationEnded(13, true);
   t.is(begin(ids, 15).answeredUpTo, 0);
-  ids.end(11, true);
+  ids.onOperationEnded(11, true);
   t.like(begin(ids, 16), { answeredAbove: 10, answeredUpTo: 13 });
 });
 
@@ -31,7 +31,7 @@ test('the range of answered ids never includes an id that is in flight, or ended
         continue;
       }
       const [sequence] = open.splice(ending[0] % open.length, 1);
-      ids.end(sequence, ending[1]);
+      ids.onOperationEnded(sequence, ending[1]);
       if (!ending[1]) unanswered.push(sequence);
     }
     return true;

@@ -4,7 +4,7 @@ import test from 'ava';
 import { Condition, Effect, Expiry, Returns } from '../../src/model/change.js';
 import type { LamportClock } from '../../src/model/lamport-clock.js';
 import { RecordKind } from '../../src/model/record.js';
-import { apply } from '../../src/serial/apply.js';
+import { applyOperation } from '../../src/serial/apply.js';
 import { SerialDraft } from '../../src/serial/draft.js';
 import { SerialOperation } from '../../src/serial/operation.js';
 import type { FoundRecord } from '../../src/storage/index/found-record.js';
@@ -26,14 +26,14 @@ function opening(): SerialDraft {
     valueLength: 4,
   };
   const draft = new SerialDraft();
-  draft.loadPlain(true, found as unknown as FoundRecord, 1);
+  draft.loadPlainVersion(true, found as unknown as FoundRecord, 1);
   return draft;
 }
 
 /** Whether a plain delete with this stamp deletes the value when it is resubmitted as a serial operation. */
 function deletes(draft: SerialDraft, sequence: number, node: number): boolean {
   const id = { sequence, sessionLow: node, sessionHigh: 0, isRepeated: true, isElsewhere: true, opcode: Opcode.delete };
-  apply(draft, Object.assign(new SerialOperation().resetToWrite(Opcode.delete, 0), id), STAMPER);
+  applyOperation(draft, Object.assign(new SerialOperation().resetToWrite(Opcode.delete, 0), id), STAMPER);
   return draft.head.content !== SerialContent.value;
 }
 
@@ -46,7 +46,7 @@ test('a write resubmitted through Paxos does not overwrite a later write of the 
       [49, 3],
     ].map(([counter, node]) => {
       const draft = opening();
-      if (isFirm) draft.makeFirm();
+      if (isFirm) draft.convertOpeningToOrdinaryState();
       return deletes(draft, counter, node);
     });
     t.deepEqual(outcomes, [false, false, true, true]);
@@ -61,7 +61,7 @@ test('a plain write picked up by Paxos is deduplicated by id, even if a failed o
     isElsewhere: true,
   });
   failed.change.reset(Condition.absent, Effect.remove, Expiry.keep, Returns.nothing);
-  apply(draft, failed, STAMPER);
-  draft.makeFirm();
+  applyOperation(draft, failed, STAMPER);
+  draft.convertOpeningToOrdinaryState();
   t.deepEqual([draft.remembered.count, draft.head.baseContent, deletes(draft, 50, 2)], [2, NO_BASE, false]);
 });

@@ -57,7 +57,7 @@ test('a Paxos write proposed before a change of replicas is never reported as "n
   t.is(reply, undefined);
   const { topology } = cluster.node('n2');
   if (topology === undefined) throw new Error('n2 has no topology');
-  cluster.node('n1').epochs?.learn(encodeTopology(topology));
+  cluster.node('n1').epochs?.learnDecidedEpoch(encodeTopology(topology));
   t.true(world.runUntil(() => reply !== undefined, world.nowMs + 20_000));
   t.not(reply?.error, undefined);
   t.is(reply?.error?.outcome, 'unknown', `${reply?.error?.code} ${reply?.error?.message}`);

@@ -1,16 +1,20 @@
 import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
 import test from 'ava';
-import { SERIAL_REMEMBERED, SERIAL_REMEMBERED_PER_WAITING, SERIAL_RETRY_WINDOW_MS } from '../../src/model/limits.js';
+import {
+  SERIAL_REMEMBERED_IDS,
+  SERIAL_REMEMBERED_PER_WAITING,
+  SERIAL_RETRY_WINDOW_MS,
+} from '../../src/model/limits.js';
 import { NODE_REMOVED } from '../../src/replies/write-errors.js';
 import { SerialCoordinator, type SerialCoordinatorOptions } from '../../src/serial/coordinator.js';
 import { IdRetention } from '../../src/serial/id-retention.js';
 import { operationOf } from '../harness/support/serial-rounds.js';
 
-const USUAL = SERIAL_REMEMBERED + SERIAL_REMEMBERED_PER_WAITING;
+const USUAL = SERIAL_REMEMBERED_IDS + SERIAL_REMEMBERED_PER_WAITING;
 
 test('keys keep more ids for deduplication while retries are expected, within a node-wide budget', (t) => {
   const memory = new IdRetention(SERIAL_OPERATIONS_MAX);
-  const remembered = (held: number): number => memory.limitFor(1, held);
+  const remembered = (held: number): number => memory.maxIdsToKeep(1, held);
   t.is(remembered(SERIAL_OPERATIONS_MAX), USUAL, 'nothing is expected');
   memory.expectRetries(0);
   for (let round = 0; round < 1000; round++) t.is(remembered(USUAL), SERIAL_OPERATIONS_MAX, 'none carries more yet');

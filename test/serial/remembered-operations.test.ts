@@ -36,32 +36,33 @@ function heads(): SerialHead[] {
 /** 10, 20, … */
 const hundred: readonly number[] = Array.from({ length: 100 }, (_, index) => 10 * (index + 1));
 
-test('a key\'s deduplication list shrinks to its limit by at most four ids for each new operation', (t) => {
+test("a key's deduplication list shrinks to its limit by at most four ids for each new operation", (t) => {
   for (const head of heads()) {
     const remembered = remembering(hundred.map((counter) => operation(counter)));
     for (const counter of [1001, 1002]) {
       remembered.add(operationOf('change', operation(counter).id), SerialVerdict.applied, counter, 1);
     }
-    remembered.forget(head, 1000, 0, 2);
+    remembered.dropOldestIds(head, 1000, 0, 2);
     t.deepEqual(countersOf(remembered), [...hundred, 1001, 1002]);
-    t.deepEqual([head.forgotten, head.forgottenRetries, remembered.impliedBound(head)], [0, 0, 0]);
-    remembered.forget(head, 63, 0, 2);
+    t.deepEqual([head.forgotten, head.forgottenRetries, remembered.inferHighestDroppedId(head)], [0, 0, 0]);
+    remembered.dropOldestIds(head, 63, 0, 2);
     t.deepEqual(countersOf(remembered), [...hundred.slice(8), 1001, 1002]);
     if (head.isCompact) t.deepEqual([head.forgotten, head.forgottenRetries], [0, 80]);
-    else t.is(remembered.impliedBound(head), 90, 'what is not remembered was applied before the oldest that is');
-    remembered.forget(head, 92, 0, 2);
+    else
+      t.is(remembered.inferHighestDroppedId(head), 90, 'what is not remembered was applied before the oldest that is');
+    remembered.dropOldestIds(head, 92, 0, 2);
     t.is(remembered.count, 92);
   }
 });
 
-test('a key\'s deduplication list keeps all recent ids, and drops old ones until eight remain', (t) => {
+test("a key's deduplication list keeps all recent ids, and drops old ones until eight remain", (t) => {
   for (const head of heads()) {
     const remembered = remembering(hundred.map((counter) => operation(counter)));
-    remembered.forget(head, 1000, 305, 100);
+    remembered.dropOldestIds(head, 1000, 305, 100);
     t.deepEqual(countersOf(remembered), hundred.slice(30));
-    remembered.forget(head, 1000, 5000, 100);
+    remembered.dropOldestIds(head, 1000, 5000, 100);
     t.deepEqual(countersOf(remembered), hundred.slice(92));
-    remembered.forget(head, 1000, 5000, 100);
+    remembered.dropOldestIds(head, 1000, 5000, 100);
     t.is(remembered.count, 8);
   }
 });
@@ -70,7 +71,7 @@ test('in format version 2 a key drops all old node-assigned operation ids, which
   const id = (sequence: number): OperationId => ({ sequence, sessionLow: 2, sessionHigh: 1 });
   const left = heads().map((head) => {
     const remembered = remembering(hundred.map((counter) => ({ ...operation(counter), id: id(counter - 1) })));
-    remembered.forget(head, 1000, 5000, 100);
+    remembered.dropOldestIds(head, 1000, 5000, 100);
     return remembered.count;
   });
   t.deepEqual(left, [8, 0]);
@@ -85,9 +86,9 @@ test('the age of a failed or cancelled operation comes from its id, not from the
       const remembered = remembering(
         hundred.map((sequence) => ({ id: clientOperationId(sequence, 1, 2), stamp: { counter, node: 1 }, verdict })),
       );
-      remembered.forget(head, 1000, 10, 100);
+      remembered.dropOldestIds(head, 1000, 10, 100);
       t.is(head.forgotten, 0);
-      remembered.forget(head, 1000, 305, 100);
+      remembered.dropOldestIds(head, 1000, 305, 100);
       t.deepEqual([head.forgotten, head.forgottenRetries], [300, 300]);
     }
   }
@@ -95,7 +96,7 @@ test('the age of a failed or cancelled operation comes from its id, not from the
 
 test('a key records the highest dropped operation id whose delayed first attempt may still arrive', (t) => {
   for (const head of heads()) {
-    remembering(hundred.map((counter) => operation(counter, SerialVerdict.repeated))).forget(head, 10, 0, 5);
+    remembering(hundred.map((counter) => operation(counter, SerialVerdict.repeated))).dropOldestIds(head, 10, 0, 5);
     t.is(head.forgotten, 199);
   }
 });
@@ -106,7 +107,7 @@ test('a counter keeps the result of each Paxos add until the id of that add is d
   for (let count = 1; count <= 20; count++) {
     remembered.numbers[remembered.add(named(10 * count), SerialVerdict.applied, 10 * count, 1)] = BigInt(count);
   }
-  remembered.forget(new SerialHead(), 12, 0, 20);
+  remembered.dropOldestIds(new SerialHead(), 12, 0, 20);
   t.is(remembered.find(named(80)), -1);
   t.is(remembered.numbers[remembered.find(named(90))], 9n);
   t.is(remembered.numbers[remembered.find(named(200))], 20n);
@@ -144,7 +145,7 @@ test('a key drops an operation id early only if its sender reports it as answere
     );
     remembered.numbers.set(rows.map(([sequence]) => BigInt(sequence)));
     const reporting = operationOf('change', { sequence: 30, sessionLow: 2, sessionHigh });
-    remembered.dropAnswered(Object.assign(reporting, { answeredAbove: 10, answeredUpTo: 20 }));
+    remembered.dropAnsweredIds(Object.assign(reporting, { answeredAbove: 10, answeredUpTo: 20 }));
     const kept = rows.filter((row) => row[4] !== sender).map(([sequence]) => sequence);
     t.deepEqual(countersOf(remembered), kept, sender);
     t.deepEqual([...remembered.numbers.subarray(0, remembered.count)].map(Number), kept, sender);

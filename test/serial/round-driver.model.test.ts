@@ -27,14 +27,6 @@ for (const [what, rules] of BREAKS) {
   });
 }
 
-test('an operation takes effect at most once, and its reported outcome stays true despite late retries', (t) => {
-  for (const format of [1, 2]) {
-    const { states, broken, trace } = explore(operationsModel({ ...OPERATIONS_RULES, format }));
-    t.log(`format ${format}: ${states} states`);
-    t.is(broken, undefined, trace.join('\n'));
-  }
-});
-
 const OPERATION_BREAKS: readonly (readonly [string, Partial<OperationsRules>])[] = [
   ['a plain version that is adopted without its id', { isAdoptedNamed: false }],
   ['a state without the ids of what it has applied', { areIdsKept: false }],

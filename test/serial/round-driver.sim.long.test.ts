@@ -164,7 +164,7 @@ test('a retry at any node is deduplicated, and an operation cancelled by resolve
   );
 });
 
-test('a client can query the outcome of another client\'s operation that no node has received', async (t) => {
+test("a client can query the outcome of another client's operation that no node has received", async (t) => {
   const { world, cluster, session } = new Serial(12);
   session.set('n1', 'k', 'before');
   const connect = (name: string): Client =>

@@ -55,7 +55,7 @@ class DriverFixture {
         makePrepared: () => this.asked.push('proposal'),
       },
       majorityOf: () => quorumOf(SET, Consistency.quorum),
-      schedule: (driver: RoundDriver) => driver.step(),
+      schedule: (driver: RoundDriver) => driver.startScheduledAttempt(),
       release: () => {},
       done: () => {},
       fail: (_: unknown, error: ReplyError) => this.failed.push(error),

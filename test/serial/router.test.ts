@@ -36,7 +36,7 @@ test('forwarded operations waiting for a newer cluster configuration stay within
   const send = (count: number): void => {
     for (let index = 0; index < count; index++) {
       const id = { sequence: index + 1, sessionLow: 1, sessionHigh: 2 ** 31 };
-      router.submit(writeOf(value, id).answerTo(REPLY_TO), 2, 2);
+      router.submit(writeOf(value, id).setReplyContext(REPLY_TO), 2, 2);
     }
   };
 

@@ -1,14 +1,14 @@
 import { keyHash, Opcode } from '@memdb/protocol';
 import test from 'ava';
 import { LOOKAHEAD_FRAMES_MAX, LOOKAHEAD_FRAMES_MIN } from '../../src/model/limits.js';
-import { Lookahead, type Warmable } from '../../src/server/lookahead.js';
+import { Lookahead, type PrefetchTarget } from '../../src/server/lookahead.js';
 import { placed, viewOf, written } from '../harness/support/protocol-frames.js';
 import { writeFrame } from '../harness/support/wire.js';
 
 const SEED = 99;
 
 /** Records the prefetch calls. */
-class Warmed implements Warmable {
+class Warmed implements PrefetchTarget {
   readonly hashSeed = SEED;
   worthWarming = true;
   readonly calls: { hashes: number[]; values: boolean }[] = [];

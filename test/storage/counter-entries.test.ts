@@ -81,11 +81,12 @@ test('a counter entry older than the purged tombstones is still stored, since en
   t.is(to.world.purge(), 1);
   to.catchUp(from);
   t.is(to.value('hits'), 1n);
-  const root = to.world.store.partitionVersions.rootOf(0);
+  const root = to.world.store.partitionVersions.rootDigestOf(0);
   t.notDeepEqual(root, { first: 0, second: 0 });
   t.is(
-    to.world.store.partitionVersions.tableOf(0, { counter: 60, node: 1, cutoffMs: 0 }).filter((word) => word !== 0)
-      .length,
+    to.world.store.partitionVersions
+      .digestTableOf(0, { counter: 60, node: 1, cutoffMs: 0 })
+      .filter((word) => word !== 0).length,
     2,
   );
 });
@@ -96,7 +97,7 @@ test('after dropping a partition a node starts new counter entries instead of re
   store.add('hits', 10n);
   peer.catchUp(store);
   store.world.settle();
-  store.world.store.drop(store.partitionOf('hits'), () => {});
+  store.world.store.dropPartition(store.partitionOf('hits'), () => {});
   store.world.run(100);
   t.is(store.value('hits'), 0n);
   store.world.settle();
@@ -218,7 +219,7 @@ test('a scan lists a counter once even if its entries overflow the scan window, 
   for (let node = 1; node <= 2000; node++) list.push(node, 0, node, 0, 1, 0, 0);
   const name = bytesOf('hits');
   for (let index = 0; index < list.count; index++) {
-    store.world.untilAdmitted(store.world.store.entries.bytesOf(name.length), RecordKind.counterEntry);
+    store.world.untilAdmitted(store.world.store.entries.entryRecordBytes(name.length), RecordKind.counterEntry);
     store.world.store.entries.merge(store.hashOf('hits'), name, 0, name.length, list, index);
   }
   const others = Array.from({ length: 20 }, (_, index) => `counter ${index}`);
@@ -231,7 +232,7 @@ test('a scan lists a counter once even if its entries overflow the scan window, 
   let place = { partition: 0, position: 0, after: bytesOf('') };
   for (let isEnd = false; !isEnd; ) {
     let page: ReplicaPage | undefined;
-    pages.make(Namespace.counter, place, bytesOf(''), (body) => {
+    pages.buildPage(Namespace.counter, place, bytesOf(''), (body) => {
       page = decodeReplicaPage(body, viewOf(body), 0, body.length);
     });
     store.world.world.runUntil(() => page !== undefined, store.world.world.nowMs + 1000);

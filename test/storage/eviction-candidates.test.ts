@@ -186,7 +186,7 @@ test('the digests compared before a purge differ if only one replica has evicted
   });
   const tableOf = ({ store: { partitionVersions, lastLsn } }: StorageWorld): Int32Array => {
     const request = { partition: 0, counter: 100, buckets: ALL_BUCKETS, watermark: partitionVersions.watermarkOf(0) };
-    return partitionVersions.survey(request, {
+    return partitionVersions.surveyForPurge(request, {
       wallMs: 0,
       cutoffMs: 0,
       forgettableSequence: 0,

@@ -93,7 +93,7 @@ function contentsOf(store: Store): unknown {
   }
   const { partitions } = store.placement;
   const tables = Array.from({ length: partitions }, (_, partition) =>
-    store.partitionVersions.tableOf(partition, NO_WATERMARK),
+    store.partitionVersions.digestTableOf(partition, NO_WATERMARK),
   );
   return { records, live, tables, stats: store.stats() };
 }
@@ -178,7 +178,7 @@ test('prefetching keys, known and unknown, changes nothing', (t) => {
     for (let at = 0; at < hashes.length; at++) hashes[at] = Math.floor(((round * 64 + at) * 2 ** 32) / 1920);
     hashes[0] = world.hashOf(`key-${round}`);
     world.set(`key-${round}`, `value ${round}`, round + 1);
-    world.store.warm(hashes, hashes.length, round % 2 === 0);
+    world.store.prefetchKeys(hashes, hashes.length, round % 2 === 0);
   }
   for (let round = 0; round < 30; round++) t.is(world.get(`key-${round}`), `value ${round}`);
 });

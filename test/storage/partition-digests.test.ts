@@ -22,7 +22,7 @@ function apply(world: StorageWorld, { key, counter }: Version): void {
 
 function tables(store: Store): string {
   return Array.from({ length: PARTITIONS }, (_, partition) =>
-    store.partitionVersions.tableOf(partition, NO_WATERMARK).join(),
+    store.partitionVersions.digestTableOf(partition, NO_WATERMARK).join(),
   ).join();
 }
 

@@ -77,7 +77,7 @@ test('a dropped partition keeps later writes even with lower stamps, through cra
           case 'drop':
           case 'drop and crash': {
             let isDone = false;
-            world.store.drop(index, () => {
+            world.store.dropPartition(index, () => {
               isDone = true;
             });
             held.drop(KEYS.filter((one) => partitionOf(one) === index));
@@ -115,12 +115,12 @@ test('a dropped partition keeps later writes even with lower stamps, through cra
         world.close();
         world.open();
       }
-      for (let partition = 0; partition < PARTITIONS; partition++) world.store.drop(partition, () => {});
+      for (let partition = 0; partition < PARTITIONS; partition++) world.store.dropPartition(partition, () => {});
       world.run(500);
       for (let partition = 0; partition < PARTITIONS; partition++) {
-        t.deepEqual(world.store.partitionVersions.rootOf(partition), { first: 0, second: 0 });
+        t.deepEqual(world.store.partitionVersions.rootDigestOf(partition), { first: 0, second: 0 });
         t.is(world.store.partitionVersions.purgeableKeysOf(partition), 0);
-        t.is(world.store.partitionVersions.keysOf(partition), 0);
+        t.is(world.store.partitionVersions.keyCountOf(partition), 0);
       }
     }),
     { numRuns: 60 },
@@ -132,7 +132,7 @@ test('dropping a partition resets its purge watermark, also across a restart', (
   world.delete('gone', 40);
   world.settle();
   t.is(world.purge(), 1);
-  world.store.drop(0, () => {});
+  world.store.dropPartition(0, () => {});
   t.deepEqual(world.store.partitionVersions.watermarkOf(0), NO_WATERMARK);
   world.set('back', 'older than the floor', 7);
   for (const again of [false, true]) {
@@ -151,7 +151,7 @@ test('dropping a partition frees its index memory', (t) => {
   const before = world.store.stats().indexBytes;
   for (let key = 0; key < 3000; key++) world.set(`key-${key}`, 'x', key + 1);
   t.true(world.store.stats().indexBytes > before * 10);
-  world.store.drop(0, () => {});
+  world.store.dropPartition(0, () => {});
   world.run(1000);
   t.is(world.store.stats().indexBytes, before);
   t.is(world.store.stats().keys, 0);

@@ -137,17 +137,17 @@ test('two replicas have equal digests although one has purged and the other has 
     other.store.partitionVersions.watermarkOf(0),
   ];
   t.deepEqual(
-    one.store.partitionVersions.tableOf(0, otherWatermark),
-    other.store.partitionVersions.tableOf(0, ownWatermark),
+    one.store.partitionVersions.digestTableOf(0, otherWatermark),
+    other.store.partitionVersions.digestTableOf(0, ownWatermark),
   );
   t.notDeepEqual(
-    one.store.partitionVersions.tableOf(0, otherWatermark),
-    other.store.partitionVersions.tableOf(0, otherWatermark),
+    one.store.partitionVersions.digestTableOf(0, otherWatermark),
+    other.store.partitionVersions.digestTableOf(0, otherWatermark),
   );
   other.set('k1', 'y', 500);
   t.notDeepEqual(
-    one.store.partitionVersions.tableOf(0, otherWatermark),
-    other.store.partitionVersions.tableOf(0, ownWatermark),
+    one.store.partitionVersions.digestTableOf(0, otherWatermark),
+    other.store.partitionVersions.digestTableOf(0, ownWatermark),
   );
 });
 
@@ -161,13 +161,13 @@ test('a tombstone below the purge watermark still deletes a stored key, but is l
   }
   world.delete('k', 30);
   t.notDeepEqual(
-    world.store.partitionVersions.tableOf(0, NO_WATERMARK),
-    peer.store.partitionVersions.tableOf(0, NO_WATERMARK),
+    world.store.partitionVersions.digestTableOf(0, NO_WATERMARK),
+    peer.store.partitionVersions.digestTableOf(0, NO_WATERMARK),
   );
   peer.delete('k', 30);
   t.deepEqual(
-    world.store.partitionVersions.tableOf(0, NO_WATERMARK),
-    peer.store.partitionVersions.tableOf(0, NO_WATERMARK),
+    world.store.partitionVersions.digestTableOf(0, NO_WATERMARK),
+    peer.store.partitionVersions.digestTableOf(0, NO_WATERMARK),
   );
   t.is(world.purge(), 1);
   t.false(world.find('k'));

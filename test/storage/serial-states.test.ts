@@ -10,7 +10,7 @@ import {
   writeCounter,
 } from '@memdb/protocol';
 import test from 'ava';
-import { accept, hasAccepted, promise } from '../../src/model/acceptor-rules.js';
+import { acceptProposal, hasAccepted, promiseBallot } from '../../src/model/acceptor-rules.js';
 import type { RecordRun } from '../../src/storage/run-intake.js';
 import { keepState, proposalOf, readState } from '../harness/support/serial-states.js';
 import { bytesOf, StorageWorld, viewOf } from '../harness/support/storage-world.js';
@@ -46,15 +46,15 @@ function ship(from: StorageWorld, to: StorageWorld, source: RecordRun['source'] 
 test('a synced Paxos promise, accepted ballot and value survive a power cut, while unsynced ones may be lost', (t) => {
   const world = new StorageWorld(1, ONE);
   world.set('k', 'plain', 7, 3);
-  keepState(world, 'k', promise(readState(world, 'k'), first));
+  keepState(world, 'k', promiseBallot(readState(world, 'k'), first));
   world.settle();
-  keepState(world, 'k', accept(readState(world, 'k'), proposalOf(first, 'accepted', second)));
+  keepState(world, 'k', acceptProposal(readState(world, 'k'), proposalOf(first, 'accepted', second)));
   world.crash({ powerLoss: true });
   world.open();
   t.like(readState(world, 'k'), { promised: first, accepted: NO_BALLOT, content: SerialContent.value });
   t.deepEqual(readState(world, 'k').stamp, { counter: 7, node: 3 });
   t.is(world.get('k'), 'plain');
-  keepState(world, 'k', accept(readState(world, 'k'), proposalOf(first, 'accepted', second)));
+  keepState(world, 'k', acceptProposal(readState(world, 'k'), proposalOf(first, 'accepted', second)));
   world.settle();
   world.close();
   world.open();
@@ -65,8 +65,8 @@ test('a synced Paxos promise, accepted ballot and value survive a power cut, whi
 
 test('a key with Paxos state refuses non-Paxos writes of any stamp, even if it has only a promise', (t) => {
   const world = new StorageWorld(2, ONE);
-  keepState(world, 'bare', promise(readState(world, 'bare'), first));
-  keepState(world, 'k', accept(readState(world, 'k'), proposalOf(first, 'serial')));
+  keepState(world, 'bare', promiseBallot(readState(world, 'bare'), first));
+  keepState(world, 'k', acceptProposal(readState(world, 'k'), proposalOf(first, 'serial')));
   const peer = new StorageWorld(3, ONE);
   peer.set('bare', 'plain', 900, 2);
   peer.delete('k', 901, 2);
@@ -79,11 +79,11 @@ test('a key with Paxos state refuses non-Paxos writes of any stamp, even if it h
 
 test("a Paxos state relayed by a peer must satisfy the receiver's promise, and the sender's promise is not adopted", (t) => {
   const [from, to] = [new StorageWorld(4, ONE), new StorageWorld(5, ONE)];
-  keepState(from, 'k', accept(readState(from, 'k'), proposalOf(first, 'old', { ...second, counter: 90 })));
-  keepState(to, 'k', promise(readState(to, 'k'), second));
+  keepState(from, 'k', acceptProposal(readState(from, 'k'), proposalOf(first, 'old', { ...second, counter: 90 })));
+  keepState(to, 'k', promiseBallot(readState(to, 'k'), second));
   ship(from, to);
   t.like(readState(to, 'k'), { accepted: NO_BALLOT, promised: second });
-  keepState(from, 'k', accept(readState(from, 'k'), proposalOf({ ...second, counter: 95 }, 'new')));
+  keepState(from, 'k', acceptProposal(readState(from, 'k'), proposalOf({ ...second, counter: 95 }, 'new')));
   ship(from, to);
   t.deepEqual(readState(to, 'k'), proposalOf({ ...second, counter: 95 }, 'new'));
 });
@@ -91,8 +91,8 @@ test("a Paxos state relayed by a peer must satisfy the receiver's promise, and t
 test('a key is marked as lagging only while a local Paxos promise blocks a newer state from a peer', (t) => {
   const [from, to] = [new StorageWorld(14, ONE), new StorageWorld(15, ONE)];
   const { lagging } = to.store;
-  keepState(from, 'k', accept(readState(from, 'k'), proposalOf(first, 'accepted')));
-  keepState(to, 'k', promise(readState(to, 'k'), second));
+  keepState(from, 'k', acceptProposal(readState(from, 'k'), proposalOf(first, 'accepted')));
+  keepState(to, 'k', promiseBallot(readState(to, 'k'), second));
   ship(from, to);
   ship(from, to);
   const [key, ...others] = lagging.all();
@@ -102,7 +102,7 @@ test('a key is marked as lagging only while a local Paxos promise blocks a newer
   t.true(lagging.removeAndCheck(key));
   t.is(lagging.size, 0);
   ship(from, to);
-  keepState(to, 'k', accept(readState(to, 'k'), proposalOf(second, 'decided', { ...second, counter: 70 })));
+  keepState(to, 'k', acceptProposal(readState(to, 'k'), proposalOf(second, 'decided', { ...second, counter: 70 })));
   t.false(lagging.removeAndCheck([...lagging.all()][0]), 'a round has seen to it');
   ship(from, to);
   t.is(lagging.size, 0, 'what is older is no news');
@@ -114,8 +114,8 @@ test('refusing a newer non-Paxos write marks a key as lagging only if it has a p
   from.set('k', 'newer', 900, 2);
   from.set('accepted', 'plain', 901, 2);
   to.set('k', 'older', 7, 2);
-  keepState(to, 'k', promise(readState(to, 'k'), second));
-  keepState(to, 'accepted', accept(readState(to, 'accepted'), proposalOf(first, 'serial')));
+  keepState(to, 'k', promiseBallot(readState(to, 'k'), second));
+  keepState(to, 'accepted', acceptProposal(readState(to, 'accepted'), proposalOf(first, 'serial')));
   ship(from, to);
   t.deepEqual(
     [...lagging.all()].map(({ key }) => Buffer.from(key).toString()),
@@ -127,13 +127,13 @@ test('refusing a newer non-Paxos write marks a key as lagging only if it has a p
 
 test('a joining replica stores a transferred Paxos state below its promise, but only an Accept counts as its vote', (t) => {
   const [from, to] = [new StorageWorld(6, ONE), new StorageWorld(7, ONE)];
-  keepState(from, 'k', accept(readState(from, 'k'), proposalOf(first, 'chosen')));
-  keepState(to, 'k', promise(readState(to, 'k'), second));
+  keepState(from, 'k', acceptProposal(readState(from, 'k'), proposalOf(first, 'chosen')));
+  keepState(to, 'k', promiseBallot(readState(to, 'k'), second));
   ship(from, to, 'transfer');
   t.like(readState(to, 'k'), { accepted: first, promised: second, isVote: false });
   t.is(world(to), 'chosen');
   t.false(hasAccepted(readState(to, 'k'), first));
-  keepState(to, 'k', accept(readState(to, 'k'), proposalOf(second, 'next')));
+  keepState(to, 'k', acceptProposal(readState(to, 'k'), proposalOf(second, 'next')));
   t.true(hasAccepted(readState(to, 'k'), second));
   ship(from, to, 'transfer');
   t.like(readState(to, 'k'), { accepted: second, isVote: true });
@@ -146,12 +146,12 @@ test('a joining replica stores a transferred Paxos state below its promise, but 
 test('a joining replica stores a transferred non-Paxos value and keeps its own Paxos promise for the key', (t) => {
   const [from, to] = [new StorageWorld(8, ONE), new StorageWorld(9, ONE)];
   from.set('k', 'acknowledged', 7, 1);
-  keepState(from, 'p', promise(readState(from, 'p'), first));
-  keepState(to, 'k', promise(readState(to, 'k'), second));
+  keepState(from, 'p', promiseBallot(readState(from, 'p'), first));
+  keepState(to, 'k', promiseBallot(readState(to, 'k'), second));
   ship(from, to, 'transfer');
   t.like(readState(to, 'k'), { accepted: NO_BALLOT, promised: second, stamp: { counter: 7, node: 1 } });
   t.is(to.get('k'), 'acknowledged');
-  keepState(from, 'k', promise(readState(from, 'k'), first));
+  keepState(from, 'k', promiseBallot(readState(from, 'k'), first));
   const late = new StorageWorld(10, ONE);
   ship(from, late, 'transfer');
   t.is(late.get('k'), 'acknowledged');
@@ -165,14 +165,14 @@ test('compaction and a restart keep the latest state of each serial key, and ant
   for (let round = 1; round <= 20; round++) {
     for (let key = 0; key < 60; key++) {
       const ballot = { counter: round * 100 + key, node: 1, generation: 1 };
-      keepState(world, `k${key}`, accept(readState(world, `k${key}`), proposalOf(ballot, `${filler}${round}`)));
+      keepState(world, `k${key}`, acceptProposal(readState(world, `k${key}`), proposalOf(ballot, `${filler}${round}`)));
     }
     world.settle();
   }
   world.run();
   t.true(world.store.stats().segments < 10, 'dead states go');
   const tables = (): number[] =>
-    [0, 1, 2, 3].flatMap((partition) => Object.values(world.store.partitionVersions.rootOf(partition)));
+    [0, 1, 2, 3].flatMap((partition) => Object.values(world.store.partitionVersions.rootDigestOf(partition)));
   const before = tables();
   t.is(world.store.serial.keys, 60);
   world.close();
@@ -181,7 +181,9 @@ test('compaction and a restart keep the latest state of each serial key, and ant
   t.is(world.store.serial.keys, 60);
   for (let key = 0; key < 60; key++) t.is(world.get(`k${key}`), `${filler}20`);
   const versions = [0, 1, 2, 3].flatMap((partition) =>
-    Array.from({ length: 64 }, (_, bucket) => world.store.partitionVersions.list(partition, bucket, 100)).flat(),
+    Array.from({ length: 64 }, (_, bucket) =>
+      world.store.partitionVersions.listBucketVersions(partition, bucket, 100),
+    ).flat(),
   );
   t.true(versions.every(({ counter, kind }) => counter >= 2000 && kind === 5));
 });
@@ -222,13 +224,13 @@ test('a purged key is no longer managed by Paxos, even after a restart, and its 
 
 test('an acceptor that would regress, or accept two values in one ballot, stops the node', (t) => {
   const world = new StorageWorld(13, ONE);
-  keepState(world, 'k', accept(readState(world, 'k'), proposalOf(second, 'one')));
+  keepState(world, 'k', acceptProposal(readState(world, 'k'), proposalOf(second, 'one')));
   t.throws(() => keepState(world, 'k', { ...readState(world, 'k'), promised: first }), {
     message: /replaces that of 30/,
   });
   t.throws(() => keepState(world, 'k', proposalOf(second, 'two')), { message: /has two values/ });
-  t.is(promise(readState(world, 'k'), first), undefined);
-  t.is(accept(readState(world, 'k'), proposalOf(first, 'late')), undefined);
+  t.is(promiseBallot(readState(world, 'k'), first), undefined);
+  t.is(acceptProposal(readState(world, 'k'), proposalOf(first, 'late')), undefined);
 });
 
 test('two copies of a proposal for a never-written key do not conflict if only their stamps differ (seed 1500104396)', (t) => {
@@ -242,7 +244,7 @@ test("a serial key's operation ids and results survive a restart", (t) => {
   const world = new StorageWorld(14, ONE);
   const id = operationIdOfStamp({ counter: 9, node: 2 });
   const operations = packOperations([{ id, stamp: { counter: 9, node: 2 }, verdict: SerialVerdict.applied }]);
-  keepState(world, 'k', accept(readState(world, 'k'), { ...proposalOf(first, 'v'), operations, forgotten: 3 }));
+  keepState(world, 'k', acceptProposal(readState(world, 'k'), { ...proposalOf(first, 'v'), operations, forgotten: 3 }));
   world.settle();
   world.close();
   world.open();
@@ -264,7 +266,7 @@ test('a deleted Paxos key is purged only once its operations can no longer be re
     keepState(world, 'k', { ...proposalOf({ ...first, counter: 1000 }, undefined), operations });
     t.is(world.purge({ forgettableSequence: top - 1 }), 0, `${count} operations`);
     t.is(world.purge({ forgettableSequence: top }), 1, `${count} operations`);
-    t.is(world.store.serial.forgottenOf(world.hashOf('k')), top);
+    t.is(world.store.serial.purgedOperationSequenceOf(world.hashOf('k')), top);
   }
 });
 
@@ -292,7 +294,7 @@ test('promises that an earlier version lost do not prevent start-up once their p
     writeCounter(viewOf(forgotten), 0, world.hashOf('key'));
     writeCounter(viewOf(forgotten), 8, 20);
     world.store.putMeta('forgotten/3', forgotten);
-    world.store.drop(partition, () => {});
+    world.store.dropPartition(partition, () => {});
     world.settle();
     world.crash({ powerLoss: true });
     if (partition === 3) t.notThrows(() => world.open());

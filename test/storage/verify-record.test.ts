@@ -33,7 +33,7 @@ function decide(store: CounterStore, namespace: number, name: string, change: Pa
   const hash = namespace === Namespace.counter ? store.hashOf(name) : world.hashOf(name);
   const promised = { counter: ++store.clock, node: 1, generation: 1 };
   const held = world.store.serial.read(namespace, hash, viewOf(key), 0, key.length);
-  world.store.serial.keep(namespace, hash, key, { ...held, promised, ...change });
+  world.store.serial.appendState(namespace, hash, key, { ...held, promised, ...change });
 }
 
 /** A state with this value, accepted in the next ballot. */
@@ -115,7 +115,7 @@ test('a flipped bit never marks a wrong key as lagging, which would start a Paxo
   const { partitionVersions, lagging } = store.world.store;
   const buckets = Array.from({ length: PARTITIONS * ANTI_ENTROPY_BUCKETS }, (_, at) => at);
   const list = (at: number): ListedVersion[] =>
-    partitionVersions.list(Math.floor(at / ANTI_ENTROPY_BUCKETS), at % ANTI_ENTROPY_BUCKETS, 1000);
+    partitionVersions.listBucketVersions(Math.floor(at / ANTI_ENTROPY_BUCKETS), at % ANTI_ENTROPY_BUCKETS, 1000);
   const filledOnes = buckets.filter((at) => list(at).length > 0);
   const noted = (): string[] =>
     [...lagging.all()].map(({ namespace, key }) => `${namespace} ${Buffer.from(key).toString()}`);
@@ -178,7 +178,7 @@ test('a flipped bit never reaches the version lists of anti-entropy', (t) => {
   const { partitionVersions } = store.world.store;
   const buckets = Array.from({ length: PARTITIONS * ANTI_ENTROPY_BUCKETS }, (_, at) => at);
   const list = (at: number): ListedVersion[] =>
-    partitionVersions.list(Math.floor(at / ANTI_ENTROPY_BUCKETS), at % ANTI_ENTROPY_BUCKETS, 1000);
+    partitionVersions.listBucketVersions(Math.floor(at / ANTI_ENTROPY_BUCKETS), at % ANTI_ENTROPY_BUCKETS, 1000);
   const filledOnes = buckets.filter((at) => list(at).length > 0);
   const sound = filledOnes.map(list);
   const versions = sound.flat();

@@ -13,9 +13,15 @@ import {
   type WireStamp,
 } from '@memdb/protocol';
 import { Admin } from './calls/admin.js';
-import { prefixOf, problemOf, repliesOf } from './calls/arguments.js';
+import { checkedPrefixBytes, encodeRequiredReplies, typeErrorOf } from './calls/arguments.js';
 import { Calls } from './calls/calls.js';
-import { type Change, type ChangeResult, changeOperation, readChange, wireChangeOperation } from './calls/change.js';
+import {
+  type Change,
+  type ChangeResult,
+  changeOperation,
+  changeReplyDecoder,
+  wireChangeOperation,
+} from './calls/change.js';
 import { Counter } from './calls/counter.js';
 import { explain, type KeyExplanation } from './calls/explain.js';
 import { KeyScan, SCAN_START } from './calls/key-scan.js';
@@ -47,10 +53,10 @@ import type {
 } from './options.js';
 import type { ClientPorts } from './ports.js';
 import type { ManyResult } from './request/batch.js';
-import { badArgument, closedError, connectFailedError, isPermanent, resetError } from './request/failures.js';
+import { badArgument, closedError, clusterResetError, connectFailedError, isPermanent } from './request/failures.js';
 import { KeyScratch } from './request/key-scratch.js';
 import { Form } from './request/operation.js';
-import { inspectRequest, readNothing, scanRequest } from './request/prepared-request.js';
+import { acceptorStateRequest, readNothing, scanRequest } from './request/prepared-request.js';
 import type { QuorumGetResult, Version } from './request/quorum-result.js';
 import { bytesOf, textOf } from './request/text.js';
 
@@ -108,7 +114,7 @@ export class Client {
     this.#connectTimer = new Alarm(ports.timers);
     this.session = new Session(settings.token);
     const scratch = new KeyScratch();
-    const onStaleTopology = (link: Link): void => this.#connections.refresh(link);
+    const onStaleTopology = (link: Link): void => this.#connections.refreshTopology(link);
     this.#dispatcher = new Dispatcher({
       ports,
       settings,
@@ -149,7 +155,7 @@ export class Client {
     };
     const seeds = seedsOf(options);
     this.#connections = new Connections(context, this.#dispatcher, seeds, this.#statistics, this.#events, (error) =>
-      this.#opened(error),
+      this.#onInitialConnectDone(error),
     );
     this.#ready = new Promise((resolve, reject) => {
       this.#whenOpened = (error): void => (error === undefined ? resolve() : reject(error));
@@ -159,7 +165,7 @@ export class Client {
     this.#connectTimer.start(settings.connectTimeoutMs, () => {
       const { lastError } = this.#connections;
       // A refusal is more informative than a seed that did not answer.
-      this.#opened(
+      this.#onInitialConnectDone(
         isPermanent(lastError) ? lastError : connectFailedError(settings.connectTimeoutMs, seeds, lastError),
       );
     });
@@ -182,12 +188,12 @@ export class Client {
    * @example const name = await db.get('user:1');
    */
   get(key: Key, options?: ReadOptions): Promise<string | undefined> {
-    return this.#calls.onKey(Opcode.get, Form.text, key, '', options);
+    return this.#calls.runKeyOperation(Opcode.get, Form.text, key, '', options);
   }
 
   /** Returns the value of `key` as bytes, or undefined if the key is absent. The array is yours to keep or change. */
   getBytes(key: Key, options?: ReadOptions): Promise<Uint8Array | undefined> {
-    return this.#calls.onKey(Opcode.get, Form.bytes, key, '', options);
+    return this.#calls.runKeyOperation(Opcode.get, Form.bytes, key, '', options);
   }
 
   /**
@@ -196,7 +202,7 @@ export class Client {
    * @example const { value, expiresAt } = await db.getVersion('session:9');
    */
   getVersion(key: Key, options?: ReadOptions): Promise<Version> {
-    return this.#calls.onKey(Opcode.get, Form.version, key, '', options);
+    return this.#calls.runKeyOperation(Opcode.get, Form.version, key, '', options);
   }
 
   /**
@@ -209,22 +215,22 @@ export class Client {
    */
   set(key: Key, value: Value, options?: SetOptions): Promise<void> {
     if (this.#calls.isSerial(options)) {
-      return this.#calls.onSerialKey(Opcode.set, key, { next: value }, options, readNothing);
+      return this.#calls.runSerialWrite(Opcode.set, key, { next: value }, options, readNothing);
     }
-    return this.#calls.onKey(Opcode.set, Form.nothing, key, value, options);
+    return this.#calls.runKeyOperation(Opcode.set, Form.nothing, key, value, options);
   }
 
   /** Deletes `key`. Deleting an absent key is not an error. */
   delete(key: Key, options?: WriteOptions): Promise<void> {
     if (this.#calls.isSerial(options)) {
-      return this.#calls.onSerialKey(Opcode.delete, key, { next: undefined }, options, readNothing);
+      return this.#calls.runSerialWrite(Opcode.delete, key, { next: undefined }, options, readNothing);
     }
-    return this.#calls.onKey(Opcode.delete, Form.nothing, key, '', options);
+    return this.#calls.runKeyOperation(Opcode.delete, Form.nothing, key, '', options);
   }
 
   /** Returns whether `key` has a value, without transferring it. */
   contains(key: Key, options?: ReadOptions): Promise<boolean> {
-    return this.#calls.onKey(Opcode.contains, Form.presence, key, '', options);
+    return this.#calls.runKeyOperation(Opcode.contains, Form.presence, key, '', options);
   }
 
   /**
@@ -249,7 +255,7 @@ export class Client {
     { expected, next }: { readonly expected?: Value | undefined; readonly next?: Value | undefined },
     options?: CasOptions,
   ): Promise<CompareAndSetResult> {
-    const reply = await this.#calls.onSerialKey(Opcode.cas, key, { expected, next }, options, decodeCasReply);
+    const reply = await this.#calls.runSerialWrite(Opcode.cas, key, { expected, next }, options, decodeCasReply);
     const { applied, actual: actualBytes, stamp } = reply;
     const actual = actualBytes === undefined ? undefined : textOf(actualBytes);
     return { applied, actual, actualBytes, stamp };
@@ -265,7 +271,7 @@ export class Client {
    * @example const { before } = await db.change('job', { then: 'delete' });
    */
   async change(key: Key, change: Change, options?: OperationOptions): Promise<ChangeResult> {
-    return this.#calls.serial(changeOperation(key, change), options, readChange(change));
+    return this.#calls.serial(changeOperation(key, change), options, changeReplyDecoder(change));
   }
 
   /**
@@ -295,7 +301,7 @@ export class Client {
    * @example const { value, agreed, responses } = await db.quorumGet('user:1', { replies: 'all' });
    */
   async quorumGet(key: Key, options: QuorumGetOptions = {}): Promise<QuorumGetResult> {
-    return this.#calls.quorumGet(key, repliesOf(options.replies ?? 'quorum'), options);
+    return this.#calls.quorumGet(key, encodeRequiredReplies(options.replies ?? 'quorum'), options);
   }
 
   /**
@@ -307,16 +313,16 @@ export class Client {
    */
   async explain(key: Key, options: OperationOptions = {}): Promise<KeyExplanation> {
     await this.#ready;
-    const problem = problemOf(key);
+    const problem = typeErrorOf(key);
     if (problem !== undefined) throw problem;
     const { routes } = this.#dispatcher;
-    if (routes === undefined) throw resetError();
-    const ask = this.#calls.series(options, this.#dispatcher.era);
+    if (routes === undefined) throw clusterResetError();
+    const ask = this.#calls.createSeriesSender(options, this.#dispatcher.era);
     const body = bytesOf(key);
     return explain(
-      routes.placeOf(body),
+      routes.placementOf(body),
       (replies) => this.quorumGet(key, { ...options, replies }),
-      (node) => ask(inspectRequest(node, body)),
+      (node) => ask(acceptorStateRequest(node, body)),
     );
   }
 
@@ -326,12 +332,12 @@ export class Client {
    * @example for (const { key, value, error } of await db.getMany(['a', 'b'])) …
    */
   getMany(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<string | undefined>[]> {
-    return this.#calls.many('text', [...keys], [], options);
+    return this.#calls.runBatch('text', [...keys], [], options);
   }
 
   /** Like `getMany`, but returns the values as bytes. */
   getManyBytes(keys: Iterable<Key>, options?: ReadOptions): Promise<ManyResult<Uint8Array | undefined>[]> {
-    return this.#calls.many('bytes', [...keys], [], options);
+    return this.#calls.runBatch('bytes', [...keys], [], options);
   }
 
   /**
@@ -347,7 +353,7 @@ export class Client {
       keys.push(key);
       values.push(value);
     }
-    return this.#calls.many('set', keys, values, options);
+    return this.#calls.runBatch('set', keys, values, options);
   }
 
   /**
@@ -389,7 +395,7 @@ export class Client {
    * @example const { keys, next } = await db.keysPage(undefined, { prefix: 'user:' });
    */
   async keysPage(place?: ScanPlace, options?: KeysOptions): Promise<ScanReply> {
-    const prefix = prefixOf(options?.prefix ?? '');
+    const prefix = checkedPrefixBytes(options?.prefix ?? '');
     return this.#calls.prepared(scanRequest(Opcode.scan, place ?? SCAN_START, prefix), options);
   }
 
@@ -425,7 +431,7 @@ export class Client {
    * @example const snapshot = await db.openSnapshot(1); … await snapshot.close();
    */
   openSnapshot(node: number, options?: OperationOptions): Promise<NodeSnapshot> {
-    return NodeSnapshot.open(node, this.#calls.series(options));
+    return NodeSnapshot.open(node, this.#calls.createSeriesSender(options));
   }
 
   /**
@@ -488,15 +494,15 @@ export class Client {
     return this.close();
   }
 
-  #opened(error: MemDbError | undefined): void {
+  #onInitialConnectDone(error: MemDbError | undefined): void {
     this.#connectTimer.stop();
     this.#whenOpened(error);
     if (error !== undefined) void this.close();
   }
 
   #scan<Read>(opcode: Opcode, options: KeysOptions | undefined, read: (bytes: Uint8Array) => Read): KeyScan<Read> {
-    const prefix = prefixOf(options?.prefix ?? '');
-    const ask = this.#calls.series(options);
+    const prefix = checkedPrefixBytes(options?.prefix ?? '');
+    const ask = this.#calls.createSeriesSender(options);
     return new KeyScan((place) => ask(scanRequest(opcode, place, prefix)), read);
   }
 }

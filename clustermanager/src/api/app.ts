@@ -7,10 +7,10 @@ import { BODY_BYTES_MAX, VALUE_BODY_BYTES_MAX } from '../limits.js';
 import type { StaticFiles } from '../platform/static-files.js';
 import { JSON_LIMITS } from '../requests/json-text.js';
 import { ApiError, problemOf } from '../requests/problem.js';
-import { answerProblem } from './answer-problem.js';
+import { respondWithProblem } from './answer-problem.js';
 import { parseJsonBody } from './data/bodies.js';
 import { addDataRoutes, addGrpcWebRoutes } from './data/data-app.js';
-import { refuseConditions } from './data/versions.js';
+import { rejectConditionalHeaders } from './data/versions.js';
 import type { Api } from './environment.js';
 import { authenticate, checkUnambiguous, limitBody } from './guards.js';
 import { newApi } from './route-parts.js';
@@ -22,7 +22,7 @@ import { registerNodes } from './routes/nodes.js';
 import { registerOperations } from './routes/operations.js';
 import { registerReconfigurations } from './routes/reconfigurations.js';
 
-const PREFIX = '/api/v1';
+const ADMIN_API_PREFIX = '/api/v1';
 
 /** Builds the app with all HTTP/1.1 routes of the manager. */
 export function createApp(context: ManagerContext, data: DataContext, files: StaticFiles): Api {
@@ -32,9 +32,9 @@ export function createApp(context: ManagerContext, data: DataContext, files: Sta
     if (problemOf(error).problem.code === 'internal') {
       options.telemetry.log('error', 'request-failed', { message: error.message, path: request.req.path });
     }
-    return answerProblem(request, error);
+    return respondWithProblem(request, error);
   });
-  app.notFound((request) => answerProblem(request, noRouteError(request.req, app, files)));
+  app.notFound((request) => respondWithProblem(request, noRouteError(request.req, app, files)));
   countRequests(app, context);
   const origin = [...options.corsOrigins];
   // The data routes come before the security headers, since they serve no pages and set their own headers.
@@ -47,10 +47,13 @@ export function createApp(context: ManagerContext, data: DataContext, files: Sta
     for (const [name, value] of SECURITY_HEADERS) request.res.headers.set(name, value);
   });
   if (origin.length > 0) {
-    app.use(`${PREFIX}/*`, cors({ origin, allowHeaders: ['Authorization', 'Content-Type', 'Idempotency-Key'] }));
+    app.use(
+      `${ADMIN_API_PREFIX}/*`,
+      cors({ origin, allowHeaders: ['Authorization', 'Content-Type', 'Idempotency-Key'] }),
+    );
   }
-  app.route(PREFIX, createApi(context));
-  describeOpenApi(app, options.version);
+  app.route(ADMIN_API_PREFIX, createApi(context));
+  serveOpenApiDocument(app, options.version);
   app.get('/livez', (request) => request.text('ok\n'));
   for (const path of ['/readyz', '/health']) {
     app.get(path, (request) => {
@@ -78,10 +81,10 @@ function createApi(context: ManagerContext): Api {
   api.use('*', (request, next) => {
     const { method, path, raw } = request.req;
     request.header('Cache-Control', 'no-store');
-    if (path !== `${PREFIX}/login`) authenticate(request, context, ['admin']);
+    if (path !== `${ADMIN_API_PREFIX}/login`) authenticate(request, context, ['admin']);
     checkUnambiguous(request);
-    if (method !== 'GET' && method !== 'HEAD') refuseConditions(raw.headers);
-    return (path.startsWith(`${PREFIX}/keys/`) ? limitValue : limitOther)(request, async () => {
+    if (method !== 'GET' && method !== 'HEAD') rejectConditionalHeaders(raw.headers);
+    return (path.startsWith(`${ADMIN_API_PREFIX}/keys/`) ? limitValue : limitOther)(request, async () => {
       if (/json/i.test(request.req.header('Content-Type') ?? '')) await parseJsonBody(request, JSON_LIMITS.fields);
       await next();
     });
@@ -122,7 +125,7 @@ const SECURITY_HEADERS: readonly (readonly [string, string])[] = [
 ];
 
 /** Serves the OpenAPI 3.1 document of all routes registered so far at `/openapi.json`. */
-export function describeOpenApi(app: Api, version: string): void {
+export function serveOpenApiDocument(app: Api, version: string): void {
   app.openAPIRegistry.registerComponent('securitySchemes', 'bearer', { type: 'http', scheme: 'bearer' });
   const document = app.getOpenAPI31Document({
     openapi: '3.1.0',
@@ -145,7 +148,7 @@ export function describeOpenApi(app: Api, version: string): void {
 /** The error for a request without a route: 404, or 405 with an `Allow` header if only the method is wrong. */
 export function noRouteError({ method, path }: HonoRequest, { routes }: Api, files: StaticFiles): ApiError {
   const allowed = new Set(files.find(path) === undefined ? [] : ['GET']);
-  for (const route of routes) if (isHandler(route) && pattern(route.path).test(path)) allowed.add(route.method);
+  for (const route of routes) if (isHandler(route) && routePathRegExp(route.path).test(path)) allowed.add(route.method);
   if (allowed.size === 0) return new ApiError(404, 'not-found', `There is nothing at ${path}.`);
   // Every GET route also answers HEAD.
   if (allowed.has('GET')) allowed.add('HEAD');
@@ -159,6 +162,6 @@ function isHandler({ method, path }: Api['routes'][number]): boolean {
 }
 
 /** A regular expression for the paths of a route such as `/nodes/:id` or `/kv/:key{[^]+}`. */
-function pattern(route: string): RegExp {
+function routePathRegExp(route: string): RegExp {
   return new RegExp(`^${route.replace(/:\w+(?:\{(.+?)\})?/g, (_all, given = '[^/]+') => given)}$`);
 }

@@ -2,7 +2,7 @@ import type { Context, MiddlewareHandler } from 'hono';
 import { bodyLimit } from 'hono/body-limit';
 import type { TokenRole } from '../auth/tokens.js';
 import type { ManagerContext } from '../context.js';
-import { checkRunning, principalOf } from '../data/admission.js';
+import { principalOf, rejectIfShuttingDown } from '../data/admission.js';
 import { ApiError, badRequest } from '../requests/problem.js';
 import type { ApiEnvironment } from './environment.js';
 
@@ -13,7 +13,7 @@ export function authenticate(
   roles: readonly TokenRole[],
 ): void {
   const { name } = principalOf(request.req.header('Authorization'), context, roles);
-  checkRunning(context);
+  rejectIfShuttingDown(context);
   request.set('actor', { name, address: request.env?.incoming?.socket.remoteAddress ?? '' });
 }
 

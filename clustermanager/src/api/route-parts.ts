@@ -1,6 +1,6 @@
 import { createRoute, OpenAPIHono, type RouteConfig, type z } from '@hono/zod-openapi';
 import type { MiddlewareHandler } from 'hono';
-import { exact } from '../requests/exact-schema.js';
+import { strictObjectSchema } from '../requests/exact-schema.js';
 import { type ApiError, badRequest, problemSchema } from '../requests/problem.js';
 import type { Api, ApiEnvironment } from './environment.js';
 
@@ -41,7 +41,7 @@ export function jsonBody<Schema extends z.ZodType>(schema: Schema) {
 }
 
 /** The query schema of routes that accept no query parameters. */
-export const noQuery = exact({});
+export const noQuery = strictObjectSchema({});
 
 /** Middleware that rejects any request body, so that options put there instead of in the query are not ignored. */
 export const noBody: MiddlewareHandler<ApiEnvironment> = async ({ req }, next) => {

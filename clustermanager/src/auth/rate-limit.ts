@@ -25,12 +25,12 @@ export class RateLimit {
 
   /** Milliseconds until this source may try again; 0: now. `nowMs` is monotonic. */
   waitMs(source: string, nowMs: number): number {
-    const tokens = this.#tokens(source, nowMs);
+    const tokens = this.#availableTokens(source, nowMs);
     return tokens >= 1 ? 0 : Math.ceil((1 - tokens) * this.#options.refillMs);
   }
 
-  fail(source: string, nowMs: number): void {
-    const bucket = { tokens: Math.max(0, this.#tokens(source, nowMs) - 1), atMs: nowMs };
+  recordFailure(source: string, nowMs: number): void {
+    const bucket = { tokens: Math.max(0, this.#availableTokens(source, nowMs) - 1), atMs: nowMs };
     this.#buckets.delete(source);
     this.#buckets.set(source, bucket);
     if (this.#buckets.size <= this.#options.sourcesMax) return;
@@ -38,7 +38,7 @@ export class RateLimit {
     this.#buckets.delete(oldest);
   }
 
-  #tokens(source: string, nowMs: number): number {
+  #availableTokens(source: string, nowMs: number): number {
     const { burst, refillMs } = this.#options;
     const bucket = this.#buckets.get(source);
     return bucket === undefined ? burst : Math.min(burst, bucket.tokens + (nowMs - bucket.atMs) / refillMs);

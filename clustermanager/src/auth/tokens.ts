@@ -21,17 +21,17 @@ export interface TokenSource {
   readonly configured: string | undefined;
 }
 
-export function sourcesOf({ adminKeys, clientKeys, token, dataToken }: ManagerAccess): readonly TokenSource[] {
+export function tokenSourcesOf({ adminKeys, clientKeys, token, dataToken }: ManagerAccess): readonly TokenSource[] {
   return [
     { role: 'admin', keys: adminKeys, configured: token },
     { role: 'client', keys: clientKeys, configured: dataToken },
   ];
 }
 
-const KNOWN_TOKENS_MAX = 4096;
-const PREFIX = 'mdb1';
+const VERIFIED_TOKEN_CACHE_MAX = 4096;
+const TOKEN_PREFIX = 'mdb1';
 /** HMAC label for deriving the token signing key from an access key, so that the access key never signs directly. */
-const PURPOSE = 'memdb manager bearer token v1';
+const KEY_DERIVATION_LABEL = 'memdb manager bearer token v1';
 
 /**
  * Self-contained bearer tokens: each holds its name, role and expiry, signed with a secret derived from the key that
@@ -59,7 +59,10 @@ export class Tokens {
     this.#known.clear();
     this.#signers = new Map(
       sources.flatMap(({ role, keys }) =>
-        keys.map(({ id, secret }) => [signerName(role, id), createHmac('sha256', secret).update(PURPOSE).digest()]),
+        keys.map(({ id, secret }) => [
+          signerName(role, id),
+          createHmac('sha256', secret).update(KEY_DERIVATION_LABEL).digest(),
+        ]),
       ),
     );
     this.#configured = sources.flatMap(({ role, configured }) =>
@@ -73,7 +76,7 @@ export class Tokens {
     // Admin tokens carry no role, so that managers from before roles existed accept them.
     const claims = role === 'admin' ? [keyId, expiresAtMs] : [keyId, expiresAtMs, role];
     const body = Buffer.from(JSON.stringify(claims)).toString('base64url');
-    return `${PREFIX}.${body}.${sign(signer, body)}`;
+    return `${TOKEN_PREFIX}.${body}.${sign(signer, body)}`;
   }
 
   /** Returns whom a bearer token stands for; undefined if the token is missing, forged, damaged or expired. */
@@ -81,7 +84,7 @@ export class Tokens {
     if (token === undefined) return undefined;
     const principal = this.#known.get(token) ?? this.#verifySignature(token);
     if (principal === undefined || (principal.expiresAtMs ?? Number.POSITIVE_INFINITY) <= nowMs) return undefined;
-    if (this.#known.size >= KNOWN_TOKENS_MAX) this.#known.clear();
+    if (this.#known.size >= VERIFIED_TOKEN_CACHE_MAX) this.#known.clear();
     this.#known.set(token, principal);
     return principal;
   }
@@ -92,7 +95,7 @@ export class Tokens {
     const configured = this.#configured.find((one) => timingSafeEqual(given, one.digest));
     if (configured !== undefined) return { role: configured.role, name: 'configured-token', expiresAtMs: undefined };
     const [prefix, body, signature, ...rest] = token.split('.');
-    if (prefix !== PREFIX || body === undefined || signature === undefined || rest.length > 0) return undefined;
+    if (prefix !== TOKEN_PREFIX || body === undefined || signature === undefined || rest.length > 0) return undefined;
     const claims = parseClaims(body);
     const signer = claims && this.#signers.get(signerName(claims.role, claims.name));
     if (claims === undefined || signer === undefined) return undefined;
@@ -106,12 +109,12 @@ function signerName(role: TokenRole, keyId: string): string {
 }
 
 function sign(key: Buffer, body: string): string {
-  return createHmac('sha256', key).update(`${PREFIX}.${body}`).digest('base64url');
+  return createHmac('sha256', key).update(`${TOKEN_PREFIX}.${body}`).digest('base64url');
 }
 
 /** Hashes a text to a fixed length, so that texts can be compared in constant time. */
 function digest(text: string): Buffer {
-  return createHmac('sha256', PURPOSE).update(text).digest();
+  return createHmac('sha256', KEY_DERIVATION_LABEL).update(text).digest();
 }
 
 function parseClaims(body: string): (Principal & { readonly expiresAtMs: number }) | undefined {

@@ -7,7 +7,7 @@ const CONNECT_TIMEOUT_MS = 3000;
 const RETRY_MS = 500;
 const OPERATION_TIMEOUT_MS = 2000;
 /** Authentication failures this soon after switching keys are attributed to the previous key. */
-const KEY_TRIAL_MS = 250;
+const KEY_SWITCH_GRACE_MS = 250;
 
 export interface ClusterLinkOptions extends Pick<ManagerOptions, 'seeds' | 'nodeTls'> {
   readonly role: 'admin' | 'client';
@@ -84,7 +84,7 @@ export class ClusterLink {
     const [before] = this.#keys;
     const [key] = keys;
     this.#keys = keys;
-    if (this.#client === undefined || isSame(key, before)) return;
+    if (this.#client === undefined || isSameKey(key, before)) return;
     if (key !== undefined) {
       this.#keyChangedAtMs = this.#world.monotonicMs();
       this.#client.useKey(key);
@@ -106,7 +106,7 @@ export class ClusterLink {
     const [key] = this.#keys;
     const options = { connectTimeoutMs: CONNECT_TIMEOUT_MS, timeoutMs: OPERATION_TIMEOUT_MS, tls: nodeTls ?? false };
     const client = key && (await connect({ seeds, key, role, ...options }).catch((error) => this.#onError(error)));
-    if (client && !this.#isClosed && isSame(key, this.#keys[0])) {
+    if (client && !this.#isClosed && isSameKey(key, this.#keys[0])) {
       this.#client = client;
       client.on('error', (error) => this.#onError(error));
       for (const wake of this.#waiting) wake();
@@ -120,11 +120,11 @@ export class ClusterLink {
   #onError(error: unknown): undefined {
     this.#lastError = error instanceof Error ? error.message : String(error);
     const isRefused = error instanceof MemDbError && error.code === 'authentication-failed';
-    if (!isRefused || !this.hasKey || this.#world.monotonicMs() - this.#keyChangedAtMs < KEY_TRIAL_MS) return;
+    if (!isRefused || !this.hasKey || this.#world.monotonicMs() - this.#keyChangedAtMs < KEY_SWITCH_GRACE_MS) return;
     this.setKeys([...this.#keys.slice(1), ...this.#keys.slice(0, 1)]);
   }
 }
 
-function isSame(a: SharedKey | undefined, b: SharedKey | undefined): boolean {
+function isSameKey(a: SharedKey | undefined, b: SharedKey | undefined): boolean {
   return a !== undefined && a.id === b?.id && Buffer.compare(a.secret, b.secret) === 0;
 }

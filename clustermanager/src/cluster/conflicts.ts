@@ -33,11 +33,11 @@ export async function listConflicts(client: Client, nodes: readonly NodeView[]):
     sinceMs: since.length === 0 ? null : Math.max(...since),
     toldBy: responses.map(({ number }) => number),
     total: serving.reduce((sum, { metrics }) => sum + (metrics?.counters.conflicts_total ?? 0), 0),
-    conflicts: found.map(({ conflict, number }) => describe(conflict, number)),
+    conflicts: found.map(({ conflict, number }) => describeConflict(conflict, number)),
   };
 }
 
-function describe({ atMs, key, winner, loser }: Conflict, seenBy: number): Conflicts['conflicts'][0] {
+function describeConflict({ atMs, key, winner, loser }: Conflict, seenBy: number): Conflicts['conflicts'][0] {
   return { atMs, seenBy, ...showKey(key), winner: versionOf(winner), loser: versionOf(loser) };
 }
 

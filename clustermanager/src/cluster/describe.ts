@@ -29,7 +29,7 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
   const operations = Object.values(rates.latest?.operations ?? {});
   const copies = sum((node) => node.status?.storage?.keys);
   // The shares of the live nodes give the average number of live replicas of a key.
-  const shares = sharesOf(topology);
+  const shares = replicaSharesByNode(topology);
   const liveShare = live.reduce((total, { number }) => total + (shares.get(number) ?? 0), 0);
   const liveReplicasPerKey = liveShare * (topology?.replicas ?? 1);
   return {
@@ -92,7 +92,7 @@ function describePending({ topology, nodes }: Watcher): Cluster['pending'] {
 
 /** Builds the response of `GET /nodes`: the state, load and storage of each node. */
 export function describeNodes(watcher: Watcher, nowMs: number): NodeDocument[] {
-  const shares = sharesOf(watcher.topology);
+  const shares = replicaSharesByNode(watcher.topology);
   const rates = watcher.rates.latest?.nodes ?? {};
   const { nodes } = watcher;
   const numbers = new Set(nodes.map(({ number }) => number));
@@ -151,7 +151,7 @@ function describeStatus(
 export function describeRing({ topology, nodes }: Watcher): Ring | undefined {
   if (topology === undefined) return undefined;
   const { epoch, partitions, replicas, owners, pending } = topology;
-  const shares = sharesOf(topology);
+  const shares = replicaSharesByNode(topology);
   return {
     epoch,
     partitions,
@@ -176,7 +176,7 @@ function preferenceLists(owners: Uint16Array, replicas: number): number[][] {
 }
 
 /** Maps each node number to the fraction (0 to 1) of all partition replicas that the node holds. */
-function sharesOf(topology: ClusterTopology | undefined): ReadonlyMap<number, number> {
+function replicaSharesByNode(topology: ClusterTopology | undefined): ReadonlyMap<number, number> {
   const owners = topology?.owners ?? [];
   const counts = new Map<number, number>();
   for (const owner of owners) counts.set(owner, (counts.get(owner) ?? 0) + 1);

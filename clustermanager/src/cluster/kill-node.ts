@@ -6,7 +6,7 @@ import type { killedSchema } from '../requests/schemas.js';
 import { statusSchema } from './node-report.js';
 import type { NodeView } from './node-view.js';
 
-type Killed = z.infer<typeof killedSchema>;
+type KillResult = z.infer<typeof killedSchema>;
 
 /** Timeout for asking a peer whether it noticed a killed node. Short, so as not to distort the measured delay. */
 const STATUS_QUERY_TIMEOUT_MS = 400;
@@ -21,7 +21,7 @@ export async function killNode(
   target: NodeView,
   others: readonly NodeView[],
   graceful: boolean,
-): Promise<Killed> {
+): Promise<KillResult> {
   const requestedAtMs = world.wallMs();
   const startedMs = world.monotonicMs();
   const elapsed = (): number => Math.round(world.monotonicMs() - startedMs);

@@ -98,16 +98,16 @@ export function peerViewsOf(number: number, answers: ReadonlyMap<number, PollRes
  */
 export function isUnlistedByPeers(number: number, answers: ReadonlyMap<number, PollResult>): boolean {
   const others = [...answers].filter(([other, { kind }]) => other !== number && kind === 'answered');
-  return others.length > 0 && others.every(([, answer]) => !knows(answer, number));
+  return others.length > 0 && others.every(([, answer]) => !listsMember(answer, number));
 }
 
-function knows(answer: PollResult, number: number): boolean {
+function listsMember(answer: PollResult, number: number): boolean {
   return answer.kind === 'answered' && answer.status.members.some((member) => member.number === number);
 }
 
 /** Derives a node's state, with its cause and start time, from the node's own answer and its peers' reports. */
 export function deriveNodeState(answer: PollResult, opinions: PeerViews): NodeVerdict {
-  const { state, reason } = conclude(answer, opinions);
+  const { state, reason } = classifyNode(answer, opinions);
   const claims = opinions.claims.filter((claim) => GOSSIP_STATES[state]?.includes(claim.state));
   const [first] = claims.sort((a, b) => a.sinceMs - b.sinceMs);
   if (first === undefined) return { state, reason };
@@ -120,7 +120,7 @@ export function sentenceOf(why: string): string {
   return `${why.slice(0, 1).toUpperCase()}${why.slice(1)}.`;
 }
 
-function conclude(answer: PollResult, { heardBy, suspectedBy, unheardBy }: PeerViews): NodeVerdict {
+function classifyNode(answer: PollResult, { heardBy, suspectedBy, unheardBy }: PeerViews): NodeVerdict {
   if (answer.kind === 'answered') {
     const { phase, ready } = answer.status;
     if (phase === 'draining') return { state: 'draining', reason: 'it finishes what it accepted' };
@@ -140,7 +140,7 @@ function conclude(answer: PollResult, { heardBy, suspectedBy, unheardBy }: PeerV
 }
 
 /** Determines when a node entered its current state. `before` is the result of the previous poll. */
-export function sinceOf(
+export function stateStartTimeOf(
   { state, reportedSinceMs }: NodeVerdict,
   before: NodeView | undefined,
   nowMs: number,

@@ -2,11 +2,11 @@ import { SAMPLES_MAX } from '../limits.js';
 import type { NodeMetrics } from './node-report.js';
 
 /** Latencies are computed over this many seconds, since nodes time only a sample of their operations. */
-const LATENCY_WINDOW = 10;
-const FAILURE_WINDOW = 10;
-const OPERATION = /^operations_total\{.*operation="(\w+)".*\}$/;
-const FAILURE = /^operations_failed_total\{.*code="([\w-]+)".*\}$/;
-const LATENCY = /^operation_seconds\{.*operation="(\w+)".*\}$/;
+const LATENCY_WINDOW_SECONDS = 10;
+const FAILURE_WINDOW_SECONDS = 10;
+const OPERATION_METRIC_PATTERN = /^operations_total\{.*operation="(\w+)".*\}$/;
+const FAILURE_METRIC_PATTERN = /^operations_failed_total\{.*code="([\w-]+)".*\}$/;
+const LATENCY_METRIC_PATTERN = /^operation_seconds\{.*operation="(\w+)".*\}$/;
 
 /** One data point of the dashboard's charts: the cluster's throughput, failures and latency at one time. */
 export interface Sample {
@@ -21,7 +21,7 @@ export interface Sample {
   readonly nodes: Readonly<Record<number, { readonly operations: number }>>;
 }
 
-interface Reading {
+interface MetricsSnapshot {
   readonly atMs: number;
   readonly metrics: NodeMetrics;
 }
@@ -29,7 +29,7 @@ interface Reading {
 /** Turns the cumulative counters of nodes into rates per second and latency percentiles. */
 export class Rates {
   readonly #samples: Sample[] = [];
-  readonly #last: Map<number, Reading> = new Map();
+  readonly #last: Map<number, MetricsSnapshot> = new Map();
   /** One entry for each recent second: its latency histograms, by kind of operation. */
   readonly #recent: ReadonlyMap<string, number[]>[] = [];
   #bounds: readonly number[] = [];
@@ -44,7 +44,7 @@ export class Rates {
 
   /** Failed operations per second by error code, averaged over 10 seconds so that a single failure stays visible. */
   get failures(): Record<string, number> {
-    const recent = this.#samples.slice(-FAILURE_WINDOW);
+    const recent = this.#samples.slice(-FAILURE_WINDOW_SECONDS);
     const mean: Record<string, number> = {};
     for (const [code, rate] of recent.flatMap(({ failures }) => Object.entries(failures))) {
       mean[code] = (mean[code] ?? 0) + rate / recent.length;
@@ -68,9 +68,9 @@ export class Rates {
       for (const [name, value] of Object.entries(metrics.counters)) {
         const before = last.metrics.counters[name] ?? 0;
         const rate = (value < before ? value : value - before) / seconds;
-        const code = FAILURE.exec(name)?.[1];
+        const code = FAILURE_METRIC_PATTERN.exec(name)?.[1];
         if (code !== undefined && rate > 0) failures[code] = (failures[code] ?? 0) + rate;
-        const kind = OPERATION.exec(name)?.[1];
+        const kind = OPERATION_METRIC_PATTERN.exec(name)?.[1];
         if (kind === undefined) continue;
         operations[kind] = (operations[kind] ?? 0) + rate;
         total += rate;
@@ -78,20 +78,20 @@ export class Rates {
       nodes[number] = { operations: total };
       this.#bounds = metrics.bounds;
       for (const [name, counts] of Object.entries(metrics.histograms)) {
-        const kind = LATENCY.exec(name)?.[1];
+        const kind = LATENCY_METRIC_PATTERN.exec(name)?.[1];
         if (kind === undefined) continue;
-        addTo(counted, kind, difference(counts, last.metrics.histograms[name]));
+        addHistogramCounts(counted, kind, histogramDelta(counts, last.metrics.histograms[name]));
       }
     }
     this.#recent.push(counted);
-    if (this.#recent.length > LATENCY_WINDOW) this.#recent.shift();
+    if (this.#recent.length > LATENCY_WINDOW_SECONDS) this.#recent.shift();
     this.#samples.push({ atMs, operations, failures, latency: this.#latency(), nodes });
     if (this.#samples.length > SAMPLES_MAX) this.#samples.shift();
   }
 
   #latency(): Sample['latency'] {
     const sums = new Map<string, number[]>();
-    for (const counted of this.#recent) for (const [kind, counts] of counted) addTo(sums, kind, counts);
+    for (const counted of this.#recent) for (const [kind, counts] of counted) addHistogramCounts(sums, kind, counts);
     const latency: Record<string, { p50: number; p99: number }> = {};
     for (const [kind, counts] of sums) {
       const p50 = quantile(counts, this.#bounds, 0.5);
@@ -102,7 +102,7 @@ export class Rates {
   }
 }
 
-function addTo(sums: Map<string, number[]>, kind: string, counts: readonly number[]): void {
+function addHistogramCounts(sums: Map<string, number[]>, kind: string, counts: readonly number[]): void {
   const sum = sums.get(kind) ?? counts.map(() => 0);
   sums.set(
     kind,
@@ -131,7 +131,7 @@ export function quantile(counts: readonly number[], bounds: readonly number[], s
 }
 
 /** Subtracts two readings of a histogram, bucket by bucket. Returns `later` if the node's counters were reset. */
-export function difference(later: readonly number[], earlier: readonly number[] | undefined): number[] {
+export function histogramDelta(later: readonly number[], earlier: readonly number[] | undefined): number[] {
   const wasReset = earlier === undefined || later.some((count, index) => count < (earlier[index] ?? 0));
   return later.map((count, index) => (wasReset ? count : count - (earlier[index] ?? 0)));
 }

@@ -28,12 +28,12 @@ export class Readiness {
   /** Why the manager is not ready; undefined if it is. Call it after each poll, to time the grace period. */
   reason(): string | undefined {
     const nowMs = this.#options.world.monotonicMs();
-    const obstacle = this.#obstacle();
+    const obstacle = this.#currentUnreadyReason();
     if (obstacle === undefined) this.#readyAtMs = nowMs;
     return nowMs - this.#readyAtMs < READY_GRACE_MS ? undefined : obstacle;
   }
 
-  #obstacle(): string | undefined {
+  #currentUnreadyReason(): string | undefined {
     const { watcher, link, data } = this.#options;
     const { topology, nodes } = watcher;
     const [first] = nodes;

@@ -17,12 +17,12 @@ export function describeEpochTransition(
     const resumedPrefix = before.pending?.begun === pending.begun ? 'it goes on: ' : '';
     return { kind: 'change-pending', severity: 'info', message: `${epoch}: ${resumedPrefix}${what}.` };
   }
-  const changes = before.pending?.changes ?? unseenSteps(before, after);
+  const changes = before.pending?.changes ?? inferStepsFromMembers(before, after);
   if (before.pending === undefined && changes.length === 0) {
     return { kind: 'epoch', severity: 'info', message: `${epoch} is in force.` };
   }
   if (changes.every((change) => isDone(change, after))) {
-    const what = changes.map((change) => doneText(change)).join(', ') || 'replicas have changed';
+    const what = changes.map((change) => completedStepText(change)).join(', ') || 'replicas have changed';
     return { kind: 'change-ended', severity: 'good', message: `${epoch}: ${what}.` };
   }
   const what = changes.map((change) => reconfigurationText(change)).join(', ');
@@ -30,7 +30,7 @@ export function describeEpochTransition(
 }
 
 /** Infers joins and leaves by comparing member lists, for a reconfiguration that began and ended between two polls. */
-function unseenSteps(before: ClusterTopology, after: ClusterTopology): ReconfigurationStep[] {
+function inferStepsFromMembers(before: ClusterTopology, after: ClusterTopology): ReconfigurationStep[] {
   const membersOf = ({ nodes }: ClusterTopology): number[] =>
     nodes.filter(({ standing }) => standing === 'member').map(({ number }) => number);
   const was = membersOf(before);
@@ -58,14 +58,14 @@ export function reconfigurationText(change: ReconfigurationStep): string {
     case 'weigh':
       return `node ${change.node} gets weight ${change.weight}`;
     case 'move':
-      return `node ${change.node} moves to ${placeText(change)}`;
+      return `node ${change.node} moves to ${formatZoneAndHost(change)}`;
     case 'replicate':
       return `each key gets ${change.replicationFactor} replicas`;
   }
 }
 
 /** Describes a completed reconfiguration step. */
-function doneText(change: ReconfigurationStep): string {
+function completedStepText(change: ReconfigurationStep): string {
   switch (change.kind) {
     case 'join':
       return `node ${change.node} has joined`;
@@ -76,12 +76,12 @@ function doneText(change: ReconfigurationStep): string {
     case 'weigh':
       return `node ${change.node} has weight ${change.weight}`;
     case 'move':
-      return `node ${change.node} has moved to ${placeText(change)}`;
+      return `node ${change.node} has moved to ${formatZoneAndHost(change)}`;
     case 'replicate':
       return `each key has ${change.replicationFactor} replicas`;
   }
 }
 
-function placeText({ zone, host }: { readonly zone: string; readonly host: string }): string {
+function formatZoneAndHost({ zone, host }: { readonly zone: string; readonly host: string }): string {
   return zone === '' ? `host ${host}` : `zone ${zone}, host ${host}`;
 }

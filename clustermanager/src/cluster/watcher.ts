@@ -12,7 +12,7 @@ import {
   type NodeView,
   type PollResult,
   peerViewsOf,
-  sinceOf,
+  stateStartTimeOf,
 } from './node-view.js';
 import { Rates } from './rates.js';
 import { describeEpochTransition } from './reconfiguration-text.js';
@@ -162,7 +162,7 @@ export class Watcher {
       const answered = answer.kind === 'answered';
       const view: NodeView = {
         ...{ number, id: uuid, address, http, zone, host, weight, standing, state, reason },
-        ...sinceOf(judgement, before, nowMs),
+        ...stateStartTimeOf(judgement, before, nowMs),
         status: answered ? answer.status : before?.status,
         metrics: answered ? answer.metrics : before?.metrics,
         heardAtMs: answered ? nowMs : before?.heardAtMs,
@@ -198,12 +198,12 @@ export class Watcher {
       ]);
       return { kind: 'answered', status: statusSchema.parse(status), metrics: metricsSchema.parse(metrics) };
     } catch (error) {
-      return { kind: 'silent', reason: reasonOf(error) };
+      return { kind: 'silent', reason: describePollFailure(error) };
     }
   }
 }
 
-function reasonOf(error: unknown): string {
+function describePollFailure(error: unknown): string {
   if (!(error instanceof MemDbError)) {
     return 'It answered what this manager does not understand; upgrade the older of the two.';
   }

@@ -1,7 +1,7 @@
 import { MemDbError, type OperationOptions } from '@memdb/client';
 import { type Answer, failureAnswer } from '../requests/idempotency.js';
 import { dataProblemOf } from '../requests/problem.js';
-import { type DataContext, openData } from './data-context.js';
+import { type DataContext, getDataClient } from './data-context.js';
 
 /**
  * Atomically adds to a key's integer value. The client retries under one operation id until it gets an answer or times
@@ -14,7 +14,7 @@ export async function addToValue(
   options: OperationOptions,
 ): Promise<Answer> {
   try {
-    const { sum } = await (await openData(context)).change(key, { then: { add: amount } }, options);
+    const { sum } = await (await getDataClient(context)).change(key, { then: { add: amount } }, options);
     if (sum === undefined) throw new MemDbError('counter-overflow', 'The sum would leave the range of 64 bits.');
     return { status: 200, contentType: 'application/octet-stream', body: `${sum}`, mayRetry: false };
   } catch (error) {

@@ -23,11 +23,11 @@ export function principalOf(
 }
 
 /** Throws a 503 if the manager is shutting down, since the response to a new request might be cut off. */
-export function checkRunning({ stopping }: Pick<ManagerContext, 'stopping'>): void {
+export function rejectIfShuttingDown({ stopping }: Pick<ManagerContext, 'stopping'>): void {
   if (stopping.aborted) throw new ApiError(503, 'shutting-down', 'This manager is stopping; try again.');
 }
 
-export function checkLength(bytes: number, bytesMax: number): void {
+export function checkBodyLength(bytes: number, bytesMax: number): void {
   if (bytes <= bytesMax) return;
   throw new ApiError(413, 'body-too-large', `This request has at most ${bytesMax} bytes (limits.max_value).`);
 }

@@ -1,6 +1,6 @@
 import type { Client } from '@memdb/client';
 import type { ManagerContext } from '../context.js';
-import { ADD_ANSWERS_MAX } from '../limits.js';
+import { CACHED_ADD_RESPONSES_MAX } from '../limits.js';
 import { IdempotentAnswers } from '../requests/idempotency.js';
 import { ApiError } from '../requests/problem.js';
 import { MemoryBudget } from './memory-budget.js';
@@ -31,12 +31,12 @@ export function dataContextOf(context: ManagerContext): DataContext {
     watchChecks: new Set(),
     budget: new MemoryBudget(() => world.monotonicMs()),
     // A separate store, so that responses to data requests cannot evict those to admin actions.
-    idempotent: new IdempotentAnswers(() => world.monotonicMs(), ADD_ANSWERS_MAX),
+    idempotent: new IdempotentAnswers(() => world.monotonicMs(), CACHED_ADD_RESPONSES_MAX),
   };
 }
 
 /** The client for data requests. Rejects with an ApiError if the manager has no access key of role `client`. */
-export async function openData({ data }: DataContext): Promise<Client> {
+export async function getDataClient({ data }: DataContext): Promise<Client> {
   if (data.hasKey) return data.client ?? (await data.opened());
   throw new ApiError(
     501,

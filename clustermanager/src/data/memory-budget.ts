@@ -1,4 +1,4 @@
-import { BUDGET_BYTES_MAX, BUDGET_HELD_MS_MAX, RESERVATION_BYTES_MIN } from '../limits.js';
+import { BUDGET_BYTES_MAX, RESERVATION_BYTES_MIN, RESERVATION_EVICTABLE_AFTER_MS } from '../limits.js';
 import type { Exchange } from '../platform/exchange.js';
 import { ApiError } from '../requests/problem.js';
 
@@ -9,7 +9,7 @@ interface Reservation {
 
 /**
  * The memory budget for large bodies and values in transit. A request holds its share until the client has read the
- * whole response. When the budget is used up, the oldest holder is disconnected after `BUDGET_HELD_MS_MAX`, so
+ * whole response. When the budget is used up, the oldest holder is disconnected after `RESERVATION_EVICTABLE_AFTER_MS`, so
  * that slow clients cannot lock others out.
  */
 export class MemoryBudget {
@@ -64,7 +64,11 @@ export class MemoryBudget {
 
   #evictOldest(newcomer: Exchange | undefined): void {
     const [oldest] = this.#holders;
-    if (oldest === undefined || oldest[0] === newcomer || this.#nowMs() - oldest[1].sinceMs < BUDGET_HELD_MS_MAX) {
+    if (
+      oldest === undefined ||
+      oldest[0] === newcomer ||
+      this.#nowMs() - oldest[1].sinceMs < RESERVATION_EVICTABLE_AFTER_MS
+    ) {
       const advice = 'Too many large values are in transit through this manager; try again in a moment.';
       throw new ApiError(503, 'overloaded', advice);
     }

@@ -5,9 +5,9 @@ import type { DataContext } from './data-context.js';
 
 /** Estimated memory of one watch event, not counting its key and value. */
 const EVENT_BYTES = 500;
-const COPIES = 3;
+const PAYLOAD_COPIES_IN_MEMORY = 3;
 /** A batch with more events than this first yields to the event loop, so that watches cannot starve other requests. */
-const EVENTS_AT_ONCE = 100;
+const EVENTS_WITHOUT_YIELD_MAX = 100;
 
 /** The HTTP or gRPC client that reads a watch. */
 export interface WatchReader {
@@ -20,7 +20,7 @@ export interface WatchReader {
  * The events of a watch, in batches, until the bearer token is invalid or the manager stops. Each batch reserves
  * memory until the next is requested, which bounds the memory of slow readers. Throws ApiError and MemDbError.
  */
-export async function* feedOf(
+export async function* streamWatchBatches(
   context: DataContext,
   watch: KeyWatch,
   { exchange, token }: WatchReader,
@@ -54,8 +54,8 @@ export async function* feedOf(
         (sum, { keyBytes, bytes }) => sum + (keyBytes?.length ?? 0) + (bytes?.length ?? 0),
         0,
       );
-      budget.reserveIfLarge(holder(), events.length * EVENT_BYTES + COPIES * bytes);
-      if (events.length > EVENTS_AT_ONCE) await turns.next();
+      budget.reserveIfLarge(holder(), events.length * EVENT_BYTES + PAYLOAD_COPIES_IN_MEMORY * bytes);
+      if (events.length > EVENTS_WITHOUT_YIELD_MAX) await turns.next();
       yield events;
       release();
     }
@@ -67,11 +67,11 @@ export async function* feedOf(
 
 /** The error that must end a watch; undefined while it may continue. */
 function terminationErrorOf({ stopping, tokens, world }: DataContext, token: string | undefined): ApiError | undefined {
-  if (stopping.aborted) return watchStopped();
+  if (stopping.aborted) return watchShutdownError();
   if (tokens.verify(token, world.wallMs()) !== undefined) return undefined;
   return new ApiError(401, 'not-authenticated', 'The bearer token has expired or was revoked; go on with a new one.');
 }
 
-export function watchStopped(): ApiError {
+export function watchShutdownError(): ApiError {
   return new ApiError(503, 'shutting-down', 'This manager is stopping; go on from the last token.');
 }

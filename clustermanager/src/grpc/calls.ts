@@ -7,14 +7,14 @@ import {
 } from '@connectrpc/connect';
 import type { UniversalHandler } from '@connectrpc/connect/protocol';
 import { bearerToken } from '../auth/tokens.js';
-import { checkLength, checkRunning, principalOf } from '../data/admission.js';
+import { checkBodyLength, principalOf, rejectIfShuttingDown } from '../data/admission.js';
 import type { DataContext } from '../data/data-context.js';
 import { BODY_BYTES_MAX, GRPC_OPEN_STREAMS_MAX, RESERVATION_BYTES_MIN } from '../limits.js';
 import type { Call } from '../platform/exchange.js';
 import { problemOf } from '../requests/problem.js';
 import { type Caller, callerKey } from './caller.js';
 import { limitDeadline } from './deadline.js';
-import { callError } from './failures.js';
+import { toGrpcError } from './failures.js';
 import { Health } from './generated/grpc/health/v1/health_pb.js';
 import { ServerReflection } from './generated/grpc/reflection/v1/reflection_pb.js';
 import { KeyValue } from './generated/memdb_pb.js';
@@ -34,7 +34,7 @@ export function createCalls(
   const shared = { ...options, acceptCompression: [], binaryOptions, shutdownSignal: context.stopping };
   // A condition with a misspelt name must not become a write without one.
   const jsonOptions = { ignoreUnknownFields: false, textDecoder: jsonDecoder };
-  const router = createConnectRouter({ ...shared, jsonOptions, interceptors: [explainFailures(context)] });
+  const router = createConnectRouter({ ...shared, jsonOptions, interceptors: [errorMappingInterceptor(context)] });
   router.service(KeyValue, keyValueService(context));
   const calls = new Map<string, Call>();
   const add = ({ requestPath, method }: UniversalHandler, call: Call, path = requestPath): void => {
@@ -43,7 +43,7 @@ export function createCalls(
       return call(request, exchange);
     });
   };
-  for (const handler of router.handlers) add(handler, guarded(handler, context));
+  for (const handler of router.handlers) add(handler, withAuthAndSizeLimit(handler, context));
   const open = createConnectRouter({ ...shared, readMaxBytes: BODY_BYTES_MAX });
   open.service(Health, healthService(context)).service(ServerReflection, reflectionService);
   const count = { streams: 0 };
@@ -68,7 +68,7 @@ function limitOpenStreams(handler: UniversalHandler, count: { streams: number })
 }
 
 /** Wraps a gRPC handler so that it requires a bearer token and limits the size of the request. */
-function guarded(handler: UniversalHandler, context: DataContext): Call {
+function withAuthAndSizeLimit(handler: UniversalHandler, context: DataContext): Call {
   const bytesMax = 2 * context.options.valueBytesMax + BODY_BYTES_MAX;
   const { input } = handler.method;
   const isBatch = input.fields.some(({ fieldKind }) => fieldKind === 'list');
@@ -80,14 +80,14 @@ function guarded(handler: UniversalHandler, context: DataContext): Call {
     async function* body(): AsyncGenerator<Uint8Array> {
       try {
         caller.name = principalOf(authorization, context, ['client', 'admin']).name;
-        checkRunning(context);
+        rejectIfShuttingDown(context);
         // Not `for await`, which would close the connection after a failure.
         const source = (request.body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();
         const pieces: Uint8Array[] = [];
         let bytes = 0;
         for (let next = await source.next(); next.done !== true; next = await source.next()) {
           bytes += next.value.length;
-          checkLength(bytes, bytesMax);
+          checkBodyLength(bytes, bytesMax);
           context.budget.reserve(exchange, next.value.length);
           if (isBatch) pieces.push(next.value);
           else yield next.value;
@@ -100,7 +100,7 @@ function guarded(handler: UniversalHandler, context: DataContext): Call {
         // A watch lives long. If it kept the few bytes of its request, it would be the oldest holder and evicted first.
         if (isServerStream && bytes < RESERVATION_BYTES_MIN && exchange !== undefined) context.budget.release(exchange);
       } catch (error) {
-        throw callError(error);
+        throw toGrpcError(error);
       }
     }
     const contextValues = createContextValues().set(callerKey, caller);
@@ -108,7 +108,7 @@ function guarded(handler: UniversalHandler, context: DataContext): Call {
   };
 }
 
-function explainFailures({ options }: DataContext): Interceptor {
+function errorMappingInterceptor({ options }: DataContext): Interceptor {
   return (next) => async (request) => {
     try {
       return await next(request);
@@ -117,7 +117,7 @@ function explainFailures({ options }: DataContext): Interceptor {
         const message = error instanceof Error ? error.message : String(error);
         options.telemetry.log('error', 'request-failed', { message, path: new URL(request.url).pathname });
       }
-      throw callError(error);
+      throw toGrpcError(error);
     }
   };
 }

@@ -4,7 +4,7 @@ import { dataProblemOf, type Problem } from '../requests/problem.js';
 import { type Failure, FailureSchema, Outcome } from './generated/memdb_pb.js';
 
 /** The gRPC code for each HTTP status. Many clients retry `Unavailable`, so it must mean that nothing was applied. */
-const codes: Readonly<Record<number, Code>> = {
+const GRPC_CODE_BY_HTTP_STATUS: Readonly<Record<number, Code>> = {
   400: Code.InvalidArgument,
   401: Code.Unauthenticated,
   403: Code.PermissionDenied,
@@ -16,13 +16,13 @@ const codes: Readonly<Record<number, Code>> = {
 };
 
 /** Converts any error into a gRPC error with the matching status code. */
-export function callError(error: unknown): ConnectError {
-  return error instanceof ConnectError ? error : errorOf(dataProblemOf(error).problem);
+export function toGrpcError(error: unknown): ConnectError {
+  return error instanceof ConnectError ? error : problemToGrpcError(dataProblemOf(error).problem);
 }
 
-export function errorOf(problem: Problem): ConnectError {
+export function problemToGrpcError(problem: Problem): ConnectError {
   const isUnknown = problem.outcome === 'unknown' && problem.code !== 'internal';
-  const code = isUnknown ? Code.DeadlineExceeded : (codes[problem.status] ?? Code.Internal);
+  const code = isUnknown ? Code.DeadlineExceeded : (GRPC_CODE_BY_HTTP_STATUS[problem.status] ?? Code.Internal);
   return new ConnectError(problem.detail, code, undefined, [{ desc: FailureSchema, value: failureOf(problem) }]);
 }
 

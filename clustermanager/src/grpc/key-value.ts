@@ -5,14 +5,14 @@ import type { HandlerContext, ServiceImpl } from '@connectrpc/connect';
 import type { Change, ConsistencyLevel, OperationOptions, Stamp } from '@memdb/client';
 import { lifetimeFor } from '@memdb/protocol';
 import { addToValue } from '../data/add.js';
-import { type DataContext, openData } from '../data/data-context.js';
+import { type DataContext, getDataClient } from '../data/data-context.js';
 import { listKeys } from '../data/list-keys.js';
 import { ADD_TIMEOUT_MS, BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../limits.js';
 import { changeExpiryOf, lifetimeOf } from '../requests/expiry.js';
 import { badRequest, dataProblemOf } from '../requests/problem.js';
 import { checkedStamp } from '../requests/stamp.js';
 import { callerKey } from './caller.js';
-import { errorOf, failureOf } from './failures.js';
+import { failureOf, problemToGrpcError } from './failures.js';
 import {
   type AddRequest,
   type ChangeRequest,
@@ -34,7 +34,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
     call: HandlerContext,
   ): Promise<MessageInitShape<typeof GetResponseSchema>> => {
     const options = { consistency: levelOf(consistency), ...timeoutOf(call) };
-    const { bytes, stamp, expiresAt } = await (await openData(context)).getVersion(key, options);
+    const { bytes, stamp, expiresAt } = await (await getDataClient(context)).getVersion(key, options);
     context.budget.reserve(call.values.get(callerKey).exchange, bytes?.length ?? 0);
     return {
       ...(bytes === undefined ? {} : { value: bytes }),
@@ -46,7 +46,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
     if (ttl !== undefined && expiresAt !== undefined) throw badRequest('Give ttl or expires_at, not both.');
     const asked = { ttlMs: ttl && ttlMsOf(ttl), expiresAt: expiresAt && expiresAtOf(expiresAt) };
     const options = { consistency: levelOf(consistency), ...timeoutOf(call), ...lifetimeOf(asked, context.world) };
-    await (await openData(context)).set(key, value, options);
+    await (await getDataClient(context)).set(key, value, options);
   };
   return {
     get: ({ key, consistency }, call) => get(key, consistency, call),
@@ -55,11 +55,11 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
       return {};
     },
     delete: async ({ key, consistency }, call) => {
-      await (await openData(context)).delete(key, { consistency: levelOf(consistency), ...timeoutOf(call) });
+      await (await getDataClient(context)).delete(key, { consistency: levelOf(consistency), ...timeoutOf(call) });
       return {};
     },
     change: async (request, call) => {
-      const db = await openData(context);
+      const db = await getDataClient(context);
       const { applied, beforeBytes, stamp } = await db.change(
         request.key,
         changeOf(request, context.world.wallMs()),
@@ -107,7 +107,7 @@ async function add(
   const request = createHash('sha256').update(`Add ${amount} `).update(key).digest('base64');
   const { name } = call.values.get(callerKey);
   const { problem, body } = await (isExact ? context.idempotent.answer(name, idempotencyKey, request, run) : run());
-  if (problem !== undefined) throw errorOf(problem);
+  if (problem !== undefined) throw problemToGrpcError(problem);
   return { sum: BigInt(body) };
 }
 

@@ -3,8 +3,8 @@ import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
 import { BATCH_OPERATIONS_MAX } from '../limits.js';
 import { JSON_LIMITS, readJson } from '../requests/json-text.js';
 import { badRequest } from '../requests/problem.js';
-import { callError } from './failures.js';
-import { timeInJson } from './times.js';
+import { toGrpcError } from './failures.js';
+import { normalizeJsonTimeField } from './times.js';
 
 // Validates requests before Connect decodes them, since decoding can inflate short entries a hundredfold.
 
@@ -18,7 +18,7 @@ export const jsonDecoder = {
       const { text, parsed } = readJson(bytes, JSON_LIMITS.fields);
       return normalizeTimes(parsed) ? JSON.stringify(parsed) : text;
     } catch (error) {
-      throw callError(error);
+      throw toGrpcError(error);
     }
   },
 };
@@ -28,7 +28,7 @@ function normalizeTimes(json: unknown): boolean {
   if (typeof json !== 'object' || json === null) return false;
   let isChanged = false;
   for (const [name, value] of Object.entries(json)) {
-    const time = typeof value === 'string' ? timeInJson(name, value) : undefined;
+    const time = typeof value === 'string' ? normalizeJsonTimeField(name, value) : undefined;
     if (time !== undefined) Object.assign(json, { [name]: time });
     if (normalizeTimes(value) || (time !== undefined && time !== value)) isChanged = true;
   }
@@ -45,7 +45,7 @@ export function checkBatchBody(body: Uint8Array, contentType: string, schema: De
     const length = new DataView(body.buffer, body.byteOffset).getUint32(1);
     if (message.length > length) throw badRequest('This call takes one message.');
   }
-  if (entriesIn(message, schema) > BATCH_OPERATIONS_MAX)
+  if (countBatchEntries(message, schema) > BATCH_OPERATIONS_MAX)
     throw badRequest(`A call has at most ${BATCH_OPERATIONS_MAX} keys.`);
 }
 
@@ -53,7 +53,7 @@ export function checkBatchBody(body: Uint8Array, contentType: string, schema: De
  * Counts the entries of an encoded batch message without decoding it, and stops once over the limit. Assumes that the
  * message has one repeated field and otherwise only enums.
  */
-function entriesIn(message: Uint8Array, { fields }: DescMessage): number {
+function countBatchEntries(message: Uint8Array, { fields }: DescMessage): number {
   const reader = new BinaryReader(message);
   let entries = 0;
   try {

@@ -12,23 +12,27 @@ import { file_memdb } from './generated/memdb_pb.js';
 
 type Answer = NonNullable<MessageInitShape<typeof ServerReflectionResponseSchema>['messageResponse']>;
 
-const roots: readonly DescFile[] = [file_memdb, file_grpc_health_v1_health, file_grpc_reflection_v1_reflection];
-const registry = createRegistry(...roots);
-const services = roots.flatMap((file) => file.services.map(({ typeName }) => ({ name: typeName })));
+const rootProtoFiles: readonly DescFile[] = [
+  file_memdb,
+  file_grpc_health_v1_health,
+  file_grpc_reflection_v1_reflection,
+];
+const registry = createRegistry(...rootProtoFiles);
+const services = rootProtoFiles.flatMap((file) => file.services.map(({ typeName }) => ({ name: typeName })));
 const files: ReadonlyMap<string, DescFile> = new Map(
-  roots.flatMap(withImports).map((file) => [file.proto.name, file] as const),
+  rootProtoFiles.flatMap(withImports).map((file) => [file.proto.name, file] as const),
 );
 
 /** Describes the services and messages to tools such as grpcurl, so that they need no `.proto` file. */
 export const reflectionService: ServiceImpl<typeof ServerReflection> = {
   async *serverReflectionInfo(requests) {
     for await (const request of requests) {
-      yield { validHost: request.host, originalRequest: request, messageResponse: answerTo(request) };
+      yield { validHost: request.host, originalRequest: request, messageResponse: answerReflectionRequest(request) };
     }
   },
 };
 
-function answerTo({ messageRequest: asked }: ServerReflectionRequest): Answer {
+function answerReflectionRequest({ messageRequest: asked }: ServerReflectionRequest): Answer {
   switch (asked.case) {
     case 'listServices':
       return { case: 'listServicesResponse', value: { service: services } };

@@ -24,7 +24,7 @@ function millisecondsOf({ seconds, nanos }: Duration | Timestamp): number {
  * Converts a time field to protobuf's JSON format; undefined for other fields. Protobuf's own parser
  * would take "5s500ms" for five seconds, and February 30 for March 2.
  */
-export function timeInJson(name: string, text: string): string | undefined {
+export function normalizeJsonTimeField(name: string, text: string): string | undefined {
   if (name === 'ttl') {
     if (/^-?\d+(?:\.\d{1,9})?s$/.test(text)) return text;
     const ms = parseDurationMs(text);

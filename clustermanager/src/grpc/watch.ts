@@ -2,34 +2,34 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import { timestampFromDate } from '@bufbuild/protobuf/wkt';
 import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect';
 import type { WatchEvent } from '@memdb/client';
-import { type DataContext, openData } from '../data/data-context.js';
-import { feedOf, watchStopped } from '../data/watch-feed.js';
+import { type DataContext, getDataClient } from '../data/data-context.js';
+import { streamWatchBatches, watchShutdownError } from '../data/watch-feed.js';
 import { callerKey } from './caller.js';
-import { callError } from './failures.js';
+import { toGrpcError } from './failures.js';
 import { WatchResponse_Kind as Kind, type WatchRequest, type WatchResponseSchema } from './generated/memdb_pb.js';
 
 type Response = MessageInitShape<typeof WatchResponseSchema>;
 
 const KINDS = { put: Kind.PUT, delete: Kind.DELETE, gap: Kind.GAP, synced: Kind.SYNCED } as const;
 
-/** Implements the gRPC `Watch` stream. Each event is a separate message, since gRPC clients refuse long messages. */
+/** Implements the gRPC `WatchedKeyState` stream. Each event is a separate message, since gRPC clients refuse long messages. */
 export async function* watchCall(
   context: DataContext,
   { prefix, from, counters }: WatchRequest,
   { values, signal }: HandlerContext,
 ): AsyncGenerator<Response, void, undefined> {
   try {
-    const watch = (await openData(context)).watch({ prefix, from, counters, signal });
-    for await (const events of feedOf(context, watch, values.get(callerKey))) {
+    const watch = (await getDataClient(context)).watch({ prefix, from, counters, signal });
+    for await (const events of streamWatchBatches(context, watch, values.get(callerKey))) {
       if (events.length === 0) yield { kind: Kind.PROGRESS, token: watch.token };
       for (const event of events) yield responseOf(event);
     }
   } catch (error) {
-    if (!signal.aborted) throw callError(error);
+    if (!signal.aborted) throw toGrpcError(error);
   }
   if (signal.reason instanceof ConnectError && signal.reason.code === Code.DeadlineExceeded) throw signal.reason;
   // Always end with an error, since a normal end would look as if there were no more changes.
-  throw callError(watchStopped());
+  throw toGrpcError(watchShutdownError());
 }
 
 function responseOf({ kind, keyBytes, bytes, stamp, expiresAt, token }: WatchEvent): Response {

@@ -8,7 +8,7 @@ import type { UpgradeRequest, UpgradeSocket } from '../platform/http-listener.js
 /** The WebSocket subprotocol of the live feed. A client may also offer a second one, only to carry its token. */
 const PROTOCOL = 'memdb.live.v1';
 const PATH = '/live';
-const ANY_ORIGIN = 'http://manager';
+const DUMMY_BASE_URL = 'http://manager';
 /** The WebSocket close code that tells a client that its token is no longer valid and it must log in again. */
 const TOKEN_EXPIRED = 4401;
 
@@ -54,17 +54,17 @@ export class LiveFeed {
     // Without this listener a peer that resets its connection would end the whole process.
     socket.on('error', () => socket.destroy());
     const target = request.url ?? '/';
-    const url = URL.canParse(target, ANY_ORIGIN) ? new URL(target, ANY_ORIGIN) : undefined;
-    if (url === undefined) refuse(socket, '400 Bad Request');
-    else if (url.pathname !== PATH && url.pathname !== `/api/v1${PATH}`) refuse(socket, '404 Not Found');
-    else if (this.viewers >= VIEWERS_MAX) refuse(socket, '503 Service Unavailable');
+    const url = URL.canParse(target, DUMMY_BASE_URL) ? new URL(target, DUMMY_BASE_URL) : undefined;
+    if (url === undefined) rejectUpgrade(socket, '400 Bad Request');
+    else if (url.pathname !== PATH && url.pathname !== `/api/v1${PATH}`) rejectUpgrade(socket, '404 Not Found');
+    else if (this.viewers >= VIEWERS_MAX) rejectUpgrade(socket, '503 Service Unavailable');
     else {
       const token = this.#validToken(request);
-      if (token === undefined) refuse(socket, '401 Unauthorized', 'WWW-Authenticate: Bearer\r\n');
-      else if (this.#roleOf(token) !== 'admin') refuse(socket, '403 Forbidden');
+      if (token === undefined) rejectUpgrade(socket, '401 Unauthorized', 'WWW-Authenticate: Bearer\r\n');
+      else if (this.#roleOf(token) !== 'admin') rejectUpgrade(socket, '403 Forbidden');
       else {
         const after = url.searchParams.get('after');
-        this.#server.handleUpgrade(request, socket, head, (viewer) => this.#begin(viewer, token, after));
+        this.#server.handleUpgrade(request, socket, head, (viewer) => this.#addViewer(viewer, token, after));
       }
     }
   }
@@ -77,7 +77,7 @@ export class LiveFeed {
       else if (nowMs - heardAtMs > VIEWER_SILENCE_MS) viewer.terminate();
       else viewer.ping();
     }
-    if (this.viewers > 0) this.#send(this.#viewers.keys(), this.#state());
+    if (this.viewers > 0) this.#send(this.#viewers.keys(), this.#buildStateMessage());
   }
 
   close(): void {
@@ -97,7 +97,7 @@ export class LiveFeed {
     return tokens.verify(token, world.wallMs())?.role;
   }
 
-  #begin(viewer: WebSocket, token: string, after: string | null): void {
+  #addViewer(viewer: WebSocket, token: string, after: string | null): void {
     const { world, events } = this.#context;
     const facts = { heardAtMs: world.monotonicMs(), token };
     this.#viewers.set(viewer, facts);
@@ -111,10 +111,10 @@ export class LiveFeed {
     const missed = after === null ? undefined : events.after(after);
     const complete = missed !== undefined;
     this.#send([viewer], { type: 'hello', cursor: events.cursor, complete, events: missed ?? events.recent });
-    this.#send([viewer], this.#state());
+    this.#send([viewer], this.#buildStateMessage());
   }
 
-  #state(): object {
+  #buildStateMessage(): object {
     const { options, watcher, link, world } = this.#context;
     const nowMs = world.wallMs();
     return {
@@ -135,7 +135,7 @@ export class LiveFeed {
 }
 
 /** Sends an HTTP error and destroys the socket, even if the peer keeps its half of the connection open. */
-function refuse(socket: UpgradeSocket, status: string, headers = ''): void {
+function rejectUpgrade(socket: UpgradeSocket, status: string, headers = ''): void {
   socket.once('finish', () => socket.destroy());
   socket.end(`HTTP/1.1 ${status}\r\n${headers}Connection: close\r\nContent-Length: 0\r\n\r\n`);
 }

@@ -31,7 +31,7 @@ export interface HttpListenerOptions {
  * Treats only WebSocket requests as upgrades, since Java and `curl --http2` offer `h2c` with ordinary requests. Node.js
  * routes a request by its `upgrade` property, and version 20 has no option to change that.
  */
-class Incoming extends IncomingMessage {
+class ManagerIncomingMessage extends IncomingMessage {
   /**
    * Whether the request offers an upgrade. Uses `declare`, as a real field would erase what the base constructor set.
    */
@@ -67,7 +67,7 @@ export class HttpListener {
 
   constructor({ tls, answer, onUpgrade }: HttpListenerOptions) {
     const limits = {
-      IncomingMessage: Incoming,
+      IncomingMessage: ManagerIncomingMessage,
       maxHeaderSize: HEADER_BYTES_MAX,
       // A long value may take any time; `UploadWatchdog` ends bodies that stall.
       requestTimeout: 0,
@@ -95,7 +95,7 @@ export class HttpListener {
     this.#server.setTimeout(REQUEST_IDLE_TIMEOUT_MS);
     this.#server.on('upgrade', onUpgrade);
     this.#server.on('checkContinue', (request, response) => {
-      (request as Incoming).awaitsContinue = response;
+      (request as ManagerIncomingMessage).awaitsContinue = response;
       handle(request, response);
     });
   }
@@ -114,14 +114,14 @@ export class HttpListener {
   async close(): Promise<void> {
     for (const response of this.#responses.values()) response.shouldKeepAlive = false;
     await this.#drain.close(() =>
-      Promise.all([...this.#responses].map(([socket, response]) => sent(socket, response))),
+      Promise.all([...this.#responses].map(([socket, response]) => waitUntilSent(socket, response))),
     );
     this.#uploadWatchdog.stop();
   }
 }
 
 /** Resolves once the kernel has all of a response, or its connection has ended. */
-async function sent(socket: Socket, response: ServerResponse): Promise<void> {
+async function waitUntilSent(socket: Socket, response: ServerResponse): Promise<void> {
   if (response.writableFinished) return;
   await new Promise((resolve) => {
     response.once('finish', resolve);

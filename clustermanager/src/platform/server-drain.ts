@@ -2,7 +2,7 @@ import { Server, type Socket } from 'node:net';
 import { DRAIN_REQUESTS_MS, DRAIN_RESPONSES_MS } from '../limits.js';
 import { realWorld, waitFor } from './world.js';
 
-const STEP_MS = 100;
+const DRAIN_WAIT_SLICE_MS = 100;
 
 /** Closes a server without cutting off the answer to a request that it has accepted. */
 export class ServerDrain {
@@ -42,7 +42,8 @@ export class ServerDrain {
     if (this.#inFlight > 0) await waitFor(realWorld(), idle, DRAIN_REQUESTS_MS);
     const done = delivered?.() ?? closed;
     // In steps, so that a pause of this process does not use up the time in which it should send.
-    for (let ms = 0; ms < DRAIN_RESPONSES_MS; ms += STEP_MS) await waitFor(realWorld(), done, STEP_MS);
+    for (let ms = 0; ms < DRAIN_RESPONSES_MS; ms += DRAIN_WAIT_SLICE_MS)
+      await waitFor(realWorld(), done, DRAIN_WAIT_SLICE_MS);
     for (const socket of this.#sockets) socket.destroy();
     // This stops the timers of an HTTP server.
     this.#server.close();

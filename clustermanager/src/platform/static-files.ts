@@ -8,7 +8,7 @@ export interface StaticFile {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-const types: Readonly<Record<string, string>> = {
+const CONTENT_TYPE_BY_EXTENSION: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',
   '.css': 'text/css; charset=utf-8',
@@ -27,13 +27,13 @@ export class StaticFiles {
 
   constructor(directory: string) {
     const files = new Map<string, StaticFile>();
-    for (const name of namesIn(directory)) {
+    for (const name of listFilesRecursively(directory)) {
       const bytes = new Uint8Array(readFileSync(join(directory, name)));
       const isNamedByContent = name.startsWith('assets/');
       files.set(`/${name}`, {
         bytes,
         headers: {
-          'Content-Type': types[extname(name)] ?? 'application/octet-stream',
+          'Content-Type': CONTENT_TYPE_BY_EXTENSION[extname(name)] ?? 'application/octet-stream',
           'Cache-Control': isNamedByContent ? 'public, max-age=31536000, immutable' : 'no-cache',
           ETag: `"${createHash('sha256').update(bytes).digest('base64url').slice(0, 16)}"`,
         },
@@ -49,7 +49,7 @@ export class StaticFiles {
   }
 }
 
-function namesIn(directory: string): string[] {
+function listFilesRecursively(directory: string): string[] {
   try {
     const entries = readdirSync(directory, { recursive: true, withFileTypes: true });
     const below = directory.length + 1;

@@ -9,7 +9,7 @@ interface Upload {
   sinceMs: number;
 }
 
-const TOO_SLOW = 'HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n';
+const REQUEST_TIMEOUT_RESPONSE = 'HTTP/1.1 408 Request Timeout\r\nConnection: close\r\n\r\n';
 
 /** Ends requests whose body has stalled. A body that keeps arriving may take as long as it needs. */
 export class UploadWatchdog {
@@ -36,7 +36,7 @@ export class UploadWatchdog {
         arrival.sinceMs = nowMs;
       } else if (nowMs - arrival.sinceMs >= REQUEST_TIMEOUT_MS) {
         this.#uploads.delete(socket);
-        socket.end(TOO_SLOW, () => socket.destroy());
+        socket.end(REQUEST_TIMEOUT_RESPONSE, () => socket.destroy());
       }
     }
   }

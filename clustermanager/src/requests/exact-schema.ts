@@ -1,7 +1,7 @@
 import { z } from '@hono/zod-openapi';
 
 /** An object schema that refuses unknown fields. If typos were ignored, `gracefull=true` would kill a node at once. */
-export function exact<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> {
+export function strictObjectSchema<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> {
   const known = Object.keys(shape);
   const error = (issue: z.core.$ZodRawIssue): string | undefined => {
     if (issue.code !== 'unrecognized_keys') return undefined;

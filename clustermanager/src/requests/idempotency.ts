@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import {
+  IDEMPOTENCY_CACHE_TTL_MS,
   IDEMPOTENCY_KEY_CHARACTERS_MAX,
-  IDEMPOTENT_ANSWER_MS,
   IDEMPOTENT_ANSWERS_MAX,
   IDEMPOTENT_BYTES_MAX,
 } from '../limits.js';
@@ -54,7 +54,7 @@ export class IdempotentAnswers {
     if (key.length === 0 || key.length > IDEMPOTENCY_KEY_CHARACTERS_MAX) {
       throw badRequest(`An idempotency key has 1 to ${IDEMPOTENCY_KEY_CHARACTERS_MAX} characters.`);
     }
-    this.#forgetOld();
+    this.#evictExpiredOrExcess();
     const name = createHash('sha256').update(`${who}\n${key}`).digest('base64');
     const kept = this.#cache.get(name);
     if (kept === undefined) return this.#runAndCache(name, request, act);
@@ -68,37 +68,37 @@ export class IdempotentAnswers {
 
   #runAndCache(name: string, request: string, act: () => Promise<Answer>): Promise<Answer> {
     const answer = act();
-    const kept: CacheEntry = { request, answer, untilMs: this.#nowMs() + IDEMPOTENT_ANSWER_MS, bytes: 0 };
+    const kept: CacheEntry = { request, answer, untilMs: this.#nowMs() + IDEMPOTENCY_CACHE_TTL_MS, bytes: 0 };
     this.#cache.set(name, kept);
     const isKept = (): boolean => this.#cache.get(name) === kept;
     answer.then(
       ({ body, mayRetry }) => {
         if (!isKept()) return;
         if (mayRetry) {
-          this.#forget(name, kept);
+          this.#evictEntry(name, kept);
           return;
         }
         // Text beyond Latin-1 takes two bytes per character in memory.
         kept.bytes = 2 * body.length;
         this.#bytes += kept.bytes;
-        this.#forgetOld();
+        this.#evictExpiredOrExcess();
       },
-      () => isKept() && this.#forget(name, kept),
+      () => isKept() && this.#evictEntry(name, kept),
     );
     return answer;
   }
 
-  #forgetOld(): void {
+  #evictExpiredOrExcess(): void {
     const nowMs = this.#nowMs();
     for (const [name, kept] of this.#cache) {
       const isWithinLimits = this.#cache.size <= this.#answersMax && this.#bytes <= IDEMPOTENT_BYTES_MAX;
       if (kept.untilMs > nowMs && isWithinLimits) break;
       // Never evict an action in flight, or a retry would run it again.
-      if (kept.bytes > 0) this.#forget(name, kept);
+      if (kept.bytes > 0) this.#evictEntry(name, kept);
     }
   }
 
-  #forget(name: string, { bytes }: CacheEntry): void {
+  #evictEntry(name: string, { bytes }: CacheEntry): void {
     this.#cache.delete(name);
     this.#bytes -= bytes;
   }

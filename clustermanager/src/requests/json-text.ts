@@ -40,19 +40,19 @@ export function readJson(bytes: Uint8Array, form: JsonLimits): { readonly text: 
     throw badRequest('JSON must be UTF-8. Send other bytes in base64, or as the body of PUT /v1/kv/{key}.');
   }
   const text = decoded.startsWith(BYTE_ORDER_MARK) ? decoded.slice(1) : decoded;
-  checkSize(text, form);
+  checkItemCount(text, form);
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);
   } catch {
     throw badRequest('Malformed JSON in request body.');
   }
-  if (form.exact !== 'none') checkExact(text, form.exact, 1);
+  if (form.exact !== 'none') checkLosslessParse(text, form.exact, 1);
   return { text, parsed };
 }
 
 /** Throws ApiError if unparsed JSON text has too many items, which it counts by commas and opening brackets. */
-function checkSize(text: string, { itemsMax, outerItemsMax, advice }: JsonLimits): void {
+function checkItemCount(text: string, { itemsMax, outerItemsMax, advice }: JsonLimits): void {
   let items = 0;
   let outerItems = 0;
   let depth = 0;
@@ -63,17 +63,18 @@ function checkSize(text: string, { itemsMax, outerItemsMax, advice }: JsonLimits
     } else if (character === ']' || character === '}') depth--;
     else if (character === ',' || character === '[' || character === '{') {
       if (character !== ',') depth++;
-      if (++items > itemsMax) throw tooMany(`${itemsMax} items`, advice);
-      if (depth === 1 && ++outerItems > outerItemsMax) throw tooMany(`${outerItemsMax} items at its top`, advice);
+      if (++items > itemsMax) throw tooManyItemsError(`${itemsMax} items`, advice);
+      if (depth === 1 && ++outerItems > outerItemsMax)
+        throw tooManyItemsError(`${outerItemsMax} items at its top`, advice);
     }
   }
 }
 
-function tooMany(limit: string, advice: string): ApiError {
+function tooManyItemsError(limit: string, advice: string): ApiError {
   return badRequest(`The JSON of this request has at most ${limit}. ${advice}`);
 }
 
-function checkExact(json: string, exact: 'all' | 'outer', depth: number): void {
+function checkLosslessParse(json: string, exact: 'all' | 'outer', depth: number): void {
   if (depth > FIELD_DEPTH_MAX) throw badRequest('The JSON of this request is nested deeper than its fields are.');
   const names = new Set<string>();
   for (const { name, source } of jsonParts(json)) {
@@ -86,15 +87,15 @@ function checkExact(json: string, exact: 'all' | 'outer', depth: number): void {
       // The text is UTF-8, so only an escape can be a lone surrogate.
       if (/\\ud/i.test(source)) checkedText(JSON.parse(source) as string);
     } else if (exact === 'outer') continue;
-    else if (/^[[{]/.test(source)) checkExact(source, exact, depth + 1);
-    else if (/^[-\d]/.test(source) && !isExact(source)) {
+    else if (/^[[{]/.test(source)) checkLosslessParse(source, exact, depth + 1);
+    else if (/^[-\d]/.test(source) && !parsesLosslessly(source)) {
       throw badRequest(`The number ${source.slice(0, 100)} loses digits in JSON: send it as text, in quotes.`);
     }
   }
 }
 
 /** Whether a number parses without loss. Beyond 2^53 it is used as a 64-bit integer, so every digit must survive. */
-function isExact(number: string): boolean {
+function parsesLosslessly(number: string): boolean {
   if (Math.abs(Number(number)) <= Number.MAX_SAFE_INTEGER) return inexactNumber(number) === undefined;
   return /^-?\d{1,20}$/.test(number) && BigInt(number) === BigInt(Number(number));
 }

@@ -43,7 +43,7 @@ export function badRequest(message: string): ApiError {
 }
 
 /** The HTTP status for each error code of a node or the client. None is 500, which means a bug in the manager. */
-const statuses: Readonly<Record<ErrorCodeName, number>> = {
+const HTTP_STATUS_BY_ERROR_CODE: Readonly<Record<ErrorCodeName, number>> = {
   'bad-request': 400,
   'authentication-failed': 502,
   'not-permitted': 403,
@@ -85,19 +85,26 @@ export function problemOf(error: unknown): { readonly problem: Problem; readonly
     const { status, code, message } = error;
     // HTTP wants every 401 to say how to authenticate.
     const headers = status === 401 ? { 'WWW-Authenticate': 'Bearer', ...error.headers } : error.headers;
-    return { problem: make(status, code, message, 'not-applied', status === 429 || status === 503), headers };
+    return { problem: buildProblem(status, code, message, 'not-applied', status === 429 || status === 503), headers };
   }
   if (error instanceof HTTPException && error.status < 500) {
     // Thrown by the framework before validation, for malformed JSON or an unreadable body.
     const { status, message } = error;
-    return { problem: make(status, 'bad-request', `${message}.`, 'not-applied', false), headers: {} };
+    return { problem: buildProblem(status, 'bad-request', `${message}.`, 'not-applied', false), headers: {} };
   }
   if (error instanceof MemDbError) {
     const { code, message, outcome, retryable, node, operationId } = error;
-    const problem = { ...make(statuses[code], code, message, outcome, retryable), node, operationId };
+    const problem = {
+      ...buildProblem(HTTP_STATUS_BY_ERROR_CODE[code], code, message, outcome, retryable),
+      node,
+      operationId,
+    };
     return { problem, headers: {} };
   }
-  return { problem: make(500, 'internal', 'The manager failed; its log says why.', 'unknown', false), headers: {} };
+  return {
+    problem: buildProblem(500, 'internal', 'The manager failed; its log says why.', 'unknown', false),
+    headers: {},
+  };
 }
 
 /**
@@ -114,6 +121,12 @@ export function dataProblemOf(error: unknown): ReturnType<typeof problemOf> {
   };
 }
 
-function make(status: number, code: string, detail: string, outcome: Problem['outcome'], retryable: boolean): Problem {
+function buildProblem(
+  status: number,
+  code: string,
+  detail: string,
+  outcome: Problem['outcome'],
+  retryable: boolean,
+): Problem {
   return { type: `urn:memdb:error:${code}`, title: code, status, detail, code, outcome, retryable };
 }

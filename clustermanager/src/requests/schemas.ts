@@ -1,17 +1,17 @@
 import { z } from '@hono/zod-openapi';
 import { bytesOfBase64 } from '@memdb/protocol';
-import { exact } from './exact-schema.js';
+import { strictObjectSchema } from './exact-schema.js';
 
 // The schemas of the admin API, for validation and the OpenAPI document. Bodies and queries reject unknown fields.
-const time = z.number().int().describe('Unix milliseconds');
+const unixTimeSchema = z.number().int().describe('Unix milliseconds');
 
-const typedKey = z.string().min(1).max(1024).optional();
+const loginKeySchema = z.string().min(1).max(1024).optional();
 
-export const loginSchema = exact({
-  adminKey: typedKey.describe(
+export const loginSchema = strictObjectSchema({
+  adminKey: loginKeySchema.describe(
     'SECRET, ID:SECRET, or the memdb:// URL, of a key of role admin as `memdb keygen` made it',
   ),
-  clientKey: typedKey.describe('the same of a key of role client: the token opens data alone'),
+  clientKey: loginKeySchema.describe('the same of a key of role client: the token opens data alone'),
 }).refine(({ adminKey, clientKey }) => (adminKey === undefined) !== (clientKey === undefined), {
   message: 'give adminKey or clientKey, one of them',
 });
@@ -19,7 +19,7 @@ export const loginSchema = exact({
 export const tokenSchema = z
   .object({
     token: z.string().describe('to be sent as Authorization: Bearer TOKEN'),
-    expiresAtMs: time,
+    expiresAtMs: unixTimeSchema,
     name: z.string().describe('id of the key'),
   })
   .openapi('Token');
@@ -84,7 +84,7 @@ export const clusterSchema = z
       })
       .describe('since each node started'),
     pending: pendingSchema.nullable(),
-    atMs: time,
+    atMs: unixTimeSchema,
   })
   .openapi('Cluster');
 
@@ -107,11 +107,11 @@ export const nodeSchema = z
     weight: z.number(),
     standing: z.enum(['member', 'joining', 'departing']),
     state: z.enum(['up', 'starting', 'draining', 'unreachable', 'suspect', 'dead']),
-    sinceMs: time.describe('Unix milliseconds: since when it is in that state'),
+    sinceMs: unixTimeSchema.describe('Unix milliseconds: since when it is in that state'),
     isSinceKnown: z.boolean().describe('false: at least since then; no node that answers knows more'),
     reason: z.string().optional().describe('why it is not up'),
     unheardBy: z.array(z.number().int()).describe('nodes that do not hear it'),
-    heardAtMs: time.optional().describe('Unix milliseconds of its last answer; what follows is from then'),
+    heardAtMs: unixTimeSchema.optional().describe('Unix milliseconds of its last answer; what follows is from then'),
     version: z.string().optional(),
     generation: z.number().int().optional().describe('the restart count of the node'),
     pid: z.number().int().optional(),
@@ -152,7 +152,7 @@ export const nodeParameter = z.object({
   id: z.string().max(64).describe('number or UUID of the node'),
 });
 
-export const killQuery = exact({
+export const killQuery = strictObjectSchema({
   graceful: z.enum(['true', 'false']).optional().describe('true: it finishes what it accepted and exits with 0'),
 });
 
@@ -161,7 +161,7 @@ export const killedSchema = z
     node: z.number().int(),
     id: z.string(),
     graceful: z.boolean(),
-    requestedAtMs: time,
+    requestedAtMs: unixTimeSchema,
     endedAfterMs: z.number().nullable().describe('until it answered no more; null: it still does'),
     noticedAfterMs: z.number().nullable().describe('until the first of the other nodes missed it; null: none does yet'),
     noticedBy: z.array(z.number().int()).describe('nodes that miss it; the answer waits a while for all of them'),
@@ -266,7 +266,7 @@ export const keyParameter = z.object({
   key: z.string().min(1).max(16_384).describe('percent-encoded UTF-8, or as encoding says'),
 });
 
-export const keyQuery = exact({
+export const keyQuery = strictObjectSchema({
   encoding: z
     .enum(['utf8', 'base64url'])
     .optional()
@@ -280,7 +280,7 @@ export const base64Schema = z
   .openapi({ format: 'base64' });
 
 /** The schema fields for a value in a request: as text or in base64. Exactly one of the two must be given. */
-const givenShape = { value: z.string().optional(), valueBase64: base64Schema.optional() };
+const requestValueShape = { value: z.string().optional(), valueBase64: base64Schema.optional() };
 
 export const ONE_VALUE = { message: 'give value or valueBase64, one of them' };
 
@@ -294,7 +294,7 @@ const expiryShape = {
   keepExpiry: z.boolean().optional().describe('true: it expires when the value that it replaces would have'),
 };
 
-const ONE_EXPIRY = { message: 'give ttlMs or keepExpiry, not both' };
+const CONFLICTING_EXPIRY_ERROR = { message: 'give ttlMs or keepExpiry, not both' };
 
 function hasOneExpiry({ ttlMs, keepExpiry }: GivenExpiry): boolean {
   return ttlMs === undefined || keepExpiry !== true;
@@ -305,17 +305,17 @@ export interface GivenExpiry {
   readonly keepExpiry?: boolean | undefined;
 }
 
-export const putSchema = exact({ ...givenShape, ...expiryShape })
+export const putSchema = strictObjectSchema({ ...requestValueShape, ...expiryShape })
   .refine(hasOneValue, ONE_VALUE)
-  .refine(hasOneExpiry, ONE_EXPIRY);
+  .refine(hasOneExpiry, CONFLICTING_EXPIRY_ERROR);
 
-const givenSchema = exact(givenShape).refine(hasOneValue, ONE_VALUE);
+const requestValueSchema = strictObjectSchema(requestValueShape).refine(hasOneValue, ONE_VALUE);
 
-export const casSchema = exact({
-  expected: givenSchema.nullable().describe('null: the key must have no value'),
-  next: givenSchema.nullable().describe('null: the key is deleted'),
+export const casSchema = strictObjectSchema({
+  expected: requestValueSchema.nullable().describe('null: the key must have no value'),
+  next: requestValueSchema.nullable().describe('null: the key is deleted'),
   ...expiryShape,
-}).refine(hasOneExpiry, ONE_EXPIRY);
+}).refine(hasOneExpiry, CONFLICTING_EXPIRY_ERROR);
 
 export const casResultSchema = z
   .object({
@@ -330,7 +330,7 @@ export const counterParameter = z.object({
   name: z.string().min(1).max(16_384).describe('percent-encoded'),
 });
 
-export const amountSchema = exact({
+export const amountSchema = strictObjectSchema({
   amount: z
     .string()
     .regex(/^-?\d{1,19}$/)
@@ -343,7 +343,7 @@ export const amountSchema = exact({
     ),
 });
 
-export const counterQuery = exact({
+export const counterQuery = strictObjectSchema({
   consistency: z.enum(['one', 'quorum', 'all', 'serial']).optional().describe('quorum when absent'),
 });
 
@@ -360,7 +360,7 @@ export const addedSchema = z.object({
     .describe('of a serial add: what the register held right after it. Plain adds beside it are not in there'),
 });
 
-export const resolveSchema = exact({
+export const resolveSchema = strictObjectSchema({
   operationId: z.string().min(1).max(8192).describe('of the problem that the operation was answered with'),
 });
 
@@ -375,7 +375,7 @@ export const settlementSchema = z
 
 export const sampleSchema = z
   .object({
-    atMs: time,
+    atMs: unixTimeSchema,
     operations: z.record(z.string(), z.number()).describe('a second, by kind'),
     failures: z.record(z.string(), z.number()).describe('failed operations a second, by error code'),
     latency: z
@@ -390,7 +390,7 @@ export const summarySchema = z.object({ intervalMs: z.number(), samples: z.array
 export const eventSchema = z
   .object({
     cursor: z.string(),
-    atMs: time,
+    atMs: unixTimeSchema,
     kind: z.string(),
     severity: z.enum(['info', 'good', 'warning', 'critical']),
     message: z.string(),
@@ -418,7 +418,7 @@ export const reconfigurationAcceptedSchema = z
   })
   .openapi('Asked');
 
-export const previewQuery = exact({
+export const previewQuery = strictObjectSchema({
   kind: z.enum(['leave', 'remove', 'replace', 'weigh', 'replicate']),
   node: z.string().optional().describe('number or UUID'),
   weight: z.coerce.number().min(0).max(655).optional(),
@@ -430,7 +430,7 @@ const conflictVersionSchema = z.object({ ...valueSchema.shape, found: z.boolean(
 export const conflictsSchema = z
   .object({
     total: z.number().describe('counted since each node started; the list is of the latest'),
-    sinceMs: time
+    sinceMs: unixTimeSchema
       .nullable()
       .describe(
         'Unix milliseconds: since then none of the nodes in toldBy has forgotten any; null: none of them reports it',
@@ -438,7 +438,7 @@ export const conflictsSchema = z
     toldBy: z.array(z.number().int()).describe('nodes that were asked and answered; others may remember more'),
     conflicts: z.array(
       z.object({
-        atMs: time,
+        atMs: unixTimeSchema,
         ...shownKeyShape,
         seenBy: z.number().int().describe('node that coordinated the winner'),
         winner: conflictVersionSchema,

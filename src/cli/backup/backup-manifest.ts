@@ -26,7 +26,7 @@ export interface BackupNode {
 }
 
 /** Describes what a backup by `memdb salvage` may lack. */
-export interface Salvaged {
+export interface SalvageLosses {
   /** Nodes whose logs are not in the salvaged backup. */
   readonly missing: readonly { readonly number: number; readonly address: string }[];
   readonly partitions: number;
@@ -47,7 +47,7 @@ export interface BackupManifest {
   readonly begun: string;
   readonly nodes: readonly BackupNode[];
   /** What the backup may lack. Set only by `memdb salvage`; other backups hold every acknowledged write. */
-  readonly salvaged?: Salvaged;
+  readonly salvaged?: SalvageLosses;
 }
 
 /** Name of the manifest file. A directory counts as a backup only if it contains this file. */
@@ -61,7 +61,7 @@ export function markIncomplete(disk: Disk, nowMs: number): void {
 
 /** Writes the manifest, which completes a backup. The caller syncs the directory afterwards. */
 export function writeManifest(disk: Disk, manifest: BackupManifest): void {
-  const text = JSON.stringify({ manifest, checksum: checksumOf(manifest) }, undefined, 2);
+  const text = JSON.stringify({ manifest, checksum: manifestChecksum(manifest) }, undefined, 2);
   disk.replace(MANIFEST_FILE, Buffer.from(`${text}\n`));
   disk.remove(INCOMPLETE_FILE);
 }
@@ -76,7 +76,8 @@ export function readManifest(disk: Disk, directory: string): BackupManifest | un
     return damaged(directory, 'it is not JSON');
   }
   const { manifest, checksum } = document;
-  if (manifest === undefined || checksum !== checksumOf(manifest)) return damaged(directory, 'its checksum is wrong');
+  if (manifest === undefined || checksum !== manifestChecksum(manifest))
+    return damaged(directory, 'its checksum is wrong');
   if (manifest.format !== 1) {
     const message = `${directory} was written by a later version of memdb (format ${manifest.format}); use that one`;
     throw new CliError('unsupported-format', ExitCode.failed, message);
@@ -119,7 +120,7 @@ export function segmentChecksum(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex');
 }
 
-function checksumOf(manifest: BackupManifest): string {
+function manifestChecksum(manifest: BackupManifest): string {
   return segmentChecksum(Buffer.from(JSON.stringify(manifest)));
 }
 

@@ -22,7 +22,7 @@ export interface BackupVersion extends VersionIdentity {
   readonly isBelowWatermark: boolean;
 }
 
-export function versionOf(record: DescribedRecord, file: number, purges: LogPurges): BackupVersion {
+export function backupVersionOfRecord(record: DescribedRecord, file: number, purges: LogPurges): BackupVersion {
   const { key, kind, counter, node, serial, offset, lsn } = record;
   const accepted = serial === undefined ? NO_BALLOT : { ...serial.accepted, generation: 0 };
   return {
@@ -34,7 +34,7 @@ export function versionOf(record: DescribedRecord, file: number, purges: LogPurg
     offset,
     isSerial: serial !== undefined,
     followsPurge: lsn > purges.fromLsn,
-    isBelowWatermark: accepted.counter !== 0 && Math.max(accepted.counter, counter) < purges.watermarkOf(key),
+    isBelowWatermark: accepted.counter !== 0 && Math.max(accepted.counter, counter) < purges.purgeWatermarkOf(key),
   };
 }
 
@@ -43,7 +43,7 @@ export function versionOf(record: DescribedRecord, file: number, purges: LogPurg
  * recovery. Normally the higher-ranked record wins. But once serial (Paxos) keys may have been purged, ranks cannot
  * show whether a plain write came after a purged Paxos state, so log order decides.
  */
-export function replacesInLog(later: BackupVersion, earlier: BackupVersion): boolean {
+export function replacesVersionInSameLog(later: BackupVersion, earlier: BackupVersion): boolean {
   return (later.followsPurge && (later.isSerial || earlier.isSerial)) || outranks(later, earlier);
 }
 
@@ -52,12 +52,12 @@ export function replacesInLog(later: BackupVersion, earlier: BackupVersion): boo
  * Exception: a state that was accepted after a Prepare and lies below the purge watermark was stored on all replicas.
  * If a log ends with a later record written without Prepare, its node has purged that state, so the later record wins.
  */
-export function winsAmongLogs(one: BackupVersion, other: BackupVersion): boolean {
-  if (isPurgedBefore(one, other)) return false;
-  return isPurgedBefore(other, one) || outranks(one, other);
+export function beatsVersionInOtherLog(one: BackupVersion, other: BackupVersion): boolean {
+  if (wasStatePurgedBeforeVersion(one, other)) return false;
+  return wasStatePurgedBeforeVersion(other, one) || outranks(one, other);
 }
 
-function isPurgedBefore(state: BackupVersion, next: BackupVersion): boolean {
+function wasStatePurgedBeforeVersion(state: BackupVersion, next: BackupVersion): boolean {
   if (!state.isBelowWatermark || !isFirmState(state) || isFirmState(next) || !next.followsPurge) return false;
   return next.stamp.counter > Math.max(state.accepted.counter, state.stamp.counter);
 }
@@ -69,13 +69,13 @@ function isPurgedBefore(state: BackupVersion, next: BackupVersion): boolean {
 export const VERSION_BYTES = 30;
 
 /** In the flags of a packed version, bits 0-1 hold its `SerialContent`, and bits 2-3 that of its base version. */
-const CONTENT = 3;
-const BASE_SHIFT = 2;
-const PRESENT = 0x10;
-const OPENING = 0x20;
-const SERIAL = 0x40;
-const FOLLOWS_PURGE = 0x80;
-const BELOW_WATERMARK = 0x100;
+const CONTENT_MASK = 3;
+const BASE_CONTENT_SHIFT = 2;
+const FLAG_PRESENT = 0x10;
+const FLAG_PROPOSED_WITHOUT_PREPARE = 0x20;
+const FLAG_SERIAL = 0x40;
+const FLAG_FOLLOWS_PURGE = 0x80;
+const FLAG_BELOW_PURGE_WATERMARK = 0x100;
 
 /** A growable array of `BackupVersion`s, packed into bytes to save memory. */
 export class VersionList {
@@ -94,13 +94,16 @@ export class VersionList {
     return {
       accepted: { counter: view.getFloat64(at), node: view.getUint16(at + 16), generation: 0 },
       stamp,
-      content: flags & CONTENT,
-      base: (flags & OPENING) === 0 ? undefined : { stamp, content: (flags >> BASE_SHIFT) & CONTENT },
+      content: flags & CONTENT_MASK,
+      base:
+        (flags & FLAG_PROPOSED_WITHOUT_PREPARE) === 0
+          ? undefined
+          : { stamp, content: (flags >> BASE_CONTENT_SHIFT) & CONTENT_MASK },
       file: view.getUint32(at + 20),
       offset: view.getUint32(at + 24),
-      isSerial: (flags & SERIAL) !== 0,
-      followsPurge: (flags & FOLLOWS_PURGE) !== 0,
-      isBelowWatermark: (flags & BELOW_WATERMARK) !== 0,
+      isSerial: (flags & FLAG_SERIAL) !== 0,
+      followsPurge: (flags & FLAG_FOLLOWS_PURGE) !== 0,
+      isBelowWatermark: (flags & FLAG_BELOW_PURGE_WATERMARK) !== 0,
     };
   }
 
@@ -120,9 +123,11 @@ export class VersionList {
     view.setUint16(at + 18, stamp.node);
     view.setUint32(at + 20, file);
     view.setUint32(at + 24, offset);
-    const opening = base === undefined ? 0 : OPENING | (base.content << BASE_SHIFT);
+    const opening = base === undefined ? 0 : FLAG_PROPOSED_WITHOUT_PREPARE | (base.content << BASE_CONTENT_SHIFT);
     const facts =
-      (isSerial ? SERIAL : 0) | (followsPurge ? FOLLOWS_PURGE : 0) | (isBelowWatermark ? BELOW_WATERMARK : 0);
-    view.setUint16(at + 28, PRESENT | content | opening | facts);
+      (isSerial ? FLAG_SERIAL : 0) |
+      (followsPurge ? FLAG_FOLLOWS_PURGE : 0) |
+      (isBelowWatermark ? FLAG_BELOW_PURGE_WATERMARK : 0);
+    view.setUint16(at + 28, FLAG_PRESENT | content | opening | facts);
   }
 }

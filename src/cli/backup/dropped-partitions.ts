@@ -1,5 +1,5 @@
 import { keyHash, partitionOfHash, viewOf } from '@memdb/protocol';
-import { decodeDrop, partitionOfDropMeta } from '../../storage/index/partition-drop.js';
+import { decodeDroppedLsn, partitionOfDropMeta } from '../../storage/index/partition-drop.js';
 import { decodePlacement, PLACEMENT_META, type Placement } from '../../storage/index/placement.js';
 import type { DescribedRecord } from '../../storage/recovery/log-inspect.js';
 
@@ -14,17 +14,17 @@ export class DroppedPartitions {
   readonly #lsns: Map<number, number> = new Map();
 
   /** Reads dropped partitions from a meta record. Pass all meta records of the log before querying this object. */
-  note({ key, value }: DescribedRecord): void {
+  applyMetaRecord({ key, value }: DescribedRecord): void {
     const name = Buffer.from(key).toString();
     const partition = partitionOfDropMeta(name);
     if (name === PLACEMENT_META) this.#placement = decodePlacement(value);
     else if (partition !== undefined) {
-      this.#lsns.set(partition, Math.max(decodeDrop(value), this.#lsns.get(partition) ?? 0));
+      this.#lsns.set(partition, Math.max(decodeDroppedLsn(value), this.#lsns.get(partition) ?? 0));
     }
   }
 
   /** Whether a record must be ignored, because its node dropped the key's partition after logging it. */
-  covers({ key, lsn }: DescribedRecord): boolean {
+  isRecordDropped({ key, lsn }: DescribedRecord): boolean {
     if (this.#placement === undefined || this.#lsns.size === 0) return false;
     const { partitions, hashSeed } = this.#placement;
     const hash = keyHash(key, viewOf(key), 0, key.length, hashSeed);

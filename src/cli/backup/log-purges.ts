@@ -19,7 +19,7 @@ export class LogPurges {
   }
 
   /** Reads purge progress from a meta record. Pass the meta records of all logs before querying this object. */
-  note({ key, value, lsn }: DescribedRecord): void {
+  applyMetaRecord({ key, value, lsn }: DescribedRecord): void {
     const name = Buffer.from(key).toString();
     const partition = partitionOfWatermarkMeta(name);
     if (name === PLACEMENT_META) this.#placement = decodePlacement(value);
@@ -35,7 +35,7 @@ export class LogPurges {
    * The purge watermark of the key's partition: the Lamport counter below which some node has purged deleted serial
    * (Paxos) keys; 0 if none has.
    */
-  watermarkOf(key: Uint8Array): number {
+  purgeWatermarkOf(key: Uint8Array): number {
     if (this.#placement === undefined) return 0;
     const { partitions, hashSeed } = this.#placement;
     return this.#watermarks.get(partitionOfHash(keyHash(key, viewOf(key), 0, key.length, hashSeed), partitions)) ?? 0;

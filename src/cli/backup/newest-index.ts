@@ -1,15 +1,21 @@
 import { keyHash, SerialContent, viewOf } from '@memdb/protocol';
 import { sameBytes } from '../../model/same-bytes.js';
-import { type BackupVersion, replacesInLog, VERSION_BYTES, VersionList, winsAmongLogs } from './backup-version.js';
+import {
+  type BackupVersion,
+  beatsVersionInOtherLog,
+  replacesVersionInSameLog,
+  VERSION_BYTES,
+  VersionList,
+} from './backup-version.js';
 
 /** Where the newest version of a key is stored. */
 export type NewestEntry = Pick<BackupVersion, 'file' | 'offset'>;
 
-const SLOTS_FIRST = 1024;
-const LOAD_MAX = 0.7;
+const INITIAL_SLOTS = 1024;
+const LOAD_FACTOR_MAX = 0.7;
 /** Bytes per entry without its key: slot 4 / 0.7, key position 10, hash 4, log 2, and two versions. */
 const ENTRY_BYTES: number = 22 + 2 * VERSION_BYTES;
-export const HASHES_END: number = 2 ** 32;
+export const HASH_RANGE_END: number = 2 ** 32;
 
 /**
  * Finds the newest version of each key whose hash lies in a range: first in each log, then among the logs. The range
@@ -19,9 +25,9 @@ export const HASHES_END: number = 2 ** 32;
 export class NewestIndex {
   readonly low: number;
   /** Exclusive upper end of the hash range of this pass. Keys with higher hashes are left to a later pass. */
-  high: number = HASHES_END;
+  high: number = HASH_RANGE_END;
   readonly #bytesMax: number;
-  #entries: Entries = new Entries();
+  #entries: VersionHashTable = new VersionHashTable();
 
   constructor(low: number, bytesMax: number) {
     this.low = low;
@@ -37,7 +43,7 @@ export class NewestIndex {
     const hash = keyHash(key, viewOf(key), 0, key.length, 0);
     if (hash < this.low || hash >= this.high) return;
     this.#entries.put(hash, key, log, version);
-    while (this.#entries.bytes > this.#bytesMax && this.high - this.low > 1) this.#narrow();
+    while (this.#entries.bytes > this.#bytesMax && this.high - this.low > 1) this.#halveHashRange();
   }
 
   /** The locations of the newest versions of all keys that are not deleted, sorted by file and offset. */
@@ -45,27 +51,27 @@ export class NewestIndex {
     return this.#entries.values();
   }
 
-  #narrow(): void {
+  #halveHashRange(): void {
     this.high = this.low + Math.ceil((this.high - this.low) / 2);
-    this.#entries = this.#entries.below(this.high);
+    this.#entries = this.#entries.copyWithHashesBelow(this.high);
   }
 }
 
 /** A hash table of the newest versions. It keeps one typed array per field, which is smaller than objects. */
-class Entries {
+class VersionHashTable {
   count = 0;
-  #slots: Int32Array = new Int32Array(SLOTS_FIRST).fill(-1);
-  #hashes: Uint32Array = new Uint32Array(SLOTS_FIRST);
+  #slots: Int32Array = new Int32Array(INITIAL_SLOTS).fill(-1);
+  #hashes: Uint32Array = new Uint32Array(INITIAL_SLOTS);
   /**
    * For each entry, the number of the last log that contained its key. The next two fields hold the key's newest
    * version in that log so far, and its newest version in all earlier logs.
    */
-  #logs: Uint16Array = new Uint16Array(SLOTS_FIRST);
+  #logs: Uint16Array = new Uint16Array(INITIAL_SLOTS);
   readonly #inLog: VersionList = new VersionList();
   readonly #before: VersionList = new VersionList();
-  #keyStarts: Float64Array = new Float64Array(SLOTS_FIRST);
-  #keyLengths: Uint16Array = new Uint16Array(SLOTS_FIRST);
-  #keys: Uint8Array = new Uint8Array(SLOTS_FIRST * 16);
+  #keyStarts: Float64Array = new Float64Array(INITIAL_SLOTS);
+  #keyLengths: Uint16Array = new Uint16Array(INITIAL_SLOTS);
+  #keys: Uint8Array = new Uint8Array(INITIAL_SLOTS * 16);
   #keysView: DataView = viewOf(this.#keys);
   #keyBytes = 0;
 
@@ -74,36 +80,36 @@ class Entries {
   }
 
   put(hash: number, key: Uint8Array, log: number, version: BackupVersion): void {
-    const slot = this.#find(hash, key);
+    const slot = this.#findSlot(hash, key);
     let entry = this.#slots[slot];
     if (entry === -1) {
-      entry = this.#append(hash, key);
+      entry = this.#appendEntry(hash, key);
       this.#slots[slot] = entry;
-      if (this.count > this.#slots.length * LOAD_MAX) this.#rehash();
-    } else if (this.#logs[entry] !== log) this.#before.set(entry, this.#newest(entry));
-    else if (!replacesInLog(version, this.#inLog.at(entry))) return;
+      if (this.count > this.#slots.length * LOAD_FACTOR_MAX) this.#rehash();
+    } else if (this.#logs[entry] !== log) this.#before.set(entry, this.#newestVersionOf(entry));
+    else if (!replacesVersionInSameLog(version, this.#inLog.at(entry))) return;
     this.#logs[entry] = log;
     this.#inLog.set(entry, version);
   }
 
-  #newest(entry: number): BackupVersion {
+  #newestVersionOf(entry: number): BackupVersion {
     const last = this.#inLog.at(entry);
     if (!this.#before.has(entry)) return last;
     const before = this.#before.at(entry);
-    return winsAmongLogs(last, before) ? last : before;
+    return beatsVersionInOtherLog(last, before) ? last : before;
   }
 
   values(): NewestEntry[] {
     const found: NewestEntry[] = [];
     for (let entry = 0; entry < this.count; entry++) {
-      const { content, file, offset } = this.#newest(entry);
+      const { content, file, offset } = this.#newestVersionOf(entry);
       if (content === SerialContent.value) found.push({ file, offset });
     }
     return found.sort((left, right) => left.file - right.file || left.offset - right.offset);
   }
 
-  below(high: number): Entries {
-    const rest = new Entries();
+  copyWithHashesBelow(high: number): VersionHashTable {
+    const rest = new VersionHashTable();
     for (let entry = 0; entry < this.count; entry++) {
       const hash = this.#hashes[entry];
       if (hash >= high) continue;
@@ -116,7 +122,7 @@ class Entries {
   }
 
   /** Returns the hash table slot that holds the key, or the empty slot where it would be inserted. */
-  #find(hash: number, key: Uint8Array): number {
+  #findSlot(hash: number, key: Uint8Array): number {
     const slots = this.#slots;
     const view = viewOf(key);
     let slot = hash & (slots.length - 1);
@@ -128,11 +134,11 @@ class Entries {
     return slot;
   }
 
-  #append(hash: number, key: Uint8Array): number {
+  #appendEntry(hash: number, key: Uint8Array): number {
     const entry = this.count++;
-    if (entry === this.#hashes.length) this.#growFields();
+    if (entry === this.#hashes.length) this.#growFieldArrays();
     if (this.#keyBytes + key.length > this.#keys.length) {
-      this.#keys = grown(this.#keys, Math.max(this.#keys.length * 2, this.#keyBytes + key.length));
+      this.#keys = growArray(this.#keys, Math.max(this.#keys.length * 2, this.#keyBytes + key.length));
       this.#keysView = viewOf(this.#keys);
     }
     this.#keys.set(key, this.#keyBytes);
@@ -143,12 +149,12 @@ class Entries {
     return entry;
   }
 
-  #growFields(): void {
+  #growFieldArrays(): void {
     const length = this.#hashes.length * 2;
-    this.#hashes = grown(this.#hashes, length);
-    this.#logs = grown(this.#logs, length);
-    this.#keyStarts = grown(this.#keyStarts, length);
-    this.#keyLengths = grown(this.#keyLengths, length);
+    this.#hashes = growArray(this.#hashes, length);
+    this.#logs = growArray(this.#logs, length);
+    this.#keyStarts = growArray(this.#keyStarts, length);
+    this.#keyLengths = growArray(this.#keyLengths, length);
   }
 
   #rehash(): void {
@@ -162,9 +168,9 @@ class Entries {
   }
 }
 
-type Numbers = Uint8Array | Uint16Array | Uint32Array | Float64Array;
+type NumberArray = Uint8Array | Uint16Array | Uint32Array | Float64Array;
 
-function grown<List extends Numbers>(list: List, length: number): List {
+function growArray<List extends NumberArray>(list: List, length: number): List {
   const copy = new (list.constructor as new (length: number) => List)(length);
   copy.set(list as never);
   return copy;

@@ -4,12 +4,12 @@ import { type DescribedRecord, describeRecordAt, dumpSegment } from '../../stora
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { BulkWriter } from '../exchange/bulk-writer.js';
 import type { BackupManifest, BackupSegment } from './backup-manifest.js';
-import { versionOf } from './backup-version.js';
+import { backupVersionOfRecord } from './backup-version.js';
 import { CounterTotals } from './counter-totals.js';
 import { DroppedPartitions } from './dropped-partitions.js';
 import { LogPurges } from './log-purges.js';
-import { HASHES_END, NewestIndex } from './newest-index.js';
-import { type ExistingKeys, requireNoCounters, restoreCounters } from './restore-counters.js';
+import { HASH_RANGE_END, NewestIndex } from './newest-index.js';
+import { type ExistingKeysPolicy, requireNoCounters, restoreCounters } from './restore-counters.js';
 import { readSegment } from './verify-backup.js';
 
 export interface RestoreOptions {
@@ -19,7 +19,7 @@ export interface RestoreOptions {
   /** Path of the backup directory as the user typed it, for messages. */
   readonly directory: string;
   readonly manifest: BackupManifest;
-  readonly existing: ExistingKeys;
+  readonly existing: ExistingKeysPolicy;
   /** Memory limit of the index that finds each key's newest version. If keys do not fit, several passes are made. */
   readonly indexBytesMax: number;
   /** Returns the current Unix time in milliseconds, to detect expired values. */
@@ -67,14 +67,15 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
   const result = { keys: 0, written: 0, kept: 0, deleted: 0, expired: 0, passes: 0 };
   const writer = client && new BulkWriter({ client, keepsExisting: existing === 'merge', timeoutMs, nowMs });
   let counterLow = 0;
-  for (let low = 0; low < HASHES_END || counterLow < HASHES_END; result.passes++) {
+  for (let low = 0; low < HASH_RANGE_END || counterLow < HASH_RANGE_END; result.passes++) {
     const index = new NewestIndex(low, indexBytesMax);
     const totals = new CounterTotals(counterLow, indexBytesMax);
     for (const [file, { segment, log, dropped, purges }] of files.entries()) {
-      for (const record of dumpSegment(contentOf(options, segment))) {
+      for (const record of dumpSegment(readSegmentOrThrow(options, segment))) {
         const isVersion = record.kind === 'value' || record.kind === 'tombstone' || record.kind === 'serial';
         if (!isVersion) totals.add(record);
-        else if (!dropped.covers(record)) index.add(record.key, log, versionOf(record, file, purges));
+        else if (!dropped.isRecordDropped(record))
+          index.add(record.key, log, backupVersionOfRecord(record, file, purges));
       }
     }
     const values = index.values();
@@ -83,7 +84,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
     let content: Uint8Array = new Uint8Array(0);
     for (const { file, offset } of values) {
       if (file !== loaded) {
-        content = contentOf(options, files[file].segment);
+        content = readSegmentOrThrow(options, files[file].segment);
         loaded = file;
       }
       const record = recordAt(content, offset);
@@ -111,20 +112,20 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
 async function checkBeforeRestore(options: RestoreOptions): Promise<LogFile[]> {
   const { client, existing, manifest, indexBytesMax, timeoutMs } = options;
   const refusing = existing === 'refuse' ? client : undefined;
-  if (refusing !== undefined) await requireEmpty(refusing, timeoutMs);
+  if (refusing !== undefined) await requireEmptyCluster(refusing, timeoutMs);
   const serialWatermarks = new Map<number, number>();
   const files = manifest.nodes.flatMap(({ segments }, log) => {
     const [dropped, purges] = [new DroppedPartitions(), new LogPurges(serialWatermarks)];
     return segments.map((segment): LogFile => ({ segment, log, dropped, purges }));
   });
-  for (let low = 0; low < HASHES_END; ) {
+  for (let low = 0; low < HASH_RANGE_END; ) {
     const totals = new CounterTotals(low, indexBytesMax);
     for (const { segment, dropped, purges } of files) {
-      for (const record of dumpSegment(contentOf(options, segment))) {
+      for (const record of dumpSegment(readSegmentOrThrow(options, segment))) {
         if (record.kind !== 'meta') totals.add(record);
         else {
-          dropped.note(record);
-          purges.note(record);
+          dropped.applyMetaRecord(record);
+          purges.applyMetaRecord(record);
         }
       }
     }
@@ -135,7 +136,7 @@ async function checkBeforeRestore(options: RestoreOptions): Promise<LogFile[]> {
   return files;
 }
 
-function contentOf({ disk, directory }: RestoreOptions, segment: BackupSegment): Uint8Array {
+function readSegmentOrThrow({ disk, directory }: RestoreOptions, segment: BackupSegment): Uint8Array {
   const content = readSegment(disk, segment);
   if (content instanceof Uint8Array) return content;
   const message = `${directory}/${content.file} is damaged at offset ${content.offset}: ${content.reason}. Nothing of it is restored; use another backup`;
@@ -148,7 +149,7 @@ function recordAt(content: Uint8Array, offset: number): DescribedRecord {
   return record;
 }
 
-async function requireEmpty(client: Client, timeoutMs: number): Promise<void> {
+async function requireEmptyCluster(client: Client, timeoutMs: number): Promise<void> {
   const { done } = await client.keysBytes({ timeoutMs }).next();
   if (done === true) return;
   const message =

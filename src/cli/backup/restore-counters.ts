@@ -4,10 +4,10 @@ import { counterValue, setCounter } from '../exchange/set-counter.js';
 import type { CounterTotals } from './counter-totals.js';
 
 /** How many counters are restored concurrently. */
-const IN_FLIGHT = 64;
+const COUNTERS_IN_FLIGHT = 64;
 
 /** `refuse`: the cluster must be empty. `merge`: existing keys are kept. `overwrite`: the backup wins. */
-export type ExistingKeys = 'refuse' | 'merge' | 'overwrite';
+export type ExistingKeysPolicy = 'refuse' | 'merge' | 'overwrite';
 
 /** How many counters of a backup were found, written and left unchanged. */
 export interface CounterCounts {
@@ -23,14 +23,14 @@ export interface CounterCounts {
 export async function restoreCounters(
   client: Client | undefined,
   totals: CounterTotals,
-  existing: ExistingKeys,
+  existing: ExistingKeysPolicy,
   timeoutMs: number,
   into: CounterCounts,
 ): Promise<void> {
-  await forEach(totals, async (name, value) => {
+  await forEachCounter(totals, async (name, value) => {
     into.counters++;
     if (client === undefined) return;
-    if (existing === 'refuse' && (await counterValue(client, name, timeoutMs)) !== 0n) refuse(name);
+    if (existing === 'refuse' && (await counterValue(client, name, timeoutMs)) !== 0n) throwCounterExists(name);
     const outcome = await setCounter(client, name, value, existing === 'merge', timeoutMs);
     if (outcome === 'written') into.countersWritten++;
     else into.countersKept++;
@@ -39,21 +39,24 @@ export async function restoreCounters(
 
 /** Throws `CliError` when one of these counters has a value in the cluster. */
 export function requireNoCounters(client: Client, totals: CounterTotals, timeoutMs: number): Promise<void> {
-  return forEach(totals, async (name) => {
-    if ((await counterValue(client, name, timeoutMs)) !== 0n) refuse(name);
+  return forEachCounter(totals, async (name) => {
+    if ((await counterValue(client, name, timeoutMs)) !== 0n) throwCounterExists(name);
   });
 }
 
-/** Calls `act` for every counter, `IN_FLIGHT` at a time. */
-async function forEach(totals: CounterTotals, act: (name: Uint8Array, value: bigint) => Promise<void>): Promise<void> {
+/** Calls `act` for every counter, `COUNTERS_IN_FLIGHT` at a time. */
+async function forEachCounter(
+  totals: CounterTotals,
+  act: (name: Uint8Array, value: bigint) => Promise<void>,
+): Promise<void> {
   const values = totals.values();
   const work = async (): Promise<void> => {
     for (const { name, value } of values) await act(name, value);
   };
-  await Promise.all(Array.from({ length: IN_FLIGHT }, work));
+  await Promise.all(Array.from({ length: COUNTERS_IN_FLIGHT }, work));
 }
 
-function refuse(name: Uint8Array): never {
+function throwCounterExists(name: Uint8Array): never {
   const text = Buffer.from(name).toString();
   const message = `the cluster is not empty: counter ${text} has a value. Use --merge to keep such counters, --overwrite to let the backup win`;
   throw new CliError('cluster-not-empty', ExitCode.failed, message);

@@ -18,7 +18,7 @@ import {
   segmentPath,
 } from '../../storage/log/segment-header.js';
 import { StorageError } from '../../storage/log/storage-error.js';
-import { bridgeDamage } from '../../storage/recovery/bridge-damage.js';
+import { overwriteDamagedRecords } from '../../storage/recovery/bridge-damage.js';
 import { readIdentity } from '../../storage/recovery/identity-file.js';
 import { dumpSegment, verifySegment } from '../../storage/recovery/log-inspect.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
@@ -29,7 +29,7 @@ import {
   MANIFEST_FILE,
   markIncomplete,
   nodeDirectory,
-  type Salvaged,
+  type SalvageLosses,
   segmentChecksum,
   segmentFile,
   writeManifest,
@@ -69,14 +69,14 @@ export function salvageLogs(options: SalvageOptions): SalvageResult {
     throw new CliError('directory-in-use', ExitCode.failed, message);
   }
   markIncomplete(disk, nowMs);
-  const salvage = new Salvage(options);
+  const salvage = new LogSalvager(options);
   const nodes = sources.map((source) => salvage.copyLog(source));
   const { topology } = salvage;
   if (topology === undefined) {
     const message = 'none of these nodes ever belonged to a cluster: there is nothing to save';
     throw new CliError('nothing-there', ExitCode.failed, message);
   }
-  const numbered = nodes.map((node) => ({ ...node, number: numberOf(topology, node.node) }));
+  const numbered = nodes.map((node) => ({ ...node, number: nodeNumberOfUuid(topology, node.node) }));
   const manifest: BackupManifest = {
     format: 1,
     cluster: formatUuid(topology.clusterId),
@@ -93,7 +93,7 @@ export function salvageLogs(options: SalvageOptions): SalvageResult {
   return { manifest, bytes: salvage.bytes, damage: salvage.damage };
 }
 
-class Salvage {
+class LogSalvager {
   /** The topology with the highest epoch found in any of the logs so far. */
   topology: WireTopology | undefined;
   bytes = 0;
@@ -116,9 +116,9 @@ class Salvage {
     const taken: { readonly firstLsn: number; readonly segment: BackupSegment }[] = [];
     let lastLsn = 0;
     const noteDamage = (path: string, what: string): void => void this.damage.push(`${directory}/${path}: ${what}`);
-    for (const { path, content, isTrimmed } of contentsOf(disk, noteDamage)) {
+    for (const { path, content, isTrimmed } of readLogSegments(disk, noteDamage)) {
       const { header } = verifySegment(content, isTrimmed);
-      for (const { offset, records } of header === undefined ? [] : bridgeDamage(content, header)) {
+      for (const { offset, records } of header === undefined ? [] : overwriteDamagedRecords(content, header)) {
         noteDamage(path, `${records} records at byte ${offset} are lost`);
       }
       const report = verifySegment(content, isTrimmed);
@@ -126,7 +126,7 @@ class Salvage {
         noteDamage(path, `all from byte ${report.problem.offset} on is lost: ${report.problem.reason}`);
       }
       if (report.header === undefined || report.records === 0) continue;
-      this.#noteEpochs(directory, content);
+      this.#trackNewestTopology(directory, content);
       const { id, generation, firstLsn } = report.header;
       const file = segmentFile(uuid, id, generation);
       const capacity = Math.max(segmentCapacity(viewOf(content)), report.bytes);
@@ -145,7 +145,7 @@ class Salvage {
     return { node: uuid, lastLsn, segments };
   }
 
-  #noteEpochs(directory: string, content: Uint8Array): void {
+  #trackNewestTopology(directory: string, content: Uint8Array): void {
     for (const { kind, key, value } of dumpSegment(content)) {
       if (kind !== 'meta' || Buffer.from(key).toString() !== EPOCH_META) continue;
       const topology = decodeTopology(value, viewOf(value), 0, value.length);
@@ -159,7 +159,7 @@ class Salvage {
   }
 }
 
-type NoteDamage = (path: string, what: string) => void;
+type DamageCallback = (path: string, what: string) => void;
 
 interface SegmentContent {
   readonly path: string;
@@ -169,8 +169,8 @@ interface SegmentContent {
 }
 
 /** The segments of a log, in order, one in memory at a time, as far as they can be read. */
-function* contentsOf(disk: Disk, noteDamage: NoteDamage): Generator<SegmentContent, void> {
-  for (const { id, end, compressed } of segmentsOf(disk, noteDamage)) {
+function* readLogSegments(disk: Disk, noteDamage: DamageCallback): Generator<SegmentContent, void> {
+  for (const { id, end, compressed } of listLogSegments(disk, noteDamage)) {
     const path = compressed ? compressedPath(id) : segmentPath(id);
     let content: Uint8Array;
     try {
@@ -188,7 +188,7 @@ function* contentsOf(disk: Disk, noteDamage: NoteDamage): Generator<SegmentConte
 }
 
 /** Lists the segments named in the log's manifest, plus any newer ones; all files if the manifest is damaged. */
-function segmentsOf(disk: Disk, noteDamage: NoteDamage): Pick<ManifestSegment, 'id' | 'end' | 'compressed'>[] {
+function listLogSegments(disk: Disk, noteDamage: DamageCallback): Pick<ManifestSegment, 'id' | 'end' | 'compressed'>[] {
   const names = disk.list(LOG_DIRECTORY);
   const plain = names.map(segmentIdOf).filter((id) => id !== undefined);
   const whole = { end: Number.POSITIVE_INFINITY, compressed: false };
@@ -208,12 +208,12 @@ function segmentsOf(disk: Disk, noteDamage: NoteDamage): Pick<ManifestSegment, '
   }
 }
 
-function numberOf({ nodes, removed }: WireTopology, uuid: string): number {
+function nodeNumberOfUuid({ nodes, removed }: WireTopology, uuid: string): number {
   return [...nodes, ...removed].find((node) => node.uuid === uuid)?.number ?? 0;
 }
 
 /** Counts the partitions of which the salvaged nodes (`taken`) hold no replica, or no majority of the replicas. */
-function countLosses(topology: WireTopology, taken: ReadonlySet<number>): Omit<Salvaged, 'damaged'> {
+function countLosses(topology: WireTopology, taken: ReadonlySet<number>): Omit<SalvageLosses, 'damaged'> {
   const { partitions, replicas, owners, nodes } = topology;
   let behind = 0;
   let lost = 0;

@@ -1,7 +1,7 @@
-import type { Salvaged } from './backup-manifest.js';
+import type { SalvageLosses } from './backup-manifest.js';
 
 /** Lines that tell the user what a salvaged backup may lack. */
-export function missingText({ missing, partitions, behind, lost, damaged }: Salvaged): string[] {
+export function describeSalvageLosses({ missing, partitions, behind, lost, damaged }: SalvageLosses): string[] {
   if (behind + lost + damaged === 0)
     return ['Nothing that was acknowledged at quorum is missing: a majority of each key is in it.'];
   const lines: string[] = [];

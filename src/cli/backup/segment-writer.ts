@@ -28,13 +28,13 @@ export async function downloadSegment(
   const { id, generation, bytes, capacity } = wanted;
   const path = segmentFile(snapshot.node, id, generation);
   if (held?.bytes === bytes) return { segment: held, fresh: 0 };
-  const have = held === undefined ? reusableBytes(disk, path, wanted) : verifyExisting(disk, directory, held);
+  const have = held === undefined ? reusableBytes(disk, path, wanted) : verifyExistingFile(disk, directory, held);
   if (!disk.exists(path)) disk.replace(path, new Uint8Array(0));
   const file = disk.open(path);
   try {
-    await receive(snapshot, wanted, file, have);
-    if (file.size() < capacity) file.write(ZERO, 0, 1, capacity - 1);
-    await synced(file);
+    await downloadIntoFile(snapshot, wanted, file, have);
+    if (file.size() < capacity) file.write(ZERO_BYTE, 0, 1, capacity - 1);
+    await syncFile(file);
     const content = readFile(file, capacity);
     const report = verifySegment(content);
     if (report.problem !== undefined || report.bytes < bytes) {
@@ -60,14 +60,19 @@ function reusableBytes(disk: Disk, path: string, { id, generation, bytes }: Snap
 }
 
 /** Verifies the file of an earlier backup, so that nothing is appended to a damaged one. Returns its length. */
-function verifyExisting(disk: Disk, directory: string, held: BackupSegment): number {
+function verifyExistingFile(disk: Disk, directory: string, held: BackupSegment): number {
   const content = disk.exists(held.file) ? disk.read(held.file).subarray(0, held.bytes) : undefined;
   if (content !== undefined && segmentChecksum(content) === held.checksum) return held.bytes;
   const message = `${directory}/${held.file} of the backup before is damaged (\`memdb log verify ${shellWord(directory)}\` shows where); take another backup into an empty directory`;
   throw new CliError('backup-damaged', ExitCode.failed, message);
 }
 
-async function receive(snapshot: NodeSnapshot, wanted: SnapshotSegment, file: DiskFile, from: number): Promise<void> {
+async function downloadIntoFile(
+  snapshot: NodeSnapshot,
+  wanted: SnapshotSegment,
+  file: DiskFile,
+  from: number,
+): Promise<void> {
   let next = from;
   const work = async (): Promise<void> => {
     while (next < wanted.bytes) {
@@ -86,7 +91,7 @@ async function receive(snapshot: NodeSnapshot, wanted: SnapshotSegment, file: Di
 }
 
 const CHUNK_BYTES: number = 256 * 1024;
-const ZERO = new Uint8Array(1);
+const ZERO_BYTE = new Uint8Array(1);
 
 function readFile(file: DiskFile, bytes: number): Uint8Array {
   const content = new Uint8Array(bytes);
@@ -94,6 +99,6 @@ function readFile(file: DiskFile, bytes: number): Uint8Array {
   return content;
 }
 
-function synced(file: DiskFile): Promise<void> {
+function syncFile(file: DiskFile): Promise<void> {
   return new Promise((resolve, reject) => file.sync((error) => (error === undefined ? resolve() : reject(error))));
 }

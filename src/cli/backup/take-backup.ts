@@ -47,7 +47,7 @@ export interface BackupOptions {
  * Attempts to open the snapshots of all nodes in one topology epoch. A reconfiguration passes through a few epochs in
  * quick succession, so this many suffice unless the cluster is reconfigured repeatedly.
  */
-const OPEN_TRIES = 5;
+const SNAPSHOT_OPEN_ATTEMPTS = 5;
 
 /**
  * Copies the logs of all reachable nodes into a directory, without stopping writes. Each log is taken as it was durable
@@ -65,7 +65,7 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
     throw new CliError('other-cluster', ExitCode.failed, message);
   }
   markIncomplete(disk, nowMs);
-  const { topology, snapshots, missing } = await openInOneEpoch(client, options.timeoutMs);
+  const { topology, snapshots, missing } = await openSnapshotsInOneEpoch(client, options.timeoutMs);
   try {
     checkMajorities(topology, { snapshots, missing });
     const bytes = snapshots.flatMap(({ segments }) => segments).reduce((sum, segment) => sum + segment.bytes, 0);
@@ -86,7 +86,7 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
     const segments = nodes.reduce((sum, node) => sum + node.segments.length, 0);
     return { manifest, incremental: before !== undefined, segments, bytes, freshBytes, missing };
   } finally {
-    await closeAll(snapshots);
+    await closeSnapshots(snapshots);
   }
 }
 
@@ -130,15 +130,15 @@ interface OpenedSnapshots {
  * Opens the snapshots, and retries if a node is in a later epoch than the client. That epoch may have other replicas,
  * whose writes would be missing. The node's answer makes the client learn the new epoch.
  */
-async function openInOneEpoch(
+async function openSnapshotsInOneEpoch(
   client: Client,
   timeoutMs: number,
 ): Promise<OpenedSnapshots & { readonly topology: TopologyDescription }> {
-  for (let tries = 0; tries < OPEN_TRIES; tries++) {
+  for (let tries = 0; tries < SNAPSHOT_OPEN_ATTEMPTS; tries++) {
     const topology = topologyOf(client);
-    const opened = await openAll(client, topology, timeoutMs);
+    const opened = await openSnapshots(client, topology, timeoutMs);
     if (opened.snapshots.every(({ epoch }) => epoch <= topology.epoch)) return { topology, ...opened };
-    await closeAll(opened.snapshots);
+    await closeSnapshots(opened.snapshots);
   }
   const message =
     'the replica placement changed each time the logs were about to be read. Nothing was taken; run the command again once `memdb status` shows that the change is done';
@@ -146,11 +146,15 @@ async function openInOneEpoch(
 }
 
 /** Closes the snapshots. Failures are ignored, because an unreachable node releases its snapshot by itself. */
-async function closeAll(snapshots: readonly NodeSnapshot[]): Promise<void> {
+async function closeSnapshots(snapshots: readonly NodeSnapshot[]): Promise<void> {
   await Promise.allSettled(snapshots.map((snapshot) => snapshot.close()));
 }
 
-async function openAll(client: Client, topology: TopologyDescription, timeoutMs: number): Promise<OpenedSnapshots> {
+async function openSnapshots(
+  client: Client,
+  topology: TopologyDescription,
+  timeoutMs: number,
+): Promise<OpenedSnapshots> {
   const snapshots: NodeSnapshot[] = [];
   const missing: MissingNode[] = [];
   await Promise.all(

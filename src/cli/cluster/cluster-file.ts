@@ -90,8 +90,8 @@ function isPid(value: unknown): boolean {
   return value === null || typeof value === 'number';
 }
 
-function hasStrings<Name extends string>(value: unknown, ...names: Name[]): value is Record<Name, string> & Fields {
-  return names.every((name) => typeof (value as Fields | null | undefined)?.[name] === 'string');
+function hasStrings<Name extends string>(value: unknown, ...names: Name[]): value is Record<Name, string> & JsonFields {
+  return names.every((name) => typeof (value as JsonFields | null | undefined)?.[name] === 'string');
 }
 
-type Fields = Readonly<Record<string, unknown>>;
+type JsonFields = Readonly<Record<string, unknown>>;

@@ -44,13 +44,13 @@ export function callOptions(options: DataOptions): { timeoutMs?: number; consist
 }
 
 type Role = 'client' | 'admin';
-type Work<Result> = (client: Client) => Promise<Result>;
+type ClientTask<Result> = (client: Client) => Promise<Result>;
 
 /**
  * Runs `work` with a connected client and always closes it. The URL does not say whether its key has role client or
  * admin, so both are tried.
  */
-export async function withClient(context: CliContext, options: DataOptions, work: Work<void>): Promise<void> {
+export async function withClient(context: CliContext, options: DataOptions, work: ClientTask<void>): Promise<void> {
   const target = await findCluster(options.url, context.io);
   const [first, second] = target.roles;
   let client: Client;
@@ -61,14 +61,14 @@ export async function withClient(context: CliContext, options: DataOptions, work
     // The first refusal is reported: the user did not ask for the second role.
     client = await connectAs(second, target, context, options).catch(() => Promise.reject(error));
   }
-  await workWith(client, context, work);
+  await runAndCloseClient(client, context, work);
 }
 
 /**
  * The roles (client, admin) to try with the URL's key, the likelier first. The key id is the clue, since `memdb keygen`
  * and `memdb dev` name keys after their roles.
  */
-function rolesOf(url: string): readonly Role[] {
+function rolesToTry(url: string): readonly Role[] {
   return /^["'\s]*memdb:\/\/(dev-admin|admin-[0-9a-f]{4}):/i.test(url.trim())
     ? ['admin', 'client']
     : ['client', 'admin'];
@@ -78,14 +78,19 @@ function rolesOf(url: string): readonly Role[] {
 export async function withAdmin<Result>(
   context: CliContext,
   options: DataOptions,
-  work: Work<Result>,
+  work: ClientTask<Result>,
 ): Promise<Result> {
   context.needsAdmin = true;
   const target = await findCluster(options.url, context.io);
-  return await workWith(await connectAs('admin', target, context, options), context, work);
+  return await runAndCloseClient(await connectAs('admin', target, context, options), context, work);
 }
 
-async function connectAs(role: Role, target: Target, context: CliContext, options: DataOptions): Promise<Client> {
+async function connectAs(
+  role: Role,
+  target: TargetCluster,
+  context: CliContext,
+  options: DataOptions,
+): Promise<Client> {
   const url = target.urlFor(role);
   context.origin = target.origin;
   checkUrl(url);
@@ -94,7 +99,11 @@ async function connectAs(role: Role, target: Target, context: CliContext, option
   return await context.connect(url, role === 'client' ? connectOptions : { ...connectOptions, role });
 }
 
-async function workWith<Result>(client: Client, context: CliContext, work: Work<Result>): Promise<Result> {
+async function runAndCloseClient<Result>(
+  client: Client,
+  context: CliContext,
+  work: ClientTask<Result>,
+): Promise<Result> {
   context.connected = true;
   try {
     return await work(client);
@@ -123,7 +132,7 @@ function parseTimeout(text: string): number {
 }
 
 /** The cluster that a command talks to. */
-interface Target {
+interface TargetCluster {
   readonly origin: ClusterOrigin;
   readonly urlFor: (role: Role) => string;
   /** The roles (client, admin) that the shared key may have, in the order in which to try them. */
@@ -136,10 +145,10 @@ interface Target {
  *
  * @throws CliError if there is none, or if the files of the node cannot be read.
  */
-export async function findCluster(option: string | undefined, io: CliIo): Promise<Target> {
+export async function findCluster(option: string | undefined, io: CliIo): Promise<TargetCluster> {
   const given = option ?? io.environment.MEMDB_URL;
-  if (given !== undefined && given !== '') return { origin: 'url', urlFor: () => given, roles: rolesOf(given) };
-  const dev = runningCluster(io);
+  if (given !== undefined && given !== '') return { origin: 'url', urlFor: () => given, roles: rolesToTry(given) };
+  const dev = runningDevCluster(io);
   if (dev !== undefined) {
     return {
       origin: 'dev',
@@ -158,7 +167,7 @@ export async function findCluster(option: string | undefined, io: CliIo): Promis
 }
 
 /** Reads `cluster.json` of the development cluster in `./.memdb`; undefined if none is running. */
-export function runningCluster(io: CliIo): ClusterFile | undefined {
+export function runningDevCluster(io: CliIo): ClusterFile | undefined {
   const bytes = io.readFileIfExists(clusterFile);
   return bytes === undefined ? undefined : parseClusterFile(asText(bytes) ?? '');
 }

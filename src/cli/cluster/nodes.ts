@@ -17,32 +17,32 @@ export interface NodeReport {
   /** The members that this node cannot reach. */
   readonly missing: readonly number[];
   readonly limits: readonly LimitReport[];
-  readonly transfer: Transfer;
+  readonly transfer: TransferProgress;
   /** Reconfigurations that were requested at this node and have not begun. */
   readonly waiting: readonly ClusterChange[];
 }
 
 /** The progress of a reconfiguration: partition replicas to receive, replicas completed, and bytes received. */
-export interface Transfer {
+export interface TransferProgress {
   readonly partitions: number;
   readonly filled: number;
   readonly bytesTaken: number;
 }
 
 /** The status report of each node, by node number; undefined for a node that did not answer. */
-export type Reports = ReadonlyMap<number, NodeReport | undefined>;
+export type NodeReports = ReadonlyMap<number, NodeReport | undefined>;
 
-export const NODE_HELP = 'its number, address, or the beginning of its id';
+export const NODE_ARGUMENT_HELP = 'its number, address, or the beginning of its id';
 
 /** Queries the status of every node of a topology; undefined for one that does not answer. */
 export async function fetchNodeReports(
   client: Client,
   topology: ClusterTopology,
   timeoutMs: number = STATUS_TIMEOUT_MS,
-): Promise<Reports> {
+): Promise<NodeReports> {
   const requests = topology.nodes.map(async ({ number }): Promise<[number, NodeReport | undefined]> => {
     try {
-      return [number, reportOf(await client.admin.status(number, { timeoutMs }))];
+      return [number, parseNodeStatus(await client.admin.status(number, { timeoutMs }))];
     } catch {
       return [number, undefined];
     }
@@ -51,7 +51,7 @@ export async function fetchNodeReports(
 }
 
 /** The nodes that do not answer, or that most of the answering nodes cannot reach. */
-export function unreachableNodes({ nodes }: ClusterTopology, reports: Reports): ClusterTopology['nodes'] {
+export function unreachableNodes({ nodes }: ClusterTopology, reports: NodeReports): ClusterTopology['nodes'] {
   const answered = [...reports.values()].filter((report) => report !== undefined);
   return nodes.filter(({ number }) => {
     const missedBy = answered.filter(({ missing }) => missing.includes(number)).length;
@@ -60,40 +60,40 @@ export function unreachableNodes({ nodes }: ClusterTopology, reports: Reports): 
 }
 
 /** Sums the partition transfer progress of all nodes that answered. */
-export function totalTransfer(reports: Reports): Transfer {
-  const sum = (field: keyof Transfer): number =>
+export function totalTransferProgress(reports: NodeReports): TransferProgress {
+  const sum = (field: keyof TransferProgress): number =>
     [...reports.values()].reduce((total, report) => total + (report?.transfer[field] ?? 0), 0);
   return { partitions: sum('partitions'), filled: sum('filled'), bytesTaken: sum('bytesTaken') };
 }
 
-function reportOf(status: Readonly<Record<string, unknown>>): NodeReport {
-  const storage = fields(status.storage);
-  const members = Array.isArray(status.members) ? status.members.map(fields) : [];
-  const transfer = fields(status.transfer);
+function parseNodeStatus(status: Readonly<Record<string, unknown>>): NodeReport {
+  const storage = objectOrEmpty(status.storage);
+  const members = Array.isArray(status.members) ? status.members.map(objectOrEmpty) : [];
+  const transfer = objectOrEmpty(status.transfer);
   return {
     ready: typeof status.ready === 'string' ? status.ready : true,
     release: typeof status.release === 'string' ? status.release : undefined,
     formats: status.formats as NodeFormats | undefined,
     purgeBlock: status.purgeBlock as PurgeBlock | undefined,
-    keys: numberOf(storage.keys),
-    accountedBytes: numberOf(storage.accountedBytes),
-    lagRecords: Math.max(0, ...members.map(({ lagRecords }) => numberOf(lagRecords))),
+    keys: numberOrZero(storage.keys),
+    accountedBytes: numberOrZero(storage.accountedBytes),
+    lagRecords: Math.max(0, ...members.map(({ lagRecords }) => numberOrZero(lagRecords))),
     waiting: Array.isArray(status.waiting) ? (status.waiting as ClusterChange[]) : [],
-    missing: members.filter(({ reachable }) => reachable === false).map(({ number }) => numberOf(number)),
+    missing: members.filter(({ reachable }) => reachable === false).map(({ number }) => numberOrZero(number)),
     limits: Array.isArray(status.limits) ? (status.limits as LimitReport[]) : [],
     transfer: {
-      partitions: numberOf(transfer.partitions),
-      filled: numberOf(transfer.filled),
-      bytesTaken: numberOf(transfer.bytesTaken),
+      partitions: numberOrZero(transfer.partitions),
+      filled: numberOrZero(transfer.filled),
+      bytesTaken: numberOrZero(transfer.bytesTaken),
     },
   };
 }
 
-function fields(value: unknown): Readonly<Record<string, unknown>> {
+function objectOrEmpty(value: unknown): Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
 }
 
-function numberOf(value: unknown): number {
+function numberOrZero(value: unknown): number {
   return typeof value === 'number' ? value : 0;
 }
 

@@ -1,7 +1,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
-import { placeRefusal } from '../../model/place-name.js';
+import { zoneOrHostNameError } from '../../model/place-name.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { findNode, NODE_HELP } from '../cluster/nodes.js';
+import { findNode, NODE_ARGUMENT_HELP } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import {
   addReconfigurationOptions,
@@ -11,11 +11,11 @@ import {
 } from '../reconfiguration/run-reconfiguration.js';
 
 /** `memdb weigh NODE WEIGHT`: sets a node's share of the data. */
-export function registerWeigh(program: Command, context: CliContext): void {
+export function registerWeighCommand(program: Command, context: CliContext): void {
   const command = program
     .command('weigh')
     .description('give a node another share of the data (needs the admin key)')
-    .argument('<node>', NODE_HELP)
+    .argument('<node>', NODE_ARGUMENT_HELP)
     .argument('<weight>', 'relative to the others: 2 takes twice as much as 1', parseWeight);
   addReconfigurationOptions(command).action((name: string, weight: number, options: ReconfigurationOptions) =>
     runReconfiguration(context, options, (client): ReconfigurationPlan => {
@@ -31,24 +31,24 @@ export function registerWeigh(program: Command, context: CliContext): void {
   );
 }
 
-interface PlaceOptions extends ReconfigurationOptions {
+interface MoveOptions extends ReconfigurationOptions {
   readonly zone?: string;
   readonly host?: string;
 }
 
 /** `memdb move NODE --zone Z --host H`: changes the zone or host of a node, by which replicas are spread. */
-export function registerMove(program: Command, context: CliContext): void {
+export function registerMoveCommand(program: Command, context: CliContext): void {
   const command = program
     .command('move')
     .description('assign a node to another zone or host (needs the admin key)')
-    .argument('<node>', NODE_HELP)
+    .argument('<node>', NODE_ARGUMENT_HELP)
     .option('--zone <name>', 'its zone from now on; as it was unless given')
     .option('--host <name>', 'its host from now on; as it was unless given');
-  addReconfigurationOptions(command).action((name: string, options: PlaceOptions) =>
+  addReconfigurationOptions(command).action((name: string, options: MoveOptions) =>
     runReconfiguration(context, options, (client, topology): ReconfigurationPlan => {
       const node = findNode(name, client.topology);
       const { zone = node.zone, host = node.host } = options;
-      const refusal = placeRefusal(topology, zone, host);
+      const refusal = zoneOrHostNameError(topology, zone, host);
       if (refusal !== undefined) throw new CliError('usage', ExitCode.usage, refusal);
       const place = zone === '' ? `on host "${host}"` : `in zone "${zone}" on host "${host}"`;
       return {
@@ -63,7 +63,7 @@ export function registerMove(program: Command, context: CliContext): void {
 }
 
 /** `memdb replicate N`: sets the replication factor. */
-export function registerReplicate(program: Command, context: CliContext): void {
+export function registerReplicateCommand(program: Command, context: CliContext): void {
   const command = program
     .command('replicate')
     .description('set the replication factor (needs the admin key)')

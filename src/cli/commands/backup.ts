@@ -3,7 +3,7 @@ import type { JsonValue } from '../../terminal/json-value.js';
 import { showBytes } from '../../terminal/text-table.js';
 import { type BackupResult, takeBackup } from '../backup/take-backup.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { type CliContext, progressNotes } from '../context/cli-context.js';
+import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
 
 interface BackupOptions extends DataOptions {
   readonly to: string;
@@ -22,7 +22,7 @@ export function registerBackup(program: Command, context: CliContext): void {
     await withClient(context, options, async (client) => {
       const { io, report } = context;
       const disk = io.openDirectory(directory);
-      const showProgress = progressNotes(context);
+      const showProgress = makeProgressPrinter(context);
       const unsure = disk.lock();
       if (unsure !== undefined) report.note(`memdb: ${unsure}`);
       try {
@@ -37,7 +37,7 @@ export function registerBackup(program: Command, context: CliContext): void {
         for (const { node, error } of result.missing) {
           report.note(`memdb: node ${node} is not in it (a majority of the replicas of each key is): ${error.message}`);
         }
-        report.result(asDocument(directory, result), asText(directory, result));
+        report.result(backupResultJson(directory, result), backupResultText(directory, result));
       } finally {
         disk.unlock();
       }
@@ -45,7 +45,7 @@ export function registerBackup(program: Command, context: CliContext): void {
   });
 }
 
-function asDocument(directory: string, { manifest, missing, ...sizes }: BackupResult): JsonValue {
+function backupResultJson(directory: string, { manifest, missing, ...sizes }: BackupResult): JsonValue {
   return {
     directory,
     ...sizes,
@@ -60,7 +60,10 @@ function asDocument(directory: string, { manifest, missing, ...sizes }: BackupRe
   };
 }
 
-function asText(directory: string, { manifest, incremental, segments, bytes, freshBytes }: BackupResult): string {
+function backupResultText(
+  directory: string,
+  { manifest, incremental, segments, bytes, freshBytes }: BackupResult,
+): string {
   const nodes = manifest.nodes.map(({ number }) => number).join(', ');
   const fresh = incremental ? `; ${showBytes(freshBytes)} of it new since the backup before` : '';
   return `${directory}: ${showBytes(bytes)} in ${segments} segments of the nodes ${nodes}${fresh}\n`;

@@ -8,7 +8,7 @@ import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import { findNode } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
-import { cancelQueued } from '../reconfiguration/queued-requests.js';
+import { cancelQueuedReconfigurations } from '../reconfiguration/queued-requests.js';
 import {
   addReconfigurationOptions,
   type ReconfigurationOptions,
@@ -23,7 +23,7 @@ interface PreviewOptions extends DataOptions {
 }
 
 /** `memdb change preview|pause|resume|abort`: previews a reconfiguration, or controls the one in progress. */
-export function registerChange(program: Command, context: CliContext): void {
+export function registerChangeCommand(program: Command, context: CliContext): void {
   const change = program
     .command('change')
     .description('preview a reconfiguration; pause, resume or abort the one in progress (needs the admin key)');
@@ -40,7 +40,7 @@ export function registerChange(program: Command, context: CliContext): void {
     async (kind: string, node: string | undefined, weight: string | undefined, options: PreviewOptions) => {
       await withAdmin(context, options, async (client) => {
         const nodeNumber = (): number => findNode(node ?? '', client.topology).number;
-        const request = requestOf(kind, nodeNumber, node, weight, options);
+        const request = parsePreviewRequest(kind, nodeNumber, node, weight, options);
         const result = await client.admin.preview(request);
         context.report.result(result as JsonValue, previewText(result as unknown as ReconfigurationPreview));
       });
@@ -79,7 +79,7 @@ function tryCancelQueued(context: CliContext, options: ReconfigurationOptions): 
   return withAdmin(context, options, async (client) => {
     const topology = await client.admin.topology();
     if (topology.pending !== undefined) return false;
-    const forgotten = await cancelQueued(context, client, topology, options.yes === true);
+    const forgotten = await cancelQueuedReconfigurations(context, client, topology, options.yes === true);
     if (forgotten === '') return false;
     context.report.result({ change: 'abort', epoch: topology.epoch, done: true }, `forgotten: ${forgotten}\n`);
     return true;
@@ -97,7 +97,7 @@ function isDone(topology: ClusterTopology, { changes }: NonNullable<ClusterTopol
   );
 }
 
-function requestOf(
+function parsePreviewRequest(
   kind: string,
   nodeNumber: () => number,
   node: string | undefined,

@@ -2,12 +2,12 @@ import { Argument, type Command, InvalidArgumentError } from 'commander';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
 
-interface CountOptions extends DataOptions {
+interface AddOrSubtractOptions extends DataOptions {
   readonly serial?: boolean;
 }
 
 /** `memdb counter get NAME`, `memdb counter add NAME [N]`, `memdb counter subtract NAME [N]`. */
-export function registerCounter(program: Command, context: CliContext): void {
+export function registerCounterCommand(program: Command, context: CliContext): void {
   const counter = program.command('counter').description('read a counter, or count');
   const get = counter.command('get').description('print the value of a counter').argument('<name>');
   addDataOptions(get, { consistency: true }).action(async (name: string, options: DataOptions) => {
@@ -16,11 +16,16 @@ export function registerCounter(program: Command, context: CliContext): void {
       context.report.result({ counter: name, value: `${value}` }, `${value}\n`);
     });
   });
-  registerCount(counter, context, 'add', 'add to a counter');
-  registerCount(counter, context, 'subtract', 'subtract from a counter');
+  registerAddOrSubtract(counter, context, 'add', 'add to a counter');
+  registerAddOrSubtract(counter, context, 'subtract', 'subtract from a counter');
 }
 
-function registerCount(counter: Command, context: CliContext, verb: 'add' | 'subtract', description: string): void {
+function registerAddOrSubtract(
+  counter: Command,
+  context: CliContext,
+  verb: 'add' | 'subtract',
+  description: string,
+): void {
   const command = counter
     .command(verb)
     .description(`${description}; waits for one replica unless --consistency says otherwise`)
@@ -28,18 +33,20 @@ function registerCount(counter: Command, context: CliContext, verb: 'add' | 'sub
     // Commander cannot print a bigint as a default, so it gets the text too.
     .addArgument(new Argument('[n]', 'a whole number').argParser(parseAmount).default(1n, '1'))
     .option('--serial', 'exactly once, and print the new value: the same as --consistency serial');
-  addDataOptions(command, { consistency: true }).action(async (name: string, amount: bigint, options: CountOptions) => {
-    context.mayWrite = true;
-    await withClient(context, options, async (client) => {
-      const serial = options.serial === true ? ({ consistency: 'serial' } as const) : {};
-      const value: bigint | undefined = await client
-        .counter(name)
-        [verb](amount, { ...callOptions(options), ...serial });
-      const done = verb === 'add' ? 'added' : 'subtracted';
-      const document = { counter: name, [done]: `${amount}`, value: value?.toString() };
-      context.report.result(document, value === undefined ? `${done}\n` : `${value}\n`);
-    });
-  });
+  addDataOptions(command, { consistency: true }).action(
+    async (name: string, amount: bigint, options: AddOrSubtractOptions) => {
+      context.mayWrite = true;
+      await withClient(context, options, async (client) => {
+        const serial = options.serial === true ? ({ consistency: 'serial' } as const) : {};
+        const value: bigint | undefined = await client
+          .counter(name)
+          [verb](amount, { ...callOptions(options), ...serial });
+        const done = verb === 'add' ? 'added' : 'subtracted';
+        const document = { counter: name, [done]: `${amount}`, value: value?.toString() };
+        context.report.result(document, value === undefined ? `${done}\n` : `${value}\n`);
+      });
+    },
+  );
 }
 
 function parseAmount(text: string): bigint {

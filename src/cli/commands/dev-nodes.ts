@@ -4,7 +4,7 @@ import type { ClusterFileNode } from '../cluster/cluster-file.js';
 import type { CliContext } from '../context/cli-context.js';
 import { runAttachedNode } from '../dev/attached-node.js';
 import { DevFiles } from '../dev/dev-files.js';
-import { planNodes, planOfRunning } from '../dev/dev-plan.js';
+import { planFromClusterFile, planNodes } from '../dev/dev-plan.js';
 import { dataOption } from '../dev/dev-text.js';
 import { withFreeRedisPort } from '../dev/free-port.js';
 
@@ -34,7 +34,7 @@ async function startNode(name: string, directory: string, context: CliContext): 
   if (entry.pid !== null) {
     throw new CliError('already-running', ExitCode.failed, `node${index} runs already (process ${entry.pid})`);
   }
-  const plans = nodes.map((node, offset) => planOfRunning(offset + 1, node));
+  const plans = nodes.map((node, offset) => planFromClusterFile(offset + 1, node));
   const plan = await withFreeRedisPort(plans[index - 1]);
   files.writeNodeConfig(plan, plans);
   await runAttachedNode(plan, files, context, (node, serving) => {
@@ -47,7 +47,7 @@ async function startNode(name: string, directory: string, context: CliContext): 
 async function addNode(directory: string, context: CliContext): Promise<void> {
   const files = new DevFiles(directory);
   const nodes = requireNodes(files, directory);
-  const { port } = planOfRunning(1, nodes[0]).address;
+  const { port } = planFromClusterFile(1, nodes[0]).address;
   const plans = planNodes({ nodes: nodes.length + 1, port, directory: files.directory });
   const plan = await withFreeRedisPort(plans[nodes.length]);
   files.writeNodeConfig(plan, plans);

@@ -8,7 +8,7 @@ import type { CliContext } from '../context/cli-context.js';
 import { DevCluster } from '../dev/dev-cluster.js';
 import { DevFiles } from '../dev/dev-files.js';
 import { type DevNodePlan, devNodesMax, planManager, planNodes } from '../dev/dev-plan.js';
-import { commandName, servingText, withoutGrpcText, withoutRedisText } from '../dev/dev-text.js';
+import { clusterReadyMessage, commandName, noGrpcPortMessage, noRedisPortMessage } from '../dev/dev-text.js';
 import { withFreeGrpcPort, withFreeRedisPort } from '../dev/free-port.js';
 import { registerDevNodes } from './dev-nodes.js';
 
@@ -33,19 +33,19 @@ export function registerDev(program: Command, context: CliContext): void {
     .option(
       '--nodes <n>',
       `how many nodes (default: as many as the data directory holds, else ${nodesDefault})`,
-      (text) => parseWhole(text, 1, devNodesMax),
+      (text) => parseIntegerInRange(text, 1, devNodesMax),
     )
     .option('--data <dir>', 'where everything is kept', defaultDataDirectory)
     .option(
       '--port <port>',
       'of node 1; node i takes port + i − 1, its http port is 100 above, that for clients of Redis 200',
-      (text) => parseWhole(text, 1, 65_535),
+      (text) => parseIntegerInRange(text, 1, 65_535),
       portDefault,
     )
     .option(
       '--manager-port <port>',
       `of the dashboard and HTTP; clients of gRPC have the next one (default: ${managerPortDefault})`,
-      (text) => parseWhole(text, 1, 65_535),
+      (text) => parseIntegerInRange(text, 1, 65_535),
     )
     .option('--fresh', 'remove the data of earlier runs first')
     .action((options: DevOptions) => runDev(options, context));
@@ -57,8 +57,8 @@ async function runDev(options: DevOptions, context: CliContext): Promise<void> {
   files.lock();
   try {
     if (options.fresh === true) files.removeData();
-    files.removeCluster();
-    const nodes = countNodes(options, files.countNodes());
+    files.removeClusterFile();
+    const nodes = resolveNodeCount(options, files.countNodes());
     const managerPort = options.managerPort ?? managerPortDefault;
     const planned = planNodes({ nodes, port: options.port, directory: files.directory });
     const plans = await Promise.all(planned.map((plan) => withFreeRedisPort(plan, managerPort)));
@@ -88,23 +88,26 @@ async function runUntilStopped(
   try {
     const running = await Promise.race([cluster.start(), stop.requested]);
     if (typeof running !== 'string') {
-      report.result(running as unknown as JsonValue, servingText(running, options.data, commandName(context.io)));
-      for (const plan of plans) if (plan.redis === undefined) report.note(withoutRedisText(plan));
+      report.result(
+        running as unknown as JsonValue,
+        clusterReadyMessage(running, options.data, commandName(context.io)),
+      );
+      for (const plan of plans) if (plan.redis === undefined) report.note(noRedisPortMessage(plan));
       if (running.manager !== null && running.grpc === undefined) {
-        report.note(withoutGrpcText(options.managerPort ?? managerPortDefault));
+        report.note(noGrpcPortMessage(options.managerPort ?? managerPortDefault));
       }
       await stop.requested;
     }
     report.note('memdb: stopping; the data stays');
   } finally {
-    stop.onAgain(() => void cluster.stop(true));
+    stop.onRepeatedSignal(() => void cluster.stop(true));
     await cluster.stop(false);
     stop.close();
   }
 }
 
 /** The size of an existing cluster is fixed by its bootstrap and by `memdb dev add`; `--nodes` cannot change it. */
-function countNodes(options: DevOptions, existing: number): number {
+function resolveNodeCount(options: DevOptions, existing: number): number {
   if (existing === 0) return options.nodes ?? nodesDefault;
   if (options.nodes !== undefined && options.nodes !== existing) {
     throw new CliError(
@@ -116,7 +119,7 @@ function countNodes(options: DevOptions, existing: number): number {
   return existing;
 }
 
-function parseWhole(text: string, minimum: number, maximum: number): number {
+function parseIntegerInRange(text: string, minimum: number, maximum: number): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || value < minimum || value > maximum) {
     throw new InvalidArgumentError(`Give a whole number from ${minimum} to ${maximum}.`);

@@ -4,9 +4,9 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
-import { attempt } from '../exchange/attempt.js';
+import { withRetries } from '../exchange/attempt.js';
 import type { Entry } from '../exchange/entry.js';
-import { jsonOf } from '../exchange/json-lines.js';
+import { entryToJson } from '../exchange/json-lines.js';
 import { counterValue } from '../exchange/set-counter.js';
 
 interface ExportOptions extends DataOptions {
@@ -15,12 +15,12 @@ interface ExportOptions extends DataOptions {
 }
 
 /** After printing this many lines, the export waits for standard output to drain. */
-const LINES_AT_ONCE = 100;
+const LINES_BETWEEN_DRAINS = 100;
 /** Request timeout of an export. It is longer than the client's default, because each read queues behind others. */
 const TIMEOUT_MS = 10_000;
 /** Maximum number of concurrent reads. An export starts with fewer, while the size of values is unknown. */
 const READS_IN_FLIGHT = 32;
-const READS_AT_FIRST = 4;
+const INITIAL_READS_IN_FLIGHT = 4;
 const IN_FLIGHT_BYTES_MAX: number = 32 * 1024 * 1024;
 
 /** `memdb export > FILE`: prints a line of JSON for each key and counter, in the format of `memdb import`. */
@@ -43,26 +43,26 @@ export function registerExport(program: Command, context: CliContext): void {
         context.exitCode = ExitCode.failed;
         complete = false;
       };
-      for await (const entry of inOrder(entriesOf(client, options, onUnreadable))) {
+      for await (const entry of runReadsInOrder(entryReads(client, options, onUnreadable))) {
         if (entry === undefined) continue;
-        const document = jsonOf(entry);
+        const document = entryToJson(entry);
         report.listItem(document, `${JSON.stringify(document)}\n`);
-        if (++count % LINES_AT_ONCE === 0) await io.outputDrained();
+        if (++count % LINES_BETWEEN_DRAINS === 0) await io.outputDrained();
       }
       report.endList({ count, complete });
     });
   });
 }
 
-type Read = () => Promise<Entry | undefined>;
+type ReadEntry = () => Promise<Entry | undefined>;
 type OnUnreadable = (name: Uint8Array, reason: string) => void;
 
 /** Yields one read function per key and counter to export. It returns undefined if its key was deleted meanwhile. */
-async function* entriesOf(
+async function* entryReads(
   client: Client,
   options: ExportOptions,
   onUnreadable: OnUnreadable,
-): AsyncGenerator<Read, void, undefined> {
+): AsyncGenerator<ReadEntry, void, undefined> {
   const { prefix = '' } = options;
   const call = { timeoutMs: TIMEOUT_MS, ...callOptions(options) };
   for (const text of options.counter ?? []) {
@@ -71,20 +71,20 @@ async function* entriesOf(
   }
   for await (const key of client.keysBytes({ ...call, prefix })) {
     yield async () => {
-      const { bytes, expiresAt } = await attempt(() => client.getVersion(key, { ...call, consistency: 'quorum' }));
+      const { bytes, expiresAt } = await withRetries(() => client.getVersion(key, { ...call, consistency: 'quorum' }));
       return bytes && { kind: 'key', key, value: bytes, expiresAtMs: expiresAt?.getTime() };
     };
   }
-  if (options.counter === undefined) yield* countersOf(client, prefix, call.timeoutMs, onUnreadable);
+  if (options.counter === undefined) yield* counterReads(client, prefix, call.timeoutMs, onUnreadable);
 }
 
 /** Yields one read function per counter. It returns undefined for a counter at 0, which equals an unused one. */
-async function* countersOf(
+async function* counterReads(
   client: Client,
   prefix: string,
   timeoutMs: number,
   onUnreadable: OnUnreadable,
-): AsyncGenerator<Read, void, undefined> {
+): AsyncGenerator<ReadEntry, void, undefined> {
   try {
     for await (const name of client.countersBytes({ timeoutMs, prefix })) {
       yield async () => {
@@ -110,7 +110,7 @@ async function* countersOf(
  * Runs reads concurrently and yields their results in order. Concurrency is limited so that the values in flight fit
  * into `IN_FLIGHT_BYTES_MAX`, assuming that each is as long as the longest so far.
  */
-async function* inOrder(work: AsyncIterable<Read>): AsyncGenerator<Entry | undefined, void, undefined> {
+async function* runReadsInOrder(work: AsyncIterable<ReadEntry>): AsyncGenerator<Entry | undefined, void, undefined> {
   const inFlight: Promise<Entry | undefined>[] = [];
   let longest: number | undefined;
   for await (const begin of work) {
@@ -118,7 +118,7 @@ async function* inOrder(work: AsyncIterable<Read>): AsyncGenerator<Entry | undef
     // It is awaited later. Until then, a failure must not count as an unhandled rejection.
     result.catch(() => {});
     inFlight.push(result);
-    while (inFlight.length >= readsAtOnce(longest)) {
+    while (inFlight.length >= readConcurrency(longest)) {
       const entry = await inFlight.shift();
       if (entry?.kind === 'key') longest = Math.max(longest ?? 1, entry.value.length);
       yield entry;
@@ -127,6 +127,8 @@ async function* inOrder(work: AsyncIterable<Read>): AsyncGenerator<Entry | undef
   for (const result of inFlight) yield await result;
 }
 
-function readsAtOnce(longest: number | undefined): number {
-  return longest === undefined ? READS_AT_FIRST : Math.max(1, Math.min(READS_IN_FLIGHT, IN_FLIGHT_BYTES_MAX / longest));
+function readConcurrency(longest: number | undefined): number {
+  return longest === undefined
+    ? INITIAL_READS_IN_FLIGHT
+    : Math.max(1, Math.min(READS_IN_FLIGHT, IN_FLIGHT_BYTES_MAX / longest));
 }

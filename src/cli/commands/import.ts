@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { type CliContext, progressNotes } from '../context/cli-context.js';
+import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
 import { type ImportResult, importEntries } from '../exchange/import-entries.js';
 import { readFile } from '../exchange/read-file.js';
 
@@ -58,7 +58,7 @@ export function registerImport(program: Command, context: CliContext): void {
             onOtherType: (type) => others.set(type, (others.get(type) ?? 0) + 1),
             onNote: (text) => report.note(`memdb: ${text}`),
           });
-    const showProgress = progressNotes(context);
+    const showProgress = makeProgressPrinter(context);
     context.mayWrite = true;
     await withClient(context, options, async (client) => {
       context.partlyDone = 'some keys may be stored already, and the same import can be repeated';
@@ -73,14 +73,14 @@ export function registerImport(program: Command, context: CliContext): void {
       });
       const otherTypes = Object.fromEntries(others);
       const document = { ...result, refused: refusals, refusals: refused, otherTypes };
-      report.result(document, asText(result, refusals, others));
+      report.result(document, importResultText(result, refusals, others));
       const isWhole = refusals === 0 && (others.size === 0 || options.skipOtherTypes === true);
       if (!isWhole) context.exitCode = ExitCode.failed;
     });
   });
 }
 
-function asText(
+function importResultText(
   { keys, counters, kept, expired }: ImportResult,
   refused: number,
   others: ReadonlyMap<string, number>,
@@ -92,10 +92,13 @@ function asText(
     ...(refused === 0 ? [] : [`${refused} refused`]),
     ...(types === '' ? [] : [`not read, since MemDB holds strings and counters: ${types}`]),
   ];
-  const stored = counters === 0 ? counted(keys, 'key') : `${counted(keys, 'key')} and ${counted(counters, 'counter')}`;
+  const stored =
+    counters === 0
+      ? countWithNoun(keys, 'key')
+      : `${countWithNoun(keys, 'key')} and ${countWithNoun(counters, 'counter')}`;
   return `${[`${stored} stored`, ...rest].join('; ')}\n`;
 }
 
-function counted(count: number, noun: string): string {
+function countWithNoun(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

@@ -9,10 +9,10 @@ interface KeysOptions extends DataOptions {
 }
 
 /** After printing this many keys, the command waits for standard output to drain. */
-const LINES_AT_ONCE = 1000;
+const LINES_BETWEEN_DRAINS = 1000;
 
 /** `memdb keys`: streams the keys, one per line, in no particular order. */
-export function registerKeys(program: Command, context: CliContext): void {
+export function registerKeysCommand(program: Command, context: CliContext): void {
   const command = program
     .command('keys')
     .description('print the keys, one a line, in no particular order')
@@ -32,7 +32,7 @@ export function registerKeys(program: Command, context: CliContext): void {
           break;
         }
         report.listItem(asText(key) ?? { keyBase64: Buffer.from(key).toString('base64') }, Buffer.from([...key, 10]));
-        if (++count % LINES_AT_ONCE === 0) await io.outputDrained();
+        if (++count % LINES_BETWEEN_DRAINS === 0) await io.outputDrained();
       }
       report.endList({ count, complete });
     });

@@ -3,12 +3,12 @@ import { MemDbError } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addDataOptions, callOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
-import { findNode, NODE_HELP } from '../cluster/nodes.js';
+import { findNode, NODE_ARGUMENT_HELP } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
 
-/** Maximum number of polls to see whether a killed node has exited. `CHECK_MS` is their interval and timeout. */
-const CHECKS = 20;
-const CHECK_MS = 200;
+/** Maximum number of polls to see whether a killed node has exited. `EXIT_POLL_MS` is their interval and timeout. */
+const EXIT_POLLS_MAX = 20;
+const EXIT_POLL_MS = 200;
 
 interface KillOptions extends DataOptions {
   readonly graceful?: boolean;
@@ -20,7 +20,7 @@ export function registerKill(program: Command, context: CliContext): void {
   const command = program
     .command('kill')
     .description('end the process of a node at once; what it owns stays its own (needs the admin key)')
-    .argument('<node>', NODE_HELP)
+    .argument('<node>', NODE_ARGUMENT_HELP)
     .option('--graceful', 'let it finish what it accepted, sync, and exit with 0')
     .option('--yes', 'do not ask');
   addDataOptions(command).action(async (name: string, options: KillOptions) => {
@@ -38,7 +38,7 @@ export function registerKill(program: Command, context: CliContext): void {
         // The node exited before its answer arrived.
         if (!(error instanceof MemDbError) || error.code !== 'connection-lost') throw error;
       }
-      if (!graceful && !(await hasEnded(client, node.number, (await before)?.startedAtMs, context))) {
+      if (!graceful && !(await waitForProcessExit(client, node.number, (await before)?.startedAtMs, context))) {
         const message = `node ${node.number} (${node.address}) was asked to end, but still runs: end it on its machine, or with --graceful`;
         throw new CliError('still-running', ExitCode.failed, message);
       }
@@ -55,17 +55,22 @@ export function registerKill(program: Command, context: CliContext): void {
  * Polls whether a killed node's process has ended: its connection is lost, or a process with a start time other than
  * `startedAtMs` answers in its place.
  */
-async function hasEnded(client: Client, node: number, startedAtMs: unknown, { io }: CliContext): Promise<boolean> {
-  for (let check = 0; check < CHECKS; check++) {
+async function waitForProcessExit(
+  client: Client,
+  node: number,
+  startedAtMs: unknown,
+  { io }: CliContext,
+): Promise<boolean> {
+  for (let check = 0; check < EXIT_POLLS_MAX; check++) {
     try {
-      const now = await client.admin.status(node, { timeoutMs: CHECK_MS });
+      const now = await client.admin.status(node, { timeoutMs: EXIT_POLL_MS });
       if (startedAtMs !== undefined && now.startedAtMs !== startedAtMs) return true;
     } catch (error) {
       if (!(error instanceof MemDbError)) throw error;
       // A timeout means that the connection is still open.
       if (error.code !== 'timeout') return true;
     }
-    await io.pause(CHECK_MS);
+    await io.pause(EXIT_POLL_MS);
   }
   return false;
 }

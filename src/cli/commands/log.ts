@@ -16,7 +16,7 @@ import { verifyBackup } from '../backup/verify-backup.js';
 import type { CliContext } from '../context/cli-context.js';
 
 /** `memdb log verify FILE|DIR`, `memdb log dump FILE`: reads a segment file, whether or not its node runs. */
-export function registerLog(program: Command, context: CliContext): void {
+export function registerLogCommand(program: Command, context: CliContext): void {
   const log = program.command('log').description('read a segment file of a data directory');
   log
     .command('verify')
@@ -29,8 +29,8 @@ export function registerLog(program: Command, context: CliContext): void {
       }
       const { bytes, compressed } = readSegment(file, context);
       const report = verifySegment(bytes, compressed);
-      context.report.result(verifyDocument(file, report), `${verifyText(file, report)}\n`);
-      noteDamage(report, context);
+      context.report.result(verifyReportJson(file, report), `${verifyReportText(file, report)}\n`);
+      setExitCodeIfDamaged(report, context);
     });
   log
     .command('dump')
@@ -42,9 +42,9 @@ export function registerLog(program: Command, context: CliContext): void {
       const records = [...dumpSegment(bytes)];
       const lines = records.map(recordLine);
       if (report.problem !== undefined) lines.push(problemText(file, report));
-      const document = { ...verifyDocument(file, report), records: records.map(recordDocument) };
+      const document = { ...verifyReportJson(file, report), records: records.map(recordDocument) };
       context.report.result(document, lines.map((line) => `${line}\n`).join(''));
-      noteDamage(report, context);
+      setExitCodeIfDamaged(report, context);
     });
 }
 
@@ -90,11 +90,11 @@ function readSegment(file: string, context: CliContext): { readonly bytes: Uint8
   }
 }
 
-function noteDamage(report: SegmentReport, context: CliContext): void {
+function setExitCodeIfDamaged(report: SegmentReport, context: CliContext): void {
   if (report.problem?.kind === 'damage') context.exitCode = ExitCode.failed;
 }
 
-function verifyDocument(file: string, report: SegmentReport): JsonObject {
+function verifyReportJson(file: string, report: SegmentReport): JsonObject {
   const { header, problem, records, ...counts } = report;
   return {
     file,
@@ -106,7 +106,7 @@ function verifyDocument(file: string, report: SegmentReport): JsonObject {
   };
 }
 
-function verifyText(file: string, report: SegmentReport): string {
+function verifyReportText(file: string, report: SegmentReport): string {
   const { header, records, batches, bytes, firstLsn, lastLsn } = report;
   if (header === undefined && report.problem === undefined) return `${file}: prepared, not used yet`;
   const lines: string[] = [];

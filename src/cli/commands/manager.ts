@@ -1,6 +1,6 @@
 import { type Command, Option } from 'commander';
 import { type LoadedConfig, loadConfig } from '../../config/load-config.js';
-import { collect, configSources, defaultConfigFile } from '../../terminal/config-sources.js';
+import { collectRepeatedOption, configSources, defaultConfigFile } from '../../terminal/config-sources.js';
 import type { CliContext } from '../context/cli-context.js';
 
 interface ManagerOptions {
@@ -19,7 +19,7 @@ export function registerManager(program: Command, context: CliContext): void {
     .option('--config <file>', `configuration file (default: ${defaultConfigFile}, if it exists)`)
     .option('--listen <host:port>', 'manager.listen')
     .option('--seeds <list>', 'cluster.seeds: host:port,host:port')
-    .option('--set <section.key=value>', 'any setting; may be repeated', collect, [])
+    .option('--set <section.key=value>', 'any setting; may be repeated', collectRepeatedOption, [])
     .addOption(new Option('--parent-channel').hideHelp())
     .action(async ({ config, listen, seeds, set, parentChannel }: ManagerOptions) => {
       const named = [

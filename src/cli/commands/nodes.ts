@@ -3,11 +3,11 @@ import { formatOf, processOf, serversOf, type WireNode } from '@memdb/protocol';
 import type { Command } from 'commander';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { fetchNodeReports, type NodeReport, type Reports } from '../cluster/nodes.js';
+import { fetchNodeReports, type NodeReport, type NodeReports } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 
 /** `memdb nodes`: lists the nodes of the cluster and their state. */
-export function registerNodes(program: Command, context: CliContext): void {
+export function registerNodesCommand(program: Command, context: CliContext): void {
   const command = program
     .command('nodes')
     .description('list the nodes of the cluster and their state')
@@ -54,14 +54,14 @@ export function registerNodes(program: Command, context: CliContext): void {
         'format',
       ];
       const lines = options.processes === true ? servers.flat().map((node) => [node]) : servers;
-      const rows = lines.map((line) => rowOf(line, topology, reports));
+      const rows = lines.map((line) => serverTableRow(line, topology, reports));
       context.report.result({ epoch: topology.epoch, format: formatOf(topology), nodes }, textTable([head, ...rows]));
     }),
   );
 }
 
 /** One table row for the nodes of one server, labelled with the number of the first. */
-function rowOf(nodes: readonly WireNode[], topology: ClusterTopology, reports: Reports): string[] {
+function serverTableRow(nodes: readonly WireNode[], topology: ClusterTopology, reports: NodeReports): string[] {
   const [first] = nodes;
   const answered = nodes.flatMap(({ number }) => reports.get(number) ?? []);
   const sumText = (of: (report: NodeReport) => number, show: (sum: number) => string): string =>

@@ -7,10 +7,10 @@ import { bytesField, expiryRow, showValue, valueFields } from '../../terminal/va
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
 
-type Replies = 'quorum' | 'all' | number;
+type RequiredReplies = 'quorum' | 'all' | number;
 
 interface QuorumGetOptions extends DataOptions {
-  readonly replies: Replies;
+  readonly replies: RequiredReplies;
 }
 
 /** `memdb quorum-get KEY`: the newest value and what each replica answered. */
@@ -19,17 +19,22 @@ export function registerQuorumGet(program: Command, context: CliContext): void {
     .command('quorum-get')
     .description('print the newest value and what each replica answered')
     .argument('<key>')
-    .option('--replies <n>', 'quorum, all, or how many replicas must answer', parseReplies, 'quorum' as Replies);
+    .option(
+      '--replies <n>',
+      'quorum, all, or how many replicas must answer',
+      parseReplies,
+      'quorum' as RequiredReplies,
+    );
   addDataOptions(command).action(async (key: string, options: QuorumGetOptions) => {
     await withClient(context, options, async (client) => {
       const result = await client.quorumGet(key, { ...callOptions(options), replies: options.replies });
       if (result.bytes === undefined) context.exitCode = ExitCode.notFound;
-      context.report.result(asDocument(key, result), asTable(result));
+      context.report.result(quorumResultJson(key, result), quorumResultTable(result));
     });
   });
 }
 
-function asDocument(key: string, result: QuorumGetResult): JsonValue {
+function quorumResultJson(key: string, result: QuorumGetResult): JsonValue {
   return {
     key,
     found: result.bytes !== undefined,
@@ -45,7 +50,7 @@ function asDocument(key: string, result: QuorumGetResult): JsonValue {
   };
 }
 
-function asTable(result: QuorumGetResult): string {
+function quorumResultTable(result: QuorumGetResult): string {
   return textTable([
     ['value', result.bytes === undefined ? '(absent)' : showValue(result.bytes)],
     ['stamp', showStamp(result.stamp)],
@@ -69,7 +74,7 @@ function showStamp(stamp: Stamp): string {
   return stamp.counter === 0 ? 'never written' : `${stamp.counter} by node ${stamp.node}`;
 }
 
-function parseReplies(text: string): Replies {
+function parseReplies(text: string): RequiredReplies {
   if (text === 'quorum' || text === 'all') return text;
   if (!/^[1-9]\d?$/.test(text)) throw new InvalidArgumentError('Give quorum, all, or a number of replicas.');
   return Number(text);

@@ -7,7 +7,7 @@ import type { CliIo } from '../../terminal/cli-io.js';
 import { defaultConfigFile } from '../../terminal/config-sources.js';
 import { asText } from '../../terminal/value-text.js';
 import { defaultDataDirectory, keysFileName } from '../cluster/cluster-file.js';
-import { runningCluster } from '../cluster/connection.js';
+import { runningDevCluster } from '../cluster/connection.js';
 import { readInstalledNode } from '../cluster/installed-node.js';
 import { redisUrl } from '../cluster/redis-url.js';
 import type { CliContext } from '../context/cli-context.js';
@@ -36,7 +36,9 @@ export function registerRedisUrl(program: Command, context: CliContext): void {
     .option('--key <id>', 'connect with this client key (default: the first one)')
     .action((options: RedisUrlOptions) => {
       const isOfDev = Object.keys(options).every((option) => option === 'key');
-      const url = (isOfDev ? urlOfDev(options.key, context.io) : undefined) ?? urlOfNode(options, context.io);
+      const url =
+        (isOfDev ? redisUrlOfDevCluster(options.key, context.io) : undefined) ??
+        redisUrlOfInstalledNode(options, context.io);
       const { protocol, username, password, hostname, port } = new URL(url);
       const host = hostname.replace(/^\[(.*)\]$/, '$1');
       const document = { url, host, port: Number(port), username, password, tls: protocol === 'rediss:' };
@@ -45,8 +47,8 @@ export function registerRedisUrl(program: Command, context: CliContext): void {
 }
 
 /** The Redis URL of the running development cluster; undefined if none runs. */
-function urlOfDev(keyId: string | undefined, io: CliIo): string | undefined {
-  const url = runningCluster(io)?.redisUrl;
+function redisUrlOfDevCluster(keyId: string | undefined, io: CliIo): string | undefined {
+  const url = runningDevCluster(io)?.redisUrl;
   if (url === null) {
     const message =
       'clients of Redis cannot connect to the development cluster that runs here, since its ports for them were in use or an earlier version started it: stop it, and start it again with memdb dev, on another --port if they are still in use';
@@ -59,7 +61,7 @@ function urlOfDev(keyId: string | undefined, io: CliIo): string | undefined {
   return redisUrl(findKey(keys, keyId), { host, port: Number(port) }, false);
 }
 
-function urlOfNode(options: RedisUrlOptions, io: CliIo): string {
+function redisUrlOfInstalledNode(options: RedisUrlOptions, io: CliIo): string {
   const named = [
     { option: 'keys', key: 'auth.keys_file', value: options.keys },
     { option: 'address', key: 'redis.listen', value: options.address },
@@ -68,7 +70,7 @@ function urlOfNode(options: RedisUrlOptions, io: CliIo): string {
   const installed = readInstalledNode(io, otherwise, options.config, named);
   if (installed === undefined) {
     const dev =
-      runningCluster(io) === undefined
+      runningDevCluster(io) === undefined
         ? 'no development cluster runs here (memdb dev starts one)'
         : `the development cluster takes no option but --key (its keys are in ${devKeysFile})`;
     throw new CliError('no-redis', ExitCode.failed, `there is no node in /etc/memdb, and ${dev}; or ${otherwise}`);

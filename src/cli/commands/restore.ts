@@ -2,10 +2,10 @@ import type { Client } from '@memdb/client';
 import { type Command, Option } from 'commander';
 import { requireManifest } from '../backup/backup-manifest.js';
 import { type RestoreResult, restoreBackup } from '../backup/restore-backup.js';
-import type { ExistingKeys } from '../backup/restore-counters.js';
-import { missingText } from '../backup/salvaged-text.js';
+import type { ExistingKeysPolicy } from '../backup/restore-counters.js';
+import { describeSalvageLosses } from '../backup/salvaged-text.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { type CliContext, progressNotes } from '../context/cli-context.js';
+import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
 
 interface RestoreOptions extends DataOptions {
   readonly from: string;
@@ -36,9 +36,9 @@ export function registerRestore(program: Command, context: CliContext): void {
     const disk = io.openDirectory(directory);
     const manifest = requireManifest(disk, directory);
     const { salvaged } = manifest;
-    if (salvaged !== undefined) report.note(missingText(salvaged).join('\n'));
-    const showProgress = progressNotes(context);
-    const existing: ExistingKeys = options.overwrite ? 'overwrite' : options.merge ? 'merge' : 'refuse';
+    if (salvaged !== undefined) report.note(describeSalvageLosses(salvaged).join('\n'));
+    const showProgress = makeProgressPrinter(context);
+    const existing: ExistingKeysPolicy = options.overwrite ? 'overwrite' : options.merge ? 'merge' : 'refuse';
     const dryRun = options.dryRun === true;
     const resumeWith = existing === 'overwrite' ? 'the same command' : '--merge';
     const restore = async (client: Client | undefined): Promise<void> => {
@@ -54,14 +54,17 @@ export function registerRestore(program: Command, context: CliContext): void {
         timeoutMs: options.timeout ?? TIMEOUT_MS,
         onProgress: (restored) => showProgress(`${restored} keys`),
       });
-      report.result({ directory, dryRun, begun: manifest.begun, ...result }, asText(directory, dryRun, result));
+      report.result(
+        { directory, dryRun, begun: manifest.begun, ...result },
+        restoreResultText(directory, dryRun, result),
+      );
     };
     context.mayWrite = !dryRun;
     await (dryRun ? restore(undefined) : withClient(context, options, restore));
   });
 }
 
-function asText(directory: string, dryRun: boolean, result: RestoreResult): string {
+function restoreResultText(directory: string, dryRun: boolean, result: RestoreResult): string {
   const { keys, written, kept, deleted, expired, counters, countersWritten, countersKept } = result;
   const left = [
     ...(deleted === 0 ? [] : [`${deleted} deleted keys stay deleted`]),

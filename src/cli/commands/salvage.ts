@@ -6,8 +6,8 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { shellWord, showBytes } from '../../terminal/text-table.js';
 import { type SalvageResult, type SalvageSource, salvageLogs } from '../backup/salvage-logs.js';
-import { missingText } from '../backup/salvaged-text.js';
-import { type CliContext, progressNotes } from '../context/cli-context.js';
+import { describeSalvageLosses } from '../backup/salvaged-text.js';
+import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
 
 interface SalvageCommandOptions {
   readonly from: readonly string[];
@@ -23,7 +23,7 @@ export function registerSalvage(program: Command, context: CliContext): void {
     .requiredOption('--to <dir>', 'an empty directory, which is made when there is none')
     .action(({ from, to }: SalvageCommandOptions) => {
       const { io, report } = context;
-      const showProgress = progressNotes(context);
+      const showProgress = makeProgressPrinter(context);
       const sources: SalvageSource[] = [];
       const disk = io.openDirectory(to);
       disk.lock();
@@ -35,7 +35,7 @@ export function registerSalvage(program: Command, context: CliContext): void {
         const onProgress = (bytes: number): void => showProgress(`${showBytes(bytes)} saved`);
         const result = salvageLogs({ sources, disk, directory: to, nowMs: io.nowMs(), onProgress });
         for (const place of result.damage) report.note(`memdb: damaged: ${place}`);
-        report.result(asDocument(to, result), asText(to, result));
+        report.result(salvageResultJson(to, result), salvageResultText(to, result));
       } finally {
         for (const source of sources) source.disk.unlock();
         disk.unlock();
@@ -62,7 +62,7 @@ function openSource(directory: string, { io }: CliContext): SalvageSource {
   return { directory, disk };
 }
 
-function asDocument(directory: string, { manifest, bytes, damage }: SalvageResult): JsonObject {
+function salvageResultJson(directory: string, { manifest, bytes, damage }: SalvageResult): JsonObject {
   const { cluster, epoch, nodes, salvaged } = manifest;
   return {
     directory,
@@ -75,10 +75,10 @@ function asDocument(directory: string, { manifest, bytes, damage }: SalvageResul
   };
 }
 
-function asText(directory: string, { manifest, bytes }: SalvageResult): string {
+function salvageResultText(directory: string, { manifest, bytes }: SalvageResult): string {
   const { nodes, salvaged } = manifest;
   const lines = [`${directory}: ${showBytes(bytes)} of node ${nodes.map(({ number }) => number).join(', ')} saved`];
-  if (salvaged !== undefined) lines.push(...missingText(salvaged));
+  if (salvaged !== undefined) lines.push(...describeSalvageLosses(salvaged));
   lines.push(
     `Start a new cluster with empty data directories, and fill it: memdb restore --from ${shellWord(directory)}`,
   );

@@ -7,7 +7,7 @@ import type { RunServerOptions } from '../../daemon/run-server.js';
 import { containerMemory } from '../../platform/process/container-memory.js';
 import type { ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
-import { collect, configSources, defaultConfigFile } from '../../terminal/config-sources.js';
+import { collectRepeatedOption, configSources, defaultConfigFile } from '../../terminal/config-sources.js';
 import type { JsonValue } from '../../terminal/json-value.js';
 import type { CliContext, RegisterCommand } from '../context/cli-context.js';
 
@@ -53,13 +53,13 @@ function registerServer(program: Command, context: CliContext, run: RunServer): 
     .option('--http <host:port>', 'node.http, or off')
     .option('--seeds <list>', 'cluster.seeds: host:port,host:port')
     .option('--zone <name>', 'node.zone')
-    .option('--set <section.key=value>', 'any setting; may be repeated', collect, [])
+    .option('--set <section.key=value>', 'any setting; may be repeated', collectRepeatedOption, [])
     .option('--check-config', 'say what is wrong with configuration and keys, then end')
     .option('--print-config', 'print the configuration in force and where each value comes from, then end')
     .addOption(new Option('--parent-channel').hideHelp())
     .addOption(new Option('--supervised').hideHelp())
     .action(async (options: ServerOptions) => {
-      const load = (): LoadedConfig => loadConfig(sourcesOf(options, context.io));
+      const load = (): LoadedConfig => loadConfig(configSourcesOf(options, context.io));
       if (options.printConfig === true) {
         const loaded = load();
         context.report.result(loaded.config as unknown as JsonValue, printConfig(loaded));
@@ -79,7 +79,7 @@ function checkConfig(loaded: LoadedConfig, context: CliContext): void {
   context.report.result({ valid: true, warnings }, 'the configuration and the files that it names are valid\n');
 }
 
-function sourcesOf(options: ServerOptions, io: CliIo): ConfigSources {
+function configSourcesOf(options: ServerOptions, io: CliIo): ConfigSources {
   const named = namedFlags.map(([option, key]) => ({ option, key, value: options[option] }));
   const sources = configSources(options.config, options.set, named, io);
   return { ...sources, machine: { ...sources.machine, memoryLimitBytes: containerMemory()?.limitBytes } };

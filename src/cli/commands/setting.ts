@@ -1,6 +1,6 @@
 import type { ClusterTopology } from '@memdb/client';
 import type { Command } from 'commander';
-import { clusterSettingNames, clusterSettingRefusal, clusterSettingText } from '../../config/cluster-settings.js';
+import { canonicalSettingValue, clusterSettingError, clusterSettingNames } from '../../config/cluster-settings.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { textTable } from '../../terminal/text-table.js';
 import { withAdmin } from '../cluster/connection.js';
@@ -26,20 +26,20 @@ export function registerSetting(program: Command, context: CliContext): void {
     .option('--unset', 'remove the setting, so that each node uses its own configuration');
   addReconfigurationOptions(command).action(
     async (name: string | undefined, value: string | undefined, options: SettingOptions) => {
-      if (name === undefined) return await showAll(context, options);
+      if (name === undefined) return await printAllSettings(context, options);
       const wanted = options.unset === true ? undefined : value;
-      const refusal = clusterSettingRefusal(name, wanted);
+      const refusal = clusterSettingError(name, wanted);
       if (refusal !== undefined) throw new CliError('setting-refused', ExitCode.usage, refusal);
-      if (value === undefined && options.unset !== true) await showOne(name, context, options);
+      if (value === undefined && options.unset !== true) await printSetting(name, context, options);
       else
         await runReconfiguration(context, options, () =>
-          reconfigurationOf(name, wanted && clusterSettingText(name, wanted)),
+          planSettingChange(name, wanted && canonicalSettingValue(name, wanted)),
         );
     },
   );
 }
 
-function reconfigurationOf(name: string, value: string | undefined): ReconfigurationPlan {
+function planSettingChange(name: string, value: string | undefined): ReconfigurationPlan {
   const text =
     value === undefined
       ? `${name} is set no more: each node goes by its configuration, or the default`
@@ -53,7 +53,7 @@ function reconfigurationOf(name: string, value: string | undefined): Reconfigura
   };
 }
 
-async function showAll(context: CliContext, options: ReconfigurationOptions): Promise<void> {
+async function printAllSettings(context: CliContext, options: ReconfigurationOptions): Promise<void> {
   await withAdmin(context, options, async (client) => {
     const topology = await client.admin.topology();
     const settings = clusterSettingNames().map(({ name, help }) => ({ name, value: settingOf(topology, name), help }));
@@ -66,7 +66,7 @@ async function showAll(context: CliContext, options: ReconfigurationOptions): Pr
   });
 }
 
-async function showOne(name: string, context: CliContext, options: ReconfigurationOptions): Promise<void> {
+async function printSetting(name: string, context: CliContext, options: ReconfigurationOptions): Promise<void> {
   await withAdmin(context, options, async (client) => {
     const value = settingOf(await client.admin.topology(), name);
     if (value === undefined) context.exitCode = ExitCode.notFound;

@@ -24,7 +24,7 @@ const COMMANDS: Readonly<Record<string, readonly string[]>> = {
   explain: [],
   conflicts: [],
 };
-const OWN_WORDS: readonly string[] = ['help', 'exit', 'quit'];
+const BUILTIN_COMMANDS: readonly string[] = ['help', 'exit', 'quit'];
 const HELP = `commands: ${Object.keys(COMMANDS).join(', ')}
 COMMAND --help explains one; exit, quit or Ctrl-D ends the shell
 `;
@@ -104,6 +104,6 @@ function complete(line: string): [string[], string] {
   const words = line.trimStart().split(/\s+/);
   const last = words.at(-1) ?? '';
   const [name = ''] = words;
-  const known = words.length < 2 ? [...Object.keys(COMMANDS), ...OWN_WORDS] : (COMMANDS[name] ?? []);
+  const known = words.length < 2 ? [...Object.keys(COMMANDS), ...BUILTIN_COMMANDS] : (COMMANDS[name] ?? []);
   return [known.filter((word) => word.startsWith(last)).map((word) => `${word} `), last];
 }

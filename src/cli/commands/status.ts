@@ -5,13 +5,13 @@ import type { Command } from 'commander';
 import { lostMajorityText } from '../../model/away-text.js';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
-import { fetchNodeReports, type Reports, totalTransfer } from '../cluster/nodes.js';
+import { fetchNodeReports, type NodeReports, totalTransferProgress } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
 import { queuedReconfigurations, reconfigurationName } from '../reconfiguration/queued-requests.js';
 
-const HEALTH = { ok: 'healthy', degraded: 'degraded', critical: 'unavailable' } as const;
+const HEALTH_LABELS = { ok: 'healthy', degraded: 'degraded', critical: 'unavailable' } as const;
 /** Grace period within which a node that has just started is expected to connect to all other nodes. */
-const CONNECTING_MS = 1000;
+const CONNECT_GRACE_MS = 1000;
 
 /** `memdb status`: prints the cluster's health, and the reconfiguration in progress. */
 export function registerStatus(program: Command, context: CliContext): void {
@@ -21,7 +21,7 @@ export function registerStatus(program: Command, context: CliContext): void {
       const topology = await client.admin.topology();
       let reports = await fetchNodeReports(client, topology, options.timeout);
       if ([...reports.values()].some((report) => report?.missing.some((node) => reports.get(node) !== undefined))) {
-        await context.io.pause(CONNECTING_MS);
+        await context.io.pause(CONNECT_GRACE_MS);
         reports = await fetchNodeReports(client, topology, options.timeout);
       }
       const status = statusOf(topology, reports);
@@ -35,7 +35,7 @@ export function registerStatus(program: Command, context: CliContext): void {
 type Status = ReturnType<typeof statusOf>;
 
 /** Builds the JSON document that `memdb status --json` prints. */
-function statusOf(topology: ClusterTopology, reports: Reports) {
+function statusOf(topology: ClusterTopology, reports: NodeReports) {
   const away = topology.nodes.map(({ number }) => number).filter((node) => reports.get(node) === undefined);
   const health = healthOf(topology, reports);
   const unready = [...reports].flatMap(([node, report]) =>
@@ -43,7 +43,7 @@ function statusOf(topology: ClusterTopology, reports: Reports) {
   );
   const settings = topology.settings.filter(({ name }) => name !== FORMAT_SETTING);
   return {
-    health: HEALTH[health.level],
+    health: HEALTH_LABELS[health.level],
     problems: [...health.problems, ...unready],
     warnings: health.warnings,
     epoch: topology.epoch,
@@ -60,14 +60,14 @@ function statusOf(topology: ClusterTopology, reports: Reports) {
     partitionsWithoutQuorum: health.unavailable,
     partitionsRefusingWrites: health.unwritable,
     limits: [...reports].flatMap(([node, report]) => (report?.limits ?? []).map((limit) => ({ node, ...limit }))),
-    pending: pendingOf(topology, reports),
+    pending: pendingReconfigurationJson(topology, reports),
     waiting: queuedReconfigurations(reports).map(reconfigurationName),
     departing: topology.nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number),
     settings: Object.fromEntries(settings.map(({ name, value }) => [name, value])),
   };
 }
 
-function healthOf(topology: ClusterTopology, reports: Reports): ClusterHealth {
+function healthOf(topology: ClusterTopology, reports: NodeReports): ClusterHealth {
   const nodes = new Map<number, NodeHealth>();
   for (const [node, report] of reports) {
     if (report !== undefined) nodes.set(node, { ...report, serves: report.ready === true });
@@ -75,9 +75,9 @@ function healthOf(topology: ClusterTopology, reports: Reports): ClusterHealth {
   return clusterHealth(topology, nodes);
 }
 
-function pendingOf({ pending }: ClusterTopology, reports: Reports) {
+function pendingReconfigurationJson({ pending }: ClusterTopology, reports: NodeReports) {
   if (pending === undefined) return null;
-  const { partitions: copies, filled, bytesTaken } = totalTransfer(reports);
+  const { partitions: copies, filled, bytesTaken } = totalTransferProgress(reports);
   const changes = pending.changes.map(reconfigurationName);
   return { begun: pending.begun, paused: pending.isPaused, changes, copies, filled, bytesTaken };
 }
@@ -99,13 +99,13 @@ function statusText(status: Status): string {
     ['nodes', `${status.reachable} of ${status.nodes} answer${away}`],
     ['data', `${status.partitions} partitions, ${replicas} replicas each${wanted}`],
     ['change', change],
-    ...(waiting.length === 0 ? [] : [['waiting', waitingText(waiting)]]),
+    ...(waiting.length === 0 ? [] : [['waiting', queuedReconfigurationsText(waiting)]]),
     ...(departing.length === 0 ? [] : [['leaving', `node ${departing.join(', ')} hands over what it has`]]),
   ];
   return textTable(rows);
 }
 
-function waitingText(waiting: readonly string[]): string {
+function queuedReconfigurationsText(waiting: readonly string[]): string {
   // An abort does not drop joins: a joining node repeats its request until it is stopped.
   const isByOperator = waiting.some((name) => !name.startsWith('join '));
   return `${waiting.join(', ')}${isByOperator ? ' (memdb change abort forgets what was asked for)' : ''}`;

@@ -37,7 +37,7 @@ export function registerWatch(program: Command, context: CliContext): void {
       client.on('error', onError);
       try {
         for await (const events of watch.batches()) {
-          for (const event of events) report.line(jsonOfEvent(event), lineOf(event));
+          for (const event of events) report.line(jsonOfEvent(event), formatWatchEvent(event));
           await Promise.race([io.outputDrained(), stop.requested]);
         }
         if (refusal !== undefined) throw refusal;
@@ -50,7 +50,7 @@ export function registerWatch(program: Command, context: CliContext): void {
   });
 }
 
-function lineOf({ kind, keyBytes, bytes, expiresAt }: WatchEvent): string {
+function formatWatchEvent({ kind, keyBytes, bytes, expiresAt }: WatchEvent): string {
   const shown = [keyBytes, bytes].flatMap((part) =>
     part === undefined ? [] : showValue(part, Number.POSITIVE_INFINITY),
   );

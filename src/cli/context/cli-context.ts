@@ -2,7 +2,7 @@ import type { connect } from '@memdb/client';
 import type { Command } from 'commander';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo, ProcessContext } from '../../terminal/cli-io.js';
-import { type Report, visibleText } from './report.js';
+import { escapeControlCharacters, type Report } from './report.js';
 
 /** The context passed to every command: I/O, output writer, connection function and exit code of this invocation. */
 export interface CliContext extends ProcessContext {
@@ -31,23 +31,23 @@ export async function confirm(question: string, yes: boolean, { io, report }: Cl
       'cannot ask for confirmation without a terminal or with --json: add --yes',
     );
   }
-  io.writeError(visibleText(`${question} [y/N] `));
+  io.writeError(escapeControlCharacters(`${question} [y/N] `));
   const answer = (await io.readLine()).trim().toLowerCase();
   if (answer !== 'y' && answer !== 'yes') throw new CliError('not-confirmed', ExitCode.failed, 'nothing was done');
 }
 
-const PROGRESS_PAUSE_MS = 2000;
+const PROGRESS_INTERVAL_MS = 2000;
 
 /**
  * Returns a function that prints progress messages of a long command to standard error, at most every two seconds and
  * never with `--json`.
  */
-export function progressNotes({ io, report }: CliContext): (text: string) => void {
-  let nextMs = io.nowMs() + PROGRESS_PAUSE_MS;
+export function makeProgressPrinter({ io, report }: CliContext): (text: string) => void {
+  let nextMs = io.nowMs() + PROGRESS_INTERVAL_MS;
   return (text) => {
     const nowMs = io.nowMs();
     if (report.json || nowMs < nextMs) return;
-    nextMs = nowMs + PROGRESS_PAUSE_MS;
+    nextMs = nowMs + PROGRESS_INTERVAL_MS;
     report.note(`memdb: ${text}`);
   };
 }

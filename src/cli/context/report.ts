@@ -43,7 +43,7 @@ export class Report {
     this.#listed = (this.#listed ?? 0) + 1;
     if (this.json) this.#write(`${comma}${JSON.stringify(document)}`);
     else if (!this.#io.outputIsTerminal) this.#io.writeOutput(text);
-    else this.#io.writeOutput(`${visibleLine(asString(text).slice(0, -1))}\n`);
+    else this.#io.writeOutput(`${escapeToSingleLine(asString(text).slice(0, -1))}\n`);
   }
 
   /** Ends the list begun by `beginList`. With `--json`, `fields` are printed after the list in the same document. */
@@ -55,7 +55,7 @@ export class Report {
 
   /** Writes a remark to standard error. */
   note(text: string): void {
-    this.#io.writeError(visibleText(text.endsWith('\n') ? text : `${text}\n`));
+    this.#io.writeError(escapeControlCharacters(text.endsWith('\n') ? text : `${text}\n`));
   }
 
   failure(failure: Failure): void {
@@ -65,11 +65,11 @@ export class Report {
     if (this.json && this.#listed !== undefined) {
       this.endList({ count: this.#listed, complete: false, error });
     } else if (this.json) this.result({ error }, '');
-    else this.#io.writeError(visibleText(failureText(failure)));
+    else this.#io.writeError(escapeControlCharacters(failureText(failure)));
   }
 
   #write(text: string | Uint8Array): void {
-    this.#io.writeOutput(this.#io.outputIsTerminal ? visibleText(asString(text)) : text);
+    this.#io.writeOutput(this.#io.outputIsTerminal ? escapeControlCharacters(asString(text)) : text);
   }
 }
 
@@ -90,15 +90,15 @@ const controlCharacters = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 const controlCharactersExceptLayout = /(?!\r?\n|\t)[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 
 /** Escapes control characters as in `\u001b`, except line ends and tabs. JSON keeps its meaning. */
-export function visibleText(text: string): string {
-  return text.replace(controlCharactersExceptLayout, escaped);
+export function escapeControlCharacters(text: string): string {
+  return text.replace(controlCharactersExceptLayout, unicodeEscape);
 }
 
-/** Like `visibleText`, but escapes line ends and tabs too. */
-function visibleLine(text: string): string {
-  return text.replace(controlCharacters, escaped);
+/** Like `escapeControlCharacters`, but escapes line ends and tabs too. */
+function escapeToSingleLine(text: string): string {
+  return text.replace(controlCharacters, unicodeEscape);
 }
 
-function escaped(character: string): string {
+function unicodeEscape(character: string): string {
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }

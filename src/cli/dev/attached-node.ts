@@ -7,7 +7,7 @@ import type { CliContext } from '../context/cli-context.js';
 import type { DevFiles } from './dev-files.js';
 import { DevNode, type ServingNode } from './dev-node.js';
 import type { DevNodePlan } from './dev-plan.js';
-import { waitingText, withoutRedisText } from './dev-text.js';
+import { noRedisPortMessage, waitingText } from './dev-text.js';
 
 /**
  * Runs one node of a development cluster in this terminal, until Ctrl-C or until the cluster stops. `onServing` must
@@ -44,13 +44,13 @@ export async function runAttachedNode(
     const serving = await Promise.race([node.ready, stop.requested]);
     if (typeof serving === 'object') {
       onServing(node, serving);
-      if (plan.redis === undefined) report.note(withoutRedisText(plan));
+      if (plan.redis === undefined) report.note(noRedisPortMessage(plan));
       const unwatch = watchForChange(join(files.directory, clusterFileName), followCluster);
       await stop.requested;
       unwatch();
     }
   } finally {
-    stop.onAgain(() => void node.stop(true));
+    stop.onRepeatedSignal(() => void node.stop(true));
     await node.stop(false);
     files.updateCluster(plan.index, { pid: null });
     stop.close();

@@ -9,7 +9,7 @@ import type { DevFiles } from './dev-files.js';
 import { DevManager } from './dev-manager.js';
 import { DevNode } from './dev-node.js';
 import { type DevManagerPlan, type DevNodePlan, redisUrlFor, urlFor } from './dev-plan.js';
-import { commandName, deathText, restartText } from './dev-text.js';
+import { commandName, nodeDiedMessage, restartText } from './dev-text.js';
 
 export interface DevClusterOptions {
   readonly context: CliContext;
@@ -25,7 +25,7 @@ export interface DevClusterOptions {
 
 const tokenBytes = 32;
 /** How long startup waits for the manager to reach the nodes, so that the user's first request finds it ready. */
-const connectedMsMax = 10_000;
+const managerConnectWaitMs = 10_000;
 
 /** Starts and stops the node processes and the manager process of one `memdb dev` cluster. */
 export class DevCluster {
@@ -42,7 +42,7 @@ export class DevCluster {
   async start(): Promise<ClusterFile> {
     const { context, files, plans, keys } = this.#options;
     for (const plan of plans) files.writeNodeConfig(plan, plans);
-    this.#nodes = plans.map((plan) => this.#launch(plan, new RestartBackoff()));
+    this.#nodes = plans.map((plan) => this.#launchNode(plan, new RestartBackoff()));
     const manager = this.#startManager();
     // If a node fails first, the manager's failure must not become an unhandled rejection.
     manager.catch(() => {});
@@ -56,7 +56,7 @@ export class DevCluster {
       nodes: this.#nodes.map((node, offset) => node.describe(serving[offset])),
     };
     if (cluster.manager !== null) {
-      await Promise.race([this.#manager?.connected, this.#manager?.ended, context.io.pause(connectedMsMax)]);
+      await Promise.race([this.#manager?.connected, this.#manager?.ended, context.io.pause(managerConnectWaitMs)]);
     }
     if (!this.#isStopping) files.writeCluster(cluster);
     return cluster;
@@ -68,19 +68,19 @@ export class DevCluster {
    */
   async stop(now: boolean): Promise<void> {
     this.#isStopping = true;
-    this.#options.files.removeCluster();
+    this.#options.files.removeClusterFile();
     await Promise.all([...this.#nodes.map((node) => node.stop(now)), this.#manager?.stop(now)]);
   }
 
-  #launch(plan: DevNodePlan, pause: RestartBackoff): DevNode {
+  #launchNode(plan: DevNodePlan, pause: RestartBackoff): DevNode {
     const { context, files } = this.#options;
     return new DevNode({
       plan,
       environment: context.io.environment,
       onDeath: (how, code) => {
         files.updateCluster(plan.index, { pid: null });
-        if (code === ExitCode.fatal) void this.#restart(plan, pause);
-        else this.#noteDeath(plan, how);
+        if (code === ExitCode.fatal) void this.#restartNode(plan, pause);
+        else this.#reportNodeDeath(plan, how);
       },
       onDeparted: (message) => {
         files.updateCluster(plan.index, { pid: null });
@@ -89,25 +89,25 @@ export class DevCluster {
     });
   }
 
-  async #restart(plan: DevNodePlan, pause: RestartBackoff): Promise<void> {
+  async #restartNode(plan: DevNodePlan, pause: RestartBackoff): Promise<void> {
     const { context, files, directory } = this.#options;
     await pause.wait((pauseMs) => context.report.note(restartText(plan, pauseMs, directory)));
     if (this.#isStopping) return;
-    const node = this.#launch(plan, pause);
+    const node = this.#launchNode(plan, pause);
     this.#nodes[plan.index - 1] = node;
     await node.ready.then(
       () => {
         files.updateCluster(plan.index, { pid: node.pid });
         context.report.note(`memdb: ${plan.name} serves again`);
       },
-      (error: unknown) => this.#noteDeath(plan, messageOf(error)),
+      (error: unknown) => this.#reportNodeDeath(plan, messageOf(error)),
     );
   }
 
-  #noteDeath(plan: DevNodePlan, how: string): void {
+  #reportNodeDeath(plan: DevNodePlan, how: string): void {
     const { context, files, directory } = this.#options;
     const isLast = files.readCluster()?.nodes.every(({ pid }) => pid === null) === true;
-    context.report.note(deathText(plan, how, directory, isLast, commandName(context.io)));
+    context.report.note(nodeDiedMessage(plan, how, directory, isLast, commandName(context.io)));
   }
 
   async #startManager(): Promise<Pick<ClusterFile, 'manager' | 'http' | 'grpc'>> {
@@ -116,7 +116,7 @@ export class DevCluster {
     files.writeManagerConfig(plan, plans, token, dataToken);
     const noteAbsence = (why: string): void => context.report.note(`memdb: no cluster manager runs: ${why}`);
     const onDeath = (how: string): void => {
-      files.noteManagerEnd();
+      files.recordManagerExit();
       noteAbsence(`it ended (${how}); its log is ${plan.logFile}`);
     };
     const manager = new DevManager({ plan, environment: context.io.environment, onDeath });

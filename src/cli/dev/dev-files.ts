@@ -26,9 +26,9 @@ import {
 
 /** The lock that `memdb dev`, `memdb dev start` and `memdb dev add` take to change `cluster.json`. */
 const clusterLockName = 'cluster.turn';
-const nodeName = /^node([1-9]\d*)$/;
+const nodeFolderPattern = /^node([1-9]\d*)$/;
 /** The files that a development cluster creates. `--fresh` removes nothing else. */
-const ownName =
+const devClusterFilePattern =
   /^(node[1-9]\d*|keys\.toml|cluster\.(json|turn)|manager\.(toml|token|log)|data\.token|LOCK(\..*)?|.*\.tmp)$/;
 
 /** The directory of a development cluster. */
@@ -53,7 +53,7 @@ export class DevFiles {
 
   /** Returns the highest N among the `nodeN` folders, so that a lower node whose folder was removed still counts. */
   countNodes(): number {
-    return Math.max(0, ...namesIn(this.directory).map((name) => Number(nodeName.exec(name)?.[1] ?? 0)));
+    return Math.max(0, ...namesIn(this.directory).map((name) => Number(nodeFolderPattern.exec(name)?.[1] ?? 0)));
   }
 
   /**
@@ -63,7 +63,7 @@ export class DevFiles {
    */
   removeData(): void {
     const names = namesIn(this.directory);
-    const foreign = names.filter((name) => !ownName.test(name));
+    const foreign = names.filter((name) => !devClusterFilePattern.test(name));
     if (foreign.length > 0) {
       throw new CliError(
         'directory-foreign',
@@ -110,12 +110,12 @@ export class DevFiles {
   }
 
   writeCluster(cluster: ClusterFile): void {
-    this.#changeCluster(() => cluster);
+    this.#updateClusterFile(() => cluster);
   }
 
   /** Records a node's process id (null if stopped) in `cluster.json`. Does nothing if the cluster is not running. */
   updateCluster(index: number, change: { readonly pid: number | null }): void {
-    this.#changeRunning((cluster) => {
+    this.#updateClusterFileIfRunning((cluster) => {
       const nodes = cluster.nodes.map((node, offset) => (offset === index - 1 ? { ...node, ...change } : node));
       return { ...cluster, nodes };
     });
@@ -123,29 +123,29 @@ export class DevFiles {
 
   /** Adds a node to `cluster.json`. Does nothing if the cluster is not running. */
   addToCluster(node: ClusterFileNode): void {
-    this.#changeRunning((cluster) => ({ ...cluster, nodes: [...cluster.nodes, node] }));
+    this.#updateClusterFileIfRunning((cluster) => ({ ...cluster, nodes: [...cluster.nodes, node] }));
   }
 
-  noteManagerEnd(): void {
-    this.#changeRunning((cluster) => {
+  recordManagerExit(): void {
+    this.#updateClusterFileIfRunning((cluster) => {
       return cluster.manager === null ? cluster : { ...cluster, manager: { ...cluster.manager, pid: null } };
     });
   }
 
-  removeCluster(): void {
-    this.#changeRunning(() => undefined);
+  removeClusterFile(): void {
+    this.#updateClusterFileIfRunning(() => undefined);
   }
 
   /**
    * Updates `cluster.json` if the cluster is running. Otherwise leaves the directory alone: it may have been removed.
    */
-  #changeRunning(change: (cluster: ClusterFile) => ClusterFile | undefined): void {
+  #updateClusterFileIfRunning(change: (cluster: ClusterFile) => ClusterFile | undefined): void {
     if (!this.#disk.exists(clusterFileName)) return;
-    this.#changeCluster((cluster) => cluster && change(cluster));
+    this.#updateClusterFile((cluster) => cluster && change(cluster));
   }
 
   /** Updates `cluster.json` under its lock. For `change`, undefined stands for an absent file (no running cluster). */
-  #changeCluster(change: (cluster: ClusterFile | undefined) => ClusterFile | undefined): void {
+  #updateClusterFile(change: (cluster: ClusterFile | undefined) => ClusterFile | undefined): void {
     withDirectoryLock(join(this.directory, clusterLockName), () => {
       const cluster = change(this.readCluster());
       if (cluster === undefined) this.#disk.remove(clusterFileName);

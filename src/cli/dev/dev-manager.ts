@@ -20,7 +20,9 @@ export class DevManager extends DevProcess<string> {
     this.connected = new Promise((resolve) => {
       this.#onConnected = resolve;
     });
-    this.whenSlow(listeningTimeoutMs, () => this.failStart(`does not listen after ${listeningTimeoutMs / 1000} s`));
+    this.setStartupTimer(listeningTimeoutMs, () =>
+      this.failStart(`does not listen after ${listeningTimeoutMs / 1000} s`),
+    );
   }
 
   protected onReport(report: NodeReport): void {

@@ -38,7 +38,7 @@ export class DevNode extends DevProcess<ServingNode | undefined> {
     super('server', options);
     this.plan = options.plan;
     this.#options = options;
-    this.#waitsFor('it is still reading its data');
+    this.#onWaitReason('it is still reading its data');
   }
 
   /**
@@ -57,7 +57,7 @@ export class DevNode extends DevProcess<ServingNode | undefined> {
   }
 
   protected onReport(report: NodeReport): void {
-    if (report.kind === 'waiting') this.#waitsFor(report.reason);
+    if (report.kind === 'waiting') this.#onWaitReason(report.reason);
     else if (report.kind === 'serving') this.finishStart({ id: report.id, number: report.number });
     else if (report.kind === 'departed' && this.state !== 'stopping') {
       this.hasDeparted = true;
@@ -76,10 +76,10 @@ export class DevNode extends DevProcess<ServingNode | undefined> {
    * Handles a report of what the starting node waits for. Each new reason restarts the startup timer, because a joining
    * node may take long but reports its progress.
    */
-  #waitsFor(reason: string): void {
+  #onWaitReason(reason: string): void {
     const { onWaiting } = this.#options;
     const fail = (): void => this.failStart(`does not serve after ${servingTimeoutMs / 1000} s: ${reason}`);
-    if (onWaiting === undefined) this.whenSlow(servingTimeoutMs, fail);
-    else this.whenSlow(waitingNoticeMs, () => onWaiting(reason));
+    if (onWaiting === undefined) this.setStartupTimer(servingTimeoutMs, fail);
+    else this.setStartupTimer(waitingNoticeMs, () => onWaiting(reason));
   }
 }

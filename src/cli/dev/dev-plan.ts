@@ -96,7 +96,7 @@ export function planNodes(choice: DevLayoutOptions): DevNodePlan[] {
     const name = `node${offset + 1}`;
     const address = { host: loopback, port: choice.port + offset };
     return {
-      ...planFiles(name, join(choice.directory, name)),
+      ...nodeFilePaths(name, join(choice.directory, name)),
       index: offset + 1,
       address,
       http: { host: loopback, port: choice.port + httpPortDistance + offset },
@@ -106,13 +106,13 @@ export function planNodes(choice: DevLayoutOptions): DevNodePlan[] {
 }
 
 /** Reconstructs a node's addresses and file paths from its entry in `cluster.json`. */
-export function planOfRunning(index: number, entry: ClusterFileNode): DevNodePlan {
+export function planFromClusterFile(index: number, entry: ClusterFileNode): DevNodePlan {
   const address = parseAddress(entry.address);
   const http = parseAddress(entry.http);
   if (address === undefined || http === undefined) {
     throw new CliError('cluster-file-invalid', ExitCode.failed, `cluster.json holds no valid address for node${index}`);
   }
-  return { ...planFiles(`node${index}`, entry.dataDir), index, address, http, redis: redisAddressOf(address) };
+  return { ...nodeFilePaths(`node${index}`, entry.dataDir), index, address, http, redis: redisAddressOf(address) };
 }
 
 /** The Redis port that belongs to a node's data address. The result may exceed the highest valid port. */
@@ -125,7 +125,10 @@ function redisAddressOf(address: Address): Address | undefined {
   return port > portMax ? undefined : { host: loopback, port };
 }
 
-function planFiles(name: string, dataDir: string): Pick<DevNodePlan, 'name' | 'dataDir' | 'logFile' | 'configFile'> {
+function nodeFilePaths(
+  name: string,
+  dataDir: string,
+): Pick<DevNodePlan, 'name' | 'dataDir' | 'logFile' | 'configFile'> {
   return { name, dataDir, logFile: join(dataDir, 'memdb.log'), configFile: join(dataDir, 'memdb.toml') };
 }
 

@@ -82,7 +82,7 @@ export abstract class DevProcess<Ready> {
   }
 
   /** Calls `callback` if the process is still starting after `delayMs`. Replaces the previous such timer. */
-  protected whenSlow(delayMs: number, callback: () => void): void {
+  protected setStartupTimer(delayMs: number, callback: () => void): void {
     this.#stopStartTimer();
     if (this.state === 'starting') this.#startTimer = this.#timers.start(delayMs, callback);
   }

@@ -18,7 +18,7 @@ export function dataOption(directory: string): string {
 }
 
 /** Printed once the development cluster serves: what runs, and what to type next. */
-export function servingText(cluster: ClusterFile, directory: string, memdb: string): string {
+export function clusterReadyMessage(cluster: ClusterFile, directory: string, memdb: string): string {
   // Departed nodes stay in the file without an id. They were reported when they ended.
   const members = cluster.nodes.map((node, offset) => ({ ...node, place: offset + 1 })).filter(({ id }) => id !== '');
   const rows = members.map(
@@ -54,12 +54,12 @@ Logs: ${directory}/node1/memdb.log and so on. Ctrl-C stops everything; the data 
 }
 
 /** Explains why a running node has no Redis port. */
-export function withoutRedisText({ name, address }: DevNodePlan): string {
+export function noRedisPortMessage({ name, address }: DevNodePlan): string {
   return `memdb: clients of Redis cannot connect to ${name}: ${portProblem(redisPortOf(address))}`;
 }
 
 /** Explains why a running manager has no gRPC port. */
-export function withoutGrpcText(managerPort: number): string {
+export function noGrpcPortMessage(managerPort: number): string {
   return `memdb: clients of gRPC cannot connect: ${portProblem(managerPort + 1)}; --manager-port chooses another one, and gRPC has the next`;
 }
 
@@ -78,7 +78,13 @@ export function waitingText(plan: DevNodePlan, reason: string, cluster: ClusterF
 }
 
 /** The message that a node process died, with advice on restarting it. `isLast` means that no other node runs. */
-export function deathText(plan: DevNodePlan, how: string, directory: string, isLast: boolean, memdb: string): string {
+export function nodeDiedMessage(
+  plan: DevNodePlan,
+  how: string,
+  directory: string,
+  isLast: boolean,
+  memdb: string,
+): string {
   const advice = isLast
     ? 'No node runs any more: end this with Ctrl-C, and start the cluster again as before. The data stays.'
     : `Start it again with: ${memdb} dev start ${plan.index}${dataOption(directory)}`;

@@ -1,9 +1,9 @@
 import type { Client, MemDbError } from '@memdb/client';
 import { lifetimeUntil } from '@memdb/protocol';
 import { latin1 } from '../../terminal/value-text.js';
-import { ATTEMPTS } from './attempt.js';
+import { ATTEMPTS_MAX } from './attempt.js';
 
-interface Item {
+interface PendingWrite {
   readonly key: Uint8Array;
   /** The key as a string, for use as a `Map` key. */
   readonly name: string;
@@ -42,7 +42,7 @@ const ITEM_ERRORS: ReadonlySet<string> = new Set(['bad-request', 'key-empty', 'k
  */
 export class BulkWriter {
   readonly #options: BulkWriterOptions;
-  #batch: Item[] = [];
+  #batch: PendingWrite[] = [];
   #batchBytes = 0;
   readonly #inFlight: Set<Promise<void>> = new Set();
   /** The latest batch in flight for each key. A later batch with the same key waits for it. */
@@ -76,26 +76,26 @@ export class BulkWriter {
     });
     this.#batchBytes += key.length + value.length;
     if (this.#batch.length < BATCH_ITEMS && this.#batchBytes < BATCH_BYTES) return;
-    this.#send();
+    this.#sendBatch();
     while (this.#inFlight.size >= BATCHES_IN_FLIGHT) await Promise.race(this.#inFlight);
     if (this.#failure !== undefined) throw this.#failure;
   }
 
   /** Sends the last batch and waits for all writes. */
   async finish(): Promise<void> {
-    this.#send();
+    this.#sendBatch();
     await Promise.all(this.#inFlight);
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  #send(): void {
+  #sendBatch(): void {
     const batch = this.#batch;
     this.#batch = [];
     this.#batchBytes = 0;
     if (batch.length === 0) return;
     const earlier = new Set(batch.map(({ name }) => this.#batchOfKey.get(name)));
     const work = Promise.all(earlier)
-      .then(() => (this.#failure === undefined ? this.#write(batch) : undefined))
+      .then(() => (this.#failure === undefined ? this.#writeBatch(batch) : undefined))
       .catch((error: unknown) => {
         this.#failure ??= error;
       })
@@ -111,13 +111,13 @@ export class BulkWriter {
    * Writes a batch. Of several values for one key, only the winner (the last, or with `keepsExisting` the first) is
    * sent; if the cluster refuses it, the runner-up is tried.
    */
-  async #write(batch: readonly Item[]): Promise<void> {
+  async #writeBatch(batch: readonly PendingWrite[]): Promise<void> {
     const { keepsExisting } = this.#options;
     let left = keepsExisting ? [...batch].reverse() : batch;
     while (left.length > 0) {
       const staying = new Map(left.map((item) => [item.name, item]));
       const others = left.filter((item) => staying.get(item.name) !== item);
-      const refused = await this.#store([...staying.values()]);
+      const refused = await this.#writeDistinctKeys([...staying.values()]);
       left = others.filter(({ name }) => refused.has(name));
       if (keepsExisting) this.kept += others.length - left.length;
       else this.written += others.length - left.length;
@@ -125,15 +125,15 @@ export class BulkWriter {
   }
 
   /** Writes items whose keys all differ. Returns the keys, as strings, that the cluster refused. */
-  async #store(batch: readonly Item[]): Promise<ReadonlySet<string>> {
+  async #writeDistinctKeys(batch: readonly PendingWrite[]): Promise<ReadonlySet<string>> {
     const refused = new Set<string>();
-    let left = this.#options.keepsExisting ? await this.#missing(batch) : batch;
+    let left = this.#options.keepsExisting ? await this.#itemsWithAbsentKeys(batch) : batch;
     for (let attempt = 1; left.length > 0; attempt++) {
-      const failed = await this.#attempt(left);
+      const failed = await this.#tryWriteItems(left);
       this.written += left.length - failed.length;
-      const again: Item[] = [];
+      const again: PendingWrite[] = [];
       for (const { item, error } of failed) {
-        if (error.retryable && attempt < ATTEMPTS) again.push(item);
+        if (error.retryable && attempt < ATTEMPTS_MAX) again.push(item);
         else if (this.#options.onRefused === undefined || !ITEM_ERRORS.has(error.code)) throw error;
         else {
           refused.add(item.name);
@@ -145,7 +145,7 @@ export class BulkWriter {
     return refused;
   }
 
-  async #missing(batch: readonly Item[]): Promise<readonly Item[]> {
+  async #itemsWithAbsentKeys(batch: readonly PendingWrite[]): Promise<readonly PendingWrite[]> {
     const { client, timeoutMs } = this.#options;
     const exists = await Promise.all(
       // An invalid key counts as missing, so that the write reports it as a refused item.
@@ -161,7 +161,7 @@ export class BulkWriter {
     return missing;
   }
 
-  async #attempt(items: readonly Item[]): Promise<{ item: Item; error: MemDbError }[]> {
+  async #tryWriteItems(items: readonly PendingWrite[]): Promise<{ item: PendingWrite; error: MemDbError }[]> {
     const { client, timeoutMs } = this.#options;
     const lasting = items.filter(({ expiresAtMs }) => expiresAtMs === undefined);
     const expiring = items.filter(({ expiresAtMs }) => expiresAtMs !== undefined);
@@ -172,7 +172,7 @@ export class BulkWriter {
       ),
       Promise.all(
         expiring.map((item) =>
-          this.#setExpiring(item).then(
+          this.#setWithExpiry(item).then(
             () => undefined,
             (error: MemDbError) => error,
           ),
@@ -184,7 +184,7 @@ export class BulkWriter {
     return errors.flatMap((error, at) => (error === undefined ? [] : { item: sent[at], error }));
   }
 
-  #setExpiring({ key, value, expiresAtMs = 0, isRelative }: Item): Promise<void> {
+  #setWithExpiry({ key, value, expiresAtMs = 0, isRelative }: PendingWrite): Promise<void> {
     const { client, timeoutMs, nowMs } = this.#options;
     return client.set(key, value, { timeoutMs, ...lifetimeUntil(expiresAtMs, !isRelative, nowMs()) });
   }

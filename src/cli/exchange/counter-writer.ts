@@ -4,7 +4,7 @@ import type { BulkWriterOptions } from './bulk-writer.js';
 import { setCounter } from './set-counter.js';
 
 /** How many counters are set concurrently. */
-const IN_FLIGHT = 64;
+const COUNTERS_IN_FLIGHT = 64;
 /** Errors that concern one counter, not the cluster. */
 const COUNTER_ERRORS: readonly string[] = ['bad-request', 'key-too-large', 'counter-overflow'];
 
@@ -26,9 +26,9 @@ export class CounterWriter {
   async add(name: Uint8Array, value: bigint, place: string): Promise<void> {
     const id = latin1(name);
     await this.#inFlight.get(id);
-    while (this.#inFlight.size >= IN_FLIGHT) await Promise.race(this.#inFlight.values());
+    while (this.#inFlight.size >= COUNTERS_IN_FLIGHT) await Promise.race(this.#inFlight.values());
     if (this.#failure !== undefined) throw this.#failure;
-    const work = this.#set(name, value, place)
+    const work = this.#writeCounter(name, value, place)
       .catch((error: unknown) => {
         this.#failure ??= error;
       })
@@ -41,7 +41,7 @@ export class CounterWriter {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  async #set(name: Uint8Array, value: bigint, place: string): Promise<void> {
+  async #writeCounter(name: Uint8Array, value: bigint, place: string): Promise<void> {
     const { client, keepsExisting, timeoutMs, onRefused } = this.#options;
     try {
       if ((await setCounter(client, name, value, keepsExisting, timeoutMs)) === 'kept') this.kept++;

@@ -1,11 +1,11 @@
 import { pipeline } from 'node:stream';
 import { CsvError, type Options, parse } from 'csv-parse';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { entryOf, FIELDS_ADVICE, fieldName, type Imported, isFieldName } from './entry.js';
-import { peek } from './read-text.js';
+import { type EntryOrRejection, entryFromFields, FIELDS_ADVICE, isFieldName, normalizeFieldName } from './entry.js';
+import { peekText } from './read-text.js';
 
 /** The header must be within this many characters of the start; a short title may precede it. */
-const HEADER_WITHIN = 16 * 1024;
+const HEADER_SEARCH_CHARACTERS = 16 * 1024;
 /** Maximum length of a CSV row in characters: enough for the longest value (64 MiB) in base64. */
 const ROW_LENGTH_MAX: number = 100 * 1024 * 1024;
 const SEPARATORS: readonly string[] = [',', ';', '\t', '|'];
@@ -45,9 +45,9 @@ export async function* readCsv(
   text: AsyncIterable<string>,
   nowMs: () => number,
   file: string,
-): AsyncGenerator<Imported, void, undefined> {
-  const { start, textFrom } = await peek(text, HEADER_WITHIN);
-  const header = headerOf(start);
+): AsyncGenerator<EntryOrRejection, void, undefined> {
+  const { start, textFrom } = await peekText(text, HEADER_SEARCH_CHARACTERS);
+  const header = findHeader(start);
   if (header === undefined) {
     const message = `${file} has no header, a row with the names key and value: ${FIELDS_ADVICE}`;
     throw new CliError('no-header', ExitCode.failed, message);
@@ -84,12 +84,12 @@ export async function* readCsv(
     for await (const { cells, line, isBlank, isWellQuoted } of parser as AsyncIterable<Row>) {
       if (isBlank) continue;
       if (names === undefined) {
-        names = namesOf(cells, file);
+        names = parseColumnNames(cells, file);
         continue;
       }
       const place = `line ${line}`;
       const entry = isWellQuoted
-        ? rowOf(names, cells, header.separator, nowMs())
+        ? entryFromRow(names, cells, header.separator, nowMs())
         : `it has text behind a closing quote: ${QUOTES_ADVICE}`;
       yield typeof entry === 'string' ? { place, reason: entry } : { place, entry };
     }
@@ -119,12 +119,12 @@ function hasValidQuotes(cells: readonly string[], raw: string): boolean {
 }
 
 /** Finds the first line that names a key and a value column. A title or "sep=;" may precede it. */
-function headerOf(text: string): Header | undefined {
+function findHeader(text: string): Header | undefined {
   let start = 0;
   for (const [above, line] of text.split(/(?<=\n|\r(?!\n))/).entries()) {
     for (const separator of SEPARATORS) {
       const cells = line.split(separator);
-      const names = cells.map((cell) => fieldName(cell.replaceAll('"', '')));
+      const names = cells.map((cell) => normalizeFieldName(cell.replaceAll('"', '')));
       const has = (...wanted: readonly string[]): boolean => wanted.some((name) => names.includes(name));
       if (has('key', 'keybase64', 'counter', 'counterbase64') && has('value', 'valuebase64')) {
         const isSpaced = cells.slice(1).every((cell) => cell.startsWith(' '));
@@ -136,8 +136,8 @@ function headerOf(text: string): Header | undefined {
   return undefined;
 }
 
-function namesOf(header: readonly string[], file: string): string[] {
-  const names = header.map(fieldName);
+function parseColumnNames(header: readonly string[], file: string): string[] {
+  const names = header.map(normalizeFieldName);
   const unknown = header.find((_, index) => names[index] !== '' && !isFieldName(names[index]));
   const twice = header.find((_, index) => names[index] !== '' && names.indexOf(names[index]) !== index);
   if (unknown === undefined && twice === undefined) return names;
@@ -145,12 +145,12 @@ function namesOf(header: readonly string[], file: string): string[] {
   throw new CliError('bad-header', ExitCode.failed, `${file} has ${problem}: ${FIELDS_ADVICE}. Delete or rename it`);
 }
 
-function rowOf(
+function entryFromRow(
   names: readonly string[],
   cells: readonly string[],
   separator: string,
   nowMs: number,
-): ReturnType<typeof entryOf> {
+): ReturnType<typeof entryFromFields> {
   const fields = new Map<string, string>();
   for (const [index, cell] of cells.entries()) {
     const name = names[index] ?? '';
@@ -164,5 +164,5 @@ function rowOf(
   const empty = (['value', 'valuebase64'] as const).find((name) => fields.has(name));
   for (const [name, cell] of fields) if (cell === '') fields.delete(name);
   if (empty !== undefined && !fields.has('value') && !fields.has('valuebase64')) fields.set(empty, '');
-  return entryOf(fields, nowMs);
+  return entryFromFields(fields, nowMs);
 }

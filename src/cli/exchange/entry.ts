@@ -14,10 +14,10 @@ export type Entry =
   | { readonly kind: 'counter'; readonly name: Uint8Array; readonly value: bigint };
 
 /** One item read from an import source: an entry or the reason why it is invalid, with its location for messages. */
-export type Imported = { readonly place: string } & ({ readonly entry: Entry } | { readonly reason: string });
+export type EntryOrRejection = { readonly place: string } & ({ readonly entry: Entry } | { readonly reason: string });
 
-/** The field names allowed in JSON Lines and in a CSV header, as `fieldName` normalizes them. */
-const NAMES: readonly string[] = [
+/** The field names allowed in JSON Lines and in a CSV header, as `normalizeFieldName` normalizes them. */
+const FIELD_NAMES: readonly string[] = [
   'key',
   'keybase64',
   'counter',
@@ -30,12 +30,12 @@ const NAMES: readonly string[] = [
 ];
 
 /** Normalizes a field name, so that "Expires at" and "expires_at" both mean `expiresAt`. */
-export function fieldName(text: string): string {
+export function normalizeFieldName(text: string): string {
   return text.toLowerCase().replaceAll(/[\s_-]/g, '');
 }
 
 export function isFieldName(name: string): boolean {
-  return NAMES.includes(name);
+  return FIELD_NAMES.includes(name);
 }
 
 /** Advice for an unknown or missing field name. */
@@ -43,7 +43,7 @@ export const FIELDS_ADVICE =
   'import takes key (or keyBase64, counter) and value (or valueBase64), and ttl (such as 10m) or expiresAt (such as 2027-01-31T12:00:00Z)';
 
 /** Makes an entry from fields with normalized names. Returns an error message if they are invalid. */
-export function entryOf(fields: ReadonlyMap<string, string>, nowMs: number): Entry | string {
+export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: number): Entry | string {
   const broken = [...fields].find(([, text]) => !isWellFormed(text))?.[0];
   if (broken !== undefined) return `its ${broken} has half a character, which is no text: write the bytes as base64`;
   const unknown = [...fields.keys()].find((name) => !isFieldName(name));
@@ -51,7 +51,7 @@ export function entryOf(fields: ReadonlyMap<string, string>, nowMs: number): Ent
   const named = ['key', 'keybase64', 'counter', 'counterbase64'].filter((name) => fields.has(name));
   if (named.length !== 1) return `it needs one of key, keyBase64 and counter: ${FIELDS_ADVICE}`;
   const [field] = named;
-  const name = bytesOf(fields, field.replace('base64', ''));
+  const name = bytesOfField(fields, field.replace('base64', ''));
   if (name === undefined) return `${field} is not base64`;
   if (name.length === 0) return `its ${field} is empty`;
   if (fields.has('value') === fields.has('valuebase64')) return 'it needs either value or valueBase64';
@@ -63,7 +63,7 @@ export function entryOf(fields: ReadonlyMap<string, string>, nowMs: number): Ent
     const fits = value !== undefined && BigInt.asIntN(64, value) === value;
     return fits ? { kind: 'counter', name, value } : 'the value of a counter is a whole number of 64 bits, such as 42';
   }
-  const value = bytesOf(fields, 'value');
+  const value = bytesOfField(fields, 'value');
   if (value === undefined) return 'valueBase64 is not base64';
   const expiresAtMs = expiryOf(fields, nowMs);
   if (typeof expiresAtMs === 'string') return expiresAtMs;
@@ -71,7 +71,7 @@ export function entryOf(fields: ReadonlyMap<string, string>, nowMs: number): Ent
   return { kind: 'key', key: name, value, expiresAtMs, ...(isRelative && { isRelative }) };
 }
 
-function bytesOf(fields: ReadonlyMap<string, string>, name: string): Uint8Array | undefined {
+function bytesOfField(fields: ReadonlyMap<string, string>, name: string): Uint8Array | undefined {
   const text = fields.get(name);
   return text === undefined ? bytesOfBase64(fields.get(`${name}base64`) ?? '') : Buffer.from(text);
 }

@@ -1,9 +1,9 @@
 import { BulkWriter, type BulkWriterOptions } from './bulk-writer.js';
 import { CounterWriter } from './counter-writer.js';
-import type { Imported } from './entry.js';
+import type { EntryOrRejection } from './entry.js';
 
 export interface ImportOptions extends BulkWriterOptions {
-  readonly source: AsyncIterable<Imported>;
+  readonly source: AsyncIterable<EntryOrRejection>;
   readonly onProgress: (stored: number) => void;
   readonly onRefused: (place: string, reason: string) => void;
 }

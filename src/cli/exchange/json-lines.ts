@@ -2,13 +2,13 @@ import { jsonParts, storedText } from '@memdb/protocol';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { bytesField } from '../../terminal/value-text.js';
-import { type Entry, entryOf, fieldName, type Imported } from './entry.js';
+import { type Entry, type EntryOrRejection, entryFromFields, normalizeFieldName } from './entry.js';
 
 /** Maximum line length: enough for the longest value (64 MiB) with every byte written as a six-character escape. */
 const LINE_LENGTH_MAX: number = 400 * 1024 * 1024;
 
 /** One line of an export, in the format that `readJsonLines` reads. */
-export function jsonOf(entry: Entry): JsonObject {
+export function entryToJson(entry: Entry): JsonObject {
   if (entry.kind === 'counter') return { ...bytesField('counter', entry.name), value: `${entry.value}` };
   const { key, value, expiresAtMs } = entry;
   const expiresAt = expiresAtMs === undefined ? undefined : new Date(expiresAtMs).toISOString();
@@ -19,7 +19,7 @@ export function jsonOf(entry: Entry): JsonObject {
 export async function* readJsonLines(
   text: AsyncIterable<string>,
   nowMs: () => number,
-): AsyncGenerator<Imported, void, undefined> {
+): AsyncGenerator<EntryOrRejection, void, undefined> {
   let number = 0;
   for await (const line of linesOf(text)) {
     number++;
@@ -28,7 +28,9 @@ export async function* readJsonLines(
     if (json === '') continue;
     const place = `line ${number}`;
     const problem = syntaxProblem(json);
-    yield problem === undefined ? importedOf(json, place, nowMs()) : { place, reason: `it is not JSON: ${problem}` };
+    yield problem === undefined
+      ? parseJsonEntry(json, place, nowMs())
+      : { place, reason: `it is not JSON: ${problem}` };
   }
 }
 
@@ -37,7 +39,7 @@ export async function* readJsonList(
   text: AsyncIterable<string>,
   nowMs: () => number,
   file: string,
-): AsyncGenerator<Imported, void, undefined> {
+): AsyncGenerator<EntryOrRejection, void, undefined> {
   const failure = (problem: string): CliError => new CliError('not-json-lines', ExitCode.failed, `${file} ${problem}`);
   let json = '';
   for await (const piece of text) {
@@ -50,7 +52,7 @@ export async function* readJsonList(
   const isExport = parts[0]?.name === 'entries';
   if (isExport && !parts[0].source.startsWith('[')) throw failure('has "entries" that are no list');
   for (const [index, { source }] of (isExport ? jsonParts(parts[0].source) : parts).entries()) {
-    yield importedOf(source, `entry ${index + 1}`, nowMs());
+    yield parseJsonEntry(source, `entry ${index + 1}`, nowMs());
   }
   if (parts.some(({ name, source }) => name === 'complete' && source === 'false')) {
     yield { place: file, reason: 'the export that wrote it failed, so entries are missing' };
@@ -85,9 +87,9 @@ function syntaxProblem(json: string): string | undefined {
   }
 }
 
-function importedOf(json: string, place: string, nowMs: number): Imported {
-  const fields = fieldsOf(json);
-  const entry = typeof fields === 'string' ? fields : entryOf(fields, nowMs);
+function parseJsonEntry(json: string, place: string, nowMs: number): EntryOrRejection {
+  const fields = parseJsonMembers(json);
+  const entry = typeof fields === 'string' ? fields : entryFromFields(fields, nowMs);
   return typeof entry === 'string' ? { place, reason: entry } : { place, entry };
 }
 
@@ -95,11 +97,11 @@ function importedOf(json: string, place: string, nowMs: number): Imported {
  * Parses a JSON object into its members as strings, or returns an error message. A member that is not a string keeps
  * its source text.
  */
-function fieldsOf(json: string): ReadonlyMap<string, string> | string {
+function parseJsonMembers(json: string): ReadonlyMap<string, string> | string {
   if (!json.startsWith('{')) return 'it is not a JSON object such as {"key":"a","value":"1"}';
   const fields = new Map<string, string>();
   for (const { name = '', source } of jsonParts(json)) {
-    const field = fieldName(name);
+    const field = normalizeFieldName(name);
     if (source === 'null') {
       if (field === 'value') return 'its value is null: leave the line out, or write "" for an empty value';
     } else if (fields.has(field)) return `it has ${JSON.stringify(name)} twice: keep one`;

@@ -3,9 +3,9 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { latin1 } from '../../terminal/value-text.js';
 
 /** Number of bytes at the start of a file that are examined to recognize its format. */
-const START_BYTES = 32;
+const DETECTION_PREFIX_BYTES = 32;
 /** The port suggested for a temporary Redis. Not the default one, where the original may be running. */
-const PORT = 6390;
+const TEMPORARY_REDIS_PORT = 6390;
 /** Matches the names of the files that make up a Redis 7 append-only file (AOF), which is stored as a folder. */
 const AOF_PART = /^(.+)\.(?:manifest|\d+\.(?:base|incr)\.(?:rdb|aof))$/;
 
@@ -18,41 +18,46 @@ export async function* refuseOtherFormats(
   chunks: AsyncIterable<Uint8Array>,
   path: string,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  if (basename(path) === 'appendonlydir') refuse(path, redisImportAdvice(path, 'appendonlydir', '--appendonly yes'));
+  if (basename(path) === 'appendonlydir')
+    throwUnsupportedFormat(path, redisImportAdvice(path, 'appendonlydir', '--appendonly yes'));
   let start: Uint8Array | undefined = new Uint8Array(0);
   for await (const chunk of chunks) {
     if (start === undefined) yield chunk;
     else {
       start = Buffer.concat([start, chunk]);
-      if (start.length < START_BYTES) continue;
-      yield checked(start, path);
+      if (start.length < DETECTION_PREFIX_BYTES) continue;
+      yield requireSupportedFormat(start, path);
       start = undefined;
     }
   }
-  if (start !== undefined) yield checked(start, path);
+  if (start !== undefined) yield requireSupportedFormat(start, path);
 }
 
-function checked(start: Uint8Array, path: string): Uint8Array {
-  const advice = adviceFor(latin1(start.subarray(0, START_BYTES)), path === '-' ? 'FILE' : path);
-  return advice === undefined ? start : refuse(path, advice);
+function requireSupportedFormat(start: Uint8Array, path: string): Uint8Array {
+  const advice = unsupportedFormatAdvice(
+    latin1(start.subarray(0, DETECTION_PREFIX_BYTES)),
+    path === '-' ? 'FILE' : path,
+  );
+  return advice === undefined ? start : throwUnsupportedFormat(path, advice);
 }
 
-function refuse(path: string, advice: string): never {
+function throwUnsupportedFormat(path: string, advice: string): never {
   throw new CliError('other-format', ExitCode.failed, `${path === '-' ? 'standard input' : path} ${advice}`);
 }
 
-function adviceFor(start: string, path: string): string | undefined {
+function unsupportedFormatAdvice(start: string, path: string): string | undefined {
   const isSnapshot = /^(REDIS\d{4}|VALKEY\d{3})/.test(start);
   const isLog = /^(#TS:\d+\r\n)?\*\d+\r\n\$\d/.test(start);
   const [, whole] = AOF_PART.exec(basename(path)) ?? [];
   if (whole !== undefined && (isSnapshot || isLog || start.startsWith('file '))) {
-    return redisImportAdvice(dirname(path), 'appendonlydir', `--appendonly yes --appendfilename ${quoted(whole)}`);
+    return redisImportAdvice(dirname(path), 'appendonlydir', `--appendonly yes --appendfilename ${shellQuote(whole)}`);
   }
   // An append-only file may begin with a snapshot. Loaded as a snapshot, it would lack its later writes.
   if (isLog || (isSnapshot && /\.aof\b/.test(basename(path))))
     return redisImportAdvice(path, 'appendonly.aof', '--appendonly yes');
   if (isSnapshot) return redisImportAdvice(path, 'dump.rdb', '--appendonly no');
-  if (start.startsWith('\x1f\x8b')) return `is compressed. Import it with\n  gzip -dc ${quoted(path)} | memdb import -`;
+  if (start.startsWith('\x1f\x8b'))
+    return `is compressed. Import it with\n  gzip -dc ${shellQuote(path)} | memdb import -`;
   if (start.startsWith('PK\x03\x04') || start.startsWith('\xd0\xcf\x11\xe0')) {
     return 'is a workbook or a ZIP archive. Save the sheet as CSV ("CSV UTF-8" in Excel), or unpack the archive';
   }
@@ -66,13 +71,13 @@ function adviceFor(start: string, path: string): string | undefined {
 function redisImportAdvice(path: string, name: string, options: string): string {
   return [
     'is data of Redis, which import reads from a running server. Serve a copy of it with redis-server or valkey-server:',
-    `  copy=$(mktemp -d) && cp -R ${quoted(path)} "$copy/${name}" && redis-server --dir "$copy" --bind 127.0.0.1 --port ${PORT} ${options}`,
+    `  copy=$(mktemp -d) && cp -R ${shellQuote(path)} "$copy/${name}" && redis-server --dir "$copy" --bind 127.0.0.1 --port ${TEMPORARY_REDIS_PORT} ${options}`,
     'and run in another terminal:',
-    `  memdb import --from redis://127.0.0.1:${PORT}`,
+    `  memdb import --from redis://127.0.0.1:${TEMPORARY_REDIS_PORT}`,
   ].join('\n');
 }
 
 /** Quotes a word for a shell. */
-function quoted(word: string): string {
+function shellQuote(word: string): string {
   return /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -1,8 +1,8 @@
 import { readCsv } from './csv.js';
-import type { Imported } from './entry.js';
+import type { EntryOrRejection } from './entry.js';
 import { readJsonLines, readJsonList } from './json-lines.js';
 import { refuseOtherFormats } from './other-formats.js';
-import { peek, readText } from './read-text.js';
+import { peekText, readText } from './read-text.js';
 
 export interface FileOptions {
   /** Path of the file to import, as the user typed it; `-` is standard input. */
@@ -12,15 +12,18 @@ export interface FileOptions {
 }
 
 /** Characters that are read ahead to detect the format. */
-const START_LENGTH = 1024;
+const FORMAT_DETECTION_CHARACTERS = 1024;
 
 /** The entries of a file. It is JSON if it begins with `{` or `[`, and otherwise CSV. */
 export async function* readFile(
   chunks: AsyncIterable<Uint8Array>,
   { path, encoding, nowMs }: FileOptions,
-): AsyncGenerator<Imported, void, undefined> {
+): AsyncGenerator<EntryOrRejection, void, undefined> {
   const name = path === '-' ? 'standard input' : path;
-  const { start, textFrom } = await peek(readText(refuseOtherFormats(chunks, path), encoding, name), START_LENGTH);
+  const { start, textFrom } = await peekText(
+    readText(refuseOtherFormats(chunks, path), encoding, name),
+    FORMAT_DETECTION_CHARACTERS,
+  );
   const first = start.trimStart();
   if (/^(\[|\{\s*"entries"\s*:)/.test(first)) yield* readJsonList(textFrom(0), nowMs, name);
   else if (first.startsWith('{')) yield* readJsonLines(textFrom(0), nowMs);

@@ -1,10 +1,10 @@
 import { TextDecoder } from 'node:util';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 
-const MARK_BYTES_MAX = 3;
+const BYTE_ORDER_MARK_BYTES_MAX = 3;
 
 /** The encoding that a byte order mark names; spreadsheets and PowerShell write one. */
-function markedEncoding(start: Uint8Array): string | undefined {
+function encodingFromByteOrderMark(start: Uint8Array): string | undefined {
   if (start[0] === 0xff && start[1] === 0xfe) return 'utf-16le';
   if (start[0] === 0xfe && start[1] === 0xff) return 'utf-16be';
   return start[0] === 0xef && start[1] === 0xbb && start[2] === 0xbf ? 'utf-8' : undefined;
@@ -14,7 +14,7 @@ function markedEncoding(start: Uint8Array): string | undefined {
  * Guesses the encoding of a file without a byte order mark. A zero byte in the first character means UTF-16, since no
  * CSV header or JSON in UTF-8 has one.
  */
-function unmarkedEncoding(start: Uint8Array): string {
+function guessEncoding(start: Uint8Array): string {
   if (start[0] === 0) return 'utf-16be';
   return start[1] === 0 ? 'utf-16le' : 'utf-8';
 }
@@ -48,13 +48,13 @@ export async function* readText(
     if (decoder === undefined) {
       // A pipe may deliver a byte order mark in two pieces.
       next = start = Buffer.concat([start, chunk]);
-      if (start.length < MARK_BYTES_MAX) continue;
-      decoder = decoderOf(markedEncoding(start) ?? encoding ?? unmarkedEncoding(start));
+      if (start.length < BYTE_ORDER_MARK_BYTES_MAX) continue;
+      decoder = decoderOf(encodingFromByteOrderMark(start) ?? encoding ?? guessEncoding(start));
     }
     yield decode(next);
   }
   if (decoder === undefined) {
-    decoder = decoderOf(markedEncoding(start) ?? encoding ?? 'utf-8');
+    decoder = decoderOf(encodingFromByteOrderMark(start) ?? encoding ?? 'utf-8');
     yield decode(start);
   }
   yield decode(undefined);
@@ -73,7 +73,7 @@ function decoderOf(encoding: string): TextDecoder {
  * Reads ahead at least `length` characters, or all of a shorter text, and returns them as `start`. The returned
  * `textFrom(offset)` streams the whole text from an offset within `start`.
  */
-export async function peek(
+export async function peekText(
   text: AsyncIterable<string>,
   length: number,
 ): Promise<{ readonly start: string; readonly textFrom: (offset: number) => AsyncIterable<string> }> {

@@ -1,7 +1,7 @@
 import { formatDurationMs } from '@memdb/protocol';
 import { Redis } from 'ioredis';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
-import { visibleText } from '../context/report.js';
+import { escapeControlCharacters } from '../context/report.js';
 
 /** The connection parameters of one Redis server. */
 export interface RedisAddress {
@@ -29,14 +29,14 @@ export function parseRedisUrl(text: string): Omit<RedisAddress, 'timeoutMs'> {
     host: hostname.replace(/^\[(.*)\]$/, '$1'),
     port: Number(port || 6379),
     db: Number(pathname.slice(1)),
-    ...(username === '' ? {} : { username: decoded(username) }),
-    ...(password === '' ? {} : { password: decoded(password) }),
+    ...(username === '' ? {} : { username: decodePercentEscapes(username) }),
+    ...(password === '' ? {} : { password: decodePercentEscapes(password) }),
     usesTls: /^(rediss|valkeys):$/.test(protocol),
   };
 }
 
 /** Decodes percent escapes. A `%` that begins no escape is kept. */
-function decoded(text: string): string {
+function decodePercentEscapes(text: string): string {
   return decodeURIComponent(text.replaceAll(/%(?![0-9a-f]{2})/gi, '%25'));
 }
 
@@ -70,18 +70,18 @@ export async function* withRedis<Item>(
     if (db !== 0) await redis.select(db);
     yield* read(redis);
   } catch (error) {
-    throw error instanceof CliError ? error : failure(cause ?? error, address);
+    throw error instanceof CliError ? error : redisErrorWithAdvice(cause ?? error, address);
   } finally {
     redis.disconnect();
   }
 }
 
 /** Whether a Redis error means that the server has no such command, or that the user may not run it. */
-export function isUnavailable(error: unknown): boolean {
+export function isCommandUnavailable(error: unknown): boolean {
   return /^NOPERM|^ERR unknown command/.test(messageOf(error));
 }
 
-function failure(error: unknown, address: RedisAddress): CliError {
+function redisErrorWithAdvice(error: unknown, address: RedisAddress): CliError {
   const { host, port, usesTls, timeoutMs, username = 'default' } = address;
   // An error for several addresses of one name has no message of its own.
   let text = error instanceof AggregateError ? error.errors.map(messageOf).join(', ') : messageOf(error);
@@ -100,7 +100,7 @@ function failure(error: unknown, address: RedisAddress): CliError {
   return new CliError(
     'source-failed',
     ExitCode.failed,
-    visibleText(`the Redis at ${host}:${port} failed: ${text}`),
+    escapeControlCharacters(`the Redis at ${host}:${port} failed: ${text}`),
     error,
   );
 }

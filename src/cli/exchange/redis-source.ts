@@ -2,8 +2,8 @@ import { TTL_MS_MAX } from '@memdb/protocol';
 import type { Redis } from 'ioredis';
 import { prefixOfDatabase } from '../../redis/commands/database-prefix.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
-import type { Imported } from './entry.js';
-import { isUnavailable, parseRedisUrl, type RedisAddress, withRedis } from './redis-connection.js';
+import type { EntryOrRejection } from './entry.js';
+import { isCommandUnavailable, parseRedisUrl, type RedisAddress, withRedis } from './redis-connection.js';
 
 export interface RedisSourceOptions {
   /** redis://user:password@host:port/database, rediss:// for TLS, or a host alone. */
@@ -22,20 +22,20 @@ export interface RedisSourceOptions {
 /** The COUNT argument of each Redis SCAN command: roughly how many keys it returns. */
 const SCAN_KEYS = 1000;
 /** Bytes of values fetched at once, unless a single value is larger. */
-const VALUES_BYTES: number = 4 * 1024 * 1024;
+const FETCH_BATCH_BYTES: number = 4 * 1024 * 1024;
 /** Longest value that is fetched from Redis. No MemDB cluster accepts a longer one. */
 const VALUE_BYTES_MAX: number = 64 * 1024 * 1024;
 /** The poll interval while a server loads its files. */
 const LOADING_POLL_MS = 200;
 /** The number of hash slots in a Redis Cluster. */
 const SLOTS = 16_384;
-const SLOTS_FIELD = 8;
+const CLUSTER_NODES_FIRST_SLOT_FIELD = 8;
 
 /** Reads the strings of a running Redis or Valkey with their expiry. Its database N becomes database N of MemDB. */
-export async function* readRedis(options: RedisSourceOptions): AsyncGenerator<Imported, void, undefined> {
+export async function* readRedis(options: RedisSourceOptions): AsyncGenerator<EntryOrRejection, void, undefined> {
   const { password, timeoutMs } = options;
   const first = { ...(password === undefined ? {} : { password }), ...parseRedisUrl(options.url), timeoutMs };
-  const prefix = prefixOf(first.db);
+  const prefix = keyPrefixOfDatabase(first.db);
   for await (const line of withRedis(first, (redis) => readServers(redis, first, options))) {
     if ('entry' in line && line.entry.kind === 'key') {
       yield { place: line.place, entry: { ...line.entry, key: Buffer.concat([prefix, line.entry.key]) } };
@@ -43,7 +43,7 @@ export async function* readRedis(options: RedisSourceOptions): AsyncGenerator<Im
   }
 }
 
-function prefixOf(db: number): Uint8Array {
+function keyPrefixOfDatabase(db: number): Uint8Array {
   try {
     return prefixOfDatabase(BigInt(db));
   } catch (error) {
@@ -60,19 +60,19 @@ async function* readServers(
   redis: Redis,
   first: RedisAddress,
   options: RedisSourceOptions,
-): AsyncGenerator<Imported, void, undefined> {
-  await untilLoaded(redis, options);
+): AsyncGenerator<EntryOrRejection, void, undefined> {
+  await waitUntilRedisLoaded(redis, options);
   const info = await infoOf(redis);
   if (/^cluster_enabled:1/m.test(info)) {
     const masters = await mastersOf(redis, first);
-    const slots = await slotsOf(masters);
+    const slots = await fetchSlotAssignment(masters);
     for (const address of masters) {
       yield* withRedis(address, async function* (master) {
-        await untilLoaded(master, options);
-        yield* readNode(master, options);
+        await waitUntilRedisLoaded(master, options);
+        yield* scanRedisServer(master, options);
       });
     }
-    if ((await slotsOf(masters)) !== slots) throw reshardingError();
+    if ((await fetchSlotAssignment(masters)) !== slots) throw reshardingError();
     return;
   }
   requireInSync(info, first);
@@ -83,12 +83,12 @@ async function* readServers(
   if (!/^# Keyspace/m.test(info)) {
     options.onNote(`only database ${first.db} is read; without INFO, import cannot see whether others hold keys`);
   }
-  yield* readNode(redis, options);
+  yield* scanRedisServer(redis, options);
   requireInSync(await infoOf(redis), first);
 }
 
 /** Waits while a server that has just started loads its files. */
-async function untilLoaded(redis: Redis, { onNote, pause }: RedisSourceOptions): Promise<void> {
+async function waitUntilRedisLoaded(redis: Redis, { onNote, pause }: RedisSourceOptions): Promise<void> {
   for (let isFirst = true; ; isFirst = false) {
     try {
       await redis.scanBuffer('0', 'COUNT', 1);
@@ -108,7 +108,7 @@ async function infoOf(redis: Redis): Promise<string> {
   try {
     return await redis.info();
   } catch (error) {
-    if (!isUnavailable(error)) throw error;
+    if (!isCommandUnavailable(error)) throw error;
     const hello = await redis.hello();
     const field = (name: string): unknown => hello[hello.indexOf(name) + 1];
     return `cluster_enabled:${field('mode') === 'cluster' ? 1 : 0}\nrole:${field('role')}\n`;
@@ -126,7 +126,10 @@ function requireInSync(info: string, { host, port, username = 'default' }: Redis
   throw new CliError('source-incomplete', ExitCode.failed, `the Redis at ${host}:${port} is a replica, ${problem}`);
 }
 
-async function* readNode(redis: Redis, options: RedisSourceOptions): AsyncGenerator<Imported, void, undefined> {
+async function* scanRedisServer(
+  redis: Redis,
+  options: RedisSourceOptions,
+): AsyncGenerator<EntryOrRejection, void, undefined> {
   let cursor = '0';
   do {
     const [next, keys] = await redis.scanBuffer(cursor, 'COUNT', SCAN_KEYS);
@@ -139,19 +142,22 @@ async function* readKeys(
   redis: Redis,
   keys: readonly Buffer[],
   options: RedisSourceOptions,
-): AsyncGenerator<Imported, void, undefined> {
-  const lengths = await pipelined(redis, keys, 'strlen');
+): AsyncGenerator<EntryOrRejection, void, undefined> {
+  const lengths = await pipelineForKeys(redis, keys, 'strlen');
   let group: Buffer[] = [];
   let groupBytes = 0;
   const others = keys.filter((_, index) => lengths[index] instanceof Error);
-  for (const type of await pipelined(redis, others, 'type')) options.onOtherType(String(type));
+  for (const type of await pipelineForKeys(redis, others, 'type')) options.onOtherType(String(type));
   for (const [index, key] of keys.entries()) {
     const length = lengths[index];
     if (length instanceof Error) continue;
     if (Number(length) > VALUE_BYTES_MAX) {
-      yield { place: placeOf(key), reason: `its value of ${length} bytes is longer than any cluster takes (64 MiB)` };
+      yield {
+        place: describeKey(key),
+        reason: `its value of ${length} bytes is longer than any cluster takes (64 MiB)`,
+      };
     } else {
-      if (groupBytes + Number(length) > VALUES_BYTES) {
+      if (groupBytes + Number(length) > FETCH_BATCH_BYTES) {
         yield* readValues(redis, group, options);
         group = [];
         groupBytes = 0;
@@ -167,8 +173,11 @@ async function* readValues(
   redis: Redis,
   keys: readonly Buffer[],
   { nowMs, onOtherType }: RedisSourceOptions,
-): AsyncGenerator<Imported, void, undefined> {
-  const [values, times] = await Promise.all([pipelined(redis, keys, 'getBuffer'), pipelined(redis, keys, 'pttl')]);
+): AsyncGenerator<EntryOrRejection, void, undefined> {
+  const [values, times] = await Promise.all([
+    pipelineForKeys(redis, keys, 'getBuffer'),
+    pipelineForKeys(redis, keys, 'pttl'),
+  ]);
   // The clock is read once, because the reader of the entries may pause between them.
   const readAtMs = nowMs();
   const far = keys.filter((_, index) => Number(times[index]) > TTL_MS_MAX);
@@ -188,7 +197,7 @@ async function* readValues(
         expiresAtMs,
         ...(isRelative && { isRelative }),
       } as const;
-      yield { place: placeOf(key), entry };
+      yield { place: describeKey(key), entry };
     }
   }
 }
@@ -199,10 +208,10 @@ async function* readValues(
  */
 async function expiriesOf(redis: Redis, keys: readonly Buffer[]): Promise<ReadonlyMap<Buffer, number>> {
   try {
-    const expiries = await pipelined(redis, keys, 'pexpiretime');
+    const expiries = await pipelineForKeys(redis, keys, 'pexpiretime');
     return new Map(keys.map((key, index) => [key, Number(expiries[index])] as const).filter(([, ms]) => ms > 0));
   } catch (error) {
-    if (isUnavailable(error)) return new Map();
+    if (isCommandUnavailable(error)) return new Map();
     throw error;
   }
 }
@@ -211,7 +220,7 @@ async function expiriesOf(redis: Redis, keys: readonly Buffer[]): Promise<Readon
  * Pipelines one Redis command per key and returns the replies. A wrong-type error is returned as that key's reply; any
  * other error is thrown.
  */
-async function pipelined(
+async function pipelineForKeys(
   redis: Redis,
   keys: readonly Buffer[],
   command: 'strlen' | 'getBuffer' | 'pttl' | 'pexpiretime' | 'type',
@@ -226,7 +235,7 @@ async function pipelined(
   });
 }
 
-function placeOf(key: Buffer): string {
+function describeKey(key: Buffer): string {
   return `key ${JSON.stringify(key.toString())}`;
 }
 
@@ -248,10 +257,10 @@ async function mastersOf(redis: Redis, queried: RedisAddress): Promise<readonly 
  * Asks each master for its own slots, since other nodes may be out of date. Throws if a slot has no master or is
  * moving, because keys could move from an unread master to one that was already read.
  */
-async function slotsOf(masters: readonly RedisAddress[]): Promise<string> {
+async function fetchSlotAssignment(masters: readonly RedisAddress[]): Promise<string> {
   const owned: string[][] = [];
   for (const address of masters) {
-    for await (const slots of withRedis(address, ownSlots)) owned.push(slots);
+    for await (const slots of withRedis(address, readOwnSlotRanges)) owned.push(slots);
   }
   const ranges = owned.flat();
   // Both masters of a slot that moves show it so: [slot->-node] and [slot-<-node].
@@ -267,12 +276,12 @@ async function slotsOf(masters: readonly RedisAddress[]): Promise<string> {
   return owned.join(';');
 }
 
-async function* ownSlots(master: Redis): AsyncGenerator<string[], void, undefined> {
+async function* readOwnSlotRanges(master: Redis): AsyncGenerator<string[], void, undefined> {
   const own = ((await master.cluster('NODES')) as string)
     .split('\n')
     .map((line) => line.split(' '))
     .find(([, , flags]) => flags?.includes('myself'));
-  yield own?.slice(SLOTS_FIELD) ?? [];
+  yield own?.slice(CLUSTER_NODES_FIRST_SLOT_FIELD) ?? [];
 }
 
 function reshardingError(): CliError {

@@ -1,9 +1,9 @@
 import { type Client, MemDbError } from '@memdb/client';
-import { ATTEMPTS, attempt } from './attempt.js';
+import { ATTEMPTS_MAX, withRetries } from './attempt.js';
 
 /** Reads a counter at quorum. */
 export function counterValue(client: Client, name: Uint8Array, timeoutMs: number): Promise<bigint> {
-  return attempt(() => client.counter(name).get({ consistency: 'quorum', timeoutMs }));
+  return withRetries(() => client.counter(name).get({ consistency: 'quorum', timeoutMs }));
 }
 
 /**
@@ -32,14 +32,14 @@ export async function setCounter(
  * only if it was not applied.
  */
 async function addExactlyOnce(client: Client, name: Uint8Array, amount: bigint, timeoutMs: number): Promise<void> {
-  for (let left = ATTEMPTS; ; left--) {
+  for (let left = ATTEMPTS_MAX; ; left--) {
     try {
-      await attempt(() => client.counter(name).add(amount, { consistency: 'serial', timeoutMs }));
+      await withRetries(() => client.counter(name).add(amount, { consistency: 'serial', timeoutMs }));
       return;
     } catch (error) {
       const operationId = error instanceof MemDbError ? error.operationId : undefined;
       if (operationId === undefined || left === 1) throw error;
-      const settlement = await attempt(() => client.resolve(operationId, { timeoutMs }));
+      const settlement = await withRetries(() => client.resolve(operationId, { timeoutMs }));
       if (settlement === 'applied') return;
       if (settlement === 'unknown') throw error;
     }

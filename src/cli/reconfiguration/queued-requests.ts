@@ -1,7 +1,7 @@
 import type { Client, ClusterChange, ClusterTopology } from '@memdb/client';
 import { MemDbError } from '@memdb/protocol';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { fetchNodeReports, type Reports } from '../cluster/nodes.js';
+import { fetchNodeReports, type NodeReports } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
 
 /**
@@ -12,13 +12,13 @@ const POLL_MS = 500;
 const POLLS_MAX = 20;
 
 /** The queued reconfigurations, including joins, without duplicates. */
-export function queuedReconfigurations(reports: Reports): ClusterChange[] {
+export function queuedReconfigurations(reports: NodeReports): ClusterChange[] {
   const waiting = [...reports.values()].flatMap((report) => report?.waiting ?? []);
   return [...new Map(waiting.map((change) => [reconfigurationName(change), change])).values()];
 }
 
 /** After confirmation, cancels the queued reconfigurations on all nodes. Returns their names, or '' for none. */
-export async function cancelQueued(
+export async function cancelQueuedReconfigurations(
   context: CliContext,
   client: Client,
   topology: ClusterTopology,
@@ -27,14 +27,14 @@ export async function cancelQueued(
   let names = '';
   for (let polls = 0; polls < POLLS_MAX; polls++) {
     const reports = await fetchNodeReports(client, topology);
-    const waiting = queuedReconfigurations(reports).filter(isByOperator);
+    const waiting = queuedReconfigurations(reports).filter(isRequestedByOperator);
     if (waiting.length === 0) return names;
     if (names === '') {
       names = waiting.map(reconfigurationName).join(', ');
       await confirm(`Forget what waits to begin (${names})?`, yes, context);
     }
     for (const [node, report] of reports) {
-      if (report?.waiting.some(isByOperator) === true) await sendToNode(client, node, { kind: 'abort' });
+      if (report?.waiting.some(isRequestedByOperator) === true) await sendToNode(client, node, { kind: 'abort' });
     }
     await context.io.pause(POLL_MS);
   }
@@ -42,10 +42,15 @@ export async function cancelQueued(
 }
 
 /** Sends `change` to each node that holds a conflicting queued request, so that the latest request wins. */
-export async function supersedeQueued(client: Client, topology: ClusterTopology, change: ClusterChange): Promise<void> {
+export async function supersedeQueuedRequests(
+  client: Client,
+  topology: ClusterTopology,
+  change: ClusterChange,
+): Promise<void> {
   for (const [node, report] of await fetchNodeReports(client, topology)) {
     const isOverruled = report?.waiting.some(
-      (other) => subjectOf(other) === subjectOf(change) && reconfigurationName(other) !== reconfigurationName(change),
+      (other) =>
+        conflictKeyOf(other) === conflictKeyOf(change) && reconfigurationName(other) !== reconfigurationName(change),
     );
     if (isOverruled === true) await sendToNode(client, node, change);
   }
@@ -63,11 +68,11 @@ async function sendToNode(client: Client, node: number, change: ClusterChange): 
   }
 }
 
-function isByOperator({ kind }: ClusterChange): boolean {
+function isRequestedByOperator({ kind }: ClusterChange): boolean {
   return kind !== 'join';
 }
 
-function subjectOf(change: ClusterChange): string {
+function conflictKeyOf(change: ClusterChange): string {
   return 'node' in change
     ? `${/^(leave|remove|replace)$/.test(change.kind) ? 'go' : change.kind} ${change.node}`
     : change.kind;

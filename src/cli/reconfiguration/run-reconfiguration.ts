@@ -7,13 +7,13 @@ import { formatBytesCompact } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withAdmin } from '../cluster/connection.js';
 import {
   fetchNodeReports,
+  type NodeReports,
   nodesOfSameServer,
-  type Reports,
-  totalTransfer,
+  totalTransferProgress,
   unreachableNodes,
 } from '../cluster/nodes.js';
 import { type CliContext, confirm } from '../context/cli-context.js';
-import { queuedReconfigurations, supersedeQueued } from './queued-requests.js';
+import { queuedReconfigurations, supersedeQueuedRequests } from './queued-requests.js';
 
 export interface ReconfigurationOptions extends DataOptions {
   readonly yes?: boolean;
@@ -61,12 +61,12 @@ export async function runReconfiguration(
     const { question } = asked;
     if (question !== undefined) await confirm(question, options.yes === true, context);
     context.mayWrite = true;
-    if (!isAboutPending(asked.request)) await supersedeQueued(client, topology, asked.request);
+    if (!isPauseResumeOrAbort(asked.request)) await supersedeQueuedRequests(client, topology, asked.request);
     const last = await new ReconfigurationFollower(context, client, asked).follow(options.wait);
     // Only a URL that the user gave needs advice, not the one from the file of a development cluster.
     const url = options.url ?? context.io.environment.MEMDB_URL ?? '';
     if (asked.leaves === undefined || url === '' || !asked.isDone(last)) return;
-    const advice = newUrlText(url, last, asked.leaves);
+    const advice = urlUpdateAdvice(url, last, asked.leaves);
     if (advice !== undefined) context.report.note(advice);
   });
 }
@@ -102,7 +102,7 @@ class ReconfigurationFollower {
       }
       await this.#printProgress(topology);
       await this.#context.io.pause(POLL_MS);
-      topology = await this.#topology(topology);
+      topology = await this.#fetchNewestTopology(topology);
     }
     const isOver = isDone(topology);
     report.result({ change: request.kind, epoch: topology.epoch, done: isOver }, `${isOver ? done : begun}\n`);
@@ -134,7 +134,7 @@ class ReconfigurationFollower {
   /** Prints why the requested reconfiguration has not begun. */
   async #printWaitReason(topology: ClusterTopology): Promise<void> {
     const { request } = this.#plan;
-    if (isAboutPending(request) || request.kind === 'set') return;
+    if (isPauseResumeOrAbort(request) || request.kind === 'set') return;
     const { owners, pending } = topology;
     // A reconfiguration does not wait for the node that it takes out. An earlier one does, except after `remove`.
     const letsGo = request.kind === 'remove' || (pending === undefined && /^(leave|replace)$/.test(request.kind));
@@ -152,7 +152,7 @@ class ReconfigurationFollower {
   }
 
   /** Fetches the topology and returns the newer of it and `last`. Tolerates nodes that are briefly unreachable. */
-  async #topology(last: ClusterTopology): Promise<ClusterTopology> {
+  async #fetchNewestTopology(last: ClusterTopology): Promise<ClusterTopology> {
     try {
       const topology = await this.#client.admin.topology();
       return topology.epoch > last.epoch ? topology : last;
@@ -170,7 +170,7 @@ class ReconfigurationFollower {
     const reports = await fetchNodeReports(this.#client, topology);
     const leaving = topology.nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number);
     if (this.#printUnreachable(topology, reports, topology.pending?.owners ?? leaving)) return;
-    const { filled, partitions, bytesTaken } = totalTransfer(reports);
+    const { filled, partitions, bytesTaken } = totalTransferProgress(reports);
     if (topology.pending !== undefined) {
       this.#print(
         `${filled} of ${partitions} partition replicas are transferred, ${formatBytesCompact(bytesTaken)} moved`,
@@ -179,7 +179,7 @@ class ReconfigurationFollower {
   }
 
   /** Prints which of the awaited nodes are unreachable. Returns false if none is. */
-  #printUnreachable(topology: ClusterTopology, reports: Reports, awaited: Iterable<number>): boolean {
+  #printUnreachable(topology: ClusterTopology, reports: NodeReports, awaited: Iterable<number>): boolean {
     const numbers = new Set(awaited);
     const away = new Set(unreachableNodes(topology, reports).map(({ number }) => number));
     const text = blockingNodesText({
@@ -212,14 +212,14 @@ function abortedText({ nodes }: ClusterTopology, request: ClusterChange): string
     : 'the change was aborted; everything is as it was';
 }
 
-function isAboutPending({ kind }: ClusterChange): boolean {
+function isPauseResumeOrAbort({ kind }: ClusterChange): boolean {
   return kind === 'pause' || kind === 'resume' || kind === 'abort';
 }
 
 /**
  * Maximum number of servers in the connection URL that is suggested after a node has left. One live server suffices.
  */
-const NAMED_MAX = 5;
+const SUGGESTED_URL_SERVERS_MAX = 5;
 
 /**
  * Advice to update URLs and `cluster.seeds` that still name the address of a node that has left. Undefined if another
@@ -227,12 +227,12 @@ const NAMED_MAX = 5;
  *
  * @example newUrlText('memdb://app:0Jm…@h1:1,h2:1/?tls=true', topology, 'h2:1')
  */
-export function newUrlText(url: string, { nodes }: ClusterTopology, gone: string): string | undefined {
+export function urlUpdateAdvice(url: string, { nodes }: ClusterTopology, gone: string): string | undefined {
   const members = nodes.filter(({ standing }) => standing === 'member');
   const match = /^(memdb:\/\/[^:@]*):[^@]*@[^/?]*(.*)$/is.exec(unwrapText(url));
   if (members.some(({ address }) => address === gone) || match === null) return undefined;
   const addresses = serversOf(members)
-    .slice(0, NAMED_MAX)
+    .slice(0, SUGGESTED_URL_SERVERS_MAX)
     .map(([first]) => first.address)
     .join(',');
   const [, key, parameters] = match;

@@ -20,7 +20,7 @@ export class SharedClients {
       // The next command tries again.
       client.catch(() => this.#clients.delete(name));
     }
-    return unclosable(await client);
+    return withNoOpClose(await client);
   }) as CliContext['connect'];
 
   async close(): Promise<void> {
@@ -29,7 +29,7 @@ export class SharedClients {
   }
 }
 
-function unclosable(client: Client): Client {
+function withNoOpClose(client: Client): Client {
   return new Proxy(client, {
     get: (target, name) => {
       if (name === 'close') return async () => {};

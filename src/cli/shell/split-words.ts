@@ -1,6 +1,6 @@
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 
-const JSON_BARE = `JSON goes into single quotes, as in: set KEY '{"a":1}'`;
+const UNQUOTED_JSON_ADVICE = `JSON goes into single quotes, as in: set KEY '{"a":1}'`;
 
 /**
  * Splits a line into words like a POSIX shell: at blanks, except inside single or double quotes. A backslash escapes
@@ -22,7 +22,7 @@ export function splitWords(line: string): string[] {
       else if (character === '\\' && quote === '"' && /["\\$`]/.test(line[at + 1] ?? '')) word += line[++at];
       else word += character;
     } else if (character === '"' || character === "'") {
-      if (word !== undefined && /^[[{]/.test(word)) throw new CliError('usage', ExitCode.usage, JSON_BARE);
+      if (word !== undefined && /^[[{]/.test(word)) throw new CliError('usage', ExitCode.usage, UNQUOTED_JSON_ADVICE);
       quote = character;
       word ??= '';
     } else if (/\s/.test(character)) {

@@ -4,7 +4,7 @@ import { BodyReader, BodyWriter, viewOf, type WireNodeRecord } from '@memdb/prot
  * An initial member's durable, one-time promise to bootstrap with one set of members under one leader
  * (docs/design/membership.md#bootstrap).
  */
-export interface Pledge {
+export interface BootstrapPledge {
   /** UUID of the first initial member, which composes epoch 1. */
   readonly leader: string;
   readonly clusterId: Uint8Array;
@@ -21,12 +21,12 @@ const TEXT_BYTES_MAX = 255;
 const INITIAL_MEMBERS_MAX = 64;
 
 /** Layout: 16 bytes cluster id, then u16 count of texts and each text as u16 length and UTF-8. */
-export function encodePledge(pledge: Pledge): Uint8Array {
+export function encodePledge(pledge: BootstrapPledge): Uint8Array {
   return encodeTexts(pledge.clusterId, [pledge.leader, ...pledge.initialMembers]);
 }
 
 /** Reads what `encodePledge` wrote. Throws `ProtocolError` when it is malformed. */
-export function decodePledge(bytes: Uint8Array): Pledge {
+export function decodePledge(bytes: Uint8Array): BootstrapPledge {
   const { prefix, texts } = decodeTexts('pledge', bytes, CLUSTER_ID_BYTES);
   const [leader = '', ...initialMembers] = texts;
   return { leader, clusterId: prefix, initialMembers };
@@ -51,7 +51,7 @@ export function decodeInitialMember(bytes: Uint8Array): NodeRecord {
   return { uuid, address, http, zone, host, weight: new DataView(prefix.buffer).getUint32(0, true) / 100 };
 }
 
-export function samePledge(a: Pledge, b: Pledge): boolean {
+export function samePledge(a: BootstrapPledge, b: BootstrapPledge): boolean {
   return (
     a.leader === b.leader &&
     Buffer.compare(a.clusterId, b.clusterId) === 0 &&

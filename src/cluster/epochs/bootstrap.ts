@@ -21,12 +21,12 @@ import type { Store } from '../../storage/store.js';
 import { PeerLink, type PeerLinkContext } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
 import {
+  type BootstrapPledge,
   decodeInitialMember,
   decodePledge,
   encodeInitialMember,
   encodePledge,
   type NodeRecord,
-  type Pledge,
   samePledge,
 } from './bootstrap-messages.js';
 import { EPOCH_META, readEpoch } from './epoch-roles.js';
@@ -60,7 +60,12 @@ type BootstrapState =
   /** A sole initial member first queries the other seeds: it may have lost its disk while the cluster lives on. */
   | { readonly kind: 'inquiring'; readonly unanswered: Set<PeerLink> }
   /** This node leads the bootstrap. `pledged`: members that agreed, by address. `format`: newest that all support. */
-  | { readonly kind: 'leading'; readonly pledge: Pledge; readonly pledged: Map<string, NodeRecord>; format: number }
+  | {
+      readonly kind: 'leading';
+      readonly pledge: BootstrapPledge;
+      readonly pledged: Map<string, NodeRecord>;
+      format: number;
+    }
   /** The first topology (epoch 1) is built but not yet synced. This state keeps it from being built twice. */
   | { readonly kind: 'composed' }
   /** An initial member other than the leader, or a node that is waiting to discover a cluster. */
@@ -75,7 +80,7 @@ const JOINING_META = 'joining';
 /** Interval at which a node without a cluster repeats its requests. */
 const RETRY_MS = 300;
 /** How often a join request is repeated. The cluster drops a request that is not repeated. */
-const JOIN_AGAIN_MS = 1000;
+const JOIN_RETRY_MS = 1000;
 /** How long a sole initial member waits for the other seeds, which may already be in a cluster. */
 const SEED_QUERY_TIMEOUT_MS = 1500;
 /** Most members that a joining node contacts in addition to the seeds, which may die before it is admitted. */
@@ -123,14 +128,14 @@ export class Bootstrap {
     if (known !== undefined) {
       const topology = readEpoch(known);
       if (this.#exitIfFormatUnsupported(topology)) return;
-      if (topology.nodes.some((node) => node.uuid === self.uuid)) this.#adopt(topology);
+      if (topology.nodes.some((node) => node.uuid === self.uuid)) this.#finishWithTopology(topology);
       else this.#options.onRemoved(topology);
       return;
     }
     const names = seeds.length === 0 ? [self.address] : seeds.slice(0, initialMembers).map(formatAddress);
-    if (names[0] !== self.address || store.meta(JOINING_META) !== undefined) this.#follow();
+    if (names[0] !== self.address || store.meta(JOINING_META) !== undefined) this.#waitForClusterFromSeeds();
     else if (names.length === 1 && seeds.length > 1 && store.meta(PLEDGE_META) === undefined) this.#querySeeds(names);
-    else this.#lead(names);
+    else this.#leadBootstrap(names);
   }
 
   stop(): void {
@@ -142,7 +147,7 @@ export class Bootstrap {
   onPledgeRequest(request: PeerRequest, body: Uint8Array): void {
     const { store, self } = this.#options;
     const asked = decodePledge(body);
-    const refusal = this.#pledgeRefusal(asked);
+    const refusal = this.#reasonToRefusePledge(asked);
     if (refusal !== undefined) {
       request.refuse('wrong-cluster', `${self.address} ${refusal}`);
       return;
@@ -151,7 +156,7 @@ export class Bootstrap {
     store.syncNow(() => request.answer(encodeInitialMember(self)));
   }
 
-  #pledgeRefusal(asked: Pledge): string | undefined {
+  #reasonToRefusePledge(asked: BootstrapPledge): string | undefined {
     const { store, seeds, initialMembers } = this.#options;
     if (this.#state.kind === 'founded' || this.#state.kind === 'joining' || store.meta(JOINING_META) !== undefined) {
       return 'already belongs to a cluster; empty seeds or directories are mixed up';
@@ -178,10 +183,10 @@ export class Bootstrap {
     this.#state = { kind: 'inquiring', unanswered };
     this.#contactSeeds();
     for (const link of this.#links) unanswered.add(link);
-    this.#timer = this.#options.timers.start(SEED_QUERY_TIMEOUT_MS, () => this.#lead(names));
+    this.#timer = this.#options.timers.start(SEED_QUERY_TIMEOUT_MS, () => this.#leadBootstrap(names));
   }
 
-  #lead(names: readonly string[]): void {
+  #leadBootstrap(names: readonly string[]): void {
     const { store, self, link } = this.#options;
     this.#stopTimer();
     const made = store.meta(PLEDGE_META);
@@ -193,31 +198,31 @@ export class Bootstrap {
     this.#state = { kind: 'leading', pledge, pledged: new Map([[self.address, self]]), format: this.#options.format };
     store.syncNow(() => {
       if (this.#state.kind !== 'leading') return;
-      if (pledge.initialMembers.length === 1) this.#compose();
+      if (pledge.initialMembers.length === 1) this.#createFirstEpoch();
       else {
-        for (const name of pledge.initialMembers.slice(1)) this.#contact(parseAddress(name));
+        for (const name of pledge.initialMembers.slice(1)) this.#connectToPeer(parseAddress(name));
         this.#contactSeeds();
       }
     });
-    this.#retry();
+    this.#scheduleRetry();
   }
 
-  #follow(): void {
+  #waitForClusterFromSeeds(): void {
     this.#state = { kind: 'following' };
     this.#contactSeeds();
-    this.#retry();
+    this.#scheduleRetry();
   }
 
   #contactSeeds(): void {
-    for (const seed of this.#options.seeds) this.#contact(seed);
+    for (const seed of this.#options.seeds) this.#connectToPeer(seed);
   }
 
-  #retry(): void {
-    const againMs = this.#state.kind === 'joining' ? JOIN_AGAIN_MS : RETRY_MS;
+  #scheduleRetry(): void {
+    const againMs = this.#state.kind === 'joining' ? JOIN_RETRY_MS : RETRY_MS;
     this.#timer = this.#options.timers.start(againMs, () => {
       if (this.#state.kind === 'founded') return;
       this.#sendRequests();
-      this.#retry();
+      this.#scheduleRetry();
     });
   }
 
@@ -246,7 +251,7 @@ export class Bootstrap {
     }
   }
 
-  #contact(address: Address): void {
+  #connectToPeer(address: Address): void {
     const name = formatAddress(address);
     const isKnown = this.#links.some((link) => formatAddress(link.address) === name);
     if (isKnown || name === this.#options.self.address) return;
@@ -298,7 +303,7 @@ export class Bootstrap {
     if ((frameFlags(view, start) & Flag.error) !== 0) {
       const error = decodeErrorBody(bytes, view, body, end);
       if (error.code !== 'not-founded') this.#warnOnce(error.message);
-      else this.#onNotBootstrapped(link);
+      else this.#onSeedHasNoCluster(link);
       return;
     }
     if (opcode === Opcode.epochChange && this.#state.kind === 'joining') {
@@ -310,10 +315,10 @@ export class Bootstrap {
     }
   }
 
-  #onNotBootstrapped(link: PeerLink): void {
+  #onSeedHasNoCluster(link: PeerLink): void {
     if (this.#state.kind !== 'inquiring') return;
     this.#state.unanswered.delete(link);
-    if (this.#state.unanswered.size === 0) this.#lead([this.#options.self.address]);
+    if (this.#state.unanswered.size === 0) this.#leadBootstrap([this.#options.self.address]);
   }
 
   #onPledged(link: PeerLink, body: Uint8Array): void {
@@ -328,10 +333,10 @@ export class Bootstrap {
     }
     this.#state.pledged.set(name, initialMember);
     this.#state.format = commonFormat(this.#state.format, [link]);
-    if (this.#state.pledged.size === this.#state.pledge.initialMembers.length) this.#compose();
+    if (this.#state.pledged.size === this.#state.pledge.initialMembers.length) this.#createFirstEpoch();
   }
 
-  #compose(): void {
+  #createFirstEpoch(): void {
     if (this.#state.kind !== 'leading') return;
     const { pledge, pledged, format } = this.#state;
     const { store, placing, link } = this.#options;
@@ -345,7 +350,7 @@ export class Bootstrap {
     store.putMeta(EPOCH_META, encoded);
     store.syncNow(() => {
       for (const other of this.#links) other.send(Opcode.announceEpoch, encoded);
-      this.#adopt(topology);
+      this.#finishWithTopology(topology);
     });
   }
 
@@ -372,8 +377,8 @@ export class Bootstrap {
       onRemoved(topology);
     } else if (topology.nodes.some((node) => node.uuid === self.uuid)) {
       store.putMeta(EPOCH_META, encoded);
-      store.syncNow(() => this.#adopt(topology));
-    } else this.#join(topology);
+      store.syncNow(() => this.#finishWithTopology(topology));
+    } else this.#startJoining(topology);
     return undefined;
   }
 
@@ -385,7 +390,7 @@ export class Bootstrap {
   }
 
   /** Records durably that this node will never bootstrap a cluster, and then asks to join. */
-  #join(topology: WireTopology): void {
+  #startJoining(topology: WireTopology): void {
     const { store, link } = this.#options;
     const state = this.#state;
     if (state.kind === 'joining') {
@@ -398,13 +403,13 @@ export class Bootstrap {
     store.syncNow(() => {
       if (this.#state.kind !== 'joining') return;
       link.telemetry.log('info', 'joining', { epoch: topology.epoch, members: topology.nodes.length });
-      for (const { address } of topology.nodes.slice(0, CONTACTS_MAX)) this.#contact(parseAddress(address));
+      for (const { address } of topology.nodes.slice(0, CONTACTS_MAX)) this.#connectToPeer(parseAddress(address));
       this.#sendRequests();
-      this.#retry();
+      this.#scheduleRetry();
     });
   }
 
-  #adopt(topology: WireTopology): void {
+  #finishWithTopology(topology: WireTopology): void {
     if (this.#state.kind === 'founded') return;
     this.#state = { kind: 'founded' };
     // The links are closed later, so that the announcements in their buffers are sent first.

@@ -5,10 +5,10 @@ import { readEpoch, votersOf } from './epoch-roles.js';
 import { beginRound, onAccepted, onPromise, onRefused, propose, type Round } from './paxos.js';
 
 /** Timeout of one Paxos attempt (prepare and accept) to decide the next epoch. */
-const ATTEMPT_MS = 1500;
+const ATTEMPT_TIMEOUT_MS = 1500;
 /** Backoff step between Paxos attempts: the wait is this × the attempts so far, jittered to separate proposers. */
-const PAUSE_MS = 100;
-const PAUSES_MAX = 8;
+const BACKOFF_STEP_MS = 100;
+const BACKOFF_STEPS_MAX = 8;
 
 export interface EpochProposerOptions {
   readonly self: number;
@@ -30,12 +30,12 @@ type ProposerState =
 
 interface Proposal {
   readonly epoch: number;
-  readonly compose: Compose;
+  readonly compose: TopologyBuilder;
   readonly voters: readonly number[];
 }
 
 /** Computes the value to propose from the current state; undefined if there is nothing to propose any more. */
-export type Compose = () => WireTopology | undefined;
+export type TopologyBuilder = () => WireTopology | undefined;
 
 /**
  * Proposes the next epoch, and retries until some value is decided for it. `paxos.ts` has the rules of one round; this
@@ -62,7 +62,7 @@ export class EpochProposer {
   }
 
   /** Whether the Paxos attempt with this number is still in progress. Replies to any other attempt are stale. */
-  isTrying(attempt: number): boolean {
+  isCurrentAttempt(attempt: number): boolean {
     return this.#state.kind === 'trying' && attempt === this.#attempt;
   }
 
@@ -70,7 +70,7 @@ export class EpochProposer {
    * Proposes the epoch after `current`, unless a proposal is in progress. Voters may be unreachable for hours, so the
    * value is composed only once a majority has promised, from the state at that time.
    */
-  propose(current: WireTopology, compose: Compose): void {
+  propose(current: WireTopology, compose: TopologyBuilder): void {
     if (this.#state.kind !== 'idle') return;
     this.#tries = 0;
     this.#startAttempt({ epoch: current.epoch + 1, compose, voters: votersOf(current) });
@@ -87,14 +87,14 @@ export class EpochProposer {
   }
 
   /** Records another proposer's ballot, so that this node's next ballot is higher. */
-  observe(ballot: Ballot): void {
+  observeBallot(ballot: Ballot): void {
     this.#counter = Math.max(this.#counter, ballot.counter);
   }
 
   /** Handles a voter's reply to a Paxos prepare. Ignores it unless `attempt` is the current attempt. */
   onPromise(voter: number, attempt: number, answer: EpochAnswer, accepted: EpochAccepted | undefined): void {
     const state = this.#state;
-    if (state.kind !== 'trying' || !this.isTrying(attempt)) return;
+    if (state.kind !== 'trying' || !this.isCurrentAttempt(attempt)) return;
     if (answer.isRefused) this.#onRoundUpdated(state, onRefused(state.round, answer.promised));
     else this.#onRoundUpdated(state, onPromise(state.round, voter, accepted));
   }
@@ -102,7 +102,7 @@ export class EpochProposer {
   /** Handles a voter's reply to a Paxos accept. Ignores it unless `attempt` is the current attempt. */
   onAcceptance(voter: number, attempt: number, answer: EpochAnswer): void {
     const state = this.#state;
-    if (state.kind !== 'trying' || !this.isTrying(attempt)) return;
+    if (state.kind !== 'trying' || !this.isCurrentAttempt(attempt)) return;
     if (answer.isRefused) this.#onRoundUpdated(state, onRefused(state.round, answer.promised));
     else this.#onRoundUpdated(state, onAccepted(state.round, voter));
   }
@@ -114,7 +114,7 @@ export class EpochProposer {
     this.#counter++;
     const ballot = { counter: this.#counter, node: self, generation };
     const round: Round<Uint8Array> = beginRound(ballot, wanted.voters);
-    const timer = timers.start(ATTEMPT_MS, () => this.#pause(wanted));
+    const timer = timers.start(ATTEMPT_TIMEOUT_MS, () => this.#retryAfterBackoff(wanted));
     this.#state = { kind: 'trying', wanted, round, timer };
     const attempt = this.#attempt;
     // This node's own answer may come synchronously and end the attempt.
@@ -123,10 +123,10 @@ export class EpochProposer {
     }
   }
 
-  #pause(wanted: Proposal): void {
+  #retryAfterBackoff(wanted: Proposal): void {
     const { timers, random } = this.#options;
     if (this.#state.kind !== 'idle') timers.stop(this.#state.timer);
-    const longestMs = PAUSE_MS * Math.min(this.#tries, PAUSES_MAX);
+    const longestMs = BACKOFF_STEP_MS * Math.min(this.#tries, BACKOFF_STEPS_MAX);
     const pauseMs = longestMs * (0.5 + random.uint32() / 2 ** 33);
     this.#state = { kind: 'pausing', wanted, timer: timers.start(pauseMs, () => this.#startAttempt(wanted)) };
   }
@@ -141,7 +141,7 @@ export class EpochProposer {
         return;
       case 'prepared': {
         // A value that a voter has accepted may already be decided, so it takes precedence.
-        const value = round.highest?.value ?? encodedOf(wanted);
+        const value = round.highest?.value ?? buildEncodedTopology(wanted);
         if (value === undefined) {
           this.stop();
           return;
@@ -156,8 +156,8 @@ export class EpochProposer {
         return;
       }
       case 'outbid':
-        this.observe(round.by);
-        this.#pause(wanted);
+        this.observeBallot(round.by);
+        this.#retryAfterBackoff(wanted);
         return;
       case 'decided': {
         this.stop();
@@ -170,7 +170,7 @@ export class EpochProposer {
   }
 }
 
-function encodedOf({ epoch, compose }: Proposal): Uint8Array | undefined {
+function buildEncodedTopology({ epoch, compose }: Proposal): Uint8Array | undefined {
   const next = compose();
   if (next === undefined) return undefined;
   if (next.epoch !== epoch) throw new Error(`epoch ${next.epoch} was composed where ${epoch} is proposed`);

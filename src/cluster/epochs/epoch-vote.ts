@@ -14,7 +14,7 @@ import type { Store } from '../../storage/store.js';
 import { readEpoch } from './epoch-roles.js';
 import { type AcceptorState, accept, FRESH_ACCEPTOR, prepare } from './paxos.js';
 
-const META = 'epoch-vote';
+const VOTE_META_NAME = 'epoch-vote';
 /** Size of a stored vote before its value: u32 epoch, promised ballot, accepted ballot (zeros if none). */
 const HEADER_BYTES: number = 4 + 16 + 16;
 
@@ -34,12 +34,12 @@ export class EpochVote {
 
   constructor(store: Store) {
     this.#store = store;
-    const kept = store.meta(META);
-    if (kept !== undefined) this.#read(kept);
+    const kept = store.meta(VOTE_META_NAME);
+    if (kept !== undefined) this.#restoreSavedVote(kept);
   }
 
   /** The value that this node has accepted for `epoch`, if any. */
-  acceptedAs(epoch: number): Uint8Array | undefined {
+  acceptedValueFor(epoch: number): Uint8Array | undefined {
     return epoch === this.#epoch ? this.#state.accepted?.value : undefined;
   }
 
@@ -82,18 +82,21 @@ export class EpochVote {
   #persist(state: AcceptorState<Uint8Array>, done: () => void): void {
     if (compareBallots(state.promised, this.#state.promised) < 0) throw new Error('the promised ballot would decrease');
     const value = state.accepted?.value ?? new Uint8Array(0);
-    if (this.#store.admission(recordBytes(META.length, HEADER_BYTES + value.length), RecordKind.tombstone) !== 'ok')
+    if (
+      this.#store.admission(recordBytes(VOTE_META_NAME.length, HEADER_BYTES + value.length), RecordKind.tombstone) !==
+      'ok'
+    )
       return;
     this.#state = state;
     const body = new BodyWriter()
       .u32(this.#epoch)
       .ballot(state.promised)
       .ballot(state.accepted?.ballot ?? NO_BALLOT);
-    this.#store.putMeta(META, body.finish(value));
+    this.#store.putMeta(VOTE_META_NAME, body.finish(value));
     this.#store.syncNow(done);
   }
 
-  #read(bytes: Uint8Array): void {
+  #restoreSavedVote(bytes: Uint8Array): void {
     const reader = new BodyReader('epoch vote', bytes, viewOf(bytes), 0, bytes.length);
     this.#epoch = reader.u32('epoch');
     const promised = reader.ballot();

@@ -28,7 +28,7 @@ import type { Turn } from '../../ports/turn.js';
 import type { Store } from '../../storage/store.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
-import { type Compose, EpochProposer } from './epoch-proposer.js';
+import { EpochProposer, type TopologyBuilder } from './epoch-proposer.js';
 import { EPOCH_META, nodeOf, readEpoch, votersOf } from './epoch-roles.js';
 import { EpochVote } from './epoch-vote.js';
 import { formatRefusal } from './formats.js';
@@ -122,7 +122,7 @@ export class Epochs {
       },
       onDecided: (encoded) => {
         this.#decided = this.#current.epoch + 1;
-        this.learn(encoded);
+        this.learnDecidedEpoch(encoded);
       },
     });
   }
@@ -145,7 +145,7 @@ export class Epochs {
    * Proposes the next epoch; another node's value may be decided instead. `compose` computes the value again once a
    * majority has promised.
    */
-  propose(next: WireTopology, compose: Compose = () => next): void {
+  propose(next: WireTopology, compose: TopologyBuilder = () => next): void {
     if (next.epoch !== this.#current.epoch + 1) {
       throw new Error(`epoch ${next.epoch} cannot follow ${this.#current.epoch}`);
     }
@@ -153,8 +153,8 @@ export class Epochs {
   }
 
   /** Whether this node has accepted a value for the next epoch and knows of no decision. */
-  get isUndecided(): boolean {
-    return this.#vote.acceptedAs(this.#current.epoch + 1) !== undefined;
+  get hasUndecidedValue(): boolean {
+    return this.#vote.acceptedValueFor(this.#current.epoch + 1) !== undefined;
   }
 
   /**
@@ -162,7 +162,7 @@ export class Epochs {
    * announcing the decision. Otherwise the cluster would stay in the old epoch until the next reconfiguration.
    */
   proposeAccepted(): void {
-    const value = this.#vote.acceptedAs(this.#current.epoch + 1);
+    const value = this.#vote.acceptedValueFor(this.#current.epoch + 1);
     if (value !== undefined) this.propose(readEpoch(value));
   }
 
@@ -174,7 +174,7 @@ export class Epochs {
    * Logs a decided epoch, and enters it once it is durable. Throws if it contradicts the logged one, because then two
    * values were decided and the node must stop.
    */
-  learn(encoded: Uint8Array): void {
+  learnDecidedEpoch(encoded: Uint8Array): void {
     const { store, isPrepared, onLogging, telemetry } = this.#options;
     const topology = readEpoch(encoded);
     // An older epoch must not be logged after a newer one, because a restart uses the last record.
@@ -182,7 +182,7 @@ export class Epochs {
     if (topology.epoch === this.#logged.epoch) {
       if (!Buffer.from(encoded).equals(this.#logged.encoded)) throw new Error(`epoch ${topology.epoch} has two values`);
       // Try to enter again: entering waits for partitions to be dropped, and the log may have had no space for that.
-      if (this.#current.epoch < topology.epoch) store.syncNow(() => this.#enter(topology, encoded));
+      if (this.#current.epoch < topology.epoch) store.syncNow(() => this.#activateEpoch(topology, encoded));
       return;
     }
     if (!Buffer.from(topology.clusterId).equals(this.#current.clusterId)) {
@@ -194,20 +194,20 @@ export class Epochs {
       this.#options.onRefused(new MemDbError('unsupported-version', refusal));
       return;
     }
-    if (!isPrepared(topology, () => this.learn(encoded))) return;
+    if (!isPrepared(topology, () => this.learnDecidedEpoch(encoded))) return;
     // If the log is full, the epoch is fetched again when the next frame carries its number.
     const bytes = recordBytes(EPOCH_META.length, encoded.length) * 2;
     if (store.admission(bytes, RecordKind.tombstone) !== 'ok') return;
     onLogging(topology, store.lastLsn);
     store.putMeta(EPOCH_META, encoded);
     this.#logged = { epoch: topology.epoch, encoded };
-    store.syncNow(() => this.#enter(topology, encoded));
+    store.syncNow(() => this.#activateEpoch(topology, encoded));
   }
 
   /** Handles the epoch number in a member's frame. The side that is behind gets the newer epoch. */
   onPeerEpoch(member: number, epoch: number): void {
     if (epoch > this.#current.epoch) this.#requestEpoch(member);
-    else if (epoch < this.#current.epoch) this.#announce(member, false);
+    else if (epoch < this.#current.epoch) this.#sendEpochTo(member, false);
   }
 
   onUp(link: PeerLink): void {
@@ -219,13 +219,13 @@ export class Epochs {
   onRequest(request: PeerRequest, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const { opcode } = request;
     if (opcode === Opcode.announceEpoch) {
-      this.learn(bytes.slice(start, end));
+      this.learnDecidedEpoch(bytes.slice(start, end));
       request.answer(new Uint8Array(0));
       return;
     }
     const accept = opcode === Opcode.epochAccept ? decodeEpochAccept(bytes, view, start, end) : undefined;
     const proposal = accept ?? decodeEpochPrepare(bytes, view, start, end);
-    this.#proposer.observe(proposal.ballot);
+    this.#proposer.observeBallot(proposal.ballot);
     if (proposal.epoch !== this.#current.epoch + 1 || !this.isVoter) {
       request.refuse('wrong-epoch', `epoch ${proposal.epoch} is not voted on here`);
     } else if (accept === undefined) {
@@ -257,7 +257,7 @@ export class Epochs {
         return true;
       }
       case Opcode.topology:
-        if (!isError) this.learn(bytes.slice(body, end));
+        if (!isError) this.learnDecidedEpoch(bytes.slice(body, end));
         return true;
       case Opcode.announceEpoch:
         return true;
@@ -272,7 +272,7 @@ export class Epochs {
     promise: EpochAnswer & { readonly accepted: EpochAccepted | undefined },
   ): void {
     // A late answer is about an epoch that may be in force by now. It must not count as malformed below.
-    if (!this.#proposer.isTrying(attempt)) return;
+    if (!this.#proposer.isCurrentAttempt(attempt)) return;
     if (promise.accepted !== undefined && !this.#isValidNextEpoch(promise.accepted.value)) {
       throw new ProtocolError('bad-request', 0, 'the value accepted for the next epoch is invalid');
     }
@@ -285,10 +285,10 @@ export class Epochs {
     return epoch === this.#current.epoch + 1 && Buffer.from(clusterId).equals(this.#current.clusterId);
   }
 
-  #enter(topology: WireTopology, encoded: Uint8Array): void {
+  #activateEpoch(topology: WireTopology, encoded: Uint8Array): void {
     if (topology.epoch <= this.#current.epoch) return;
     // Checked again, because peers kept sending data of the old epoch while this one was being synced.
-    if (!this.#options.isPrepared(topology, () => this.#enter(topology, encoded))) return;
+    if (!this.#options.isPrepared(topology, () => this.#activateEpoch(topology, encoded))) return;
     this.#current = topology;
     this.#encoded = encoded;
     this.#entered.value++;
@@ -307,11 +307,11 @@ export class Epochs {
    */
   #announceToAll({ epoch, nodes }: WireTopology): void {
     if (nodes.length > BROADCAST_NODES_MAX && this.#decided !== epoch) return;
-    for (const link of this.#options.links) if (link !== undefined) this.#announce(link.number, true);
+    for (const link of this.#options.links) if (link !== undefined) this.#sendEpochTo(link.number, true);
   }
 
   /** Sends a member the current epoch, unless it was just sent. */
-  #announce(member: number, isNew: boolean): void {
+  #sendEpochTo(member: number, isNew: boolean): void {
     const { turn, links } = this.#options;
     const announcement = this.#announced.get(member);
     const epoch = this.#current.epoch;

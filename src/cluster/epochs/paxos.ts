@@ -70,7 +70,7 @@ export function onPromise<V>(round: Round<V>, voter: number, accepted: Accepted<
   if (round.kind !== 'preparing' || round.promises.includes(voter)) return round;
   const { ballot, voters } = round;
   const promises = [...round.promises, voter];
-  const highest = higher(round.highest, accepted);
+  const highest = withHigherBallot(round.highest, accepted);
   if (isMajority(voters, promises)) return { kind: 'prepared', ballot, voters, highest };
   return { ...round, promises, highest };
 }
@@ -95,7 +95,7 @@ export function onRefused<V>(round: Round<V>, by: Ballot): Round<V> {
   return { kind: 'outbid', ballot: round.ballot, by };
 }
 
-function higher<V>(one: Accepted<V> | undefined, other: Accepted<V> | undefined): Accepted<V> | undefined {
+function withHigherBallot<V>(one: Accepted<V> | undefined, other: Accepted<V> | undefined): Accepted<V> | undefined {
   if (one === undefined || other === undefined) return one ?? other;
   return compareBallots(other.ballot, one.ballot) > 0 ? other : one;
 }

@@ -32,7 +32,7 @@ export function placeNodes(
     nodes: servers.map(([{ uuid, weight, zone, host }]) => ({ id: uuid, weight, zone, host })),
     partitions,
     replicas: replicationFactor,
-    ...(before === undefined ? {} : { previous: serversBefore(before, servers) }),
+    ...(before === undefined ? {} : { previous: previousPlacementByServer(before, servers) }),
   });
   const { replicas } = placement;
   const slots = servers.map((): ReplicaSlot[] => []);
@@ -62,7 +62,7 @@ interface ReplicaSlot {
   readonly holders: Uint16Array;
 }
 
-interface Share {
+interface NodeSlotShare {
   readonly node: number;
   readonly held: ReplicaSlot[];
   /** How many replicas the node should hold. */
@@ -70,15 +70,15 @@ interface Share {
 }
 
 /** Divides a server's partition replicas evenly among its nodes (processes), moving as few as possible. */
-function divideSlots(slots: readonly ReplicaSlot[], server: readonly WireNode[]): Share[] {
+function divideSlots(slots: readonly ReplicaSlot[], server: readonly WireNode[]): NodeSlotShare[] {
   const kept = server.map(({ number }) => ({ node: number, held: [] as ReplicaSlot[] }));
   const free: ReplicaSlot[] = [];
   for (const slot of slots) (kept.find(({ node }) => slot.holders.includes(node))?.held ?? free).push(slot);
   const shares = kept
     .sort((a, b) => b.held.length - a.held.length)
-    .map((share, index): Share => ({ ...share, quota: Math.ceil((slots.length - index) / server.length) }));
+    .map((share, index): NodeSlotShare => ({ ...share, quota: Math.ceil((slots.length - index) / server.length) }));
   for (const { held, quota } of shares) {
-    while (held.length > quota) free.push(...held.splice(lastOfCommonestRank(held), 1));
+    while (held.length > quota) free.push(...held.splice(lastSlotOfMostFrequentRank(held), 1));
   }
   for (const slot of free.sort((a, b) => a.rank - b.rank)) {
     const open = shares.filter(({ held, quota }) => held.length < quota);
@@ -88,7 +88,7 @@ function divideSlots(slots: readonly ReplicaSlot[], server: readonly WireNode[])
   return shares;
 }
 
-function lastOfCommonestRank(slots: readonly ReplicaSlot[]): number {
+function lastSlotOfMostFrequentRank(slots: readonly ReplicaSlot[]): number {
   const counts = Array.from(countsByRank(slots), (count = 0) => count);
   const commonest = counts.indexOf(Math.max(...counts));
   return slots.findLastIndex(({ rank }) => rank === commonest);
@@ -101,7 +101,10 @@ function countsByRank(slots: readonly ReplicaSlot[]): (number | undefined)[] {
 }
 
 /** Converts the current placement from nodes to their servers. A server being replaced gets its replacement's id. */
-function serversBefore({ topology, replaced }: PreviousPlacement, next: readonly WireNode[][]): NamedPlacement {
+function previousPlacementByServer(
+  { topology, replaced }: PreviousPlacement,
+  next: readonly WireNode[][],
+): NamedPlacement {
   const { nodes, partitions, replicas } = topology;
   const servers = serversOf(nodes);
   const unclaimed = new Map(next.map(([{ uuid }]) => [serverOf(uuid), uuid]));

@@ -11,7 +11,7 @@ export interface Quorum {
 export function quorumOf(set: ReplicaSet, level: number): Quorum {
   switch (level) {
     case Consistency.one:
-      return ONE;
+      return SINGLE_REPLICA_QUORUM;
     case Consistency.all:
       return { current: bitCount(set.currentMask), next: bitCount(set.nextMask) };
     default:
@@ -36,7 +36,7 @@ export function isQuorum(set: ReplicaSet, members: number, quorum: Quorum): bool
 }
 
 const REPLIES_ALL = 255;
-const ONE: Quorum = { current: 1, next: 0 };
+const SINGLE_REPLICA_QUORUM: Quorum = { current: 1, next: 0 };
 
 /** How many bits are set. Sets of replicas are kept as bits. */
 export function bitCount(bits: number): number {

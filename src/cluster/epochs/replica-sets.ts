@@ -55,9 +55,9 @@ export class ReplicaSets {
     const sets: ReplicaSet[] = [];
     const known = new Map<string, number>();
     for (let partition = 0; partition < partitions; partition++) {
-      const now = ascending(this.preference(partition));
+      const now = sortedAscending(this.preference(partition));
       const then =
-        pending === undefined ? now : ascending(preferenceListOf(pending.owners, pending.replicas, partition));
+        pending === undefined ? now : sortedAscending(preferenceListOf(pending.owners, pending.replicas, partition));
       const name = `${now} ${then}`;
       let index = known.get(name);
       if (index === undefined) {
@@ -91,7 +91,7 @@ export class ReplicaSets {
 
 function replicaSet(index: number, now: readonly number[], then: readonly number[], self: number): ReplicaSet {
   const isMoving = now.length !== then.length || now.some((replica, at) => replica !== then[at]);
-  const members = ascending(new Set([...now, ...then]));
+  const members = sortedAscending(new Set([...now, ...then]));
   const bitsOf = (nodes: readonly number[]): number =>
     nodes.reduce((bits, node) => bits | (1 << members.indexOf(node)), 0);
   return {
@@ -106,6 +106,6 @@ function replicaSet(index: number, now: readonly number[], then: readonly number
   };
 }
 
-function ascending(nodes: Iterable<number>): number[] {
+function sortedAscending(nodes: Iterable<number>): number[] {
   return [...nodes].sort((a, b) => a - b);
 }

@@ -111,9 +111,9 @@ export class Gossip {
   }
 
   /** Sends a member this node's own entry and the current rumors, if the link is up. */
-  greet(link: PeerLink): void {
+  sendOwnEntryAndRumors(link: PeerLink): void {
     if (this.isActive && link.peer !== undefined) {
-      this.#write(link, { kind: 'ping', sequence: 0, members: this.swim.entriesFor(link.peer.identity) });
+      this.#sendRequestOnLink(link, { kind: 'ping', sequence: 0, members: this.swim.entriesFor(link.peer.identity) });
     }
   }
 
@@ -125,7 +125,7 @@ export class Gossip {
   /** Announces on these links that this node is stopping, so that no member has to suspect it. */
   leave(links: readonly PeerLink[]): void {
     this.swim.leave();
-    for (const link of links) this.greet(link);
+    for (const link of links) this.sendOwnEntryAndRumors(link);
   }
 
   /** All known members, this node included, encoded. */
@@ -205,7 +205,7 @@ export class Gossip {
       case 'relay':
       case 'exchange': {
         const link = this.#options.linkTo(to);
-        if (link !== undefined) this.#write(link, message);
+        if (link !== undefined) this.#sendRequestOnLink(link, message);
         return;
       }
     }
@@ -216,7 +216,7 @@ export class Gossip {
     request?.answer(body);
   }
 
-  #write(link: PeerLink, message: SwimRequest): void {
+  #sendRequestOnLink(link: PeerLink, message: SwimRequest): void {
     const { kind, members } = message;
     const body = kind === 'relay' ? encodeRelay(message.target, members) : encodeMembers(members);
     this.#countSent(body);

@@ -62,7 +62,7 @@ export class MemberLinks {
   }
 
   /** Whether the links to all members are usable. */
-  get isComplete(): boolean {
+  get areAllLinksUsable(): boolean {
     return this.links.every((link) => link === undefined || link.generation !== 0);
   }
 
@@ -104,7 +104,7 @@ export class MemberLinks {
   }
 
   /** Notes an address that a member gave in its handshake and gossip does not know yet. */
-  onHint(uuid: string, address: string): void {
+  onAddressHint(uuid: string, address: string): void {
     this.#hints.set(uuid, address);
     this.#redialNow(this.numberOf(uuid));
   }

@@ -6,12 +6,12 @@ import type { Member } from '../links/member.js';
 const PREFIX = 'member/';
 
 /**
- * A peer's gossiped last LSN is saved again only once it has grown by this much per member, plus `GROWTH_MIN`. Each
+ * A peer's gossiped last LSN is saved again only once it has grown by this much per member, plus `SAVE_LSN_GROWTH_MIN`. Each
  * save raises this node's own last LSN, which its peers then save, so without a threshold an idle cluster would write
  * for ever.
  */
-const GROWTH_PER_MEMBER = 4;
-const GROWTH_MIN = 64;
+const SAVE_LSN_GROWTH_PER_MEMBER = 4;
+const SAVE_LSN_GROWTH_MIN = 64;
 
 /**
  * Saves gossip's member entries in the log. After a restart the node can then find the members without a live seed, and
@@ -30,7 +30,7 @@ export class MemberRecords {
     }
   }
 
-  get known(): Member[] {
+  get savedMembers(): Member[] {
     return [...this.#saved.values()];
   }
 
@@ -38,18 +38,18 @@ export class MemberRecords {
   saveIfChanged(member: Member): void {
     const saved = this.#saved.get(member.uuid);
     if (saved !== undefined && !this.#needsSaving(member, saved)) return;
-    if (this.#put(member.uuid, [member])) this.#saved.set(member.uuid, member);
+    if (this.#writeMemberRecord(member.uuid, [member])) this.#saved.set(member.uuid, member);
   }
 
   /** Deletes the saved entries of members that gossip has forgotten. */
   forgetAllBut(isKnown: (uuid: string) => boolean): void {
     for (const uuid of this.#saved.keys()) {
-      if (!isKnown(uuid) && this.#put(uuid, [])) this.#saved.delete(uuid);
+      if (!isKnown(uuid) && this.#writeMemberRecord(uuid, [])) this.#saved.delete(uuid);
     }
   }
 
   /** Writes a member's gossip entry to the log. Returns false if the log is full; the entry's next update retries. */
-  #put(uuid: string, members: readonly Member[]): boolean {
+  #writeMemberRecord(uuid: string, members: readonly Member[]): boolean {
     const name = `${PREFIX}${uuid}`;
     const value = encodeMembers(members);
     if (this.#store.admission(recordBytes(name.length, value.length), RecordKind.tombstone) !== 'ok') return false;
@@ -60,7 +60,7 @@ export class MemberRecords {
   #needsSaving({ generation, bootNonce, claim, profile }: Member, saved: Member): boolean {
     if (generation !== saved.generation || bootNonce !== saved.bootNonce) return true;
     if (claim.state !== saved.claim.state || profile.address !== saved.profile.address) return true;
-    const grownMin = GROWTH_PER_MEMBER * this.#saved.size + GROWTH_MIN;
+    const grownMin = SAVE_LSN_GROWTH_PER_MEMBER * this.#saved.size + SAVE_LSN_GROWTH_MIN;
     return profile.logEnd - saved.profile.logEnd >= grownMin;
   }
 }

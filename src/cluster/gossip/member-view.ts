@@ -54,7 +54,7 @@ export function viewOfMember(
     number,
     state: claim.state,
     sinceMs: claim.sinceMs,
-    why: whyOf(member, nameOf),
+    why: explainMemberState(member, nameOf),
     reachable,
     address,
     http,
@@ -70,7 +70,7 @@ export function viewOfMember(
   };
 }
 
-function whyOf({ claim }: Member, nameOf: (uuid: string) => string): string {
+function explainMemberState({ claim }: Member, nameOf: (uuid: string) => string): string {
   switch (claim.state) {
     case 'alive':
       return claim.incarnation === 0 ? 'it answers' : 'it answers, and said so when it was suspected';

@@ -18,7 +18,7 @@ import { type MemberView, viewOfMember } from './member-view.js';
 import type { Swim } from './swim.js';
 
 /** Interval between attempts to contact a seed, in rotation, while a member is unreachable. */
-const SEED_MS = 1000;
+const SEED_RETRY_INTERVAL_MS = 1000;
 
 /** The fields of this node's profile that come from outside gossip. */
 export type SelfDescription = Omit<Profile, 'version' | 'health'>;
@@ -102,8 +102,8 @@ export class Membership {
       telemetry,
       isKept: (member) => this.#members.numberOf(member) !== 0,
       linkTo: (member) => this.#gossipLink(member),
-      onChanged: (member, before) => this.#onChanged(member, before),
-      onSuperseded: (by) => this.#onSuperseded(by),
+      onChanged: (member, before) => this.#onMemberChanged(member, before),
+      onSuperseded: (by) => this.#onSupersededByNewerProcess(by),
     });
     this.swim = this.#gossip.swim;
     this.#admissionServer = new AdmissionServer({
@@ -213,7 +213,7 @@ export class Membership {
       const { uuid, number, address } = place;
       const member = this.#entryOf(uuid);
       if (member !== undefined) return viewOfMember(member, number, this.reachable(number), nameOf);
-      return { ...UNKNOWN, uuid, number, address, reachable: this.reachable(number) };
+      return { ...UNKNOWN_MEMBER_VIEW, uuid, number, address, reachable: this.reachable(number) };
     });
     const others = [...this.swim.others.values()].filter(({ uuid }) => this.#members.numberOf(uuid) === 0);
     return [...members, ...others.map((member) => viewOfMember(member, 0, false, nameOf))];
@@ -230,7 +230,7 @@ export class Membership {
     if (this.#members.numberOf(uuid) === 0 || advertisedAddress === '') return;
     const held = this.swim.others.get(uuid);
     if (held !== undefined && (generation <= held.generation || held.profile.address === advertisedAddress)) return;
-    this.#members.onHint(uuid, advertisedAddress);
+    this.#members.onAddressHint(uuid, advertisedAddress);
   }
 
   /** Handles a gossip or `introduce` request. Throws `ProtocolError` when it is malformed. */
@@ -243,7 +243,7 @@ export class Membership {
     if (self.uuid !== from.uuid || self.bootNonce !== from.bootNonce || self.generation !== from.generation) {
       throw new ProtocolError('bad-request', start, `${from.uuid} introduces ${self.uuid}`);
     }
-    this.#admissionServer.onIntroduced(self, this.#options.context.turn.nowMs, (refusal) => {
+    this.#admissionServer.onAdmissionRequest(self, this.#options.context.turn.nowMs, (refusal) => {
       if (refusal !== undefined) {
         this.#options.context.telemetry.log('warn', 'member-refused', { node: self.uuid, message: refusal });
         request.refuse('duplicate-node', refusal);
@@ -276,7 +276,7 @@ export class Membership {
     link.ping();
     this.#clocks.updateClock();
     this.#admissionClient.requestAdmission(link, turn.nowMs);
-    this.#gossip.greet(link);
+    this.#gossip.sendOwnEntryAndRumors(link);
     const uuid = link.peer?.identity;
     if (uuid !== undefined && link.number === 0 && this.admitted) this.#gossip.exchangeWith(uuid);
   }
@@ -284,20 +284,20 @@ export class Membership {
   /** An open link for gossip with a node: its member link, or a temporary one if it is not in the topology. */
   #gossipLink(uuid: string): PeerLink | undefined {
     const number = this.#members.numberOf(uuid);
-    const link = number === 0 ? this.#contactTo(uuid) : this.links[number];
+    const link = number === 0 ? this.#temporaryLinkTo(uuid) : this.links[number];
     return link?.isUp === true && link.peer?.identity === uuid ? link : undefined;
   }
 
-  #contactTo(uuid: string): PeerLink | undefined {
+  #temporaryLinkTo(uuid: string): PeerLink | undefined {
     const { turn } = this.#options.context;
     const open = this.#contacts.linkTo(uuid);
     const address = open === undefined ? this.swim.others.get(uuid)?.profile.address : formatAddress(open.address);
     // A node that used to have this node's address cannot be there now.
-    if (address === undefined || address === '' || this.#isOwn(address)) return undefined;
+    if (address === undefined || address === '' || this.#isOwnAddress(address)) return undefined;
     return this.#contacts.dial(parseAddress(address), turn.nowMs);
   }
 
-  #isOwn(address: string): boolean {
+  #isOwnAddress(address: string): boolean {
     return address === this.#lastDescription.address || this.#ownAddresses.has(address);
   }
 
@@ -306,11 +306,11 @@ export class Membership {
     this.#gossip.isActive = true;
     this.#options.context.telemetry.log('info', 'admitted', { node: this.#options.self.uuid });
     this.#options.onAdmitted();
-    for (const link of this.links) if (link?.isUp === true) this.#gossip.greet(link);
+    for (const link of this.links) if (link?.isUp === true) this.#gossip.sendOwnEntryAndRumors(link);
     for (const { number } of this.#members.members) this.#members.updateUsability(number);
   }
 
-  #onChanged(member: Member, before: Member | undefined): void {
+  #onMemberChanged(member: Member, before: Member | undefined): void {
     const { telemetry } = this.#options.context;
     const { uuid, claim, profile } = member;
     const number = this.#members.numberOf(uuid);
@@ -327,7 +327,7 @@ export class Membership {
     this.#members.onChanged(member, before);
   }
 
-  #onSuperseded(by: Member): void {
+  #onSupersededByNewerProcess(by: Member): void {
     const message = `Node ${by.uuid} was started again since (start ${by.generation}, at ${by.profile.address}), and that start counts: this process ends. If this one is the right one, stop the other and start this one again.`;
     this.#options.onRefused(new MemDbError('duplicate-node', message));
   }
@@ -345,12 +345,14 @@ export class Membership {
    * tried once, so that a seed that belongs to another cluster is logged as a misconfiguration.
    */
   #trySeeds(nowMs: number): void {
-    if (nowMs - this.#seedMs < SEED_MS) return;
-    const { isComplete } = this.#members;
+    if (nowMs - this.#seedMs < SEED_RETRY_INTERVAL_MS) return;
+    const { areAllLinksUsable } = this.#members;
     const seeds = this.#options.seeds.filter((seed) => {
       const name = formatAddress(seed);
       return (
-        !this.#members.isAddressConnected(name) && !this.#isOwn(name) && !(isComplete && this.#triedSeeds.has(name))
+        !this.#members.isAddressConnected(name) &&
+        !this.#isOwnAddress(name) &&
+        !(areAllLinksUsable && this.#triedSeeds.has(name))
       );
     });
     if (seeds.length === 0) return;
@@ -395,7 +397,7 @@ export class Membership {
 }
 
 const NO_MEMBERS: Uint8Array = encodeMembers([]);
-const UNKNOWN = {
+const UNKNOWN_MEMBER_VIEW = {
   state: 'unknown',
   sinceMs: 0,
   why: 'nothing was heard of it since this node started',

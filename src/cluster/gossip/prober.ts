@@ -1,4 +1,4 @@
-import { DIRECT_MS, RELAY_MS, RELAYS, ROUND_MS } from '../links/timing.js';
+import { DIRECT_PROBE_TIMEOUT_MS, INDIRECT_PROBE_TIMEOUT_MS, INDIRECT_PROBES, ROUND_MS } from '../links/timing.js';
 import type { LocalHealth } from './local-health.js';
 
 /** State of the probe in the current SWIM round. Changed only by `Prober`. */
@@ -24,7 +24,7 @@ interface RelayedProbe {
 }
 
 /** Maximum number of indirect probes that this node runs for others at once. Among 1,000 nodes it gets 3 a round. */
-const RELAYED_MAX = 64;
+const RELAYED_PROBES_MAX = 64;
 
 export interface ProberOptions {
   readonly health: LocalHealth;
@@ -61,13 +61,13 @@ export class Prober {
   }
 
   tick(nowMs: number): void {
-    this.#expireRelayed(nowMs);
+    this.#expireRelayedProbes(nowMs);
     if (nowMs >= this.#roundEndsMs) this.#nextRound(nowMs);
-    else if (this.#probe.kind === 'direct' && nowMs >= this.#probe.relaysAtMs) this.#requestRelays(this.#probe);
+    else if (this.#probe.kind === 'direct' && nowMs >= this.#probe.relaysAtMs) this.#requestIndirectProbes(this.#probe);
   }
 
   /** Records a sign of life from a member: its ack of the ping `sequence`, or other traffic if that is omitted. */
-  answered(from: string, sequence?: number): void {
+  onSignOfLife(from: string, sequence?: number): void {
     if (from === this.target) {
       this.#probe = { kind: 'answered' };
       this.#options.health.improve();
@@ -80,21 +80,21 @@ export class Prober {
   }
 
   /** Handles a relay's report of whether it reached the target. */
-  relayAnswered(sequence: number, reached: boolean): void {
+  onIndirectProbeResult(sequence: number, reached: boolean): void {
     const probe = this.#probe;
     if (probe.kind !== 'relayed' || probe.sequence !== sequence) return;
-    if (reached) this.answered(probe.target);
+    if (reached) this.onSignOfLife(probe.target);
     else probe.refusals++;
   }
 
   /** Probes a target on behalf of another member. */
-  probeFor(replyTo: string, requesterSequence: number, target: string, nowMs: number): void {
-    if (this.#relayed.size === RELAYED_MAX) {
+  probeOnBehalfOf(replyTo: string, requesterSequence: number, target: string, nowMs: number): void {
+    if (this.#relayed.size === RELAYED_PROBES_MAX) {
       this.#options.answerRelay(replyTo, requesterSequence, false);
       return;
     }
     const sequence = this.#options.nextSequence();
-    this.#relayed.set(sequence, { replyTo, requesterSequence, target, untilMs: nowMs + RELAY_MS });
+    this.#relayed.set(sequence, { replyTo, requesterSequence, target, untilMs: nowMs + INDIRECT_PROBE_TIMEOUT_MS });
     this.#options.ping(target, sequence);
   }
 
@@ -114,17 +114,17 @@ export class Prober {
       return;
     }
     const sequence = this.#options.nextSequence();
-    this.#probe = { kind: 'direct', target, sequence, relaysAtMs: nowMs + DIRECT_MS * health.multiplier };
+    this.#probe = { kind: 'direct', target, sequence, relaysAtMs: nowMs + DIRECT_PROBE_TIMEOUT_MS * health.multiplier };
     ping(target, sequence);
   }
 
-  #requestRelays({ target, sequence }: { readonly target: string; readonly sequence: number }): void {
-    const relays = this.#options.relays(RELAYS, target);
+  #requestIndirectProbes({ target, sequence }: { readonly target: string; readonly sequence: number }): void {
+    const relays = this.#options.relays(INDIRECT_PROBES, target);
     this.#probe = { kind: 'relayed', target, sequence, relays: relays.length, refusals: 0 };
     for (const relay of relays) this.#options.requestRelay(relay, sequence, target);
   }
 
-  #expireRelayed(nowMs: number): void {
+  #expireRelayedProbes(nowMs: number): void {
     for (const [sequence, { replyTo, requesterSequence, untilMs }] of this.#relayed) {
       if (nowMs < untilMs) continue;
       this.#relayed.delete(sequence);

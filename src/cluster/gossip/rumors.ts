@@ -34,10 +34,10 @@ export class Rumors {
     byAccuser.set(member.claim.by, { member, sentCount: 0, number: this.#nextNumber++ });
   }
 
-  /** Up to `count` rumors for one message. `present` is the number of live members. */
-  takeForMessage(count: number, present: number): Member[] {
+  /** Up to `count` rumors for one message. `liveMembers` is the number of live members. */
+  takeForMessage(count: number, liveMembers: number): Member[] {
     if (this.#rumors.size === 0) return [];
-    const limit = retransmitLimit(present);
+    const limit = retransmitLimit(liveMembers);
     const all = [...this.#rumors.values()].flatMap((byAccuser) => [...byAccuser.values()]);
     const chosen = all.sort((a, b) => a.sentCount - b.sentCount || b.number - a.number).slice(0, count);
     for (const rumor of chosen) if (++rumor.sentCount >= limit) this.#forget(rumor.member);

@@ -1,5 +1,5 @@
 import type { Member } from '../links/member.js';
-import { CONFIRMATIONS, suspicionMs } from '../links/timing.js';
+import { SUSPICION_CONFIRMATIONS, suspicionMs } from '../links/timing.js';
 
 interface Suspicion {
   readonly generation: number;
@@ -23,7 +23,7 @@ export class Suspicions {
   readonly #byMember: Map<string, Suspicion> = new Map();
 
   /** Records that the node `suspect.claim.by` suspects this member. True if that is news and should be gossiped on. */
-  accuse(suspect: Member, present: number, nowMs: number): boolean {
+  recordSuspicion(suspect: Member, liveMembers: number, nowMs: number): boolean {
     const { uuid, generation, bootNonce, claim } = suspect;
     const known = this.#byMember.get(uuid);
     if (
@@ -32,7 +32,7 @@ export class Suspicions {
       known.bootNonce !== bootNonce ||
       known.incarnation !== claim.incarnation
     ) {
-      const { min, max } = suspicionMs(present, suspect.profile.health);
+      const { min, max } = suspicionMs(liveMembers, suspect.profile.health);
       this.#byMember.set(uuid, {
         generation,
         bootNonce,
@@ -41,7 +41,7 @@ export class Suspicions {
         minMs: min,
         maxMs: max,
         // Neither the suspect nor the first accuser can confirm.
-        confirmationsNeeded: Math.max(0, Math.min(CONFIRMATIONS, present - 2)),
+        confirmationsNeeded: Math.max(0, Math.min(SUSPICION_CONFIRMATIONS, liveMembers - 2)),
         accusers: new Set([claim.by]),
         heardMs: Number.NEGATIVE_INFINITY,
       });
@@ -64,10 +64,10 @@ export class Suspicions {
   }
 
   /** UUIDs of the members that did not refute their suspicion in time. */
-  due(nowMs: number): string[] {
-    const due: string[] = [];
-    for (const [uuid, suspicion] of this.#byMember) if (nowMs >= timeoutAtMs(suspicion)) due.push(uuid);
-    return due;
+  timedOutSuspects(nowMs: number): string[] {
+    const timedOutSuspects: string[] = [];
+    for (const [uuid, suspicion] of this.#byMember) if (nowMs >= timeoutAtMs(suspicion)) timedOutSuspects.push(uuid);
+    return timedOutSuspects;
   }
 }
 

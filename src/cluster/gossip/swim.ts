@@ -2,12 +2,12 @@ import { MEMBERS_MAX, RUMORS_PER_MESSAGE_MAX } from '../../model/limits.js';
 import type { Random } from '../../ports/random.js';
 import { compareRuns, isAliveOrSuspect, type Member, mergeMembers, type Profile } from '../links/member.js';
 import {
-  CONFIRMATIONS,
-  CONTACT_DEAD_MS,
-  exchangeMs,
-  FORGET_MS,
+  CONTACT_DEAD_INTERVAL_MS,
+  FORGET_DEAD_AFTER_MS,
   PROBES_AT_ONCE,
   ROUND_MS,
+  SUSPICION_CONFIRMATIONS,
+  stateExchangeIntervalMs,
   TICK_MS,
 } from '../links/timing.js';
 import { LocalHealth } from './local-health.js';
@@ -27,7 +27,7 @@ export interface SwimOptions {
 }
 
 /** Average number of members that, on hearing that a node is suspected, probe it next to confirm the suspicion. */
-const CONFIRMING_PROBERS = 2 * CONFIRMATIONS;
+const CONFIRMING_PROBERS = 2 * SUSPICION_CONFIRMATIONS;
 
 /** Event counts since the start, for metrics. */
 export interface SwimCounts {
@@ -72,7 +72,7 @@ export class Swim {
   #wallMs = 0;
   #sequence = 0;
   #exchangeAtMs: number;
-  #contactDeadAtMs = CONTACT_DEAD_MS;
+  #contactDeadAtMs = CONTACT_DEAD_INTERVAL_MS;
   #actions: SwimAction[] = [];
 
   constructor(options: SwimOptions) {
@@ -80,7 +80,7 @@ export class Swim {
     this.#options = options;
     this.#self = self;
     this.#order = new ProbeOrder(random);
-    this.#exchangeAtMs = randomBelow(random, exchangeMs(1));
+    this.#exchangeAtMs = randomBelow(random, stateExchangeIntervalMs(1));
     // Nodes that start together do not probe together.
     const firstRoundMs = randomBelow(random, ROUND_MS);
     this.#probers = Array.from({ length: PROBES_AT_ONCE }, (_, index) =>
@@ -122,15 +122,15 @@ export class Swim {
     if (this.#clock.tick(monotonicMs) > 0) this.health.worsen();
     const { nowMs } = this.#clock;
     for (const prober of this.#probers) prober.tick(nowMs);
-    for (const uuid of this.#suspicions.due(nowMs)) this.#declareDead(uuid);
+    for (const uuid of this.#suspicions.timedOutSuspects(nowMs)) this.#declareDead(uuid);
     if (nowMs >= this.#exchangeAtMs) {
-      this.#exchangeAtMs = nowMs + exchangeMs(this.liveCount);
+      this.#exchangeAtMs = nowMs + stateExchangeIntervalMs(this.liveCount);
       const [partner] = this.#order.pick(1, (uuid) => this.#isAlive(uuid));
       if (partner !== undefined) this.exchangeWith(partner);
-      this.#forget();
+      this.#forgetLongDeadMembers();
     }
     if (nowMs >= this.#contactDeadAtMs) {
-      this.#contactDeadAtMs = nowMs + CONTACT_DEAD_MS;
+      this.#contactDeadAtMs = nowMs + CONTACT_DEAD_INTERVAL_MS;
       this.#contactDeadMember();
     }
   }
@@ -138,9 +138,9 @@ export class Swim {
   /** Handles a message. `from` is the UUID that the connection was authenticated with. */
   receive(from: string, message: SwimMessage): void {
     const isExchange = message.kind === 'exchange' || message.kind === 'exchanged';
-    this.merge(isExchange ? message.members.map((member) => this.#softenDeathClaim(member)) : message.members);
+    this.merge(isExchange ? message.members.map((member) => this.#downgradeDeadToSuspect(member)) : message.members);
     this.#suspicions.onTraffic(from, this.#clock.nowMs);
-    this.#answered(from, message.kind === 'ack' ? message.sequence : undefined);
+    this.#notifyProbersOfSignOfLife(from, message.kind === 'ack' ? message.sequence : undefined);
     switch (message.kind) {
       case 'ping':
         this.#send(from, { kind: 'ack', sequence: message.sequence, members: this.entriesFor(from) });
@@ -148,10 +148,10 @@ export class Swim {
       case 'ack':
         return;
       case 'relay':
-        this.#probers[0].probeFor(from, message.sequence, message.target, this.#clock.nowMs);
+        this.#probers[0].probeOnBehalfOf(from, message.sequence, message.target, this.#clock.nowMs);
         return;
       case 'relayed':
-        for (const prober of this.#probers) prober.relayAnswered(message.sequence, message.reached);
+        for (const prober of this.#probers) prober.onIndirectProbeResult(message.sequence, message.reached);
         return;
       case 'exchange':
         this.#send(from, { kind: 'exchanged', members: this.#allEntries() });
@@ -164,7 +164,7 @@ export class Swim {
   /** Notes that bytes of any kind arrived from a member, which counts as a sign of life. */
   heard(uuid: string): void {
     this.#suspicions.onTraffic(uuid, this.#clock.nowMs);
-    this.#answered(uuid);
+    this.#notifyProbersOfSignOfLife(uuid);
   }
 
   /** Probes a member next, because the connection to it was lost. */
@@ -200,7 +200,7 @@ export class Swim {
 
   /** Marks this node as `left` before it stops, so that it is not suspected. */
   leave(): void {
-    this.#claimSelf(this.#self.claim.incarnation, 'left');
+    this.#announceOwnState(this.#self.claim.incarnation, 'left');
   }
 
   #makeProber(firstRoundMs: number): Prober {
@@ -228,12 +228,12 @@ export class Swim {
       },
       answerRelay: (replyTo, sequence, reached) =>
         this.#send(replyTo, { kind: 'relayed', sequence, reached, members: this.#messageEntries() }),
-      failed: (target) => this.#accuse(target),
+      failed: (target) => this.#suspectMember(target),
     });
   }
 
-  #answered(from: string, sequence?: number): void {
-    for (const prober of this.#probers) prober.answered(from, sequence);
+  #notifyProbersOfSignOfLife(from: string, sequence?: number): void {
+    for (const prober of this.#probers) prober.onSignOfLife(from, sequence);
   }
 
   #mergeSelf(heard: Member): void {
@@ -244,20 +244,20 @@ export class Swim {
     if (state === 'alive' || incarnation < this.#self.claim.incarnation) return;
     this.counts.refutations++;
     this.health.worsen();
-    this.#claimSelf(incarnation + 1, 'alive');
+    this.#announceOwnState(incarnation + 1, 'alive');
   }
 
   /**
    * Turns `dead` into `suspect` for a member that is alive or suspect here. After a network partition the other side
    * believes that all nodes on this side are dead, and they must get the chance to refute that.
    */
-  #softenDeathClaim(heard: Member): Member {
+  #downgradeDeadToSuspect(heard: Member): Member {
     const held = this.#others.get(heard.uuid);
     if (heard.claim.state !== 'dead' || held === undefined || !isAliveOrSuspect(held)) return heard;
     return { ...heard, claim: { ...heard.claim, state: 'suspect' } };
   }
 
-  #claimSelf(incarnation: number, state: 'alive' | 'left'): void {
+  #announceOwnState(incarnation: number, state: 'alive' | 'left'): void {
     this.#self = { ...this.#self, claim: { incarnation, state, by: '', sinceMs: this.#wallMs } };
     this.#rumors.replace(this.#self);
   }
@@ -265,13 +265,16 @@ export class Swim {
   #mergeOther(heard: Member): void {
     const held = this.#others.get(heard.uuid);
     if (held === undefined) {
-      if (this.#isForgotten(heard)) return;
+      if (this.#shouldForgetMember(heard)) return;
       if (this.#others.size >= MEMBERS_MAX && !this.#evictOldestDead()) return;
     }
     const merged = held === undefined ? heard : mergeMembers(held, heard);
     if (merged !== held) this.#storeEntry(merged, held);
     // Each accuser counts and is passed on, although the entry keeps only the first one's claim.
-    if (this.#isSuspectIn(merged, heard) && this.#suspicions.accuse(heard, this.liveCount, this.#clock.nowMs)) {
+    if (
+      this.#isSameSuspicion(merged, heard) &&
+      this.#suspicions.recordSuspicion(heard, this.liveCount, this.#clock.nowMs)
+    ) {
       this.#rumors.add({ ...merged, claim: heard.claim });
       // A few members probe the suspect at once, because their confirmations shorten its time to refute.
       if (randomBelow(this.#options.random, this.liveCount) < CONFIRMING_PROBERS) this.#order.probeNext(heard.uuid);
@@ -279,7 +282,7 @@ export class Swim {
   }
 
   /** Whether two gossip entries describe the same suspicion: both `suspect`, for the same process and incarnation. */
-  #isSuspectIn(held: Member, heard: Member): boolean {
+  #isSameSuspicion(held: Member, heard: Member): boolean {
     return (
       held.claim.state === 'suspect' &&
       heard.claim.state === 'suspect' &&
@@ -299,7 +302,7 @@ export class Swim {
   }
 
   /** Suspects a member, in its known incarnation, after a failed probe. */
-  #accuse(uuid: string): void {
+  #suspectMember(uuid: string): void {
     this.counts.probesFailed++;
     const held = this.#others.get(uuid);
     if (held === undefined || !isAliveOrSuspect(held)) return;
@@ -348,13 +351,15 @@ export class Swim {
     if (dead.length > 0) this.exchangeWith(dead[randomBelow(this.#options.random, dead.length)].uuid);
   }
 
-  #forget(): void {
-    for (const member of this.#others.values()) if (this.#isForgotten(member)) this.#drop(member.uuid);
+  #forgetLongDeadMembers(): void {
+    for (const member of this.#others.values()) if (this.#shouldForgetMember(member)) this.#deleteMember(member.uuid);
   }
 
-  #isForgotten(member: Member): boolean {
+  #shouldForgetMember(member: Member): boolean {
     return (
-      !isAliveOrSuspect(member) && this.#wallMs - member.claim.sinceMs > FORGET_MS && !this.#options.isKept(member.uuid)
+      !isAliveOrSuspect(member) &&
+      this.#wallMs - member.claim.sinceMs > FORGET_DEAD_AFTER_MS &&
+      !this.#options.isKept(member.uuid)
     );
   }
 
@@ -365,11 +370,11 @@ export class Swim {
       if (isAliveOrSuspect(member) || this.#options.isKept(member.uuid)) continue;
       if (gone === undefined || member.claim.sinceMs < gone.claim.sinceMs) gone = member;
     }
-    if (gone !== undefined) this.#drop(gone.uuid);
+    if (gone !== undefined) this.#deleteMember(gone.uuid);
     return gone !== undefined;
   }
 
-  #drop(uuid: string): void {
+  #deleteMember(uuid: string): void {
     this.#others.delete(uuid);
     this.#order.remove(uuid);
     this.#suspicions.end(uuid);

@@ -16,7 +16,7 @@ const REQUEST_TIMEOUT_MS = 1500;
 /** A member that answered that it is not ready is asked again after this time. */
 const RETRY_MS = 300;
 /** How many members are asked for their member list. With several, one stale list does no harm. */
-const LISTS_WANTED = 3;
+const MEMBER_LISTS_WANTED = 3;
 
 export interface AdmissionClientOptions {
   readonly self: () => Member;
@@ -53,13 +53,13 @@ export class AdmissionClient {
   /** Status text that follows "waiting for": how many more voters must admit this starting node. */
   get waitingFor(): string {
     const voters = this.#options.voters();
-    const missing = majorityOf(voters.length) - this.#votes();
+    const missing = majorityOf(voters.length) - this.#countAcceptingVoters();
     return `${missing} more of the members that decide (${voters.length}) to confirm that this node is still itself; if they run at new addresses, cluster.seeds has to name one of those`;
   }
 
   /** Admits this node if enough voters have accepted it. Also called at startup and when the voters change. */
   admitIfMajority(): void {
-    if (this.admitted || this.#votes() < majorityOf(this.#options.voters().length)) return;
+    if (this.admitted || this.#countAcceptingVoters() < majorityOf(this.#options.voters().length)) return;
     this.admitted = true;
     this.#options.onAdmitted();
   }
@@ -69,7 +69,7 @@ export class AdmissionClient {
     if (link.peer === undefined || this.#acceptedBy.has(link.peer.identity)) return;
     if (nowMs < (this.#retryAtMs.get(link) ?? 0)) return;
     this.#retryAtMs.set(link, nowMs + REQUEST_TIMEOUT_MS);
-    link.send(Opcode.introduce, encodeIntroduction(this.#options.self(), this.#lists < LISTS_WANTED));
+    link.send(Opcode.introduce, encodeIntroduction(this.#options.self(), this.#lists < MEMBER_LISTS_WANTED));
   }
 
   /** Clears the retry delay, so that the request is sent as soon as the link reconnects. */
@@ -95,7 +95,7 @@ export class AdmissionClient {
     this.admitIfMajority();
   }
 
-  #votes(): number {
+  #countAcceptingVoters(): number {
     const self = this.#options.self().uuid;
     return this.#options.voters().filter((uuid) => uuid === self || this.#acceptedBy.has(uuid)).length;
   }

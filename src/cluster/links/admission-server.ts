@@ -1,12 +1,12 @@
 import { isAliveOrSuspect, type Member, type RunId } from './member.js';
 import type { PeerLink } from './peer-link.js';
 
-/** Time that a possibly conflicting process (`Rival`) has to answer a ping. */
-const ALIVE_WITHIN_MS = 1000;
+/** Time that a possibly conflicting process (`ConflictingProcess`) has to answer a ping. */
+const CONFLICT_PING_TIMEOUT_MS = 1000;
 /** How long a node that is not yet admitted itself waits before refusing a starting peer that claims its address. */
-const ADMITTED_WITHIN_MS = 5000;
+const OWN_ADMISSION_WAIT_MS = 5000;
 /** Most admission requests that wait at once. Further ones are decided immediately, from what is known. */
-const WAITING_MAX = 64;
+const PENDING_ADMISSIONS_MAX = 64;
 
 /** Identifies one process lifetime of a node by UUID, restart count and boot nonce, as sent in a handshake. */
 export interface NodeRun extends RunId {
@@ -27,7 +27,7 @@ export interface AdmissionServerOptions {
 }
 
 /** A process that may still run with a starting node's UUID or address. If it answers a ping, that node is refused. */
-interface Rival {
+interface ConflictingProcess {
   readonly uuid: string;
   readonly link: PeerLink;
   readonly refusal: string;
@@ -38,7 +38,7 @@ interface Rival {
 /** An admission request that waits while processes with the same UUID or address are pinged to see if they live. */
 interface PendingAdmission {
   readonly self: Member;
-  readonly rivals: readonly Rival[];
+  readonly rivals: readonly ConflictingProcess[];
   readonly untilMs: number;
   readonly decide: (refusal: string | undefined) => void;
 }
@@ -61,78 +61,79 @@ export class AdmissionServer {
     const held = this.#options.memberOf(uuid);
     if (held === undefined || generation > held.generation) return undefined;
     if (generation < held.generation) {
-      return `Node ${uuid} has been started ${held.generation} times, and this is start ${generation}: its data directory is a copy, or an older state. ${REMEDY}`;
+      return `Node ${uuid} has been started ${held.generation} times, and this is start ${generation}: its data directory is a copy, or an older state. ${DUPLICATE_NODE_ADVICE}`;
     }
     if (bootNonce === held.bootNonce) return undefined;
-    return `Another process was started as start ${generation} of node ${uuid}: one of their data directories is a copy of the other. ${REMEDY}`;
+    return `Another process was started as start ${generation} of node ${uuid}: one of their data directories is a copy of the other. ${DUPLICATE_NODE_ADVICE}`;
   }
 
   /** Handles a starting node's admission request. Within seconds, `decide` gets a refusal, or undefined to accept. */
-  onIntroduced(self: Member, nowMs: number, decide: (refusal: string | undefined) => void): void {
-    const refusal = this.refusalOf(self) ?? this.#logRefusal(self);
-    const taken = refusal ?? this.#addressRefusal(self);
-    const isFull = this.#waiting.length >= WAITING_MAX;
+  onAdmissionRequest(self: Member, nowMs: number, decide: (refusal: string | undefined) => void): void {
+    const refusal = this.refusalOf(self) ?? this.#refusalForTruncatedLog(self);
+    const taken = refusal ?? this.#refusalForAddressConflict(self);
+    const isFull = this.#waiting.length >= PENDING_ADMISSIONS_MAX;
     if (taken !== undefined) {
       // This node is not admitted yet, so it may be the one with the wrong address. Then it ends and the other stays.
       if (refusal !== undefined || this.#options.isAdmitted() || isFull) decide(taken);
-      else this.#waiting.push({ self, rivals: [], untilMs: nowMs + ADMITTED_WITHIN_MS, decide });
+      else this.#waiting.push({ self, rivals: [], untilMs: nowMs + OWN_ADMISSION_WAIT_MS, decide });
       return;
     }
-    const rivals = this.#rivals(self);
+    const rivals = this.#findConflictingProcesses(self);
     if (rivals.length === 0 || isFull) {
       decide(undefined);
       return;
     }
-    pingRivals(rivals);
-    this.#waiting.push({ self, rivals, untilMs: nowMs + ALIVE_WITHIN_MS, decide });
+    pingConflictingProcesses(rivals);
+    this.#waiting.push({ self, rivals, untilMs: nowMs + CONFLICT_PING_TIMEOUT_MS, decide });
   }
 
   /** Decides the admission requests whose possibly conflicting processes have answered, disconnected or timed out. */
   tick(nowMs: number): void {
     this.#waiting = this.#waiting.filter(({ self, rivals, untilMs, decide }) => {
-      const taken = this.#addressRefusal(self);
+      const taken = this.#refusalForAddressConflict(self);
       if (taken !== undefined) {
         if (!this.#options.isAdmitted() && nowMs < untilMs) return true;
         decide(taken);
         return false;
       }
-      const possible = rivals.filter(({ uuid, link }) => mayReachOtherRun(uuid, link, self));
+      const possible = rivals.filter(({ uuid, link }) => mayReachOtherProcess(uuid, link, self));
       const alive = possible.find(
         ({ link, pingNumber }) => link.isUp && pingNumber !== 0 && link.lastAnsweredPing >= pingNumber,
       );
-      pingRivals(possible);
+      pingConflictingProcesses(possible);
       if (alive === undefined && possible.length > 0 && nowMs < untilMs) return true;
       decide(alive?.refusal);
       return false;
     });
   }
 
-  #logRefusal({ uuid, generation, profile }: Member): string | undefined {
+  #refusalForTruncatedLog({ uuid, generation, profile }: Member): string | undefined {
     const held = this.#options.memberOf(uuid);
     if (held === undefined || generation === held.generation || profile.logEnd >= held.profile.logEnd) return undefined;
-    return `The log of node ${uuid} ends at LSN ${profile.logEnd}, and it had LSN ${held.profile.logEnd} on its disk before: its data directory was restored from a copy, and what it answered for since is lost. ${REMEDY}`;
+    return `The log of node ${uuid} ends at LSN ${profile.logEnd}, and it had LSN ${held.profile.logEnd} on its disk before: its data directory was restored from a copy, and what it answered for since is lost. ${DUPLICATE_NODE_ADVICE}`;
   }
 
-  #addressRefusal({ profile }: Member): string | undefined {
+  #refusalForAddressConflict({ profile }: Member): string | undefined {
     const own = this.#options.self();
-    return profile.address === own.profile.address ? addressTaken(own) : undefined;
+    return profile.address === own.profile.address ? addressTakenMessage(own) : undefined;
   }
 
   /** Finds other processes that may be running with the UUID or address of `self`, the node that asks for admission. */
-  #rivals(self: Member): Rival[] {
-    const rivals: Rival[] = [];
+  #findConflictingProcesses(self: Member): ConflictingProcess[] {
+    const rivals: ConflictingProcess[] = [];
     const add = (uuid: string, refusal: string): void => {
       const link = this.#options.linkTo(uuid);
-      if (link !== undefined && mayReachOtherRun(uuid, link, self)) rivals.push({ uuid, link, refusal, pingNumber: 0 });
+      if (link !== undefined && mayReachOtherProcess(uuid, link, self))
+        rivals.push({ uuid, link, refusal, pingNumber: 0 });
     };
     const { uuid, profile } = self;
     const held = this.#options.memberOf(uuid);
     if (held !== undefined && held.bootNonce !== self.bootNonce) {
-      add(uuid, `Another process runs as node ${uuid}, at ${held.profile.address}. ${REMEDY}`);
+      add(uuid, `Another process runs as node ${uuid}, at ${held.profile.address}. ${DUPLICATE_NODE_ADVICE}`);
     }
     for (const other of this.#options.members()) {
       if (other.uuid === uuid || other.profile.address !== profile.address || !isAliveOrSuspect(other)) continue;
-      add(other.uuid, addressTaken(other));
+      add(other.uuid, addressTakenMessage(other));
     }
     return rivals;
   }
@@ -142,7 +143,7 @@ export class AdmissionServer {
  * Pings the processes that may share a starting node's UUID or address. Repeated on every tick, because a link may have
  * reconnected. Only an answer to a ping proves life: other bytes may arrive after their sender has died.
  */
-function pingRivals(rivals: readonly Rival[]): void {
+function pingConflictingProcesses(rivals: readonly ConflictingProcess[]): void {
   for (const rival of rivals) {
     if (!rival.link.isUp) continue;
     const pingNumber = rival.link.ping();
@@ -150,15 +151,15 @@ function pingRivals(rivals: readonly Rival[]): void {
   }
 }
 
-function addressTaken({ uuid, profile }: Member): string {
+function addressTakenMessage({ uuid, profile }: Member): string {
   return `Node ${uuid} has the address ${profile.address}, and is alive. Give this node an address of its own: node.advertise.`;
 }
 
-const REMEDY =
+const DUPLICATE_NODE_ADVICE =
   'Stop the other process if it is the wrong one and start this one again; or empty the data directory of this node: it joins as a new one.';
 
 /** Whether the link may lead to a process of node `uuid` other than `self`, the process that asks for admission. */
-function mayReachOtherRun(uuid: string, { state }: PeerLink, self: Member): boolean {
+function mayReachOtherProcess(uuid: string, { state }: PeerLink, self: Member): boolean {
   switch (state.kind) {
     case 'up':
       return state.peer.identity === uuid && state.peer.bootNonce !== self.bootNonce;

@@ -4,8 +4,8 @@ import type { PeerLink, PeerLinkContext } from './peer-link.js';
 import { TICK_MS } from './timing.js';
 
 /** A gap between ticks longer than this means that the process was paused. */
-const PAUSE_MS: number = 3 * TICK_MS;
-const CLOCK_WRONG =
+const PROCESS_PAUSE_THRESHOLD_MS: number = 3 * TICK_MS;
+const CLOCK_SKEW_WARNING =
   'The clock of this machine differs from those of most members. Values expire by theirs; see that all machines keep time (NTP).';
 
 export interface ClockWatchOptions {
@@ -47,7 +47,7 @@ export class ClockWatch {
 
   /** Updates the majority clock every `TICK_MS`, except after a process pause, when the peers' readings are stale. */
   tick(nowMs: number): void {
-    this.#hasPaused = nowMs - this.#lastTickMs > PAUSE_MS;
+    this.#hasPaused = nowMs - this.#lastTickMs > PROCESS_PAUSE_THRESHOLD_MS;
     this.#lastTickMs = nowMs;
     if (!this.#hasPaused) this.updateClock();
   }
@@ -67,6 +67,6 @@ export class ClockWatch {
     if ((aheadMs !== 0) === this.#isWrong) return;
     this.#isWrong = aheadMs !== 0;
     if (aheadMs === 0) context.telemetry.log('info', 'clock-right', {});
-    else context.telemetry.log('warn', 'clock-wrong', { aheadMs: Math.round(aheadMs), message: CLOCK_WRONG });
+    else context.telemetry.log('warn', 'clock-wrong', { aheadMs: Math.round(aheadMs), message: CLOCK_SKEW_WARNING });
   }
 }

@@ -9,7 +9,7 @@ const IDLE_MS = 10_000;
 /** A temporary link that does not connect is closed after this time, to make way for another. */
 const CONNECT_TIMEOUT_MS = 3000;
 
-interface Contact {
+interface TemporaryLink {
   readonly link: PeerLink;
   readonly sinceMs: number;
   usedMs: number;
@@ -19,7 +19,7 @@ interface Contact {
 export class Contacts {
   readonly #context: PeerLinkContext;
   readonly #events: PeerLinkEvents;
-  readonly #contacts: Map<string, Contact> = new Map();
+  readonly #contacts: Map<string, TemporaryLink> = new Map();
 
   constructor(context: PeerLinkContext, events: PeerLinkEvents) {
     this.#context = context;

@@ -33,9 +33,9 @@ const ROUND_TRIP_MS_MAX = 5000;
 export class MajorityClock {
   readonly #own: Clock;
   /** Bounds, in Unix milliseconds, that keep the time used to expire values close to the majority's clock. */
-  #expiryCorrection: Correction = NONE;
+  #expiryCorrection: Correction = NO_CORRECTION;
   /** Bounds that keep the start of a new time to live close to the majority's clock, as offsets from monotonic time. */
-  #ttlStartCorrection: Correction = NONE;
+  #ttlStartCorrection: Correction = NO_CORRECTION;
 
   constructor(own: Clock) {
     this.#own = own;
@@ -43,13 +43,13 @@ export class MajorityClock {
 
   /** Wall-clock time, corrected by the majority of the cluster's clocks. Values expire when it reaches their expiry. */
   wallMs(): number {
-    return corrected(this.#expiryCorrection, this.#own.wallMs());
+    return applyCorrection(this.#expiryCorrection, this.#own.wallMs());
   }
 
   /** The start, in Unix milliseconds, of a time to live that begins now. */
   beginMs(): number {
     const nowMs = this.#own.monotonicMs();
-    return nowMs + corrected(this.#ttlStartCorrection, this.#own.wallMs() - nowMs);
+    return nowMs + applyCorrection(this.#ttlStartCorrection, this.#own.wallMs() - nowMs);
   }
 
   /** Reads the monotonic clock afresh, since the time cached per event-loop turn may predate a process pause. */
@@ -76,19 +76,19 @@ export class MajorityClock {
     const earliest = readings.map(shownMs).sort((a, b) => b - a);
     const latest = readings.map((clock) => shownMs(clock) + roundTripMs(clock)).sort((a, b) => b - a);
     this.#expiryCorrection = {
-      fromMs: earliest[majority - 1] ?? NONE.fromMs,
-      belowMs: earliest[majority - 1] ?? NONE.fromMs,
-      toMs: (latest[majority - 2] ?? NONE.toMs) + CLOCKS_AGREE_MS,
-      aboveMs: (earliest[majority - 2] ?? NONE.toMs) + CLOCKS_AGREE_MS,
+      fromMs: earliest[majority - 1] ?? NO_CORRECTION.fromMs,
+      belowMs: earliest[majority - 1] ?? NO_CORRECTION.fromMs,
+      toMs: (latest[majority - 2] ?? NO_CORRECTION.toMs) + CLOCKS_AGREE_MS,
+      aboveMs: (earliest[majority - 2] ?? NO_CORRECTION.toMs) + CLOCKS_AGREE_MS,
     };
     const least = readings.map(({ wallMs, heardMs }) => wallMs - heardMs).sort((a, b) => a - b);
     // A reading is rounded down to a millisecond.
     const most = readings.map(({ wallMs, requestedMs }) => wallMs + 1 - requestedMs).sort((a, b) => a - b);
     this.#ttlStartCorrection = {
-      fromMs: (least[majority - 2] ?? NONE.fromMs) - CLOCKS_AGREE_MS,
-      belowMs: (most[majority - 2] ?? NONE.fromMs) - CLOCKS_AGREE_MS,
-      toMs: most[majority - 1] ?? NONE.toMs,
-      aboveMs: most[majority - 1] ?? NONE.toMs,
+      fromMs: (least[majority - 2] ?? NO_CORRECTION.fromMs) - CLOCKS_AGREE_MS,
+      belowMs: (most[majority - 2] ?? NO_CORRECTION.fromMs) - CLOCKS_AGREE_MS,
+      toMs: most[majority - 1] ?? NO_CORRECTION.toMs,
+      aboveMs: most[majority - 1] ?? NO_CORRECTION.toMs,
     };
   }
 }
@@ -101,8 +101,13 @@ interface Correction {
   readonly aboveMs: number;
 }
 
-const NONE: Correction = { fromMs: Number.NEGATIVE_INFINITY, toMs: Number.POSITIVE_INFINITY, belowMs: 0, aboveMs: 0 };
+const NO_CORRECTION: Correction = {
+  fromMs: Number.NEGATIVE_INFINITY,
+  toMs: Number.POSITIVE_INFINITY,
+  belowMs: 0,
+  aboveMs: 0,
+};
 
-function corrected({ fromMs, toMs, belowMs, aboveMs }: Correction, ms: number): number {
+function applyCorrection({ fromMs, toMs, belowMs, aboveMs }: Correction, ms: number): number {
   return ms < fromMs ? belowMs : ms > toMs ? aboveMs : ms;
 }

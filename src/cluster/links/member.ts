@@ -7,7 +7,7 @@ export const MEMBER_STATES = ['alive', 'suspect', 'dead', 'left'] as const;
 export type MemberState = (typeof MEMBER_STATES)[number];
 
 /** A gossiped statement of a member's state (alive, suspect, dead, left), by itself or by a node that suspects it. */
-export interface Claim {
+export interface LivenessClaim {
   /** SWIM incarnation number. Only the member itself raises it, to refute a rumor that it is suspect or dead. */
   readonly incarnation: number;
   readonly state: MemberState;
@@ -56,7 +56,7 @@ export interface RunId {
 /** An entry in gossip's member list: a node's identity and restart count, its liveness state and its details. */
 export interface Member extends RunId {
   readonly uuid: string;
-  readonly claim: Claim;
+  readonly claim: LivenessClaim;
   readonly profile: Profile;
 }
 
@@ -69,7 +69,7 @@ export function compareRuns(a: RunId, b: RunId): number {
  * Orders two gossiped claims about the state of one process; positive when `a` overrides `b`. The higher incarnation
  * wins, then the graver state. Ties go to the earlier claim, so that merging does not depend on arrival order.
  */
-export function compareClaims(a: Claim, b: Claim): number {
+export function compareClaims(a: LivenessClaim, b: LivenessClaim): number {
   return (
     a.incarnation - b.incarnation ||
     rankOf(a.state) - rankOf(b.state) ||

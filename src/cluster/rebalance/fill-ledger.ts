@@ -1,7 +1,7 @@
 import { BodyReader, viewOf } from '@memdb/protocol';
 import type { Store } from '../../storage/store.js';
 
-const META = 'filled-partitions';
+const LEDGER_META_NAME = 'filled-partitions';
 
 /**
  * Logs which partitions this node has filled (copied from their replicas) for a reconfiguration. The record names the
@@ -9,7 +9,7 @@ const META = 'filled-partitions';
  *
  * Layout: u32 epoch that began the reconfiguration, then a bit for each partition.
  */
-export class FillLedger {
+export class CopiedPartitionsLedger {
   readonly #store: Store;
 
   constructor(store: Store) {
@@ -18,9 +18,9 @@ export class FillLedger {
 
   /** Reads which partitions this node has finished copying for the reconfiguration that began in epoch `begun`. */
   read(begun: number): number[] {
-    const kept = this.#store.meta(META);
+    const kept = this.#store.meta(LEDGER_META_NAME);
     if (kept === undefined) return [];
-    const reader = new BodyReader(META, kept, viewOf(kept), 0, kept.length);
+    const reader = new BodyReader(LEDGER_META_NAME, kept, viewOf(kept), 0, kept.length);
     if (reader.u32('epoch') !== begun) return [];
     const filled: number[] = [];
     for (let at = reader.at; at < reader.end; at++) {
@@ -34,7 +34,7 @@ export class FillLedger {
     const bytes = new Uint8Array(4 + Math.ceil(partitions / 8));
     viewOf(bytes).setUint32(0, begun, true);
     for (const partition of filled) bytes[4 + (partition >>> 3)] |= 1 << (partition & 7);
-    this.#store.putMeta(META, bytes);
+    this.#store.putMeta(LEDGER_META_NAME, bytes);
     this.#store.syncNow(done);
   }
 }

@@ -36,7 +36,7 @@ export interface HandoverOptions {
 }
 
 /** The next phase in handing a partition to one replica: await its acks, compare digests, list versions, send them. */
-type Step =
+type HandoverPhase =
   | { readonly kind: 'stream' }
   | { readonly kind: 'compare' }
   | { readonly kind: 'list'; readonly buckets: readonly number[] }
@@ -55,7 +55,7 @@ export class Handover {
   readonly #options: HandoverOptions;
   /** The partition's replicas that are not yet known to hold all of this node's data for it. */
   readonly #replicas: number[];
-  #step: Step = { kind: 'stream' };
+  #step: HandoverPhase = { kind: 'stream' };
   /** LSN that each replica must acknowledge: the log's end once this node's writes to the partition ended; 0 before. */
   #streamTargetLsn = 0;
   #inFlight = 0;
@@ -84,10 +84,11 @@ export class Handover {
       if (isPending(this.partition)) return;
       this.#streamTargetLsn = store.lastLsn;
     }
-    while (!this.isDone && !this.isAwaitingReply && nowMs >= this.#dueMs) this.#advance(this.#replicas[0], nowMs);
+    while (!this.isDone && !this.isAwaitingReply && nowMs >= this.#dueMs)
+      this.#runPhaseWithReplica(this.#replicas[0], nowMs);
   }
 
-  #advance(replica: number, nowMs: number): void {
+  #runPhaseWithReplica(replica: number, nowMs: number): void {
     const { store, cursorOf } = this.#options;
     const { partition } = this;
     const watermark = store.partitionVersions.watermarkOf(partition);
@@ -98,7 +99,7 @@ export class Handover {
         break;
       case 'compare':
         this.#request(replica, Opcode.auditTable, encodeAuditTableRequest(partition, watermark), nowMs, (answer) =>
-          this.#onTable(answer),
+          this.#onDigestTable(answer),
         );
         break;
       case 'list': {
@@ -110,19 +111,19 @@ export class Handover {
             Opcode.auditList,
             encodeAuditListRequest(partition, watermark, bucket),
             nowMs,
-            (answer) => this.#onList(answer, bucket, buckets),
+            (answer) => this.#onVersionList(answer, bucket, buckets),
           );
         }
         break;
       }
       case 'send':
-        this.#send(replica, this.#step.lacking, this.#step.buckets, nowMs);
+        this.#sendMissingVersions(replica, this.#step.lacking, this.#step.buckets, nowMs);
     }
-    this.#rotateIfFailed(nowMs);
+    this.#moveToNextReplicaIfFailed(nowMs);
   }
 
-  #rotateIfFailed(nowMs: number): void {
-    if (this.#failed && this.#inFlight === 0) this.#rotate(nowMs);
+  #moveToNextReplicaIfFailed(nowMs: number): void {
+    if (this.#failed && this.#inFlight === 0) this.#moveToNextReplica(nowMs);
   }
 
   #request(replica: number, opcode: number, body: Uint8Array, nowMs: number, done: (answer: PeerAnswer) => void): void {
@@ -130,14 +131,14 @@ export class Handover {
       this.#inFlight--;
       if (answer === undefined) this.#failed = true;
       else done(answer);
-      this.#rotateIfFailed(nowMs);
+      this.#moveToNextReplicaIfFailed(nowMs);
     });
     if (isSent) this.#inFlight++;
     else this.#failed = true;
   }
 
   /** After a failure, moves the current replica to the end of the queue, and backs off before trying the next. */
-  #rotate(nowMs: number): void {
+  #moveToNextReplica(nowMs: number): void {
     const replica = this.#replicas.shift();
     if (replica !== undefined) this.#replicas.push(replica);
     this.#step = { kind: 'stream' };
@@ -145,9 +146,9 @@ export class Handover {
     this.#dueMs = nowMs + TRANSFER_WAIT_MS;
   }
 
-  #onTable({ view, start, end }: PeerAnswer): void {
+  #onDigestTable({ view, start, end }: PeerAnswer): void {
     const theirs = decodeAuditTable(view, start, end, ANTI_ENTROPY_TABLE_WORDS);
-    const own = this.#options.store.partitionVersions.tableOf(this.partition, theirs.floor);
+    const own = this.#options.store.partitionVersions.digestTableOf(this.partition, theirs.floor);
     const buckets: number[] = [];
     for (let at = 0; at < own.length; at += 2) {
       if (own[at] !== theirs.table[at] || own[at + 1] !== theirs.table[at + 1]) buckets.push(at / 2);
@@ -155,23 +156,28 @@ export class Handover {
     this.#step = { kind: 'list', buckets };
   }
 
-  #onList({ view, start, end }: PeerAnswer, bucket: number, buckets: readonly number[]): void {
+  #onVersionList({ view, start, end }: PeerAnswer, bucket: number, buckets: readonly number[]): void {
     const { partitionVersions } = this.#options.store;
     const theirs = decodeAuditList(view, start, end);
-    const own = partitionVersions.list(this.partition, bucket, Number.POSITIVE_INFINITY, theirs.floor);
+    const own = partitionVersions.listBucketVersions(this.partition, bucket, Number.POSITIVE_INFINITY, theirs.floor);
     const lacking = missingVersions(theirs.versions, own, theirs.floor);
     this.#step = lacking.length === 0 ? { kind: 'list', buckets } : { kind: 'send', lacking, buckets };
   }
 
   /** Sends the first batch of missing versions. The replica answers each once it, or a newer one, is durable there. */
-  #send(replica: number, lacking: readonly AuditVersion[], buckets: readonly number[], nowMs: number): void {
+  #sendMissingVersions(
+    replica: number,
+    lacking: readonly AuditVersion[],
+    buckets: readonly number[],
+    nowMs: number,
+  ): void {
     const rest = lacking.slice(HANDOVER_REPAIRS_MAX);
     this.#step = rest.length === 0 ? { kind: 'list', buckets } : { kind: 'send', lacking: rest, buckets };
-    this.#options.store.partitionVersions.find(
+    this.#options.store.partitionVersions.forEachWantedRecord(
       this.partition,
       lacking.slice(0, HANDOVER_REPAIRS_MAX),
       (segment, offset) => {
-        this.#request(replica, Opcode.repair, repairOf(segment, offset), nowMs, () => {});
+        this.#request(replica, Opcode.repair, encodeRepairRequest(segment, offset), nowMs, () => {});
         return true;
       },
     );
@@ -184,7 +190,7 @@ export class Handover {
 }
 
 /** The body of a `repair` request. A record already stores key, expiry and value in the required order. */
-function repairOf({ bytes, view }: Segment, offset: number): Uint8Array {
+function encodeRepairRequest({ bytes, view }: Segment, offset: number): Uint8Array {
   const kindLength = recordKindLength(view, offset);
   const rest = bytes.subarray(offset + RECORD_HEADER_BYTES, offset + lengthOf(kindLength));
   const body = new Uint8Array(VERSION_HEADER_BYTES + rest.length);

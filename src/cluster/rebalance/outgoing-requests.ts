@@ -28,7 +28,7 @@ interface OutgoingRequest {
 }
 
 /** Low 16 bits of a handover's `repair` correlation ids, reserved so that they never clash with quorum reads'. */
-export const REPAIR_SLOT = 0xffff;
+export const REPAIR_CORRELATION_TAG = 0xffff;
 
 /**
  * In-flight requests to peers, for partition transfers and purges. Each gets an answer or a failure exactly once,
@@ -58,9 +58,13 @@ export class OutgoingRequests {
     const link = this.#links[member];
     if (link?.isUp !== true) return false;
     const correlation =
-      opcode === Opcode.repair ? ((this.#repairs++ << 16) | REPAIR_SLOT) >>> 0 : link.nextCorrelation();
+      opcode === Opcode.repair ? ((this.#repairs++ << 16) | REPAIR_CORRELATION_TAG) >>> 0 : link.nextCorrelation();
     link.send(opcode, body, correlation);
-    this.#requests.set(nameOf(member, opcode, correlation), { member, done, dueMs: nowMs + ANTI_ENTROPY_TIMEOUT_MS });
+    this.#requests.set(requestKey(member, opcode, correlation), {
+      member,
+      done,
+      dueMs: nowMs + ANTI_ENTROPY_TIMEOUT_MS,
+    });
     return true;
   }
 
@@ -68,7 +72,7 @@ export class OutgoingRequests {
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     const opcode = frameOpcode(view, start);
     if (opcode < Opcode.repair || this.#requests.size === 0) return false;
-    const name = nameOf(link.number, opcode, frameCorrelation(view, start));
+    const name = requestKey(link.number, opcode, frameCorrelation(view, start));
     const request = this.#requests.get(name);
     if (request === undefined) return false;
     this.#requests.delete(name);
@@ -92,7 +96,7 @@ export class OutgoingRequests {
   }
 
   /** Drops all requests without a callback. Called for a new epoch and when the node stops. */
-  forget(): void {
+  dropAllRequests(): void {
     this.#requests.clear();
   }
 
@@ -103,6 +107,6 @@ export class OutgoingRequests {
   }
 }
 
-function nameOf(member: number, opcode: number, correlation: number): string {
+function requestKey(member: number, opcode: number, correlation: number): string {
   return `${member} ${opcode} ${correlation}`;
 }

@@ -24,7 +24,7 @@ import { NO_WATERMARK } from '../../storage/index/watermarks.js';
 import { ingestRecords } from '../../storage/ingest-records.js';
 import type { Store } from '../../storage/store.js';
 import type { OutgoingRequests, PeerAnswer } from './outgoing-requests.js';
-import type { FillPlan } from './transfer-plan.js';
+import type { PartitionCopyPlan } from './transfer-plan.js';
 
 export interface FillOptions {
   readonly store: Store;
@@ -34,14 +34,14 @@ export interface FillOptions {
 }
 
 /** The next phase in copying a partition from one of its current replicas (the source). */
-type Step =
+type CopyPhase =
   | { readonly kind: 'compare' }
   | { readonly kind: 'page' }
   | { readonly kind: 'list'; readonly low: number; readonly high: number; readonly position: number }
   /** Fetches the key versions that the source replica listed and this node lacks. `then` resumes an unfinished list. */
-  | { readonly kind: 'fetch'; readonly lacking: readonly TransferVersion[]; readonly then: Step | undefined }
+  | { readonly kind: 'fetch'; readonly lacking: readonly TransferVersion[]; readonly then: CopyPhase | undefined }
   /** A fetch returned nothing because the keys were overwritten at the source. Waits for replication to bring them. */
-  | { readonly kind: 'wait'; readonly lacking: readonly TransferVersion[]; readonly then: Step | undefined }
+  | { readonly kind: 'wait'; readonly lacking: readonly TransferVersion[]; readonly then: CopyPhase | undefined }
   | { readonly kind: 'promises'; readonly place: TransferPlace };
 
 /**
@@ -55,7 +55,7 @@ type Step =
  * pending epoch.
  */
 export class PartitionFill {
-  readonly plan: FillPlan;
+  readonly plan: PartitionCopyPlan;
   readonly verified: Set<number> = new Set();
   /** Backoff: no request for this partition is sent before this monotonic time. */
   dueMs = 0;
@@ -64,7 +64,7 @@ export class PartitionFill {
   /** Cursor of the next page of records in the initial bulk copy; undefined once no more pages are needed. */
   #nextPage: TransferPlace | undefined;
   #source = 0;
-  #step: Step = { kind: 'compare' };
+  #step: CopyPhase = { kind: 'compare' };
   /** The source replica's purge watermark (up to which it has erased tombstones), as sent with its digests. */
   #sourceWatermark: WireFloor = NO_WATERMARK;
   #isAwaitingReply = false;
@@ -73,10 +73,10 @@ export class PartitionFill {
   #droppedLsn: number | undefined;
 
   /** If `isEmpty`, this node has no keys of the partition yet, and starts with a bulk copy of all its records. */
-  constructor(plan: FillPlan, isEmpty: boolean, options: FillOptions) {
+  constructor(plan: PartitionCopyPlan, isEmpty: boolean, options: FillOptions) {
     this.plan = plan;
     this.#options = options;
-    if (isEmpty) this.#nextPage = firstPlace(plan);
+    if (isEmpty) this.#nextPage = startCursorOf(plan);
   }
 
   /** Whether this node has the data of enough current replicas (itself included) to overlap every write majority. */
@@ -93,14 +93,14 @@ export class PartitionFill {
   onEpoch(): void {
     this.#isAwaitingReply = false;
     this.#droppedLsn = undefined;
-    this.#restart();
+    this.#restartAtDigestComparison();
   }
 
   /** Sends the next request to a replica that the partition is copied from. False if none can be asked now. */
   advance(nowMs: number, reachable: (member: number) => boolean): boolean {
     if (this.#source === 0 || !reachable(this.#source)) {
       this.#source = this.#chooseSource(nowMs, reachable);
-      this.#restart();
+      this.#restartAtDigestComparison();
     }
     if (this.#source === 0) return false;
     this.#runStep(this.#step, nowMs);
@@ -118,18 +118,18 @@ export class PartitionFill {
     return 0;
   }
 
-  #runStep(step: Step, nowMs: number): void {
+  #runStep(step: CopyPhase, nowMs: number): void {
     const { store } = this.#options;
     const { partition } = this.plan;
     const watermark = store.partitionVersions.watermarkOf(partition);
     switch (step.kind) {
       case 'compare':
         this.#send(Opcode.auditTable, encodeAuditTableRequest(partition, watermark), nowMs, (answer) =>
-          this.#onTable(answer, nowMs),
+          this.#onDigestTable(answer, nowMs),
         );
         return;
       case 'page':
-        if (this.#nextPage === undefined) this.#restart();
+        if (this.#nextPage === undefined) this.#restartAtDigestComparison();
         else {
           this.#send(Opcode.transferPage, encodeTransferPageRequest(this.#nextPage), nowMs, (answer) =>
             this.#onPage(answer, nowMs),
@@ -140,7 +140,7 @@ export class PartitionFill {
         const { low, high, position } = step;
         const request = { partition, floor: watermark, position, bucketsLow: low, bucketsHigh: high };
         this.#send(Opcode.transferList, encodeTransferListRequest(request), nowMs, (answer) =>
-          this.#onList(answer, low, high),
+          this.#onVersionList(answer, low, high),
         );
         return;
       }
@@ -158,15 +158,15 @@ export class PartitionFill {
           isPromises: this.#options.requests.hasFeature(this.#source, Feature.promises),
         };
         this.#send(Opcode.transferPage, encodeTransferPageRequest(request), nowMs, (answer) =>
-          this.#onPromises(answer, nowMs),
+          this.#onPaxosPromisesPage(answer, nowMs),
         );
         return;
       }
       case 'wait': {
-        const lacking = this.#missingOf(step.lacking);
+        const lacking = this.#filterMissingVersions(step.lacking);
         if (lacking.length === 0) this.#continueWith(step.then);
         // The source may have replaced it by a version that never arrives here, so compare again.
-        else if (++this.#polls > TRANSFER_POLLS_MAX) this.#restart();
+        else if (++this.#polls > TRANSFER_POLLS_MAX) this.#restartAtDigestComparison();
         else this.dueMs = nowMs + TRANSFER_WAIT_MS;
       }
     }
@@ -181,24 +181,24 @@ export class PartitionFill {
       // A node drops the partition before it enters an epoch that aborts the reconfiguration. It must not adopt a purge
       // watermark after that.
       if (answer !== undefined && droppedLsn() === this.#droppedLsn) done(answer);
-      else this.#fail(source, nowMs);
+      else this.#backOffFromSource(source, nowMs);
     });
-    if (!this.#isAwaitingReply) this.#fail(source, nowMs);
+    if (!this.#isAwaitingReply) this.#backOffFromSource(source, nowMs);
   }
 
   /** After a failed request, stops copying from this source replica for a while, so that another is tried. */
-  #fail(source: number, nowMs: number): void {
+  #backOffFromSource(source: number, nowMs: number): void {
     this.#failedMs.set(source, nowMs);
     this.#source = 0;
     this.dueMs = nowMs + TRANSFER_WAIT_MS / 4;
   }
 
-  #restart(): void {
+  #restartAtDigestComparison(): void {
     this.#step = { kind: 'compare' };
     this.#polls = 0;
   }
 
-  #onTable({ view, start, end }: PeerAnswer, nowMs: number): void {
+  #onDigestTable({ view, start, end }: PeerAnswer, nowMs: number): void {
     const { partitionVersions } = this.#options.store;
     const { partition } = this.plan;
     const theirs = decodeAuditTable(view, start, end, ANTI_ENTROPY_TABLE_WORDS);
@@ -209,7 +209,7 @@ export class PartitionFill {
       this.dueMs = nowMs + TRANSFER_WAIT_MS;
       return;
     }
-    const buckets = differingBuckets([partitionVersions.tableOf(partition, theirs.floor), theirs.table]);
+    const buckets = differingBuckets([partitionVersions.digestTableOf(partition, theirs.floor), theirs.table]);
     if (hasNoBucket(buckets)) this.#continueWith(undefined);
     else if (this.#nextPage !== undefined) this.#step = { kind: 'page' };
     else this.#step = { kind: 'list', ...buckets, position: 0 };
@@ -219,13 +219,13 @@ export class PartitionFill {
     const page = decodeTransferPage(bytes, view, start, end);
     if (!this.#ingest(bytes, view, page.recordsStart, end, nowMs)) return;
     this.#nextPage = page.next;
-    if (page.next === undefined) this.#restart();
+    if (page.next === undefined) this.#restartAtDigestComparison();
   }
 
-  #onList({ bytes, view, start, end }: PeerAnswer, low: number, high: number): void {
+  #onVersionList({ bytes, view, start, end }: PeerAnswer, low: number, high: number): void {
     const { versions, next } = decodeTransferList(bytes, view, start, end);
-    const then: Step | undefined = next === undefined ? undefined : { kind: 'list', low, high, position: next };
-    const lacking = this.#missingOf(versions);
+    const then: CopyPhase | undefined = next === undefined ? undefined : { kind: 'list', low, high, position: next };
+    const lacking = this.#filterMissingVersions(versions);
     if (lacking.length === 0) this.#continueWith(then);
     else this.#step = { kind: 'fetch', lacking, then };
   }
@@ -234,11 +234,11 @@ export class PartitionFill {
     { bytes, view, start, end }: PeerAnswer,
     lacking: readonly TransferVersion[],
     wanted: readonly TransferVersion[],
-    then: Step | undefined,
+    then: CopyPhase | undefined,
     nowMs: number,
   ): void {
     if (!this.#ingest(bytes, view, start, end, nowMs)) return;
-    const rest = [...this.#missingOf(wanted), ...lacking.slice(wanted.length)];
+    const rest = [...this.#filterMissingVersions(wanted), ...lacking.slice(wanted.length)];
     const came = end > start;
     if (rest.length === 0) this.#continueWith(then);
     else if (came) this.#step = { kind: 'fetch', lacking: rest, then };
@@ -246,11 +246,11 @@ export class PartitionFill {
   }
 
   /** Continues with `then`, the rest of the source's version list; without it, moves on to copying Paxos promises. */
-  #continueWith(then: Step | undefined): void {
-    this.#step = then ?? { kind: 'promises', place: firstPlace(this.plan) };
+  #continueWith(then: CopyPhase | undefined): void {
+    this.#step = then ?? { kind: 'promises', place: startCursorOf(this.plan) };
   }
 
-  #onPromises({ bytes, view, start, end }: PeerAnswer, nowMs: number): void {
+  #onPaxosPromisesPage({ bytes, view, start, end }: PeerAnswer, nowMs: number): void {
     const { recordsStart, next } = decodeTransferPage(bytes, view, start, end);
     if (!this.#ingest(bytes, view, recordsStart, end, nowMs)) return;
     if (next === undefined) this.#markSourceVerified(nowMs);
@@ -264,7 +264,7 @@ export class PartitionFill {
       this.verified.add(this.#source);
       this.#source = 0;
     } else this.dueMs = nowMs + TRANSFER_WAIT_MS;
-    this.#restart();
+    this.#restartAtDigestComparison();
   }
 
   /** Stores received records. False when there is no space; the request is then repeated later. */
@@ -278,7 +278,7 @@ export class PartitionFill {
   }
 
   /** Selects the key versions that this node still needs: it holds neither them nor anything that supersedes them. */
-  #missingOf(versions: readonly TransferVersion[]): TransferVersion[] {
+  #filterMissingVersions(versions: readonly TransferVersion[]): TransferVersion[] {
     const { partitionVersions } = this.#options.store;
     const { partition } = this.plan;
     const own = partitionVersions.ownVersionsOf(partition, versions);
@@ -286,7 +286,7 @@ export class PartitionFill {
   }
 }
 
-function firstPlace({ partition }: FillPlan): TransferPlace {
+function startCursorOf({ partition }: PartitionCopyPlan): TransferPlace {
   return { partition, position: 0, after: new Uint8Array(0) };
 }
 

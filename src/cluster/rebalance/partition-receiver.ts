@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert';
 import type { WireTopology } from '@memdb/protocol';
 import type { LamportClock } from '../../model/lamport-clock.js';
-import { TRANSFER_BYTES_PER_SECOND, TRANSFER_FILLS_MAX } from '../../model/limits.js';
+import { INCOMING_TRANSFERS_MAX, TRANSFER_BYTES_PER_SECOND } from '../../model/limits.js';
 import {
   lengthOf,
   paddedRecordBytes,
@@ -13,10 +13,10 @@ import {
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Store } from '../../storage/store.js';
 import { ByteBudget } from './byte-budget.js';
-import { FillLedger } from './fill-ledger.js';
+import { CopiedPartitionsLedger } from './fill-ledger.js';
 import type { OutgoingRequests } from './outgoing-requests.js';
 import { PartitionFill } from './partition-fill.js';
-import { type FillPlan, fillPlans } from './transfer-plan.js';
+import { type PartitionCopyPlan, planPartitionCopies } from './transfer-plan.js';
 
 export interface PartitionReceiverOptions {
   readonly self: number;
@@ -34,13 +34,13 @@ export interface PartitionReceiverOptions {
  * while their other replicas change. It works on several partitions at once, with one source each, at a limited rate.
  *
  * Invariants: a partition counts as full (completely copied), for one reconfiguration only, once this node has synced
- * the data of enough replicas (`FillPlan`). It must also have durably advanced its Lamport clock past every timestamp
+ * the data of enough replicas (`PartitionCopyPlan`). It must also have durably advanced its Lamport clock past every timestamp
  * that those replicas had seen: they may have purged tombstones up to there, so it must never stamp a write below that.
  */
 export class PartitionReceiver {
   readonly budget: ByteBudget = new ByteBudget(TRANSFER_BYTES_PER_SECOND);
   readonly #options: PartitionReceiverOptions;
-  readonly #ledger: FillLedger;
+  readonly #ledger: CopiedPartitionsLedger;
   readonly #bytes: Counter;
   /** Total bytes received by transfers at the time when the pending reconfiguration, or the last one, began. */
   #bytesBefore = 0;
@@ -59,7 +59,7 @@ export class PartitionReceiver {
   constructor(options: PartitionReceiverOptions, topology: WireTopology) {
     this.#options = options;
     this.#topology = topology;
-    this.#ledger = new FillLedger(options.store);
+    this.#ledger = new CopiedPartitionsLedger(options.store);
     const { telemetry } = options;
     this.#bytes = telemetry.counter(
       'transfer_bytes_total',
@@ -76,7 +76,7 @@ export class PartitionReceiver {
         return this.#fills.size - this.#full.size;
       },
     );
-    this.#begin(topology);
+    this.#planPartitionCopies(topology);
   }
 
   /** The epoch that began the pending reconfiguration; 0 if none is pending. */
@@ -104,24 +104,24 @@ export class PartitionReceiver {
   onEpoch(topology: WireTopology): void {
     this.#topology = topology;
     if ((topology.pending?.begun ?? 0) !== this.#begun) {
-      this.#begin(topology);
-      for (const { plan } of this.#fills.values()) this.#assertNoWatermark(plan);
+      this.#planPartitionCopies(topology);
+      for (const { plan } of this.#fills.values()) this.#assertNoPurgeWatermark(plan);
     } else for (const fill of this.#fills.values()) fill.onEpoch();
   }
 
   /** Starts copying queued partitions, sends the requests that are due, and logs the partitions that are complete. */
   step(nowMs: number): void {
     if (this.#topology.pending === undefined || this.#topology.pending.isPaused) return;
-    while (this.#active.size < TRANSFER_FILLS_MAX) {
+    while (this.#active.size < INCOMING_TRANSFERS_MAX) {
       const fill = this.#waiting.shift();
       if (fill === undefined) break;
       this.#active.add(fill);
     }
-    for (const fill of [...this.#active]) this.#advance(fill, nowMs);
-    this.#logFull();
+    for (const fill of [...this.#active]) this.#advancePartitionCopy(fill, nowMs);
+    this.#logCompletedPartitions();
   }
 
-  #begin(topology: WireTopology): void {
+  #planPartitionCopies(topology: WireTopology): void {
     const { self, store, requests } = this.#options;
     const { partitionVersions } = store;
     this.#begun = topology.pending?.begun ?? 0;
@@ -132,8 +132,8 @@ export class PartitionReceiver {
       onRecordsStored: (view: DataView, start: number, end: number) => this.#onRecordsStored(view, start, end),
     };
     this.#fills = new Map(
-      fillPlans(topology, self).map((plan) => {
-        return [plan.partition, new PartitionFill(plan, partitionVersions.keysOf(plan.partition) === 0, options)];
+      planPartitionCopies(topology, self).map((plan) => {
+        return [plan.partition, new PartitionFill(plan, partitionVersions.keyCountOf(plan.partition) === 0, options)];
       }),
     );
     this.#full = new Set(this.#ledger.read(this.#begun).filter((partition) => this.#fills.has(partition)));
@@ -142,14 +142,14 @@ export class PartitionReceiver {
   }
 
   /** Asserts that a newly gained partition has no purge watermark (docs/design/replication.md#purging-deletions). */
-  #assertNoWatermark({ partition, isReplica }: FillPlan): void {
+  #assertNoPurgeWatermark({ partition, isReplica }: PartitionCopyPlan): void {
     const { store, self } = this.#options;
     const isFormer = this.#topology.former.some((entry) => entry.partition === partition && entry.node === self);
     const { counter } = store.partitionVersions.watermarkOf(partition);
     assert(isReplica || isFormer || counter === 0, `partition ${partition} has a purge watermark before it is filled`);
   }
 
-  #advance(fill: PartitionFill, nowMs: number): void {
+  #advancePartitionCopy(fill: PartitionFill, nowMs: number): void {
     const { reachable, store } = this.#options;
     if (fill.hasEnoughSources || fill.isAwaitingReply || fill.dueMs > nowMs) return;
     if (!this.budget.allows(nowMs)) return;
@@ -162,12 +162,12 @@ export class PartitionReceiver {
   }
 
   /** Logs which partitions are completely copied. They are reported as complete only once that record is synced. */
-  #logFull(): void {
+  #logCompletedPartitions(): void {
     const { lamport, store } = this.#options;
     const taken = [...this.#active].filter((fill) => fill.hasEnoughSources);
     if (taken.length === 0 || this.#isWriting) return;
-    if (!lamport.leased) {
-      lamport.extend();
+    if (!lamport.canIssueTimestamp) {
+      lamport.extendLease();
       return;
     }
     const { partitions } = this.#topology;

@@ -4,7 +4,7 @@ import { RecordKind, recordBytes } from '../../model/record.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import { preferenceListOf } from '../epochs/epoch-roles.js';
 import { Handover, type HandoverOptions } from './handover.js';
-import { formerPartitions, isReplicaOf, leftoversBefore } from './transfer-plan.js';
+import { isReplicaOf, partitionsToDropBefore, partitionsToHandOver } from './transfer-plan.js';
 
 export interface PartitionReleaserOptions extends HandoverOptions {
   readonly self: number;
@@ -12,7 +12,7 @@ export interface PartitionReleaserOptions extends HandoverOptions {
 }
 
 /** Log space for the record that marks a partition as dropped. */
-const DROP_BYTES: number = recordBytes(32, 8);
+const DROP_RECORD_BYTES: number = recordBytes(32, 8);
 
 /**
  * Disposes of partitions that this node holds but does not own (docs/design/membership.md#former-replicas). A partition
@@ -50,7 +50,9 @@ export class PartitionReleaser {
   /** Partitions that this node used to own and has not yet handed over and durably dropped. */
   get holdings(): number[] {
     const { self } = this.#options;
-    const former = this.#topology.former.filter(({ partition, node }) => node === self && !this.#isClean(partition));
+    const former = this.#topology.former.filter(
+      ({ partition, node }) => node === self && !this.#holdsNothingOfPartition(partition),
+    );
     return former.map(({ partition }) => partition);
   }
 
@@ -59,7 +61,7 @@ export class PartitionReleaser {
     this.#topology = topology;
     const { owners, replicas } = topology;
     this.#handovers.clear();
-    for (const partition of formerPartitions(topology, this.#options.self)) {
+    for (const partition of partitionsToHandOver(topology, this.#options.self)) {
       this.#handovers.add(new Handover(partition, [...preferenceListOf(owners, replicas, partition)], this.#options));
     }
     this.#dropLeftovers(topology, filling);
@@ -69,7 +71,7 @@ export class PartitionReleaser {
    * Whether the node may switch to the topology `next`. False while it holds stale partition data that it might then
    * serve as a replica. In that case the data is being erased, and `onClean` is called when it is gone.
    */
-  isPrepared(next: WireTopology, filling: number, onClean: () => void): boolean {
+  prepareForEpoch(next: WireTopology, filling: number, onClean: () => void): boolean {
     this.#onClean = undefined;
     if (this.#dropLeftovers(next, filling) && !this.#regainsDroppingPartition(next)) return true;
     this.#onClean = onClean;
@@ -82,13 +84,16 @@ export class PartitionReleaser {
       if (handover.isAwaitingReply) continue;
       this.#handovers.delete(handover);
       const { partition, isDone } = handover;
-      if (!isDone || !(this.#isClean(partition) || (this.#mayDrop && this.#drop(partition))))
+      if (
+        !isDone ||
+        !(this.#holdsNothingOfPartition(partition) || (this.#mayDropAnotherPartition && this.#dropPartition(partition)))
+      )
         this.#handovers.add(handover);
     }
   }
 
   /** Whether another partition may be erased now: only a few at once, and none while a new epoch waits for them. */
-  get #mayDrop(): boolean {
+  get #mayDropAnotherPartition(): boolean {
     return this.#dropping.size < HANDOVERS_MAX && this.#onClean === undefined;
   }
 
@@ -99,28 +104,28 @@ export class PartitionReleaser {
 
   /** Starts to erase the partitions that were copied here for aborted reconfigurations. True if there are none. */
   #dropLeftovers(topology: WireTopology, filling: number): boolean {
-    const leftovers = leftoversBefore(topology, this.#options.self, filling);
-    const held = leftovers.filter((partition) => !this.#isClean(partition));
-    for (const partition of held) this.#drop(partition);
+    const leftovers = partitionsToDropBefore(topology, this.#options.self, filling);
+    const held = leftovers.filter((partition) => !this.#holdsNothingOfPartition(partition));
+    for (const partition of held) this.#dropPartition(partition);
     return held.length === 0;
   }
 
-  #isClean(partition: number): boolean {
+  #holdsNothingOfPartition(partition: number): boolean {
     const { partitionVersions } = this.#options.store;
     const { counter, cutoffMs } = partitionVersions.watermarkOf(partition);
     return (
-      partitionVersions.keysOf(partition) === 0 && counter === 0 && cutoffMs === 0 && !this.#dropping.has(partition)
+      partitionVersions.keyCountOf(partition) === 0 && counter === 0 && cutoffMs === 0 && !this.#dropping.has(partition)
     );
   }
 
   /** Starts to erase this node's data of a partition. Returns false if the log has no space to record that. */
-  #drop(partition: number): boolean {
+  #dropPartition(partition: number): boolean {
     const { store } = this.#options;
     if (this.#dropping.has(partition)) return true;
-    if (store.admission(DROP_BYTES, RecordKind.tombstone) !== 'ok') return false;
+    if (store.admission(DROP_RECORD_BYTES, RecordKind.tombstone) !== 'ok') return false;
     this.#dropping.add(partition);
     this.#dropped.value++;
-    store.drop(partition, () => {
+    store.dropPartition(partition, () => {
       store.syncNow(() => {
         this.#dropping.delete(partition);
         if (this.#dropping.size > 0) return;

@@ -2,7 +2,7 @@ import type { WireTopology } from '@memdb/protocol';
 import { isSameSet, nodeOf, preferenceListOf } from '../epochs/epoch-roles.js';
 
 /** Where this node, a future replica of a partition whose replica set is changing, must copy that partition from. */
-export interface FillPlan {
+export interface PartitionCopyPlan {
   readonly partition: number;
   /** The current replicas, except this node. */
   readonly sources: readonly number[];
@@ -17,10 +17,10 @@ export interface FillPlan {
 }
 
 /** The partitions that a node gains in the pending reconfiguration, or keeps while their other replicas change. */
-export function fillPlans(topology: WireTopology, self: number): FillPlan[] {
+export function planPartitionCopies(topology: WireTopology, self: number): PartitionCopyPlan[] {
   const { pending, owners, replicas, partitions } = topology;
   if (pending === undefined) return [];
-  const plans: FillPlan[] = [];
+  const plans: PartitionCopyPlan[] = [];
   for (let partition = 0; partition < partitions; partition++) {
     const now = preferenceListOf(owners, replicas, partition);
     const then = preferenceListOf(pending.owners, pending.replicas, partition);
@@ -36,7 +36,7 @@ export function fillPlans(topology: WireTopology, self: number): FillPlan[] {
 }
 
 /** Partitions that a node used to own and has to hand over, because it may hold a write that no other node has. */
-export function formerPartitions(topology: WireTopology, self: number): number[] {
+export function partitionsToHandOver(topology: WireTopology, self: number): number[] {
   const mine = topology.former.filter(
     ({ partition, node }) => node === self && !isReplicaOf(topology, self, partition),
   );
@@ -51,7 +51,7 @@ export function formerPartitions(topology: WireTopology, self: number): number[]
  * Partitions that the node still has to hand over are kept, because their tombstones are not purged. A removed node
  * never serves again, and keeps all its data for inspection.
  */
-export function leftoversBefore(topology: WireTopology, self: number, filling: number): number[] {
+export function partitionsToDropBefore(topology: WireTopology, self: number, filling: number): number[] {
   const { pending, owners, replicas, partitions } = topology;
   if (nodeOf(topology, self) === undefined) return [];
   const isFilled = pending !== undefined && pending.begun === filling;

@@ -43,7 +43,7 @@ export interface TransferSourceOptions {
   readonly timers: Timers;
 }
 
-interface Job {
+interface PartitionScanJob {
   readonly request: PeerRequest;
   /** The epoch in which the request arrived. The request is refused if the epoch changes during the scan. */
   readonly epoch: number;
@@ -59,7 +59,7 @@ interface Job {
   readonly versions: TransferVersion[];
 }
 
-const TWO_32 = 4294967296;
+const HASH_SPACE_END = 4294967296;
 const NO_BYTES = new Uint8Array(0);
 
 /**
@@ -71,7 +71,7 @@ const NO_BYTES = new Uint8Array(0);
 export class TransferSource {
   readonly #options: TransferSourceOptions;
   #topology: WireTopology;
-  readonly #jobs: Job[] = [];
+  readonly #jobs: PartitionScanJob[] = [];
   #timer: Timer | undefined;
   /** Number of answers that are being built or wait for a sync. */
   #openAnswers = 0;
@@ -118,7 +118,7 @@ export class TransferSource {
         records: new OutgoingBuffer(),
         versions: [],
       });
-      this.#timer ??= this.#options.timers.start(0, this.#run);
+      this.#timer ??= this.#options.timers.start(0, this.#runNextScanSlice);
     }
   }
 
@@ -128,26 +128,26 @@ export class TransferSource {
     return pending !== undefined && preferenceListOf(owners, replicas, partition).includes(this.#options.self);
   }
 
-  readonly #run = (): void => {
+  readonly #runNextScanSlice = (): void => {
     this.#timer = undefined;
     const job = this.#jobs.shift();
     if (job === undefined) return;
-    if (!this.#slice(job)) this.#jobs.push(job);
-    if (this.#jobs.length > 0) this.#timer = this.#options.timers.start(0, this.#run);
+    if (!this.#scanIndexSlice(job)) this.#jobs.push(job);
+    if (this.#jobs.length > 0) this.#timer = this.#options.timers.start(0, this.#runNextScanSlice);
   };
 
   /** Scans the next bounded part of the partition's index for a request. True once it is answered or refused. */
-  #slice(job: Job): boolean {
+  #scanIndexSlice(job: PartitionScanJob): boolean {
     const { store } = this.#options;
     const { partition, position, after } = job.place;
     const window = store.scanWindow;
     if (job.epoch !== this.#topology.epoch) return this.#refuse(job, 'wrong-epoch', 'the epoch has changed meanwhile');
     const isList = job.request.opcode === Opcode.transferList;
-    if (job.isPromises && !store.partitionVersions.hasSerial(partition)) return this.#finish(job, undefined);
+    if (job.isPromises && !store.partitionVersions.hasSerial(partition)) return this.#replyWhenSynced(job, undefined);
     window.collect(partition, position, after, NO_BYTES, undefined);
     // Only a page can resume between keys with the same hash; a list cannot.
     if (isList && window.truncated) return this.#refuse(job, 'unavailable', 'too many keys share a hash: take pages');
-    if (isList) return this.#list(job, window);
+    if (isList) return this.#collectVersions(job, window);
     for (let at = 0; at < window.count; at++) {
       const segment = window.segmentOf(at);
       const offset = window.offsetOf(at);
@@ -155,7 +155,8 @@ export class TransferSource {
       if (job.isPromises) appendPromise(job.records, segment, offset);
       else appendToRun(job.records, segment, offset, segment.sizeAt(offset));
       const isLast = job.records.end >= TRANSFER_PAGE_BYTES || (window.truncated && at === window.count - 1);
-      if (isLast) return this.#finish(job, placeOf(partition, window.positionOf(at), segment, offset));
+      if (isLast)
+        return this.#replyWhenSynced(job, cursorAfterRecord(partition, window.positionOf(at), segment, offset));
     }
     return this.#advanceTo(job, window.end);
   }
@@ -165,7 +166,7 @@ export class TransferSource {
    * verified, because the requester would never fetch a record whose damaged timestamp looks old. Yields to the event
    * loop after `TRANSFER_PAGE_BYTES`.
    */
-  #list(job: Job, window: ScanWindow): boolean {
+  #collectVersions(job: PartitionScanJob, window: ScanWindow): boolean {
     const { versions } = job;
     let read = 0;
     for (let at = 0; at < window.count; at++) {
@@ -189,15 +190,15 @@ export class TransferSource {
   }
 
   /** Moves the scan cursor to `position`. Sends the reply, and returns true, if the scan is done or long enough. */
-  #advanceTo(job: Job, position: number): boolean {
-    if (position === TWO_32) return this.#finish(job, undefined);
+  #advanceTo(job: PartitionScanJob, position: number): boolean {
+    if (position === HASH_SPACE_END) return this.#replyWhenSynced(job, undefined);
     job.place = { partition: job.place.partition, position, after: NO_BYTES };
     job.slices++;
     const isLong = job.versions.length >= TRANSFER_LIST_VERSIONS || job.slices === TRANSFER_LIST_SLICES;
-    return isLong && this.#finish(job, job.place);
+    return isLong && this.#replyWhenSynced(job, job.place);
   }
 
-  #finish(job: Job, next: TransferPlace | undefined): true {
+  #replyWhenSynced(job: PartitionScanJob, next: TransferPlace | undefined): true {
     const { store } = this.#options;
     const { request, versions, records } = job;
     const { partition } = job.place;
@@ -213,14 +214,19 @@ export class TransferSource {
     return true;
   }
 
-  #refuse({ request }: Job, code: 'unavailable' | 'wrong-epoch', message: string): true {
+  #refuse({ request }: PartitionScanJob, code: 'unavailable' | 'wrong-epoch', message: string): true {
     this.#openAnswers--;
     request.refuse(code, message);
     return true;
   }
 }
 
-function placeOf(partition: number, position: number, { bytes, view }: Segment, offset: number): TransferPlace {
+function cursorAfterRecord(
+  partition: number,
+  position: number,
+  { bytes, view }: Segment,
+  offset: number,
+): TransferPlace {
   const start = offset + RECORD_HEADER_BYTES;
   return { partition, position, after: bytes.slice(start, start + recordKeyLength(view, offset)) };
 }

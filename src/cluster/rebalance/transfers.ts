@@ -114,12 +114,12 @@ export class Transfers {
 
   /** Whether the node may switch to `next` now. If it must erase stale data first, `onPrepared` is called later. */
   isPrepared(next: WireTopology, onPrepared: () => void): boolean {
-    return this.#releaser.isPrepared(next, this.#receiver.begun, onPrepared);
+    return this.#releaser.prepareForEpoch(next, this.#receiver.begun, onPrepared);
   }
 
   onEpoch(topology: WireTopology): void {
     this.#topology = topology;
-    this.#requests.forget();
+    this.#requests.dropAllRequests();
     this.#reported.clear();
     this.#source.onEpoch(topology);
     this.#receiver.onEpoch(topology);
@@ -135,7 +135,7 @@ export class Transfers {
   /** Handles a peer's reply; false if it is not about transfers. Throws `ProtocolError` when it is malformed. */
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     if (!this.#requests.onReply(link, bytes, view, start, end)) return false;
-    this.#step();
+    this.#advanceTransfers();
     return true;
   }
 
@@ -156,11 +156,11 @@ export class Transfers {
 
   stop(): void {
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
-    this.#requests.forget();
+    this.#requests.dropAllRequests();
     this.#source.stop();
   }
 
-  #step(): void {
+  #advanceTransfers(): void {
     const { nowMs } = this.#options.turn;
     this.#receiver.step(nowMs);
     this.#releaser.step(nowMs);
@@ -169,13 +169,13 @@ export class Transfers {
   readonly #tick = (): void => {
     const { timers, turn } = this.#options;
     this.#requests.expire(turn.nowMs);
-    this.#step();
-    this.#reportHoldings(turn.nowMs);
+    this.#advanceTransfers();
+    this.#reportPendingHandovers(turn.nowMs);
     this.#timer = timers.start(TRANSFER_TICK_MS, this.#tick);
   };
 
   /** Reports the partitions still to be handed over to all members, whenever they change and at intervals. */
-  #reportHoldings(nowMs: number): void {
+  #reportPendingHandovers(nowMs: number): void {
     const { self, links } = this.#options;
     if (!this.#topology.former.some(({ node }) => node === self)) return;
     const { holdings } = this.#releaser;

@@ -47,7 +47,10 @@ function weightRefusal(weight: number): string | undefined {
 }
 
 /** Copies the topology, dropping from its list of former replicas those that have handed their partition over. */
-export function withoutReleased(topology: WireTopology, isReleased: (entry: WireFormerOwner) => boolean): WireTopology {
+export function withoutReleasedReplicas(
+  topology: WireTopology,
+  isReleased: (entry: WireFormerOwner) => boolean,
+): WireTopology {
   return { ...topology, former: topology.former.filter((entry) => !isReleased(entry)) };
 }
 
@@ -79,7 +82,7 @@ function proposeReconfiguration(
   const going = new Set(requests.flatMap((request) => (request.kind === 'remove' ? [request.node] : [])));
   // A node that was leaving and is now removed no longer hands anything over.
   const kept = before.filter((step) => step.kind !== 'leave' || !going.has(step.node));
-  const steps = [...kept, ...stepsOf(requests, joiners)];
+  const steps = [...kept, ...changesFromRequests(requests, joiners)];
   const begun: WireTopology = {
     ...topology,
     epoch: topology.epoch + 1,
@@ -97,7 +100,7 @@ function proposeReconfiguration(
   const table = placeNodes(next, { partitions: topology.partitions, replicationFactor }, { topology, replaced });
   const pending = { begun: begun.epoch, isPaused: false, changes: steps, ...table };
   const reconfigured = { ...begun, pending };
-  return movesNothing(topology, table) ? applyPending(reconfigured) : reconfigured;
+  return movesNothing(topology, table) ? applyPendingReconfiguration(reconfigured) : reconfigured;
 }
 
 /**
@@ -118,7 +121,7 @@ export function amendReconfiguration(
 
 /** The epoch that commits the pending reconfiguration. The caller has checked that every new replica is complete. */
 export function commitReconfiguration(topology: WireTopology): WireTopology {
-  return applyPending({ ...topology, epoch: topology.epoch + 1 });
+  return applyPendingReconfiguration({ ...topology, epoch: topology.epoch + 1 });
 }
 
 /** The epoch that restores the state before the pending reconfiguration. Joining nodes are removed for good. */
@@ -141,7 +144,7 @@ export function pauseReconfiguration(topology: WireTopology, isPaused: boolean):
 }
 
 /** The epoch that removes nodes which have left and handed over all their data. */
-export function retire(topology: WireTopology, numbers: readonly number[]): WireTopology {
+export function removeDepartedNodes(topology: WireTopology, numbers: readonly number[]): WireTopology {
   const gone = topology.nodes.filter(({ number, standing }) => standing === 'departing' && numbers.includes(number));
   return withoutNodes({ ...topology, epoch: topology.epoch + 1 }, gone);
 }
@@ -154,7 +157,7 @@ export function withSetting(topology: WireTopology, name: string, value: string 
   return { ...topology, epoch: topology.epoch + 1, settings };
 }
 
-function applyPending(topology: WireTopology): WireTopology {
+function applyPendingReconfiguration(topology: WireTopology): WireTopology {
   const { pending } = topology;
   if (pending === undefined) throw new RangeError('no change is pending');
   const { changes, owners, replicas } = pending;
@@ -173,7 +176,7 @@ function applyPending(topology: WireTopology): WireTopology {
     replicas,
     replicationFactor: replicationFactorOf(topology, changes),
     pending: undefined,
-    former: formerAfter(topology, owners, replicas),
+    former: formerReplicasAfter(topology, owners, replicas),
   };
   return withoutNodes({ ...next, settings: withCopiesNoted(topology, next) }, removed);
 }
@@ -189,7 +192,7 @@ function withoutNodes(topology: WireTopology, gone: readonly WireNode[]): WireTo
 }
 
 /** The (partition, node) pairs in which the node has lost the partition, once the placement `owners` is committed. */
-function formerAfter(topology: WireTopology, owners: Uint16Array, replicas: number): WireFormerOwner[] {
+function formerReplicasAfter(topology: WireTopology, owners: Uint16Array, replicas: number): WireFormerOwner[] {
   const owns = (partition: number, node: number): boolean =>
     preferenceListOf(owners, replicas, partition).includes(node);
   const former = topology.former.filter(({ partition, node }) => !owns(partition, node));
@@ -216,7 +219,7 @@ function joinersOf(topology: WireTopology, requests: readonly ReconfigurationReq
   });
 }
 
-function stepsOf(requests: readonly ReconfigurationRequest[], joiners: readonly WireNode[]): WireChange[] {
+function changesFromRequests(requests: readonly ReconfigurationRequest[], joiners: readonly WireNode[]): WireChange[] {
   const steps: WireChange[] = joiners.map(({ number }) => ({ kind: 'join', node: number }));
   const going = new Set<number>();
   for (const request of requests) {

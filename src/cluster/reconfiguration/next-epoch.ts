@@ -9,11 +9,11 @@ import {
   pauseReconfiguration,
   type ReconfigurationRequest,
   refusalOf,
-  retire,
+  removeDepartedNodes,
   withSetting,
 } from './epoch-transitions.js';
 import { newReplicasOf } from './progress-poll.js';
-import { withSiblings } from './whole-servers.js';
+import { expandToWholeServers } from './whole-servers.js';
 
 /** The inputs of `nextEpoch` beside the topology. */
 export interface NextEpochFacts {
@@ -49,7 +49,9 @@ export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTo
     if (isRequested('abort')) return abortReconfiguration(topology);
     if (isRequested('pause')) return pauseReconfiguration(topology, true);
     if (isRequested('resume')) return pauseReconfiguration(topology, false);
-    const kept = pending.changes.filter((step) => step.kind !== 'remove' || !isBack(topology, step.node, facts));
+    const kept = pending.changes.filter(
+      (step) => step.kind !== 'remove' || !isReachableAgain(topology, step.node, facts),
+    );
     if (kept.length < pending.changes.length) return amendReconfiguration(topology, kept, []);
     const amended = amendForRemovals(topology, requests, facts);
     if (amended !== undefined) return amended;
@@ -57,7 +59,7 @@ export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTo
   }
   const gone = topology.nodes.filter(({ number, standing }) => standing === 'departing' && facts.drained.has(number));
   if (gone.length > 0) {
-    return retire(
+    return removeDepartedNodes(
       topology,
       gone.map(({ number }) => number),
     );
@@ -65,7 +67,7 @@ export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTo
   const setting = requests.find((request) => request.kind === 'set');
   if (setting?.kind === 'set') return withSetting(topology, setting.name, setting.value);
   if (pending !== undefined) return undefined;
-  const next = beginFromRequests(topology, withoutUnpaired(requests.filter(isReconfiguration)), facts);
+  const next = beginFromRequests(topology, withoutUnpairedReplacements(requests.filter(isReconfiguration)), facts);
   return next === undefined || blockingNodes(topology, next, facts).length > 0 ? undefined : next;
 }
 
@@ -90,7 +92,7 @@ function blockingNodes(topology: WireTopology, next: WireTopology, { reachable }
 }
 
 /** Whether a node that is being removed as dead answers again. It then stays, with any data that only it holds. */
-function isBack(topology: WireTopology, node: number, { reachable }: NextEpochFacts): boolean {
+function isReachableAgain(topology: WireTopology, node: number, { reachable }: NextEpochFacts): boolean {
   return nodeOf(topology, node) !== undefined && reachable(node);
 }
 
@@ -104,10 +106,10 @@ function amendForRemovals(
   const removals = requests
     .filter(isReconfiguration)
     .filter((request) => request.kind === 'remove' && replicas.includes(request.node));
-  return tryCompose(
+  return tryBuildTopology(
     removals.filter((request) => refusalOf(topology, request) === undefined),
     (valid) =>
-      amendReconfiguration(topology, topology.pending?.changes ?? [], withSiblings(topology, valid, reachable)),
+      amendReconfiguration(topology, topology.pending?.changes ?? [], expandToWholeServers(topology, valid, reachable)),
   );
 }
 
@@ -116,7 +118,7 @@ export function isReconfiguration(request: WireRequest): request is Reconfigurat
 }
 
 /** Leaves out `replace` requests that have no matching `join` yet: both must be part of one reconfiguration. */
-function withoutUnpaired(requests: readonly ReconfigurationRequest[]): ReconfigurationRequest[] {
+function withoutUnpairedReplacements(requests: readonly ReconfigurationRequest[]): ReconfigurationRequest[] {
   let joins = requests.filter(({ kind }) => kind === 'join').length;
   return requests.filter(({ kind }) => kind !== 'replace' || joins-- > 0);
 }
@@ -129,23 +131,30 @@ function beginFromRequests(
 ): WireTopology | undefined {
   const valid = requests.filter((request) => refusalOf(topology, request) === undefined);
   const begin = (chosen: readonly ReconfigurationRequest[]): WireTopology =>
-    beginReconfiguration(topology, withSiblings(topology, chosen, reachable));
+    beginReconfiguration(topology, expandToWholeServers(topology, chosen, reachable));
   return (
-    tryCompose(valid, begin) ??
+    tryBuildTopology(valid, begin) ??
     // If both nodes of a two-node cluster ask to leave, only the first may.
-    tryCompose(withoutUnpaired(compatibleRequests(valid, begin)), begin)
+    tryBuildTopology(withoutUnpairedReplacements(compatibleRequests(valid, begin)), begin)
   );
 }
 
-type Compose = (requests: readonly ReconfigurationRequest[]) => WireTopology;
+type TopologyFromRequests = (requests: readonly ReconfigurationRequest[]) => WireTopology;
 
-function compatibleRequests(requests: readonly ReconfigurationRequest[], compose: Compose): ReconfigurationRequest[] {
+function compatibleRequests(
+  requests: readonly ReconfigurationRequest[],
+  compose: TopologyFromRequests,
+): ReconfigurationRequest[] {
   const chosen: ReconfigurationRequest[] = [];
-  for (const request of requests) if (tryCompose([...chosen, request], compose) !== undefined) chosen.push(request);
+  for (const request of requests)
+    if (tryBuildTopology([...chosen, request], compose) !== undefined) chosen.push(request);
   return chosen;
 }
 
-function tryCompose(requests: readonly ReconfigurationRequest[], compose: Compose): WireTopology | undefined {
+function tryBuildTopology(
+  requests: readonly ReconfigurationRequest[],
+  compose: TopologyFromRequests,
+): WireTopology | undefined {
   if (requests.length === 0) return undefined;
   try {
     return compose(requests);

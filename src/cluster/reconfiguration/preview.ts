@@ -7,10 +7,10 @@ import {
   replicationFactorOf,
 } from './epoch-transitions.js';
 import { isReconfiguration } from './next-epoch.js';
-import { withSiblings } from './whole-servers.js';
+import { expandToWholeServers } from './whole-servers.js';
 
 /** Most partitions that a preview lists by number; the rest are only counted. */
-const LISTED_MAX = 16;
+const LISTED_PARTITIONS_MAX = 16;
 
 export interface PreviewFacts {
   /** Estimated bytes of one replica of a partition. */
@@ -55,7 +55,9 @@ export function previewReconfiguration(
 ): ReconfigurationPreview {
   const waits = topology.pending !== undefined && isReconfiguration(request);
   const before = waits ? commitReconfiguration(topology) : topology;
-  const after = isReconfiguration(request) ? reconfigured(before, request, facts) : pendingOf(before, request);
+  const after = isReconfiguration(request)
+    ? topologyAfterRequest(before, request, facts)
+    : topologyForControlRequest(before, request);
   const { pending } = after;
   const next = pending ?? after;
   const rows = Array.from({ length: before.partitions }, (_, partition) => ({
@@ -76,17 +78,17 @@ export function previewReconfiguration(
     nodes: nodes.filter(({ partitionsBefore, partitionsAfter }) => partitionsBefore + partitionsAfter > 0),
     replicas: next.replicas,
     replicationFactor: replicationFactorOf(after, pending?.changes ?? []),
-    withoutQuorum: { count: without.length, partitions: without.slice(0, LISTED_MAX) },
+    withoutQuorum: { count: without.length, partitions: without.slice(0, LISTED_PARTITIONS_MAX) },
   };
 }
 
 /** The topology with the reconfiguration pending, or committed if nothing has to move. */
-function reconfigured(
+function topologyAfterRequest(
   topology: WireTopology,
   request: ReconfigurationRequest,
   { freshUuid, reachable }: PreviewFacts,
 ): WireTopology {
-  const requests = withSiblings(topology, [request], reachable);
+  const requests = expandToWholeServers(topology, [request], reachable);
   if (request.kind !== 'replace') return beginReconfiguration(topology, requests);
   const { address = '', http = '', zone = '', host = '', weight = 1 } = nodeOf(topology, request.node) ?? {};
   const record = { uuid: freshUuid, address, http, zone, host, weight };
@@ -94,18 +96,18 @@ function reconfigured(
 }
 
 /** The topology to preview for set, pause, resume or abort: the current one. The last three need a pending change. */
-function pendingOf(topology: WireTopology, request: WireRequest): WireTopology {
+function topologyForControlRequest(topology: WireTopology, request: WireRequest): WireTopology {
   if (request.kind !== 'set' && topology.pending === undefined) throw new RangeError('no change is pending');
   return topology;
 }
 
-interface Row {
+interface PartitionBeforeAndAfter {
   readonly now: readonly number[];
   readonly next: readonly number[];
   readonly bytes: number;
 }
 
-function previewOfNode({ number, address }: WireNode, rows: readonly Row[]): PreviewOfNode {
+function previewOfNode({ number, address }: WireNode, rows: readonly PartitionBeforeAndAfter[]): PreviewOfNode {
   const taken = rows.filter(({ now, next }) => next.includes(number) && !now.includes(number));
   return {
     node: number,

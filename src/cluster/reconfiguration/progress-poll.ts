@@ -37,8 +37,11 @@ export class ProgressPoll {
   }
 
   /** Polls the nodes that have not yet reported that they are done. Limits its own rate. */
-  step(topology: WireTopology, nowMs: number): void {
-    const open = [...newReplicasOf(topology).filter((node) => !this.#isFilled(node)), ...this.#notDrained(topology)];
+  pollIfDue(topology: WireTopology, nowMs: number): void {
+    const open = [
+      ...newReplicasOf(topology).filter((node) => !this.#hasCopiedAllPartitions(node)),
+      ...this.#nodesStillHandingOver(topology),
+    ];
     if (nowMs - this.#polledMs < Math.max(POLL_INTERVAL_MS, open.length * POLL_MS_PER_NODE)) return;
     this.#polledMs = nowMs;
     for (const node of open) {
@@ -49,21 +52,21 @@ export class ProgressPoll {
 
   /** Whether every new replica has reported that it holds all its partitions. */
   isComplete(topology: WireTopology): boolean {
-    return newReplicasOf(topology).every((node) => this.#isFilled(node));
+    return newReplicasOf(topology).every((node) => this.#hasCopiedAllPartitions(node));
   }
 
   /** Departing nodes that have reported that they have handed over all their data. */
-  drained(topology: WireTopology): Set<number> {
-    return new Set(departingOf(topology).filter((node) => this.#progress.get(node)?.isDrained === true));
+  drainedNodes(topology: WireTopology): Set<number> {
+    return new Set(departingNodesOf(topology).filter((node) => this.#progress.get(node)?.isDrained === true));
   }
 
-  #isFilled(node: number): boolean {
+  #hasCopiedAllPartitions(node: number): boolean {
     const progress = this.#progress.get(node);
     return progress !== undefined && progress.filled >= progress.partitions;
   }
 
-  #notDrained(topology: WireTopology): number[] {
-    return departingOf(topology).filter((node) => this.#progress.get(node)?.isDrained !== true);
+  #nodesStillHandingOver(topology: WireTopology): number[] {
+    return departingNodesOf(topology).filter((node) => this.#progress.get(node)?.isDrained !== true);
   }
 }
 
@@ -72,6 +75,6 @@ export function newReplicasOf({ pending }: WireTopology): number[] {
   return pending === undefined ? [] : [...new Set(pending.owners)];
 }
 
-export function departingOf({ nodes }: WireTopology): number[] {
+export function departingNodesOf({ nodes }: WireTopology): number[] {
   return nodes.filter(({ standing }) => standing === 'departing').map(({ number }) => number);
 }

@@ -17,7 +17,7 @@ import {
 } from '@memdb/protocol';
 import { formatOfFeatures } from '@memdb/protocol/internal';
 import { blockingNodesText } from '../../model/away-text.js';
-import { placeRefusal } from '../../model/place-name.js';
+import { zoneOrHostNameError } from '../../model/place-name.js';
 import type { Random } from '../../ports/random.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { Timer, Timers } from '../../ports/timers.js';
@@ -26,18 +26,18 @@ import { votersOf } from '../epochs/epoch-roles.js';
 import type { Epochs } from '../epochs/epochs.js';
 import { commonFormat, formatRefusal } from '../epochs/formats.js';
 import type { PeerLink } from '../links/peer-link.js';
-import { refusalOf, withoutReleased } from './epoch-transitions.js';
+import { refusalOf, withoutReleasedReplicas } from './epoch-transitions.js';
 import { isReconfiguration, nextEpoch } from './next-epoch.js';
-import { departingOf, newReplicasOf, ProgressPoll } from './progress-poll.js';
-import { controlsPending, type QueuedRequest, RequestQueue } from './request-queue.js';
-import { lacksSiblings, olderMemberRefusal } from './whole-servers.js';
+import { departingNodesOf, newReplicasOf, ProgressPoll } from './progress-poll.js';
+import { isPauseResumeOrAbort, type QueuedRequest, RequestQueue } from './request-queue.js';
+import { awaitsOtherProcessesOfServer, multiProcessJoinRefusal } from './whole-servers.js';
 
 /** Interval of the timer that forwards requests, polls progress and proposes epochs. It does not run while idle. */
 const STEP_MS = 100;
 /** Reconfiguration requests are batched for this long, so that nodes that start together join together. */
-const COLLECT_MS = 250;
+const REQUEST_BATCH_MS = 250;
 /** How long a join request waits for those of its server's other processes, before the process joins without them. */
-const SIBLINGS_MS = 30_000;
+const SIBLING_JOIN_WAIT_MS = 30_000;
 /** Interval at which queued requests are forwarded again to the driver (the voter that proposes epochs). */
 const FORWARD_INTERVAL_MS = 500;
 /**
@@ -47,9 +47,9 @@ const FORWARD_INTERVAL_MS = 500;
 const TAKEOVER_INTERVAL_MS = 5000;
 const TAKEOVER_DURATION_MS = 1500;
 /** When a dead node returns, the removal of other dead nodes waits this long: an operator restarts them one by one. */
-const RETURN_MS = 10_000;
+const REMOVAL_GRACE_MS = 10_000;
 /** A voter re-proposes a value that it accepted if no decision arrives within this time. Decisions are sent at once. */
-const UNDECIDED_MS = 3000;
+const REPROPOSE_AFTER_MS = 3000;
 
 export interface ReconfigurerOptions {
   readonly self: number;
@@ -133,8 +133,8 @@ export class Reconfigurer {
   submit(request: WireRequest, isForwarded: boolean): string | undefined {
     const { current } = this.#options.epochs;
     if (isTakenUp(current, request)) {
-      if (controlsPending(request))
-        return this.#withdraws(request, isForwarded) ? undefined : this.#noEffectRefusal(request);
+      if (isPauseResumeOrAbort(request))
+        return this.#withdrawQueuedOnAbort(request, isForwarded) ? undefined : this.#noEffectRefusal(request);
       // The operator asks for the current state, which cancels an older queued request to change it.
       if (!isForwarded) this.#queue.remove(request);
       return undefined;
@@ -144,7 +144,7 @@ export class Reconfigurer {
     if (!this.#queue.add(current, request, isForwarded, this.#options.turn.nowMs)) {
       return 'too many reconfiguration requests are queued; try again later';
     }
-    this.#wake();
+    this.#ensureTimerRunning();
     return undefined;
   }
 
@@ -156,22 +156,22 @@ export class Reconfigurer {
   /** Called when this node accepts a Paxos value for the next epoch, so that it can re-propose it if undecided. */
   onAccepted(): void {
     this.#acceptedMs = this.#options.turn.nowMs;
-    this.#wake();
+    this.#ensureTimerRunning();
   }
 
   /** Called when a member becomes reachable. If all nodes now support a newer format version, starts the upgrade. */
   onReachable(): void {
-    if (this.#mayRaiseFormat()) this.#wake();
+    if (this.#canUpgradeFormatVersion()) this.#ensureTimerRunning();
   }
 
   /** Called when a new epoch comes into force. */
   onEpoch(): void {
     const { current } = this.#options.epochs;
     this.#poll.onEpoch(current.epoch);
-    this.#sweep(current, this.#options.turn.nowMs);
+    this.#dropObsoleteRequests(current, this.#options.turn.nowMs);
     this.#forwardedMs = Number.NEGATIVE_INFINITY;
-    this.#scheduleTakeover();
-    this.#wake();
+    this.#scheduleBackupProposing();
+    this.#ensureTimerRunning();
   }
 
   /** Handles a peer's reply; false if it is not about reconfiguration. Throws `ProtocolError` when it is malformed. */
@@ -196,10 +196,10 @@ export class Reconfigurer {
     const { epochs, settingRefusal, reachable, addressOf } = this.#options;
     const { current } = epochs;
     if (request.kind === 'set') return settingRefusal(request.name, request.value);
-    if (controlsPending(request)) return current.pending === undefined ? 'no change is pending' : undefined;
+    if (isPauseResumeOrAbort(request)) return current.pending === undefined ? 'no change is pending' : undefined;
     const refusal = isReconfiguration(request) ? refusalOf(current, request) : undefined;
     if (refusal !== undefined || isForwarded) return refusal;
-    if (request.kind === 'move') return placeRefusal(current, request.zone, request.host);
+    if (request.kind === 'move') return zoneOrHostNameError(current, request.zone, request.host);
     if (targetsDeadNode(request) && reachable(request.node)) {
       return `node ${request.node} is alive: it can leave, and hand over what it has; only a dead node is removed or replaced`;
     }
@@ -207,7 +207,7 @@ export class Reconfigurer {
     const { address } = request.record;
     const other = current.nodes.find((node) => addressOf(node) === address && reachable(node.number));
     return other === undefined
-      ? olderMemberRefusal(request.record.uuid, this.#options.links)
+      ? multiProcessJoinRefusal(request.record.uuid, this.#options.links)
       : `node ${other.number} answers at ${address} already; give each node its own`;
   }
 
@@ -215,17 +215,17 @@ export class Reconfigurer {
    * Handles an operator's abort while no reconfiguration is pending: drops the queued requests except joins, and
    * returns whether there were any. An abort that another node forwarded is stale, and is ignored.
    */
-  #withdraws({ kind }: WireRequest, isForwarded: boolean): boolean {
+  #withdrawQueuedOnAbort({ kind }: WireRequest, isForwarded: boolean): boolean {
     if (kind !== 'abort' || isForwarded) return false;
-    const count = this.#queue.withdraw();
+    const count = this.#queue.dropAllExceptJoins();
     if (count > 0) this.#options.telemetry.log('info', 'changes-withdrawn', { count });
     return count > 0;
   }
 
   /** Drops obsolete requests, including those to remove or replace a dead node that has come back. */
-  #sweep(topology: WireTopology, nowMs: number): void {
-    this.#queue.sweep(topology, nowMs);
-    this.#watchReturns(topology, nowMs);
+  #dropObsoleteRequests(topology: WireTopology, nowMs: number): void {
+    this.#queue.dropObsoleteRequests(topology, nowMs);
+    this.#trackReturningNodes(topology, nowMs);
     for (const { request } of this.#queue.all) {
       if (!targetsDeadNode(request) || !this.#options.reachable(request.node)) continue;
       this.#queue.remove(request);
@@ -235,7 +235,7 @@ export class Reconfigurer {
     }
   }
 
-  #watchReturns({ nodes }: WireTopology, nowMs: number): void {
+  #trackReturningNodes({ nodes }: WireTopology, nowMs: number): void {
     if (this.#queue.size === 0) this.#unreachable.clear();
     else {
       for (const { number } of nodes) {
@@ -246,8 +246,8 @@ export class Reconfigurer {
   }
 
   /** The queued requests that may be proposed now. Removals of dead nodes wait if another dead node just came back. */
-  #due(nowMs: number): QueuedRequest[] {
-    const areReturning = nowMs - this.#returnedMs < RETURN_MS;
+  #requestsReadyToPropose(nowMs: number): QueuedRequest[] {
+    const areReturning = nowMs - this.#returnedMs < REMOVAL_GRACE_MS;
     return this.#queue.all.filter(({ request }) => !areReturning || !targetsDeadNode(request));
   }
 
@@ -260,38 +260,38 @@ export class Reconfigurer {
     return request.kind === 'pause' ? 'the change is paused already' : 'the change is not paused';
   }
 
-  #wake(): void {
+  #ensureTimerRunning(): void {
     if (this.#stopped || this.#timer !== undefined) return;
-    this.#timer = this.#options.timers.start(STEP_MS, this.#step);
+    this.#timer = this.#options.timers.start(STEP_MS, this.#advanceReconfiguration);
   }
 
-  readonly #step = (): void => {
+  readonly #advanceReconfiguration = (): void => {
     this.#timer = undefined;
     const { self, epochs, turn } = this.#options;
     const { current } = epochs;
     const { nowMs } = turn;
-    this.#sweep(current, nowMs);
+    this.#dropObsoleteRequests(current, nowMs);
     if (this.#options.isSurplus && this.#queue.size === 0) this.submit({ kind: 'leave', node: self }, false);
     if (this.#isIdle(current)) {
-      this.#scheduleTakeover();
+      this.#scheduleBackupProposing();
       return;
     }
-    this.#wake();
-    const driver = this.#driver(current);
-    if (driver !== self) this.#forwardToDriver(driver, nowMs);
+    this.#ensureTimerRunning();
+    const driver = this.#preferredProposer(current);
+    if (driver !== self) this.#forwardRequestsToProposer(driver, nowMs);
     if (!epochs.isVoter || epochs.proposing !== 0) return;
-    if (driver !== self && !this.#isTakingOver(nowMs)) return;
-    this.#poll.step(current, nowMs);
-    this.#propose(nowMs);
+    if (driver !== self && !this.#isActingAsBackupProposer(nowMs)) return;
+    this.#poll.pollIfDue(current, nowMs);
+    this.#proposeNextEpoch(nowMs);
   };
 
   #isIdle(topology: WireTopology): boolean {
     const isMoving = topology.pending !== undefined && !topology.pending.isPaused;
-    const isAtRest = !isMoving && departingOf(topology).length === 0 && !this.#options.epochs.isUndecided;
-    return isAtRest && this.#queue.size === 0 && !this.#mayRaiseFormat();
+    const isAtRest = !isMoving && departingNodesOf(topology).length === 0 && !this.#options.epochs.hasUndecidedValue;
+    return isAtRest && this.#queue.size === 0 && !this.#canUpgradeFormatVersion();
   }
 
-  #mayRaiseFormat(): boolean {
+  #canUpgradeFormatVersion(): boolean {
     const { epochs, format } = this.#options;
     const current = formatOf(epochs.current);
     return format > current && this.#commonFormat() > current;
@@ -308,60 +308,64 @@ export class Reconfigurer {
   }
 
   /** The reachable voter with the lowest number; 0 if there is none. */
-  #driver(topology: WireTopology): number {
+  #preferredProposer(topology: WireTopology): number {
     const { reachable } = this.#options;
     return votersOf(topology).find((voter) => reachable(voter)) ?? 0;
   }
 
-  #forwardToDriver(driver: number, nowMs: number): void {
+  #forwardRequestsToProposer(driver: number, nowMs: number): void {
     if (driver === 0 || nowMs - this.#forwardedMs < FORWARD_INTERVAL_MS) return;
     this.#forwardedMs = nowMs;
     const link = this.#options.links[driver];
-    for (const { request } of this.#due(nowMs)) link?.send(Opcode.epochChange, encodeRequest(request));
+    for (const { request } of this.#requestsReadyToPropose(nowMs))
+      link?.send(Opcode.epochChange, encodeRequest(request));
   }
 
-  #isTakingOver(nowMs: number): boolean {
+  #isActingAsBackupProposer(nowMs: number): boolean {
     if (nowMs < this.#takeoverAtMs) return false;
     if (nowMs > this.#takeoverAtMs + TAKEOVER_DURATION_MS) {
-      this.#scheduleTakeover();
+      this.#scheduleBackupProposing();
       return false;
     }
     return true;
   }
 
-  #scheduleTakeover(): void {
+  #scheduleBackupProposing(): void {
     const { epochs, random, turn } = this.#options;
     const everyMs = TAKEOVER_INTERVAL_MS * votersOf(epochs.current).length;
     this.#takeoverAtMs = turn.nowMs + everyMs * (0.5 + random.uint32() / 2 ** 32);
   }
 
   /** Computes the next epoch from the current requests and progress; undefined if there is nothing to change. */
-  readonly #compose = (): WireTopology | undefined => {
+  readonly #computeNextTopology = (): WireTopology | undefined => {
     const { epochs, isDiskless, isReleased, reachable, turn } = this.#options;
     const { current } = epochs;
     const { nowMs } = turn;
-    this.#sweep(current, nowMs);
+    this.#dropObsoleteRequests(current, nowMs);
     const { waiting } = this;
-    const due = this.#due(nowMs).filter(
-      ({ request, sinceMs }) => nowMs - sinceMs >= SIBLINGS_MS || !lacksSiblings(current, request, waiting, reachable),
+    const due = this.#requestsReadyToPropose(nowMs).filter(
+      ({ request, sinceMs }) =>
+        nowMs - sinceMs >= SIBLING_JOIN_WAIT_MS || !awaitsOtherProcessesOfServer(current, request, waiting, reachable),
     );
-    const isReady = due.some(({ request, sinceMs }) => !isReconfiguration(request) || nowMs - sinceMs >= COLLECT_MS);
-    return nextEpoch(withoutReleased(current, isReleased), {
+    const isReady = due.some(
+      ({ request, sinceMs }) => !isReconfiguration(request) || nowMs - sinceMs >= REQUEST_BATCH_MS,
+    );
+    return nextEpoch(withoutReleasedReplicas(current, isReleased), {
       // Recent requests go into the same epoch as those that have waited long enough.
       requests: isReady ? due.map(({ request }) => request) : [],
       isComplete: current.pending !== undefined && this.#poll.isComplete(current),
-      drained: this.#poll.drained(current),
+      drained: this.#poll.drainedNodes(current),
       reachable,
       isDiskless,
       format: this.#commonFormat(),
     });
   };
 
-  #propose(nowMs: number): void {
+  #proposeNextEpoch(nowMs: number): void {
     const { epochs, telemetry } = this.#options;
-    const next = this.#compose();
+    const next = this.#computeNextTopology();
     if (next === undefined) {
-      if (nowMs - this.#acceptedMs >= UNDECIDED_MS) epochs.proposeAccepted();
+      if (nowMs - this.#acceptedMs >= REPROPOSE_AFTER_MS) epochs.proposeAccepted();
       return;
     }
     telemetry.log('info', 'epoch-proposed', {
@@ -370,7 +374,7 @@ export class Reconfigurer {
       pending: next.pending !== undefined,
       owners: newReplicasOf(next).length,
     });
-    epochs.propose(next, this.#compose);
+    epochs.propose(next, this.#computeNextTopology);
   }
 }
 

@@ -4,13 +4,13 @@ import { formatOf, isTakenUp, type WireRequest, type WireTopology } from '@memdb
 export const QUEUED_REQUESTS_MAX = 256;
 
 /** Lifetime of a join request. A joining node repeats it every second; one that stops is gone and must not join. */
-const JOIN_KEPT_MS = 5000;
+const JOIN_REQUEST_TTL_MS = 5000;
 /** Lifetime of a forwarded request. The other node repeats it twice a second while it is wanted. */
-const FORWARDED_KEPT_MS = 5000;
+const FORWARDED_REQUEST_TTL_MS = 5000;
 /** Lifetime of a queued set, pause, resume or abort request. Short, since applying it late might undo a newer one. */
-const IMMEDIATE_KEPT_MS = 15_000;
+const CONTROL_REQUEST_TTL_MS = 15_000;
 /** Lifetime of an operator's queued request, counted from its arrival or from the end of a pending reconfiguration. */
-const OPERATOR_KEPT_MS = 600_000;
+const OPERATOR_REQUEST_TTL_MS = 600_000;
 
 export interface QueuedRequest {
   readonly request: WireRequest;
@@ -47,11 +47,11 @@ export class RequestQueue {
 
   /** Queues a request; false when the queue is full. `isForwarded`: forwarded by a node that keeps it too. */
   add(topology: WireTopology, request: WireRequest, isForwarded: boolean, nowMs: number): boolean {
-    const subject = subjectOf(request);
+    const subject = deduplicationKeyOf(request);
     const known = this.#requests.get(subject);
     if (known === undefined && this.#requests.size >= QUEUED_REQUESTS_MAX) return false;
     const isFromOperator = !isForwarded && isOperatorReconfiguration(request);
-    const untilMs = nowMs + keptMs(request, isForwarded);
+    const untilMs = nowMs + requestTtlMs(request, isForwarded);
     const isSame = known?.request.kind === request.kind;
     this.#requests.set(subject, {
       request,
@@ -65,38 +65,38 @@ export class RequestQueue {
   }
 
   remove(request: WireRequest): void {
-    this.#requests.delete(subjectOf(request));
+    this.#requests.delete(deduplicationKeyOf(request));
   }
 
   /** Drops all requests except joins, and returns how many it dropped. */
-  withdraw(): number {
+  dropAllExceptJoins(): number {
     const before = this.#requests.size;
     for (const [subject, { request }] of this.#requests) if (request.kind !== 'join') this.#requests.delete(subject);
     return before - this.#requests.size;
   }
 
   /** Drops the queued requests that are already applied to the topology, are obsolete, or have expired. */
-  sweep(topology: WireTopology, nowMs: number): void {
+  dropObsoleteRequests(topology: WireTopology, nowMs: number): void {
     if (topology.pending !== undefined) this.#pendingMs = nowMs;
     for (const [subject, { request, untilMs, begun, format, isFromOperator }] of this.#requests) {
       // The joining node may lack the new format. If it supports it, it repeats its request.
       const isStale = request.kind === 'join' && format !== formatOf(topology);
-      const isOver = controlsPending(request)
+      const isOver = isPauseResumeOrAbort(request)
         ? begun !== (topology.pending?.begun ?? 0)
         : isNodeGone(topology, request);
-      const keptUntilMs = isFromOperator ? Math.max(untilMs, this.#pendingMs + OPERATOR_KEPT_MS) : untilMs;
+      const keptUntilMs = isFromOperator ? Math.max(untilMs, this.#pendingMs + OPERATOR_REQUEST_TTL_MS) : untilMs;
       if (isOver || isStale || nowMs > keptUntilMs || isTakenUp(topology, request)) this.#requests.delete(subject);
     }
   }
 }
 
-export function controlsPending({ kind }: WireRequest): boolean {
+export function isPauseResumeOrAbort({ kind }: WireRequest): boolean {
   return kind === 'pause' || kind === 'resume' || kind === 'abort';
 }
 
 /** Whether this is an operator's request to change replicas, which has to wait for the pending reconfiguration. */
 function isOperatorReconfiguration(request: WireRequest): boolean {
-  return request.kind !== 'join' && request.kind !== 'set' && !controlsPending(request);
+  return request.kind !== 'join' && request.kind !== 'set' && !isPauseResumeOrAbort(request);
 }
 
 /** Whether the request names a node that is no longer in the topology. */
@@ -104,13 +104,13 @@ function isNodeGone({ nodes }: WireTopology, request: WireRequest): boolean {
   return 'node' in request && nodes.every(({ number }) => number !== request.node);
 }
 
-function keptMs(request: WireRequest, isForwarded: boolean): number {
-  if (request.kind === 'join') return JOIN_KEPT_MS;
-  if (isForwarded) return FORWARDED_KEPT_MS;
-  return isOperatorReconfiguration(request) ? OPERATOR_KEPT_MS : IMMEDIATE_KEPT_MS;
+function requestTtlMs(request: WireRequest, isForwarded: boolean): number {
+  if (request.kind === 'join') return JOIN_REQUEST_TTL_MS;
+  if (isForwarded) return FORWARDED_REQUEST_TTL_MS;
+  return isOperatorReconfiguration(request) ? OPERATOR_REQUEST_TTL_MS : CONTROL_REQUEST_TTL_MS;
 }
 
-function subjectOf(request: WireRequest): string {
+function deduplicationKeyOf(request: WireRequest): string {
   switch (request.kind) {
     case 'join':
       return `join ${request.record.uuid}`;

@@ -9,7 +9,7 @@ import type { ReconfigurationRequest } from './epoch-transitions.js';
  * Adds the requests that are implied for the other nodes of a server. When its first node leaves, all leave. When any
  * of its nodes is removed or replaced and the others are unreachable too, all are removed.
  */
-export function withSiblings(
+export function expandToWholeServers(
   topology: WireTopology,
   requests: readonly ReconfigurationRequest[],
   reachable: (node: number) => boolean,
@@ -33,7 +33,7 @@ export function withSiblings(
  * Whether a join request must wait because other processes of the same server have not asked to join yet. They must
  * join together, or the first would be given the server's whole share of the data, which may not fit into its memory.
  */
-export function lacksSiblings(
+export function awaitsOtherProcessesOfServer(
   topology: WireTopology,
   request: WireRequest,
   queued: readonly WireRequest[],
@@ -47,7 +47,7 @@ export function lacksSiblings(
 }
 
 /** An error message if a multi-process server asks to join while a member's release is too old to support those. */
-export function olderMemberRefusal(uuid: string, links: readonly (PeerLink | undefined)[]): string | undefined {
+export function multiProcessJoinRefusal(uuid: string, links: readonly (PeerLink | undefined)[]): string | undefined {
   if (processesOf(uuid) === 1) return undefined;
   const older = links.find((link) => link?.isUp === true && (link.features & Feature.servers) === 0);
   if (older === undefined) return undefined;

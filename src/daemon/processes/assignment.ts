@@ -8,7 +8,7 @@ import type { HandedSocket } from '../../platform/process/remote-calls.js';
 /** The messages between a supervisor and its processes. Only the supervisor reads the configuration. */
 
 /** The configuration and role that the supervisor gives to one process. */
-export interface Assignment {
+export interface ProcessAssignment {
   readonly config: MemDbConfig;
   readonly part: ServerPart;
   /** Warnings about the configuration. */
@@ -24,7 +24,7 @@ export interface ProcessHealth {
 
 /** The calls that a process makes to its supervisor. */
 export interface SupervisorCalls {
-  assignment(nothing: undefined): Assignment;
+  assignment(nothing: undefined): ProcessAssignment;
   report(report: NodeReport): void;
   /** Asks the supervisor to drain and stop the whole server, because an administrator asked this node to drain. */
   drain(nothing: undefined): void;
@@ -34,7 +34,7 @@ export interface SupervisorCalls {
 
 /** The calls that a supervisor makes to a process. */
 export interface ProcessCalls {
-  reload(assignment: Assignment): void;
+  reload(assignment: ProcessAssignment): void;
   health(nothing: undefined): ProcessHealth;
   metrics(nothing: undefined): Promise<string>;
   addScript(source: Uint8Array): void;

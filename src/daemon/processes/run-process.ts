@@ -1,17 +1,17 @@
-import { HandedConnections } from '../../platform/network/tcp-listener.js';
+import { TransferredSocketListener } from '../../platform/network/tcp-listener.js';
 import type { ParentChannel } from '../../platform/process/parent-channel.js';
 import { RemoteCalls } from '../../platform/process/remote-calls.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { ProcessContext } from '../../terminal/cli-io.js';
 import { describeFailure } from '../../terminal/failure.js';
 import { ServerProcess } from '../server-process.js';
-import type { Assignment, ProcessCalls, SupervisorCalls } from './assignment.js';
+import type { ProcessAssignment, ProcessCalls, SupervisorCalls } from './assignment.js';
 
 /** Runs one node for the supervisor that started this process, until the supervisor stops it or dies. */
 export async function runProcess(context: ProcessContext): Promise<ExitCode> {
   let server: ServerProcess | undefined;
-  let assignment: Assignment;
-  const redis = new HandedConnections();
+  let assignment: ProcessAssignment;
+  const redis = new TransferredSocketListener();
   const calls: ProcessCalls = {
     reload: (next) => {
       assignment = next;
@@ -21,7 +21,7 @@ export async function runProcess(context: ProcessContext): Promise<ExitCode> {
     metrics: async () => (await server?.metricsText()) ?? '',
     addScript: (source) => server?.addScript(source),
     finishRedis: async () => await server?.finishRedis(),
-    accept: (_, socket) => redis.hand(socket),
+    accept: (_, socket) => redis.acceptTransferredSocket(socket),
   };
   const supervisor = new RemoteCalls<SupervisorCalls>(process, calls);
   const first = await supervisor.call('assignment', undefined);

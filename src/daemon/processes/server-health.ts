@@ -5,7 +5,7 @@ import type { SupervisedProcess } from './supervised-process.js';
 
 /** Timeout of a call from the supervisor to a process. A process that takes longer is stuck, or replaying its log. */
 const REPLY_TIMEOUT_MS = 2000;
-const NOT_RUNNING: Partial<Record<SupervisedProcess['phase'], string>> = {
+const NOT_READY_REASON_BY_PHASE: Partial<Record<SupervisedProcess['phase'], string>> = {
   starting: 'it reads its log',
   ended: 'it has ended, and is started again',
 };
@@ -42,7 +42,7 @@ export function serverHealth({ processes, reason, isFresh }: WatchedServer): Hea
       }),
     ready: async () =>
       reason() ??
-      (await firstReason(async ({ phase }) => NOT_RUNNING[phase])) ??
+      (await firstReason(async ({ phase }) => NOT_READY_REASON_BY_PHASE[phase])) ??
       (await firstReason(async (each) => {
         const health = await healthOf(each);
         if (health === undefined) return 'it does not answer';

@@ -22,8 +22,8 @@ import { loadNodeTls } from '../node-tls.js';
 import { planReload, tryReload } from '../reload.js';
 import { onStopSignals, serveHealth } from '../server-controls.js';
 import { listenError } from '../start-error.js';
-import { followTls } from '../tls-files.js';
-import { type Assignment, configOfProcess } from './assignment.js';
+import { reloadTlsOnFileChange } from '../tls-files.js';
+import { configOfProcess, type ProcessAssignment } from './assignment.js';
 import { serverHealth, withTimeout } from './server-health.js';
 import { SupervisedProcess } from './supervised-process.js';
 
@@ -46,12 +46,12 @@ export class Supervisor {
   readonly #stop: StopRequest;
   readonly #warnings: readonly string[];
   /** The numbers of the processes whose data directory had a node identity when the supervisor started. */
-  readonly #known: readonly number[];
+  readonly #processesWithData: readonly number[];
   /**
    * The UUID of an existing node of this server, or a new UUID if there is none. New nodes copy the part of it that
    * identifies the server.
    */
-  readonly #sibling: string;
+  readonly #siblingUuid: string;
   /** The latest instance of each child process, by process number. */
   readonly #processes: Map<number, SupervisedProcess> = new Map();
   /** One promise for each group of processes that restart together. It resolves when the group has ended for good. */
@@ -71,8 +71,8 @@ export class Supervisor {
     this.#telemetry = new JsonTelemetry({ level: log.level, format: log.format });
     const parts = storage.durability === 'none' ? [] : [1, ...extraProcessNumbers(node.dataDir)];
     const uuids = parts.map((number) => this.#uuidOf(number));
-    this.#known = parts.filter((_, at) => uuids[at] !== undefined);
-    this.#sibling = uuids.find((uuid) => uuid !== undefined) ?? freshUuid();
+    this.#processesWithData = parts.filter((_, at) => uuids[at] !== undefined);
+    this.#siblingUuid = uuids.find((uuid) => uuid !== undefined) ?? freshUuid();
     onSignals(['SIGHUP'], () => this.#reload());
     this.#stop = onStopSignals(
       (cause) => this.#stopAll(cause),
@@ -110,7 +110,7 @@ export class Supervisor {
     else {
       // New nodes are created only after the existing ones have shown that the directory is not locked and that the
       // server is still part of the cluster.
-      await this.#startGroups([...new Set([1, ...this.#known])].map((number) => [number]));
+      await this.#startGroups([...new Set([1, ...this.#processesWithData])].map((number) => [number]));
       const added = configured.filter((number) => !this.#processes.has(number));
       if (this.#processes.get(1)?.departure === undefined) await this.#startGroups(added.map((number) => [number]));
     }
@@ -128,14 +128,15 @@ export class Supervisor {
    */
   async #startGroups(groups: readonly (readonly number[])[]): Promise<void> {
     if (this.#isStopping()) return;
-    const first = groups.map((group) => group.map((number) => this.#launch(number)));
+    const first = groups.map((group) => group.map((number) => this.#launchProcess(number)));
     this.#supervisions.push(...first.map((group) => this.#keepRunning(group)));
     const starts = first.flat().map(async (each) => {
       await each.started;
       const { failure, number } = each;
       if (failure === undefined || this.#isStopping()) return;
       // The process never requested to join. A leftover folder would start it even if `node.processes` is lowered.
-      if (failure.code === 'cannot-listen' && !this.#known.includes(number)) this.#removePart(number);
+      if (failure.code === 'cannot-listen' && !this.#processesWithData.includes(number))
+        this.#removeProcessData(number);
       const where = failure.code === 'log-damaged' ? ` (${processDirectory(this.#config.node.dataDir, number)})` : '';
       throw new CliError(failure.code, ExitCode.failed, `process ${number}${where}: ${failure.message}`);
     });
@@ -145,7 +146,7 @@ export class Supervisor {
   async #keepRunning(first: readonly SupervisedProcess[]): Promise<void> {
     const pause = new RestartBackoff();
     for (let group = first; ; ) {
-      const dead = await this.#endOf(group);
+      const dead = await this.#waitForGroupExit(group);
       if (dead === undefined || this.#isStopping() || (group === first && dead.failure !== undefined)) return;
       const why = dead.failure?.message ?? dead.departure?.message ?? `it ended (${await dead.ended})`;
       const paused = pause.wait((pauseMs) => {
@@ -155,16 +156,16 @@ export class Supervisor {
       await Promise.race([paused, this.#stop.requested]);
       if (this.#isStopping()) return;
       const again = group.filter((each) => each === dead || each.departure === undefined);
-      group = again.map(({ number }) => this.#launch(number));
+      group = again.map(({ number }) => this.#launchProcess(number));
     }
   }
 
   /** Waits until a whole group has ended. If a process dies, stops the others and returns that process. */
-  async #endOf(group: readonly SupervisedProcess[]): Promise<SupervisedProcess | undefined> {
+  async #waitForGroupExit(group: readonly SupervisedProcess[]): Promise<SupervisedProcess | undefined> {
     let dead: SupervisedProcess | undefined;
     const ends = group.map(async (each) => {
       await each.ended;
-      if (each.departure !== undefined && !this.#cleanUpDeparted(each)) this.#announceServing();
+      if (each.departure !== undefined && !this.#cleanUpDepartedProcess(each)) this.#announceServing();
       else if (dead === undefined && !this.#isStopping()) {
         dead = each;
         for (const other of group) other.signal('SIGTERM');
@@ -174,38 +175,38 @@ export class Supervisor {
     return dead;
   }
 
-  #launch(number: number): SupervisedProcess {
+  #launchProcess(number: number): SupervisedProcess {
     const launched = new SupervisedProcess({
       number,
       environment: this.#io.environment,
-      assignment: () => this.#assignment(number),
+      assignment: () => this.#assignmentFor(number),
       drain: () => {
         this.#stopAll('an administrator asked');
         this.#stop.request();
       },
       shareScript: async (source) => {
-        const others = this.#running().filter((each) => each !== launched);
+        const others = this.#runningProcesses().filter((each) => each !== launched);
         await Promise.all(others.map(({ calls }) => withTimeout(calls.call('addScript', source))));
       },
-      onLine: (line) => this.#telemetry.pass(line),
+      onLine: (line) => this.#telemetry.forwardLogLine(line),
       onServing: () => this.#announceServing(),
     });
     this.#processes.set(number, launched);
     return launched;
   }
 
-  #assignment(process: number): Assignment {
+  #assignmentFor(process: number): ProcessAssignment {
     const config = this.#config;
-    const part = { sibling: this.#sibling, process, processes: config.node.processes };
-    return { config: configOfProcess(config, process, this.#known), part, warnings: this.#warnings };
+    const part = { sibling: this.#siblingUuid, process, processes: config.node.processes };
+    return { config: configOfProcess(config, process, this.#processesWithData), part, warnings: this.#warnings };
   }
 
   /**
    * Removes the folder of a process that has left the cluster. Returns true if a new process must replace it, which
    * happens when `node.processes` was raised again while it was leaving.
    */
-  #cleanUpDeparted({ number, departure }: SupervisedProcess): boolean {
-    if (departure?.isEmpty !== true || !this.#removePart(number)) return false;
+  #cleanUpDepartedProcess({ number, departure }: SupervisedProcess): boolean {
+    if (departure?.isEmpty !== true || !this.#removeProcessData(number)) return false;
     return departure.isOrderly && departure.serverStays && number <= this.#config.node.processes;
   }
 
@@ -213,7 +214,7 @@ export class Supervisor {
    * Removes the data directory of a process, and returns whether it did. The directory of process 1 is never removed,
    * so that a server that has left the cluster cannot rejoin.
    */
-  #removePart(process: number): boolean {
+  #removeProcessData(process: number): boolean {
     const { node, storage } = this.#config;
     if (process === 1 || storage.durability === 'none') return false;
     const directory = processDirectory(node.dataDir, process);
@@ -229,7 +230,7 @@ export class Supervisor {
   }
 
   #announceServing(): void {
-    const members = this.#members();
+    const members = this.#memberProcesses();
     const isServing = members.length > 0 && members.every(({ phase }) => phase === 'serving');
     if (this.#hasServed || this.#phase !== 'running' || !isServing) return;
     this.#hasServed = true;
@@ -241,7 +242,7 @@ export class Supervisor {
       const plan = planReload(this.#config, this.#load().config);
       this.#config = plan.config;
       this.#telemetry.setLevel(plan.config.log.level);
-      for (const { number, calls } of this.#members()) void calls.call('reload', this.#assignment(number));
+      for (const { number, calls } of this.#memberProcesses()) void calls.call('reload', this.#assignmentFor(number));
       return plan;
     });
   }
@@ -252,7 +253,7 @@ export class Supervisor {
     if (cause !== 'internal') this.#telemetry.log('info', 'stopping', { message: `${cause}: ending all processes` });
     this.#redis?.close();
     // Processes forward Redis commands to each other, so none may end while another still waits for an answer.
-    const finished = this.#running().map(({ calls }) => withTimeout(calls.call('finishRedis', undefined)));
+    const finished = this.#runningProcesses().map(({ calls }) => withTimeout(calls.call('finishRedis', undefined)));
     void Promise.all(finished).then(() => this.#signalAll('SIGTERM'));
   }
 
@@ -264,19 +265,19 @@ export class Supervisor {
     const { http } = this.#config.node;
     if (http === undefined) return;
     const health = serverHealth({
-      processes: () => this.#members(),
+      processes: () => this.#memberProcesses(),
       reason: () => (this.#phase === 'running' ? undefined : `the server is ${this.#phase}`),
-      isFresh: this.#known.length === 0,
+      isFresh: this.#processesWithData.length === 0,
     });
     const tls = loadNodeTls(this.#config, this.#io);
-    if (tls?.acceptsPlain === false) followTls(tls.credentials, tls.files, this.#io, this.#telemetry);
+    if (tls?.acceptsPlain === false) reloadTlsOnFileChange(tls.credentials, tls.files, this.#io, this.#telemetry);
     await serveHealth(http, health, tls, '--http');
   }
 
   #listenRedis(address: Address): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#redis = new TcpListener(address, {
-        accepted: (socket) => this.#handOver(socket),
+        accepted: (socket) => this.#dispatchRedisConnection(socket),
         acceptFailed: ({ message }) => this.#telemetry.log('warn', 'accept-failed', { message }),
         ready: (error) => (error === undefined ? resolve() : reject(listenError(address, 'redis.listen', error))),
       });
@@ -287,8 +288,8 @@ export class Supervisor {
    * Passes a Redis client's connection to a child process, round robin. A process that is not serving yet, or is
    * leaving, gets connections only if no other can.
    */
-  #handOver(socket: HandedSocket): void {
-    const running = this.#running();
+  #dispatchRedisConnection(socket: HandedSocket): void {
+    const running = this.#runningProcesses();
     const serving = running.filter(({ number, phase }) => phase === 'serving' && number <= this.#config.node.processes);
     const takers = serving.length > 0 ? serving : running;
     if (takers.length === 0) socket.destroy();
@@ -296,13 +297,13 @@ export class Supervisor {
   }
 
   /** The processes that are members of the cluster or are joining. */
-  #members(): SupervisedProcess[] {
+  #memberProcesses(): SupervisedProcess[] {
     const members = [...this.#processes.values()].filter(({ departure }) => departure === undefined);
     return members.sort((a, b) => a.number - b.number);
   }
 
-  #running(): SupervisedProcess[] {
-    return this.#members().filter(({ phase }) => phase === 'started' || phase === 'serving');
+  #runningProcesses(): SupervisedProcess[] {
+    return this.#memberProcesses().filter(({ phase }) => phase === 'started' || phase === 'serving');
   }
 
   #isStopping(): boolean {

@@ -36,12 +36,12 @@ export function codecsInstalled(): BlockCodec[] {
 
 function loadLz4(): BlockCodec | undefined {
   const module = tryRequire<Lz4>('lz4');
-  return module && fromLz4(module);
+  return module && wrapLz4Package(module);
 }
 
 function loadLz4Napi(): BlockCodec | undefined {
   const module = tryRequire<Lz4Napi>('lz4-napi');
-  return module && fromNapi(module);
+  return module && wrapLz4NapiPackage(module);
 }
 
 function tryRequire<Module>(name: string): Module | undefined {
@@ -53,7 +53,7 @@ function tryRequire<Module>(name: string): Module | undefined {
   }
 }
 
-function fromLz4(lz4: Lz4): BlockCodec {
+function wrapLz4Package(lz4: Lz4): BlockCodec {
   let bound = Buffer.alloc(0);
   return {
     name: 'lz4',
@@ -72,7 +72,7 @@ function fromLz4(lz4: Lz4): BlockCodec {
   };
 }
 
-function fromNapi(napi: Lz4Napi): BlockCodec {
+function wrapLz4NapiPackage(napi: Lz4Napi): BlockCodec {
   return {
     name: 'lz4-napi',
     compress(source, target) {

@@ -7,11 +7,11 @@ const MAGIC_LOW = 0x444d454d;
 const MAGIC_HIGH = 0x345a4c42;
 const VERSION = 1;
 const HEADER_BYTES = 32;
-const CHECKSUM_AT = 28;
+const HEADER_CHECKSUM_OFFSET = 28;
 const BLOCK_BYTES: number = 64 * 1024;
 const BLOCK_HEADER_BYTES = 8;
 /** Flag in a block's length: the block is stored uncompressed, since it did not shrink. */
-const STORED = 0x80000000;
+const UNCOMPRESSED_FLAG = 0x80000000;
 /** Limit for the uncompressed size of a file; equal to the maximum size of a log segment. */
 const CONTENT_BYTES_MAX: number = 2 ** 30;
 
@@ -25,7 +25,7 @@ export function compressImage(content: Uint8Array, codec: BlockCodec): Uint8Arra
   view.setUint32(8, VERSION, true);
   view.setUint32(12, content.length, true);
   view.setUint32(16, BLOCK_BYTES, true);
-  view.setUint32(CHECKSUM_AT, crc32(image.subarray(0, CHECKSUM_AT)), true);
+  view.setUint32(HEADER_CHECKSUM_OFFSET, crc32(image.subarray(0, HEADER_CHECKSUM_OFFSET)), true);
   let at = HEADER_BYTES;
   for (let start = 0; start < content.length; start += BLOCK_BYTES) {
     const source = content.subarray(start, start + BLOCK_BYTES);
@@ -33,7 +33,7 @@ export function compressImage(content: Uint8Array, codec: BlockCodec): Uint8Arra
     const compressed = codec.compress(source, target);
     if (compressed === 0) target.set(source);
     const bytes = compressed === 0 ? source.length : compressed;
-    view.setUint32(at, compressed === 0 ? (bytes | STORED) >>> 0 : bytes, true);
+    view.setUint32(at, compressed === 0 ? (bytes | UNCOMPRESSED_FLAG) >>> 0 : bytes, true);
     view.setUint32(at + 4, crc32(target.subarray(0, bytes)), true);
     at += BLOCK_HEADER_BYTES + bytes;
   }
@@ -49,7 +49,9 @@ export function isCompressedImage(bytes: Uint8Array): boolean {
 }
 
 /** A decompressed part and the position at which to continue, or the offset at which the file is damaged. */
-type Expanded = { readonly content: Uint8Array; readonly next: CompressedPlace } | { readonly damagedAt: number };
+type DecompressionResult =
+  | { readonly content: Uint8Array; readonly next: CompressedPlace }
+  | { readonly damagedAt: number };
 
 /**
  * The content of a compressed file, or where it is damaged. Lengths are verified before memory is allocated, and
@@ -70,7 +72,7 @@ export function expandPart(
   place: CompressedPlace,
   length: number,
   codec: BlockCodec,
-): Expanded {
+): DecompressionResult {
   const contentBytes = contentBytesOf(read(0, HEADER_BYTES));
   if (typeof contentBytes !== 'number') return contentBytes;
   const blocks = Math.ceil(Math.min(length, contentBytes - place.content) / BLOCK_BYTES);
@@ -84,8 +86,8 @@ export function expandPart(
     if (image.length - at < BLOCK_HEADER_BYTES) return { damagedAt: from + at };
     const target = content.subarray(start, start + BLOCK_BYTES);
     const word = view.getUint32(at, true);
-    const stored = word >= STORED;
-    const bytes = stored ? word - STORED : word;
+    const stored = word >= UNCOMPRESSED_FLAG;
+    const bytes = stored ? word - UNCOMPRESSED_FLAG : word;
     if (bytes > target.length || bytes > image.length - at - BLOCK_HEADER_BYTES) return { damagedAt: from + at };
     const block = image.subarray(at + BLOCK_HEADER_BYTES, at + BLOCK_HEADER_BYTES + bytes);
     if (view.getUint32(at + 4, true) !== crc32(block)) return { damagedAt: from + at };
@@ -102,7 +104,8 @@ export function expandPart(
 function contentBytesOf(header: Uint8Array): number | { readonly damagedAt: number } {
   if (!isCompressedImage(header)) return { damagedAt: 0 };
   const view = new DataView(header.buffer, header.byteOffset, header.byteLength);
-  if (view.getUint32(CHECKSUM_AT, true) !== crc32(header.subarray(0, CHECKSUM_AT))) return { damagedAt: 0 };
+  if (view.getUint32(HEADER_CHECKSUM_OFFSET, true) !== crc32(header.subarray(0, HEADER_CHECKSUM_OFFSET)))
+    return { damagedAt: 0 };
   const contentBytes = view.getUint32(12, true);
   const known = view.getUint32(8, true) === VERSION && view.getUint32(16, true) === BLOCK_BYTES;
   return known && contentBytes <= CONTENT_BYTES_MAX ? contentBytes : { damagedAt: 8 };

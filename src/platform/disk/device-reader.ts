@@ -19,7 +19,7 @@ export class DeviceReader {
 
   /** Opens a file for the duration of `use`. `readPart` returns fewer bytes only at the end of the file. */
   read<Result>(path: string, use: (readPart: (position: number, length: number) => Uint8Array) => Result): Result {
-    const { descriptor, isDirect } = open(path);
+    const { descriptor, isDirect } = openPreferringDirectIo(path);
     try {
       return use((position, length) => {
         const part = isDirect ? this.#readDirect(descriptor, position, length) : undefined;
@@ -54,7 +54,7 @@ export class DeviceReader {
   }
 }
 
-function open(path: string): { readonly descriptor: number; readonly isDirect: boolean } {
+function openPreferringDirectIo(path: string): { readonly descriptor: number; readonly isDirect: boolean } {
   try {
     return { descriptor: openSync(path, constants.O_RDONLY | O_DIRECT), isDirect: O_DIRECT !== 0 };
   } catch (error) {

@@ -12,15 +12,15 @@ import {
 import { join } from 'node:path';
 import { DiskError } from '../../ports/disk.js';
 import { blockFor } from '../process/system-time.js';
-import { isDirectoryUsed, isOnOwnDisk } from './directory-use.js';
+import { isDirectoryUsed, isOnLocalFileSystem } from './directory-use.js';
 import { systemErrorCode, toDiskError } from './disk-error.js';
 import { textOrEmpty } from './file-calls.js';
 import { takeKernelLock } from './kernel-lock.js';
-import { describeSelf, LOCK_NAME, type LockHolder, nameHolder, parseHolder } from './lock-holder.js';
-import { isOfOtherBoot, isRunning } from './process-identity.js';
+import { describeLockHolder, LOCK_NAME, type LockHolder, ownLockFileContent, parseHolder } from './lock-holder.js';
+import { isFromAnotherBoot, isRunning } from './process-identity.js';
 
 /** Without a kernel lock: how long to wait after writing `LOCK` before checking that no competitor overwrote it. */
-const SETTLED_MS = 100;
+const COMPETITOR_WAIT_MS = 100;
 
 /**
  * Keeps a second process out of a data directory. The holder takes two kernel locks (flock): one on the directory,
@@ -46,85 +46,85 @@ export class DirectoryLock {
   acquire(): string | undefined {
     if (this.#descriptors.length > 0) throw new DiskError('locked', LOCK_NAME, `${this.#directory} is locked already`);
     try {
-      this.#lock(openSync(this.#directory, constants.O_RDONLY));
+      this.#takeKernelLockOrThrow(openSync(this.#directory, constants.O_RDONLY));
       for (;;) {
         const file = openSync(this.#path, constants.O_RDWR | constants.O_CREAT, 0o600);
-        const unsure = this.#lock(file);
+        const unsure = this.#takeKernelLockOrThrow(file);
         this.#checkFormerHolder(parseHolder(readFileSync(file, 'utf8')), unsure === undefined);
         const text = writeHolder(file, unsure === undefined);
         // Without a kernel lock, the last of several starting processes to write its name wins.
-        if (unsure !== undefined && !keepsContent(this.#path, text))
-          throw this.#heldBy(parseHolder(textOrEmpty(this.#path)));
+        if (unsure !== undefined && !isUnchangedAfterWait(this.#path, text))
+          throw this.#directoryInUseError(parseHolder(textOrEmpty(this.#path)));
         // The previous holder, on another machine, may have removed the file after it was opened here.
-        if (!this.#isInPlace(file)) continue;
-        this.#removeLeftovers();
+        if (!this.#isCurrentLockFile(file)) continue;
+        this.#removeLegacyLockFiles();
         return unsure && `a second container or machine that used ${this.#directory} would go unnoticed: ${unsure}`;
       }
     } catch (error) {
-      this.#close();
+      this.#closeDescriptors();
       throw toDiskError(LOCK_NAME, 'take the lock', error);
     }
   }
 
   release(): void {
     const file = this.#descriptors.at(-1);
-    if (file !== undefined && this.#isInPlace(file)) rmSync(this.#path, { force: true });
-    this.#close();
+    if (file !== undefined && this.#isCurrentLockFile(file)) rmSync(this.#path, { force: true });
+    this.#closeDescriptors();
   }
 
-  #lock(descriptor: number): string | undefined {
+  #takeKernelLockOrThrow(descriptor: number): string | undefined {
     this.#descriptors.push(descriptor);
     const lock = takeKernelLock(descriptor);
-    if (lock.state === 'taken') throw this.#heldBy(parseHolder(textOrEmpty(this.#path)));
+    if (lock.state === 'taken') throw this.#directoryInUseError(parseHolder(textOrEmpty(this.#path)));
     return lock.state === 'unknown' ? lock.why : undefined;
   }
 
   /** Throws if the process named in `LOCK` may still run. `isCertain`: this process has just got the kernel lock. */
   #checkFormerHolder(former: LockHolder | undefined, isCertain: boolean): void {
     if (former === undefined || (isCertain && former.kernelLock)) return;
-    if (isRunning(former)) throw this.#heldBy(former);
+    if (isRunning(former)) throw this.#directoryInUseError(former);
     if (!isCertain) return;
-    if (isOfOtherBoot(former) && isOnOwnDisk(this.#directory)) return;
+    if (isFromAnotherBoot(former) && isOnLocalFileSystem(this.#directory)) return;
     // Earlier versions take no kernel lock, and their process may be invisible from here.
     const isUsed = isDirectoryUsed(this.#directory);
-    if (isUsed === true) throw this.#heldBy(former);
+    if (isUsed === true) throw this.#directoryInUseError(former);
     if (isUsed === undefined) {
       throw new DiskError(
         'locked',
         LOCK_NAME,
-        `${this.#path} names ${nameHolder(former)}, and whether that still runs cannot be determined from here: once it has ended, remove that file and start again`,
+        `${this.#path} names ${describeLockHolder(former)}, and whether that still runs cannot be determined from here: once it has ended, remove that file and start again`,
       );
     }
   }
 
-  #isInPlace(file: number): boolean {
+  #isCurrentLockFile(file: number): boolean {
     return statSync(this.#path, { throwIfNoEntry: false })?.ino === fstatSync(file).ino;
   }
 
   /** Removes the temporary `LOCK.*` files that earlier MemDB versions created while taking the lock. */
-  #removeLeftovers(): void {
+  #removeLegacyLockFiles(): void {
     for (const name of readdirSync(this.#directory)) {
       if (name.startsWith(`${LOCK_NAME}.`)) rmSync(join(this.#directory, name), { force: true });
     }
   }
 
-  #close(): void {
+  #closeDescriptors(): void {
     for (const descriptor of this.#descriptors) closeSync(descriptor);
     this.#descriptors = [];
   }
 
-  #heldBy(holder: LockHolder | undefined): DiskError {
+  #directoryInUseError(holder: LockHolder | undefined): DiskError {
     return new DiskError(
       'locked',
       LOCK_NAME,
-      `the data directory ${this.#directory} is in use by ${nameHolder(holder)}: stop that process, or give this node a data directory of its own`,
+      `the data directory ${this.#directory} is in use by ${describeLockHolder(holder)}: stop that process, or give this node a data directory of its own`,
     );
   }
 }
 
 /** Writes this process's identity into `LOCK`. A full disk is tolerated if the kernel lock is held. */
 function writeHolder(file: number, kernelLock: boolean): string {
-  const text = describeSelf(kernelLock);
+  const text = ownLockFileContent(kernelLock);
   try {
     writeSync(file, text, 0);
   } catch (error) {
@@ -133,7 +133,7 @@ function writeHolder(file: number, kernelLock: boolean): string {
   return text;
 }
 
-function keepsContent(path: string, text: string): boolean {
-  blockFor(SETTLED_MS);
+function isUnchangedAfterWait(path: string, text: string): boolean {
+  blockFor(COMPETITOR_WAIT_MS);
   return readFileSync(path, 'utf8') === text;
 }

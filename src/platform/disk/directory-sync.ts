@@ -1,7 +1,7 @@
 import { closeSync, fsync, openSync } from 'node:fs';
 import { promisify } from 'node:util';
 
-const fsyncLater = promisify(fsync);
+const fsyncAsync = promisify(fsync);
 
 /**
  * Syncs directories in the runtime's thread pool. They stay open, because opening and closing one for each sync takes
@@ -17,7 +17,7 @@ export class DirectorySync {
       descriptor = openSync(absolutePath, 'r');
       this.#descriptors.set(absolutePath, descriptor);
     }
-    const running = fsyncLater(descriptor);
+    const running = fsyncAsync(descriptor);
     this.#running.add(running);
     try {
       await running;

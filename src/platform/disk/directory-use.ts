@@ -16,7 +16,7 @@ const POLL_MS = 100;
  */
 export function isDirectoryUsed(directory: string, watchMs: number = WATCH_MS): boolean | undefined {
   try {
-    return isAnyRead(filesBelow(directory), watchMs);
+    return isAnyFileReadWithin(nonEmptyDataFiles(directory), watchMs);
   } catch (error) {
     // A file that was listed a moment ago is gone: another process writes.
     if (systemErrorCode(error) === 'ENOENT') return true;
@@ -24,20 +24,20 @@ export function isDirectoryUsed(directory: string, watchMs: number = WATCH_MS): 
   }
 }
 
-function filesBelow(directory: string): string[] {
+function nonEmptyDataFiles(directory: string): string[] {
   return ownFiles(directory).filter((path) => !basename(path).startsWith(LOCK_NAME) && statSync(path).size > 0);
 }
 
-function isAnyRead(files: readonly string[], watchMs: number): boolean | undefined {
+function isAnyFileReadWithin(files: readonly string[], watchMs: number): boolean | undefined {
   const [first] = files;
   if (first === undefined) return false;
   resetAccessTime(first);
   withFile(first, 'r', (file) => readSync(file, new Uint8Array(1), 0, 1, 0));
-  if (!wasRead(first)) return undefined;
+  if (!wasReadSinceReset(first)) return undefined;
   for (const path of files) resetAccessTime(path);
   for (let waitedMs = 0; waitedMs < watchMs; waitedMs += POLL_MS) {
     blockFor(POLL_MS);
-    if (files.some(wasRead)) return true;
+    if (files.some(wasReadSinceReset)) return true;
   }
   return false;
 }
@@ -48,7 +48,7 @@ const LOCAL_FILE_SYSTEMS: ReadonlySet<number> = new Set([
 ]);
 
 /** Whether no other machine can write to this directory. */
-export function isOnOwnDisk(directory: string): boolean {
+export function isOnLocalFileSystem(directory: string): boolean {
   return LOCAL_FILE_SYSTEMS.has(statfsSync(directory).type);
 }
 
@@ -57,6 +57,6 @@ function resetAccessTime(path: string): void {
   utimesSync(path, 0, statSync(path).mtimeMs / 1000);
 }
 
-function wasRead(path: string): boolean {
+function wasReadSinceReset(path: string): boolean {
   return statSync(path).atimeMs !== 0;
 }

@@ -10,13 +10,13 @@ export function systemErrorCode(error: unknown): string {
 export function toDiskError(path: string, action: string, error: unknown): DiskError {
   if (error instanceof DiskError) return error;
   const code = systemErrorCode(error);
-  const kind = kindOf(code);
+  const kind = diskErrorKindOf(code);
   const reason = typeof error === 'object' && error !== null && 'message' in error ? error.message : error;
-  return new DiskError(kind, path, `cannot ${action} ${path}: ${adviceOf(kind, code)}${reason}`, error);
+  return new DiskError(kind, path, `cannot ${action} ${path}: ${operatorAdviceFor(kind, code)}${reason}`, error);
 }
 
 /** Runs a file system call, and converts any exception into a `DiskError` that names `action` and `path`. */
-export function attempt<T>(path: string, action: string, call: () => T): T {
+export function withDiskErrors<T>(path: string, action: string, call: () => T): T {
   try {
     return call();
   } catch (error) {
@@ -24,7 +24,7 @@ export function attempt<T>(path: string, action: string, call: () => T): T {
   }
 }
 
-function kindOf(code: string): DiskErrorKind {
+function diskErrorKindOf(code: string): DiskErrorKind {
   switch (code) {
     case 'ENOSPC':
     case 'EDQUOT':
@@ -42,7 +42,7 @@ function kindOf(code: string): DiskErrorKind {
   }
 }
 
-function adviceOf(kind: DiskErrorKind, code: string): string {
+function operatorAdviceFor(kind: DiskErrorKind, code: string): string {
   if (kind === 'full') return 'the disk (or its quota) is full, free some space: ';
   if (code === 'EACCES') return 'the directory must belong to the user that runs memdb: ';
   if (kind === 'no-descriptor') return 'too many open files, raise the limit (ulimit -n): ';

@@ -9,7 +9,7 @@ const CODEC_ADVICE = 'neither of the packages lz4 and lz4-napi is installed: npm
 export function expandFile(path: string, image: Uint8Array): Uint8Array {
   const content = expandImage(image, codecFor(path));
   if (content instanceof Uint8Array) return content;
-  throw damaged(path, content.damagedAt);
+  throw checksumError(path, content.damagedAt);
 }
 
 /**
@@ -23,22 +23,22 @@ export function expandFilePart(
 ): { readonly content: Uint8Array; readonly next: CompressedPlace } {
   const part = expandPart(read, place, length, codecFor(path));
   if ('content' in part) return part;
-  throw damaged(path, part.damagedAt);
+  throw checksumError(path, part.damagedAt);
 }
 
 /** The codec to compress or expand this file with. Throws `no-codec`. */
 export function codecFor(path: string): BlockCodec {
   const codec = loadBlockCodec();
-  if (codec === undefined) throw missingCodec(path);
+  if (codec === undefined) throw missingCodecError(path);
   return codec;
 }
 
 /** The error for compressing or expanding this file without a codec. */
-export function missingCodec(path: string): DiskError {
+export function missingCodecError(path: string): DiskError {
   return new DiskError('no-codec', path, `${path} cannot be compressed or expanded: ${CODEC_ADVICE}`);
 }
 
-function damaged(path: string, offset: number): DiskError {
+function checksumError(path: string, offset: number): DiskError {
   const message = `${path}: a checksum does not match at byte ${offset}`;
   return new DiskError('damaged', path, message, undefined, offset);
 }

@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert';
 import { closeSync, fdatasync, fstatSync, readSync, writeSync } from 'node:fs';
 import type { DiskError, DiskFile } from '../../ports/disk.js';
-import { attempt, toDiskError } from './disk-error.js';
+import { toDiskError, withDiskErrors } from './disk-error.js';
 
 /** A `DiskFile` on the real file system, backed by an open file descriptor. */
 export class FileDiskFile implements DiskFile {
@@ -23,7 +23,7 @@ export class FileDiskFile implements DiskFile {
   read(target: Uint8Array, offset: number, length: number, position: number): number {
     let done = 0;
     while (done < length) {
-      const count = attempt(this.path, 'read', () =>
+      const count = withDiskErrors(this.path, 'read', () =>
         readSync(this.#descriptor, target, offset + done, length - done, position + done),
       );
       if (count === 0) break;

@@ -19,7 +19,7 @@ import type { CompressedPlace, Disk, DiskError, DiskFile } from '../../ports/dis
 import { DiskThread } from '../disk-thread.js';
 import { DirectoryLock } from './directory-lock.js';
 import { DirectorySync } from './directory-sync.js';
-import { attempt, systemErrorCode, toDiskError } from './disk-error.js';
+import { systemErrorCode, toDiskError, withDiskErrors } from './disk-error.js';
 import { DiskReserve, RESERVE_BYTES, RESERVE_NAME } from './disk-reserve.js';
 import { expandFile } from './expand-file.js';
 import { createFile, FILE_MODE, makeDirectories, TEMPORARY_SUFFIX, withFile } from './file-calls.js';
@@ -44,7 +44,7 @@ export class FileDisk implements Disk {
   readonly #lock: DirectoryLock;
   readonly #reserve: DiskReserve;
   readonly #thread: DiskThread = new DiskThread();
-  readonly #names: DirectorySync = new DirectorySync();
+  readonly #directorySync: DirectorySync = new DirectorySync();
 
   constructor(directory: string) {
     this.directory = resolve(directory);
@@ -53,9 +53,9 @@ export class FileDisk implements Disk {
   }
 
   lock(): string | undefined {
-    attempt(this.directory, 'create the directory', () => makeDirectories(this.directory, DIRECTORY_MODE));
-    const unsure = attempt(this.directory, 'lock', () => this.#lock.acquire());
-    this.#removeUnfinished();
+    withDiskErrors(this.directory, 'create the directory', () => makeDirectories(this.directory, DIRECTORY_MODE));
+    const unsure = withDiskErrors(this.directory, 'lock', () => this.#lock.acquire());
+    this.#removeTemporaryFiles();
     return unsure;
   }
 
@@ -65,9 +65,9 @@ export class FileDisk implements Disk {
 
   list(directory: string): string[] {
     try {
-      const entries = readdirSync(this.#absolute(directory), { withFileTypes: true });
+      const entries = readdirSync(this.#absolutePath(directory), { withFileTypes: true });
       return entries
-        .filter((entry) => entry.isFile() && !isInternal(entry.name))
+        .filter((entry) => entry.isFile() && !isInternalFileName(entry.name))
         .map((entry) => entry.name)
         .sort();
     } catch (error) {
@@ -77,21 +77,23 @@ export class FileDisk implements Disk {
   }
 
   makeDirectory(directory: string): void {
-    attempt(directory, 'create the directory', () => makeDirectories(this.#absolute(directory), DIRECTORY_MODE));
+    withDiskErrors(directory, 'create the directory', () =>
+      makeDirectories(this.#absolutePath(directory), DIRECTORY_MODE),
+    );
   }
 
   exists(path: string): boolean {
-    return existsSync(this.#absolute(path));
+    return existsSync(this.#absolutePath(path));
   }
 
   read(path: string): Uint8Array {
-    return attempt(path, 'read', () => readFileSync(this.#absolute(path)));
+    return withDiskErrors(path, 'read', () => readFileSync(this.#absolutePath(path)));
   }
 
   replace(path: string, bytes: Uint8Array): void {
     for (;;) {
       try {
-        createFile(this.#absolute(path), (descriptor) => writeFileSync(descriptor, bytes));
+        createFile(this.#absolutePath(path), (descriptor) => writeFileSync(descriptor, bytes));
         return;
       } catch (error) {
         const failure = toDiskError(path, 'replace', error);
@@ -101,10 +103,10 @@ export class FileDisk implements Disk {
   }
 
   replaceLater(path: string, bytes: Uint8Array, done: (error?: DiskError) => void): void {
-    const absolute = this.#absolute(path);
-    later(path, 'replace', done, async () => {
+    const absolute = this.#absolutePath(path);
+    runWithCallback(path, 'replace', done, async () => {
       await writeAndRename(absolute, bytes);
-      await this.#names.sync(dirname(absolute));
+      await this.#directorySync.sync(dirname(absolute));
     });
   }
 
@@ -114,7 +116,7 @@ export class FileDisk implements Disk {
     length: number,
     done: (error: DiskError | undefined, bytes: Uint8Array) => void,
   ): void {
-    const request = { kind: 'read', name: path, path: this.#absolute(path), position, bytes: length } as const;
+    const request = { kind: 'read', name: path, path: this.#absolutePath(path), position, bytes: length } as const;
     this.#thread.send(request, (error, { content = new Uint8Array(0) }) => done(error, content));
   }
 
@@ -127,8 +129,8 @@ export class FileDisk implements Disk {
     const request = {
       kind: 'compress',
       name: to,
-      path: this.#absolute(to),
-      from: this.#absolute(from),
+      path: this.#absolutePath(to),
+      from: this.#absolutePath(from),
       bytes,
     } as const;
     this.#thread.send(request, (error, reply) => done(error, reply.bytes ?? 0));
@@ -144,43 +146,47 @@ export class FileDisk implements Disk {
     length: number,
     done: (error: DiskError | undefined, bytes: Uint8Array, next: CompressedPlace) => void,
   ): void {
-    const request = { kind: 'expand', name: path, path: this.#absolute(path), place, bytes: length } as const;
+    const request = { kind: 'expand', name: path, path: this.#absolutePath(path), place, bytes: length } as const;
     this.#thread.send(request, (error, { content = new Uint8Array(0), next = place }) => done(error, content, next));
   }
 
   rename(from: string, to: string, done: (error?: DiskError) => void): void {
-    later(from, 'rename', done, async () => {
-      await rename(this.#absolute(from), this.#absolute(to));
-      await this.#names.sync(dirname(this.#absolute(to)));
+    runWithCallback(from, 'rename', done, async () => {
+      await rename(this.#absolutePath(from), this.#absolutePath(to));
+      await this.#directorySync.sync(dirname(this.#absolutePath(to)));
     });
   }
 
   open(path: string): DiskFile {
     return new FileDiskFile(
       path,
-      attempt(path, 'open', () => openSync(this.#absolute(path), 'r+')),
+      withDiskErrors(path, 'open', () => openSync(this.#absolutePath(path), 'r+')),
     );
   }
 
   preallocate(path: string, bytes: number, done: (error?: DiskError) => void): void {
-    this.#thread.send({ kind: 'preallocate', name: path, path: this.#absolute(path), bytes }, (error) => done(error));
+    this.#thread.send({ kind: 'preallocate', name: path, path: this.#absolutePath(path), bytes }, (error) =>
+      done(error),
+    );
   }
 
   remove(path: string): void {
-    attempt(path, 'remove', () => rmSync(this.#absolute(path), { force: true }));
+    withDiskErrors(path, 'remove', () => rmSync(this.#absolutePath(path), { force: true }));
   }
 
   removeLater(path: string, done: (error?: DiskError) => void): void {
-    later(path, 'remove', done, () => removeFile(this.#absolute(path)));
+    runWithCallback(path, 'remove', done, () => removeFile(this.#absolutePath(path)));
   }
 
   freeBytes(): number {
-    const { bavail, bsize } = attempt(this.directory, 'ask the file system of', () => statfsSync(this.directory));
+    const { bavail, bsize } = withDiskErrors(this.directory, 'ask the file system of', () =>
+      statfsSync(this.directory),
+    );
     return bavail * bsize;
   }
 
   syncDirectory(directory: string): void {
-    attempt(directory, 'sync', () => withFile(this.#absolute(directory), 'r', fsyncSync));
+    withDiskErrors(directory, 'sync', () => withFile(this.#absolutePath(directory), 'r', fsyncSync));
   }
 
   /** Creates the file that reserves disk space for a restart on a full disk. Retries until there is enough space. */
@@ -194,29 +200,29 @@ export class FileDisk implements Disk {
   /** Ends the background thread. Preallocations that still run are dropped, their callbacks are not called. */
   async close(): Promise<void> {
     await this.#thread.close();
-    await this.#names.close();
+    await this.#directorySync.close();
   }
 
-  #absolute(path: string): string {
+  #absolutePath(path: string): string {
     return join(this.directory, path);
   }
 
-  #removeUnfinished(): void {
-    attempt(this.directory, 'clean up', () => {
+  #removeTemporaryFiles(): void {
+    withDiskErrors(this.directory, 'clean up', () => {
       for (const path of ownFiles(this.directory)) if (path.endsWith(TEMPORARY_SUFFIX)) rmSync(path, { force: true });
     });
   }
 }
 
-function isInternal(name: string): boolean {
+function isInternalFileName(name: string): boolean {
   return (
     name === LOCK_NAME || name === RESERVE_NAME || name.startsWith(`${LOCK_NAME}.`) || name.endsWith(TEMPORARY_SUFFIX)
   );
 }
 
-const openLater = promisify(open);
-const writeLater = promisify(write);
-const syncLater = promisify(fsync);
+const openAsync = promisify(open);
+const writeAsync = promisify(write);
+const fsyncAsync = promisify(fsync);
 
 /**
  * Replaces a file atomically (temporary file, sync, rename) in the runtime's thread pool. Does not sync the directory.
@@ -225,12 +231,12 @@ const syncLater = promisify(fsync);
 async function writeAndRename(absolute: string, bytes: Uint8Array): Promise<void> {
   const temporary = absolute + TEMPORARY_SUFFIX;
   try {
-    const file = await openLater(temporary, 'w', FILE_MODE);
+    const file = await openAsync(temporary, 'w', FILE_MODE);
     try {
       for (let at = 0; at < bytes.length; ) {
-        at += (await writeLater(file, bytes, at, bytes.length - at, at)).bytesWritten;
+        at += (await writeAsync(file, bytes, at, bytes.length - at, at)).bytesWritten;
       }
-      await syncLater(file);
+      await fsyncAsync(file);
     } finally {
       closeSync(file);
     }
@@ -250,6 +256,11 @@ async function removeFile(absolute: string): Promise<void> {
 }
 
 /** Runs `work`, then calls `done` outside the promise chain, so that an exception in `done` ends the process. */
-function later(path: string, action: string, done: (error?: DiskError) => void, work: () => Promise<void>): void {
+function runWithCallback(
+  path: string,
+  action: string,
+  done: (error?: DiskError) => void,
+  work: () => Promise<void>,
+): void {
   callbackify(work)((error) => done(error ? toDiskError(path, action, error) : undefined));
 }

@@ -5,7 +5,7 @@ import { systemErrorCode } from './disk-error.js';
  * Node.js cannot call flock(2), so one of these programs locks the file that it inherits as descriptor 3. The lock
  * belongs to the open file and outlives the program. Both exit with 1, silently, if another process has the lock.
  */
-const PROGRAMS: readonly (readonly [string, ...string[]])[] = [
+const FLOCK_COMMANDS: readonly (readonly [string, ...string[]])[] = [
   ['flock', '-n', '3'],
   [
     'perl',
@@ -22,7 +22,7 @@ export type KernelLock = { readonly state: 'held' | 'taken' } | { readonly state
  * see each other's locks, and so do machines if their network file system supports them.
  */
 export function takeKernelLock(descriptor: number): KernelLock {
-  for (const [program, ...words] of PROGRAMS) {
+  for (const [program, ...words] of FLOCK_COMMANDS) {
     const run = spawnSync(program, words, { stdio: ['ignore', 'ignore', 'pipe', descriptor], encoding: 'utf8' });
     if (run.error !== undefined) {
       if (['ENOENT', 'EACCES', 'EPERM'].includes(systemErrorCode(run.error))) continue;

@@ -17,7 +17,7 @@ export interface LockHolder extends ProcessIdentity {
 }
 
 /** The content of `LOCK` for this process. Earlier versions expect a `token` that is new for each holder. */
-export function describeSelf(kernelLock: boolean): string {
+export function ownLockFileContent(kernelLock: boolean): string {
   const token = randomBytes(8).toString('hex');
   return JSON.stringify({ ...ownIdentity(), host: hostname(), kernelLock, token }).padEnd(FILE_BYTES);
 }
@@ -37,7 +37,7 @@ export function parseHolder(text: string): LockHolder | undefined {
 }
 
 /** Describes the holder for an error message. */
-export function nameHolder(holder: LockHolder | undefined): string {
+export function describeLockHolder(holder: LockHolder | undefined): string {
   if (holder === undefined) return 'another process';
   if (isRunning(holder)) return `process ${holder.pid}`;
   return `process ${holder.pid} of ${holder.host === '' ? 'another container or machine' : `the container or machine ${holder.host}`}`;

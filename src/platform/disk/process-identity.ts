@@ -28,7 +28,7 @@ export function isRunning(identity: ProcessIdentity): boolean {
 }
 
 /** Whether the process ran before the last reboot, or on another machine. */
-export function isOfOtherBoot(identity: ProcessIdentity): boolean {
+export function isFromAnotherBoot(identity: ProcessIdentity): boolean {
   const current = bootId();
   return current !== '' && identity.bootId !== '' && identity.bootId !== current;
 }
@@ -42,7 +42,7 @@ function startTicks(pid: number): string | undefined {
   try {
     return parseStartTicks(readFileSync(`/proc/${pid}/stat`, 'utf8'));
   } catch {
-    return signalReaches(pid) ? '' : undefined;
+    return processExists(pid) ? '' : undefined;
   }
 }
 
@@ -53,7 +53,7 @@ export function parseStartTicks(stat: string): string | undefined {
   return state === 'Z' || state === 'X' ? undefined : fields[19];
 }
 
-function signalReaches(pid: number): boolean {
+function processExists(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;

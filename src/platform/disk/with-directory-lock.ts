@@ -3,9 +3,9 @@ import { DiskError } from '../../ports/disk.js';
 import { blockFor } from '../process/system-time.js';
 import { DirectoryLock } from './directory-lock.js';
 
-const PAUSE_MS = 20;
+const LOCK_RETRY_MS = 20;
 /** How often to try to take the lock: enough for ten seconds, whereas a holder keeps it for milliseconds. */
-const TRIES = 500;
+const LOCK_ATTEMPTS_MAX = 500;
 
 /**
  * Runs `work` while holding the lock of `directory`, which is created if needed and holds nothing else. Blocks the
@@ -14,7 +14,7 @@ const TRIES = 500;
 export function withDirectoryLock<T>(directory: string, work: () => T): T {
   mkdirSync(directory, { recursive: true });
   const lock = new DirectoryLock(directory);
-  for (let tries = 1; !tryAcquire(lock, tries === TRIES); tries++) blockFor(PAUSE_MS);
+  for (let tries = 1; !tryAcquire(lock, tries === LOCK_ATTEMPTS_MAX); tries++) blockFor(LOCK_RETRY_MS);
   try {
     return work();
   } finally {

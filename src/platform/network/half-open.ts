@@ -4,11 +4,11 @@ import type { Address } from '../../ports/transport.js';
 import { remoteOf } from './socket-connection.js';
 
 /** Timeout for a TLS handshake, which normally takes one or two round trips. */
-const HANDSHAKE_MS = 5000;
+const HANDSHAKE_TIMEOUT_MS = 5000;
 /** Maximum number of unfinished TLS handshakes. Each takes 75 KiB, so this bounds their memory at 75 MiB. */
 const HALF_OPEN_MAX = 1024;
 
-interface Entry {
+interface PendingHandshake {
   readonly socket: Socket;
   readonly timer: NodeJS.Timeout;
   /** Whether the peer has sent any bytes on this connection. */
@@ -21,8 +21,8 @@ interface Entry {
  * Accepted connections that have not finished their TLS handshake. Each has a timeout. When there are too many, the
  * oldest is closed, since an honest handshake finishes long before it is the oldest.
  */
-export class HalfOpen {
-  readonly #entries: Map<string, Entry> = new Map();
+export class PendingTlsHandshakes {
+  readonly #entries: Map<string, PendingHandshake> = new Map();
   readonly #failed: (remote: Address, reason: string) => void;
 
   /** `failed` is called for connections that end before they are secure, except for port checks that send nothing. */
@@ -33,49 +33,52 @@ export class HalfOpen {
   add(socket: Socket): void {
     const remote = remoteOf(socket);
     const name = formatAddress(remote);
-    const timer = setTimeout(() => this.#end(name, `no handshake within ${HANDSHAKE_MS} ms`), HANDSHAKE_MS);
+    const timer = setTimeout(
+      () => this.#abortHandshake(name, `no handshake within ${HANDSHAKE_TIMEOUT_MS} ms`),
+      HANDSHAKE_TIMEOUT_MS,
+    );
     this.#entries.set(name, { socket, timer, begun: false, reason: undefined });
     socket.once('close', () => {
       const entry = this.#entries.get(name);
       if (entry?.socket !== socket) return;
-      this.#forget(name, entry);
+      this.#stopTracking(name, entry);
       const { reason, begun } = entry;
       if (reason !== undefined) this.#failed(remote, reason);
       else if (begun) this.#failed(remote, 'closed by the peer, as by one that does not trust the certificate');
     });
     const [oldest] = this.#entries.keys();
     if (this.#entries.size > HALF_OPEN_MAX && oldest !== undefined) {
-      this.#end(oldest, `${HALF_OPEN_MAX} newer connections are at their handshake, too`);
+      this.#abortHandshake(oldest, `${HALF_OPEN_MAX} newer connections are at their handshake, too`);
     }
   }
 
   /** Records that the peer at `remote` has sent its first bytes, so that a close now counts as a failed handshake. */
-  began(remote: Address): void {
+  markFirstBytesReceived(remote: Address): void {
     const entry = this.#entries.get(formatAddress(remote));
     if (entry !== undefined) entry.begun = true;
   }
 
   /** Stops tracking the connection from `remote`, because its handshake is complete. */
-  done(remote: Address): void {
+  markComplete(remote: Address): void {
     const name = formatAddress(remote);
     const entry = this.#entries.get(name);
-    if (entry !== undefined) this.#forget(name, entry);
+    if (entry !== undefined) this.#stopTracking(name, entry);
   }
 
   /** Records why the handshake with `remote` failed, to be reported when the connection closes. */
-  explain(remote: Address, reason: string): void {
+  recordFailureReason(remote: Address, reason: string): void {
     const entry = this.#entries.get(formatAddress(remote));
     if (entry !== undefined) entry.reason ??= reason;
   }
 
-  #end(name: string, reason: string): void {
+  #abortHandshake(name: string, reason: string): void {
     const entry = this.#entries.get(name);
     if (entry === undefined) return;
     entry.reason ??= reason;
     entry.socket.destroy();
   }
 
-  #forget(name: string, entry: Entry): void {
+  #stopTracking(name: string, entry: PendingHandshake): void {
     clearTimeout(entry.timer);
     this.#entries.delete(name);
   }

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { Address } from '../../ports/transport.js';
-import { leavesDescriptors } from './descriptor-limit.js';
+import { leavesEnoughDescriptors } from './descriptor-limit.js';
 import { boundAddress } from './tcp-listener.js';
 import type { TlsCredentials } from './tls-credentials.js';
 
@@ -40,7 +40,7 @@ export class HttpHealth {
       keepAliveTimeout: KEEP_ALIVE_MS,
       connectionsCheckingInterval: CHECK_INTERVAL_MS,
     };
-    const answer = (request: IncomingMessage, response: ServerResponse): void => this.#answer(request, response);
+    const answer = (request: IncomingMessage, response: ServerResponse): void => this.#handleRequest(request, response);
     if (credentials === undefined) this.#server = createServer(limits, answer);
     else {
       const server = createTlsServer(
@@ -52,7 +52,7 @@ export class HttpHealth {
     }
     this.#server.maxConnections = CONNECTIONS_MAX;
     this.#server.on('connection', (socket) => {
-      if (!leavesDescriptors(socket, true)) socket.destroy();
+      if (!leavesEnoughDescriptors(socket, true)) socket.destroy();
     });
   }
 
@@ -75,7 +75,7 @@ export class HttpHealth {
     });
   }
 
-  #answer(request: IncomingMessage, response: ServerResponse): void {
+  #handleRequest(request: IncomingMessage, response: ServerResponse): void {
     // No endpoint takes a body.
     request.resume();
     if (request.method !== 'GET' && request.method !== 'HEAD') {
@@ -86,10 +86,10 @@ export class HttpHealth {
     const path = (request.url ?? '/').split('?', 1)[0];
     switch (path) {
       case '/livez':
-        void replyState(response, this.#callbacks.live());
+        void replyWithHealth(response, this.#callbacks.live());
         return;
       case '/readyz':
-        void replyState(response, this.#callbacks.ready());
+        void replyWithHealth(response, this.#callbacks.ready());
         return;
       case '/metrics':
         this.#replyMetrics(response);
@@ -107,8 +107,8 @@ export class HttpHealth {
   }
 }
 
-async function replyState(response: ServerResponse, said: ReturnType<HealthCallbacks['ready']>): Promise<void> {
-  const reason = await said;
+async function replyWithHealth(response: ServerResponse, problem: ReturnType<HealthCallbacks['ready']>): Promise<void> {
+  const reason = await problem;
   if (reason === undefined) reply(response, 200, 'ok\n');
   else reply(response, 503, `${reason}\n`);
 }

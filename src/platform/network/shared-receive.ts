@@ -23,14 +23,14 @@ export interface ReceiveSink {
  * `onread` is public only for outgoing sockets. An accepted socket gets it by moving its handle into a new `Socket`. If
  * this Node.js does not allow that, `adopt` says so and the caller uses `receiveChunks`.
  */
-export class SharedReceive {
+export class SharedReceiveBuffer {
   readonly #bytes: Uint8Array = new Uint8Array(HEADROOM_BYTES + READ_BYTES);
   readonly #view: DataView = new DataView(this.#bytes.buffer);
   readonly #window: Uint8Array = this.#bytes.subarray(HEADROOM_BYTES);
 
   /** Creates a socket for an outgoing connection that reads into the shared buffer and delivers to `sink`. */
   socket(sink: ReceiveSink): Socket {
-    return new Socket(this.#options(sink));
+    return new Socket(this.#socketOptions(sink));
   }
 
   /**
@@ -44,10 +44,10 @@ export class SharedReceive {
     // The server counts its sockets, so the old one must be destroyed. Without its handle it closes nothing.
     holder._handle = null;
     accepted.destroy();
-    return new Socket(this.#options(sink, handle));
+    return new Socket(this.#socketOptions(sink, handle));
   }
 
-  #options(sink: ReceiveSink, handle?: object): SocketOptions {
+  #socketOptions(sink: ReceiveSink, handle?: object): SocketOptions {
     const onread: OnReadOpts = {
       buffer: this.#window,
       callback: (count) => {

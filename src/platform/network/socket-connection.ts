@@ -3,16 +3,16 @@ import type { Socket } from 'node:net';
 import type { Address, Connection, ConnectionHandler } from '../../ports/transport.js';
 import type { ReceiveSink } from './shared-receive.js';
 
-const NOTHING: Uint8Array = new Uint8Array(0);
+const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
 /** Internals of a socket's handle that the types of Node.js omit. `Socket.setTimeout` relies on them too. */
-interface Handle {
+interface NativeSocketHandle {
   /** The socket's file descriptor; negative on systems whose sockets have none. */
   readonly fd?: number;
   readonly bytesWritten?: number;
   readonly writeQueueSize?: number;
   /** For TLS, the underlying TCP handle. Only that one counts partial progress of a write. */
-  readonly _parent?: Handle;
+  readonly _parent?: NativeSocketHandle;
 }
 
 /**
@@ -45,8 +45,8 @@ export class SocketConnection implements Connection, ReceiveSink {
     socket.on('error', (error) => {
       this.#error ??= error;
     });
-    socket.once('end', () => this.#peerEnded(socket));
-    socket.once('close', () => this.#closed());
+    socket.once('end', () => this.#onPeerHalfClose(socket));
+    socket.once('close', () => this.#onSocketClosed());
   }
 
   /**
@@ -67,7 +67,7 @@ export class SocketConnection implements Connection, ReceiveSink {
     if (!this.#ended) this.#handler?.onData(bytes, view, start, end);
   }
 
-  opened(): void {
+  notifyOpened(): void {
     if (!this.#ended) this.#handler?.onOpen?.();
   }
 
@@ -160,7 +160,7 @@ export class SocketConnection implements Connection, ReceiveSink {
    */
   #awaitDrain(socket: Socket): void {
     this.#drainPending = true;
-    socket.write(NOTHING, (error) => {
+    socket.write(EMPTY_BYTES, (error) => {
       this.#drainPending = false;
       if (error || this.#ended || socket.destroyed) return;
       if (socket.writableLength > 0) this.#awaitDrain(socket);
@@ -169,7 +169,7 @@ export class SocketConnection implements Connection, ReceiveSink {
   }
 
   /** Handles the peer's half-close (FIN). Remaining output is still sent, unless the peer stalls for `lingerMs`. */
-  #peerEnded(socket: Socket): void {
+  #onPeerHalfClose(socket: Socket): void {
     if (this.#ended) return;
     // Only what goes through the stream counts as progress for its timeout.
     this.#descriptor = -1;
@@ -178,7 +178,7 @@ export class SocketConnection implements Connection, ReceiveSink {
     else this.#handler.onEnd();
   }
 
-  #closed(): void {
+  #onSocketClosed(): void {
     this.#ended = true;
     const handler = this.#handler;
     this.#handler = undefined;
@@ -186,8 +186,8 @@ export class SocketConnection implements Connection, ReceiveSink {
   }
 }
 
-function handleOf(socket: Socket): Handle | null | undefined {
-  return (socket as unknown as { readonly _handle?: Handle | null })._handle;
+function handleOf(socket: Socket): NativeSocketHandle | null | undefined {
+  return (socket as unknown as { readonly _handle?: NativeSocketHandle | null })._handle;
 }
 
 /** The address of a socket's peer; an empty host and port 0 if the peer is already gone. */

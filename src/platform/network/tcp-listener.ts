@@ -1,6 +1,6 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import type { Address, Listener } from '../../ports/transport.js';
-import { descriptorsMax, leavesDescriptors } from './descriptor-limit.js';
+import { descriptorsMax, leavesEnoughDescriptors } from './descriptor-limit.js';
 
 /** Connections that wait to be accepted; the kernel caps it at net.core.somaxconn. */
 const BACKLOG = 1024;
@@ -24,7 +24,7 @@ export type ListenTcp = (address: Address, events: TcpListenerEvents) => Listene
 export const listenTcp: ListenTcp = (address, events) => new TcpListener(address, events);
 
 /** Stands in for a listener when another process listens and hands its connections over. */
-export class HandedConnections {
+export class TransferredSocketListener {
   #accepted: TcpListenerEvents['accepted'] | undefined;
 
   readonly listen: ListenTcp = (address, { accepted, ready }) => {
@@ -41,8 +41,8 @@ export class HandedConnections {
   /**
    * Accepts a socket passed from the listening process. It is undefined if no file descriptor was free to receive it.
    */
-  hand(socket: Socket | undefined): void {
-    if (socket !== undefined && this.#accepted !== undefined && leavesDescriptors(socket)) this.#accepted(socket);
+  acceptTransferredSocket(socket: Socket | undefined): void {
+    if (socket !== undefined && this.#accepted !== undefined && leavesEnoughDescriptors(socket)) this.#accepted(socket);
     else socket?.destroy();
   }
 }
@@ -62,7 +62,7 @@ export class TcpListener implements Listener {
       acceptFailed(error);
     };
     server.on('connection', (socket) => {
-      if (leavesDescriptors(socket)) accepted(socket);
+      if (leavesEnoughDescriptors(socket)) accepted(socket);
       else {
         socket.destroy();
         failed(new Error(`too many connections for ${descriptorsMax} open files, raise the limit (ulimit -n)`));

@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import type { Address, Connection, ConnectionHandler, Listener, Transport } from '../../ports/transport.js';
-import { receiveChunks, SharedReceive } from './shared-receive.js';
+import { receiveChunks, SharedReceiveBuffer } from './shared-receive.js';
 import { remoteOf, SocketConnection } from './socket-connection.js';
 import { KEEP_ALIVE_DELAY_MS, type ListenTcp, listenTcp } from './tcp-listener.js';
 
@@ -20,13 +20,13 @@ export interface TcpTransportOptions {
 
 /** `Transport` over TCP. */
 export class TcpTransport implements Transport {
-  readonly #shared: SharedReceive | undefined;
+  readonly #shared: SharedReceiveBuffer | undefined;
   readonly #acceptFailed: (error: Error) => void;
   readonly #lingerMs: number;
   readonly #listen: ListenTcp;
 
   constructor(options: TcpTransportOptions = {}) {
-    this.#shared = options.receive === 'chunks' ? undefined : new SharedReceive();
+    this.#shared = options.receive === 'chunks' ? undefined : new SharedReceiveBuffer();
     this.#acceptFailed = options.acceptFailed ?? (() => {});
     this.#lingerMs = options.lingerMs ?? LINGER_MS;
     this.#listen = options.listen ?? listenTcp;
@@ -53,7 +53,7 @@ export class TcpTransport implements Transport {
     socket.once('connect', () => {
       socket.setKeepAlive(true, KEEP_ALIVE_DELAY_MS);
       connection.allowDirectWrites();
-      connection.opened();
+      connection.notifyOpened();
     });
     try {
       socket.connect({ host: address.host, port: address.port });

@@ -2,7 +2,7 @@ import { isIP, Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import { formatAddress } from '../../ports/address.js';
 import type { Address, Connection, ConnectionHandler, Listener, Transport } from '../../ports/transport.js';
-import { HalfOpen } from './half-open.js';
+import { PendingTlsHandshakes } from './half-open.js';
 import { receiveChunks } from './shared-receive.js';
 import { remoteOf, SocketConnection } from './socket-connection.js';
 import { KEEP_ALIVE_DELAY_MS, type ListenTcp, listenTcp } from './tcp-listener.js';
@@ -10,7 +10,7 @@ import { LINGER_MS, TcpTransport, type TcpTransportOptions } from './tcp-transpo
 import type { TlsCredentials } from './tls-credentials.js';
 
 /** What OpenSSL says when the other side answers with anything but TLS. */
-const NO_TLS_THERE = 'ERR_SSL_WRONG_VERSION_NUMBER';
+const PEER_WITHOUT_TLS_ERROR_CODE = 'ERR_SSL_WRONG_VERSION_NUMBER';
 /** The record type that every TLS connection begins with. */
 const TLS_HANDSHAKE = 22;
 
@@ -55,29 +55,31 @@ export class TlsTransport implements Transport {
     accept: (connection: Connection) => ConnectionHandler,
     ready: (error: Error | undefined, bound: Address) => void,
   ): Listener {
-    const halfOpen = new HalfOpen(this.#handshakeFailed);
+    const halfOpen = new PendingTlsHandshakes(this.#handshakeFailed);
     // Never listens: it is handed the connections that begin with TLS.
     const server = createTlsServer(this.#credentials.server);
     this.#credentials.onReplaced((renewed) => server.setSecureContext(renewed));
-    server.on('tlsClientError', (error, socket) => halfOpen.explain(remoteOf(socket), codeOf(error)));
+    server.on('tlsClientError', (error, socket) =>
+      halfOpen.recordFailureReason(remoteOf(socket), errorCodeOrMessage(error)),
+    );
     server.on('secureConnection', (socket) => {
-      halfOpen.done(remoteOf(socket));
+      halfOpen.markComplete(remoteOf(socket));
       this.#accept(socket, accept);
     });
     return this.#listen(address, {
       accepted: (socket) => {
         halfOpen.add(socket);
         // `halfOpen` reports the error when the socket closes.
-        socket.on('error', (error) => halfOpen.explain(remoteOf(socket), codeOf(error)));
+        socket.on('error', (error) => halfOpen.recordFailureReason(remoteOf(socket), errorCodeOrMessage(error)));
         socket.once('readable', () => {
           const first: Buffer | null = socket.read();
           if (first === null) return;
-          halfOpen.began(remoteOf(socket));
+          halfOpen.markFirstBytesReceived(remoteOf(socket));
           socket.unshift(first);
           if (first[0] === TLS_HANDSHAKE) server.emit('connection', socket);
-          else if (this.#plainAnswer !== undefined) this.#refuse(socket, this.#plainAnswer, halfOpen);
+          else if (this.#plainAnswer !== undefined) this.#refusePlaintextPeer(socket, this.#plainAnswer, halfOpen);
           else {
-            halfOpen.done(remoteOf(socket));
+            halfOpen.markComplete(remoteOf(socket));
             this.#accept(socket, accept);
             socket.resume();
           }
@@ -97,7 +99,7 @@ export class TlsTransport implements Transport {
       onData: (bytes, view, start, end) => handler.onData(bytes, view, start, end),
       onDrain: () => handler.onDrain?.(),
       onClose: (error) => {
-        if (error === undefined || codeOf(error) !== NO_TLS_THERE) {
+        if (error === undefined || errorCodeOrMessage(error) !== PEER_WITHOUT_TLS_ERROR_CODE) {
           handler.onClose(error);
           return;
         }
@@ -115,7 +117,7 @@ export class TlsTransport implements Transport {
     connection.deliverTo(handler);
     socket.once('secureConnect', () => {
       socket.setKeepAlive(true, KEEP_ALIVE_DELAY_MS);
-      connection.opened();
+      connection.notifyOpened();
     });
     return connection;
   }
@@ -141,14 +143,14 @@ export class TlsTransport implements Transport {
   /**
    * Sends `answer` to a peer that does not speak TLS, and half-closes. The handshake timeout closes it at the latest.
    */
-  #refuse(socket: Socket, answer: Uint8Array, halfOpen: HalfOpen): void {
-    halfOpen.explain(remoteOf(socket), 'it does not speak TLS');
+  #refusePlaintextPeer(socket: Socket, answer: Uint8Array, halfOpen: PendingTlsHandshakes): void {
+    halfOpen.recordFailureReason(remoteOf(socket), 'it does not speak TLS');
     socket.resume();
     socket.end(answer);
   }
 }
 
 /** The error's code, or else its message. OpenSSL's codes are more readable than its messages. */
-function codeOf(error: Error): string {
+function errorCodeOrMessage(error: Error): string {
   return 'code' in error ? String(error.code) : error.message;
 }

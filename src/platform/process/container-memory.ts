@@ -4,7 +4,7 @@ import type { ContainerMemory } from '../../ports/host-process.js';
 import { textOrEmpty } from '../disk/file-calls.js';
 
 /** For cgroup v2 and v1: how to find this process's group, the mount point, the memory limit and the memory in use. */
-const VERSIONS = [
+const CGROUP_VERSIONS = [
   { own: /^0::(\/.*)$/m, root: '/sys/fs/cgroup', limit: 'memory.max', used: /^anon (\d+)$/m },
   {
     own: /^\d+:(?:[^:]*,)?memory(?:,[^:]*)?:(\/.*)$/m,
@@ -21,7 +21,7 @@ const VERSIONS = [
 export function containerMemory(read: (path: string) => string = textOrEmpty): ContainerMemory | undefined {
   const groups = read('/proc/self/cgroup');
   let lowest: ContainerMemory | undefined;
-  for (const { own, root, limit, used } of VERSIONS) {
+  for (const { own, root, limit, used } of CGROUP_VERSIONS) {
     // A container may know its group by the path on the host, and have it mounted as the root.
     for (let group = own.exec(groups)?.[1] ?? '/'; ; group = dirname(group)) {
       const limitBytes = Number(read(join(root, group, limit)));

@@ -2,7 +2,7 @@ import type { ContainerMemory, HostProcess, MetricsReading } from '../../ports/h
 import type { JsonTelemetry } from '../telemetry/json-telemetry.js';
 import { containerMemory } from './container-memory.js';
 
-const MICROSECONDS = 1e6;
+const MICROSECONDS_PER_SECOND = 1e6;
 /** What shells and container runtimes report for a process that SIGKILL ended. */
 const KILLED_EXIT_CODE = 137;
 
@@ -31,7 +31,7 @@ export class OwnProcess implements HostProcess {
 
   cpuSeconds(): number {
     const { user, system } = process.cpuUsage();
-    return (user + system) / MICROSECONDS;
+    return (user + system) / MICROSECONDS_PER_SECOND;
   }
 
   eventLoopDelaySeconds(): number {
@@ -43,7 +43,7 @@ export class OwnProcess implements HostProcess {
   }
 
   kill(): void {
-    if (isFirstProcess()) process.exit(KILLED_EXIT_CODE);
+    if (isPidOne()) process.exit(KILLED_EXIT_CODE);
     process.kill(process.pid, 'SIGKILL');
   }
 
@@ -63,6 +63,6 @@ export function onSignals(signals: readonly ProcessSignal[], received: (signal: 
 }
 
 /** Whether this process is pid 1, as in a container. Pid 1 ignores unhandled signals and cannot SIGKILL itself. */
-export function isFirstProcess(): boolean {
+export function isPidOne(): boolean {
   return process.pid === 1;
 }

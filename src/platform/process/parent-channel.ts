@@ -41,9 +41,9 @@ export function openParentChannel(): ParentChannel | undefined {
   };
 }
 
-const kinds: readonly string[] = ['serving', 'listening', 'connected', 'waiting', 'departed', 'failed'];
+const REPORT_KINDS: readonly string[] = ['serving', 'listening', 'connected', 'waiting', 'departed', 'failed'];
 
 export function isNodeReport(message: unknown): message is NodeReport {
   if (typeof message !== 'object' || message === null || !('kind' in message)) return false;
-  return typeof message.kind === 'string' && kinds.includes(message.kind);
+  return typeof message.kind === 'string' && REPORT_KINDS.includes(message.kind);
 }

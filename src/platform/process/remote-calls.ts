@@ -18,14 +18,14 @@ export interface IpcChannel {
 }
 
 /** The shape of a table of remote call handlers: each takes one argument, and possibly a transferred socket. */
-type Served<Functions> = { readonly [Name in keyof Functions]: (argument: never, socket: Socket) => unknown };
+type RemoteHandlers<Functions> = { readonly [Name in keyof Functions]: (argument: never, socket: Socket) => unknown };
 
 type Message =
   | { readonly id: number; readonly name: string; readonly argument: unknown }
   | { readonly id: number; readonly name?: undefined; readonly result: unknown };
 
 /** Remote calls in both directions between a parent and a child process, over their IPC channel. */
-export class RemoteCalls<Remote extends Served<Remote>> {
+export class RemoteCalls<Remote extends RemoteHandlers<Remote>> {
   readonly #channel: IpcChannel;
   readonly #waiting: Map<number, (result: never) => void> = new Map();
   #lastId = 0;
@@ -36,14 +36,14 @@ export class RemoteCalls<Remote extends Served<Remote>> {
     channel.on('message', async (received, socket) => {
       const message = received as Message;
       if (message.name === undefined) {
-        this.#settle(message.id, message.result);
+        this.#resolveCall(message.id, message.result);
         return;
       }
       const served = handlers as Record<string, (argument: unknown, socket: unknown) => unknown>;
       this.#send({ id: message.id, result: await served[message.name](message.argument, socket) });
     });
     const onGone = (): void => {
-      for (const id of this.#waiting.keys()) this.#settle(id, undefined);
+      for (const id of this.#waiting.keys()) this.#resolveCall(id, undefined);
     };
     channel.once('disconnect', onGone);
     channel.once('close', onGone);
@@ -65,7 +65,7 @@ export class RemoteCalls<Remote extends Served<Remote>> {
         socket?.destroy();
         resolve(result);
       });
-      this.#send({ id, name, argument }, socket, () => this.#settle(id, undefined));
+      this.#send({ id, name, argument }, socket, () => this.#resolveCall(id, undefined));
     });
   }
 
@@ -74,7 +74,7 @@ export class RemoteCalls<Remote extends Served<Remote>> {
     else this.#channel.send?.(message, socket, { keepOpen: true }, (error) => error && failed());
   }
 
-  #settle(id: number, result: unknown): void {
+  #resolveCall(id: number, result: unknown): void {
     this.#waiting.get(id)?.(result as never);
     this.#waiting.delete(id);
   }

@@ -4,7 +4,7 @@ import { dirname, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 /** Matches a position in a stack trace: one of our files, with line and column, both from 1. */
-const place = /(file:\/\/\/[^\s()]+\.c?js):(\d+):(\d+)/g;
+const STACK_POSITION_PATTERN = /(file:\/\/\/[^\s()]+\.c?js):(\d+):(\d+)/g;
 
 /**
  * Maps the positions in a stack trace to the sources, for files that have a source map beside them. Reads files
@@ -16,8 +16,8 @@ const place = /(file:\/\/\/[^\s()]+\.c?js):(\d+):(\d+)/g;
  */
 export function sourceStack(stack: string): string {
   const maps = new Map<string, SourceMap | undefined>();
-  return stack.replace(place, (text, url: string, line: string, column: string) => {
-    if (!maps.has(url)) maps.set(url, readMap(url));
+  return stack.replace(STACK_POSITION_PATTERN, (text, url: string, line: string, column: string) => {
+    if (!maps.has(url)) maps.set(url, readSourceMap(url));
     const entry = maps.get(url)?.findEntry(Number(line) - 1, Number(column) - 1);
     if (entry === undefined || !('originalSource' in entry)) return text;
     const source = resolve(dirname(fileURLToPath(url)), entry.originalSource);
@@ -26,7 +26,7 @@ export function sourceStack(stack: string): string {
 }
 
 /** Loads the source map beside a compiled file; undefined if it is missing or unreadable. */
-function readMap(url: string): SourceMap | undefined {
+function readSourceMap(url: string): SourceMap | undefined {
   try {
     return new SourceMap(JSON.parse(readFileSync(`${fileURLToPath(url)}.map`, 'utf8')));
   } catch {

@@ -2,15 +2,15 @@ import { createPublicKey, diffieHellman, generateKeyPairSync, type KeyObject, ra
 import type { Random } from '../../ports/random.js';
 
 /** How many random 32-bit words to fetch from the system at once. A call's overhead equals thousands of words. */
-const WORDS_AHEAD = 1024;
+const PREFETCHED_WORDS = 1024;
 
 /** The operating system's cryptographic generator. */
 export class SystemRandom implements Random {
-  readonly #words: Uint32Array<ArrayBuffer> = new Uint32Array(WORDS_AHEAD);
-  #next: number = WORDS_AHEAD;
+  readonly #words: Uint32Array<ArrayBuffer> = new Uint32Array(PREFETCHED_WORDS);
+  #next: number = PREFETCHED_WORDS;
 
   uint32(): number {
-    if (this.#next === WORDS_AHEAD) {
+    if (this.#next === PREFETCHED_WORDS) {
       randomFillSync(this.#words);
       this.#next = 0;
     }

@@ -19,7 +19,7 @@ export function blockFor(ms: number): void {
 }
 
 /** The longest delay that `setTimeout` supports (24.8 days). Longer timers are chained from several timeouts. */
-const STEP_MS_MAX = 0x7fff_ffff;
+const SET_TIMEOUT_MS_MAX = 0x7fff_ffff;
 
 class SystemTimer implements Timer {
   declare readonly timerBrand?: never;
@@ -41,7 +41,7 @@ export class SystemTimers implements Timers {
   start(delayMs: number, callback: () => void): Timer {
     // The event loop counts whole milliseconds from a truncated start, so a plain timer may fire up to 1 ms early.
     const timer = new SystemTimer(callback, delayMs > 0 ? Math.ceil(delayMs) + 1 : 0);
-    step(timer);
+    scheduleNextTimeout(timer);
     return timer;
   }
 
@@ -54,13 +54,13 @@ export class SystemTimers implements Timers {
   }
 }
 
-function step(timer: SystemTimer): void {
-  const delayMs = Math.min(timer.remainingMs, STEP_MS_MAX);
+function scheduleNextTimeout(timer: SystemTimer): void {
+  const delayMs = Math.min(timer.remainingMs, SET_TIMEOUT_MS_MAX);
   timer.remainingMs -= delayMs;
-  timer.handle = setTimeout(fire, delayMs, timer);
+  timer.handle = setTimeout(onTimeout, delayMs, timer);
 }
 
-function fire(timer: SystemTimer): void {
-  if (timer.remainingMs > 0) step(timer);
+function onTimeout(timer: SystemTimer): void {
+  if (timer.remainingMs > 0) scheduleNextTimeout(timer);
   else timer.callback();
 }

@@ -1,4 +1,4 @@
-const UP = 'memdb_process_up';
+const PROCESS_UP_METRIC = 'memdb_process_up';
 
 /**
  * Merges the Prometheus texts of several processes, keeping the samples of each metric together as the format requires.
@@ -7,9 +7,14 @@ const UP = 'memdb_process_up';
 export function joinMetrics(
   reports: readonly { readonly process: number; readonly text: string | undefined }[],
 ): string {
-  const families = new Map([[UP, [`# HELP ${UP} Whether a process of this server answers.`, `# TYPE ${UP} gauge`]]]);
+  const families = new Map([
+    [
+      PROCESS_UP_METRIC,
+      [`# HELP ${PROCESS_UP_METRIC} Whether a process of this server answers.`, `# TYPE ${PROCESS_UP_METRIC} gauge`],
+    ],
+  ]);
   for (const { process, text } of reports) {
-    families.get(UP)?.push(`${UP}{process="${process}"} ${text === undefined ? 0 : 1}`);
+    families.get(PROCESS_UP_METRIC)?.push(`${PROCESS_UP_METRIC}{process="${process}"} ${text === undefined ? 0 : 1}`);
     let family: string[] = [];
     for (const line of (text ?? '').split('\n')) {
       const [, name] = /^# (?:HELP|TYPE) (\S+)/.exec(line) ?? [];

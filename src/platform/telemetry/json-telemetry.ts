@@ -48,7 +48,7 @@ export class JsonTelemetry extends MetricRegistry implements Telemetry {
   }
 
   /** Writes a log line from another process to this log, unchanged. */
-  pass(line: string): void {
+  forwardLogLine(line: string): void {
     this.#output.write(`${line}\n`);
   }
 

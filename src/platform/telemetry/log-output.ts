@@ -21,9 +21,9 @@ export class LogOutput {
   readonly #waiting: string[] = [];
   #waitingBytes = 0;
   /** The bytes of the current batch of log lines that have not been written yet. */
-  #piece: Uint8Array = new Uint8Array(0);
+  #unwrittenBatch: Uint8Array = new Uint8Array(0);
   /** A write is scheduled, running, or waiting for a retry. */
-  #isBusy = false;
+  #isWouldBlockError = false;
   #isWriting = false;
 
   constructor(descriptor: number) {
@@ -34,8 +34,8 @@ export class LogOutput {
     if (this.#waitingBytes + line.length > WAITING_BYTES_MAX) return;
     this.#waiting.push(line);
     this.#waitingBytes += line.length;
-    if (this.#isBusy) return;
-    this.#isBusy = true;
+    if (this.#isWouldBlockError) return;
+    this.#isWouldBlockError = true;
     // Deferred, so that a `flush` in the same turn can still write the line synchronously.
     queueMicrotask(() => this.#writeNext());
   }
@@ -43,12 +43,12 @@ export class LogOutput {
   /** Writes the queued lines synchronously, giving up on a stalled reader. Call before the process ends. */
   flush(): void {
     // A running write is finished by its thread, which an ending process waits for.
-    if (this.#isWriting) this.#piece = new Uint8Array(0);
-    for (let waitedMs = 0; this.#refillPiece() && waitedMs < FLUSH_MS_MAX; ) {
+    if (this.#isWriting) this.#unwrittenBatch = new Uint8Array(0);
+    for (let waitedMs = 0; this.#refillBatch() && waitedMs < FLUSH_MS_MAX; ) {
       try {
-        this.#piece = this.#piece.subarray(writeSync(this.#descriptor, this.#piece));
+        this.#unwrittenBatch = this.#unwrittenBatch.subarray(writeSync(this.#descriptor, this.#unwrittenBatch));
       } catch (error) {
-        if (!isBusy(error)) return;
+        if (!isWouldBlockError(error)) return;
         blockFor(FLUSH_RETRY_MS);
         waitedMs += FLUSH_RETRY_MS;
       }
@@ -56,33 +56,33 @@ export class LogOutput {
   }
 
   #writeNext(): void {
-    this.#isBusy = this.#refillPiece();
-    if (!this.#isBusy) return;
+    this.#isWouldBlockError = this.#refillBatch();
+    if (!this.#isWouldBlockError) return;
     this.#isWriting = true;
-    const piece = this.#piece;
+    const piece = this.#unwrittenBatch;
     write(this.#descriptor, piece, (error, written) => {
       this.#isWriting = false;
       // If `#piece` has changed, `flush` ran meanwhile.
-      if (this.#piece === piece && error === null) this.#piece = piece.subarray(written);
+      if (this.#unwrittenBatch === piece && error === null) this.#unwrittenBatch = piece.subarray(written);
       if (error === null) this.#writeNext();
-      else if (isBusy(error)) setTimeout(() => this.#writeNext(), RETRY_MS).unref();
-      else this.#isBusy = false;
+      else if (isWouldBlockError(error)) setTimeout(() => this.#writeNext(), RETRY_MS).unref();
+      else this.#isWouldBlockError = false;
     });
   }
 
   /** Refills `#piece` from the waiting lines if it is empty. False when there is nothing to write. */
-  #refillPiece(): boolean {
-    if (this.#piece.length === 0 && this.#waiting.length > 0) {
+  #refillBatch(): boolean {
+    if (this.#unwrittenBatch.length === 0 && this.#waiting.length > 0) {
       const lines = this.#waiting.splice(0, LINES_PER_WRITE).join('');
       this.#waitingBytes -= lines.length;
-      this.#piece = Buffer.from(lines);
+      this.#unwrittenBatch = Buffer.from(lines);
     }
-    return this.#piece.length > 0;
+    return this.#unwrittenBatch.length > 0;
   }
 }
 
 /** Whether the write failed only because the reader's buffer is full. */
-function isBusy(error: unknown): boolean {
+function isWouldBlockError(error: unknown): boolean {
   return systemErrorCode(error) === 'EAGAIN';
 }
 

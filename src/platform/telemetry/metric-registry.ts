@@ -65,26 +65,30 @@ export class MetricRegistry {
 
   /** Registers a counter, or returns the existing one with this name and these labels. */
   counter(name: string, help: string, labels: LogFields = {}): CounterCell {
-    const cell = cellOf(this.#family('counter', name, help, labels), labels, () => new CounterCell());
+    const cell = getOrCreateCell(
+      this.#getOrCreateFamily('counter', name, help, labels),
+      labels,
+      () => new CounterCell(),
+    );
     assert(typeof cell !== 'function', `the counter ${name} is one that is read`);
     return cell;
   }
 
   /** Registers a counter whose value comes from calling `read` at each scrape. The name must be new. */
-  readCounter(name: string, help: string, read: () => number): void {
+  registerComputedCounter(name: string, help: string, read: () => number): void {
     assert(!this.#families.has(name), `the metric ${name} exists already`);
-    cellOf(this.#family('counter', name, help, {}), {}, () => read);
+    getOrCreateCell(this.#getOrCreateFamily('counter', name, help, {}), {}, () => read);
   }
 
   /** Registers a gauge whose value comes from `read`. Registering the same name and labels again replaces `read`. */
   gauge(name: string, help: string, read: () => number | undefined, labels: LogFields = {}): void {
-    const { cells } = this.#family('gauge', name, help, labels);
-    cells.set(keyOf(labels), { labels: toLabels(labels), cell: read });
+    const { cells } = this.#getOrCreateFamily('gauge', name, help, labels);
+    cells.set(labelsKey(labels), { labels: toLabels(labels), cell: read });
   }
 
   /** Registers a histogram, or returns the existing one with this name and these labels. */
   histogram(name: string, help: string, labels: LogFields = {}): HistogramCell {
-    return cellOf(this.#family('histogram', name, help, labels), labels, () => new HistogramCell());
+    return getOrCreateCell(this.#getOrCreateFamily('histogram', name, help, labels), labels, () => new HistogramCell());
   }
 
   /** All metrics as plain numbers. */
@@ -96,19 +100,19 @@ export class MetricRegistry {
       switch (family.kind) {
         case 'counter':
           for (const { labels, cell } of family.cells.values()) {
-            counters[nameOf(family.name, labels)] = typeof cell === 'function' ? cell() : cell.value;
+            counters[seriesName(family.name, labels)] = typeof cell === 'function' ? cell() : cell.value;
           }
           break;
         case 'gauge':
           for (const { labels, cell } of family.cells.values()) {
             // JSON cannot represent NaN or infinity.
             const value = cell();
-            if (value !== undefined && Number.isFinite(value)) gauges[nameOf(family.name, labels)] = value;
+            if (value !== undefined && Number.isFinite(value)) gauges[seriesName(family.name, labels)] = value;
           }
           break;
         case 'histogram':
           for (const { labels, cell } of family.cells.values()) {
-            histograms[nameOf(family.name, labels)] = [...cell.counts];
+            histograms[seriesName(family.name, labels)] = [...cell.counts];
           }
           break;
       }
@@ -121,7 +125,7 @@ export class MetricRegistry {
     return this.#families.values();
   }
 
-  #family<Kind extends MetricFamily['kind']>(
+  #getOrCreateFamily<Kind extends MetricFamily['kind']>(
     kind: Kind,
     name: string,
     help: string,
@@ -139,8 +143,8 @@ export class MetricRegistry {
   }
 }
 
-function cellOf<Cell>(family: Family<Cell>, labels: LogFields, make: () => Cell): Cell {
-  const key = keyOf(labels);
+function getOrCreateCell<Cell>(family: Family<Cell>, labels: LogFields, make: () => Cell): Cell {
+  const key = labelsKey(labels);
   let entry = family.cells.get(key);
   if (entry === undefined) {
     entry = { labels: toLabels(labels), cell: make() };
@@ -155,11 +159,11 @@ function toLabels(labels: LogFields): MetricLabels {
 }
 
 /** Formats a series name with sorted labels, such as `operations_total{consistency="one",operation="get"}`. */
-function nameOf(name: string, labels: MetricLabels): string {
+function seriesName(name: string, labels: MetricLabels): string {
   const pairs = Object.entries(labels).sort();
   return pairs.length === 0 ? name : `${name}{${pairs.map(([label, value]) => `${label}="${value}"`).join(',')}}`;
 }
 
-function keyOf(labels: LogFields): string {
+function labelsKey(labels: LogFields): string {
   return JSON.stringify(Object.entries(toLabels(labels)).sort());
 }

@@ -1,7 +1,7 @@
 import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
 import type { MetricRegistry } from './metric-registry.js';
 
-const MICROSECONDS = 1e6;
+const MICROSECONDS_PER_SECOND = 1e6;
 /** The period over which the maximum event loop delay is reported: the usual Prometheus scrape interval. */
 const WINDOW_MS = 15_000;
 
@@ -19,24 +19,24 @@ export function registerProcessMetrics(registry: MetricRegistry, delay: EventLoo
     'Memory of array buffers: segments, index tables, input and output.',
     () => process.memoryUsage().arrayBuffers,
   );
-  registry.readCounter(
+  registry.registerComputedCounter(
     'process_cpu_user_seconds_total',
     'CPU time spent in the process.',
-    () => process.cpuUsage().user / MICROSECONDS,
+    () => process.cpuUsage().user / MICROSECONDS_PER_SECOND,
   );
-  registry.readCounter(
+  registry.registerComputedCounter(
     'process_cpu_system_seconds_total',
     'CPU time spent in the kernel.',
-    () => process.cpuUsage().system / MICROSECONDS,
+    () => process.cpuUsage().system / MICROSECONDS_PER_SECOND,
   );
   registry.gauge('process_uptime_seconds', 'Time since the process started.', () => process.uptime());
 }
 
-const NANOSECONDS = 1e9;
+const NANOSECONDS_PER_SECOND = 1e9;
 /** How often the event loop's delay is sampled. */
 const SAMPLE_MS = 10;
 /** How long readings of the event loop delay are kept: the longest period that any caller queries. */
-const KEPT_MS = 15_000;
+const READING_RETENTION_MS = 15_000;
 
 interface DelayReading {
   readonly atMs: number;
@@ -59,10 +59,10 @@ export class EventLoopDelay {
   longestSeconds(windowMs: number): number {
     const nowMs = performance.now();
     // The sampler reports the time between its ticks; 0 before it has ticked.
-    const sinceLast = Math.max(0, this.#sampler.max / NANOSECONDS - SAMPLE_MS / 1000);
+    const sinceLast = Math.max(0, this.#sampler.max / NANOSECONDS_PER_SECOND - SAMPLE_MS / 1000);
     this.#sampler.reset();
     this.#readings.push({ atMs: nowMs, seconds: sinceLast });
-    while ((this.#readings[0]?.atMs ?? nowMs) < nowMs - KEPT_MS) this.#readings.shift();
+    while ((this.#readings[0]?.atMs ?? nowMs) < nowMs - READING_RETENTION_MS) this.#readings.shift();
     let longest = sinceLast;
     for (const { atMs, seconds } of this.#readings) if (atMs > nowMs - windowMs) longest = Math.max(longest, seconds);
     return longest;

@@ -6,11 +6,11 @@ const PREFIX = 'memdb_';
 /** The current metrics in Prometheus text format 0.0.4, each name prefixed with `memdb_`. */
 export async function prometheusText(families: Iterable<MetricFamily>): Promise<string> {
   const registry = new Registry();
-  for (const family of families) add(registry, family);
+  for (const family of families) registerFamily(registry, family);
   return await registry.metrics();
 }
 
-function add(registry: Registry, family: MetricFamily): void {
+function registerFamily(registry: Registry, family: MetricFamily): void {
   const options = {
     name: PREFIX + family.name,
     help: family.help,
@@ -63,11 +63,11 @@ class CellHistogram extends Histogram {
 
   /** Returns the histogram's samples. Called by prom-client's registry when it renders the metrics as text. */
   async getForPromString(): Promise<{ name: string; help: string; type: string; values: Sample[] }> {
-    const values = this.#cells.flatMap(({ labels, cell }) => this.#values(labels, cell));
+    const values = this.#cells.flatMap(({ labels, cell }) => this.#samplesOf(labels, cell));
     return { name: this.#name, help: this.#help, type: 'histogram', values };
   }
 
-  #values(labels: LabelledCell<HistogramCell>['labels'], cell: HistogramCell): Sample[] {
+  #samplesOf(labels: LabelledCell<HistogramCell>['labels'], cell: HistogramCell): Sample[] {
     let total = 0;
     const buckets = [...cell.counts].map((count, index) => {
       total += count;

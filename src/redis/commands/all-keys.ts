@@ -2,13 +2,13 @@ import { byteText } from '@memdb/protocol';
 import { type Arguments, integerOf, OptionReader, optionOf, syntaxError } from './arguments.js';
 import type { Command, ServerCommand, ServerContext } from './command.js';
 import { checkedPattern, literalPrefix, matchesGlob } from './glob.js';
-import { KeyWindow } from './key-window.js';
+import { KeyConcurrencyLimiter } from './key-window.js';
 import { OK, RedisError, type Reply } from './reply.js';
 import { REPLY_BYTES_MAX } from './reply-size.js';
 
 const NO_BYTES = new Uint8Array(0);
-const CURSOR = /^\d{1,16}$/;
-const SCAN_COUNT = 10;
+const CURSOR_PATTERN = /^\d{1,16}$/;
+const SCAN_DEFAULT_COUNT = 10;
 /** One SCAN command fetches at most COUNT / `COUNT_PER_PAGE` pages of keys, which bounds its work if few keys match. */
 const COUNT_PER_PAGE = 250;
 /** Pages of keys that a SCAN may fetch whatever its COUNT; enough for a small database with 256 partitions. */
@@ -16,8 +16,8 @@ const SCAN_PAGES_MIN = 4;
 /** Memory overhead per key in a reply. */
 const LISTED_KEY_BYTES = 128;
 /** DBSIZE counts exactly, with a scan, up to this many keys and stored versions. Beyond that it estimates. */
-const COUNTED_KEYS_MAX = 10_000;
-const COUNTED_VERSIONS_MAX = 100_000;
+const EXACT_COUNT_KEYS_MAX = 10_000;
+const EXACT_COUNT_RECORDS_MAX = 100_000;
 
 function allKeysCommand(name: string, arity: number, flag: string, run: ServerCommand['run']): Command {
   return { kind: 'server', name, arity, flags: [flag], keys: [0, 0, 0], isAboutAllKeys: true, run };
@@ -34,10 +34,10 @@ export const ALL_KEYS_COMMANDS: readonly Command[] = [
 
 async function scan(given: Arguments, { database }: ServerContext): Promise<Reply> {
   const cursor = byteText(given[0]);
-  if (!CURSOR.test(cursor)) throw new RedisError('ERR invalid cursor');
+  if (!CURSOR_PATTERN.test(cursor)) throw new RedisError('ERR invalid cursor');
   const options = new OptionReader(given, 1);
   let pattern: Uint8Array | undefined;
-  let count = SCAN_COUNT;
+  let count = SCAN_DEFAULT_COUNT;
   let hasType = true;
   while (!options.isExhausted) {
     const option = options.option();
@@ -89,7 +89,7 @@ class KeyList {
 
 async function countKeys(_given: Arguments, { database, estimateKeys }: ServerContext): Promise<number> {
   const { keys: estimate, versions } = await estimateKeys();
-  if (estimate > COUNTED_KEYS_MAX || versions > COUNTED_VERSIONS_MAX) return estimate;
+  if (estimate > EXACT_COUNT_KEYS_MAX || versions > EXACT_COUNT_RECORDS_MAX) return estimate;
   let count = 0;
   for await (const keys of database.pages(NO_BYTES)) count += keys.length;
   return count;
@@ -105,7 +105,7 @@ async function flush(command: 'FLUSHDB' | 'FLUSHALL', given: Arguments, context:
   checkFlushMode(given);
   context.onFlush(command);
   const database = command === 'FLUSHALL' ? context.allDatabases() : context.database;
-  const window = new KeyWindow();
+  const window = new KeyConcurrencyLimiter();
   for await (const keys of database.pages(NO_BYTES)) await window.map(keys, (key) => database.delete(key));
   return OK;
 }

@@ -8,7 +8,7 @@ const SYNTAX_ERROR = 'ERR syntax error';
 export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
 export const NOT_A_FLOAT = 'ERR value is not a valid float';
 
-const INTEGER = /^(?:0|-?[1-9][0-9]{0,18})$/;
+const INTEGER_PATTERN = /^(?:0|-?[1-9][0-9]{0,18})$/;
 export const INTEGER_MIN: bigint = -(2n ** 63n);
 export const INTEGER_MAX: bigint = 2n ** 63n - 1n;
 
@@ -28,7 +28,7 @@ export function printableArgument(argument: Uint8Array): string {
 /** Parses a signed 64-bit integer. Throws RedisError with the text `problem`. */
 export function integerOf(argument: Uint8Array | undefined, problem: string = NOT_AN_INTEGER): bigint {
   const text = argument === undefined ? '' : byteText(argument);
-  const number = INTEGER.test(text) ? BigInt(text) : undefined;
+  const number = INTEGER_PATTERN.test(text) ? BigInt(text) : undefined;
   if (number === undefined || number < INTEGER_MIN || number > INTEGER_MAX) throw new RedisError(problem);
   return number;
 }
@@ -48,11 +48,11 @@ export class OptionReader {
   }
 
   get isExhausted(): boolean {
-    return this.left === 0;
+    return this.remaining === 0;
   }
 
   /** The number of unread arguments. */
-  get left(): number {
+  get remaining(): number {
     return this.#arguments.length - this.#at;
   }
 

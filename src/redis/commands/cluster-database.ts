@@ -13,8 +13,8 @@ import type { KeyStep } from './key-view.js';
 import { RedisError } from './reply.js';
 
 const NO_BYTES = new Uint8Array(0);
-/** The number of scan positions per partition. A SCAN cursor is `partition * POSITIONS + position`. */
-const POSITIONS: number = 2 ** 32;
+/** The number of scan positions per partition. A SCAN cursor is `partition * POSITIONS_PER_PARTITION + position`. */
+const POSITIONS_PER_PARTITION: number = 2 ** 32;
 
 /**
  * Base class of the node's and the client's `Database`. Implements scans, and the key prefixes of numbered databases.
@@ -34,13 +34,17 @@ export abstract class ClusterDatabase implements Database {
   protected abstract storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply>;
 
   async scan(cursor: number, prefix: Uint8Array): Promise<KeyPage> {
-    const first = { partition: Math.floor(cursor / POSITIONS), position: cursor % POSITIONS, after: NO_BYTES };
+    const first = {
+      partition: Math.floor(cursor / POSITIONS_PER_PARTITION),
+      position: cursor % POSITIONS_PER_PARTITION,
+      after: NO_BYTES,
+    };
     if (first.partition >= PARTITIONS_MAX) throw new RedisError('ERR invalid cursor');
     const stored: Uint8Array[] = [];
     let next: ScanPlace | undefined = first;
     // A cursor cannot hold a key, so read pages until the position advances.
     while (next !== undefined && cursorOf(next) === cursor) {
-      const page: ScanReply = await this.#page(next, prefix);
+      const page: ScanReply = await this.#fetchKeyPage(next, prefix);
       stored.push(...page.keys);
       next = page.next;
     }
@@ -52,14 +56,14 @@ export abstract class ClusterDatabase implements Database {
   async *pages(prefix: Uint8Array): AsyncGenerator<readonly Uint8Array[]> {
     let next: ScanPlace | undefined = { partition: 0, position: 0, after: NO_BYTES };
     while (next !== undefined) {
-      const page: ScanReply = await this.#page(next, prefix);
+      const page: ScanReply = await this.#fetchKeyPage(next, prefix);
       yield this.#stripDatabasePrefix(page.keys);
       next = page.next;
     }
   }
 
   /** Adds the database prefix to a key. */
-  protected prefixed(key: Uint8Array): Uint8Array {
+  protected withDatabasePrefix(key: Uint8Array): Uint8Array {
     const { prefix = NO_BYTES } = this;
     if (prefix.length === 0) return key;
     const stored = new Uint8Array(prefix.length + key.length);
@@ -68,8 +72,8 @@ export abstract class ClusterDatabase implements Database {
     return stored;
   }
 
-  async #page(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply> {
-    const stored = this.prefixed(prefix);
+  async #fetchKeyPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply> {
+    const stored = this.withDatabasePrefix(prefix);
     return stored.length > KEY_BYTES_HARD_MAX ? { keys: [], next: undefined } : this.storedPage(place, stored);
   }
 
@@ -83,5 +87,5 @@ export abstract class ClusterDatabase implements Database {
 }
 
 function cursorOf({ partition, position }: ScanPlace): number {
-  return partition * POSITIONS + position;
+  return partition * POSITIONS_PER_PARTITION + position;
 }

@@ -19,16 +19,16 @@ const ACL_CATEGORIES: Readonly<Record<string, string>> = {
 /** Implements Redis's COMMAND, with its subcommands COUNT, LIST and INFO. */
 export function describeCommands(given: Arguments, commands: ReadonlyMap<string, Command>): Reply {
   const all = [...commands.values()];
-  if (given.length === 0) return all.map(describe);
+  if (given.length === 0) return all.map(describeCommand);
   const [, ...rest] = given;
   // DOCS is left out, so that redis-cli falls back to its built-in help.
   switch (subcommandOf('command', { COUNT: 2, LIST: -2, INFO: -2 }, given)) {
     case 'COUNT':
       return all.length;
     case 'LIST':
-      return all.filter(filterOf(rest)).map(({ name }) => name);
+      return all.filter(parseCommandFilter(rest)).map(({ name }) => name);
     default: {
-      const described = new Map<string, Reply>(all.map((command) => [command.name, describe(command)]));
+      const described = new Map<string, Reply>(all.map((command) => [command.name, describeCommand(command)]));
       if (rest.length === 0) return [...described.values()];
       return rest.map((name) => described.get(byteText(name).toLowerCase()) ?? null);
     }
@@ -36,7 +36,7 @@ export function describeCommands(given: Arguments, commands: ReadonlyMap<string,
 }
 
 /** Parses the FILTERBY clause of COMMAND LIST into a predicate. Throws RedisError on a syntax error. */
-function filterOf(given: Arguments): (command: Command) => boolean {
+function parseCommandFilter(given: Arguments): (command: Command) => boolean {
   if (given.length === 0) return () => true;
   const [word, kind, value] = given;
   if (given.length !== 3 || optionOf(word) !== 'FILTERBY') syntaxError();
@@ -45,7 +45,7 @@ function filterOf(given: Arguments): (command: Command) => boolean {
       return () => false;
     case 'ACLCAT': {
       const category = byteText(value).toLowerCase();
-      return (command) => categoriesOf(command).includes(category);
+      return (command) => aclCategoriesOf(command).includes(category);
     }
     case 'PATTERN': {
       const matches = nameMatcher(value);
@@ -56,7 +56,7 @@ function filterOf(given: Arguments): (command: Command) => boolean {
   }
 }
 
-function categoriesOf({ name, kind, flags, keys }: Command): string[] {
+function aclCategoriesOf({ name, kind, flags, keys }: Command): string[] {
   const subjects = Object.keys(ACL_CATEGORIES).filter((subject) => ACL_CATEGORIES[subject].split(' ').includes(name));
   if (subjects.length === 0 && keys[0] === 1) subjects.push('string');
   if (flags.includes('readonly') && kind !== 'script') subjects.push('read');
@@ -64,8 +64,8 @@ function categoriesOf({ name, kind, flags, keys }: Command): string[] {
   return [...subjects, flags.includes('fast') ? 'fast' : 'slow'];
 }
 
-function describe(command: Command): Reply {
+function describeCommand(command: Command): Reply {
   const { name, arity, flags, keys } = command;
-  const categories = categoriesOf(command).map((category) => new Status(`@${category}`));
+  const categories = aclCategoriesOf(command).map((category) => new Status(`@${category}`));
   return [name, arity, flags.map((flag) => new Status(flag)), ...keys, categories, [], [], []];
 }

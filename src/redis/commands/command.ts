@@ -3,7 +3,7 @@ import type { Database } from './database.js';
 import type { Plan } from './plan.js';
 import { RedisError, type Reply } from './reply.js';
 import type { Scripts } from './scripts.js';
-import type { ScriptStep, Step } from './transaction.js';
+import type { ParsedCommand, ParsedCommandOrScript } from './transaction.js';
 
 /** What a command on keys may depend on besides its arguments and the keys' values: the current time. */
 export interface CommandContext {
@@ -55,13 +55,13 @@ interface CommandMetadata {
  */
 export interface KeyCommand extends CommandMetadata {
   readonly kind: 'keys';
-  readonly step: (given: Arguments, context: CommandContext) => Step;
+  readonly step: (given: Arguments, context: CommandContext) => ParsedCommand;
 }
 
 /** A Redis command that runs a Lua script, such as EVAL. The script may use at most one key. */
 export interface ScriptCommand extends CommandMetadata {
   readonly kind: 'script';
-  readonly step: (given: Arguments, context: ScriptContext) => ScriptStep;
+  readonly step: (given: Arguments, context: ScriptContext) => ParsedCommandOrScript;
 }
 
 /** A Redis command that concerns the server or the whole keyspace, such as INFO, CONFIG or SCAN. */
@@ -79,8 +79,8 @@ export interface SessionCommand extends CommandMetadata {
 
 export type Command = KeyCommand | ScriptCommand | ServerCommand | SessionCommand;
 
-const READS = ['readonly', 'fast'];
-const WRITES = ['write', 'denyoom', 'fast'];
+const READ_COMMAND_FLAGS = ['readonly', 'fast'];
+const WRITE_COMMAND_FLAGS = ['write', 'denyoom', 'fast'];
 
 /** A command whose first argument is its only key. */
 export function singleKeyCommand(
@@ -89,11 +89,11 @@ export function singleKeyCommand(
   writes: boolean,
   plan: (given: Arguments, nowMs: number, name: string) => Plan,
 ): KeyCommand {
-  const step = (given: Arguments, context: CommandContext): Step => ({
+  const step = (given: Arguments, context: CommandContext): ParsedCommand => ({
     plans: [{ key: given[0], plan: plan(given, context.nowMs, name) }],
     join: ([reply]) => reply,
   });
-  return { kind: 'keys', name, arity, flags: writes ? WRITES : READS, keys: [1, 1, 1], step };
+  return { kind: 'keys', name, arity, flags: writes ? WRITE_COMMAND_FLAGS : READ_COMMAND_FLAGS, keys: [1, 1, 1], step };
 }
 
 /** A command whose arguments are all keys. */
@@ -103,8 +103,15 @@ export function multiKeyCommand(
   plan: () => Plan,
   join: (replies: readonly Reply[]) => Reply,
 ): KeyCommand {
-  const step = (given: Arguments): Step => ({ plans: given.map((key) => ({ key, plan: plan() })), join });
-  return { kind: 'keys', name, arity: -2, flags: writes ? WRITES : READS, keys: [1, -1, 1], step };
+  const step = (given: Arguments): ParsedCommand => ({ plans: given.map((key) => ({ key, plan: plan() })), join });
+  return {
+    kind: 'keys',
+    name,
+    arity: -2,
+    flags: writes ? WRITE_COMMAND_FLAGS : READ_COMMAND_FLAGS,
+    keys: [1, -1, 1],
+    step,
+  };
 }
 
 /** A command that needs no key, such as PING. It is allowed in transactions and scripts. */
@@ -140,7 +147,7 @@ export function subcommandOf(command: string, arities: Readonly<Record<string, n
   return name;
 }
 
-export function unknownCommand(name: Uint8Array, given: Arguments): RedisError {
+export function unknownCommandError(name: Uint8Array, given: Arguments): RedisError {
   const shown = given
     .slice(0, 64)
     .map((argument) => `'${printableArgument(argument)}' `)

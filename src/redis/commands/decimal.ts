@@ -4,13 +4,13 @@ export interface Decimal {
   readonly places: number;
 }
 
-const DECIMAL = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d{1,4}))?$/;
+const DECIMAL_PATTERN = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d{1,4}))?$/;
 /** Maximum number of digits on either side of the point. Computing with more would block the node. */
 const DIGITS_MAX = 400;
 
 /** Parses a number; undefined if the text is not a number or has too many digits. */
 export function decimalOf(text: string): Decimal | undefined {
-  const [, sign, whole = '', fraction = '', exponent = '0'] = DECIMAL.exec(text) ?? [];
+  const [, sign, whole = '', fraction = '', exponent = '0'] = DECIMAL_PATTERN.exec(text) ?? [];
   if (sign === undefined || whole.length + fraction.length === 0) return undefined;
   const shift = Number(exponent);
   const places = fraction.length - shift;
@@ -21,7 +21,7 @@ export function decimalOf(text: string): Decimal | undefined {
 
 export function add(one: Decimal, other: Decimal): Decimal {
   const places = Math.max(one.places, other.places);
-  return { digits: scaled(one, places) + scaled(other, places), places };
+  return { digits: digitsScaledTo(one, places) + digitsScaledTo(other, places), places };
 }
 
 export function subtract(one: Decimal, other: Decimal): Decimal {
@@ -32,7 +32,7 @@ export function isLess(one: Decimal, other: Decimal): boolean {
   return subtract(one, other).digits < 0n;
 }
 
-function scaled({ digits, places }: Decimal, to: number): bigint {
+function digitsScaledTo({ digits, places }: Decimal, to: number): bigint {
   return digits * 10n ** BigInt(to - places);
 }
 

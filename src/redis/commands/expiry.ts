@@ -9,7 +9,7 @@ import {
   printableArgument,
   syntaxError,
 } from './arguments.js';
-import { DELETED, type Modified, oneIfApplied, type Plan, planChange } from './plan.js';
+import { DELETED_CONTENT, type ModifyResult, oneIfApplied, type Plan, planChange } from './plan.js';
 import { RedisError, type Reply } from './reply.js';
 
 /** The format of an expiry argument: seconds or milliseconds, relative to now or as Unix time. */
@@ -20,14 +20,14 @@ export interface ExpiryFormat {
 
 export const SECONDS: ExpiryFormat = { unitMs: 1000n, isAbsolute: false };
 export const MILLISECONDS: ExpiryFormat = { unitMs: 1n, isAbsolute: false };
-export const SECONDS_AT: ExpiryFormat = { unitMs: 1000n, isAbsolute: true };
-export const MILLISECONDS_AT: ExpiryFormat = { unitMs: 1n, isAbsolute: true };
+export const UNIX_SECONDS: ExpiryFormat = { unitMs: 1000n, isAbsolute: true };
+export const UNIX_MILLISECONDS: ExpiryFormat = { unitMs: 1n, isAbsolute: true };
 
-const FORMS: ReadonlyMap<string, ExpiryFormat> = new Map([
+const EXPIRY_FORMAT_BY_OPTION: ReadonlyMap<string, ExpiryFormat> = new Map([
   ['EX', SECONDS],
   ['PX', MILLISECONDS],
-  ['EXAT', SECONDS_AT],
-  ['PXAT', MILLISECONDS_AT],
+  ['EXAT', UNIX_SECONDS],
+  ['PXAT', UNIX_MILLISECONDS],
 ]);
 
 /** The expiry option of a command: EX, PX, EXAT or PXAT. It may be repeated; the last one counts. */
@@ -45,7 +45,7 @@ export class ExpiryOption {
 
   /** Consumes an expiry option; false for any other option. Throws RedisError if two contradict each other. */
   consume(option: string, options: OptionReader): boolean {
-    const form = FORMS.get(option);
+    const form = EXPIRY_FORMAT_BY_OPTION.get(option);
     if (form === undefined && option !== this.#other) return false;
     if (this.#option !== undefined && this.#option !== option) syntaxError();
     this.#option = option;
@@ -56,7 +56,7 @@ export class ExpiryOption {
   /** The expiry that the parsed option asks for; undefined if none was given. Throws RedisError for an invalid time. */
   expiry(nowMs: number): ChangeExpiry | undefined {
     if (this.#option === undefined) return undefined;
-    const form = FORMS.get(this.#option);
+    const form = EXPIRY_FORMAT_BY_OPTION.get(this.#option);
     if (form === undefined) return { kind: this.#option === 'KEEPTTL' ? 'keep' : 'never' };
     const ms = parsePositiveExpiryMs(this.#argument, form, nowMs, this.#command);
     return { kind: 'at', ms, unlessSet: false, isAbsolute: form.isAbsolute };
@@ -73,7 +73,7 @@ function parseExpiryMs(
   const number = integerOf(argument);
   const base = isAbsolute ? 0n : BigInt(Math.floor(nowMs));
   const ms = number * unitMs;
-  if (ms < INTEGER_MIN || ms + base > INTEGER_MAX) throw invalidExpiry(command);
+  if (ms < INTEGER_MIN || ms + base > INTEGER_MAX) throw invalidExpiryError(command);
   return Math.min(Number(ms + base), EXPIRES_AT_MS_MAX);
 }
 
@@ -84,17 +84,17 @@ export function parsePositiveExpiryMs(
   nowMs: number,
   command: string,
 ): number {
-  if (integerOf(argument) <= 0n) throw invalidExpiry(command);
+  if (integerOf(argument) <= 0n) throw invalidExpiryError(command);
   return parseExpiryMs(argument, form, nowMs, command);
 }
 
-function invalidExpiry(command: string): RedisError {
+function invalidExpiryError(command: string): RedisError {
   return new RedisError(`ERR invalid expire time in '${command}' command`);
 }
 
 /** Builds the operation for EXPIRE, PEXPIRE, EXPIREAT or PEXPIREAT, including the options NX, XX, GT and LT. */
 export function planExpire(given: Arguments, form: ExpiryFormat, nowMs: number, command: string): Plan {
-  const conditions = conditionsOf(given);
+  const conditions = parseExpireConditions(given);
   const atMs = parseExpiryMs(given[1], form, nowMs, command);
   const isExpired = atMs <= nowMs;
   const { isAbsolute } = form;
@@ -105,7 +105,7 @@ export function planExpire(given: Arguments, form: ExpiryFormat, nowMs: number, 
   }
   return {
     kind: 'modify',
-    modify: ({ value, expiresAtMs }): Modified => {
+    modify: ({ value, expiresAtMs }): ModifyResult => {
       if (value === undefined) return { reply: 0 };
       // No expiry counts as the latest possible one.
       const currentExpiryMs = expiresAtMs === 0 ? Number.POSITIVE_INFINITY : expiresAtMs;
@@ -115,12 +115,12 @@ export function planExpire(given: Arguments, form: ExpiryFormat, nowMs: number, 
         (conditions.has('GT') && atMs <= currentExpiryMs) ||
         (conditions.has('LT') && atMs >= currentExpiryMs);
       if (isRefused) return { reply: 0 };
-      return { reply: 1, next: isExpired ? DELETED : { value, expiresAtMs: atMs, isAbsolute } };
+      return { reply: 1, next: isExpired ? DELETED_CONTENT : { value, expiresAtMs: atMs, isAbsolute } };
     },
   };
 }
 
-function conditionsOf(given: Arguments): ReadonlySet<string> {
+function parseExpireConditions(given: Arguments): ReadonlySet<string> {
   const conditions = new Set<string>();
   for (const argument of given.slice(2)) {
     const option = optionOf(argument);
@@ -141,7 +141,7 @@ function conditionsOf(given: Arguments): ReadonlySet<string> {
 export function planPersist(replyOf: (value: Uint8Array | undefined, isExpiryRemoved: boolean) => Reply): Plan {
   return {
     kind: 'modify',
-    modify: ({ value, expiresAtMs }): Modified => {
+    modify: ({ value, expiresAtMs }): ModifyResult => {
       const isExpiryRemoved = value !== undefined && expiresAtMs !== 0;
       const reply = replyOf(value, isExpiryRemoved);
       return isExpiryRemoved ? { reply, next: { value, expiresAtMs: 0 } } : { reply };

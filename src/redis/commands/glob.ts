@@ -34,7 +34,7 @@ export function matchesGlob(pattern: Uint8Array, key: Uint8Array): boolean {
   let star = -1;
   let starAt = 0;
   while (at < key.length) {
-    const next = from < pattern.length && pattern[from] !== STAR ? endOfMatch(pattern, from, key[at]) : -1;
+    const next = from < pattern.length && pattern[from] !== STAR ? matchPatternElement(pattern, from, key[at]) : -1;
     if (next !== -1) {
       from = next;
       at++;
@@ -52,12 +52,12 @@ export function matchesGlob(pattern: Uint8Array, key: Uint8Array): boolean {
 }
 
 /** The position after the pattern element at `from` if that element matches `byte`; otherwise -1. */
-function endOfMatch(pattern: Uint8Array, from: number, byte: number): number {
+function matchPatternElement(pattern: Uint8Array, from: number, byte: number): number {
   switch (pattern[from]) {
     case QUESTION:
       return from + 1;
     case OPEN:
-      return endOfSet(pattern, from + 1, byte);
+      return matchCharacterClass(pattern, from + 1, byte);
     case BACKSLASH: {
       const at = from + 1 < pattern.length ? from + 1 : from;
       return pattern[at] === byte ? at + 1 : -1;
@@ -67,7 +67,7 @@ function endOfMatch(pattern: Uint8Array, from: number, byte: number): number {
   }
 }
 
-function endOfSet(pattern: Uint8Array, start: number, byte: number): number {
+function matchCharacterClass(pattern: Uint8Array, start: number, byte: number): number {
   const isNegated = pattern[start] === CARET;
   let at = isNegated ? start + 1 : start;
   let isIn = false;

@@ -4,7 +4,7 @@ import type { Database } from './database.js';
 import { type KeyStep, KeyView } from './key-view.js';
 import type { NextContent } from './plan.js';
 
-interface QueuedStep {
+interface QueuedReadModifyWrite {
   readonly step: KeyStep<unknown>;
   readonly resolve: (result: never) => void;
   readonly reject: (error: unknown) => void;
@@ -13,10 +13,10 @@ interface QueuedStep {
   hasFailed: boolean;
 }
 
-const TRIES_MAX = 100;
+const COMPARE_AND_SET_ATTEMPTS_MAX = 100;
 /** Maximum number of read-modify-writes that are batched into one compare-and-set. If that fails, all run again. */
-const GROUP_MAX = 64;
-const TOO_BUSY = 'others change this key all the time; nothing was done, try again';
+const BATCH_SIZE_MAX = 64;
+const CONTENDED_KEY_MESSAGE = 'others change this key all the time; nothing was done, try again';
 
 /**
  * Runs the read-modify-writes ("steps") of all connections of a node. Those that arrive while their key is busy wait,
@@ -25,7 +25,7 @@ const TOO_BUSY = 'others change this key all the time; nothing was done, try aga
 export class KeySteps {
   readonly #database: Pick<Database, 'get' | 'change'>;
   /** For each key with a read-modify-write in flight, the further ones that are queued behind it. */
-  readonly #waiting: Map<string, QueuedStep[]> = new Map();
+  readonly #waiting: Map<string, QueuedReadModifyWrite[]> = new Map();
 
   constructor(database: Pick<Database, 'get' | 'change'>) {
     this.#database = database;
@@ -43,7 +43,7 @@ export class KeySteps {
       if (waiting !== undefined) waiting.push(one);
       else {
         this.#waiting.set(name, []);
-        void this.#runGroup(name, key, [one], guess);
+        void this.#runBatch(name, key, [one], guess);
       }
     });
   }
@@ -51,11 +51,16 @@ export class KeySteps {
   /**
    * Runs a batch of read-modify-writes on one key, commits them with one compare-and-set, and starts the next batch.
    */
-  async #runGroup(name: string, key: Uint8Array, group: readonly QueuedStep[], guess?: KeyContent): Promise<void> {
+  async #runBatch(
+    name: string,
+    key: Uint8Array,
+    group: readonly QueuedReadModifyWrite[],
+    guess?: KeyContent,
+  ): Promise<void> {
     try {
       let content = guess ?? (await this.#database.get(key));
       for (let tries = 0, isValid = false; !isValid; tries++) {
-        if (tries === TRIES_MAX) throw new MemDbError('overloaded', TOO_BUSY);
+        if (tries === COMPARE_AND_SET_ATTEMPTS_MAX) throw new MemDbError('overloaded', CONTENDED_KEY_MESSAGE);
         const view = new KeyView(content);
         for (const one of group) {
           try {
@@ -78,9 +83,9 @@ export class KeySteps {
     } catch (error) {
       for (const { reject } of group) reject(error);
     }
-    const waiting = this.#waiting.get(name) as QueuedStep[];
+    const waiting = this.#waiting.get(name) as QueuedReadModifyWrite[];
     if (waiting.length === 0) this.#waiting.delete(name);
-    else void this.#runGroup(name, key, waiting.splice(0, GROUP_MAX));
+    else void this.#runBatch(name, key, waiting.splice(0, BATCH_SIZE_MAX));
   }
 }
 

@@ -1,14 +1,14 @@
 import type { KeyChange } from '@memdb/protocol';
 import { applyChange, type KeyContent } from '../../model/apply-change.js';
 import { NOT_AN_INTEGER } from './arguments.js';
-import { DELETED, type Modified, type NextContent, type Plan, type ScriptPlan } from './plan.js';
+import { DELETED_CONTENT, type ModifyResult, type NextContent, type Plan, type ScriptPlan } from './plan.js';
 import { ErrorAfterWrite, RedisError, type Reply } from './reply.js';
 import { STRING_BYTES_MAX, STRING_TOO_LONG } from './strings.js';
 import { ValueEditor } from './value-editor.js';
 
 const NO_BYTES = new Uint8Array(0);
 
-export const CROSS_SLOT =
+export const CROSS_SLOT_ERROR =
   'CROSSSLOT Commands that read or compare work on one key in a transaction; several keys may be written, deleted and checked for existence';
 
 /** A read-modify-write on one key. It runs again if another client has changed the key meanwhile. */
@@ -51,30 +51,31 @@ export class KeyView {
 
   /** Applies one command's operation to this private copy of the key, and returns its reply. Throws RedisError. */
   run(plan: Plan): Reply {
-    return this.#editor.protect(this.#run(plan));
+    return this.#editor.protectReplyFromEdits(this.#applyPlan(plan));
   }
 
-  #run(plan: Plan): Reply {
+  #applyPlan(plan: Plan): Reply {
     if (plan.kind === 'write') {
-      this.#put(plan.next);
+      this.#recordWrite(plan.next);
       return plan.reply;
     }
     const content = this.#content;
-    if (content === undefined) throw new RedisError(CROSS_SLOT);
+    if (content === undefined) throw new RedisError(CROSS_SLOT_ERROR);
     switch (plan.kind) {
       case 'exists':
         return content.value === undefined ? 0 : 1;
       case 'delete':
         if (content.value === undefined) return 0;
-        this.#put(DELETED);
+        this.#recordWrite(DELETED_CONTENT);
         return 1;
       case 'read':
         return plan.reply(content);
       case 'modify': {
         const { reply, next, patch } = plan.modify(content);
         const { value = NO_BYTES, expiresAtMs } = content;
-        if (patch !== undefined) this.#put({ value: this.#editor.write(value, patch.at, patch.part), expiresAtMs });
-        else if (next !== undefined) this.#put(next);
+        if (patch !== undefined)
+          this.#recordWrite({ value: this.#editor.write(value, patch.at, patch.part), expiresAtMs });
+        else if (next !== undefined) this.#recordWrite(next);
         return reply;
       }
       case 'change': {
@@ -83,7 +84,8 @@ export class KeyView {
         if (changed.kind === 'no-number') throw new RedisError(NOT_AN_INTEGER);
         if (changed.kind === 'too-long') throw new RedisError(STRING_TOO_LONG);
         const applied = changed.kind === 'applied';
-        if (applied) this.#put({ ...changed, isAbsolute: change.expiry.kind === 'at' && change.expiry.isAbsolute });
+        if (applied)
+          this.#recordWrite({ ...changed, isAbsolute: change.expiry.kind === 'at' && change.expiry.isAbsolute });
         const returned = change.tells === 'after' ? this.#content : content;
         const { value, expiresAtMs = 0 } = change.tells === 'nothing' ? {} : (returned ?? {});
         return reply({ applied, stamp: content.stamp, expiresAtMs, value });
@@ -94,17 +96,17 @@ export class KeyView {
   /** Applies a command or a Lua script to this private copy of the key. Throws, or rejects with, a RedisError. */
   runPlanOrScript(plan: Plan | ScriptPlan): Reply | Promise<Reply> {
     if (plan.kind !== 'script') return this.run(plan);
-    if (this.#content === undefined) throw new RedisError(CROSS_SLOT);
-    this.#editor.release();
+    if (this.#content === undefined) throw new RedisError(CROSS_SLOT_ERROR);
+    this.#editor.markShared();
     const modified = plan.modify(this.#content);
     return modified instanceof Promise
-      ? modified.then((later) => this.#afterScript(later))
-      : this.#afterScript(modified);
+      ? modified.then((later) => this.#applyScriptResult(later))
+      : this.#applyScriptResult(modified);
   }
 
-  #afterScript({ reply, next }: Modified): Reply {
+  #applyScriptResult({ reply, next }: ModifyResult): Reply {
     if (next === undefined) return reply;
-    this.#put(next);
+    this.#recordWrite(next);
     return reply instanceof RedisError ? new ErrorAfterWrite(reply.message) : reply;
   }
 
@@ -114,7 +116,7 @@ export class KeyView {
     return { ...change, effect: { kind: 'put', value: this.#editor.write(value, value.length, change.effect.value) } };
   }
 
-  #put({ value, expiresAtMs, isAbsolute }: NextContent): void {
+  #recordWrite({ value, expiresAtMs, isAbsolute }: NextContent): void {
     const keepsAbsolute = this.#next?.isAbsolute === true && this.#next.expiresAtMs === expiresAtMs;
     this.#next =
       isAbsolute === true || keepsAbsolute ? { value, expiresAtMs, isAbsolute: true } : { value, expiresAtMs };

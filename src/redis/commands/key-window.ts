@@ -7,7 +7,7 @@ export const KEYS_IN_FLIGHT_MAX = 256;
 const SINGLE_KEY_ERRORS: ReadonlySet<string> = new Set(['key-empty', 'key-too-large', 'value-too-large']);
 
 /** Runs an operation for each of many keys, `KEYS_IN_FLIGHT_MAX` at a time. Concurrent calls of `map` share that limit. */
-export class KeyWindow {
+export class KeyConcurrencyLimiter {
   #free: number = KEYS_IN_FLIGHT_MAX;
   readonly #waiting: (() => void)[] = [];
 
@@ -29,7 +29,7 @@ export class KeyWindow {
           if (!(error instanceof MemDbError && SINGLE_KEY_ERRORS.has(error.code))) next = items.length;
         }
       }
-      this.#release();
+      this.#releaseSlot();
     };
     const workers: Promise<void>[] = [];
     while (next < items.length) {
@@ -42,7 +42,7 @@ export class KeyWindow {
     return results;
   }
 
-  #release(): void {
+  #releaseSlot(): void {
     const wake = this.#waiting.shift();
     if (wake === undefined) this.#free++;
     else wake();

@@ -10,20 +10,20 @@ import {
 } from './arguments.js';
 import { add, type Decimal, decimalOf, decimalText, isLess, subtract } from './decimal.js';
 import { ExpiryOption } from './expiry.js';
-import { type Modified, type Plan, planChange } from './plan.js';
+import { type ModifyResult, type Plan, planChange } from './plan.js';
 import { DoubleReply, RedisError } from './reply.js';
 
 /** Maximum length of a float's text, as in Redis. Longer values are refused unparsed, which bounds parsing time. */
 const FLOAT_BYTES_MAX: number = 5 * 1024;
 
-export const WOULD_OVERFLOW = 'ERR increment or decrement would overflow';
+export const OVERFLOW_ERROR = 'ERR increment or decrement would overflow';
 
 /** Builds the atomic 64-bit addition for INCR, DECR and INCRBY. */
 export function planAdd(amount: bigint): Plan {
   const effect = { kind: 'add', amount, least: INTEGER_MIN, most: INTEGER_MAX, saturates: false } as const;
   return planChange({ effect, tells: 'after' }, ({ applied, value }) => {
-    if (!applied) throw new RedisError(WOULD_OVERFLOW);
-    return numberIn(value);
+    if (!applied) throw new RedisError(OVERFLOW_ERROR);
+    return parseStoredInteger(value);
   });
 }
 
@@ -33,7 +33,7 @@ export function planSubtract(amount: bigint): Plan {
   return planAdd(-amount);
 }
 
-function numberIn(value: Uint8Array | undefined): bigint {
+function parseStoredInteger(value: Uint8Array | undefined): bigint {
   return value === undefined ? 0n : BigInt(byteText(value));
 }
 
@@ -42,8 +42,8 @@ export function planAddFloat([, amount]: Arguments): Plan {
   const by = parseFloatArgument(amount);
   return {
     kind: 'modify',
-    modify: ({ value, expiresAtMs }): Modified => {
-      const sum = decimalText(add(floatIn(value), by));
+    modify: ({ value, expiresAtMs }): ModifyResult => {
+      const sum = decimalText(add(parseStoredDecimal(value), by));
       return { reply: sum, next: { value: Buffer.from(sum), expiresAtMs } };
     },
   };
@@ -56,12 +56,12 @@ function parseFloatArgument(argument: Uint8Array, problem: string = NOT_A_FLOAT)
   return number;
 }
 
-function floatIn(value: Uint8Array | undefined): Decimal {
+function parseStoredDecimal(value: Uint8Array | undefined): Decimal {
   return value === undefined ? { digits: 0n, places: 0 } : parseFloatArgument(value);
 }
 
 /** The options of INCREX. Numbers stay unparsed, since a later BYFLOAT decides their type. */
-interface BoundedAdd {
+interface IncrexOptions {
   readonly isFloat: boolean;
   readonly amount: Uint8Array | undefined;
   readonly least: Uint8Array | undefined;
@@ -71,15 +71,15 @@ interface BoundedAdd {
   readonly unlessSet: boolean;
 }
 
-const LEAST_ABOVE_MOST = "ERR LBOUND can't be greater than UBOUND";
+const INVERTED_BOUNDS_ERROR = "ERR LBOUND can't be greater than UBOUND";
 
 /** INCREX: adds within bounds and sets the expiry atomically, as rate limiters need. */
 export function planBoundedAdd(given: Arguments, nowMs: number): Plan {
-  const request = boundedAdd(given);
+  const request = parseIncrexOptions(given);
   return request.isFloat ? planBoundedFloat(request, nowMs) : planBoundedInteger(request, nowMs);
 }
 
-function boundedAdd(given: Arguments): BoundedAdd {
+function parseIncrexOptions(given: Arguments): IncrexOptions {
   const options = new OptionReader(given, 1);
   const lifetime = new ExpiryOption('increx', 'PERSIST');
   const values = new Map<string, Uint8Array>();
@@ -107,41 +107,41 @@ function boundedAdd(given: Arguments): BoundedAdd {
   };
 }
 
-function expiryOf({ lifetime, unlessSet }: BoundedAdd, nowMs: number): ChangeExpiry {
+function expiryOf({ lifetime, unlessSet }: IncrexOptions, nowMs: number): ChangeExpiry {
   const expiry = lifetime.expiry(nowMs) ?? { kind: 'keep' };
   if (expiry.kind === 'at') return { ...expiry, unlessSet };
   if (unlessSet) throw new RedisError('ERR ENX flag requires an expiration');
   return expiry;
 }
 
-function planBoundedInteger(request: BoundedAdd, nowMs: number): Plan {
+function planBoundedInteger(request: IncrexOptions, nowMs: number): Plan {
   const numberOf = (argument: Uint8Array | undefined, name: string, other: bigint): bigint =>
     argument === undefined ? other : integerOf(argument, `ERR ${name} is not an integer or out of range`);
   const amount = numberOf(request.amount, 'Increment', 1n);
   const least = numberOf(request.least, 'LBOUND', INTEGER_MIN);
   const most = numberOf(request.most, 'UBOUND', INTEGER_MAX);
-  if (least > most) throw new RedisError(LEAST_ABOVE_MOST);
+  if (least > most) throw new RedisError(INVERTED_BOUNDS_ERROR);
   const effect = { kind: 'add', amount, least, most, saturates: request.saturates } as const;
   return planChange({ effect, expiry: expiryOf(request, nowMs), tells: 'before' }, ({ applied, value }) => {
-    const before = numberIn(value);
+    const before = parseStoredInteger(value);
     const sum = before + amount;
     const after = !applied ? before : sum < least ? least : sum > most ? most : sum;
     return [after, after - before];
   });
 }
 
-function planBoundedFloat(request: BoundedAdd, nowMs: number): Plan {
+function planBoundedFloat(request: IncrexOptions, nowMs: number): Plan {
   const numberOf = (argument: Uint8Array | undefined, name: string): Decimal | undefined =>
     argument === undefined ? undefined : parseFloatArgument(argument, `ERR ${name} is not a valid float`);
   const by = numberOf(request.amount, 'Increment') ?? { digits: 1n, places: 0 };
   const least = numberOf(request.least, 'LBOUND');
   const most = numberOf(request.most, 'UBOUND');
-  if (least !== undefined && most !== undefined && isLess(most, least)) throw new RedisError(LEAST_ABOVE_MOST);
+  if (least !== undefined && most !== undefined && isLess(most, least)) throw new RedisError(INVERTED_BOUNDS_ERROR);
   const expiry = expiryOf(request, nowMs);
   return {
     kind: 'modify',
-    modify: ({ value, expiresAtMs }): Modified => {
-      const before = floatIn(value);
+    modify: ({ value, expiresAtMs }): ModifyResult => {
+      const before = parseStoredDecimal(value);
       const sum = add(before, by);
       const isBelow = least !== undefined && isLess(sum, least);
       const isAbove = most !== undefined && isLess(most, sum);

@@ -4,18 +4,18 @@ import type { Arguments } from './arguments.js';
 import { type Command, type CommandContext, checkArity, type KeyCommand } from './command.js';
 import { KeyView } from './key-view.js';
 import type { NextContent, Plan } from './plan.js';
-import { isWord } from './recent-words.js';
+import { equalsByteRange } from './recent-words.js';
 import { RedisError, type Reply } from './reply.js';
 import type { ScriptView } from './scripts.js';
 
-const OTHER_KEY =
+const UNDECLARED_KEY_ERROR =
   'CROSSSLOT a script works on one key, which has to be the one that its caller names; this is another key: ';
 /**
  * Work units charged to a script for each read-modify-write command, such as INCRBYFLOAT, which may compute with
  * hundreds of digits. One unit is the time to copy a byte.
  */
-const MODIFY_WORK: number = 32 * 1024;
-const MODIFY_WORK_PER_BYTE = 12;
+const READ_MODIFY_WRITE_COST: number = 32 * 1024;
+const READ_MODIFY_WRITE_COST_PER_BYTE = 12;
 
 /** Finds a command by its case-insensitive name. */
 export type FindCommand = (name: Uint8Array) => Command | undefined;
@@ -51,14 +51,15 @@ export class OneKeyView implements ScriptView {
   call(words: Arguments, isReadOnly: boolean): Reply {
     try {
       const given = words.slice(1);
-      const command = this.#commandOf(words[0], isReadOnly);
+      const command = this.#findAllowedCommand(words[0], isReadOnly);
       checkArity(command, given);
       const { plans, join } = command.step(given, this.#context);
       for (const { key } of plans) {
-        if (!isWord(this.#key, key)) throw new RedisError(`${OTHER_KEY}${byteText(key.subarray(0, 64))}`);
+        if (!equalsByteRange(this.#key, key))
+          throw new RedisError(`${UNDECLARED_KEY_ERROR}${byteText(key.subarray(0, 64))}`);
       }
       const replies = new Array<Reply>(plans.length);
-      for (let at = 0; at < plans.length; at++) replies[at] = this.#run(plans[at].plan);
+      for (let at = 0; at < plans.length; at++) replies[at] = this.#runAndChargeWork(plans[at].plan);
       return join(replies);
     } catch (error) {
       if (error instanceof RedisError) return error;
@@ -66,7 +67,7 @@ export class OneKeyView implements ScriptView {
     }
   }
 
-  #commandOf(name: Uint8Array, isReadOnly: boolean): KeyCommand {
+  #findAllowedCommand(name: Uint8Array, isReadOnly: boolean): KeyCommand {
     const command = this.#find(name);
     if (command === undefined) throw new RedisError('ERR Unknown Redis command called from script');
     if (command.kind !== 'keys') throw new RedisError('ERR This Redis command is not allowed from script');
@@ -79,12 +80,12 @@ export class OneKeyView implements ScriptView {
   /**
    * Runs one command on the script's key and adds its CPU cost to `work`, even if it fails: it may have read the value.
    */
-  #run(plan: Plan): Reply {
+  #runAndChargeWork(plan: Plan): Reply {
     try {
       return this.#view.run(plan);
     } finally {
       const bytes = (this.next ?? this.#content)?.value?.length ?? 0;
-      this.work += plan.kind === 'modify' ? MODIFY_WORK + bytes * MODIFY_WORK_PER_BYTE : bytes;
+      this.work += plan.kind === 'modify' ? READ_MODIFY_WRITE_COST + bytes * READ_MODIFY_WRITE_COST_PER_BYTE : bytes;
     }
   }
 }

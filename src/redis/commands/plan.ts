@@ -10,7 +10,7 @@ export interface NextContent {
   readonly isAbsolute?: boolean | undefined;
 }
 
-export const DELETED: NextContent = { value: undefined, expiresAtMs: 0 };
+export const DELETED_CONTENT: NextContent = { value: undefined, expiresAtMs: 0 };
 
 /** What one command does to one key. The same plan can run against the cluster, in a transaction or in a script. */
 export type Plan =
@@ -25,17 +25,17 @@ export type Plan =
   /** Computes the reply from the content of the key. */
   | { readonly kind: 'read'; readonly reply: (content: KeyContent) => Reply }
   /** Read-modify-write: `next` is stored if the key has not changed meanwhile; otherwise `modify` runs again. */
-  | { readonly kind: 'modify'; readonly modify: (content: KeyContent) => Modified };
+  | { readonly kind: 'modify'; readonly modify: (content: KeyContent) => ModifyResult };
 
 /**
  * A read-modify-write of one key by a Lua script. It may be asynchronous, since a slow script runs in another thread.
  */
 export interface ScriptPlan {
   readonly kind: 'script';
-  readonly modify: (content: KeyContent) => Modified | Promise<Modified>;
+  readonly modify: (content: KeyContent) => ModifyResult | Promise<ModifyResult>;
 }
 
-export interface Modified {
+export interface ModifyResult {
   readonly reply: Reply;
   readonly next?: NextContent;
   /** A partial update, as an alternative to a whole new value: writes `part` into the value at the offset `at`. */

@@ -1,4 +1,4 @@
-const SLOTS = 256;
+const CACHE_SLOTS = 256;
 /** The number of trailing bytes of a cache key that are hashed, together with its length, to choose its slot. */
 const HASHED_BYTES = 8;
 /** Byte strings up to this length are compared in a JavaScript loop, which is faster for them than `Buffer.compare`. */
@@ -8,14 +8,14 @@ const SHORT_BYTES = 64;
  * A small direct-mapped cache keyed by byte strings ("words"). A lookup allocates nothing. Words that share a slot
  * evict each other.
  */
-export class RecentWords<Value> {
-  readonly #words: (Uint8Array | undefined)[] = new Array(SLOTS).fill(undefined);
-  readonly #values: (Value | undefined)[] = new Array(SLOTS).fill(undefined);
+export class ByteStringCache<Value> {
+  readonly #words: (Uint8Array | undefined)[] = new Array(CACHE_SLOTS).fill(undefined);
+  readonly #values: (Value | undefined)[] = new Array(CACHE_SLOTS).fill(undefined);
 
   /** Looks up the word `bytes[start, start + length)`. Hot path. */
   get(bytes: Uint8Array, start = 0, length: number = bytes.length): Value | undefined {
     const slot = slotOf(bytes, start, length);
-    return isWord(this.#words[slot], bytes, start, length) ? this.#values[slot] : undefined;
+    return equalsByteRange(this.#words[slot], bytes, start, length) ? this.#values[slot] : undefined;
   }
 
   /** Caches `value` under the byte string `word`, which is not copied and so must not be modified afterwards. */
@@ -32,7 +32,7 @@ export class RecentWords<Value> {
 }
 
 /** Whether `word` equals `bytes[start, start + length)`. Hot path. */
-export function isWord(
+export function equalsByteRange(
   word: Uint8Array | undefined,
   bytes: Uint8Array,
   start = 0,

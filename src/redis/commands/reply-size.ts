@@ -6,9 +6,9 @@ import { type Reply, Resp3Reply } from './reply.js';
 export const REPLY_BYTES_MAX: number = 512 * 1024 * 1024;
 
 /** The approximate size of the values in a reply. */
-export function bytesIn(reply: Reply): number {
+export function replyValueBytes(reply: Reply): number {
   if (typeof reply === 'string' || reply instanceof Uint8Array) return reply.length;
-  if (reply instanceof Resp3Reply) return bytesIn(reply.value.plain);
+  if (reply instanceof Resp3Reply) return replyValueBytes(reply.value.plain);
   if (!Array.isArray(reply) && !(reply instanceof Map)) return 0;
-  return [...reply.values()].reduce((sum: number, item: Reply) => sum + bytesIn(item), 0);
+  return [...reply.values()].reduce((sum: number, item: Reply) => sum + replyValueBytes(item), 0);
 }

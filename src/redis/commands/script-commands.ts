@@ -4,14 +4,14 @@ import { checkFlushMode } from './all-keys.js';
 import { type Arguments, integerOf } from './arguments.js';
 import { type Command, type ScriptCommand, type ServerContext, subcommandOf } from './command.js';
 import { type FindCommand, OneKeyView } from './one-key-view.js';
-import type { Modified } from './plan.js';
-import { RecentWords } from './recent-words.js';
+import type { ModifyResult } from './plan.js';
+import { ByteStringCache } from './recent-words.js';
 import { OK, RedisError, type Reply } from './reply.js';
 import type { Script, ScriptOutcome, Scripts } from './scripts.js';
 import { serverCommand } from './server-commands.js';
-import type { ScriptStep } from './transaction.js';
+import type { ParsedCommandOrScript } from './transaction.js';
 
-const SEVERAL_KEYS =
+const SEVERAL_KEYS_ERROR =
   'CROSSSLOT a script works on one key; this one names several, which are not changed in one step here';
 
 const [DIGIT_0, DIGIT_1] = Buffer.from('01');
@@ -23,18 +23,18 @@ function evalCommand(
   scriptOf: (first: Uint8Array, scripts: Scripts) => Script,
   find: FindCommand,
 ): Command {
-  const step: ScriptCommand['step'] = (given, context): ScriptStep => {
+  const step: ScriptCommand['step'] = (given, context): ParsedCommandOrScript => {
     const { scripts } = context;
-    const end = 2 + keyCountOf(given[1], given.length - 2);
+    const end = 2 + parseKeyCount(given[1], given.length - 2);
     const script = scriptOf(given[0], scripts);
     const call = { keys: given.slice(2, end), arguments: given.slice(end), isReadOnly };
     const key = call.keys.at(0);
-    const modify = (content: KeyContent | undefined): Modified | Promise<Modified> => {
+    const modify = (content: KeyContent | undefined): ModifyResult | Promise<ModifyResult> => {
       const outcome = scripts.run(script, call, () => new OneKeyView(find, key, content, context));
-      return outcome instanceof Promise ? outcome.then(modifiedOf) : modifiedOf(outcome);
+      return outcome instanceof Promise ? outcome.then(toModifyResult) : toModifyResult(outcome);
     };
     if (key === undefined) return { plans: [], join: async () => (await modify(undefined)).reply };
-    return { plans: [{ key, plan: { kind: 'script', modify } }], join: onlyReply };
+    return { plans: [{ key, plan: { kind: 'script', modify } }], join: firstReply };
   };
   const flags = ['noscript', 'movablekeys', ...(isReadOnly ? ['readonly'] : [])];
   return { kind: 'script', name, arity: -3, flags, keys: [0, 0, 0], step };
@@ -43,22 +43,22 @@ function evalCommand(
 /**
  * Parses and validates EVAL's numkeys argument `count`. `left` is the number of arguments after it. Throws RedisError.
  */
-function keyCountOf(count: Uint8Array, left: number): number {
+function parseKeyCount(count: Uint8Array, left: number): number {
   const isUsual = count.length === 1 && (count[0] === DIGIT_0 || count[0] === DIGIT_1);
   const keyCount = isUsual ? count[0] - DIGIT_0 : Number(integerOf(count));
   if (keyCount > left) throw new RedisError("ERR Number of keys can't be greater than number of args");
   if (keyCount < 0) throw new RedisError("ERR Number of keys can't be negative");
-  if (keyCount > 1) throw new RedisError(SEVERAL_KEYS);
+  if (keyCount > 1) throw new RedisError(SEVERAL_KEYS_ERROR);
   return keyCount;
 }
 
-const modifiedOf = ({ reply, view: { next } }: ScriptOutcome<OneKeyView>): Modified =>
+const toModifyResult = ({ reply, view: { next } }: ScriptOutcome<OneKeyView>): ModifyResult =>
   next ? { reply, next } : { reply };
-const onlyReply = (replies: readonly Reply[]): Reply => replies[0];
+const firstReply = (replies: readonly Reply[]): Reply => replies[0];
 
-const bySource = (source: Uint8Array, scripts: Scripts): Script => scripts.add(source);
+const cacheScriptFromSource = (source: Uint8Array, scripts: Scripts): Script => scripts.add(source);
 
-function bySha(sha: Uint8Array, scripts: Scripts): Script {
+function findScriptBySha(sha: Uint8Array, scripts: Scripts): Script {
   const script = scripts.find(sha);
   if (script === undefined) throw new RedisError('NOSCRIPT No matching script. Please use EVAL.');
   return script;
@@ -89,7 +89,7 @@ async function runScriptSubcommand(given: Arguments, { scripts }: ServerContext)
 
 /** Defines EVAL, EVALSHA, their read-only forms, and SCRIPT. `all` returns the command table for `redis.call`. */
 export function scriptCommands(all: () => ReadonlyMap<string, Command>): readonly Command[] {
-  const recent = new RecentWords<Command>();
+  const recent = new ByteStringCache<Command>();
   const find: FindCommand = (name) => {
     const known = recent.get(name);
     if (known !== undefined) return known;
@@ -98,10 +98,10 @@ export function scriptCommands(all: () => ReadonlyMap<string, Command>): readonl
     return command;
   };
   return [
-    evalCommand('eval', false, bySource, find),
-    evalCommand('evalsha', false, bySha, find),
-    evalCommand('eval_ro', true, bySource, find),
-    evalCommand('evalsha_ro', true, bySha, find),
+    evalCommand('eval', false, cacheScriptFromSource, find),
+    evalCommand('evalsha', false, findScriptBySha, find),
+    evalCommand('eval_ro', true, cacheScriptFromSource, find),
+    evalCommand('evalsha_ro', true, findScriptBySha, find),
     serverCommand('script', -2, runScriptSubcommand, 'noscript'),
   ];
 }

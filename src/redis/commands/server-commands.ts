@@ -39,7 +39,7 @@ export function serverCommands(commands: () => ReadonlyMap<string, Command>): re
       return 0;
     }),
     serverCommand('info', -1, (given, context) => new VerbatimReply(infoText(given, context))),
-    serverCommand('config', -2, config, 'admin'),
+    serverCommand('config', -2, runConfigCommand, 'admin'),
     serverCommand('command', -1, (given) => describeCommands(given, commands())),
   ];
 }
@@ -64,7 +64,7 @@ const FIXED_SETTINGS: Fields = {
   'notify-keyspace-events': 'AKE',
 };
 
-function config(given: Arguments, { settings }: ServerContext): Reply {
+function runConfigCommand(given: Arguments, { settings }: ServerContext): Reply {
   const subcommand = subcommandOf('config', { GET: -3, SET: -4 }, given);
   const [, ...patterns] = given;
   if (subcommand === 'SET') {

@@ -2,7 +2,7 @@ import { type ChangeCondition, type ChangeExpiry, VALUE_BYTES_HARD_MAX } from '@
 import { recordBytes } from '../../model/record.js';
 import { type Arguments, integerOf, OptionReader, optionOf, syntaxError, wrongArity } from './arguments.js';
 import { type ExpiryFormat, ExpiryOption, parsePositiveExpiryMs, planPersist } from './expiry.js';
-import { DELETED, type Modified, type NextContent, oneIfApplied, type Plan, planChange } from './plan.js';
+import { DELETED_CONTENT, type ModifyResult, type NextContent, oneIfApplied, type Plan, planChange } from './plan.js';
 import { OK, RedisError, type Reply, Status } from './reply.js';
 
 const NO_BYTES = new Uint8Array(0);
@@ -13,18 +13,18 @@ const NO_BYTES = new Uint8Array(0);
 export const STRING_BYTES_MAX: number = VALUE_BYTES_HARD_MAX;
 export const STRING_TOO_LONG = 'ERR string exceeds maximum allowed size (proto-max-bulk-len)';
 
-type Valued = { readonly value: Uint8Array | undefined };
-const valueOrNil = ({ value }: Valued): Reply => value ?? null;
-const valueLength = ({ value }: Valued): Reply => value?.length ?? 0;
+type WithValue = { readonly value: Uint8Array | undefined };
+const valueOrNil = ({ value }: WithValue): Reply => value ?? null;
+const valueLength = ({ value }: WithValue): Reply => value?.length ?? 0;
 
 export function planGet(): Plan {
   return { kind: 'read', reply: valueOrNil };
 }
 
 /** The new content of a key after a write: the value with its expiry, or a deletion if it has already expired. */
-function nextOf(value: Uint8Array, expiresAtMs: number, nowMs: number, isAbsolute = false): NextContent {
+function contentAfterWrite(value: Uint8Array, expiresAtMs: number, nowMs: number, isAbsolute = false): NextContent {
   const isExpired = expiresAtMs !== 0 && expiresAtMs <= nowMs;
-  return isExpired ? DELETED : { value, expiresAtMs, isAbsolute };
+  return isExpired ? DELETED_CONTENT : { value, expiresAtMs, isAbsolute };
 }
 
 /**
@@ -32,10 +32,14 @@ function nextOf(value: Uint8Array, expiresAtMs: number, nowMs: number, isAbsolut
  */
 export function planSet(given: Arguments, nowMs: number): Plan {
   const [, value] = given;
-  const { condition, expiry, returnsOldValue } = setOptions(given, nowMs);
+  const { condition, expiry, returnsOldValue } = parseSetOptions(given, nowMs);
   const atMs = expiry.kind === 'at' ? expiry.ms : 0;
   if (condition === undefined && !returnsOldValue && expiry.kind !== 'keep') {
-    return { kind: 'write', next: nextOf(value, atMs, nowMs, expiry.kind === 'at' && expiry.isAbsolute), reply: OK };
+    return {
+      kind: 'write',
+      next: contentAfterWrite(value, atMs, nowMs, expiry.kind === 'at' && expiry.isAbsolute),
+      reply: OK,
+    };
   }
   const isExpired = atMs !== 0 && atMs <= nowMs;
   return {
@@ -56,7 +60,7 @@ interface SetOptions {
   readonly returnsOldValue: boolean;
 }
 
-function setOptions(given: Arguments, nowMs: number): SetOptions {
+function parseSetOptions(given: Arguments, nowMs: number): SetOptions {
   const options = new OptionReader(given, 2);
   const lifetime = new ExpiryOption('set', 'KEEPTTL');
   let condition: ChangeCondition | undefined;
@@ -65,7 +69,7 @@ function setOptions(given: Arguments, nowMs: number): SetOptions {
     const option = options.option();
     if (option === 'GET') returnsOldValue = true;
     else if (!lifetime.consume(option, options)) {
-      const next = conditionOf(option, options);
+      const next = parseSetCondition(option, options);
       if (condition !== undefined && condition.kind !== next.kind) syntaxError();
       condition = next;
     }
@@ -73,7 +77,7 @@ function setOptions(given: Arguments, nowMs: number): SetOptions {
   return { condition, expiry: lifetime.expiry(nowMs) ?? { kind: 'never' }, returnsOldValue };
 }
 
-function conditionOf(option: string, options: OptionReader): ChangeCondition {
+function parseSetCondition(option: string, options: OptionReader): ChangeCondition {
   switch (option) {
     case 'NX':
       return { kind: 'absent' };
@@ -93,7 +97,7 @@ export function planSetWithTtl(given: Arguments, form: ExpiryFormat, nowMs: numb
   const [, lifetime, value] = given;
   return {
     kind: 'write',
-    next: nextOf(value, parsePositiveExpiryMs(lifetime, form, nowMs, command), nowMs),
+    next: contentAfterWrite(value, parsePositiveExpiryMs(lifetime, form, nowMs, command), nowMs),
     reply: OK,
   };
 }
@@ -132,7 +136,7 @@ export function planAppend([, tail]: Arguments): Plan {
   return planChange({ effect: { kind: 'append', value: tail }, tells: 'after' }, valueLength);
 }
 
-export function planLength(): Plan {
+export function planStrlen(): Plan {
   return { kind: 'read', reply: valueLength };
 }
 
@@ -161,7 +165,7 @@ export function planSetRange([, offset, part]: Arguments): Plan {
   if (at < 0n) throw new RedisError('ERR offset is out of range');
   return {
     kind: 'modify',
-    modify: ({ value = NO_BYTES }): Modified => {
+    modify: ({ value = NO_BYTES }): ModifyResult => {
       if (part.length === 0) return { reply: value.length };
       return { reply: Math.max(value.length, Number(at) + part.length), patch: { at: Number(at), part } };
     },
@@ -175,10 +179,10 @@ export function planDeleteIf(given: Arguments): Plan {
   const [, word, value] = given;
   const option = optionOf(word);
   if (option !== 'IFEQ' && option !== 'IFNE') syntaxError();
-  return deleteIf({ kind: option === 'IFEQ' ? 'value' : 'otherValue', value });
+  return planConditionalDelete({ kind: option === 'IFEQ' ? 'value' : 'otherValue', value });
 }
 
-export function deleteIf(condition: ChangeCondition): Plan {
+export function planConditionalDelete(condition: ChangeCondition): Plan {
   const change = { condition, effect: { kind: 'remove' }, tells: 'before' } as const;
   // An absent key satisfies IFNE, but does not count as deleted.
   return planChange(change, ({ applied, value }) => (applied && value !== undefined ? 1 : 0));

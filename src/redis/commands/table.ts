@@ -8,37 +8,46 @@ import {
   singleKeyCommand,
   subcommandOf,
 } from './command.js';
-import { MILLISECONDS, MILLISECONDS_AT, planExpire, planPersist, planTimeLeft, SECONDS, SECONDS_AT } from './expiry.js';
-import { CROSS_SLOT } from './key-view.js';
+import {
+  MILLISECONDS,
+  planExpire,
+  planPersist,
+  planTimeLeft,
+  SECONDS,
+  UNIX_MILLISECONDS,
+  UNIX_SECONDS,
+} from './expiry.js';
+import { CROSS_SLOT_ERROR } from './key-view.js';
 import { planAdd, planAddFloat, planBoundedAdd, planSubtract } from './numbers.js';
 import type { KeyPlan } from './plan.js';
 import { OK, RedisError, type Reply } from './reply.js';
 import { scriptCommands } from './script-commands.js';
 import { serverCommands } from './server-commands.js';
 import {
-  deleteIf,
   planAppend,
+  planConditionalDelete,
   planDeleteIf,
   planGet,
   planGetAndDelete,
   planGetAndExpire,
   planGetRange,
   planGetSet,
-  planLength,
   planMemoryUsage,
   planSet,
   planSetIfAbsent,
   planSetRange,
   planSetWithTtl,
+  planStrlen,
   planType,
 } from './strings.js';
-import { lastOfEachKey, type Step } from './transaction.js';
+import { lastOfEachKey, type ParsedCommand } from './transaction.js';
 
-const sum = (replies: readonly Reply[]): Reply => replies.reduce<number>((total, reply) => total + Number(reply), 0);
+const sumReplies = (replies: readonly Reply[]): Reply =>
+  replies.reduce<number>((total, reply) => total + Number(reply), 0);
 
 /** Defines MSET, or MSETNX if `isNew`. MSETNX is limited to one key, since it could not be atomic across several. */
-function setMany(name: string, isNew: boolean): KeyCommand {
-  const step: KeyCommand['step'] = (given): Step => {
+function multiSetCommand(name: string, isNew: boolean): KeyCommand {
+  const step: KeyCommand['step'] = (given): ParsedCommand => {
     if (given.length % 2 !== 0) throw wrongArity(name);
     const pairs = given.flatMap((key, at): KeyPlan[] => {
       if (at % 2 !== 0) return [];
@@ -47,15 +56,15 @@ function setMany(name: string, isNew: boolean): KeyCommand {
       return [{ key, plan: { kind: 'write', next: { value, expiresAtMs: 0 }, reply: OK } }];
     });
     const plans = lastOfEachKey(pairs);
-    if (isNew && plans.length > 1) throw new RedisError(CROSS_SLOT);
+    if (isNew && plans.length > 1) throw new RedisError(CROSS_SLOT_ERROR);
     return { plans, join: ([reply]) => reply };
   };
   return { kind: 'keys', name, arity: -3, flags: ['write', 'denyoom'], keys: [1, -1, 2], step };
 }
 
 /** Defines DEL or UNLINK. A key that is named several times is deleted and counted once. */
-function deleteMany(name: string): KeyCommand {
-  const command = multiKeyCommand(name, true, () => ({ kind: 'delete' }), sum);
+function multiDeleteCommand(name: string): KeyCommand {
+  const command = multiKeyCommand(name, true, () => ({ kind: 'delete' }), sumReplies);
   return {
     ...command,
     step: (given, context) => {
@@ -66,7 +75,7 @@ function deleteMany(name: string): KeyCommand {
 }
 
 /** MEMORY USAGE, which tools call for each key that they display. */
-const MEMORY: KeyCommand = {
+const MEMORY_COMMAND: KeyCommand = {
   kind: 'keys',
   name: 'memory',
   arity: -2,
@@ -89,7 +98,7 @@ const KEY_COMMANDS: readonly Command[] = [
   singleKeyCommand('getdel', 2, true, planGetAndDelete),
   singleKeyCommand('getex', -2, true, planGetAndExpire),
   singleKeyCommand('append', 3, true, planAppend),
-  singleKeyCommand('strlen', 2, false, planLength),
+  singleKeyCommand('strlen', 2, false, planStrlen),
   singleKeyCommand('getrange', 4, false, planGetRange),
   singleKeyCommand('substr', 4, false, planGetRange),
   singleKeyCommand('setrange', 4, true, planSetRange),
@@ -100,49 +109,49 @@ const KEY_COMMANDS: readonly Command[] = [
   singleKeyCommand('incrbyfloat', 3, true, planAddFloat),
   singleKeyCommand('increx', -2, true, planBoundedAdd),
   singleKeyCommand('delex', -2, true, planDeleteIf),
-  singleKeyCommand('delifeq', 3, true, ([, value]) => deleteIf({ kind: 'value', value })),
+  singleKeyCommand('delifeq', 3, true, ([, value]) => planConditionalDelete({ kind: 'value', value })),
   singleKeyCommand('type', 2, false, planType),
   singleKeyCommand('expire', -3, true, (given, nowMs, name) => planExpire(given, SECONDS, nowMs, name)),
   singleKeyCommand('pexpire', -3, true, (given, nowMs, name) => planExpire(given, MILLISECONDS, nowMs, name)),
-  singleKeyCommand('expireat', -3, true, (given, nowMs, name) => planExpire(given, SECONDS_AT, nowMs, name)),
-  singleKeyCommand('pexpireat', -3, true, (given, nowMs, name) => planExpire(given, MILLISECONDS_AT, nowMs, name)),
+  singleKeyCommand('expireat', -3, true, (given, nowMs, name) => planExpire(given, UNIX_SECONDS, nowMs, name)),
+  singleKeyCommand('pexpireat', -3, true, (given, nowMs, name) => planExpire(given, UNIX_MILLISECONDS, nowMs, name)),
   singleKeyCommand('persist', 2, true, () => planPersist((_value, isExpiryRemoved) => (isExpiryRemoved ? 1 : 0))),
   singleKeyCommand('ttl', 2, false, (_given, nowMs) => planTimeLeft(SECONDS, nowMs)),
   singleKeyCommand('pttl', 2, false, (_given, nowMs) => planTimeLeft(MILLISECONDS, nowMs)),
-  singleKeyCommand('expiretime', 2, false, (_given, nowMs) => planTimeLeft(SECONDS_AT, nowMs)),
-  singleKeyCommand('pexpiretime', 2, false, (_given, nowMs) => planTimeLeft(MILLISECONDS_AT, nowMs)),
+  singleKeyCommand('expiretime', 2, false, (_given, nowMs) => planTimeLeft(UNIX_SECONDS, nowMs)),
+  singleKeyCommand('pexpiretime', 2, false, (_given, nowMs) => planTimeLeft(UNIX_MILLISECONDS, nowMs)),
   multiKeyCommand('mget', false, planGet, (replies) => replies),
-  multiKeyCommand('exists', false, () => ({ kind: 'exists' }), sum),
-  multiKeyCommand('touch', false, () => ({ kind: 'exists' }), sum),
-  deleteMany('del'),
-  deleteMany('unlink'),
-  setMany('mset', false),
-  setMany('msetnx', true),
-  MEMORY,
+  multiKeyCommand('exists', false, () => ({ kind: 'exists' }), sumReplies),
+  multiKeyCommand('touch', false, () => ({ kind: 'exists' }), sumReplies),
+  multiDeleteCommand('del'),
+  multiDeleteCommand('unlink'),
+  multiSetCommand('mset', false),
+  multiSetCommand('msetnx', true),
+  MEMORY_COMMAND,
 ];
 
-function session(name: string, arity: number): SessionCommand {
+function sessionCommand(name: string, arity: number): SessionCommand {
   return { kind: 'session', name, arity, flags: ['noscript', 'fast'], keys: [0, 0, 0] };
 }
 
 const SESSION_COMMANDS: readonly Command[] = [
-  session('auth', -2),
-  session('hello', -1),
-  session('quit', -1),
-  session('reset', 1),
-  session('select', 2),
-  session('client', -2),
-  session('readonly', 1),
-  session('readwrite', 1),
-  session('multi', 1),
-  session('exec', 1),
-  session('discard', 1),
-  session('watch', -2),
-  session('unwatch', 1),
-  session('subscribe', -2),
-  session('psubscribe', -2),
-  session('unsubscribe', -1),
-  session('punsubscribe', -1),
+  sessionCommand('auth', -2),
+  sessionCommand('hello', -1),
+  sessionCommand('quit', -1),
+  sessionCommand('reset', 1),
+  sessionCommand('select', 2),
+  sessionCommand('client', -2),
+  sessionCommand('readonly', 1),
+  sessionCommand('readwrite', 1),
+  sessionCommand('multi', 1),
+  sessionCommand('exec', 1),
+  sessionCommand('discard', 1),
+  sessionCommand('watch', -2),
+  sessionCommand('unwatch', 1),
+  sessionCommand('subscribe', -2),
+  sessionCommand('psubscribe', -2),
+  sessionCommand('unsubscribe', -1),
+  sessionCommand('punsubscribe', -1),
 ];
 
 /** All commands, by lower-case name. */
@@ -153,6 +162,6 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map(
 );
 
 /** Whether the command with this name only reads keys. */
-export function isRead(name: Uint8Array): boolean {
+export function isReadOnlyCommand(name: Uint8Array): boolean {
   return COMMANDS.get(byteText(name).toLowerCase())?.flags.includes('readonly') === true;
 }

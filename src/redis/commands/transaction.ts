@@ -2,37 +2,37 @@ import { byteText, type KeyChange } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import type { Database } from './database.js';
 import { write } from './execute.js';
-import { CROSS_SLOT, KeyView } from './key-view.js';
-import { KEYS_IN_FLIGHT_MAX, KeyWindow } from './key-window.js';
-import type { KeyPlan, Modified, Plan, ScriptPlan } from './plan.js';
+import { CROSS_SLOT_ERROR, KeyView } from './key-view.js';
+import { KEYS_IN_FLIGHT_MAX, KeyConcurrencyLimiter } from './key-window.js';
+import type { KeyPlan, ModifyResult, Plan, ScriptPlan } from './plan.js';
 import { NULL_ARRAY, RedisError, type Reply } from './reply.js';
-import { bytesIn, REPLY_BYTES_MAX } from './reply-size.js';
+import { REPLY_BYTES_MAX, replyValueBytes } from './reply-size.js';
 
 /** A parsed command: the operation (plan) to run on each of its keys, and `join`, which combines their replies. */
-export interface Step {
+export interface ParsedCommand {
   readonly plans: readonly KeyPlan[];
   readonly join: (replies: readonly Reply[]) => Reply;
 }
 
 /** A parsed command whose per-key operations may include a Lua script, and so may be asynchronous. */
-export interface ScriptStep {
+export interface ParsedCommandOrScript {
   readonly plans: readonly KeyPlan<Plan | ScriptPlan>[];
   readonly join: (replies: readonly Reply[]) => Reply | Promise<Reply>;
 }
 
 /** A watched key, with its content at the time of WATCH. */
-interface Watched {
+interface WatchedKey {
   readonly key: Uint8Array;
   readonly content: KeyContent;
 }
 
 /** A transaction yields to the event loop after this much work, in units of one copied byte: a few milliseconds. */
-const WORK_BETWEEN_PAUSES: number = 8 * 1024 * 1024;
-const WORK_PER_PLAN: number = 16 * 1024;
-const TOO_MUCH_COPIED = `ERR this transaction needs more than ${REPLY_BYTES_MAX / 2 ** 20} MiB for copies of values, and nothing was changed; split it, or read less in it`;
+const CPU_COST_BETWEEN_YIELDS: number = 8 * 1024 * 1024;
+const CPU_COST_PER_KEY_OPERATION: number = 16 * 1024;
+const COPY_LIMIT_ERROR = `ERR this transaction needs more than ${REPLY_BYTES_MAX / 2 ** 20} MiB for copies of values, and nothing was changed; split it, or read less in it`;
 
-const ABSENT: KeyContent = { value: undefined, expiresAtMs: 0, stamp: { counter: 0, node: 0 } };
-const PRESENT: KeyContent = { ...ABSENT, value: new Uint8Array(0) };
+const ABSENT_KEY_CONTENT: KeyContent = { value: undefined, expiresAtMs: 0, stamp: { counter: 0, node: 0 } };
+const PRESENT_KEY_PLACEHOLDER: KeyContent = { ...ABSENT_KEY_CONTENT, value: new Uint8Array(0) };
 
 /**
  * A no-op write, used only to make its key serial (managed by Paxos). Its condition never holds: no node has number 0.
@@ -61,24 +61,24 @@ export async function watchedVersion(database: Database, key: Uint8Array): Promi
  * use one key, which changes atomically. Plain writes, DEL and EXISTS may use several keys: each key gets one write,
  * other clients may see some keys written before the rest, and DEL and EXISTS count what was there just before.
  */
-export async function transact(
+export async function runTransaction(
   database: Database,
-  steps: readonly ScriptStep[],
-  watched: Watched | undefined,
+  steps: readonly ParsedCommandOrScript[],
+  watched: WatchedKey | undefined,
 ): Promise<readonly Reply[] | typeof NULL_ARRAY> {
   const keys = keysOf(steps, watched?.key);
   // Request deadlines count from the start of the event loop turn, and parsing a long transaction may take long.
   if (steps.length > KEYS_IN_FLIGHT_MAX) await database.pause();
-  const written = watched === undefined ? await writeBlindly(database, steps, keys) : undefined;
+  const written = watched === undefined ? await tryRunAsBlindWrites(database, steps, keys) : undefined;
   if (written !== undefined) return written;
-  if (keys.length !== 1) throw new RedisError(CROSS_SLOT);
+  if (keys.length !== 1) throw new RedisError(CROSS_SLOT_ERROR);
   const [key] = keys;
   return database.step(key, async (view) => {
     if (watched !== undefined && !view.isUnchangedSince(watched.content)) return NULL_ARRAY;
     // Other clients' steps share `view`. A private view keeps the writes of an aborted transaction out of it.
-    const modify = async (content: KeyContent): Promise<Modified> => {
+    const modify = async (content: KeyContent): Promise<ModifyResult> => {
       const own = new KeyView(content);
-      const reply = await runSteps(database, steps, () => own);
+      const reply = await runCommandsOnViews(database, steps, () => own);
       return { reply, ...(own.next && { next: own.next }) };
     };
     return (await view.runPlanOrScript({ kind: 'script', modify })) as readonly Reply[];
@@ -88,17 +88,17 @@ export async function transact(
 /**
  * Runs a transaction as unconditional writes. Returns undefined, with nothing written, if a command must read its key.
  */
-async function writeBlindly(
+async function tryRunAsBlindWrites(
   database: Database,
-  steps: readonly ScriptStep[],
+  steps: readonly ParsedCommandOrScript[],
   keys: readonly Uint8Array[],
 ): Promise<readonly Reply[] | undefined> {
   const counts = keys.length > 1 && readsOnlyExistence(steps);
   if (!counts && readsBeforeWriting(steps)) return undefined;
-  const window = new KeyWindow();
+  const window = new KeyConcurrencyLimiter();
   const contents = counts ? await window.map(keys, (key) => presenceOf(database, key)) : [];
   const views = new Map(keys.map((key, at) => [byteText(key), new KeyView(contents[at])]));
-  const replies = await runSteps(database, steps, (key) => views.get(byteText(key)) as KeyView);
+  const replies = await runCommandsOnViews(database, steps, (key) => views.get(byteText(key)) as KeyView);
   await window.map(keys, async (key) => {
     const next = views.get(byteText(key))?.next;
     if (next !== undefined) await write(database, key, next);
@@ -108,11 +108,11 @@ async function writeBlindly(
 
 /** Reads only whether a key exists, which suffices for DEL and EXISTS. Many values might not fit into memory. */
 async function presenceOf(database: Database, key: Uint8Array): Promise<KeyContent> {
-  return (await database.has(key)) ? PRESENT : ABSENT;
+  return (await database.has(key)) ? PRESENT_KEY_PLACEHOLDER : ABSENT_KEY_CONTENT;
 }
 
 /** Whether a command needs the content of a key that no earlier command has written. */
-function readsBeforeWriting(steps: readonly ScriptStep[]): boolean {
+function readsBeforeWriting(steps: readonly ParsedCommandOrScript[]): boolean {
   const written = new Set<string>();
   for (const { plans } of steps) {
     for (const { key, plan } of plans) {
@@ -124,7 +124,7 @@ function readsBeforeWriting(steps: readonly ScriptStep[]): boolean {
 }
 
 /** Whether a transaction's commands read keys, but only to learn whether they exist, as DEL and EXISTS do. */
-function readsOnlyExistence(steps: readonly ScriptStep[]): boolean {
+function readsOnlyExistence(steps: readonly ParsedCommandOrScript[]): boolean {
   const kinds = new Set(steps.flatMap(({ plans }) => plans.map(({ plan }) => plan.kind)));
   kinds.delete('write');
   return kinds.size > 0 && [...kinds].every((kind) => kind === 'delete' || kind === 'exists');
@@ -134,9 +134,9 @@ function readsOnlyExistence(steps: readonly ScriptStep[]): boolean {
  * Runs a transaction's commands in order on private copies of their keys, and returns the replies. A failed command
  * does not stop the others. Throws RedisError if all together copy too many bytes.
  */
-async function runSteps(
+async function runCommandsOnViews(
   database: Database,
-  steps: readonly ScriptStep[],
+  steps: readonly ParsedCommandOrScript[],
   viewOf: (key: Uint8Array) => KeyView,
 ): Promise<readonly Reply[]> {
   const replies: Reply[] = [];
@@ -144,8 +144,8 @@ async function runSteps(
   let runs = 0;
   let workAtPause = 0;
   const pace = async (): Promise<void> => {
-    const work = ++runs * WORK_PER_PLAN + copiedBytes;
-    if (work - workAtPause < WORK_BETWEEN_PAUSES) return;
+    const work = ++runs * CPU_COST_PER_KEY_OPERATION + copiedBytes;
+    if (work - workAtPause < CPU_COST_BETWEEN_YIELDS) return;
     workAtPause = work;
     await database.pause();
   };
@@ -157,7 +157,7 @@ async function runSteps(
         const view = viewOf(key);
         const before = view.copiedBytes;
         const part = await view.runPlanOrScript(plan);
-        copiedBytes += plan.kind === 'script' ? bytesIn(part) : view.copiedBytes - before;
+        copiedBytes += plan.kind === 'script' ? replyValueBytes(part) : view.copiedBytes - before;
         parts.push(part);
       }
       if (plans.length === 0) await pace();
@@ -166,13 +166,13 @@ async function runSteps(
       if (!(error instanceof RedisError)) throw error;
       replies.push(error);
     }
-    if (copiedBytes > REPLY_BYTES_MAX) throw new RedisError(TOO_MUCH_COPIED);
+    if (copiedBytes > REPLY_BYTES_MAX) throw new RedisError(COPY_LIMIT_ERROR);
   }
   return replies;
 }
 
 /** The distinct keys of a transaction, including the watched one. */
-export function keysOf(steps: readonly ScriptStep[], watched: Uint8Array | undefined): Uint8Array[] {
+export function keysOf(steps: readonly ParsedCommandOrScript[], watched: Uint8Array | undefined): Uint8Array[] {
   const keys = steps.flatMap(({ plans }) => plans.map(({ key }) => key));
   if (watched !== undefined) keys.push(watched);
   return [...new Map(keys.map((key) => [byteText(key), key])).values()];

@@ -3,7 +3,7 @@ import { RedisError, type Reply } from './reply.js';
 import { STRING_BYTES_MAX, STRING_TOO_LONG } from './strings.js';
 
 /** A copy is over-allocated by this factor, for later appends. */
-const GROWTH = 1.25;
+const BUFFER_GROWTH_FACTOR = 1.25;
 /** A reply up to this size is copied, so that the value can still be edited in place. */
 const COPIED_REPLY_BYTES_MAX = 4096;
 
@@ -19,7 +19,7 @@ export class ValueEditor {
     if (length > STRING_BYTES_MAX) throw new RedisError(STRING_TOO_LONG);
     let own = this.#own;
     if (own?.buffer !== value.buffer || own.length < length) {
-      own = new Uint8Array(Math.ceil(length * GROWTH));
+      own = new Uint8Array(Math.ceil(length * BUFFER_GROWTH_FACTOR));
       own.set(value);
       this.#own = own;
       this.copiedBytes += length;
@@ -32,15 +32,15 @@ export class ValueEditor {
    * Returns a reply that later in-place writes cannot change: a short one is copied, and for a long one the next write
    * copies the value.
    */
-  protect(reply: Reply): Reply {
+  protectReplyFromEdits(reply: Reply): Reply {
     if (!(reply instanceof Uint8Array) || reply.buffer !== this.#own?.buffer) return reply;
     if (reply.length <= COPIED_REPLY_BYTES_MAX) return ownCopy(reply, 0, reply.length);
-    this.release();
+    this.markShared();
     return reply;
   }
 
   /** Marks the value as shared, so that the next write copies it. */
-  release(): void {
+  markShared(): void {
     this.#own = undefined;
   }
 }

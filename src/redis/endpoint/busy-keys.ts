@@ -30,18 +30,18 @@ export class BusyKeys {
     if (this.#held.size === 0) return false;
     return uses.some((use) => {
       const held = this.#held.get(byteText(use.key));
-      return held !== undefined && !(held.areSteps && isStep(use));
+      return held !== undefined && !(held.areSteps && isReadModifyWrite(use));
     });
   }
 
   /** Marks the keys that are read before they are written as busy, until `replies` settles. */
-  hold<Replies>(uses: readonly KeyUse[], replies: Promise<Replies>): Promise<Replies> {
+  markBusyUntilSettled<Replies>(uses: readonly KeyUse[], replies: Promise<Replies>): Promise<Replies> {
     const names: string[] = [];
     for (const use of uses) {
-      if (use.plan !== undefined && use.plan.kind !== 'delete' && !isStep(use)) continue;
+      if (use.plan !== undefined && use.plan.kind !== 'delete' && !isReadModifyWrite(use)) continue;
       const name = byteText(use.key);
       const held = this.#held.get(name);
-      if (held === undefined) this.#held.set(name, { count: 1, areSteps: isStep(use) });
+      if (held === undefined) this.#held.set(name, { count: 1, areSteps: isReadModifyWrite(use) });
       else held.count++;
       names.push(name);
     }
@@ -54,6 +54,6 @@ export class BusyKeys {
 }
 
 /** Whether the operation is a read-modify-write or a script. Both run through `Database.step`. */
-function isStep({ plan }: KeyUse): boolean {
+function isReadModifyWrite({ plan }: KeyUse): boolean {
   return plan?.kind === 'modify' || plan?.kind === 'script';
 }

@@ -31,10 +31,10 @@ export interface ClientInfo {
 
 /** The reply to CLIENT LIST, whose `filter` is empty, `TYPE type` or `ID id...`. Throws RedisError. */
 export function clientList(clients: readonly ClientInfo[], filter: Arguments): string {
-  return clients.filter(filterOf(filter)).map(clientLine).join('');
+  return clients.filter(parseClientFilter(filter)).map(clientLine).join('');
 }
 
-function filterOf([word, ...values]: Arguments): (client: ClientInfo) => boolean {
+function parseClientFilter([word, ...values]: Arguments): (client: ClientInfo) => boolean {
   if (word === undefined) return () => true;
   if (optionOf(word) === 'ID' && values.length > 0) {
     const ids = new Set(values.map((id) => Number(integerOf(id, 'ERR Invalid client ID'))));

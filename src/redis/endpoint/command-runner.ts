@@ -9,14 +9,14 @@ import {
   type KeyEstimate,
   type ScriptCommand,
   type ServerContext,
-  unknownCommand,
+  unknownCommandError,
 } from '../commands/command.js';
 import { execute } from '../commands/execute.js';
-import { KEYS_IN_FLIGHT_MAX, KeyWindow } from '../commands/key-window.js';
+import { KEYS_IN_FLIGHT_MAX, KeyConcurrencyLimiter } from '../commands/key-window.js';
 import { RedisError, type Reply } from '../commands/reply.js';
-import { bytesIn, REPLY_BYTES_MAX } from '../commands/reply-size.js';
+import { REPLY_BYTES_MAX, replyValueBytes } from '../commands/reply-size.js';
 import { COMMANDS } from '../commands/table.js';
-import { keysOf, type ScriptStep } from '../commands/transaction.js';
+import { keysOf, type ParsedCommandOrScript } from '../commands/transaction.js';
 import { BusyKeys } from './busy-keys.js';
 import type { ClientInfo } from './client-list.js';
 import type { ConnectionState } from './connection-state.js';
@@ -33,19 +33,19 @@ export interface RunnerContext extends NodeDatabaseOptions, Pick<ServerContext, 
 }
 
 /** Returned instead of a reply when a command must wait for earlier ones. The caller retries it later. */
-export const LATER: unique symbol = Symbol('later');
+export const RETRY_LATER: unique symbol = Symbol('later');
 /**
  * Returned instead of a reply when the input looks like an HTTP request. The connection must then close, or a web page
  * could smuggle Redis commands in the request body.
  */
-export const HTTP: unique symbol = Symbol('http');
-export type RunResult = typeof LATER | typeof HTTP | Reply | Promise<Reply>;
+export const HTTP_REQUEST_DETECTED: unique symbol = Symbol('http');
+export type RunResult = typeof RETRY_LATER | typeof HTTP_REQUEST_DETECTED | Reply | Promise<Reply>;
 
 const ALLOWED_BEFORE_AUTH: ReadonlySet<string> = new Set(['auth', 'hello', 'quit']);
-const HTTP_WORDS: ReadonlySet<string> = new Set(['post', 'host:']);
+const HTTP_REQUEST_MARKERS: ReadonlySet<string> = new Set(['post', 'host:']);
 const NOT_QUEUED_BY_MULTI: ReadonlySet<string> = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset']);
 /** The only commands allowed while subscribed in RESP2, where a client cannot tell other replies from messages. */
-const WHILE_SUBSCRIBED: ReadonlySet<string> = new Set([
+const ALLOWED_WHILE_SUBSCRIBED: ReadonlySet<string> = new Set([
   'subscribe',
   'psubscribe',
   'unsubscribe',
@@ -99,17 +99,17 @@ export class CommandRunner {
   }
 
   /** Whether a command that reads a key and then writes it is in flight. Hot path. */
-  get isBusy(): boolean {
+  get hasBusyKeys(): boolean {
     return !this.#busy.isEmpty;
   }
 
-  /** Whether a read-then-write command is in flight on this command's key. Hot path while `isBusy` is false. */
-  isBusyWith(command: RespRequest): boolean {
-    return this.isBusy && this.#busy.blocks([{ key: command.argument(1) }]);
+  /** Whether a read-then-write command is in flight on this command's key. Hot path while `hasBusyKeys` is false. */
+  isKeyBusyFor(command: RespRequest): boolean {
+    return this.hasBusyKeys && this.#busy.blocks([{ key: command.argument(1) }]);
   }
 
   /** Bytes of values that are buffered for incomplete replies. Hot path. */
-  get heldBytes(): number {
+  get bufferedReplyBytes(): number {
     return this.#gatheredBytes + this.#database.replyBytes;
   }
 
@@ -118,27 +118,27 @@ export class CommandRunner {
     return { lastCommand: this.lastCommand, channels, patterns, queued: this.#queue.size };
   }
 
-  /** Runs or queues one command, or returns `LATER` if it must wait. `pending` counts earlier unanswered commands. */
+  /** Runs or queues one command, or returns `RETRY_LATER` if it must wait. `pending` counts earlier unanswered commands. */
   run(name: Uint8Array, given: Arguments, pending: number): RunResult {
-    if (this.#mustWait()) return LATER;
+    if (this.#mustWait()) return RETRY_LATER;
     const word = byteText(name).toLowerCase();
-    if (HTTP_WORDS.has(word)) return HTTP;
+    if (HTTP_REQUEST_MARKERS.has(word)) return HTTP_REQUEST_DETECTED;
     try {
       if (!this.#state.isAuthenticated && !ALLOWED_BEFORE_AUTH.has(word))
         throw new RedisError('NOAUTH Authentication required.');
       const command = COMMANDS.get(word);
-      if (command === undefined) throw unknownCommand(name, given);
+      if (command === undefined) throw unknownCommandError(name, given);
       this.lastCommand = command.name;
       checkArity(command, given);
       if (this.#isSubscriberOnly()) {
-        if (!WHILE_SUBSCRIBED.has(word)) throw notWhileSubscribed(word);
+        if (!ALLOWED_WHILE_SUBSCRIBED.has(word)) throw notAllowedWhileSubscribedError(word);
         if (word === 'ping' && given.length < 2) return ['pong', given[0] ?? ''];
       }
       if (this.#queue.isOpen && !NOT_QUEUED_BY_MULTI.has(word)) return this.#queue.add(command, given);
-      return this.#begin(command, given, pending);
+      return this.#dispatchCommand(command, given, pending);
     } catch (error) {
       if (!(error instanceof RedisError)) throw error;
-      this.#queue.fail();
+      this.#queue.markFailed();
       return error;
     }
   }
@@ -162,28 +162,28 @@ export class CommandRunner {
     });
   }
 
-  #begin(command: Command, given: Arguments, pending: number): RunResult {
+  #dispatchCommand(command: Command, given: Arguments, pending: number): RunResult {
     switch (command.kind) {
       case 'keys':
-        return this.#runOnKeys(command, given);
+        return this.#runKeyCommand(command, given);
       case 'script':
         // A waiting script is cheaper as bytes in the input buffer than as parsed objects.
-        return pending > 0 && this.#context.scripts.isPaused ? LATER : this.#runOnKeys(command, given);
+        return pending > 0 && this.#context.scripts.isPaused ? RETRY_LATER : this.#runKeyCommand(command, given);
       case 'server': {
         if (!command.isAboutAllKeys) return command.run(given, this.#serverContext());
-        return pending > 0 ? LATER : this.#runExclusively(() => command.run(given, this.#serverContext()));
+        return pending > 0 ? RETRY_LATER : this.#runExclusively(() => command.run(given, this.#serverContext()));
       }
       case 'session':
-        return this.#runOnSession(command.name, given, pending);
+        return this.#runConnectionCommand(command.name, given, pending);
     }
   }
 
-  #runOnKeys(command: KeyCommand | ScriptCommand, given: Arguments): RunResult {
+  #runKeyCommand(command: KeyCommand | ScriptCommand, given: Arguments): RunResult {
     const step = command.step(given, this.#serverContext());
     if (step.plans.length === 0) return step.join([]);
-    if (this.#busy.blocks(step.plans)) return LATER;
+    if (this.#busy.blocks(step.plans)) return RETRY_LATER;
     const isLookup = command.kind === 'keys' && command.flags.includes('readonly');
-    const run = (plan: ScriptStep['plans'][0]): Promise<Reply> =>
+    const run = (plan: ParsedCommandOrScript['plans'][0]): Promise<Reply> =>
       isLookup
         ? this.#context.lookups.read(this.#database, plan, this.#state.isReadOnly)
         : execute(this.#database, plan);
@@ -193,29 +193,32 @@ export class CommandRunner {
       return this.#runExclusively(async () => {
         // Request deadlines count from the start of the event loop turn, and parsing this command may take long.
         await this.#database.pause();
-        return join(await this.#gather(plans, run));
+        return join(await this.#runOnEachKey(plans, run));
       });
     }
-    if (plans.length > 1) return this.#busy.hold(plans, this.#gather(plans, run).then(join));
+    if (plans.length > 1) return this.#busy.markBusyUntilSettled(plans, this.#runOnEachKey(plans, run).then(join));
     const reply = run(plans[0]);
-    return this.#busy.hold(plans, command.kind === 'script' ? reply : reply.then((only) => join([only])));
+    return this.#busy.markBusyUntilSettled(
+      plans,
+      command.kind === 'script' ? reply : reply.then((only) => join([only])),
+    );
   }
 
   /** Runs a multi-key command's operation on each key, and accounts for the replies' memory until all have arrived. */
-  #gather<Plan>(plans: readonly Plan[], run: (plan: Plan) => Promise<Reply>): Promise<Reply[]> {
+  #runOnEachKey<Plan>(plans: readonly Plan[], run: (plan: Plan) => Promise<Reply>): Promise<Reply[]> {
     let bytes = 0;
     const count = (reply: Reply): Reply => {
-      bytes += bytesIn(reply);
-      this.#gatheredBytes += bytesIn(reply);
+      bytes += replyValueBytes(reply);
+      this.#gatheredBytes += replyValueBytes(reply);
       return reply;
     };
-    const replies = new KeyWindow().map(plans, (plan) => run(plan).then(count));
+    const replies = new KeyConcurrencyLimiter().map(plans, (plan) => run(plan).then(count));
     return replies.finally(() => {
       this.#gatheredBytes -= bytes;
     });
   }
 
-  #runOnSession(name: string, given: Arguments, pending: number): RunResult {
+  #runConnectionCommand(name: string, given: Arguments, pending: number): RunResult {
     switch (name) {
       case 'multi':
         return this.#queue.open();
@@ -224,27 +227,29 @@ export class CommandRunner {
       case 'watch': {
         // Later reads wait too, or one could see an older version than WATCH does.
         const keys = given.map((key) => ({ key }));
-        return this.#busy.blocks(keys) ? LATER : this.#busy.hold(keys, Promise.resolve(this.#queue.watch(given)));
+        return this.#busy.blocks(keys)
+          ? RETRY_LATER
+          : this.#busy.markBusyUntilSettled(keys, Promise.resolve(this.#queue.watch(given)));
       }
       case 'unwatch':
         return this.#queue.unwatch();
       case 'exec': {
         const steps = this.#queue.steps(this.#serverContext());
         const keys = keysOf(steps, this.#queue.watchedKey).map((key) => ({ key }));
-        if (this.#busy.blocks(keys)) return LATER;
-        return this.#busy.hold(keys, this.#queue.run(steps).then(withinLimit));
+        if (this.#busy.blocks(keys)) return RETRY_LATER;
+        return this.#busy.markBusyUntilSettled(keys, this.#queue.run(steps).then(replyOrSizeError));
       }
       case 'subscribe':
       case 'psubscribe':
         return pending > 0
-          ? LATER
+          ? RETRY_LATER
           : this.#runExclusively(() => this.#subscriptions.subscribe(given, name === 'psubscribe'));
       case 'unsubscribe':
       case 'punsubscribe':
-        return pending > 0 ? LATER : this.#subscriptions.unsubscribe(given, name === 'punsubscribe');
+        return pending > 0 ? RETRY_LATER : this.#subscriptions.unsubscribe(given, name === 'punsubscribe');
       default:
         // Wait for earlier commands: they must finish with the database and protocol version that they began with.
-        if (pending > 0) return LATER;
+        if (pending > 0) return RETRY_LATER;
         if (name === 'reset') {
           this.#queue.close();
           this.#subscriptions.clear();
@@ -277,14 +282,14 @@ export class CommandRunner {
 }
 
 /** Replaces oversized replies with an error: a transaction may read one long value many times. */
-function withinLimit(replies: Reply): Reply {
-  if (bytesIn(replies) <= REPLY_BYTES_MAX) return replies;
+function replyOrSizeError(replies: Reply): Reply {
+  if (replyValueBytes(replies) <= REPLY_BYTES_MAX) return replies;
   return new RedisError(
     `ERR the transaction was run, but its replies exceed ${REPLY_BYTES_MAX / 2 ** 20} MiB and are left out`,
   );
 }
 
-function notWhileSubscribed(name: string): RedisError {
+function notAllowedWhileSubscribedError(name: string): RedisError {
   const allowed = '(P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET';
   return new RedisError(`ERR Can't execute '${name}': only ${allowed} are allowed in this context`);
 }

@@ -24,14 +24,14 @@ export interface ConnectionContext {
   readonly onAuthenticationFailed: () => void;
 }
 
-const NAME = /^[!-~]*$/;
+const CLIENT_NAME_PATTERN = /^[!-~]*$/;
 const WRONG_PASSWORD = 'WRONGPASS invalid username-password pair or user is disabled.';
-const LOGIN_FIRST =
+const HELLO_WITHOUT_AUTH_ERROR =
   'NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time';
 /** The arity of each CLIENT subcommand. */
 const CLIENT_SUBCOMMANDS = { ID: 2, GETNAME: 2, SETNAME: 3, SETINFO: 4, INFO: 2, LIST: -2 };
 /** The user name that is assumed when AUTH has only a password. */
-const ANY_USER = 'default';
+const DEFAULT_USER = 'default';
 
 /** The settings of one connection, and the commands that change them. */
 export class ConnectionState {
@@ -75,19 +75,19 @@ export class ConnectionState {
       case 'auth':
         return this.#authenticate(given);
       case 'hello':
-        return this.#hello(given);
+        return this.#runHelloCommand(given);
       case 'quit':
         this.isEnding = true;
         return OK;
       case 'reset':
         this.version = 2;
-        this.#select(0n);
+        this.#selectDatabase(0n);
         this.name = '';
         this.#key = undefined;
         this.isReadOnly = false;
         return new Status('RESET');
       case 'select':
-        this.#select(integerOf(given[0]));
+        this.#selectDatabase(integerOf(given[0]));
         return OK;
       case 'readonly':
         this.isReadOnly = true;
@@ -96,13 +96,13 @@ export class ConnectionState {
         this.isReadOnly = false;
         return OK;
       case 'client':
-        return this.#client(given);
+        return this.#runClientCommand(given);
       default:
         throw new Error(`command ${name} has no place here`);
     }
   }
 
-  #select(number: bigint): void {
+  #selectDatabase(number: bigint): void {
     this.prefix = prefixOfDatabase(number);
     this.#database = number;
   }
@@ -116,8 +116,8 @@ export class ConnectionState {
 
   #logIn(user: Uint8Array | undefined, password: Uint8Array): void {
     const keys = this.#context.clientKeys();
-    const id = user === undefined ? ANY_USER : byteText(user);
-    const isAny = id === ANY_USER && !keys.some((key) => key.id === ANY_USER);
+    const id = user === undefined ? DEFAULT_USER : byteText(user);
+    const isAny = id === DEFAULT_USER && !keys.some((key) => key.id === DEFAULT_USER);
     const key = keyOfPassword(keys, isAny ? undefined : id, byteText(password));
     if (key === undefined) {
       this.#context.onAuthenticationFailed();
@@ -126,7 +126,7 @@ export class ConnectionState {
     this.#key = key;
   }
 
-  #hello(given: Arguments): Reply {
+  #runHelloCommand(given: Arguments): Reply {
     let { version } = this;
     const options = new OptionReader(given, 0);
     if (!options.isExhausted) {
@@ -137,11 +137,11 @@ export class ConnectionState {
     while (!options.isExhausted) {
       const given = options.value();
       const option = optionOf(given);
-      if (option === 'AUTH' && options.left >= 2) this.#logIn(options.value(), options.value());
-      else if (option === 'SETNAME' && options.left >= 1) name = checkedName(options.value(), 'Client names');
+      if (option === 'AUTH' && options.remaining >= 2) this.#logIn(options.value(), options.value());
+      else if (option === 'SETNAME' && options.remaining >= 1) name = parseClientName(options.value(), 'Client names');
       else throw new RedisError(`ERR Syntax error in HELLO option '${printableArgument(given)}'`);
     }
-    if (!this.isAuthenticated) throw new RedisError(LOGIN_FIRST);
+    if (!this.isAuthenticated) throw new RedisError(HELLO_WITHOUT_AUTH_ERROR);
     this.name = name;
     this.version = version;
     return new Map<string, Reply>([
@@ -155,7 +155,7 @@ export class ConnectionState {
     ]);
   }
 
-  #client(given: Arguments): Reply {
+  #runClientCommand(given: Arguments): Reply {
     const [, option, value] = given;
     switch (subcommandOf('client', CLIENT_SUBCOMMANDS, given)) {
       case 'ID':
@@ -163,10 +163,10 @@ export class ConnectionState {
       case 'GETNAME':
         return this.name === '' ? null : this.name;
       case 'SETNAME':
-        this.name = checkedName(option, 'Client names');
+        this.name = parseClientName(option, 'Client names');
         return OK;
       case 'SETINFO': {
-        const text = checkedName(value, byteText(option).toLowerCase());
+        const text = parseClientName(value, byteText(option).toLowerCase());
         if (optionOf(option) === 'LIB-NAME') this.library = text;
         else if (optionOf(option) === 'LIB-VER') this.libraryVersion = text;
         else throw new RedisError(`ERR Unrecognized option '${byteText(option)}'`);
@@ -180,9 +180,10 @@ export class ConnectionState {
   }
 }
 
-function checkedName(given: Uint8Array, what: string): string {
+function parseClientName(given: Uint8Array, what: string): string {
   const text = byteText(given);
-  if (!NAME.test(text)) throw new RedisError(`ERR ${what} cannot contain spaces, newlines or special characters.`);
+  if (!CLIENT_NAME_PATTERN.test(text))
+    throw new RedisError(`ERR ${what} cannot contain spaces, newlines or special characters.`);
   return text;
 }
 

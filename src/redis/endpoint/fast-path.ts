@@ -16,15 +16,15 @@ import type { ReplyTarget } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
 import { SerialOperation } from '../../serial/operation.js';
 import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
-import { WOULD_OVERFLOW } from '../commands/numbers.js';
+import { OVERFLOW_ERROR } from '../commands/numbers.js';
 import { OK, RedisError, type Reply } from '../commands/reply.js';
 import type { CommandRunner, RunnerContext } from './command-runner.js';
 import type { ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
 import { GatheredReplies } from './gathered-replies.js';
-import { readLevel } from './node-database.js';
+import { readConsistency } from './node-database.js';
 import { argumentsPerKey, NOT_PLAIN, plainTtlMs } from './plain-command.js';
-import { NUMBER_BITS, type ReplyOrder } from './reply-order.js';
+import { REQUEST_NUMBER_BITS, type ReplyOrder } from './reply-order.js';
 import type { RespRequest } from './resp-reader.js';
 import { beginBulk, beginInteger, writeError, writeNil } from './resp-writer.js';
 import { ReplyForm, serialCommandOf } from './serial-command.js';
@@ -40,13 +40,13 @@ export interface FastConnection {
 }
 
 const OK_LINE = '+OK\r\n';
-const NUMBER_MASK: number = 2 ** NUMBER_BITS - 1;
+const NUMBER_MASK: number = 2 ** REQUEST_NUMBER_BITS - 1;
 /** Offset of the "was applied" flag in the body of the native reply to an atomic update (`change`). */
-const APPLIED_AT: number = STAMP_BYTES;
-const HAS_VALUE_AT: number = STAMP_BYTES + 1;
-const VALUE_AT: number = STAMP_BYTES + 12;
+const APPLIED_FLAG_OFFSET: number = STAMP_BYTES;
+const HAS_VALUE_FLAG_OFFSET: number = STAMP_BYTES + 1;
+const VALUE_OFFSET: number = STAMP_BYTES + 12;
 /** A reusable operation object, to avoid allocation. All connections can share it, since each use is synchronous. */
-const OPERATION = new SerialOperation();
+const REUSED_OPERATION = new SerialOperation();
 
 /**
  * Runs the most common commands. Each becomes a native operation of this node at once, and its reply frame is
@@ -72,46 +72,49 @@ export class FastPath {
     const { runner, order, target } = this.#connection;
     if (command.count < 2 || !runner.allowsFastPath) return false;
     const ttlMs = plainTtlMs(command);
-    if (ttlMs === NOT_PLAIN) return this.#runSerially(command, bytes) || this.#runMany(command, bytes);
+    if (ttlMs === NOT_PLAIN) return this.#tryRunAtomicUpdate(command, bytes) || this.#tryRunMgetOrMset(command, bytes);
     const isSet = command.count > 2;
-    if (runner.isBusyWith(command) || (isSet && operations.isThrottled(target.inflight + 1, bytes))) return false;
+    if (runner.isKeyBusyFor(command) || (isSet && operations.isThrottled(target.inflight + 1, bytes))) return false;
     runner.lastCommand = isSet ? 'set' : 'get';
-    this.#runPlain(command, 1, isSet, ttlMs, order.begin());
+    this.#runGetOrSet(command, 1, isSet, ttlMs, order.assignRequestNumber());
     return true;
   }
 
-  #runMany(command: RespRequest, bytes: number): boolean {
+  #tryRunMgetOrMset(command: RespRequest, bytes: number): boolean {
     const { runner, order } = this.#connection;
     const each = argumentsPerKey(command);
-    if (each === NOT_PLAIN || runner.isBusy) return false;
+    if (each === NOT_PLAIN || runner.hasBusyKeys) return false;
     const isSet = each === 2;
     const keys = (command.count - 1) / each;
     if (keys > KEYS_IN_FLIGHT_MAX || (isSet && !this.#context.operations.canAdmit(keys, bytes))) return false;
     runner.lastCommand = isSet ? 'mset' : 'mget';
-    const first = this.gathered.begin(order.begin(), keys);
-    for (let key = 0; key < keys; key++) this.#runPlain(command, 1 + key * each, isSet, 0, first + key);
+    const first = this.gathered.begin(order.assignRequestNumber(), keys);
+    for (let key = 0; key < keys; key++) this.#runGetOrSet(command, 1 + key * each, isSet, 0, first + key);
     return true;
   }
 
-  #runSerially(command: RespRequest, bytes: number): boolean {
+  #tryRunAtomicUpdate(command: RespRequest, bytes: number): boolean {
     const { operations, turn } = this.#context;
     const { runner, order, target } = this.#connection;
     const known = serialCommandOf(command);
     if (known === undefined) return false;
-    const operation = OPERATION.reset('change', Namespace.key);
+    const operation = REUSED_OPERATION.reset('change', Namespace.key);
     if (!known.fill(operation.change, command, Math.floor(turn.beginMs))) return false;
-    if (runner.isBusyWith(command) || operations.isThrottled(target.inflight + 1, bytes)) return false;
+    if (runner.isKeyBusyFor(command) || operations.isThrottled(target.inflight + 1, bytes)) return false;
     runner.lastCommand = known.name;
     operation.key.point(command.bytes, command.view, command.starts[1], command.lengths[1]);
-    operations.runSerially(this.#begin(Opcode.change, order.begin() | (known.form << NUMBER_BITS), 0), operation);
+    operations.runSerially(
+      this.#prepareRequest(Opcode.change, order.assignRequestNumber() | (known.form << REQUEST_NUMBER_BITS), 0),
+      operation,
+    );
     return true;
   }
 
   /** Starts a native GET or SET of one key. `at` is the key's index among the arguments; a SET's value follows it. */
-  #runPlain(command: RespRequest, at: number, isSet: boolean, ttlMs: number, correlation: number): void {
+  #runGetOrSet(command: RespRequest, at: number, isSet: boolean, ttlMs: number, correlation: number): void {
     const { bytes, view, starts, lengths } = command;
-    const request = this.#begin(isSet ? Opcode.set : Opcode.get, correlation, ttlMs);
-    request.consistency = isSet ? Consistency.quorum : readLevel(this.#connection.state.isReadOnly);
+    const request = this.#prepareRequest(isSet ? Opcode.set : Opcode.get, correlation, ttlMs);
+    request.consistency = isSet ? Consistency.quorum : readConsistency(this.#connection.state.isReadOnly);
     const { keyValue } = request;
     keyValue.bytes = bytes;
     keyValue.view = view;
@@ -122,7 +125,7 @@ export class FastPath {
     this.#context.operations.run(request);
   }
 
-  #begin(opcode: number, correlation: number, ttlMs: number): Request {
+  #prepareRequest(opcode: number, correlation: number, ttlMs: number): Request {
     const { operations, lamport } = this.#context;
     const { target } = this.#connection;
     const request = this.#request;
@@ -138,14 +141,14 @@ export class FastPath {
   }
 
   /** Translates a reply frame of MemDB's native protocol to RESP, and queues it for the client in request order. */
-  answer(bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  translateReplyFrame(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const { order, state } = this.#connection;
     const correlation = frameCorrelation(view, start);
     const flags = frameFlags(view, start);
     const opcode = frameOpcode(view, start);
     if (opcode === Opcode.get && (flags & Flag.error) === 0) this.#context.lookups.count((flags & Flag.absent) === 0);
-    if (GatheredReplies.isPart(correlation)) {
-      this.gathered.addPart(correlation, replyOf(bytes, view, start, end));
+    if (GatheredReplies.isPerKeyReply(correlation)) {
+      this.gathered.addKeyReply(correlation, decodeKeyReply(bytes, view, start, end));
       return;
     }
     const number = correlation & NUMBER_MASK;
@@ -153,23 +156,31 @@ export class FastPath {
     const body = start + FRAME_HEADER_BYTES;
     if ((flags & Flag.error) !== 0)
       writeError(out, errorText(decodeErrorBody(bytes, view, body, end), opcode !== Opcode.get));
-    else if (opcode === Opcode.change) this.#answerChange(out, correlation >>> NUMBER_BITS, bytes, view, body, end);
+    else if (opcode === Opcode.change)
+      this.#writeAtomicUpdateReply(out, correlation >>> REQUEST_NUMBER_BITS, bytes, view, body, end);
     else if (opcode === Opcode.set) out.appendText(OK_LINE);
     else if ((flags & Flag.absent) !== 0) writeNil(out, state.version);
     else writeBulk(out, bytes, view, body + STAMP_BYTES, end);
-    order.done(number);
+    order.markReplyWritten(number);
   }
 
-  #answerChange(out: OutgoingBuffer, form: number, bytes: Uint8Array, view: DataView, body: number, end: number): void {
-    const isApplied = bytes[body + APPLIED_AT] === 1;
+  #writeAtomicUpdateReply(
+    out: OutgoingBuffer,
+    form: number,
+    bytes: Uint8Array,
+    view: DataView,
+    body: number,
+    end: number,
+  ): void {
+    const isApplied = bytes[body + APPLIED_FLAG_OFFSET] === 1;
     if (form === ReplyForm.oneIfApplied) out.appendText(isApplied ? ':1\r\n' : ':0\r\n');
     else if (form === ReplyForm.okIfApplied && isApplied) out.appendText(OK_LINE);
-    else if (form === ReplyForm.sum && !isApplied) writeError(out, WOULD_OVERFLOW);
-    else if (bytes[body + HAS_VALUE_AT] === 0) writeNil(out, this.#connection.state.version);
-    else if (form === ReplyForm.value) writeBulk(out, bytes, view, body + VALUE_AT, end);
+    else if (form === ReplyForm.sum && !isApplied) writeError(out, OVERFLOW_ERROR);
+    else if (bytes[body + HAS_VALUE_FLAG_OFFSET] === 0) writeNil(out, this.#connection.state.version);
+    else if (form === ReplyForm.value) writeBulk(out, bytes, view, body + VALUE_OFFSET, end);
     else {
-      const at = beginInteger(out, end - body - VALUE_AT);
-      copyBytes(out.bytes, out.view, at, bytes, view, body + VALUE_AT, end - body - VALUE_AT);
+      const at = beginInteger(out, end - body - VALUE_OFFSET);
+      copyBytes(out.bytes, out.view, at, bytes, view, body + VALUE_OFFSET, end - body - VALUE_OFFSET);
     }
   }
 }
@@ -180,7 +191,7 @@ function writeBulk(out: OutgoingBuffer, bytes: Uint8Array, view: DataView, start
 }
 
 /** Decodes the reply frame for one key of an MGET or MSET. */
-function replyOf(bytes: Uint8Array, view: DataView, start: number, end: number): Reply {
+function decodeKeyReply(bytes: Uint8Array, view: DataView, start: number, end: number): Reply {
   const flags = frameFlags(view, start);
   const body = start + FRAME_HEADER_BYTES;
   const isSet = frameOpcode(view, start) === Opcode.set;

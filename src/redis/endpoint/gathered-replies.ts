@@ -1,10 +1,10 @@
 import { OK, RedisError, type Reply } from '../commands/reply.js';
-import { bytesIn } from '../commands/reply-size.js';
+import { replyValueBytes } from '../commands/reply-size.js';
 
 /** The bit that marks a correlation id as belonging to one key of an MGET or MSET, rather than to a whole command. */
-const PART: number = 2 ** 30;
+const PER_KEY_REPLY_BIT: number = 2 ** 30;
 
-interface Gathering {
+interface PendingMultiKeyReply {
   /** The sequence number of the MGET or MSET on its connection, which decides the order of replies. */
   readonly number: number;
   readonly first: number;
@@ -14,7 +14,7 @@ interface Gathering {
 
 /** MGET and MSET run as one GET or SET for each key. This gathers their replies, which come in any order. */
 export class GatheredReplies {
-  readonly #byPart: Map<number, Gathering> = new Map();
+  readonly #byPart: Map<number, PendingMultiKeyReply> = new Map();
   readonly #onComplete: (number: number, reply: Reply) => void;
   #next = 0;
   /** Bytes of values that are buffered for incomplete replies. */
@@ -24,8 +24,8 @@ export class GatheredReplies {
     this.#onComplete = onComplete;
   }
 
-  static isPart(correlation: number): boolean {
-    return correlation >= PART;
+  static isPerKeyReply(correlation: number): boolean {
+    return correlation >= PER_KEY_REPLY_BIT;
   }
 
   /**
@@ -33,23 +33,23 @@ export class GatheredReplies {
    * correlation id; the other keys use the following ids.
    */
   begin(number: number, count: number): number {
-    if (this.#next >= PART) this.#next = 0;
-    const first = PART + this.#next;
+    if (this.#next >= PER_KEY_REPLY_BIT) this.#next = 0;
+    const first = PER_KEY_REPLY_BIT + this.#next;
     this.#next += count;
     const gathering = { number, first, parts: new Array<Reply>(count), missing: count };
     for (let part = 0; part < count; part++) this.#byPart.set(first + part, gathering);
     return first;
   }
 
-  addPart(correlation: number, reply: Reply): void {
+  addKeyReply(correlation: number, reply: Reply): void {
     const gathering = this.#byPart.get(correlation);
     if (gathering === undefined) return;
     this.#byPart.delete(correlation);
     const { number, first, parts } = gathering;
     parts[correlation - first] = reply;
-    this.bytes += bytesIn(reply);
+    this.bytes += replyValueBytes(reply);
     if (--gathering.missing !== 0) return;
-    this.bytes -= bytesIn(parts);
+    this.bytes -= replyValueBytes(parts);
     this.#onComplete(number, parts.find((part) => part instanceof RedisError) ?? (reply === OK ? OK : parts));
   }
 }

@@ -4,7 +4,7 @@ const SPACE = /[^!-\xff]*/y;
  */
 const WORD = /([^\0- "']*)(?:"((?:[^"\\]|\\.)*)"|'((?:\\'|\\(?!')|[^'\\])*)')?(?=[\0- ]|$)/sy;
 const ESCAPE = /\\(?:x([0-9a-fA-F]{2})|(.))/gs;
-const CONTROLS: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };
+const CONTROL_CHARACTER_ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };
 
 /**
  * Splits an inline command (one character per byte) into words; undefined if its quotes are unbalanced. Inside double
@@ -19,10 +19,12 @@ export function inlineWords(line: string): string[] | undefined {
     WORD.lastIndex = SPACE.lastIndex;
     const [, bare, double = '', single = ''] = WORD.exec(line) ?? [];
     if (bare === undefined) return undefined;
-    words.push(bare + double.replace(ESCAPE, unescaped) + single.replaceAll("\\'", "'"));
+    words.push(bare + double.replace(ESCAPE, decodeEscape) + single.replaceAll("\\'", "'"));
   }
 }
 
-function unescaped(_escape: string, hex: string | undefined, character: string): string {
-  return hex === undefined ? (CONTROLS[character] ?? character) : String.fromCharCode(Number.parseInt(hex, 16));
+function decodeEscape(_escape: string, hex: string | undefined, character: string): string {
+  return hex === undefined
+    ? (CONTROL_CHARACTER_ESCAPES[character] ?? character)
+    : String.fromCharCode(Number.parseInt(hex, 16));
 }

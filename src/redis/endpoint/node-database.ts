@@ -14,7 +14,7 @@ import type { KeyContent } from '../../model/apply-change.js';
 import type { LamportClock } from '../../model/lamport-clock.js';
 import type { Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
-import { LocalClient, type LocalSession, type Receiver } from '../../server/local-client.js';
+import { LocalClient, type LocalSession, type ResultReceiver } from '../../server/local-client.js';
 import type { Operations } from '../../server/operations.js';
 import { ClusterDatabase } from '../commands/cluster-database.js';
 import type { KeySteps } from '../commands/key-steps.js';
@@ -38,9 +38,9 @@ export interface DatabaseSelection {
 }
 
 /** Receives an operation's result. `outcome` returns it directly if it has already arrived, and otherwise a promise. */
-class EarlyReceiver<Result> implements Receiver<Result> {
+class SyncOrAsyncReceiver<Result> implements ResultReceiver<Result> {
   #outcome: Result | Promise<Result> | undefined;
-  #late: Receiver<Result> | undefined;
+  #late: ResultReceiver<Result> | undefined;
 
   resolve(result: Result): void {
     this.#outcome = result;
@@ -91,20 +91,22 @@ export class NodeDatabase extends ClusterDatabase {
   }
 
   get(key: Uint8Array, mayBeStale = false): Promise<KeyContent> {
-    const stored = this.prefixed(key);
-    return this.#call(undefined, (receiver) => this.#client.get(stored, readLevel(mayBeStale), receiver));
+    const stored = this.withDatabasePrefix(key);
+    return this.#runOperation(undefined, (receiver) => this.#client.get(stored, readConsistency(mayBeStale), receiver));
   }
 
   has(key: Uint8Array, mayBeStale = false): Promise<boolean> {
-    const stored = this.prefixed(key);
-    return this.#call(undefined, (receiver) => this.#client.contains(stored, readLevel(mayBeStale), receiver));
+    const stored = this.withDatabasePrefix(key);
+    return this.#runOperation(undefined, (receiver) =>
+      this.#client.contains(stored, readConsistency(mayBeStale), receiver),
+    );
   }
 
   async set(key: Uint8Array, value: Uint8Array, expiresAtMs: number): Promise<void> {
     const { operations, turn } = this.#options;
     if (expiresAtMs - turn.beginMs < TTL_MS_MAX || operations.carriesExpiry) {
-      const stored = this.prefixed(key);
-      return this.#call(stored.length + value.length, (receiver) =>
+      const stored = this.withDatabasePrefix(key);
+      return this.#runOperation(stored.length + value.length, (receiver) =>
         this.#client.set(stored, value, expiresAtMs, receiver),
       );
     }
@@ -114,15 +116,15 @@ export class NodeDatabase extends ClusterDatabase {
   }
 
   delete(key: Uint8Array): Promise<void> {
-    const stored = this.prefixed(key);
-    return this.#call(stored.length, (receiver) => this.#client.delete(stored, receiver));
+    const stored = this.withDatabasePrefix(key);
+    return this.#runOperation(stored.length, (receiver) => this.#client.delete(stored, receiver));
   }
 
   change(key: Uint8Array, change: KeyChange): Promise<ChangeReply> {
     const { effect } = change;
-    const stored = this.prefixed(key);
+    const stored = this.withDatabasePrefix(key);
     const bytes = key.length + ('value' in effect ? effect.value.length : 0);
-    return this.#call(bytes, (receiver) => this.#client.change(stored, change, receiver));
+    return this.#runOperation(bytes, (receiver) => this.#client.change(stored, change, receiver));
   }
 
   /**
@@ -130,12 +132,12 @@ export class NodeDatabase extends ClusterDatabase {
    * and provides the version for the first compare-and-set.
    */
   step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
-    const stored = this.prefixed(key);
+    const stored = this.withDatabasePrefix(key);
     const steps = this.#options.steps();
     const earlier = this.#firstReads.size === 0 ? undefined : this.#firstReads.get(byteText(stored));
     if (earlier !== undefined) return earlier.then(() => steps.run(stored, undefined, step));
-    const receiver = new EarlyReceiver<KeyContent>();
-    this.#begin(undefined, () => this.#client.getBeforeWrite(stored, receiver));
+    const receiver = new SyncOrAsyncReceiver<KeyContent>();
+    this.#startOrQueue(undefined, () => this.#client.getBeforeWrite(stored, receiver));
     const guess = receiver.outcome();
     if (!(guess instanceof Promise)) return steps.run(stored, guess, step);
     const name = byteText(stored);
@@ -162,15 +164,15 @@ export class NodeDatabase extends ClusterDatabase {
     return new Promise((resolve, reject) => this.#client.scan(place, prefix, { resolve, reject }));
   }
 
-  #call<Result>(written: number | undefined, run: (receiver: Receiver<Result>) => void): Promise<Result> {
-    return new Promise((resolve, reject) => this.#begin(written, () => run({ resolve, reject })));
+  #runOperation<Result>(written: number | undefined, run: (receiver: ResultReceiver<Result>) => void): Promise<Result> {
+    return new Promise((resolve, reject) => this.#startOrQueue(written, () => run({ resolve, reject })));
   }
 
   /**
    * Starts an operation now, or queues it if the node is overloaded or others are queued. `written` is the size of a
    * write in bytes, or undefined for a read.
    */
-  #begin(written: number | undefined, begin: () => void): void {
+  #startOrQueue(written: number | undefined, begin: () => void): void {
     if (this.#backpressure.isEmpty && !this.#mustWait(written)) begin();
     else this.#backpressure.add({ isThrottled: () => this.#mustWait(written), begin });
   }
@@ -185,6 +187,6 @@ export class NodeDatabase extends ClusterDatabase {
 }
 
 /** The `Consistency` of a read. Hot path. */
-export function readLevel(mayBeStale: boolean): number {
+export function readConsistency(mayBeStale: boolean): number {
   return mayBeStale ? Consistency.one : Consistency.quorum;
 }

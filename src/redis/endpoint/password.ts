@@ -7,15 +7,15 @@ export interface ClientKey {
   readonly secret: Uint8Array;
 }
 
-const LABEL = 'memdb redis password';
+const PASSWORD_HMAC_LABEL = 'memdb redis password';
 
 /** Derives the Redis password from a client's authentication secret. The password does not reveal the secret. */
 export function redisPassword(secret: Uint8Array): string {
-  return createHmac('sha256', secret).update(LABEL).digest('base64url');
+  return createHmac('sha256', secret).update(PASSWORD_HMAC_LABEL).digest('base64url');
 }
 
 /** Whether an authentication key is still among the configured `keys`, with the same secret. */
-export function isAmong({ id, secret }: ClientKey, keys: readonly ClientKey[]): boolean {
+export function isKeyStillConfigured({ id, secret }: ClientKey, keys: readonly ClientKey[]): boolean {
   return keys.some((key) => key.id === id && isSameSecret(key.secret, secret));
 }
 

@@ -19,7 +19,7 @@ export function plainTtlMs(request: RespRequest): number {
   if ((bytes[at] | LOWER_CASE) !== (count === 2 ? G : S)) return NOT_PLAIN;
   if (count === 2 || count === 3) return 0;
   if (count !== 5) return NOT_PLAIN;
-  const unitMs = unitMsAt(request, 3);
+  const unitMs = expiryUnitMsAt(request, 3);
   const time = positiveIntegerAt(request, 4);
   return unitMs === NOT_PLAIN || time === NOT_PLAIN ? NOT_PLAIN : time * unitMs;
 }
@@ -27,12 +27,12 @@ export function plainTtlMs(request: RespRequest): number {
 /** The number of arguments per key: 1 for MGET, 2 for MSET. Returns `NOT_PLAIN` for any other or malformed command. */
 export function argumentsPerKey(request: RespRequest): number {
   if (request.count < 2) return NOT_PLAIN;
-  if (isWord(request, 0, 'mget')) return 1;
-  return isWord(request, 0, 'mset') && request.count % 2 === 1 ? 2 : NOT_PLAIN;
+  if (argumentEquals(request, 0, 'mget')) return 1;
+  return argumentEquals(request, 0, 'mset') && request.count % 2 === 1 ? 2 : NOT_PLAIN;
 }
 
 /** Whether the argument equals `word`, ignoring case. `word` must consist of lower-case letters. Hot path. */
-export function isWord({ bytes, starts, lengths }: RespRequest, index: number, word: string): boolean {
+export function argumentEquals({ bytes, starts, lengths }: RespRequest, index: number, word: string): boolean {
   if (lengths[index] !== word.length) return false;
   const start = starts[index];
   for (let at = 0; at < word.length; at++) if ((bytes[start + at] | LOWER_CASE) !== word.charCodeAt(at)) return false;
@@ -40,8 +40,8 @@ export function isWord({ bytes, starts, lengths }: RespRequest, index: number, w
 }
 
 /** The unit of the option EX or PX in milliseconds; `NOT_PLAIN` for any other argument. Hot path. */
-export function unitMsAt(request: RespRequest, index: number): number {
-  return isWord(request, index, 'px') ? 1 : isWord(request, index, 'ex') ? 1000 : NOT_PLAIN;
+export function expiryUnitMsAt(request: RespRequest, index: number): number {
+  return argumentEquals(request, index, 'px') ? 1 : argumentEquals(request, index, 'ex') ? 1000 : NOT_PLAIN;
 }
 
 /** Parses an argument as a short positive integer without leading zeros; `NOT_PLAIN` if it is not one. Hot path. */

@@ -31,7 +31,7 @@ const NODE_SESSION: LocalSession & DatabaseSelection = {
 };
 /** The time that a client has to authenticate. */
 const AUTH_TIMEOUT_MS = 10_000;
-const SWEEP_MS = 1000;
+const AUTH_CHECK_INTERVAL_MS = 1000;
 
 /** Accepts connections that speak the Redis protocol. */
 export class RedisServer {
@@ -107,7 +107,7 @@ export class RedisServer {
         ready(error, bound);
       },
     );
-    this.#sweep();
+    this.#closeUnauthorizedSessions();
   }
 
   /** Caches a Lua script that a client loaded into a sibling process of this server, so that EVALSHA works here too. */
@@ -121,9 +121,9 @@ export class RedisServer {
   }
 
   /** Closes each connection once its commands in flight are answered, and calls `done` after the last. */
-  finish(done: () => void): void {
+  closeGracefully(done: () => void): void {
     this.stopAccepting();
-    for (const session of this.#sessions.keys()) session.finish();
+    for (const session of this.#sessions.keys()) session.closeGracefully();
     if (this.#sessions.size === 0) done();
     else this.#onFinished = done;
   }
@@ -132,7 +132,7 @@ export class RedisServer {
   stop(): void {
     this.stopAccepting();
     for (const session of this.#sessions.keys()) session.end('the node is stopping');
-    this.#scripts.stop();
+    this.#scripts.shutDown();
   }
 
   #accept(connection: Connection): RedisSession {
@@ -147,15 +147,15 @@ export class RedisServer {
   }
 
   /** Periodically closes connections that have not authenticated in time, or whose authentication key was removed. */
-  #sweep(): void {
+  #closeUnauthorizedSessions(): void {
     const { timers, turn, clientKeys } = this.#options;
     const keys = clientKeys();
     for (const [session, sinceMs] of this.#sessions) {
       // RESET logs a client out, which then gets the full time to authenticate again.
       if (session.isAuthenticated) this.#sessions.set(session, turn.nowMs);
       else if (turn.nowMs - sinceMs > AUTH_TIMEOUT_MS) session.close('info', 'no password came');
-      session.checkKey(keys);
+      session.closeIfKeyRevoked(keys);
     }
-    if (this.#listener !== undefined) timers.start(SWEEP_MS, () => this.#sweep());
+    if (this.#listener !== undefined) timers.start(AUTH_CHECK_INTERVAL_MS, () => this.#closeUnauthorizedSessions());
   }
 }

@@ -6,13 +6,13 @@ import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../repli
 import type { Arguments } from '../commands/arguments.js';
 import { type Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { REPLY_BYTES_MAX } from '../commands/reply-size.js';
-import { isRead } from '../commands/table.js';
+import { isReadOnlyCommand } from '../commands/table.js';
 import type { ClientInfo } from './client-list.js';
-import { CommandRunner, HTTP, LATER, type RunnerContext } from './command-runner.js';
+import { CommandRunner, HTTP_REQUEST_DETECTED, RETRY_LATER, type RunnerContext } from './command-runner.js';
 import { type ConnectionContext, ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
 import { FastPath } from './fast-path.js';
-import { type ClientKey, isAmong } from './password.js';
+import { type ClientKey, isKeyStillConfigured } from './password.js';
 import { ReplyOrder } from './reply-order.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
 import { writeReply } from './resp-writer.js';
@@ -30,7 +30,7 @@ const UNAUTHENTICATED_LIMITS: RespLimits = { argumentsMax: 10, argumentBytesMax:
  * Approximate limit for the bytes of a connection's unanswered commands, each counted as at least `COMMAND_BYTES_MIN`.
  * It keeps one client below the load at which a replica refuses writes (`WriteLoad`).
  */
-const WINDOW_BYTES: number = 256 * 1024;
+const PENDING_COMMAND_BYTES_MAX: number = 256 * 1024;
 const COMMAND_BYTES_MIN = 512;
 /**
  * Overload threshold: with this many Paxos operations in flight on the node, each connection may have only
@@ -90,7 +90,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#lastInputMs = this.#acceptedMs;
     this.#state = new ConnectionState(context, id, connection.remote);
     this.#runner = new CommandRunner(context, this, this.#state);
-    const reply = (number: number, whole: Reply): void => this.#reply(number, whole);
+    const reply = (number: number, whole: Reply): void => this.#queueReply(number, whole);
     this.#fast = new FastPath(context, {
       target: this,
       order: this.#order,
@@ -122,8 +122,8 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
       state: this.#state,
       ageMs: nowMs - this.#acceptedMs,
       idleMs: nowMs - this.#lastInputMs,
-      inputBytes: this.#reader.waiting,
-      outputBytes: this.#waitingBytes,
+      inputBytes: this.#reader.bufferedBytes,
+      outputBytes: this.#unsentReplyBytes,
     };
   }
 
@@ -137,23 +137,23 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   }
 
   get saturation(): ReplyError | undefined {
-    return this.#waitingBytes > REPLY_BYTES_MAX ? TARGET_SATURATED : undefined;
+    return this.#unsentReplyBytes > REPLY_BYTES_MAX ? TARGET_SATURATED : undefined;
   }
 
-  get #waitingBytes(): number {
-    const incomplete = this.out.end + this.#fast.gathered.bytes + this.#runner.heldBytes;
-    return incomplete + this.#order.out.end + this.#order.earlyBytes + this.#connection.retainedBytes();
+  get #unsentReplyBytes(): number {
+    const incomplete = this.out.end + this.#fast.gathered.bytes + this.#runner.bufferedReplyBytes;
+    return incomplete + this.#order.out.end + this.#order.outOfOrderBytes + this.#connection.retainedBytes();
   }
 
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (this.closed) return;
     this.#context.turn.wake();
     this.#lastInputMs = this.#context.turn.nowMs;
-    this.#read(() => this.#reader.push(bytes, view, start, end));
+    this.#parseInput(() => this.#reader.push(bytes, view, start, end));
   }
 
   onDrain(): void {
-    this.#resume();
+    this.#resumeIfOutputDrained();
   }
 
   onEnd(): void {
@@ -170,7 +170,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   /** Sends the replies that are ready, and closes. */
   end(reason: string): void {
     if (this.closed) return;
-    this.#send();
+    this.#sendReadyReplies();
     this.#markClosed('debug', reason);
     this.#connection.end();
   }
@@ -183,7 +183,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   }
 
   /** Begins no more commands, and closes when those that have begun are answered. */
-  finish(): void {
+  closeGracefully(): void {
     this.#reader.stop();
     this.#isEnding = true;
     this.#context.turn.wake();
@@ -193,20 +193,20 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   /**
    * Starts a graceful close if the client's authentication key is no longer in `keys`. A second call forces the close.
    */
-  checkKey(keys: readonly ClientKey[]): void {
+  closeIfKeyRevoked(keys: readonly ClientKey[]): void {
     const { key } = this.#state;
     if (this.#isKeyRevoked) this.close('debug', 'its key was removed');
-    else if (key !== undefined && !isAmong(key, keys)) {
+    else if (key !== undefined && !isKeyStillConfigured(key, keys)) {
       this.#isKeyRevoked = true;
       const fields = { session: this.id, remote: this.#state.remote, key: key.id, role: 'client', protocol: 'redis' };
       this.#context.telemetry.log('info', 'key-removed', fields);
-      this.finish();
+      this.closeGracefully();
     }
   }
 
   /** Sends an error, and closes. */
   refuse(message: string): void {
-    this.#endWith(new RedisError(message));
+    this.#replyAndClose(new RedisError(message));
   }
 
   /** Closes the connection at once, dropping unsent replies, and logs `reason` at `level`. */
@@ -218,7 +218,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
 
   /** Sends the replies that are ready, and resumes waiting commands. Called at the end of an event loop iteration. */
   flush(): void {
-    this.#send();
+    this.#sendReadyReplies();
     if (this.closed) return;
     if (this.#isEnding && this.#order.pending === 0) {
       this.end('the client said goodbye');
@@ -226,54 +226,54 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     }
     if (!this.#isPaused && this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES) {
       this.#isPaused = true;
-      this.#throttle();
-    } else this.#resume();
+      this.#pauseOrResumeReading();
+    } else this.#resumeIfOutputDrained();
     if (this.#inputEndReason !== undefined && !this.#isWaiting && this.#order.pending === 0)
       this.end(this.#inputEndReason);
   }
 
   /** Translates the reply frames of the fast path, and sends all replies that are next in order. */
-  #send(): void {
+  #sendReadyReplies(): void {
     const { out } = this;
     const { bytes, view, end } = out;
     for (let at = 0; at < end; at += frameBytes(view, at))
-      this.#fast.answer(bytes, view, at, at + frameBytes(view, at));
+      this.#fast.translateReplyFrame(bytes, view, at, at + frameBytes(view, at));
     out.clearAndShrink();
     if (!this.closed) flushTo(this.#order.out, this.#connection);
   }
 
-  #resume(): void {
+  #resumeIfOutputDrained(): void {
     if (this.closed || this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES) return;
     this.#isPaused = false;
     if (this.#pushWaiters.length !== 0) for (const resolve of this.#pushWaiters.splice(0)) resolve();
-    if (this.#reader.waiting !== 0) this.#read(() => this.#reader.resume());
-    else this.#throttle();
+    if (this.#reader.bufferedBytes !== 0) this.#parseInput(() => this.#reader.resume());
+    else this.#pauseOrResumeReading();
   }
 
-  #throttle(): void {
+  #pauseOrResumeReading(): void {
     const waitingMax = this.#isPaused && this.isAuthenticated ? PIPELINE_BYTES_MAX : INPUT_PAUSE_BYTES;
-    const receives = !(this.#isWaiting && this.#reader.waiting > waitingMax);
+    const receives = !(this.#isWaiting && this.#reader.bufferedBytes > waitingMax);
     if (this.closed || receives === this.#isReceiving) return;
     this.#isReceiving = receives;
     if (receives) this.#connection.resume();
     else this.#connection.pause();
   }
 
-  #read(read: () => void): void {
+  #parseInput(read: () => void): void {
     try {
       read();
     } catch (error) {
       if (!(error instanceof RespError)) throw error;
-      this.#endWith(new RedisError(`ERR Protocol error: ${error.message}`));
+      this.#replyAndClose(new RedisError(`ERR Protocol error: ${error.message}`));
     }
-    this.#throttle();
+    this.#pauseOrResumeReading();
   }
 
   /** Sends a last reply and ignores all further input. */
-  #endWith(reply: Reply): void {
+  #replyAndClose(reply: Reply): void {
     this.#reader.stop();
     this.#isEnding = true;
-    this.#reply(this.#order.begin(), reply);
+    this.#queueReply(this.#order.assignRequestNumber(), reply);
   }
 
   /** Starts a parsed request on the fast or slow path. Returns false if it must wait and be offered again later. */
@@ -282,50 +282,50 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     const { pending } = this.#order;
     const { count, starts, lengths } = request;
     const bytes = starts[count - 1] + lengths[count - 1] - starts[0];
-    if (pending * Math.max(bytes, COMMAND_BYTES_MIN) >= WINDOW_BYTES) return false;
+    if (pending * Math.max(bytes, COMMAND_BYTES_MIN) >= PENDING_COMMAND_BYTES_MAX) return false;
     if (Math.max(pending, this.inflight) >= this.#context.inflightMax() || this.#isPaused) return false;
     if (pending >= OVERLOAD_PENDING_MAX && this.#context.operations.serialInFlight >= SERIAL_IN_FLIGHT_MAX)
       return false;
-    if (this.out.end + this.#order.earlyBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
+    if (this.out.end + this.#order.outOfOrderBytes > SESSION_OUTPUT_PAUSE_BYTES) return false;
     if (this.#fast.run(request, bytes)) return true;
     const words = request.words(this.#runner.isInTransaction);
-    return this.#run(words[0], words.slice(1));
+    return this.#runOnSlowPath(words[0], words.slice(1));
   }
 
-  #run(name: Uint8Array, given: Arguments): boolean {
+  #runOnSlowPath(name: Uint8Array, given: Arguments): boolean {
     const running = this.#runner.run(name, given, this.#order.pending);
-    if (running === LATER) return false;
-    if (running === HTTP) {
+    if (running === RETRY_LATER) return false;
+    if (running === HTTP_REQUEST_DETECTED) {
       this.close('warn', 'a web page, or another client that speaks HTTP, has sent a request');
       return true;
     }
-    const number = this.#order.begin();
+    const number = this.#order.assignRequestNumber();
     if (this.#state.isEnding) {
       this.#reader.stop();
       this.#isEnding = true;
     }
     if (running instanceof Promise) {
       running.then(
-        (reply) => this.#reply(number, reply),
-        (error) => this.#reply(number, this.#errorReply(name, error)),
+        (reply) => this.#queueReply(number, reply),
+        (error) => this.#queueReply(number, this.#errorReply(name, error)),
       );
-    } else this.#reply(number, running);
+    } else this.#queueReply(number, running);
     return true;
   }
 
   #errorReply(name: Uint8Array, error: unknown): RedisError {
     if (error instanceof RedisError) return error;
-    if (error instanceof MemDbError) return new RedisError(errorText(error, !isRead(name)));
+    if (error instanceof MemDbError) return new RedisError(errorText(error, !isReadOnlyCommand(name)));
     // A bug in MemDB. It is logged rather than thrown, so that one command cannot end the node.
     const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.#context.telemetry.log('error', 'redis-command-failed', { message });
     return new RedisError('ERR the node failed to run this command; its log says why');
   }
 
-  #reply(number: number, reply: Reply): void {
+  #queueReply(number: number, reply: Reply): void {
     if (this.closed) return;
     writeReply(this.#order.bufferFor(number), reply, this.#state.version);
-    this.#order.done(number);
+    this.#order.markReplyWritten(number);
     this.#flushSoon();
   }
 

@@ -3,11 +3,11 @@ import { OutgoingBuffer } from '@memdb/protocol';
 /**
  * The width of a request's sequence number, which wraps around. It must fit in a 32-bit correlation id with some flags.
  */
-export const NUMBER_BITS = 26;
-const NUMBER_MASK: number = 2 ** NUMBER_BITS - 1;
+export const REQUEST_NUMBER_BITS = 26;
+const NUMBER_MASK: number = 2 ** REQUEST_NUMBER_BITS - 1;
 /** The buffer of out-of-order replies is compacted when its dead bytes exceed its live bytes by this many. */
 const WASTED_BYTES_MAX = 16_384;
-const NONE = -1;
+const EMPTY_SLOT = -1;
 
 /**
  * Puts replies into the order of their requests, since quorums answer in any order. The reply that is next goes
@@ -25,7 +25,7 @@ export class ReplyOrder {
   /** The number of the request whose reply is next. */
   #nextToSend: number;
   #begun: number;
-  #earlyBytes = 0;
+  #outOfOrderBytes = 0;
 
   /** `begun` is the first request's sequence number. Tests set it to start near the wrap-around. */
   constructor(begun = 0) {
@@ -44,25 +44,25 @@ export class ReplyOrder {
   }
 
   /** Bytes of replies that wait for earlier ones. */
-  get earlyBytes(): number {
-    return this.#earlyBytes;
+  get outOfOrderBytes(): number {
+    return this.#outOfOrderBytes;
   }
 
   /** Assigns a number to the next request. Hot path. */
-  begin(): number {
+  assignRequestNumber(): number {
     return this.#begun++ & NUMBER_MASK;
   }
 
-  /** The buffer for this request's reply. Write the whole reply at once, then call `done`. Hot path. */
+  /** The buffer for this request's reply. Write the whole reply at once, then call `markReplyWritten`. Hot path. */
   bufferFor(number: number): OutgoingBuffer {
     this.#start = this.#early.end;
     return number === this.#nextToSend ? this.out : this.#early;
   }
 
   /** Marks a request's reply as written, and releases any later replies that were waiting for it. Hot path. */
-  done(number: number): void {
+  markReplyWritten(number: number): void {
     if (number !== this.#nextToSend) {
-      this.#recordEarly(number);
+      this.#recordOutOfOrderReply(number);
       return;
     }
     this.#nextToSend = (number + 1) & NUMBER_MASK;
@@ -71,27 +71,27 @@ export class ReplyOrder {
     const early = this.#early;
     for (
       let at = this.#rangeIndexOf(this.#nextToSend);
-      places[at] !== NONE;
+      places[at] !== EMPTY_SLOT;
       at = this.#rangeIndexOf(this.#nextToSend)
     ) {
       this.out.appendRange(early.bytes, early.view, places[at], places[at + 1] - places[at]);
-      this.#earlyBytes -= places[at + 1] - places[at];
+      this.#outOfOrderBytes -= places[at + 1] - places[at];
       this.#earlyCount--;
-      places[at] = NONE;
+      places[at] = EMPTY_SLOT;
       this.#nextToSend = (this.#nextToSend + 1) & NUMBER_MASK;
     }
     if (this.#earlyCount === 0) early.clearAndShrink();
-    else if (early.end > 2 * this.#earlyBytes + WASTED_BYTES_MAX) this.#compact();
+    else if (early.end > 2 * this.#outOfOrderBytes + WASTED_BYTES_MAX) this.#compact();
   }
 
-  #recordEarly(number: number): void {
+  #recordOutOfOrderReply(number: number): void {
     const { end } = this.#early;
     const needed = 2 * this.pending;
-    if (needed > this.#earlyRanges.length) this.#grow(2 ** Math.ceil(Math.log2(needed)));
+    if (needed > this.#earlyRanges.length) this.#growRangeTable(2 ** Math.ceil(Math.log2(needed)));
     const at = this.#rangeIndexOf(number);
     this.#earlyRanges[at] = this.#start;
     this.#earlyRanges[at + 1] = end;
-    this.#earlyBytes += end - this.#start;
+    this.#outOfOrderBytes += end - this.#start;
     this.#earlyCount++;
   }
 
@@ -99,9 +99,9 @@ export class ReplyOrder {
     return (2 * number) & (this.#earlyRanges.length - 1);
   }
 
-  #grow(length: number): void {
+  #growRangeTable(length: number): void {
     const before = this.#earlyRanges;
-    this.#earlyRanges = new Int32Array(length).fill(NONE);
+    this.#earlyRanges = new Int32Array(length).fill(EMPTY_SLOT);
     for (let number = this.#nextToSend; number < this.#nextToSend + before.length / 2; number++) {
       const from = (2 * number) & (before.length - 1);
       this.#earlyRanges.set(before.subarray(from, from + 2), this.#rangeIndexOf(number));
@@ -115,7 +115,7 @@ export class ReplyOrder {
     const before = early.bytes.slice(0, early.end);
     early.clearAndShrink();
     for (let at = 0; at < places.length; at += 2) {
-      if (places[at] === NONE) continue;
+      if (places[at] === EMPTY_SLOT) continue;
       const reply = before.subarray(places[at], places[at + 1]);
       places[at] = early.end;
       early.append(reply);

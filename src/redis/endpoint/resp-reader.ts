@@ -14,8 +14,8 @@ export class RespRequest {
 
   add(start: number, length: number): void {
     if (this.count === this.starts.length) {
-      this.starts = grown(this.starts);
-      this.lengths = grown(this.lengths);
+      this.starts = copyWithDoubleCapacity(this.starts);
+      this.lengths = copyWithDoubleCapacity(this.lengths);
     }
     this.starts[this.count] = start;
     this.lengths[this.count++] = length;
@@ -42,7 +42,7 @@ export class RespRequest {
   }
 }
 
-function grown(numbers: Int32Array): Int32Array {
+function copyWithDoubleCapacity(numbers: Int32Array): Int32Array {
   const larger = new Int32Array(2 * numbers.length);
   larger.set(numbers);
   return larger;
@@ -88,15 +88,15 @@ export class RespReader {
   }
 
   /** Buffered bytes: an incomplete request, or requests that were deferred. */
-  get waiting(): number {
+  get bufferedBytes(): number {
     return this.#bufferEnd - this.#bufferStart;
   }
 
   /** Parses newly received bytes. Throws RespError. */
   push(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     if (this.#isStopped) return;
-    if (this.waiting === 0) {
-      const at = this.#read(bytes, view, start, end);
+    if (this.bufferedBytes === 0) {
+      const at = this.#parseRequests(bytes, view, start, end);
       this.#append(bytes, at, end);
       return;
     }
@@ -106,9 +106,9 @@ export class RespReader {
 
   /** Parses the buffered bytes. Throws RespError. */
   resume(): void {
-    if (this.#isReading || this.waiting === 0 || this.waiting < this.#needed) return;
-    this.#bufferStart = this.#read(this.#buffer, viewOf(this.#buffer), this.#bufferStart, this.#bufferEnd);
-    if (this.waiting === 0) this.#clearBuffer();
+    if (this.#isReading || this.bufferedBytes === 0 || this.bufferedBytes < this.#needed) return;
+    this.#bufferStart = this.#parseRequests(this.#buffer, viewOf(this.#buffer), this.#bufferStart, this.#bufferEnd);
+    if (this.bufferedBytes === 0) this.#clearBuffer();
   }
 
   /** Drops the buffered bytes and ignores all further input. */
@@ -127,10 +127,10 @@ export class RespReader {
     const length = end - start;
     if (length === 0 || this.#isStopped) return;
     if (this.#bufferEnd + length > this.#buffer.length) {
-      const needed = this.waiting + length;
+      const needed = this.bufferedBytes + length;
       const larger = new Uint8Array(Math.max(BUFFER_BYTES_MIN, 2 * needed, this.#needed));
       larger.set(this.#buffer.subarray(this.#bufferStart, this.#bufferEnd));
-      this.#bufferEnd = this.waiting;
+      this.#bufferEnd = this.bufferedBytes;
       this.#bufferStart = 0;
       this.#buffer = larger;
     }
@@ -139,7 +139,7 @@ export class RespReader {
   }
 
   /** Delivers the requests in `bytes[start, end)`. Returns the offset of the first one that was not consumed. */
-  #read(bytes: Uint8Array, view: DataView, start: number, end: number): number {
+  #parseRequests(bytes: Uint8Array, view: DataView, start: number, end: number): number {
     const request = this.#request;
     this.#isReading = true;
     let at = start;
@@ -149,7 +149,7 @@ export class RespReader {
         request.view = view;
         request.count = 0;
         this.#needed = 0;
-        const next = bytes[at] === ARRAY ? this.#readArray(bytes, at, end) : this.#readLine(bytes, at, end);
+        const next = bytes[at] === ARRAY ? this.#readArray(bytes, at, end) : this.#readInlineCommand(bytes, at, end);
         if (next === INCOMPLETE) break;
         if (request.count !== 0 && !this.#options.onRequest(request)) break;
         at = next;
@@ -164,15 +164,15 @@ export class RespReader {
     const { argumentsMax, argumentBytesMax, requestBytesMax } = this.#options.limits();
     let at = endOfNumber(bytes, start + 1, end);
     if (at === INCOMPLETE) return INCOMPLETE;
-    const count = numberBefore(bytes, start + 1, at);
+    const count = parseNumberBeforeCrlf(bytes, start + 1, at);
     if (Number.isNaN(count) || count > argumentsMax) throw new RespError('invalid multibulk length');
     for (let index = 0; index < count; index++) {
       if (at >= end) return INCOMPLETE;
-      if (bytes[at] !== BULK) throw new RespError(`expected '$', got '${shown(bytes[at])}'`);
+      if (bytes[at] !== BULK) throw new RespError(`expected '$', got '${printableCharacter(bytes[at])}'`);
       const lengthStart = at + 1;
       at = endOfNumber(bytes, lengthStart, end);
       if (at === INCOMPLETE) return INCOMPLETE;
-      const length = numberBefore(bytes, lengthStart, at);
+      const length = parseNumberBeforeCrlf(bytes, lengthStart, at);
       if (!(length >= 0) || length > argumentBytesMax) throw new RespError('invalid bulk length');
       const next = at + length + 2;
       if (next - start > requestBytesMax) throw new RespError('the request is too long');
@@ -187,7 +187,7 @@ export class RespReader {
   }
 
   /** Reads an inline command: a line of words, as a person types it. */
-  #readLine(bytes: Uint8Array, start: number, end: number): number {
+  #readInlineCommand(bytes: Uint8Array, start: number, end: number): number {
     const line = bytes.indexOf(LF, start);
     const isWhole = line !== -1 && line < end;
     if ((isWhole ? line : end) - start > INLINE_BYTES_MAX) throw new RespError('too big inline request');
@@ -217,7 +217,7 @@ function endOfNumber(bytes: Uint8Array, start: number, end: number): number {
   return INCOMPLETE;
 }
 
-function numberBefore(bytes: Uint8Array, start: number, end: number): number {
+function parseNumberBeforeCrlf(bytes: Uint8Array, start: number, end: number): number {
   const isNegative = bytes[start] === MINUS;
   let number = 0;
   for (let at = isNegative ? start + 1 : start; at < end - 2; at++) {
@@ -228,6 +228,6 @@ function numberBefore(bytes: Uint8Array, start: number, end: number): number {
   return isNegative ? -number : number;
 }
 
-function shown(byte: number): string {
+function printableCharacter(byte: number): string {
   return byte > SPACE && byte < 127 ? String.fromCharCode(byte) : '?';
 }

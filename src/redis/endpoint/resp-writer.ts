@@ -13,14 +13,14 @@ import {
 
 const [CR, LF, ZERO, BULK, INTEGER] = Buffer.from('\r\n0$:');
 const LINE_END = '\r\n';
-const NIL_2 = '$-1\r\n';
-const NULL_ARRAY_2 = '*-1\r\n';
-const NIL_3 = '_\r\n';
+const RESP2_NIL = '$-1\r\n';
+const RESP2_NULL_ARRAY = '*-1\r\n';
+const RESP3_NIL = '_\r\n';
 
 /** Writes one reply in version 2 or 3 of the protocol. */
 export function writeReply(out: OutgoingBuffer, reply: Reply, version: number): void {
   if (reply === null) writeNil(out, version);
-  else if (reply === NULL_ARRAY) out.appendText(version === 3 ? NIL_3 : NULL_ARRAY_2);
+  else if (reply === NULL_ARRAY) out.appendText(version === 3 ? RESP3_NIL : RESP2_NULL_ARRAY);
   else if (typeof reply === 'number' || typeof reply === 'bigint') out.appendText(`:${reply}${LINE_END}`);
   else if (typeof reply === 'string') writeText(out, reply);
   else if (reply instanceof Uint8Array) writeBulk(out, reply);
@@ -52,7 +52,7 @@ export function writeError(out: OutgoingBuffer, message: string): void {
 }
 
 export function writeNil(out: OutgoingBuffer, version: number): void {
-  out.appendText(version === 3 ? NIL_3 : NIL_2);
+  out.appendText(version === 3 ? RESP3_NIL : RESP2_NIL);
 }
 
 /**

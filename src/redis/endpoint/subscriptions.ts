@@ -82,7 +82,7 @@ export class Subscriptions {
       const text = byteText(subscription.name);
       if (!known.has(text)) {
         known.set(text, subscription);
-        void this.#follow(subscription);
+        void this.#forwardNotifications(subscription);
       }
       return [isPattern ? 'psubscribe' : 'subscribe', subscription.name, this.count];
     });
@@ -112,7 +112,7 @@ export class Subscriptions {
     return isPattern ? this.#patterns : this.#channels;
   }
 
-  async #follow(subscription: Subscription): Promise<void> {
+  async #forwardNotifications(subscription: Subscription): Promise<void> {
     const { name, isPattern, watch } = subscription;
     const isActive = (): boolean =>
       !this.#subscriber.closed && this.#subscriptionsOf(isPattern).get(byteText(name)) === subscription;
@@ -123,7 +123,9 @@ export class Subscriptions {
         // A closed connection is how Redis clients learn that messages were lost. They then subscribe again.
         if (reply.isGap) this.#subscriber.end('keyspace notifications may have been missed');
         else
-          await this.#subscriber.push(new Pushes(watch.take(reply).flatMap((news) => messagesOf(subscription, news))));
+          await this.#subscriber.push(
+            new Pushes(watch.take(reply).flatMap((news) => keyspaceMessagesFor(subscription, news))),
+          );
       } catch (error) {
         if (!(error instanceof MemDbError)) throw error;
         if (!error.retryable) this.#subscriber.end(error.message);
@@ -147,7 +149,7 @@ function watchedPrefix(name: Uint8Array, isPattern: boolean): Uint8Array {
   );
 }
 
-function messagesOf({ name, isPattern }: Subscription, news: WatchNews): Reply[][] {
+function keyspaceMessagesFor({ name, isPattern }: Subscription, news: WatchNews): Reply[][] {
   if (!('key' in news)) return [];
   const event = news.kind === 'put' ? 'set' : news.expiresAtMs === 0 ? 'del' : 'expired';
   const { database, key } = databaseOfKey(news.key);

@@ -2,19 +2,19 @@ import type { KeyContent } from '../../model/apply-change.js';
 import { type Arguments, integerOf } from '../commands/arguments.js';
 import type { Command, ServerContext } from '../commands/command.js';
 import type { Database } from '../commands/database.js';
-import { CROSS_SLOT } from '../commands/key-view.js';
+import { CROSS_SLOT_ERROR } from '../commands/key-view.js';
 import { NULL_ARRAY, OK, QUEUED, RedisError, type Reply } from '../commands/reply.js';
-import { type ScriptStep, transact, watchedVersion } from '../commands/transaction.js';
+import { type ParsedCommandOrScript, runTransaction, watchedVersion } from '../commands/transaction.js';
 
 /** A command queued by MULTI, as a function that EXEC calls to parse its arguments. It may throw RedisError. */
-type Queued = (context: ServerContext) => ScriptStep;
+type QueuedCommand = (context: ServerContext) => ParsedCommandOrScript;
 
 /** Limit for all arguments of one transaction together. */
 const QUEUED_BYTES_MAX: number = 128 * 1024 * 1024;
 /** Approximate memory overhead of one argument. */
-const ARGUMENT_BYTES = 200;
+const ARGUMENT_OVERHEAD_BYTES = 200;
 
-interface Watch {
+interface WatchedKeyState {
   readonly key: Uint8Array;
   readonly content: Promise<KeyContent>;
   hasFailed: boolean;
@@ -24,10 +24,10 @@ interface Watch {
 export class TransactionQueue {
   readonly #database: Database;
   readonly #selected: () => number;
-  #queued: Queued[] | undefined;
+  #queued: QueuedCommand[] | undefined;
   #queuedBytes = 0;
   #hasFailed = false;
-  #watch: Watch | undefined;
+  #watch: WatchedKeyState | undefined;
   #watchedDatabase = 0;
 
   /** `selected` returns the number of the database that the commands work on. */
@@ -65,15 +65,18 @@ export class TransactionQueue {
 
   /** Queues a command for EXEC. Throws RedisError if it is not allowed in MULTI, or the transaction gets too large. */
   add(command: Command, given: Arguments): Reply {
-    const queued = queuedOf(command, given, this.#selected());
-    this.#queuedBytes += given.reduce((sum, { length }) => sum + length + ARGUMENT_BYTES, ARGUMENT_BYTES);
+    const queued = toQueuedCommand(command, given, this.#selected());
+    this.#queuedBytes += given.reduce(
+      (sum, { length }) => sum + length + ARGUMENT_OVERHEAD_BYTES,
+      ARGUMENT_OVERHEAD_BYTES,
+    );
     if (this.#queuedBytes > QUEUED_BYTES_MAX) throw new RedisError('ERR this transaction is too long');
     this.#queued?.push(queued);
     return QUEUED;
   }
 
   /** Marks the transaction as failed after a command was refused, so that EXEC runs none of its commands. */
-  fail(): void {
+  markFailed(): void {
     this.#hasFailed = true;
   }
 
@@ -92,12 +95,12 @@ export class TransactionQueue {
     if (this.isOpen) return new RedisError('ERR WATCH inside MULTI is not allowed');
     // The client got the error of the earlier WATCH and is retrying. Clients send no UNWATCH after an error.
     if (this.#watch?.hasFailed === true) this.unwatch();
-    if (this.#watchesOtherDatabase) throw new RedisError(CROSS_SLOT);
+    if (this.#watchesOtherDatabase) throw new RedisError(CROSS_SLOT_ERROR);
     this.#watchedDatabase = this.#selected();
     const [key] = keys;
     const watched = this.#watch?.key ?? key;
     // A transaction that reads is limited to one key.
-    if (keys.some((one) => Buffer.compare(one, watched) !== 0)) throw new RedisError(CROSS_SLOT);
+    if (keys.some((one) => Buffer.compare(one, watched) !== 0)) throw new RedisError(CROSS_SLOT_ERROR);
     this.#watch ??= { key, content: watchedVersion(this.#database, key), hasFailed: false };
     const watch = this.#watch;
     return watch.content.then(
@@ -115,24 +118,24 @@ export class TransactionQueue {
   }
 
   /** Parses the queued commands. Throws RedisError, and closes the queue, if EXEC must not run them. */
-  steps(context: ServerContext): readonly ScriptStep[] {
+  steps(context: ServerContext): readonly ParsedCommandOrScript[] {
     if (this.#queued === undefined) throw new RedisError('ERR EXEC without MULTI');
     if (this.#hasFailed || this.#watchesOtherDatabase) {
       this.close();
       throw new RedisError(
-        this.#hasFailed ? 'EXECABORT Transaction discarded because of previous errors.' : CROSS_SLOT,
+        this.#hasFailed ? 'EXECABORT Transaction discarded because of previous errors.' : CROSS_SLOT_ERROR,
       );
     }
-    return this.#queued.map((queued) => stepOf(queued, context));
+    return this.#queued.map((queued) => parseQueuedCommand(queued, context));
   }
 
-  async run(steps: readonly ScriptStep[]): Promise<Reply> {
+  async run(steps: readonly ParsedCommandOrScript[]): Promise<Reply> {
     const watch = this.#watch;
     this.close();
-    if (watch === undefined) return transact(this.#database, steps, undefined);
+    if (watch === undefined) return runTransaction(this.#database, steps, undefined);
     // If WATCH failed, the client already has its error. The key may have changed, so EXEC aborts.
     const content = await watch.content.catch(() => undefined);
-    return content === undefined ? NULL_ARRAY : transact(this.#database, steps, { key: watch.key, content });
+    return content === undefined ? NULL_ARRAY : runTransaction(this.#database, steps, { key: watch.key, content });
   }
 }
 
@@ -140,7 +143,7 @@ export class TransactionQueue {
  * Prepares a command for the MULTI queue. Only commands on keys, scripts and commands without side effects are allowed,
  * since others would take effect out of order. Throws RedisError for the rest.
  */
-function queuedOf(command: Command, given: Arguments, selected: number): Queued {
+function toQueuedCommand(command: Command, given: Arguments, selected: number): QueuedCommand {
   const { name } = command;
   if (command.kind === 'keys' || command.kind === 'script') return (context) => command.step(given, context);
   if (command.kind === 'server' && !command.isAboutAllKeys && name !== 'script') {
@@ -155,7 +158,7 @@ function queuedOf(command: Command, given: Arguments, selected: number): Queued 
 }
 
 /** Parses a queued command at EXEC. Invalid arguments become that command's error reply, and the others still run. */
-function stepOf(queued: Queued, context: ServerContext): ScriptStep {
+function parseQueuedCommand(queued: QueuedCommand, context: ServerContext): ParsedCommandOrScript {
   try {
     return queued(context);
   } catch (error) {

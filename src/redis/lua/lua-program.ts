@@ -72,7 +72,7 @@ export interface LuaProgram extends Meter {
 }
 
 /** Exports of the WebAssembly module that are not part of Lua's interface. */
-interface Internals extends LuaProgram {
+interface EmscriptenExports extends LuaProgram {
   readonly memory: { readonly buffer: ArrayBuffer; grow(pages: number): number };
   readonly __indirect_function_table: {
     readonly length: number;
@@ -88,7 +88,7 @@ interface Internals extends LuaProgram {
 type Imports = Record<string, Record<string, (...given: number[]) => unknown>>;
 
 /** The types of Node.js do not declare `WebAssembly`. */
-interface WebAssemblyNames {
+interface WebAssemblyApi {
   readonly Module: (new (
     bytes: Uint8Array,
   ) => object) & {
@@ -109,15 +109,15 @@ const LONG_JUMP: unique symbol = Symbol('longjmp');
  * A minimal WebAssembly module that re-exports one imported function (i32) -> i32. It wraps JavaScript callbacks, since
  * the function table accepts only WebAssembly functions.
  */
-const FORWARDING: readonly number[] = [
+const CALLBACK_WRAPPER_MODULE: readonly number[] = [
   ...[0, 0x61, 0x73, 0x6d, 1, 0, 0, 0],
   ...[1, 6, 1, 0x60, 1, 0x7f, 1, 0x7f],
   ...[2, 7, 1, 1, 0x65, 1, 0x66, 0, 0],
   ...[7, 5, 1, 1, 0x66, 0, 0],
 ];
 
-function webAssembly(): WebAssemblyNames {
-  return (globalThis as unknown as { readonly WebAssembly: WebAssemblyNames }).WebAssembly;
+function webAssembly(): WebAssemblyApi {
+  return (globalThis as unknown as { readonly WebAssembly: WebAssemblyApi }).WebAssembly;
 }
 
 /** Compiles Lua's WebAssembly binary, for `startLua`. */
@@ -194,7 +194,7 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
   };
   imports.wasi_snapshot_preview1.environ_get = () => 0;
 
-  const exported = new Instance(module, imports).exports as Internals;
+  const exported = new Instance(module, imports).exports as EmscriptenExports;
   exported.allow(STEPS_UNLIMITED);
   const table = exported.__indirect_function_table;
   const views = (): Pick<LuaProgram, 'bytes' | 'words'> => {
@@ -202,7 +202,7 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
     return { bytes: Buffer.from(buffer), words: new Uint32Array(buffer) };
   };
   // The function table accepts only WebAssembly functions.
-  const forwarding = new Module(Uint8Array.from(FORWARDING));
+  const forwarding = new Module(Uint8Array.from(CALLBACK_WRAPPER_MODULE));
   const addCallback = (callback: LuaCallback): Pointer => {
     const index = table.grow(1);
     table.set(index, (new Instance(forwarding, { e: { f: callback } }).exports as { readonly f: unknown }).f);
@@ -217,7 +217,7 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
     heapEnd: () => lua.words[heapEndWord],
   };
   // V8 puts an object with this many properties into slow dictionary mode, unless it is a prototype.
-  const lua: Internals = Object.setPrototypeOf(own, { ...exported });
+  const lua: EmscriptenExports = Object.setPrototypeOf(own, { ...exported });
   lua.__wasm_call_ctors();
   return lua;
 }
@@ -226,7 +226,7 @@ export function startLua(module: object, mayGrowTo: (bytes: number) => boolean):
  * Finds the index of the 32-bit word in which C's `sbrk` keeps the end of the heap. It is not exported, but before any
  * code has run it is the only word that points to the start of the heap, just above the C stack.
  */
-function findHeapEnd(lua: Internals): number {
+function findHeapEnd(lua: EmscriptenExports): number {
   lua.emscripten_stack_init();
   const statics = new Uint32Array(lua.memory.buffer, 0, lua.emscripten_stack_get_end() / 4);
   const heapStart = lua.emscripten_stack_get_base();

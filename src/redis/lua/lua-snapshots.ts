@@ -25,7 +25,7 @@ export class LuaSnapshots {
     return this.#lua.heapEnd() - this.#heapStart;
   }
 
-  take(): Snapshot {
+  takeSnapshot(): Snapshot {
     const { bytes, constantsEnd, spend } = this.#lua;
     spend((this.#variablesEnd - constantsEnd + this.heapBytes) * STEP_COSTS.copiedByte);
     return {
@@ -45,7 +45,7 @@ export class LuaSnapshots {
   /**
    * Makes Lua usable after a WebAssembly trap: resets the C stack, and restores constants that its overflow overwrote.
    */
-  repair(): void {
+  repairAfterTrap(): void {
     this.#lua.bytes.set(this.#constants);
     this.#lua.stackRestore(this.#stack);
   }

@@ -1,10 +1,10 @@
-import type { RecentWords } from '../commands/recent-words.js';
+import type { ByteStringCache } from '../commands/recent-words.js';
 import { GLOBALS, type LuaProgram, LuaType, type Pointer } from './lua-program.js';
 import type { CallValue } from './script.js';
 import { STEP_COSTS } from './steps.js';
 
 /** Limit for all data copied out of Lua in one call: a table may refer to the same string a million times. */
-const CHARGED_BYTES_MAX: number = 64 * 1024 * 1024;
+const COPIED_OUT_BYTES_MAX: number = 64 * 1024 * 1024;
 const SCRATCH_BYTES: number = 64 * 1024;
 /**
  * Strings up to this length are copied in a JavaScript loop, which is faster for them than a native copy, and are not
@@ -74,7 +74,7 @@ export class LuaStack {
   load(code: Uint8Array, name: Pointer): string | undefined {
     const { lua } = this;
     // Short code stays out of the heap, whose snapshot would keep the gap.
-    const isShort = this.#chargeCopySteps(code.length) <= SCRATCH_BYTES;
+    const isShort = this.#chargeBudgetForCopy(code.length) <= SCRATCH_BYTES;
     const at = isShort ? this.#scratch : lua.malloc(code.length);
     if (at === 0) return 'not enough memory';
     lua.bytes.set(code, at);
@@ -154,11 +154,11 @@ export class LuaStack {
   }
 
   /** Copies the string or number at a Lua stack index into bytes. Short strings are cached in `recent` and reused. */
-  bytesAt(index: number, recent?: RecentWords<Uint8Array>): Uint8Array {
+  bytesAt(index: number, recent?: ByteStringCache<Uint8Array>): Uint8Array {
     const at = this.lua.lua_tolstring(this.state, index, this.#scratch);
     const { bytes, words } = this.lua;
     const length = words[this.#scratch / 4];
-    this.chargeBytes(length);
+    this.chargeCopiedOutBytes(length);
     // Only a bug in Lua leads here, but the copy would then expose memory of the node.
     if (at < 0 || at + length > bytes.length) throw new RangeError("a string lies outside of Lua's memory");
     const known = length <= SHORT_BYTES ? recent?.get(bytes, at, length) : undefined;
@@ -176,7 +176,7 @@ export class LuaStack {
   textAt(index: number, encoding: 'latin1' | 'utf8' = 'latin1'): string {
     const at = this.lua.lua_tolstring(this.state, index, this.#scratch);
     const length = this.lua.words[this.#scratch / 4];
-    this.chargeBytes(length);
+    this.chargeCopiedOutBytes(length);
     this.lua.spend(length * STEP_COSTS.textByte);
     return this.lua.bytes.toString(encoding, at, at + length);
   }
@@ -184,9 +184,9 @@ export class LuaStack {
   /**
    * Charges bytes copied out of Lua to the script's execution budget. Raises a Lua error if one call copies too many.
    */
-  chargeBytes(bytes: number): void {
-    this.#chargedBytes += this.#chargeCopySteps(bytes);
-    if (this.#chargedBytes > CHARGED_BYTES_MAX) this.raise('ERR this value is too long');
+  chargeCopiedOutBytes(bytes: number): void {
+    this.#chargedBytes += this.#chargeBudgetForCopy(bytes);
+    if (this.#chargedBytes > COPIED_OUT_BYTES_MAX) this.raise('ERR this value is too long');
   }
 
   /** Raises a Lua error in the form of a command's error: `{err = ...}`. */
@@ -218,14 +218,14 @@ export class LuaStack {
 
   #pushBytes(bytes: Uint8Array): void {
     const { lua, state } = this;
-    const isShort = this.#chargeCopySteps(bytes.length) <= SCRATCH_BYTES;
+    const isShort = this.#chargeBudgetForCopy(bytes.length) <= SCRATCH_BYTES;
     const at = isShort ? this.#scratch : lua.lua_newuserdata(state, bytes.length);
     lua.bytes.set(bytes, at);
     lua.lua_pushlstring(state, at, bytes.length);
     if (!isShort) lua.lua_remove(state, -2);
   }
 
-  #chargeCopySteps(bytes: number): number {
+  #chargeBudgetForCopy(bytes: number): number {
     if (bytes > SHORT_BYTES) this.lua.spend(STEP_COSTS.crossing + bytes * STEP_COSTS.copiedByte);
     return bytes;
   }

@@ -10,17 +10,17 @@ export class Rand48 {
   #state: bigint | number = 0;
 
   /** Sets all 48 bits of the state. */
-  start(state: number): void {
+  setState(state: number): void {
     this.#state = state;
   }
 
   /** Seeds the generator as C's `srand48` does. */
   seed(seed: number): void {
-    this.start((seed >>> 0) * 2 ** 16 + 0x330e);
+    this.setState((seed >>> 0) * 2 ** 16 + 0x330e);
   }
 
   /** Returns the next pseudo-random number in [0, 1). */
-  fraction(): number {
+  nextFraction(): number {
     this.#state = BigInt.asUintN(48, BigInt(this.#state) * MULTIPLIER + INCREMENT);
     return (Number(this.#state >> 17n) % OUTPUT_MAX) / OUTPUT_MAX;
   }

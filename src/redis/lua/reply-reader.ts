@@ -10,7 +10,7 @@ import { STEP_COSTS } from './steps.js';
  */
 export const DEPTH_MAX = 1000;
 /** Approximate memory overhead of one value. */
-const VALUE_BYTES = 64;
+const VALUE_OVERHEAD_BYTES = 64;
 
 /**
  * Converts a Lua script's return value into a reply by Redis's rules. Raises a Lua error if it is too long or too deep.
@@ -27,14 +27,14 @@ export class ReplyReader {
 
   /** Pops and converts the top value. `depth` is the number of tables that enclose it. */
   pop(depth = 0): ScriptValue {
-    this.#stack.chargeBytes(VALUE_BYTES);
+    this.#stack.chargeCopiedOutBytes(VALUE_OVERHEAD_BYTES);
     if (depth > 0) this.#stack.lua.spend(STEP_COSTS.replyItem);
-    const value = this.#top(depth);
+    const value = this.#convertTopValue(depth);
     this.#stack.pop();
     return value;
   }
 
-  #top(depth: number): ScriptValue {
+  #convertTopValue(depth: number): ScriptValue {
     const stack = this.#stack;
     switch (stack.typeAt(-1)) {
       case LuaType.boolean: {
@@ -51,7 +51,9 @@ export class ReplyReader {
       case LuaType.table:
         if (depth >= DEPTH_MAX) stack.raise(`ERR the reply has tables nested more than ${DEPTH_MAX} deep`);
         stack.reserveSlots();
-        return (this.#hasStringKey() ? this.#typed(depth + 1) : undefined) ?? this.#list(depth + 1);
+        return (
+          (this.#hasStringKey() ? this.#convertTypedTable(depth + 1) : undefined) ?? this.#readListItems(depth + 1)
+        );
       default:
         return null;
     }
@@ -77,36 +79,42 @@ export class ReplyReader {
    * Converts a Lua table that names its reply type, such as `{ok = 'fine'}` or `{err = ...}`; undefined for other
    * tables. If several such fields are set, the first one checked wins.
    */
-  #typed(depth: number): ScriptValue | undefined {
+  #convertTypedTable(depth: number): ScriptValue | undefined {
     const stack = this.#stack;
     stack.lua.spend(STEP_COSTS.typedReply);
     const text = (): string => stack.textAt(-1, 'utf8');
     return (
-      this.#field('err', LuaType.string, () => ({ err: text() })) ??
-      this.#field('ok', LuaType.string, () => ({ ok: text() })) ??
-      this.#field('double', LuaType.number, () => ({ double: stack.numberAt(-1) })) ??
-      this.#field('big_number', LuaType.string, () => ({ type: 'big-number', plain: text() })) ??
-      this.#field('verbatim_string', LuaType.table, () => this.#verbatim()) ??
-      this.#field('map', LuaType.table, () => ({ type: 'map', plain: this.#entries(depth + 1, true) })) ??
-      this.#field('set', LuaType.table, () => ({ type: 'set', plain: this.#entries(depth + 1, false) }))
+      this.#readFieldOfType('err', LuaType.string, () => ({ err: text() })) ??
+      this.#readFieldOfType('ok', LuaType.string, () => ({ ok: text() })) ??
+      this.#readFieldOfType('double', LuaType.number, () => ({ double: stack.numberAt(-1) })) ??
+      this.#readFieldOfType('big_number', LuaType.string, () => ({ type: 'big-number', plain: text() })) ??
+      this.#readFieldOfType('verbatim_string', LuaType.table, () => this.#convertVerbatimString()) ??
+      this.#readFieldOfType('map', LuaType.table, () => ({
+        type: 'map',
+        plain: this.#readTableEntries(depth + 1, true),
+      })) ??
+      this.#readFieldOfType('set', LuaType.table, () => ({
+        type: 'set',
+        plain: this.#readTableEntries(depth + 1, false),
+      }))
     );
   }
 
   /** Calls `read` with a field of the table at the top of the stack, if the field has this type. */
-  #field<const Value>(name: string, type: number, read: () => Value): Value | undefined {
+  #readFieldOfType<const Value>(name: string, type: number, read: () => Value): Value | undefined {
     const value = this.#stack.pushField(name) === type ? read() : undefined;
     this.#stack.pop();
     return value;
   }
 
-  #verbatim(): ScriptValue | undefined {
-    const format = this.#field('format', LuaType.string, () => this.#stack.textAt(-1));
-    const plain = this.#field('string', LuaType.string, () => this.#stack.bytesAt(-1));
+  #convertVerbatimString(): ScriptValue | undefined {
+    const format = this.#readFieldOfType('format', LuaType.string, () => this.#stack.textAt(-1));
+    const plain = this.#readFieldOfType('string', LuaType.string, () => this.#stack.bytesAt(-1));
     return format === undefined || plain === undefined ? undefined : { type: 'verbatim', format, plain };
   }
 
   /** The keys of a table, each followed by its value if `withValues`. */
-  #entries(depth: number, withValues: boolean): ScriptValue[] {
+  #readTableEntries(depth: number, withValues: boolean): ScriptValue[] {
     const { lua, state } = this.#stack;
     const items: ScriptValue[] = [];
     this.#stack.push(null);
@@ -121,7 +129,7 @@ export class ReplyReader {
   }
 
   /** The items of a table up to the first nil. */
-  #list(depth: number): ScriptValue[] {
+  #readListItems(depth: number): ScriptValue[] {
     const stack = this.#stack;
     const items: ScriptValue[] = [];
     for (;;) {

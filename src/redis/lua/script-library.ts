@@ -1,20 +1,20 @@
 import { createHash } from 'node:crypto';
 import { byteText, ownCopy } from '@memdb/protocol';
 import type { LogLevel } from '../../ports/telemetry.js';
-import { RecentWords } from '../commands/recent-words.js';
+import { ByteStringCache } from '../commands/recent-words.js';
 import { RedisError } from '../commands/reply.js';
 import type { Script, ScriptCall, ScriptOutcome, Scripts, ScriptView } from '../commands/scripts.js';
-import { fromScript, type ScriptResult } from './script.js';
-import type { Attempt } from './script-queue.js';
+import { luaValueToReply, type ScriptResult } from './script.js';
+import type { ScriptAttempt } from './script-queue.js';
 import { type RunnerOptions, ScriptRunner } from './script-runner.js';
 
-/** Limit for all cached scripts together: their source, and `ENTRY_BYTES` for each. */
+/** Limit for all cached scripts together: their source, and `ENTRY_OVERHEAD_BYTES` for each. */
 const CACHE_BYTES_MAX: number = 16 * 1024 * 1024;
-const ENTRY_BYTES = 256;
+const ENTRY_OVERHEAD_BYTES = 256;
 /** Maps the level (0 to 3) that a script passes to `redis.log` to MemDB's log level. */
 const LOG_LEVELS: readonly LogLevel[] = ['debug', 'debug', 'info', 'warn'];
 /** A dummy view of the database, for compiling a script without running it. */
-const NO_VIEW: ScriptView = { call: () => null, work: 0 };
+const COMPILE_ONLY_VIEW: ScriptView = { call: () => null, work: 0 };
 
 export interface LibraryOptions extends RunnerOptions {
   /**
@@ -30,8 +30,8 @@ export class ScriptLibrary implements Scripts {
   /** The cached scripts by SHA-1, least recently used first. */
   readonly #cache: Map<string, Script> = new Map();
   /** Fast lookup of recent scripts. Many clients resend the source, and hashing it takes as long as running it. */
-  readonly #bySource: RecentWords<Script> = new RecentWords();
-  readonly #bySha: RecentWords<Script> = new RecentWords();
+  readonly #bySource: ByteStringCache<Script> = new ByteStringCache();
+  readonly #bySha: ByteStringCache<Script> = new ByteStringCache();
   /** Caches whether each script compiles. */
   readonly #validity: WeakMap<Script, boolean> = new WeakMap();
   #lastUsed: Script | undefined;
@@ -52,11 +52,11 @@ export class ScriptLibrary implements Scripts {
     const sha = createHash('sha1').update(source).digest('hex');
     const known = this.#cache.get(sha);
     const script = this.#markUsed(known ?? { source: ownCopy(source, 0, source.length), sha });
-    if (known === undefined) this.#cachedBytes += source.length + ENTRY_BYTES;
+    if (known === undefined) this.#cachedBytes += source.length + ENTRY_OVERHEAD_BYTES;
     this.#bySource.set(script.source, script);
     for (const oldest of this.#cache.values()) {
       if (this.#cachedBytes <= CACHE_BYTES_MAX) break;
-      this.#forget(oldest);
+      this.#evictScript(oldest);
     }
     return script;
   }
@@ -73,7 +73,7 @@ export class ScriptLibrary implements Scripts {
   forgetAll(): void {
     this.#cache.clear();
     this.#cachedBytes = 0;
-    this.#forgetShortcuts();
+    this.#clearLookupCaches();
     this.#runner.forgetAll();
   }
 
@@ -83,7 +83,7 @@ export class ScriptLibrary implements Scripts {
 
   async compile(script: Script): Promise<void> {
     const { reply } = await this.#compile(script);
-    const answer = fromScript(reply);
+    const answer = luaValueToReply(reply);
     if (answer instanceof RedisError) throw answer;
     await this.#options.shareScript?.(script.source);
   }
@@ -99,20 +99,20 @@ export class ScriptLibrary implements Scripts {
   }
 
   /** Terminates the worker thread that runs slow scripts. Scripts that are still queued never get a reply. */
-  stop(): void {
+  shutDown(): void {
     this.#runner.stop();
   }
 
-  #outcomeOf<View>(script: Script, { result, view }: Attempt<View>): ScriptOutcome<View> {
+  #outcomeOf<View>(script: Script, { result, view }: ScriptAttempt<View>): ScriptOutcome<View> {
     this.#recordValidity(script, result);
     for (const { level, message } of result.logs) {
       this.#options.telemetry.log(LOG_LEVELS[level] ?? 'info', 'script', { script: script.sha, message });
     }
-    return { reply: fromScript(result.reply), view };
+    return { reply: luaValueToReply(result.reply), view };
   }
 
   async #compile(script: Script): Promise<ScriptResult> {
-    const attempt = this.#runner.run(script, undefined, () => NO_VIEW);
+    const attempt = this.#runner.run(script, undefined, () => COMPILE_ONLY_VIEW);
     const { result } = attempt instanceof Promise ? await attempt : attempt;
     this.#recordValidity(script, result);
     return result;
@@ -120,7 +120,7 @@ export class ScriptLibrary implements Scripts {
 
   #recordValidity(script: Script, { isValid }: ScriptResult): void {
     if (!this.#validity.has(script)) this.#validity.set(script, isValid);
-    if (!isValid) this.#forget(script);
+    if (!isValid) this.#evictScript(script);
   }
 
   #markUsed(script: Script): Script {
@@ -131,13 +131,13 @@ export class ScriptLibrary implements Scripts {
     return script;
   }
 
-  #forget({ sha, source }: Script): void {
+  #evictScript({ sha, source }: Script): void {
     if (!this.#cache.delete(sha)) return;
-    this.#cachedBytes -= source.length + ENTRY_BYTES;
-    this.#forgetShortcuts();
+    this.#cachedBytes -= source.length + ENTRY_OVERHEAD_BYTES;
+    this.#clearLookupCaches();
   }
 
-  #forgetShortcuts(): void {
+  #clearLookupCaches(): void {
     this.#bySource.clear();
     this.#bySha.clear();
     this.#lastUsed = undefined;

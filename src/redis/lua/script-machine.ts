@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { RedisError } from '../commands/reply.js';
 import type { Script, ScriptCall } from '../commands/scripts.js';
-import { CallWords } from './call-words.js';
+import { RedisCallArgumentReader } from './call-words.js';
 import { GLOBALS, type LuaProgram, type Pointer, startLua } from './lua-program.js';
 import { LuaSnapshots } from './lua-snapshots.js';
 import { LuaStack } from './lua-stack.js';
@@ -23,15 +23,15 @@ import { openLibraries } from './standard-library.js';
 import { STEP_COSTS } from './steps.js';
 
 /** LUA_ERRRUN (lua.h): a runtime error, which has passed through the error handler. */
-const ERROR_RUN = 2;
+const LUA_ERRRUN = 2;
 /** LUA_GCCOLLECT (lua.h). */
-const COLLECT = 2;
+const LUA_GCCOLLECT = 2;
 /** The first byte of Lua's bytecode. */
-const ESCAPE = 0x1b;
+const BYTECODE_FIRST_BYTE = 0x1b;
 /** The Lua stack index of the error handler that is passed to `lua_pcall`. */
-const HANDLER = 1;
+const ERROR_HANDLER_INDEX = 1;
 
-const WRITES_IN_READ_ONLY = 'ERR Can not execute a script with write flag using *_ro command.';
+const WRITE_SCRIPT_IN_READ_ONLY_ERROR = 'ERR Can not execute a script with write flag using *_ro command.';
 const LOG_LINES_MAX = 100;
 const LOG_BYTES_MAX = 1024;
 const NO_LOGS: readonly ScriptLog[] = [];
@@ -43,7 +43,7 @@ const COMPILED_BYTES_MAX: number = 1024 * 1024;
 /** Executes a Redis command that a Lua script issues with `redis.call`, and returns the reply as a value for Lua. */
 export type RunCommand = (command: RedisCall) => CallValue;
 
-interface Running {
+interface RunningScript {
   readonly sha: string;
   readonly call: ScriptCall;
   readonly isReadOnly: boolean;
@@ -64,8 +64,8 @@ export class ScriptMachine {
   /** The initial snapshot: Lua with its libraries and the prelude. */
   readonly #initialSnapshot: Snapshot;
   readonly #random: Rand48 = new Rand48();
-  readonly #words: CallWords = new CallWords();
-  #running: Running | undefined;
+  readonly #words: RedisCallArgumentReader = new RedisCallArgumentReader();
+  #running: RunningScript | undefined;
   #reply: ScriptValue = null;
   #logs: readonly ScriptLog[] = NO_LOGS;
 
@@ -85,8 +85,8 @@ export class ScriptMachine {
     };
     this.#names = { keys: inMemory('KEYS'), arguments: inMemory('ARGV'), chunk: inMemory('@user_script') };
     this.#state = lua.luaL_newstate();
-    this.#openPrelude(inMemory('=redis'));
-    this.#initialSnapshot = this.#snapshots.take();
+    this.#loadLibrariesAndPrelude(inMemory('=redis'));
+    this.#initialSnapshot = this.#snapshots.takeSnapshot();
   }
 
   /** The size of Lua's memory, which scripts can grow and which never shrinks. */
@@ -113,7 +113,7 @@ export class ScriptMachine {
     try {
       return this.#run(request, command);
     } catch (error) {
-      this.#snapshots.repair();
+      this.#snapshots.repairAfterTrap();
       throw error;
     } finally {
       this.#running = undefined;
@@ -128,7 +128,8 @@ export class ScriptMachine {
     const loaded = isCompiled ? script : this.#compile(script);
     if ('err' in loaded) return { reply: loaded, logs: NO_LOGS, isValid: false, compiled: undefined };
     const compiled = isCompiled || !wantsCompiled ? undefined : this.#snapshotCompiled(script.sha, loaded.writes);
-    if (call !== undefined && loaded.writes === true && call.isReadOnly) this.#reply = { err: WRITES_IN_READ_ONLY };
+    if (call !== undefined && loaded.writes === true && call.isReadOnly)
+      this.#reply = { err: WRITE_SCRIPT_IN_READ_ONLY_ERROR };
     else if (call !== undefined) {
       this.#running = {
         sha: script.sha,
@@ -137,10 +138,10 @@ export class ScriptMachine {
         command,
         version: 2,
       };
-      this.#random.start(seed);
-      const status = this.#lua.lua_pcall(this.#state, 1, 0, HANDLER);
+      this.#random.setState(seed);
+      const status = this.#lua.lua_pcall(this.#state, 1, 0, ERROR_HANDLER_INDEX);
       // Other errors, such as lack of memory, bypass the handler and so lack the prefix.
-      if (status !== 0) this.#reply = { err: `${status === ERROR_RUN ? '' : 'ERR '}${this.#errorMessage()}` };
+      if (status !== 0) this.#reply = { err: `${status === LUA_ERRRUN ? '' : 'ERR '}${this.#errorMessage()}` };
     }
     return { reply: this.#reply, logs: this.#logs, isValid: true, compiled };
   }
@@ -150,7 +151,7 @@ export class ScriptMachine {
     const parts = splitShebang(source);
     if (parts instanceof RedisError) return { err: parts.message };
     // Bytecode could do things that no source code can.
-    if (parts.code[0] === ESCAPE) return { err: 'ERR a script is text' };
+    if (parts.code[0] === BYTECODE_FIRST_BYTE) return { err: 'ERR a script is text' };
     const problem = this.#mainStack().load(parts.code, this.#names.chunk);
     return problem === undefined ? parts : { err: `ERR Error compiling script (new function): ${problem}` };
   }
@@ -158,13 +159,13 @@ export class ScriptMachine {
   #snapshotCompiled(sha: string, writes: boolean | undefined): CompiledScript | undefined {
     if (this.#snapshots.heapBytes > COMPILED_BYTES_MAX) return undefined;
     // Otherwise each run might begin just before the same garbage collection.
-    this.#lua.lua_gc(this.#state, COLLECT, 0);
-    return { sha, writes, snapshot: this.#snapshots.take() };
+    this.#lua.lua_gc(this.#state, LUA_GCCOLLECT, 0);
+    return { sha, writes, snapshot: this.#snapshots.takeSnapshot() };
   }
 
   /** The running script. Only for callbacks, which run only while there is one. */
-  get #current(): Running {
-    return this.#running as Running;
+  get #runningScript(): RunningScript {
+    return this.#running as RunningScript;
   }
 
   #mainStack(): LuaStack {
@@ -175,13 +176,13 @@ export class ScriptMachine {
     return this.#mainStack().textAt(-1, 'utf8');
   }
 
-  #openPrelude(name: Pointer): void {
+  #loadLibrariesAndPrelude(name: Pointer): void {
     const lua = this.#lua;
     const main = this.#mainStack();
     const problem = main.load(Buffer.from(PRELUDE), name);
     if (problem !== undefined) throw new Error(problem);
     // In this order the libraries fill the gaps that compiling has left, and snapshots are smaller.
-    lua.lua_gc(main.state, COLLECT, 0);
+    lua.lua_gc(main.state, LUA_GCCOLLECT, 0);
     openLibraries(lua, main, this.#random);
     lua.lua_settop(main.state, 1);
     for (const raises of [true, false]) {
@@ -189,35 +190,35 @@ export class ScriptMachine {
       lua.lua_rawget(main.state, GLOBALS);
       main.pushField('format');
       lua.lua_remove(main.state, -2);
-      main.pushFunction((stack) => this.#call(stack, raises), 1);
+      main.pushFunction((stack) => this.#redisCall(stack, raises), 1);
     }
-    for (const callback of [hash, this.#log, this.#setVersion, this.#pushSha]) main.pushFunction(callback);
+    for (const callback of [luaSha1Hex, this.#log, this.#setVersion, this.#pushSha]) main.pushFunction(callback);
     if (lua.lua_pcall(main.state, main.size - 1, 1, 0) !== 0) throw new Error(this.#errorMessage());
-    main.pushFunction(this.#enter);
-    lua.lua_gc(main.state, COLLECT, 0);
+    main.pushFunction(this.#callCompiledScript);
+    lua.lua_gc(main.state, LUA_GCCOLLECT, 0);
   }
 
   /**
    * Called by Lua with the compiled script as its argument: sets KEYS and ARGV, runs the script and reads its reply. It
    * runs inside `lua_pcall`, since each of these steps can raise a Lua error.
    */
-  readonly #enter = (stack: LuaStack): number => {
+  readonly #callCompiledScript = (stack: LuaStack): number => {
     const { lua, state } = stack;
-    const { call } = this.#current;
+    const { call } = this.#runningScript;
     stack.push(call.keys);
     lua.lua_setfield(state, GLOBALS, this.#names.keys);
     stack.push(call.arguments);
     lua.lua_setfield(state, GLOBALS, this.#names.arguments);
     lua.lua_call(state, 0, 1);
-    this.#reply = new ReplyReader(stack, this.#current.version).pop();
+    this.#reply = new ReplyReader(stack, this.#runningScript.version).pop();
     return 0;
   };
 
   /**
    * Implements `redis.call` and `redis.pcall`. If `raises`, a command's error is raised in Lua rather than returned.
    */
-  #call(stack: LuaStack, raises: boolean): number {
-    const { isReadOnly, command, version } = this.#current;
+  #redisCall(stack: LuaStack, raises: boolean): number {
+    const { isReadOnly, command, version } = this.#runningScript;
     const words = this.#words.read(stack);
     const reply = Array.isArray(words) ? command({ words, isReadOnly, version }) : words;
     stack.push(reply);
@@ -235,17 +236,17 @@ export class ScriptMachine {
   };
 
   readonly #setVersion = (stack: LuaStack): number => {
-    this.#current.version = stack.numberAt(1);
+    this.#runningScript.version = stack.numberAt(1);
     return 0;
   };
 
   readonly #pushSha = (stack: LuaStack): number => {
-    stack.push(this.#current.sha);
+    stack.push(this.#runningScript.sha);
     return 1;
   };
 }
 
-function hash(stack: LuaStack): number {
+function luaSha1Hex(stack: LuaStack): number {
   const bytes = stack.bytesAt(1);
   stack.lua.spend(STEP_COSTS.hash + bytes.length * STEP_COSTS.hashedByte);
   stack.push(createHash('sha1').update(bytes).digest('hex'));

@@ -2,10 +2,17 @@ import { ownCopy } from '@memdb/protocol';
 import type { Thread } from '../../ports/thread.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { RedisError, type Reply } from '../commands/reply.js';
-import { bytesIn } from '../commands/reply-size.js';
+import { replyValueBytes } from '../commands/reply-size.js';
 import type { ScriptView } from '../commands/scripts.js';
 import { STRING_BYTES_MAX } from '../commands/strings.js';
-import { type CallValue, type Lua, type RedisCall, type ScriptRequest, type ScriptResult, toScript } from './script.js';
+import {
+  type CallValue,
+  type Lua,
+  type RedisCall,
+  replyToLuaValue,
+  type ScriptRequest,
+  type ScriptResult,
+} from './script.js';
 
 /** Interval of the watchdog. A script that is running at two consecutive checks has taken too long. */
 const WATCHDOG_MS = 1000;
@@ -17,10 +24,10 @@ const [COMMANDS_PER_CHECK, EXTRA_CHECKS_MAX] = [100, 4];
 /** The idle worker thread is terminated after this many consecutive watchdog checks without a script. */
 const IDLE_CHECKS_MAX = 60;
 /** Limit for the reply to one `redis.call`. Lua's memory could not hold much more. */
-const CALL_BYTES_MAX: number = 2 * STRING_BYTES_MAX;
+const CALL_REPLY_BYTES_MAX: number = 2 * STRING_BYTES_MAX;
 
 /** The result of one execution of a script, and the private view of the data that holds its uncommitted writes. */
-export interface Attempt<View> {
+export interface ScriptAttempt<View> {
   readonly result: ScriptResult;
   readonly view: View;
 }
@@ -28,7 +35,7 @@ export interface Attempt<View> {
 interface QueuedScript {
   readonly request: ScriptRequest;
   readonly open: () => ScriptView;
-  readonly resolve: (attempt: Attempt<never>) => void;
+  readonly resolve: (attempt: ScriptAttempt<never>) => void;
   readonly reject: (error: RedisError) => void;
 }
 
@@ -57,9 +64,9 @@ export class ScriptQueue {
     this.#timers = timers;
   }
 
-  run<View extends ScriptView>(request: ScriptRequest, open: () => View): Promise<Attempt<View>> {
+  run<View extends ScriptView>(request: ScriptRequest, open: () => View): Promise<ScriptAttempt<View>> {
     return new Promise((resolve, reject) => {
-      if (this.#waiting.push({ request, open, resolve, reject }) === 1) this.#sendFirst();
+      if (this.#waiting.push({ request, open, resolve, reject }) === 1) this.#sendNextScriptToThread();
     });
   }
 
@@ -69,7 +76,7 @@ export class ScriptQueue {
     this.#stopThread();
   }
 
-  #sendFirst(): void {
+  #sendNextScriptToThread(): void {
     const first = this.#waiting.at(0);
     this.#view = undefined;
     this.#checks = 0;
@@ -77,35 +84,37 @@ export class ScriptQueue {
     if (first === undefined) return;
     try {
       this.#view = first.open();
-      this.#thread ??= this.#start();
+      this.#thread ??= this.#startThread();
       this.#thread.post(first.request);
     } catch (error) {
       // Deferred to avoid deep recursion, since all queued scripts may fail in the same way.
-      this.#timers.endOfTurn(() => this.#waiting[0] === first && this.#fail(error as Error));
+      this.#timers.endOfTurn(() => this.#waiting[0] === first && this.#onThreadFailed(error as Error));
     }
   }
 
-  #start(): Thread<ScriptRequest> {
+  #startThread(): Thread<ScriptRequest> {
     const thread = this.#lua.startThread({
       onReady: () => {
         this.#isReady = true;
       },
-      onQuery: (command) => this.#answer(command),
+      onQuery: (command) => this.#runRedisCall(command),
       onReply: (result) => {
         this.#idleChecks = 0;
         this.#waiting.shift()?.resolve({ result, view: this.#view as never });
-        this.#sendFirst();
+        this.#sendNextScriptToThread();
       },
-      onFailed: (error) => this.#fail(error),
+      onFailed: (error) => this.#onThreadFailed(error),
     });
     this.#scheduleWatchdog();
     return thread;
   }
 
-  #answer({ words, isReadOnly, version }: RedisCall): CallValue {
+  #runRedisCall({ words, isReadOnly, version }: RedisCall): CallValue {
     this.#commands++;
     const reply = (this.#view as ScriptView).call(words, isReadOnly);
-    return bytesIn(reply) > CALL_BYTES_MAX ? { err: 'ERR this value is too long' } : toScript(compact(reply), version);
+    return replyValueBytes(reply) > CALL_REPLY_BYTES_MAX
+      ? { err: 'ERR this value is too long' }
+      : replyToLuaValue(detachFromLargeBuffers(reply), version);
   }
 
   #stopThread(): void {
@@ -116,15 +125,15 @@ export class ScriptQueue {
     this.#idleChecks = 0;
   }
 
-  #fail({ message }: Error): void {
-    this.#giveUp(`ERR the script ended its thread, and nothing was changed: ${message}`);
+  #onThreadFailed({ message }: Error): void {
+    this.#failScriptAndReplaceThread(`ERR the script ended its thread, and nothing was changed: ${message}`);
   }
 
   /** Fails the running script and replaces the thread. */
-  #giveUp(message: string): void {
+  #failScriptAndReplaceThread(message: string): void {
     this.#stopThread();
     this.#waiting.shift()?.reject(new RedisError(message));
-    this.#sendFirst();
+    this.#sendNextScriptToThread();
   }
 
   #scheduleWatchdog(): void {
@@ -135,7 +144,7 @@ export class ScriptQueue {
     const [first] = this.#waiting;
     const checksMax = 1 + Math.min(Math.floor(this.#commands / COMMANDS_PER_CHECK), EXTRA_CHECKS_MAX);
     if (this.#isReady && first !== undefined && ++this.#checks > checksMax) {
-      this.#giveUp('ERR the script took longer than a second, and nothing was changed');
+      this.#failScriptAndReplaceThread('ERR the script took longer than a second, and nothing was changed');
       return;
     }
     this.#idleChecks = first === undefined ? this.#idleChecks + 1 : 0;
@@ -145,8 +154,8 @@ export class ScriptQueue {
 }
 
 /** Copies values that are small views of a large buffer, since posting a view to a thread clones its whole buffer. */
-function compact(reply: Reply): Reply {
-  if (Array.isArray(reply)) return reply.map(compact);
+function detachFromLargeBuffers(reply: Reply): Reply {
+  if (Array.isArray(reply)) return reply.map(detachFromLargeBuffers);
   const isSmallPart = reply instanceof Uint8Array && reply.length < reply.buffer.byteLength / 2;
   return isSmallPart ? ownCopy(reply, 0, reply.length) : reply;
 }

@@ -3,9 +3,9 @@ import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Timers } from '../../ports/timers.js';
 import type { Script, ScriptCall, ScriptView } from '../commands/scripts.js';
 import { compileLua } from './lua-program.js';
-import { type CompiledScript, type Lua, type RedisCall, type ScriptRequest, toScript } from './script.js';
+import { type CompiledScript, type Lua, type RedisCall, replyToLuaValue, type ScriptRequest } from './script.js';
 import { ScriptMachine } from './script-machine.js';
-import { type Attempt, ScriptQueue } from './script-queue.js';
+import { type ScriptAttempt, ScriptQueue } from './script-queue.js';
 import { MAIN_THREAD_STEPS_MAX, STEP_COSTS } from './steps.js';
 
 /** Limit for all compiled scripts together. A short one takes 40 kB. */
@@ -14,7 +14,7 @@ const COMPILED_BYTES_MAX: number = 16 * 1024 * 1024;
  * Backoff limit: a slow script goes straight to the worker thread for at most this many calls in a row, before it is
  * tried in the main thread again.
  */
-const SKIPS_MAX = 256;
+const MAIN_THREAD_SKIPS_MAX = 256;
 
 export interface RunnerOptions {
   readonly lua: Lua;
@@ -35,7 +35,7 @@ interface Backoff {
 let machine: ScriptMachine | undefined;
 
 /** In the main thread, Lua's memory may not grow beyond its initial size. */
-function refuseGrowth(): never {
+function refuseMemoryGrowth(): never {
   throw new RangeError('the script needs more memory');
 }
 
@@ -72,8 +72,8 @@ export class ScriptRunner {
     script: Script,
     call: ScriptCall | undefined,
     open: () => View,
-  ): Attempt<View> | Promise<Attempt<View>> {
-    if (this.isPaused) return this.#afterPause(script, call, open);
+  ): ScriptAttempt<View> | Promise<ScriptAttempt<View>> {
+    if (this.isPaused) return this.#runAfterYield(script, call, open);
     const { random } = this.#options;
     const seed = random.uint32() * 2 ** 16 + (random.uint32() >>> 16);
     const compiled = this.#compiled.get(script.sha);
@@ -82,13 +82,13 @@ export class ScriptRunner {
     if (compiled === undefined) this.#called.add(script);
     const request = { script: compiled ?? script, call, seed, wantsCompiled };
     const slowness = this.#slow.get(script);
-    if (slowness !== undefined && slowness.skipsLeft-- > 0) return this.#runInThread(request, open);
+    if (slowness !== undefined && slowness.skipsLeft-- > 0) return this.#runInWorkerThread(request, open);
     const attempt = this.#tryInMainThread(request, open());
     if (attempt === undefined) {
       // One call with unusual data should not slow down the next.
       const skipsLeft = slowness?.skipsNext ?? 0;
-      this.#slow.set(script, { skipsLeft, skipsNext: Math.min(2 * skipsLeft + 1, SKIPS_MAX) });
-      return this.#runInThread(request, open);
+      this.#slow.set(script, { skipsLeft, skipsNext: Math.min(2 * skipsLeft + 1, MAIN_THREAD_SKIPS_MAX) });
+      return this.#runInWorkerThread(request, open);
     }
     if (slowness !== undefined) this.#slow.delete(script);
     this.#cacheCompiled(attempt.result.compiled);
@@ -106,17 +106,17 @@ export class ScriptRunner {
     this.#queue.stop();
   }
 
-  #tryInMainThread<View extends ScriptView>(request: ScriptRequest, view: View): Attempt<View> | undefined {
+  #tryInMainThread<View extends ScriptView>(request: ScriptRequest, view: View): ScriptAttempt<View> | undefined {
     const { lua } = this.#options;
     const allowed = lua.mainThreadSteps ?? MAIN_THREAD_STEPS_MAX;
     try {
-      machine ??= new ScriptMachine(compileLua(lua.read()), refuseGrowth);
+      machine ??= new ScriptMachine(compileLua(lua.read()), refuseMemoryGrowth);
       const running = machine;
       const command = ({ words, isReadOnly, version }: RedisCall) => {
         const { work } = view;
         const reply = view.call(words, isReadOnly);
         running.spend((view.work - work) * STEP_COSTS.copiedByte);
-        return toScript(reply, version);
+        return replyToLuaValue(reply, version);
       };
       const result = running.run(request, command, allowed);
       this.#chargeSteps(allowed - running.stepsLeft);
@@ -128,7 +128,10 @@ export class ScriptRunner {
     }
   }
 
-  async #runInThread<View extends ScriptView>(request: ScriptRequest, open: () => View): Promise<Attempt<View>> {
+  async #runInWorkerThread<View extends ScriptView>(
+    request: ScriptRequest,
+    open: () => View,
+  ): Promise<ScriptAttempt<View>> {
     this.#inThread.value++;
     const attempt = await this.#queue.run({ ...request, wantsCompiled: true }, open);
     this.#cacheCompiled(attempt.result.compiled);
@@ -141,20 +144,20 @@ export class ScriptRunner {
    */
   #chargeSteps(steps: number): void {
     this.#steps += steps;
-    if (this.#steps >= MAIN_THREAD_STEPS_MAX) this.#options.timers.endOfTurn(this.#endPause);
+    if (this.#steps >= MAIN_THREAD_STEPS_MAX) this.#options.timers.endOfTurn(this.#resumeWaitingScripts);
   }
 
-  #afterPause<View extends ScriptView>(
+  #runAfterYield<View extends ScriptView>(
     script: Script,
     call: ScriptCall | undefined,
     open: () => View,
-  ): Promise<Attempt<View>> {
+  ): Promise<ScriptAttempt<View>> {
     return new Promise((resolve) => {
       this.#paused.push(() => resolve((async () => this.run(script, call, open))()));
     });
   }
 
-  readonly #endPause = (): void => {
+  readonly #resumeWaitingScripts = (): void => {
     this.#steps = 0;
     let begun = 0;
     while (begun < this.#paused.length && this.#steps < MAIN_THREAD_STEPS_MAX) this.#paused[begun++]();
@@ -164,15 +167,15 @@ export class ScriptRunner {
   #cacheCompiled(compiled: CompiledScript | undefined): void {
     if (compiled === undefined || this.#compiled.has(compiled.sha)) return;
     this.#compiled.set(compiled.sha, compiled);
-    this.#compiledBytes += bytesOf(compiled);
+    this.#compiledBytes += snapshotBytes(compiled);
     for (const oldest of this.#compiled.values()) {
       if (this.#compiledBytes <= COMPILED_BYTES_MAX) break;
       this.#compiled.delete(oldest.sha);
-      this.#compiledBytes -= bytesOf(oldest);
+      this.#compiledBytes -= snapshotBytes(oldest);
     }
   }
 }
 
-function bytesOf({ snapshot }: CompiledScript): number {
+function snapshotBytes({ snapshot }: CompiledScript): number {
   return snapshot.variables.length + snapshot.heap.length;
 }

@@ -84,28 +84,28 @@ export interface ScriptLog {
 }
 
 /** Converts the reply of a command to the value that `redis.call` returns after `redis.setresp(version)`. */
-export function toScript(reply: Reply, version: number): CallValue {
+export function replyToLuaValue(reply: Reply, version: number): CallValue {
   if (reply === null) return version === 3 ? null : false;
   if (typeof reply === 'number' || typeof reply === 'bigint' || typeof reply === 'string') return reply;
   if (reply instanceof Uint8Array) return reply;
   if (reply instanceof DoubleReply) return version === 3 ? { double: Number(reply.text) } : reply.text;
   if (reply instanceof RedisError) return { err: reply.message };
   if (reply instanceof Status) return { ok: reply.text };
-  if (Array.isArray(reply)) return reply.map((item) => toScript(item, version));
+  if (Array.isArray(reply)) return reply.map((item) => replyToLuaValue(item, version));
   throw new Error('no command that scripts may call answers so');
 }
 
 /** Converts the return value of a script to the reply for the client. */
-export function fromScript(value: ScriptValue): Reply {
+export function luaValueToReply(value: ScriptValue): Reply {
   if (value === null || typeof value !== 'object' || value instanceof Uint8Array) return value;
   if ('ok' in value) return new Status(value.ok);
   if ('err' in value) return new RedisError(value.err);
   if ('double' in value) return new DoubleReply(doubleText(value.double));
-  if (!('type' in value)) return value.map(fromScript);
+  if (!('type' in value)) return value.map(luaValueToReply);
   switch (value.type) {
     case 'map':
     case 'set':
-      return new Resp3Reply({ type: value.type, plain: value.plain.map(fromScript) });
+      return new Resp3Reply({ type: value.type, plain: value.plain.map(luaValueToReply) });
     case 'big-number':
       return new Resp3Reply({ type: value.type, plain: oneLine(value.plain) });
     default:

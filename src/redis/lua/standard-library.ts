@@ -8,13 +8,13 @@ import { STEP_COSTS } from './steps.js';
  * Runs in place of a function of Lua's library. It may change the arguments before it calls `original`, and the results
  * afterwards. The original checks the arguments, so errors are Lua's own.
  */
-type Adapter = (stack: LuaStack, original: () => number) => number;
+type LuaFunctionAdapter = (stack: LuaStack, original: () => number) => number;
 
 const INT_MAX: number = 2 ** 31 - 1;
 /** A `string.format` directive. Lua refuses one that exceeds `FLAGS_MAX` or `DIGITS_MAX`. */
 const DIRECTIVE = /%(?:%|([-+ #0]*)(\d*)(?:\.(\d*))?(.?))/gs;
 /** Matches `0x` without digits. The WebAssembly C library parses that as 0, whereas in Redis it is not a number. */
-const NO_DIGITS = /^\s*[+-]?0x\s*$/i;
+const BARE_HEX_PREFIX = /^\s*[+-]?0x\s*$/i;
 const [FLAGS_MAX, DIGITS_MAX] = [5, 2];
 
 /**
@@ -23,40 +23,40 @@ const [FLAGS_MAX, DIGITS_MAX] = [5, 2];
  */
 export function openLibraries(lua: LuaProgram, main: LuaStack, random: Rand48): void {
   for (const open of [lua.luaopen_base, lua.luaopen_string, lua.luaopen_table, lua.luaopen_math]) open(main.state);
-  const adapters: Readonly<Record<string, Adapter>> = {
-    '_G.select': ints(1),
+  const adapters: Readonly<Record<string, LuaFunctionAdapter>> = {
+    '_G.select': intArgumentsAdapter(1),
     '_G.tonumber': toNumber,
-    '_G.unpack': ints(2, 3),
+    '_G.unpack': intArgumentsAdapter(2, 3),
     'math.frexp': (stack, original) => {
       const results = original();
       // This C library leaves the exponent undefined for infinity and NaN.
       if (!Number.isFinite(stack.numberAt(1))) stack.replace(stack.size, 0);
       return results;
     },
-    'math.ldexp': ints(2),
+    'math.ldexp': intArgumentsAdapter(2),
     'math.random': (stack, original) => nextRandom(stack, original, random),
     'math.randomseed': (stack, original) => {
       const results = original();
       random.seed(toInt(stack.numberAt(1)));
       return results;
     },
-    'string.byte': positions(2, 3),
+    'string.byte': stringPositionsAdapter(2, 3),
     'string.char': (stack, original) => {
-      for (let index = stack.size; index > 0; index--) narrow(stack, index, toInt);
+      for (let index = stack.size; index > 0; index--) narrowArgumentTo32Bits(stack, index, toInt);
       return original();
     },
-    'string.find': positions(3),
+    'string.find': stringPositionsAdapter(3),
     'string.format': format,
-    'string.gsub': ints(4),
-    'string.match': positions(3),
-    'string.rep': ints(2),
-    'string.sub': positions(2, 3),
-    'table.concat': ints(3, 4),
+    'string.gsub': intArgumentsAdapter(4),
+    'string.match': stringPositionsAdapter(3),
+    'string.rep': intArgumentsAdapter(2),
+    'string.sub': stringPositionsAdapter(2, 3),
+    'table.concat': intArgumentsAdapter(3, 4),
     'table.insert': (stack, original) => {
-      if (stack.size === 3) narrow(stack, 2, toInt);
+      if (stack.size === 3) narrowArgumentTo32Bits(stack, 2, toInt);
       return original();
     },
-    'table.remove': ints(2),
+    'table.remove': intArgumentsAdapter(2),
   };
   for (const [path, adapter] of Object.entries(adapters)) {
     const [library, name] = path.split('.');
@@ -65,26 +65,26 @@ export function openLibraries(lua: LuaProgram, main: LuaStack, random: Rand48): 
 }
 
 /** If the Lua argument at `index` is a number that does not fit in 32 bits, replaces it with `narrowed(value)`. */
-function narrow(stack: LuaStack, index: number, narrowed: (value: number) => number): void {
+function narrowArgumentTo32Bits(stack: LuaStack, index: number, narrowed: (value: number) => number): void {
   const value = stack.numberAt(index);
   if (!(Math.abs(value) <= INT_MAX)) stack.replace(index, narrowed(value));
 }
 
-function narrowing(indexes: readonly number[], narrowed: (value: number) => number): Adapter {
+function narrowingAdapter(indexes: readonly number[], narrowed: (value: number) => number): LuaFunctionAdapter {
   return (stack, original) => {
-    for (const index of indexes) narrow(stack, index, narrowed);
+    for (const index of indexes) narrowArgumentTo32Bits(stack, index, narrowed);
     return original();
   };
 }
 
 /** Makes a wrapper for a Lua library function that truncates the arguments at `indexes` to a C `int`, as on x86-64. */
-function ints(...indexes: number[]): Adapter {
-  return narrowing(indexes, toInt);
+function intArgumentsAdapter(...indexes: number[]): LuaFunctionAdapter {
+  return narrowingAdapter(indexes, toInt);
 }
 
 /** Makes a wrapper for a Lua string function that clamps the position arguments at `indexes` to 32 bits. */
-function positions(...indexes: number[]): Adapter {
-  return narrowing(indexes, (value) => (toLong(value) < 0n ? -INT_MAX : INT_MAX));
+function stringPositionsAdapter(...indexes: number[]): LuaFunctionAdapter {
+  return narrowingAdapter(indexes, (value) => (toLong(value) < 0n ? -INT_MAX : INT_MAX));
 }
 
 function toNumber(stack: LuaStack, original: () => number): number {
@@ -94,14 +94,14 @@ function toNumber(stack: LuaStack, original: () => number): number {
     stack.push(plain);
     return 1;
   }
-  narrow(stack, 2, toInt);
+  narrowArgumentTo32Bits(stack, 2, toInt);
   const base = stack.isNumberAt(2) ? toInt(stack.numberAt(2)) : 10;
   const results = original();
   if (!stack.isNumberAt(-1) || (base === 10 && stack.numberAt(-1) !== 0)) return results;
   // Lua reads up to the first zero byte.
   const [text] = stack.textAt(1).split('\0', 1);
   stack.lua.spend(base === 10 ? STEP_COSTS.wideInteger : STEP_COSTS.otherBase);
-  if (base <= 16 && NO_DIGITS.test(text)) stack.push(null);
+  if (base <= 16 && BARE_HEX_PREFIX.test(text)) stack.push(null);
   else if (base !== 10) stack.push(parseUnsigned(text, base));
   return results;
 }
@@ -136,9 +136,9 @@ function format(stack: LuaStack, original: () => number): number {
 
 function nextRandom(stack: LuaStack, original: () => number, random: Rand48): number {
   stack.lua.spend(STEP_COSTS.wideInteger);
-  const fraction = random.fraction();
+  const fraction = random.nextFraction();
   const { size } = stack;
-  for (const index of [1, 2]) narrow(stack, index, toInt);
+  for (const index of [1, 2]) narrowArgumentTo32Bits(stack, index, toInt);
   original();
   if (size === 0) stack.push(fraction);
   else {

@@ -32,7 +32,7 @@ export class PartitionRepair {
    * hide a missing version in their bucket, so after `ANTI_ENTROPY_UNSTABLE_CHECKS_MAX` checks any differing bucket is
    * chosen.
    */
-  compare(own: Int32Array, theirs: Int32Array): number {
+  compareBucketDigests(own: Int32Array, theirs: Int32Array): number {
     const difference = own.map((word, index) => word ^ theirs[index]);
     const last = this.#difference;
     this.#difference = difference;

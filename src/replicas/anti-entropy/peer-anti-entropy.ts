@@ -69,7 +69,7 @@ export class PeerAntiEntropy {
   readonly #waiting: Set<number> = new Set();
   #link: PeerLink | undefined;
   #roots: RootsRequest | undefined;
-  #next = 0;
+  #nextPartitionIndex = 0;
   #nextMs = 0;
 
   constructor(options: PeerAntiEntropyOptions) {
@@ -98,13 +98,13 @@ export class PeerAntiEntropy {
     const link = this.#link;
     if (link === undefined || this.#options.shared.length === 0) return;
     if (this.#roots !== undefined && nowMs - this.#roots.requestedMs > ANTI_ENTROPY_TIMEOUT_MS) this.#roots = undefined;
-    if (this.#roots === undefined && nowMs >= this.#nextMs) this.#requestRoots(link, nowMs);
+    if (this.#roots === undefined && nowMs >= this.#nextMs) this.#requestRootDigests(link, nowMs);
     let tables = 0;
     for (const repair of this.#repairs.values()) {
       if (repair.correlation !== 0) {
         if (nowMs - repair.requestedMs > ANTI_ENTROPY_TIMEOUT_MS) this.#repairs.delete(repair.partition);
       } else if (nowMs >= repair.dueMs && tables++ < ANTI_ENTROPY_TABLES_PER_TICK)
-        this.#requestTable(link, repair, nowMs);
+        this.#requestBucketDigests(link, repair, nowMs);
     }
   }
 
@@ -118,7 +118,7 @@ export class PeerAntiEntropy {
       const roots = this.#roots;
       if (roots?.correlation !== correlation) return;
       this.#roots = undefined;
-      if (!failed) this.#onRoots(roots, decodeAuditDiffering(view, body, end), nowMs);
+      if (!failed) this.#onRootDigestsCompared(roots, decodeAuditDiffering(view, body, end), nowMs);
       return;
     }
     const repair = this.#repairOf(correlation);
@@ -129,8 +129,8 @@ export class PeerAntiEntropy {
       this.#repairs.delete(repair.partition);
       return;
     }
-    if (opcode === Opcode.auditTable) this.#onTable(link, repair, view, start, end, nowMs);
-    else if (opcode === Opcode.auditList) this.#onList(link, repair, view, body, end, nowMs);
+    if (opcode === Opcode.auditTable) this.#onBucketDigests(link, repair, view, start, end, nowMs);
+    else if (opcode === Opcode.auditList) this.#onBucketVersions(link, repair, view, body, end, nowMs);
     else {
       const { store } = this.#options;
       const before = store.lastLsn;
@@ -139,25 +139,29 @@ export class PeerAntiEntropy {
     }
   }
 
-  #requestRoots(link: PeerLink, nowMs: number): void {
+  #requestRootDigests(link: PeerLink, nowMs: number): void {
     const { shared, store, counters } = this.#options;
     const { partitionVersions } = store;
-    const partitions = shared.slice(this.#next, this.#next + AUDIT_PARTITIONS_MAX);
-    this.#next += partitions.length;
-    if (this.#next === shared.length) {
-      this.#next = 0;
+    const partitions = shared.slice(this.#nextPartitionIndex, this.#nextPartitionIndex + AUDIT_PARTITIONS_MAX);
+    this.#nextPartitionIndex += partitions.length;
+    if (this.#nextPartitionIndex === shared.length) {
+      this.#nextPartitionIndex = 0;
       counters.cycles.value++;
     }
     const batches = Math.ceil(shared.length / AUDIT_PARTITIONS_MAX);
     this.#nextMs = nowMs + Math.max(ANTI_ENTROPY_TICK_MS, ANTI_ENTROPY_CYCLE_MS / batches);
     const roots = partitions.map((partition): AuditRoot => {
-      return { partition, floor: partitionVersions.watermarkOf(partition), ...partitionVersions.rootOf(partition) };
+      return {
+        partition,
+        floor: partitionVersions.watermarkOf(partition),
+        ...partitionVersions.rootDigestOf(partition),
+      };
     });
     const correlation = this.#send(link, Opcode.auditRoots, encodeAuditRoots(roots));
     this.#roots = { correlation, partitions, requestedMs: nowMs };
   }
 
-  #onRoots(roots: RootsRequest, differing: readonly number[], nowMs: number): void {
+  #onRootDigestsCompared(roots: RootsRequest, differing: readonly number[], nowMs: number): void {
     const different = new Set(differing);
     const equal = roots.partitions.filter((partition) => !different.has(partition));
     for (const partition of equal) this.#waiting.delete(partition);
@@ -171,27 +175,37 @@ export class PeerAntiEntropy {
     }
   }
 
-  #requestTable(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
+  #requestBucketDigests(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
     const watermark = this.#options.store.partitionVersions.watermarkOf(repair.partition);
     repair.requestedMs = nowMs;
     repair.correlation = this.#send(link, Opcode.auditTable, encodeAuditTableRequest(repair.partition, watermark));
   }
 
-  #onTable(link: PeerLink, repair: PartitionRepair, view: DataView, start: number, end: number, nowMs: number): void {
+  #onBucketDigests(
+    link: PeerLink,
+    repair: PartitionRepair,
+    view: DataView,
+    start: number,
+    end: number,
+    nowMs: number,
+  ): void {
     const { store, counters } = this.#options;
     const theirs = decodeAuditTable(view, start + FRAME_HEADER_BYTES, end, ANTI_ENTROPY_TABLE_WORDS);
     const { partition } = repair;
-    const differing = repair.compare(store.partitionVersions.tableOf(partition, theirs.floor), theirs.table);
+    const differing = repair.compareBucketDigests(
+      store.partitionVersions.digestTableOf(partition, theirs.floor),
+      theirs.table,
+    );
     if (differing === 0) {
       this.#repairs.delete(partition);
       return;
     }
     counters.differingBuckets.value += differing;
     if (repair.buckets.length === 0) repair.dueMs = nowMs + ANTI_ENTROPY_RECHECK_MS;
-    else this.#requestList(link, repair, nowMs);
+    else this.#requestBucketVersions(link, repair, nowMs);
   }
 
-  #requestList(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
+  #requestBucketVersions(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
     const bucket = repair.buckets.pop();
     if (bucket === undefined) {
       // If nothing was fetched, it is the peer that lacks versions, and it fetches them itself.
@@ -210,19 +224,26 @@ export class PeerAntiEntropy {
     );
   }
 
-  #onList(link: PeerLink, repair: PartitionRepair, view: DataView, body: number, end: number, nowMs: number): void {
+  #onBucketVersions(
+    link: PeerLink,
+    repair: PartitionRepair,
+    view: DataView,
+    body: number,
+    end: number,
+    nowMs: number,
+  ): void {
     const { partitionVersions } = this.#options.store;
     const { versions, bucket, floor } = decodeAuditList(view, body, end);
-    const own = partitionVersions.list(repair.partition, bucket, AUDIT_LIST_MAX, floor);
+    const own = partitionVersions.listBucketVersions(repair.partition, bucket, AUDIT_LIST_MAX, floor);
     repair.missing = missingVersions(own, versions, partitionVersions.watermarkOf(repair.partition));
-    this.#fetch(link, repair, nowMs);
+    this.#fetchMissingVersions(link, repair, nowMs);
   }
 
-  #fetch(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
+  #fetchMissingVersions(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
     const wanted: AuditVersion[] = repair.missing.splice(0, ANTI_ENTROPY_FETCH_MAX);
     repair.includesOwnWrites = wanted.some(({ node }) => node === this.#options.self);
     if (wanted.length === 0) {
-      this.#requestList(link, repair, nowMs);
+      this.#requestBucketVersions(link, repair, nowMs);
       return;
     }
     repair.requestedMs = nowMs;
@@ -234,7 +255,7 @@ export class PeerAntiEntropy {
     repair.fetched ||= records !== 0;
     if (records !== 0) this.#options.onFetched(repair.includesOwnWrites);
     // If the store is full the partition stays different, and the next cycle tries again.
-    if (isStored) this.#fetch(link, repair, nowMs);
+    if (isStored) this.#fetchMissingVersions(link, repair, nowMs);
     else this.#repairs.delete(repair.partition);
   }
 

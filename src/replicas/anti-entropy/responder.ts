@@ -41,7 +41,7 @@ export class AntiEntropyResponder {
       this.#replies.error(target, opcode, correlation, { code: 'overloaded', outcome: 'not-applied', message });
       return;
     }
-    const answer = this.#answerTo(opcode, view, body, end);
+    const answer = this.#buildReplyBody(opcode, view, body, end);
     this.#held++;
     this.#store.whenSynced(() => {
       this.#held--;
@@ -49,37 +49,37 @@ export class AntiEntropyResponder {
     });
   }
 
-  #answerTo(opcode: number, view: DataView, body: number, end: number): Uint8Array {
+  #buildReplyBody(opcode: number, view: DataView, body: number, end: number): Uint8Array {
     const { partitionVersions } = this.#store;
     switch (opcode) {
       case Opcode.auditRoots: {
         const roots = decodeAuditRoots(view, body, end);
         const differing = roots.filter(({ partition, first, second }) => {
-          this.#check(partition, body);
-          const root = partitionVersions.rootOf(partition);
+          this.#assertPartitionExists(partition, body);
+          const root = partitionVersions.rootDigestOf(partition);
           return root.first !== first || root.second !== second;
         });
         return encodeAuditDiffering(differing.map(({ partition }) => partition));
       }
       case Opcode.auditTable: {
         const { partition, floor } = decodeAuditTableRequest(view, body, end);
-        this.#check(partition, body);
-        const table = partitionVersions.tableOf(partition, floor);
+        this.#assertPartitionExists(partition, body);
+        const table = partitionVersions.digestTableOf(partition, floor);
         return encodeAuditTable({ partition, floor: partitionVersions.watermarkOf(partition), table });
       }
       case Opcode.auditList: {
         const { partition, floor, bucket } = decodeAuditListRequest(view, body, end);
-        this.#check(partition, body);
+        this.#assertPartitionExists(partition, body);
         if (bucket >= ANTI_ENTROPY_BUCKETS)
           throw new ProtocolError('bad-request', body, `auditList of bucket ${bucket}`);
-        const versions = partitionVersions.list(partition, bucket, AUDIT_LIST_MAX, floor);
+        const versions = partitionVersions.listBucketVersions(partition, bucket, AUDIT_LIST_MAX, floor);
         return encodeAuditList({ partition, floor: partitionVersions.watermarkOf(partition), bucket, versions });
       }
       default: {
         const { partition, versions } = decodeAuditFetch(view, body, end);
-        this.#check(partition, body);
+        this.#assertPartitionExists(partition, body);
         const run = new OutgoingBuffer();
-        partitionVersions.find(partition, versions, (segment, offset, bytes) => {
+        partitionVersions.forEachWantedRecord(partition, versions, (segment, offset, bytes) => {
           appendToRun(run, segment, offset, bytes);
           return run.end < STREAM_RUN_BYTES_MAX;
         });
@@ -88,7 +88,7 @@ export class AntiEntropyResponder {
     }
   }
 
-  #check(partition: number, at: number): void {
+  #assertPartitionExists(partition: number, at: number): void {
     if (partition < this.#store.placement.partitions) return;
     throw new ProtocolError('bad-request', at, `there is no partition ${partition}`);
   }

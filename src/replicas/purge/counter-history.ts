@@ -1,5 +1,5 @@
 /** Recent values of this node's Lamport clock, used to estimate the age of a stamp. */
-export class CounterHistory {
+export class LamportClockHistory {
   /** Timestamped samples of the Lamport clock, oldest first. */
   readonly #samples: { readonly atMs: number; readonly counter: number }[] = [];
   readonly #keptMs: number;
@@ -15,7 +15,7 @@ export class CounterHistory {
   }
 
   /** The last sampled value of the Lamport clock at or before `atMs`; 0 if there is no such sample. */
-  at(atMs: number): number {
+  counterAt(atMs: number): number {
     return this.#samples.findLast((sample) => sample.atMs <= atMs)?.counter ?? 0;
   }
 }

@@ -37,7 +37,7 @@ export interface PurgeCommit {
 }
 
 /** The body of a frame, located at `bytes[start, end)`. */
-export interface Body {
+export interface FrameBody {
   readonly bytes: Uint8Array;
   readonly view: DataView;
   readonly start: number;
@@ -52,8 +52,8 @@ export function encodeSurveyRequest({ partition, watermark, counter, buckets }: 
     .finish();
 }
 
-export function decodeSurveyRequest(body: Body): SurveyRequest {
-  return read('purgeSurvey', body, (reader) => ({
+export function decodeSurveyRequest(body: FrameBody): SurveyRequest {
+  return decodeMessage('purgeSurvey', body, (reader) => ({
     ...readPartitionWatermark(reader, body.view),
     counter: reader.u64('counter'),
     buckets: { low: reader.u32('buckets'), high: reader.u32('buckets') },
@@ -70,8 +70,8 @@ export function encodeSurveyReply(reply: SurveyReply): Uint8Array {
   return body.finish();
 }
 
-export function decodeSurveyReply(body: Body): SurveyReply {
-  return read('answer to purgeSurvey', body, (reader) => ({
+export function decodeSurveyReply(body: FrameBody): SurveyReply {
+  return decodeMessage('answer to purgeSurvey', body, (reader) => ({
     watermark: readWireWatermark(reader, body.view),
     restartSum: reader.u64('starts'),
     lsn: reader.u64('LSN'),
@@ -87,8 +87,8 @@ export function encodePurgeCommit({ partition, watermark, lsn }: PurgeCommit): U
   return writePartitionFloor(new BodyWriter(), partition, watermark).u64(lsn).finish();
 }
 
-export function decodePurgeCommit(body: Body): PurgeCommit {
-  return read('purgeCommit', body, (reader) => ({
+export function decodePurgeCommit(body: FrameBody): PurgeCommit {
+  return decodeMessage('purgeCommit', body, (reader) => ({
     ...readPartitionWatermark(reader, body.view),
     lsn: reader.u64('LSN'),
   }));
@@ -98,13 +98,13 @@ export function encodePurgeWanted(partition: number): Uint8Array {
   return new BodyWriter().u32(partition).finish();
 }
 
-export function decodePurgeWanted(body: Body): number {
-  return read('purgeWanted', body, (reader) => reader.u32('partition'));
+export function decodePurgeWanted(body: FrameBody): number {
+  return decodeMessage('purgeWanted', body, (reader) => reader.u32('partition'));
 }
 
-function read<Message>(
+function decodeMessage<Message>(
   what: string,
-  { bytes, view, start, end }: Body,
+  { bytes, view, start, end }: FrameBody,
   fields: (reader: BodyReader) => Message,
 ): Message {
   const reader = new BodyReader(what, bytes, view, start, end);

@@ -1,12 +1,12 @@
 import type { ReplicaSet, ReplicaSets } from '../../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import type { LamportClock } from '../../model/lamport-clock.js';
-import type { PurgePace } from '../../model/limits.js';
+import type { PurgeTiming } from '../../model/limits.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Turn } from '../../ports/turn.js';
 import type { SurveyRequest } from '../../storage/index/purge.js';
 import type { Store } from '../../storage/store.js';
-import { CounterHistory } from './counter-history.js';
+import { LamportClockHistory } from './counter-history.js';
 import type { PurgeCommit, SurveyReply } from './messages.js';
 
 export interface PurgeReplicaOptions {
@@ -18,7 +18,7 @@ export interface PurgeReplicaOptions {
   readonly lamport: LamportClock;
   readonly turn: Turn;
   readonly telemetry: Telemetry;
-  readonly purgePace: PurgePace;
+  readonly purgePace: PurgeTiming;
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   /**
@@ -37,13 +37,13 @@ export interface PurgeReplicaOptions {
  * A replica's side of the protocol that agrees on erasing tombstones (docs/design/replication.md#purging-deletions).
  */
 export class PurgeReplica {
-  readonly history: CounterHistory;
+  readonly history: LamportClockHistory;
   readonly #options: PurgeReplicaOptions;
   readonly #purged: Counter;
 
   constructor(options: PurgeReplicaOptions) {
     this.#options = options;
-    this.history = new CounterHistory(Math.max(options.purgePace.remembersMs, options.purgePace.ageMs));
+    this.history = new LamportClockHistory(Math.max(options.purgePace.remembersMs, options.purgePace.ageMs));
     this.#purged = options.telemetry.counter('audit_purged_total', 'Tombstones and expired values erased for good.');
   }
 
@@ -66,10 +66,10 @@ export class PurgeReplica {
     const cutoffMs = Math.max(0, Math.floor(wallMs - store.partitionVersions.expiredKeptMs));
     const oldest = closeBallots(partition, counter, Math.max(cutoffMs, watermark.cutoffMs));
     const remembersMs = store.isShortOfMemory ? purgePace.remembersShortMs : purgePace.remembersMs;
-    const { table, limit, erasable, forgotten } = store.partitionVersions.survey(request, {
+    const { table, limit, erasable, forgotten } = store.partitionVersions.surveyForPurge(request, {
       wallMs,
       cutoffMs,
-      forgettableSequence: this.history.at(nowMs - remembersMs),
+      forgettableSequence: this.history.counterAt(nowMs - remembersMs),
       keptLsn: store.partitionVersions.purgeableLsn,
       pendingLsn: pendingLsn(set),
     });
@@ -89,7 +89,7 @@ export class PurgeReplica {
   /**
    * Erases the tombstones that all replicas agreed to purge. Returns false if the log has no space to record the purge.
    */
-  commit({ partition, watermark, lsn }: PurgeCommit): boolean {
+  applyPurge({ partition, watermark, lsn }: PurgeCommit): boolean {
     const erased = this.#options.store.partitionVersions.purge(partition, watermark, lsn);
     this.#purged.value += erased ?? 0;
     return erased !== undefined;

@@ -1,7 +1,7 @@
 import { PURGE_ATTEMPTS_MAX } from '../../model/limits.js';
 import { ALL_BUCKETS, type Buckets, differingBuckets, hasNoBucket } from '../../storage/index/partition-digests.js';
 import type { SurveyRequest } from '../../storage/index/purge.js';
-import { higherWatermark, risesAbove, type Watermark } from '../../storage/index/watermarks.js';
+import { higherWatermark, isAnyComponentHigher, type Watermark } from '../../storage/index/watermarks.js';
 import type { SurveyReply } from './messages.js';
 
 /**
@@ -46,7 +46,7 @@ export class PurgeRound {
     const [own, ...others] = replies;
     if (++this.#attempts > PURGE_ATTEMPTS_MAX || others.some(({ restartSum }) => restartSum !== own.restartSum))
       return 'over';
-    if (replies.some(({ watermark }) => risesAbove(watermark, this.#watermark))) {
+    if (replies.some(({ watermark }) => isAnyComponentHigher(watermark, this.#watermark))) {
       this.#watermark = replies.reduce(
         (highest, { watermark }) => higherWatermark(highest, watermark),
         this.#watermark,
@@ -67,7 +67,7 @@ export class PurgeRound {
   }
 
   /** The new purge watermark (up to which tombstones are erased) on which the replicas have agreed. */
-  get agreed(): Watermark {
+  get agreedWatermark(): Watermark {
     const { serial, cutoffMs } = this.#watermark;
     const counter = Math.max(this.#limit, serial?.counter ?? 0);
     const forgotten = Math.max(this.#forgotten, serial?.forgotten ?? 0);

@@ -6,7 +6,6 @@ import { PURGE_KEYS_PER_PURGEABLE_WRITE, PURGE_KEYS_PER_TICK, PURGE_ROUNDS_MAX }
 import type { Timer, Timers } from '../../ports/timers.js';
 import { type Replies, type ReplyTarget, refusal } from '../../replies/replies.js';
 import {
-  type Body,
   decodePurgeCommit,
   decodePurgeWanted,
   decodeSurveyReply,
@@ -15,6 +14,7 @@ import {
   encodePurgeWanted,
   encodeSurveyReply,
   encodeSurveyRequest,
+  type FrameBody,
   type SurveyReply,
 } from './messages.js';
 import { PurgeReplica, type PurgeReplicaOptions } from './purge-replica.js';
@@ -41,7 +41,7 @@ interface OwnedPartition {
 
 const CANNOT_PURGE_NOW = refusal('unavailable', 'this node cannot take part in a purge of the partition now');
 /** A replica asks the partition's first replica for a purge after this many purge intervals without one. */
-const WANTED_AFTER_INTERVALS = 3;
+const REQUEST_PURGE_AFTER_INTERVALS = 3;
 const MS_PER_SECOND = 1000;
 
 /**
@@ -62,7 +62,7 @@ export class Purger {
   readonly #membersWithGauge: Set<number> = new Set();
   /** Rate limit on purging: how many more keys may be examined in the current timer tick. */
   #budget = 0;
-  #mortalsAdded = 0;
+  #purgeablesAddedAtLastTick = 0;
   #timer: Timer | undefined;
 
   constructor(options: PurgerOptions) {
@@ -81,7 +81,7 @@ export class Purger {
   /** Abandons all purges in progress when the topology epoch changes, since new replicas may hold no data yet. */
   onEpoch(topology: WireTopology): void {
     const { self, sets, turn, telemetry } = this.#options;
-    this.#requests.forget();
+    this.#requests.dropAllRequests();
     this.#rounds.clear();
     this.#owned = new Map();
     const { nowMs } = turn;
@@ -99,7 +99,7 @@ export class Purger {
       if (member === self || this.#membersWithGauge.has(member)) continue;
       this.#membersWithGauge.add(member);
       const help = 'Partitions that cannot be purged because they wait for this member.';
-      telemetry.gauge('purge_blocked_partitions', help, () => this.blockedBy(member), { member });
+      telemetry.gauge('purge_blocked_partitions', help, () => this.countPartitionsBlockedBy(member), { member });
     }
   }
 
@@ -110,7 +110,7 @@ export class Purger {
   }
 
   /** The number of partitions whose tombstones cannot be purged because they wait for this member. */
-  blockedBy(member: number): number {
+  countPartitionsBlockedBy(member: number): number {
     const isAway = this.#options.links[member]?.isUp !== true;
     const waits = ({ others, former }: OwnedPartition): boolean =>
       former.includes(member) || (isAway && others.includes(member));
@@ -122,7 +122,7 @@ export class Purger {
 
   stop(): void {
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
-    this.#requests.forget();
+    this.#requests.dropAllRequests();
     this.#rounds.clear();
   }
 
@@ -137,10 +137,10 @@ export class Purger {
   /**
    * Answers the request for this replica's digests that precedes a purge. Throws `ProtocolError` when it is malformed.
    */
-  onSurvey(target: ReplyTarget, correlation: number, body: Body): void {
+  onSurvey(target: ReplyTarget, correlation: number, body: FrameBody): void {
     const { store, replies, turn } = this.#options;
     const request = decodeSurveyRequest(body);
-    const owned = this.#ownedOf(request.partition, body);
+    const owned = this.#ownedPartitionOf(request.partition, body);
     const reply = owned && this.#replica.survey(request);
     if (owned === undefined || reply === undefined) {
       replies.error(target, Opcode.purgeSurvey, correlation, CANNOT_PURGE_NOW);
@@ -154,16 +154,16 @@ export class Purger {
    * Handles a peer's notice that a purge was agreed, or its request for one. Throws `ProtocolError` when it is
    * malformed.
    */
-  onNotice(opcode: number, body: Body): void {
+  onNotice(opcode: number, body: FrameBody): void {
     const commit = opcode === Opcode.purgeCommit ? decodePurgeCommit(body) : undefined;
-    const owned = this.#ownedOf(commit?.partition ?? decodePurgeWanted(body), body);
+    const owned = this.#ownedPartitionOf(commit?.partition ?? decodePurgeWanted(body), body);
     if (owned === undefined) return;
     if (commit === undefined) owned.isWanted = true;
-    else if (this.#replica.commit(commit)) owned.cleanMs = this.#options.turn.nowMs;
+    else if (this.#replica.applyPurge(commit)) owned.cleanMs = this.#options.turn.nowMs;
     this.#options.turn.wake();
   }
 
-  #ownedOf(partition: number, { start }: Body): OwnedPartition | undefined {
+  #ownedPartitionOf(partition: number, { start }: FrameBody): OwnedPartition | undefined {
     if (partition < this.#options.sets.partitions) return this.#owned.get(partition);
     throw new ProtocolError('bad-request', start, `there is no partition ${partition}`);
   }
@@ -176,17 +176,17 @@ export class Purger {
     this.#requests.expire(nowMs);
     const earned =
       PURGE_KEYS_PER_TICK +
-      PURGE_KEYS_PER_PURGEABLE_WRITE * (store.partitionVersions.purgeablesAdded - this.#mortalsAdded);
-    this.#mortalsAdded = store.partitionVersions.purgeablesAdded;
+      PURGE_KEYS_PER_PURGEABLE_WRITE * (store.partitionVersions.purgeablesAdded - this.#purgeablesAddedAtLastTick);
+    this.#purgeablesAddedAtLastTick = store.partitionVersions.purgeablesAdded;
     this.#budget = Math.min(this.#budget, 0) + earned;
-    for (const round of [...this.#rounds.values()]) if (!round.isAwaitingReplies) this.#survey(round);
+    for (const round of [...this.#rounds.values()]) if (!round.isAwaitingReplies) this.#queryReplicaDigests(round);
     const intervalMs = store.isShortOfMemory ? purgePace.intervalShortMs : purgePace.intervalMs;
     this.isBlocked = false;
     for (const owned of [...this.#owned.values()]) {
       const hasPurgeableKeys = this.#hasPurgeableKeys(owned);
       if (!hasPurgeableKeys) owned.cleanMs = nowMs;
       if (!hasPurgeableKeys && !owned.isWanted) continue;
-      if (!this.#canAgree(owned)) this.isBlocked ||= hasPurgeableKeys;
+      if (!this.#canPurgeNow(owned)) this.isBlocked ||= hasPurgeableKeys;
       else if (nowMs - owned.surveyedMs >= intervalMs) this.#startOrRequestRound(owned, nowMs);
     }
   };
@@ -195,7 +195,7 @@ export class Purger {
     return this.#options.store.partitionVersions.mayHaveDeletedOrExpired(partition, this.#options.turn.wallMs);
   }
 
-  #canAgree({ partition, others, former }: OwnedPartition): boolean {
+  #canPurgeNow({ partition, others, former }: OwnedPartition): boolean {
     const { sets, links } = this.#options;
     const isSettled = former.length === 0 && sets.ofPartition(partition).nextMask === 0;
     return isSettled && sets.format >= FORMAT_SERIAL_STREAMS && others.every((member) => links[member]?.isUp === true);
@@ -209,24 +209,25 @@ export class Purger {
     const { partition } = owned;
     const [first] = sets.preference(partition);
     if (first !== self) {
-      if (!store.isShortOfMemory && nowMs - owned.surveyedMs < WANTED_AFTER_INTERVALS * purgePace.intervalMs) return;
+      if (!store.isShortOfMemory && nowMs - owned.surveyedMs < REQUEST_PURGE_AFTER_INTERVALS * purgePace.intervalMs)
+        return;
       owned.surveyedMs = nowMs;
       links[first]?.send(Opcode.purgeWanted, encodePurgeWanted(partition), 0);
       return;
     }
     if (this.#budget <= 0 || this.#rounds.size >= PURGE_ROUNDS_MAX || this.#rounds.has(partition)) return;
     // Multiplied, because this node also answers the surveys of the other first replicas.
-    this.#budget -= store.partitionVersions.keysOf(partition) * sets.replicationFactor;
+    this.#budget -= store.partitionVersions.keyCountOf(partition) * sets.replicationFactor;
     owned.surveyedMs = nowMs;
     this.#owned.delete(partition);
     this.#owned.set(partition, owned);
-    const counter = this.#replica.history.at(nowMs - purgePace.ageMs) + 1;
+    const counter = this.#replica.history.counterAt(nowMs - purgePace.ageMs) + 1;
     const round = new PurgeRound(partition, counter, store.partitionVersions.watermarkOf(partition));
     this.#rounds.set(partition, round);
-    this.#survey(round);
+    this.#queryReplicaDigests(round);
   }
 
-  #survey(round: PurgeRound): void {
+  #queryReplicaDigests(round: PurgeRound): void {
     const { request, partition } = round;
     const owned = this.#owned.get(partition);
     const own = this.#replica.survey(request);
@@ -261,8 +262,8 @@ export class Purger {
     if (outcome === 'again') return;
     owned.isWanted = false;
     this.#rounds.delete(partition);
-    const watermark = round.agreed;
-    if (outcome === 'over' || !this.#replica.commit({ partition, watermark, lsn: round.lsns[0] })) return;
+    const watermark = round.agreedWatermark;
+    if (outcome === 'over' || !this.#replica.applyPurge({ partition, watermark, lsn: round.lsns[0] })) return;
     owned.cleanMs = turn.nowMs;
     store.whenSynced(() => {
       if (this.#owned.get(partition) !== owned) return;

@@ -16,21 +16,21 @@ export const IDLE_LIVE_SHARE_MAX = 0.75;
  * Chooses the segments to compact next: the one with the smallest live share, and its neighbours as long as their kept
  * records fit into one segment. Only neighbours are merged, so that segments stay in LSN order for cursors.
  *
- * `atRest[i]` says whether `ordered[i]` may be compacted. If no share is below `shareMax`, the result is two
+ * `compactable[i]` says whether `ordered[i]` may be compacted. If no share is below `shareMax`, the result is two
  * neighbours below `smallBytes`, even fully live ones, or else empty.
  */
 export function chooseSegments(
   ordered: readonly Segment[],
-  atRest: readonly boolean[],
+  compactable: readonly boolean[],
   shareMax: number,
   segmentBytes: number,
   smallBytes: number,
 ): Segment[] {
-  const shares = sharesOf(ordered, atRest);
+  const shares = keptFractionsOf(ordered, compactable);
   const seed = shares.indexOf(Math.min(...shares));
-  const blocker = blockerOf(ordered, atRest);
+  const blocker = findSegmentBlockingPurge(ordered, compactable);
   if (blocker !== undefined && blocker.share < Math.min(shareMax, shares[seed])) return [blocker.segment];
-  if (seed === -1 || shares[seed] >= shareMax) return smallNeighbours(ordered, atRest, smallBytes);
+  if (seed === -1 || shares[seed] >= shareMax) return findSmallAdjacentPair(ordered, compactable, smallBytes);
   let first = seed;
   let last = seed;
   let bytes = COMPACTED_OVERHEAD_BYTES + ordered[seed].keptBytes;
@@ -40,7 +40,8 @@ export function chooseSegments(
     if (Math.min(before, after) >= shareMax) break;
     const next = before <= after ? first - 1 : last + 1;
     bytes += ordered[next].keptBytes;
-    if (bytes > segmentBytes || !spanFits(ordered[Math.min(first, next)], ordered[Math.max(last, next)])) break;
+    if (bytes > segmentBytes || !lsnRangeFitsOneSegment(ordered[Math.min(first, next)], ordered[Math.max(last, next)]))
+      break;
     if (next < first) first = next;
     else last = next;
   }
@@ -51,40 +52,40 @@ export function chooseSegments(
  * Finds the next segment that blocks compaction from dropping purged tombstones, because it may hold old versions
  * that they hide. `share` is the cost of compacting all such segments, in bytes: copied / (copied + freed).
  */
-function blockerOf(
+function findSegmentBlockingPurge(
   ordered: readonly Segment[],
-  atRest: readonly boolean[],
+  compactable: readonly boolean[],
 ): { readonly segment: Segment; readonly share: number } | undefined {
   // While an output is not durable, each compaction would keep all purged records, and add another such output.
   if (ordered.some(({ awaitsFile }) => awaitsFile)) return undefined;
-  const blockedFrom = blockedLsns(ordered);
+  const blockedFrom = lowestSupersedingLsnsBefore(ordered);
   const hasLate = ordered.some(({ hasLateVersion }) => hasLateVersion);
   const isBlocked = (segment: Segment, index: number): boolean =>
-    atRest[index] && segment.mayHideVersions && (hasLate || blockedFrom[index] <= segment.lastLsn);
+    compactable[index] && segment.mayHideVersions && (hasLate || blockedFrom[index] <= segment.lastLsn);
   const blockersOf = (blocked: number): Segment[] =>
     ordered.filter(
-      (one, index) => one.hasLateVersion || (index < blocked && deadFromLsn(one) <= ordered[blocked].lastLsn),
+      (one, index) => one.hasLateVersion || (index < blocked && lowestSupersedingLsn(one) <= ordered[blocked].lastLsn),
     );
   const first = ordered.findIndex(isBlocked);
   if (first === -1) return undefined;
   const [segment] = blockersOf(first);
-  if (!atRest[ordered.indexOf(segment)]) return undefined;
+  if (!compactable[ordered.indexOf(segment)]) return undefined;
   const moved = blockersOf(ordered.findLastIndex(isBlocked)).reduce((sum, { liveBytes }) => sum + liveBytes, 0);
   const freed = ordered.filter(isBlocked).reduce((sum, { keptBytes, liveBytes }) => sum + keptBytes - liveBytes, 0);
   return { segment, share: moved / (moved + freed) };
 }
 
 /** The lowest LSN of a record that may have superseded a version in this segment. */
-function deadFromLsn(segment: Segment): number {
+function lowestSupersedingLsn(segment: Segment): number {
   return segment.deadBytes === 0 ? Number.POSITIVE_INFINITY : segment.cleanLsn + 1;
 }
 
 /** For each segment, the lowest LSN of a record that may have superseded a version in an older segment. */
-function blockedLsns(ordered: readonly Segment[]): number[] {
+function lowestSupersedingLsnsBefore(ordered: readonly Segment[]): number[] {
   let lowest = Number.POSITIVE_INFINITY;
   return ordered.map((segment) => {
     const before = lowest;
-    lowest = Math.min(lowest, deadFromLsn(segment));
+    lowest = Math.min(lowest, lowestSupersedingLsn(segment));
     return before;
   });
 }
@@ -92,16 +93,20 @@ function blockedLsns(ordered: readonly Segment[]): number[] {
 /**
  * Returns the first two adjacent segments that are compactable and smaller than `smallBytes`; empty if there are none.
  */
-function smallNeighbours(ordered: readonly Segment[], atRest: readonly boolean[], smallBytes: number): Segment[] {
-  const isSmall = (index: number): boolean => atRest[index] && ordered[index].tail < smallBytes;
+function findSmallAdjacentPair(
+  ordered: readonly Segment[],
+  compactable: readonly boolean[],
+  smallBytes: number,
+): Segment[] {
+  const isSmall = (index: number): boolean => compactable[index] && ordered[index].tail < smallBytes;
   for (let first = 0; first + 1 < ordered.length; first++) {
-    if (!isSmall(first) || !isSmall(first + 1) || !spanFits(ordered[first], ordered[first + 1])) continue;
+    if (!isSmall(first) || !isSmall(first + 1) || !lsnRangeFitsOneSegment(ordered[first], ordered[first + 1])) continue;
     return ordered.slice(first, first + 2);
   }
   return [];
 }
 
-function spanFits(first: Segment, last: Segment): boolean {
+function lsnRangeFitsOneSegment(first: Segment, last: Segment): boolean {
   return last.lastLsn - first.firstLsn < LSN_SPAN_MAX;
 }
 
@@ -114,7 +119,7 @@ export function mayDropPurged(ordered: readonly Segment[], group: readonly Segme
   const { lastLsn } = group[group.length - 1];
   return ordered.every((segment, index) => {
     if (group.includes(segment)) return true;
-    return !mayRevealOlderVersion(segment) && (index > first || deadFromLsn(segment) > lastLsn);
+    return !mayRevealOlderVersion(segment) && (index > first || lowestSupersedingLsn(segment) > lastLsn);
   });
 }
 
@@ -127,11 +132,11 @@ function mayRevealOlderVersion(segment: Segment): boolean {
 }
 
 /** Fraction of each segment that compaction would keep; 1 for segments that cannot be compacted now. */
-function sharesOf(ordered: readonly Segment[], atRest: readonly boolean[]): number[] {
+function keptFractionsOf(ordered: readonly Segment[], compactable: readonly boolean[]): number[] {
   const lates = ordered.filter(mayRevealOlderVersion).length;
-  const blockedFrom = blockedLsns(ordered);
+  const blockedFrom = lowestSupersedingLsnsBefore(ordered);
   return ordered.map((segment, index) => {
-    if (!atRest[index]) return 1;
+    if (!compactable[index]) return 1;
     // The condition of `mayDropPurged` for this segment alone.
     const lateElsewhere = lates - (mayRevealOlderVersion(segment) ? 1 : 0);
     const drops = lateElsewhere === 0 && blockedFrom[index] > segment.lastLsn;

@@ -1,25 +1,25 @@
 import { copyBytes } from '@memdb/protocol';
 import { copyHashed } from '../../model/content-hash.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordChecksum, recordLsnLow, recordSalt } from '../../model/record.js';
-import { Fate, type KeyDirectory } from '../index/key-directory.js';
+import { CompactionFate, type KeyDirectory } from '../index/key-directory.js';
 import { addCopiedRecord, beginCompactedSegment, COMPACTED_OVERHEAD_BYTES } from '../log/compacted-segment.js';
 import type { Segment } from '../log/segment.js';
 import { SEGMENT_HEADER_BYTES } from '../log/segment-header.js';
-import { damagedMemory, verifyRecord } from '../log/verify-record.js';
+import { damagedMemoryError, verifyRecord } from '../log/verify-record.js';
 import { CompactionPrefetcher } from './compaction-prefetcher.js';
 
 /**
  * Work units per slice. Skipping a record costs 1; copying one costs 3, plus 1 per KiB. A unit takes about 100 ns on
  * the reference machine. On a slower one, the clock ends the slice early.
  */
-export const SLICE_UNITS = 3000;
-const UNITS_PER_CLOCK_CHECK = 250;
-const UNITS_PER_RECORD = 3;
-const UNIT_BYTES = 1024;
+export const WORK_UNITS_PER_SLICE = 3000;
+const WORK_UNITS_PER_CLOCK_CHECK = 250;
+const WORK_UNITS_PER_RECORD = 3;
+const COPIED_BYTES_PER_WORK_UNIT = 1024;
 /** Bytes of dead records that compaction skips per work unit. Skipping is cheap: it reads only the liveness bitmap. */
 const SKIPPED_BYTES_PER_UNIT = 8192;
 /** Compaction copies a longer record in pieces of this size, so that it does not block the event loop. */
-const PIECE_BYTES: number = 256 * 1024;
+const COPY_CHUNK_BYTES: number = 256 * 1024;
 
 /**
  * One compaction: copies the records to keep from consecutive segments into an output segment, in slices. The index is
@@ -43,7 +43,7 @@ export class CompactionJob {
   #index = 0;
   #next: number = SEGMENT_HEADER_BYTES;
   /** Bytes already copied of the current record, if it is long enough to be copied in pieces. */
-  #piece = 0;
+  #copiedRecordBytes = 0;
 
   /** `memory` is the buffer for the output segment, and must have at least `outputBytesMax(group)` bytes. */
   constructor(
@@ -76,16 +76,19 @@ export class CompactionJob {
     const { group } = this;
     const keepsPurged = this.#keepsPurged();
     let units = 0;
-    let clockAt = UNITS_PER_CLOCK_CHECK;
+    let clockAt = WORK_UNITS_PER_CLOCK_CHECK;
     while (this.#index < group.length) {
       const segment = group[this.#index];
       while (this.#next < segment.tail) {
         if (units >= unitsMax) return false;
         if (units >= clockAt) {
           if (isOver()) return false;
-          clockAt = units + UNITS_PER_CLOCK_CHECK;
+          clockAt = units + WORK_UNITS_PER_CLOCK_CHECK;
         }
-        units += keepsPurged || this.#piece > 0 ? this.#examineNext(segment, keepsPurged) : this.#copyNextLive(segment);
+        units +=
+          keepsPurged || this.#copiedRecordBytes > 0
+            ? this.#copyOrSkipNextRecord(segment, keepsPurged)
+            : this.#copyNextLive(segment);
       }
       this.#index++;
       this.#next = SEGMENT_HEADER_BYTES;
@@ -95,16 +98,19 @@ export class CompactionJob {
   }
 
   /** Examines the next record and, if it must be kept, copies it or a piece of it. Returns the work units. */
-  #examineNext(segment: Segment, keepsPurged: boolean): number {
+  #copyOrSkipNextRecord(segment: Segment, keepsPurged: boolean): number {
     const offset = this.#next;
-    if (this.#piece === 0) verifyRecord(segment, offset);
-    const fate = segment.kindAt(offset) === RecordKind.batchHeader ? Fate.drop : this.#directory.fate(segment, offset);
-    if (fate === Fate.drop || (fate === Fate.carry && !keepsPurged)) {
+    if (this.#copiedRecordBytes === 0) verifyRecord(segment, offset);
+    const fate =
+      segment.kindAt(offset) === RecordKind.batchHeader
+        ? CompactionFate.drop
+        : this.#directory.compactionFateOf(segment, offset);
+    if (fate === CompactionFate.drop || (fate === CompactionFate.carry && !keepsPurged)) {
       this.#next += segment.sizeAt(offset);
-      this.#piece = 0;
+      this.#copiedRecordBytes = 0;
       return 1;
     }
-    return this.#copyPiece(segment, offset, fate);
+    return this.#copyRecordChunk(segment, offset, fate);
   }
 
   /** Jumps to the next live record and copies it, or a piece of it. Returns the work units. */
@@ -119,13 +125,13 @@ export class CompactionJob {
     const found = this.#prefetcher.confirmedOffset(segment, unit);
     if (found !== 0) {
       const bytes = segment.sizeAt(found);
-      if (bytes <= PIECE_BYTES) return units + this.#verifyAndCopy(segment, found, bytes);
+      if (bytes <= COPY_CHUNK_BYTES) return units + this.#verifyAndCopy(segment, found, bytes);
     }
-    const offset = this.#directory.liveAt(segment, unit);
-    if (offset === 0) throw damagedMemory(segment, unit);
+    const offset = this.#directory.liveRecordOffsetIn(segment, unit);
+    if (offset === 0) throw damagedMemoryError(segment, unit);
     verifyRecord(segment, offset);
     this.#next = offset;
-    return units + this.#copyPiece(segment, offset, Fate.move);
+    return units + this.#copyRecordChunk(segment, offset, CompactionFate.move);
   }
 
   /** Verifies and copies, in one pass, a record that the index has just found. Hot path. */
@@ -133,7 +139,7 @@ export class CompactionJob {
     const { output } = this;
     const { view } = segment;
     const to = output.tail;
-    if (bytes < RECORD_HEADER_BYTES || bytes > output.capacity - to) throw damagedMemory(segment, offset);
+    if (bytes < RECORD_HEADER_BYTES || bytes > output.capacity - to) throw damagedMemoryError(segment, offset);
     const lsnLow = recordLsnLow(view, offset);
     output.view.setInt32(to, lsnLow, true);
     for (let at = 8; at < RECORD_HEADER_BYTES; at += 4) {
@@ -142,26 +148,34 @@ export class CompactionJob {
     const body = bytes - RECORD_HEADER_BYTES;
     const content = copyHashed(output.view, to + 8, view, offset + RECORD_HEADER_BYTES, body);
     const checksum = (content + recordSalt(segment.generation, offset, lsnLow)) >>> 0;
-    if (checksum !== recordChecksum(view, offset)) throw damagedMemory(segment, offset);
+    if (checksum !== recordChecksum(view, offset)) throw damagedMemoryError(segment, offset);
     output.view.setInt32(to + 4, (content + recordSalt(output.generation, to, lsnLow)) | 0, true);
     output.tail += bytes;
     output.lastLsn = segment.lsnOf(lsnLow);
     this.#directory.relocateFound(segment, offset, output, to, bytes);
     this.#next = offset + bytes;
-    return UNITS_PER_RECORD + bytes / UNIT_BYTES;
+    return WORK_UNITS_PER_RECORD + bytes / COPIED_BYTES_PER_WORK_UNIT;
   }
 
-  #copyPiece(segment: Segment, offset: number, fate: number): number {
+  #copyRecordChunk(segment: Segment, offset: number, fate: number): number {
     const { output } = this;
     const size = segment.sizeAt(offset);
     // The output was sized from record lengths. If it overflows, a length had a flipped bit when it was subtracted.
-    if (size > output.capacity - output.tail) throw damagedMemory(segment, offset);
-    const bytes = Math.min(PIECE_BYTES, size - this.#piece);
-    const from = offset + this.#piece;
-    copyBytes(output.bytes, output.view, output.tail + this.#piece, segment.bytes, segment.view, from, bytes);
-    this.#piece += bytes;
-    if (this.#piece === size) this.#finishRecord(segment, offset, size, fate);
-    return UNITS_PER_RECORD + bytes / UNIT_BYTES;
+    if (size > output.capacity - output.tail) throw damagedMemoryError(segment, offset);
+    const bytes = Math.min(COPY_CHUNK_BYTES, size - this.#copiedRecordBytes);
+    const from = offset + this.#copiedRecordBytes;
+    copyBytes(
+      output.bytes,
+      output.view,
+      output.tail + this.#copiedRecordBytes,
+      segment.bytes,
+      segment.view,
+      from,
+      bytes,
+    );
+    this.#copiedRecordBytes += bytes;
+    if (this.#copiedRecordBytes === size) this.#finishRecord(segment, offset, size, fate);
+    return WORK_UNITS_PER_RECORD + bytes / COPIED_BYTES_PER_WORK_UNIT;
   }
 
   /** Completes the copy of a record: adjusts its checksum, and points the index to the copy if the record is live. */
@@ -169,10 +183,10 @@ export class CompactionJob {
     const { output } = this;
     const to = output.tail;
     addCopiedRecord(output, segment, offset, size);
-    if (fate === Fate.move) this.#directory.relocate(segment, offset, output, to);
-    else this.#directory.noteHiding(output, to);
+    if (fate === CompactionFate.move) this.#directory.relocate(segment, offset, output, to);
+    else this.#directory.countUnindexedTombstone(output, to);
     this.#next += size;
-    this.#piece = 0;
+    this.#copiedRecordBytes = 0;
   }
 }
 

@@ -5,7 +5,7 @@ import { LIVE_UNIT_BYTES, type Segment } from '../log/segment.js';
 import { headerIsPlausible } from '../log/verify-record.js';
 
 /** Number of records prefetched at once: a few times the number of cache misses that a CPU can have outstanding. */
-const AHEAD_MAX = 32;
+const PREFETCH_RECORDS_MAX = 32;
 const CACHE_LINE_BYTES = 64;
 
 /**
@@ -18,13 +18,13 @@ export class CompactionPrefetcher {
   /**
    * For each prefetched record, the offset of the 16-byte block in which it begins, according to the liveness bitmap.
    */
-  readonly #units: Int32Array = new Int32Array(AHEAD_MAX);
-  readonly #offsets: Int32Array = new Int32Array(AHEAD_MAX);
-  readonly #hashes: Float64Array = new Float64Array(AHEAD_MAX);
+  readonly #units: Int32Array = new Int32Array(PREFETCH_RECORDS_MAX);
+  readonly #offsets: Int32Array = new Int32Array(PREFETCH_RECORDS_MAX);
+  readonly #hashes: Float64Array = new Float64Array(PREFETCH_RECORDS_MAX);
   #count = 0;
   #at = 0;
   /** XOR of all prefetched words. Never used: it only keeps the compiler from optimizing the prefetching reads away. */
-  #warmed = 0;
+  #prefetchSink = 0;
 
   constructor(directory: KeyDirectory) {
     this.#directory = directory;
@@ -40,7 +40,7 @@ export class CompactionPrefetcher {
     let count = 0;
     let end = from;
     let sum = 0;
-    while (count < AHEAD_MAX) {
+    while (count < PREFETCH_RECORDS_MAX) {
       const unit = segment.nextLive(end);
       if (unit >= tail) {
         end = tail;
@@ -52,11 +52,11 @@ export class CompactionPrefetcher {
       sum ^= view.getInt32(Math.min(unit + CACHE_LINE_BYTES, tail - 4), true);
       sum ^= view.getInt32(Math.min(unit + 2 * CACHE_LINE_BYTES, tail - 4), true);
     }
-    this.#warmed ^= sum;
+    this.#prefetchSink ^= sum;
     this.#count = count;
     this.#at = 0;
     this.#hashKeys(segment);
-    this.#directory.index.warmSlots(this.#hashes, count);
+    this.#directory.index.prefetchSlots(this.#hashes, count);
     return end;
   }
 

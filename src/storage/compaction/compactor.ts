@@ -10,7 +10,7 @@ import type { Segment } from '../log/segment.js';
 import { compactedGeneration } from '../log/segment-header.js';
 import type { SegmentSizes } from '../log/segment-sizes.js';
 import { BUSY_LIVE_SHARE_MAX, chooseSegments, IDLE_LIVE_SHARE_MAX, mayDropPurged } from './choose-segments.js';
-import { CompactionJob, outputBytesMax, SLICE_UNITS } from './compaction-job.js';
+import { CompactionJob, outputBytesMax, WORK_UNITS_PER_SLICE } from './compaction-job.js';
 import { SegmentCompression } from './segment-compression.js';
 
 /** Longest time for which compaction holds the event loop at once (one slice). */
@@ -19,19 +19,19 @@ const SLICE_PAUSE_MS = 1;
 /**
  * Maximum number of compacted segments waiting to be written to disk. On a full disk, compaction stops at this limit.
  */
-const WRITING_MAX = 4;
+const PENDING_SEGMENT_WRITES_MAX = 4;
 /** How often an idle compactor looks for work. */
 const POLL_MS = 250;
 /**
  * Compaction work units (about 100 ns each) done per appended record. Sized for segments that are 40 % live, where
  * each append requires skipping 1 record and copying 0.7.
  */
-const UNITS_PER_APPENDED = 6;
+const WORK_UNITS_PER_APPENDED_RECORD = 6;
 /**
  * Maximum compaction work units per event-loop turn, about 0.6 ms. The appends that trigger this much work take
  * several times as long.
  */
-const WORK_PER_TURN_MAX: number = 2 * SLICE_UNITS;
+const WORK_PER_TURN_MAX: number = 2 * WORK_UNITS_PER_SLICE;
 /**
  * If the appends of one event-loop turn call for fewer compaction work units than this, the work is left to the timer.
  */
@@ -40,9 +40,9 @@ const WORK_PER_TURN_MIN = 256;
  * Bytes that compaction may copy per byte appended. That suffices: when the log is 67 % live, the emptiest segments
  * are 40 % live, so copying 0.7 bytes frees 1.
  */
-const COPIED_PER_APPENDED = 0.85;
+const BYTES_COPIED_PER_BYTE_APPENDED = 0.85;
 /** Cap on compaction's unused budget of bytes to copy, in segments. */
-const BUDGET_SEGMENTS_MAX = 4;
+const COPY_BUDGET_SEGMENTS_MAX = 4;
 /** While more than this fraction of the log is live data, appends do not trigger compaction. */
 const LIVE_SHARE_GOAL = 0.61;
 /** Rate at which compaction copies records while nothing is appended. */
@@ -61,7 +61,7 @@ const MEMORY_PRESSURE_SHARE = 0.85;
  */
 const SMALL_SEGMENT_DIVISOR = 4;
 /** Once this fraction of the segment table's slots is in use, compaction merges small segments more eagerly. */
-const SLOTS_PLENTY_SHARE = 0.25;
+const EAGER_MERGE_SLOT_FRACTION = 0.25;
 const MS_PER_SECOND = 1000;
 
 export interface CompactorOptions {
@@ -119,8 +119,8 @@ export class Compactor {
     this.#groups = telemetry.counter('compaction_groups_total', 'Groups of segments that were compacted.');
     this.#sliceSeconds = telemetry.histogram('compaction_slice_seconds', 'Time that one slice held the event loop.');
     log.onSealed = (segment) => {
-      const max = BUDGET_SEGMENTS_MAX * options.sizes.bytes;
-      this.#budgetBytes = Math.min(this.#budgetBytes + segment.tail * COPIED_PER_APPENDED, max);
+      const max = COPY_BUDGET_SEGMENTS_MAX * options.sizes.bytes;
+      this.#budgetBytes = Math.min(this.#budgetBytes + segment.tail * BYTES_COPIED_PER_BYTE_APPENDED, max);
       this.#sealed = true;
     };
     const { files, directory } = options;
@@ -145,11 +145,11 @@ export class Compactor {
    * Compacts in proportion to the `records` appended in this turn. A timer fires at most once a turn; turns are long
    * under load, so with timers alone the log would outgrow its bound.
    */
-  keepUp(records: number): void {
-    if (this.#sealed && this.#isIdle && this.#begin()) this.#schedule(SLICE_PAUSE_MS);
+  compactAfterAppends(records: number): void {
+    if (this.#sealed && this.#isIdle && this.#startCompaction()) this.#schedule(SLICE_PAUSE_MS);
     if (this.#job === undefined) return;
-    const units = Math.min(records * UNITS_PER_APPENDED, WORK_PER_TURN_MAX);
-    if (units >= WORK_PER_TURN_MIN) this.#slice(this.#job, units);
+    const units = Math.min(records * WORK_UNITS_PER_APPENDED_RECORD, WORK_PER_TURN_MAX);
+    if (units >= WORK_PER_TURN_MIN) this.#runSlice(this.#job, units);
   }
 
   /** Lets the current compaction finish but starts no other. Match each call with `resume`. */
@@ -163,7 +163,7 @@ export class Compactor {
   }
 
   /** Aborts the running compaction and discards its output. The caller must rebuild the index, which points into it. */
-  abandon(): void {
+  abortCompaction(): void {
     if (this.#job === undefined) return;
     this.#releaseOutput(this.#job);
     for (const segment of this.#job.group) segment.isCompacting = false;
@@ -184,22 +184,22 @@ export class Compactor {
   #schedule(afterMs: number): void {
     const { timers } = this.#options;
     if (this.#timer !== undefined) timers.stop(this.#timer);
-    this.#timer = timers.start(afterMs, this.#wake);
+    this.#timer = timers.start(afterMs, this.#onTimer);
   }
 
-  readonly #wake = (): void => {
+  readonly #onTimer = (): void => {
     this.#timer = undefined;
-    if (this.#job !== undefined) this.#slice(this.#job, SLICE_UNITS);
-    else if (this.#isIdle) this.#schedule(this.#begin() ? SLICE_PAUSE_MS : POLL_MS);
+    if (this.#job !== undefined) this.#runSlice(this.#job, WORK_UNITS_PER_SLICE);
+    else if (this.#isIdle) this.#schedule(this.#startCompaction() ? SLICE_PAUSE_MS : POLL_MS);
   };
 
   /** Starts a compaction. False when no segment is worth compacting now. */
-  #begin(): boolean {
+  #startCompaction(): boolean {
     if (this.#pauses > 0) return false;
     const { directory, log, pool, sizes, clock } = this.#options;
     log.rollIfDamaged();
     this.#sealed = false;
-    if (!directory.segments.hasFreeSlot || this.#writing === WRITING_MAX) return false;
+    if (!directory.segments.hasFreeSlot || this.#writing === PENDING_SEGMENT_WRITES_MAX) return false;
     const { ordered } = directory.segments;
     const nowMs = clock.monotonicMs();
     const pressed = this.#isUnderMemoryPressure();
@@ -212,7 +212,9 @@ export class Compactor {
     const shareMax = paced ? BUSY_LIVE_SHARE_MAX : IDLE_LIVE_SHARE_MAX;
     const damaged = ordered.find((segment, index) => segment.fileIsDamaged && atRest[index]);
     const group =
-      damaged === undefined ? chooseSegments(ordered, atRest, shareMax, sizes.bytes, this.#smallBytes()) : [damaged];
+      damaged === undefined
+        ? chooseSegments(ordered, atRest, shareMax, sizes.bytes, this.#mergeThresholdBytes())
+        : [damaged];
     if (group.length === 0) return false;
     const keepsPurged = (): boolean =>
       group.some((segment) => segment.mayHideVersions) && !mayDropPurged(directory.segments.ordered, group);
@@ -222,7 +224,7 @@ export class Compactor {
       group,
       this.#nextCompactedId++,
       generation,
-      this.#memoryFor(group),
+      this.#allocateOutput(group),
       keepsPurged,
     );
     job.output.cleanLsn = log.lastLsn;
@@ -234,17 +236,17 @@ export class Compactor {
     return true;
   }
 
-  #slice(job: CompactionJob, units: number): void {
+  #runSlice(job: CompactionJob, units: number): void {
     const { clock } = this.#options;
     const startedMs = clock.monotonicMs();
     const done = job.step(units, () => clock.monotonicMs() - startedMs >= SLICE_MS);
-    if (done) this.#finish(job);
+    if (done) this.#finishCompaction(job);
     this.#sliceSeconds.observe((clock.monotonicMs() - startedMs) / MS_PER_SECOND);
     // A timer that is already running fires early enough.
     if (!done && this.#timer === undefined) this.#schedule(SLICE_PAUSE_MS);
   }
 
-  #finish(job: CompactionJob): void {
+  #finishCompaction(job: CompactionJob): void {
     const { log, files, onFreed } = this.#options;
     const { group, output } = job;
     const usedBytes = group.reduce((sum, segment) => sum + segment.tail, 0);
@@ -253,7 +255,7 @@ export class Compactor {
     if (job.isEmpty) {
       this.#releaseOutput(job);
       log.replace(group, undefined);
-      files?.drop(group);
+      files?.dropSegmentFiles(group);
       this.#freed.value += usedBytes;
     } else {
       sealCompactedSegment(output);
@@ -277,7 +279,7 @@ export class Compactor {
    * Allocates the output segment for compacting `group`: from the pool, or exactly sized if a pooled buffer would be
    * too empty.
    */
-  #memoryFor(group: readonly Segment[]): Uint8Array {
+  #allocateOutput(group: readonly Segment[]): Uint8Array {
     const { pool, sizes } = this.#options;
     const bytesMax = outputBytesMax(group);
     const { bytes } = sizes;
@@ -294,10 +296,12 @@ export class Compactor {
    * The size below which adjacent segments are merged. It is raised when the segment table gets short of slots: old
    * segments are smaller than new ones, but merging them frees nothing except slots.
    */
-  #smallBytes(): number {
+  #mergeThresholdBytes(): number {
     const { directory, sizes } = this.#options;
     const { ordered, slotsMax } = directory.segments;
-    return (ordered.length < slotsMax * SLOTS_PLENTY_SHARE ? sizes.bytesMin : sizes.bytes) / SMALL_SEGMENT_DIVISOR;
+    return (
+      (ordered.length < slotsMax * EAGER_MERGE_SLOT_FRACTION ? sizes.bytesMin : sizes.bytes) / SMALL_SEGMENT_DIVISOR
+    );
   }
 
   #liveShare(): number {

@@ -43,7 +43,7 @@ export class SegmentCompression {
       'log_compression_saved_bytes_total',
       'Bytes that compressed files are smaller.',
     );
-    this.#timer = options.timers.start(POLL_MS, this.#next);
+    this.#timer = options.timers.start(POLL_MS, this.#compressNextSegment);
   }
 
   stop(): void {
@@ -51,9 +51,9 @@ export class SegmentCompression {
     this.#options.timers.stop(this.#timer);
   }
 
-  readonly #next = (): void => {
+  readonly #compressNextSegment = (): void => {
     const { files, isBusy } = this.#options;
-    const segment = isBusy() ? undefined : this.#candidate();
+    const segment = isBusy() ? undefined : this.#findSegmentToCompress();
     if (segment === undefined) {
       this.#schedule(POLL_MS);
       return;
@@ -70,7 +70,7 @@ export class SegmentCompression {
     });
   };
 
-  #candidate(): Segment | undefined {
+  #findSegmentToCompress(): Segment | undefined {
     const { segments, log } = this.#options;
     const { readLsn } = log;
     return segments.ordered.find((segment) => {
@@ -81,6 +81,6 @@ export class SegmentCompression {
   }
 
   #schedule(afterMs: number): void {
-    if (!this.#stopped) this.#timer = this.#options.timers.start(afterMs, this.#next);
+    if (!this.#stopped) this.#timer = this.#options.timers.start(afterMs, this.#compressNextSegment);
   }
 }

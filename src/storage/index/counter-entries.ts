@@ -25,13 +25,13 @@ import {
   recordNode,
 } from '../../model/record.js';
 import { sameBytes } from '../../model/same-bytes.js';
-import { serialBodyAt } from '../../model/serial-record.js';
+import { serialStateOffset } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { AppendVersion } from './append-version.js';
 import type { KeyDirectory } from './key-directory.js';
 
-const PREFIX = 'counters/';
+const GENERATION_META_PREFIX = 'counters/';
 /**
  * How many times between restarts a node may start a new generation (a fresh set) of its counter entries. Generations
  * are numbered `starts * GENERATIONS_PER_RESTART_MAX + opened`.
@@ -64,15 +64,15 @@ export class CounterEntries {
   /** Scratch buffer for the key and value of the next counter entry to append. */
   #record: Uint8Array = new Uint8Array(256);
   #recordView: DataView = viewOf(this.#record);
-  /** Buffer with the name of the counter that the running `collect` call looks for. */
+  /** Buffer with the name of the counter that the running `collectEntries` call looks for. */
   #name: DataView = this.#recordView;
   #nameStart = 0;
   #nameLength = 0;
   #into: CounterEntryList | undefined;
-  /** Highest LSN among the records that the last `collect` call found. */
+  /** Highest LSN among the records that the last `collectEntries` call found. */
   lastLsn = 0;
   /**
-   * Whether the last `collect` call found an accepted value in the counter's Paxos register. If so, `registerHigh` and
+   * Whether the last `collectEntries` call found an accepted value in the counter's Paxos register. If so, `registerHigh` and
    * `registerLow` hold it.
    */
   hasRegister = false;
@@ -88,13 +88,13 @@ export class CounterEntries {
    * Loads each partition's current generation from the log. Call once the node has its cluster member number, `self`,
    * and the partition count is known. `starts` is the node's restart count.
    */
-  begin(self: number, starts: number): void {
+  loadGenerations(self: number, starts: number): void {
     this.#self = self;
     this.#starts = starts;
     this.#generations = new Float64Array(this.#directory.index.partitions);
     for (const name of this.#directory.metas.names) {
-      if (!name.startsWith(PREFIX)) continue;
-      const partition = Number(name.slice(PREFIX.length));
+      if (!name.startsWith(GENERATION_META_PREFIX)) continue;
+      const partition = Number(name.slice(GENERATION_META_PREFIX.length));
       const value = this.#directory.metas.value(name);
       if (value?.length !== 8) throw new Error(`generation of ${value?.length} bytes in ${name} is not understood`);
       this.#generations[partition] = readCounter(viewOf(value), 0);
@@ -112,7 +112,7 @@ export class CounterEntries {
   }
 
   /** Opens a new generation: this node starts new entries in the partition and stops adding to its old ones. */
-  open(partition: number): void {
+  startNewGeneration(partition: number): void {
     // A node outside a cluster has no entries.
     if (this.#self === 0) return;
     if (++this.#opened >= GENERATIONS_PER_RESTART_MAX)
@@ -122,14 +122,14 @@ export class CounterEntries {
     this.#generations[partition] = generation;
     const value = new Uint8Array(8);
     writeCounter(viewOf(value), 0, generation);
-    this.#appender.putMeta(`${PREFIX}${partition}`, value);
+    this.#appender.putMeta(`${GENERATION_META_PREFIX}${partition}`, value);
   }
 
   /**
    * Adds every entry of the counter `view[nameStart, +nameLength)` to the list, durable or not, and reads its register.
    * The log must be durable up to `lastLsn` before the result is sent.
    */
-  collect(hash: number, view: DataView, nameStart: number, nameLength: number, into: CounterEntryList): void {
+  collectEntries(hash: number, view: DataView, nameStart: number, nameLength: number, into: CounterEntryList): void {
     this.#name = view;
     this.#nameStart = nameStart;
     this.#nameLength = nameLength;
@@ -138,10 +138,10 @@ export class CounterEntries {
     this.hasRegister = false;
     this.registerHigh = 0;
     this.registerLow = 0;
-    this.#directory.index.eachOfHash(hash, this.#visit);
+    this.#directory.index.eachOfHash(hash, this.#collectRecord);
   }
 
-  readonly #visit = (location: number): void => {
+  readonly #collectRecord = (location: number): void => {
     const { segments } = this.#directory;
     const segment = segments.segmentAt(location);
     const offset = segments.offsetAt(location);
@@ -155,7 +155,7 @@ export class CounterEntries {
     if (keyLength !== this.#nameLength + (isRegister ? 0 : ENTRY_ID_BYTES)) return;
     if (!sameBytes(view, keyStart, this.#name, this.#nameStart, this.#nameLength)) return;
     if (isRegister) {
-      this.#noteRegister(segment, offset);
+      this.#readRegisterValue(segment, offset);
       return;
     }
     const sums = keyStart + keyLength;
@@ -174,9 +174,9 @@ export class CounterEntries {
   /**
    * Reads the value of a counter's Paxos register into `registerHigh` and `registerLow`, if it has an accepted value.
    */
-  #noteRegister(segment: Segment, offset: number): void {
+  #readRegisterValue(segment: Segment, offset: number): void {
     const { view } = segment;
-    const body = serialBodyAt(view, offset);
+    const body = serialStateOffset(view, offset);
     if (recordCounter(view, offset) === 0 || serialContent(view, body) !== SerialContent.value) return;
     const value = body + serialValueOffset(view, body);
     this.hasRegister = true;
@@ -186,7 +186,7 @@ export class CounterEntries {
   }
 
   /** Size of an entry's record, to pass to `Store.admission`. */
-  bytesOf(nameLength: number): number {
+  entryRecordBytes(nameLength: number): number {
     return recordBytes(nameLength + ENTRY_ID_BYTES, ENTRY_VALUE_BYTES);
   }
 
@@ -203,7 +203,7 @@ export class CounterEntries {
     index: number,
   ): number {
     const keyLength = nameLength + ENTRY_ID_BYTES;
-    this.#encode(bytes, nameStart, nameLength, list, index);
+    this.#encodeEntry(bytes, nameStart, nameLength, list, index);
     const record = this.#record;
     return this.#appender.append(
       RecordKind.counterEntry,
@@ -233,7 +233,7 @@ export class CounterEntries {
     index: number,
   ): boolean {
     const keyLength = nameLength + ENTRY_ID_BYTES;
-    this.#encode(bytes, nameStart, nameLength, list, index);
+    this.#encodeEntry(bytes, nameStart, nameLength, list, index);
     return this.mergeRecord(hash, this.#record, this.#recordView, 0, keyLength, list.counter(index), list.node(index));
   }
 
@@ -270,7 +270,7 @@ export class CounterEntries {
   }
 
   /** Writes the entry's record key and value into `#record`. */
-  #encode(bytes: Uint8Array, nameStart: number, nameLength: number, list: CounterEntryList, index: number): void {
+  #encodeEntry(bytes: Uint8Array, nameStart: number, nameLength: number, list: CounterEntryList, index: number): void {
     const keyLength = nameLength + ENTRY_ID_BYTES;
     if (keyLength + ENTRY_VALUE_BYTES > this.#record.length) {
       this.#record = new Uint8Array(2 * (keyLength + ENTRY_VALUE_BYTES));
@@ -332,7 +332,7 @@ export class CounterEntries {
       isNewer = counter > heldCounter;
       const ownSums = offset + RECORD_HEADER_BYTES + recordKeyLength(own, offset);
       const order = Math.sign(counter - heldCounter);
-      if (!haveGrown(view, sums, own, ownSums, order)) {
+      if (!sumsMatchOrder(view, sums, own, ownSums, order)) {
         verifyRecord(segment, offset);
         throw new Error(
           `counter entry of node ${node}: the sums at ${counter} and ${heldCounter} do not follow each other`,
@@ -346,7 +346,7 @@ export class CounterEntries {
       entryGeneration(view, sums - ENTRY_ID_BYTES) === this.#generations[partition]
     ) {
       // This node once sent this state, and its log has lost it. It must not continue from a smaller sum.
-      this.open(partition);
+      this.startNewGeneration(partition);
     }
     return isNewer;
   }
@@ -356,7 +356,7 @@ export class CounterEntries {
  * Whether a counter entry's added and subtracted sums, at `at`, are both at least (`order` 1), at most (-1), or equal
  * to (0) those of the entry at `otherAt`.
  */
-function haveGrown(view: DataView, at: number, other: DataView, otherAt: number, order: number): boolean {
+function sumsMatchOrder(view: DataView, at: number, other: DataView, otherAt: number, order: number): boolean {
   const added = compareSum(view, at, other, otherAt);
   const subtracted = compareSum(view, at + 8, other, otherAt + 8);
   return order === 0 ? added === 0 && subtracted === 0 : added * order >= 0 && subtracted * order >= 0;

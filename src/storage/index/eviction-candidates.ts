@@ -35,7 +35,7 @@ export class EvictionCandidates {
   }
 
   /** Average memory per stored record, including its share of the index; at least 1. */
-  get versionBytes(): number {
+  get averageRecordBytes(): number {
     const { keys, tombstones, entries, registers } = this.#directory;
     const versions = keys + tombstones + entries + registers;
     return versions === 0 ? 1 : Math.max(1, this.heldBytes / versions);
@@ -54,7 +54,7 @@ export class EvictionCandidates {
     const { index, segments } = this.#directory;
     const end = this.slot + slots;
     while (this.slot < end) {
-      const location = index.unusedFrom(partition, this.slot, end - this.slot);
+      const location = index.sweepToUnusedKey(partition, this.slot, end - this.slot);
       this.slot = index.handSlot;
       if (location === 0) return false;
       const segment = segments.segmentAt(location);
@@ -71,7 +71,7 @@ export class EvictionCandidates {
         continue;
       }
       this.segment = segment;
-      this.hash = index.handHash(partition);
+      this.hash = index.evictionCandidateHash(partition);
       this.offset = offset;
       return true;
     }

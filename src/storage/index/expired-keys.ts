@@ -1,4 +1,4 @@
-import { EXPIRED_LONG_BYTES } from '../../model/limits.js';
+import { EXPIRED_EARLY_DELETE_BYTES } from '../../model/limits.js';
 import { absentFromMs } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { IndexWalk } from './index-walk.js';
@@ -39,7 +39,7 @@ export class ExpiredKeys {
     });
   }
 
-  /** Estimates the total size of expired records; with `onlyLong`, of those larger than `EXPIRED_LONG_BYTES`. */
+  /** Estimates the total size of expired records; with `onlyLong`, of those larger than `EXPIRED_EARLY_DELETE_BYTES`. */
   bytes(onlyLong: boolean): number {
     const { keys, tombstones } = this.#directory;
     const sampled = this.#longBytes + (onlyLong ? 0 : this.#shortBytes);
@@ -50,7 +50,7 @@ export class ExpiredKeys {
    * Scans about `slots` slots, and returns the expired records that are `wanted`; `nowMs` is the wall clock. 100 ns
    * for each key that is not in the cache.
    */
-  step(slots: number, nowMs: number, wanted: (segment: Segment, offset: number) => boolean): ExpiredRecord[] {
+  scanForExpired(slots: number, nowMs: number, wanted: (segment: Segment, offset: number) => boolean): ExpiredRecord[] {
     const { segments } = this.#directory;
     const found: ExpiredRecord[] = [];
     this.#nowMs = nowMs;
@@ -65,7 +65,7 @@ export class ExpiredKeys {
       if (goneMs <= 0 || goneMs > nowMs) return;
       this.#counted++;
       const bytes = segment.sizeAt(offset);
-      if (bytes > EXPIRED_LONG_BYTES) this.#longBytes += bytes;
+      if (bytes > EXPIRED_EARLY_DELETE_BYTES) this.#longBytes += bytes;
       else this.#shortBytes += bytes;
       if (wanted(segment, offset)) found.push({ segment, offset });
     });

@@ -2,7 +2,7 @@ import { APPLIED_OPERATION_BYTES, SerialContent } from '@memdb/protocol';
 import { SerialHead } from '@memdb/protocol/internal';
 import {
   expiryBytes,
-  isConsensus,
+  isPaxosRecordKind,
   kindOf,
   lengthOf,
   RECORD_HEADER_BYTES,
@@ -13,7 +13,7 @@ import {
   recordLsnLow,
   recordNode,
 } from '../../model/record.js';
-import { readHead } from '../../model/serial-record.js';
+import { readSerialHead } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { Watermarks } from './watermarks.js';
@@ -59,7 +59,7 @@ export class FoundRecord {
   /**
    * Records that the lookup found nothing. The key then counts as deleted at its partition's purge watermark. Hot path.
    */
-  miss(watermarks: Watermarks, partition: number): false {
+  setNotFound(watermarks: Watermarks, partition: number): false {
     this.serial = false;
     this.counter = watermarks.counters[partition];
     this.node = watermarks.nodes[partition];
@@ -86,7 +86,7 @@ export class FoundRecord {
     this.counter = recordCounter(view, offset);
     this.node = recordNode(view, offset);
     this.lsn = segment.lsnOf(recordLsnLow(view, offset));
-    if (isConsensus(this.kind)) this.#readSerial(view, offset);
+    if (isPaxosRecordKind(this.kind)) this.#readSerial(view, offset);
   }
 
   /**
@@ -96,7 +96,7 @@ export class FoundRecord {
     const { head } = this;
     this.serial = true;
     const end = this.valueStart + this.valueLength;
-    this.operationsStart = readHead(head, view, offset);
+    this.operationsStart = readSerialHead(head, view, offset);
     this.kind = head.content === SerialContent.value ? RecordKind.value : RecordKind.tombstone;
     this.valueStart = Math.min(end, this.operationsStart + head.operations * APPLIED_OPERATION_BYTES);
     this.valueLength = end - this.valueStart;

@@ -1,6 +1,6 @@
 import { SCAN_MIX as MIX, partitionOfHash } from '@memdb/protocol';
 import {
-  isData,
+  isReplicatedKind,
   kindOf,
   namespaceOf,
   RECORD_HEADER_BYTES,
@@ -13,17 +13,17 @@ import type { SegmentTable } from '../log/segment-table.js';
 /** Slots of a new table, before jitter. 256 tables × 32 slots × 8 bytes = 64 KiB for an empty store. */
 const INITIAL_SLOTS = 32;
 const LOAD_MAX = 0.8;
-const GROWTH = 1.25;
-const GOLDEN = 0.618033988749895;
+const TABLE_GROWTH_FACTOR = 1.25;
+const GOLDEN_RATIO_FRACTION = 0.618033988749895;
 const SLOT_SCALE: number = 2 ** -32;
 const SLOT_BYTES = 8;
 const CACHE_LINE_BYTES = 64;
 /** A key comparison reads the header and a short key, which usually span two cache lines. */
 const HEADER_AND_KEY_BYTES: number = RECORD_HEADER_BYTES + 12;
-/** Most keys that `warm` prefetches in one call; more than any caller passes. */
-const WARMED_TOGETHER_MAX = 256;
+/** Most keys that `prefetchKeys` prefetches in one call; more than any caller passes. */
+const PREFETCH_KEYS_MAX = 256;
 /** Multiplicative inverse of the hash-mixing constant `MIX` modulo 2^32. Recovers a key's hash from its mixed hash. */
-const UNMIX = 0x0e8b2f51;
+const MIX_INVERSE = 0x0e8b2f51;
 /** Scan position that marks the end of a partition: 2^32, one more than the largest hash. */
 export const PARTITION_END = 4294967296;
 
@@ -31,7 +31,7 @@ export const PARTITION_END = 4294967296;
  * For how many eviction sweeps a key is spared after a write or a read. `never` marks a key that cannot be evicted,
  * such as a tombstone, until it is written again.
  */
-const USE = { written: 1, read: 2, never: 255 } as const;
+const SWEEPS_SPARED = { written: 1, read: 2, never: 255 } as const;
 
 /** Callback of an index scan. Receives a key's mixed (scrambled) hash and the log location of its record. */
 export type VisitKey = (mixed: number, location: number) => void;
@@ -62,10 +62,10 @@ export class KeyIndex {
   #uses: Uint8Array[] | undefined;
   #handSlot = 0;
   /** Scratch space for prefetching: the partition of each key in the batch. */
-  readonly #warmPartitions: Uint16Array = new Uint16Array(WARMED_TOGETHER_MAX);
-  readonly #warmSlots: Int32Array = new Int32Array(WARMED_TOGETHER_MAX);
+  readonly #warmPartitions: Uint16Array = new Uint16Array(PREFETCH_KEYS_MAX);
+  readonly #prefetchSlots: Int32Array = new Int32Array(PREFETCH_KEYS_MAX);
   /** XOR of all prefetched words. Never used: it only keeps the compiler from optimizing the prefetching reads away. */
-  #warmed = 0;
+  #prefetchSink = 0;
   /** Bytes of all tables. */
   bytes = 0;
   /** After a `find` that missed: the location of a record with the same hash and another key, or 0. */
@@ -86,7 +86,7 @@ export class KeyIndex {
   }
 
   /**
-   * Starts tracking key use for `unusedFrom`, at one byte a slot. The clock algorithm (Corbató 1968) approximates LRU:
+   * Starts tracking key use for `sweepToUnusedKey`, at one byte a slot. The clock algorithm (Corbató 1968) approximates LRU:
    * a hand sweeps over the slots, and spares a used key for a few passes.
    */
   trackUse(): void {
@@ -96,13 +96,13 @@ export class KeyIndex {
 
   /** Marks the key of the last `find` as read, for eviction. Hot path: about 1 ns, and nothing unless uses are tracked. */
   noteRead(): void {
-    if (this.#uses !== undefined) this.#uses[this.#foundPartition][this.#foundSlot >>> 1] = USE.read;
+    if (this.#uses !== undefined) this.#uses[this.#foundPartition][this.#foundSlot >>> 1] = SWEEPS_SPARED.read;
   }
 
   /** Marks the key of the last `find` as written, for eviction. `alive` is false for a deletion. Hot path. */
   noteWritten(alive: boolean): void {
     if (this.#uses === undefined) return;
-    this.#uses[this.#foundPartition][this.#foundSlot >>> 1] = alive ? USE.written : USE.never;
+    this.#uses[this.#foundPartition][this.#foundSlot >>> 1] = alive ? SWEEPS_SPARED.written : SWEEPS_SPARED.never;
   }
 
   /** Sizes the tables of an empty index for `keys`. Growing step by step would move each key five times. */
@@ -122,7 +122,7 @@ export class KeyIndex {
     const slots = Math.max(INITIAL_SLOTS, this.#reserved / partitions / LOAD_MAX);
     for (let partition = 0; partition < partitions; partition++) {
       // Spread evenly over one growth step, on a logarithmic scale.
-      const jitter = GROWTH ** ((partition * GOLDEN) % 1);
+      const jitter = TABLE_GROWTH_FACTOR ** ((partition * GOLDEN_RATIO_FRACTION) % 1);
       const capacity = Math.round(slots * jitter);
       this.#tables.push(new Int32Array(capacity * 2));
       this.bytes += capacity * SLOT_BYTES;
@@ -132,7 +132,7 @@ export class KeyIndex {
 
   /** Shrinks a partition's table if it is empty, or below a quarter of its maximum load. */
   shrink(partition: number): void {
-    const least = Math.round(INITIAL_SLOTS * GROWTH ** ((partition * GOLDEN) % 1));
+    const least = Math.round(INITIAL_SLOTS * TABLE_GROWTH_FACTOR ** ((partition * GOLDEN_RATIO_FRACTION) % 1));
     const capacity = Math.max(least, Math.ceil((2 * this.#counts[partition]) / LOAD_MAX));
     if (capacity * (this.#counts[partition] === 0 ? 1 : 2) < this.slotsOf(partition)) this.#resize(partition, capacity);
   }
@@ -140,20 +140,20 @@ export class KeyIndex {
   /**
    * Prefetches what lookups of these hashes will read: the slot, the record, and either the start of the value
    * (`values`) or the record's live bit. No iteration waits for another, so the cache misses overlap. Handles the first
-   * `WARMED_TOGETHER_MAX` hashes.
+   * `PREFETCH_KEYS_MAX` hashes.
    */
-  warm(hashes: Float64Array, count: number, values: boolean): void {
+  prefetchKeys(hashes: Float64Array, count: number, values: boolean): void {
     const partitions = this.#partitions;
     const tables = this.#tables;
     const partitionAt = this.#warmPartitions;
-    const slotAt = this.#warmSlots;
-    const warmed = Math.min(count, WARMED_TOGETHER_MAX);
+    const slotAt = this.#prefetchSlots;
+    const warmed = Math.min(count, PREFETCH_KEYS_MAX);
     // The shorter a loop's body, the more loads the CPU overlaps. So all slots are computed before any is read.
     for (let at = 0; at < warmed; at++) {
       const hash = hashes[at];
       const partition = partitionOfHash(hash, partitions);
       partitionAt[at] = partition;
-      slotAt[at] = homeOf(Math.imul(hash, MIX), tables[partition].length >>> 1) * 2;
+      slotAt[at] = homeSlotOf(Math.imul(hash, MIX), tables[partition].length >>> 1) * 2;
     }
     let sum = 0;
     for (let at = 0; at < warmed; at++) sum ^= tables[partitionAt[at]][slotAt[at]];
@@ -184,19 +184,19 @@ export class KeyIndex {
         sum ^= segment.liveBits(offset);
       }
     }
-    this.#warmed ^= sum;
+    this.#prefetchSink ^= sum;
   }
 
   /** Prefetches the index slots of these hashes into the CPU cache, but not the records that they point to. */
-  warmSlots(hashes: Float64Array, count: number): void {
+  prefetchSlots(hashes: Float64Array, count: number): void {
     const tables = this.#tables;
     let sum = 0;
     for (let at = 0; at < count; at++) {
       const slots = tables[partitionOfHash(hashes[at], this.#partitions)];
       const mixed = Math.imul(hashes[at], MIX);
-      sum ^= slots[homeOf(mixed, slots.length >>> 1) * 2];
+      sum ^= slots[homeSlotOf(mixed, slots.length >>> 1) * 2];
     }
-    this.#warmed ^= sum;
+    this.#prefetchSink ^= sum;
   }
 
   /**
@@ -208,7 +208,7 @@ export class KeyIndex {
     const slots = this.#tables[partition];
     const mixed = Math.imul(hash, MIX);
     const end = slots.length;
-    let slot = homeOf(mixed, end >>> 1) * 2;
+    let slot = homeSlotOf(mixed, end >>> 1) * 2;
     let collision = 0;
     this.#foundPartition = partition;
     for (;;) {
@@ -239,7 +239,7 @@ export class KeyIndex {
     const slots = this.#tables[partition];
     const mixed = Math.imul(hash, MIX);
     const end = slots.length;
-    let slot = homeOf(mixed, end >>> 1) * 2;
+    let slot = homeSlotOf(mixed, end >>> 1) * 2;
     for (;;) {
       const held = slots[slot + 1];
       if (held === 0) return false;
@@ -256,7 +256,7 @@ export class KeyIndex {
    * The location that the last `find` returned. Throws if that search was for another hash, because the caller is about
    * to change the slot. Hot path.
    */
-  foundFor(hash: number): number {
+  lastFoundLocation(hash: number): number {
     const slots = this.#tables[this.#foundPartition];
     const location = slots[this.#foundSlot + 1];
     const mixed = location === 0 ? this.#foundMixed : slots[this.#foundSlot];
@@ -270,9 +270,10 @@ export class KeyIndex {
     const slots = this.#tables[partition];
     slots[this.#foundSlot] = this.#foundMixed;
     slots[this.#foundSlot + 1] = location;
-    if (this.#uses !== undefined) this.#uses[partition][this.#foundSlot >>> 1] = USE.written;
+    if (this.#uses !== undefined) this.#uses[partition][this.#foundSlot >>> 1] = SWEEPS_SPARED.written;
     const count = ++this.#counts[partition];
-    if (count > (slots.length >>> 1) * LOAD_MAX) this.#resize(partition, Math.ceil((slots.length >>> 1) * GROWTH));
+    if (count > (slots.length >>> 1) * LOAD_MAX)
+      this.#resize(partition, Math.ceil((slots.length >>> 1) * TABLE_GROWTH_FACTOR));
   }
 
   /** Updates the location of the key that the last `find` found. */
@@ -312,7 +313,7 @@ export class KeyIndex {
     for (;;) {
       at = at + 2 === end ? 0 : at + 2;
       if (slots[at + 1] === 0) break;
-      const home = homeOf(slots[at], capacity) * 2;
+      const home = homeSlotOf(slots[at], capacity) * 2;
       // The key may move into the hole unless its home slot lies between the hole and its current slot.
       const fromHole = at - hole + (at < hole ? end : 0);
       const fromHome = at - home + (at < home ? end : 0);
@@ -340,7 +341,7 @@ export class KeyIndex {
     const slots = this.#tables[partitionOfHash(hash, this.#partitions)];
     const mixed = Math.imul(hash, MIX);
     const end = slots.length;
-    let slot = homeOf(mixed, end >>> 1) * 2;
+    let slot = homeSlotOf(mixed, end >>> 1) * 2;
     for (; slots[slot + 1] !== 0; slot = slot + 2 === end ? 0 : slot + 2) {
       if (slots[slot] === mixed) visit(slots[slot + 1]);
     }
@@ -354,12 +355,12 @@ export class KeyIndex {
    * in order, and no slot between a key's home and its actual slot is empty. So all keys of the range lie between the
    * home of `from` and the first empty slot after the range's last home.
    */
-  window(partition: number, from: number, slots: number, visit: VisitKey): number {
+  scanHashRange(partition: number, from: number, slots: number, visit: VisitKey): number {
     const table = this.#tables[partition];
     const capacity = table.length >>> 1;
     const first = Math.floor(from * SLOT_SCALE * capacity);
     const last = first + slots;
-    const to = last >= capacity ? PARTITION_END : hashOfHome(last, capacity);
+    const to = last >= capacity ? PARTITION_END : firstHashOfHomeSlot(last, capacity);
     for (let seen = 0, slot = first * 2; seen < capacity; seen++) {
       const location = table[slot + 1];
       if (location === 0) {
@@ -379,7 +380,7 @@ export class KeyIndex {
     return this.#tables[partition].length >>> 1;
   }
 
-  /** The slot at which the eviction sweep should continue after the last `unusedFrom` call. */
+  /** The slot at which the eviction sweep should continue after the last `sweepToUnusedKey` call. */
   get handSlot(): number {
     return this.#handSlot;
   }
@@ -388,7 +389,7 @@ export class KeyIndex {
    * Sweeps at most `slots` slots of a partition from `slot` on, for eviction by the clock algorithm, without wrapping.
    * Returns the log location of the first key that was not used recently, or 0. Hot path: 1 to 2 ns a slot.
    */
-  unusedFrom(partition: number, slot: number, slots: number): number {
+  sweepToUnusedKey(partition: number, slot: number, slots: number): number {
     const uses = this.#uses?.[partition];
     const table = this.#tables[partition];
     const end = Math.min(slot + slots, table.length >>> 1);
@@ -400,7 +401,7 @@ export class KeyIndex {
       const location = table[at * 2 + 1];
       if (location === 0) continue;
       const use = uses[at];
-      if (use === USE.never) continue;
+      if (use === SWEEPS_SPARED.never) continue;
       if (use === 0) {
         this.#handSlot = at + 1;
         return location;
@@ -411,17 +412,17 @@ export class KeyIndex {
     return 0;
   }
 
-  /** Hash of the eviction candidate that `unusedFrom` last returned. */
-  handHash(partition: number): number {
+  /** Hash of the eviction candidate that `sweepToUnusedKey` last returned. */
+  evictionCandidateHash(partition: number): number {
     return hashOfMixed(this.#tables[partition][(this.#handSlot - 1) * 2]);
   }
 
   /**
-   * Marks the candidate that `unusedFrom` last returned as not evictable, so that sweeps skip it until it is written
+   * Marks the candidate that `sweepToUnusedKey` last returned as not evictable, so that sweeps skip it until it is written
    * again.
    */
   markNotEvictable(partition: number): void {
-    if (this.#uses !== undefined) this.#uses[partition][this.#handSlot - 1] = USE.never;
+    if (this.#uses !== undefined) this.#uses[partition][this.#handSlot - 1] = SWEEPS_SPARED.never;
   }
 
   #holdsKey(location: number, view: DataView, keyStart: number, keyLength: number, namespace: number): boolean {
@@ -432,7 +433,7 @@ export class KeyIndex {
       recordKeyLength(segment.view, offset) === keyLength &&
       namespaceOf(kind) === namespace &&
       // A flipped bit may give an invalid kind, and a serial key would then be taken for a plain one.
-      isData(kind) &&
+      isReplicatedKind(kind) &&
       sameBytes(segment.view, offset + RECORD_HEADER_BYTES, view, keyStart, keyLength)
     );
   }
@@ -447,7 +448,7 @@ export class KeyIndex {
       const location = old[from + 1];
       if (location === 0) continue;
       const mixed = old[from];
-      let slot = homeOf(mixed, capacity) * 2;
+      let slot = homeSlotOf(mixed, capacity) * 2;
       while (slots[slot + 1] !== 0) {
         slot += 2;
         if (slot === end) slot = 0;
@@ -468,16 +469,16 @@ export class KeyIndex {
 
 /** Recovers a key's hash from the mixed (multiplied by `MIX`) form that the index stores. */
 export function hashOfMixed(mixed: number): number {
-  return Math.imul(mixed, UNMIX) >>> 0;
+  return Math.imul(mixed, MIX_INVERSE) >>> 0;
 }
 
 /** The slot where the search for a mixed hash begins. Hot path: `| 0` cuts the fraction off in half the time of `floor`. */
-function homeOf(mixed: number, capacity: number): number {
+function homeSlotOf(mixed: number, capacity: number): number {
   return ((mixed >>> 0) * SLOT_SCALE * capacity) | 0;
 }
 
 /** The lowest mixed hash whose home slot is `home` or later. */
-function hashOfHome(home: number, capacity: number): number {
+function firstHashOfHomeSlot(home: number, capacity: number): number {
   let hash = Math.ceil((home * PARTITION_END) / capacity);
   // The division may round either way; the mapping itself decides.
   while (hash > 0 && Math.floor((hash - 1) * SLOT_SCALE * capacity) >= home) hash--;

@@ -1,7 +1,7 @@
 import { type KeyIndex, PARTITION_END, type VisitKey } from './hash-table.js';
 
 /** Skipping a whole partition is charged to a step's budget like scanning this many index slots. */
-const SKIP_SLOTS = 16;
+const SKIPPED_PARTITION_COST_SLOTS = 16;
 
 /** Visits all keys of the index, a slice per call, and starts over at the end. The index may change between calls. */
 export class IndexWalk {
@@ -25,8 +25,8 @@ export class IndexWalk {
         return true;
       }
       const isSkipped = this.#skips(this.#partition);
-      const cost = isSkipped ? SKIP_SLOTS : Math.min(left, index.slotsOf(this.#partition));
-      this.#from = isSkipped ? PARTITION_END : index.window(this.#partition, this.#from, cost, visit);
+      const cost = isSkipped ? SKIPPED_PARTITION_COST_SLOTS : Math.min(left, index.slotsOf(this.#partition));
+      this.#from = isSkipped ? PARTITION_END : index.scanHashRange(this.#partition, this.#from, cost, visit);
       left -= cost;
       if (this.#from === PARTITION_END) {
         this.#partition++;

@@ -21,7 +21,7 @@ export interface DatabaseCount {
 }
 
 /** The parts of a `KeyDirectory` that are sampled. */
-interface Sampled {
+interface SampledDirectory {
   readonly index: KeyIndex;
   readonly segments: SegmentTable;
   readonly versions: VersionTable;
@@ -32,7 +32,7 @@ interface Sampled {
  * Weighted totals over a sample of values with an expiry: their number, the number not yet expired, and the sum of the
  * remaining times to live.
  */
-interface Sample {
+interface ExpirySample {
   all: number;
   alive: number;
   ttlMs: number;
@@ -52,12 +52,12 @@ const SAMPLE_CACHE_MS = 250;
  * index until they are purged, and their share is estimated from a sample.
  */
 export class KeyCensus {
-  readonly #directory: Sampled;
+  readonly #directory: SampledDirectory;
   readonly #withoutExpiry: Int32Array = new Int32Array(DATABASES);
   readonly #withExpiry: Int32Array = new Int32Array(DATABASES);
-  #cached: { readonly atMs: number; readonly samples: readonly Sample[] } | undefined;
+  #cached: { readonly atMs: number; readonly samples: readonly ExpirySample[] } | undefined;
 
-  constructor(directory: Sampled) {
+  constructor(directory: SampledDirectory) {
     this.#directory = directory;
   }
 
@@ -68,13 +68,13 @@ export class KeyCensus {
   }
 
   /** Adjusts a Redis database's key count for a value that entered the index (+1) or left it (-1). Hot path. */
-  count(isSerial: boolean, view: DataView, offset: number, by: number): void {
+  count(isSerial: boolean, view: DataView, offset: number, delta: number): void {
     const hasExpiry = isSerial ? valueExpiresAtMs(view, offset) !== 0 : recordFlags(view, offset) !== 0;
-    (hasExpiry ? this.#withExpiry : this.#withoutExpiry)[databaseOf(view, offset)] += by;
+    (hasExpiry ? this.#withExpiry : this.#withoutExpiry)[databaseOf(view, offset)] += delta;
   }
 
   /** Returns the counts of each database; `nowMs` is the wall clock. */
-  take(nowMs: number): DatabaseCount[] {
+  countsByDatabase(nowMs: number): DatabaseCount[] {
     return this.#samplesAt(nowMs).map(({ all, alive, ttlMs }, database) => {
       const expiring = Math.round(this.#withExpiry[database] * (all === 0 ? 1 : alive / all));
       const averageTtlMs = alive === 0 ? 0 : Math.round(ttlMs / alive);
@@ -82,7 +82,7 @@ export class KeyCensus {
     });
   }
 
-  #samplesAt(nowMs: number): readonly Sample[] {
+  #samplesAt(nowMs: number): readonly ExpirySample[] {
     if (this.#cached !== undefined && Math.abs(nowMs - this.#cached.atMs) < SAMPLE_CACHE_MS)
       return this.#cached.samples;
     const samples = Array.from({ length: DATABASES }, () => ({ all: 0, alive: 0, ttlMs: 0 }));
@@ -112,7 +112,7 @@ export class KeyCensus {
     const slots = Math.ceil((SAMPLE_SLOTS * stride) / held.length);
     for (let at = 0; at < held.length; at += stride) {
       const weight = Math.max(1, index.slotsOf(held[at]) / slots);
-      index.window(held[at], 0, slots, (_mixed, location) => {
+      index.scanHashRange(held[at], 0, slots, (_mixed, location) => {
         const { view } = segments.segmentAt(location);
         const offset = segments.offsetAt(location);
         const kind = kindOf(recordKindLength(view, offset));

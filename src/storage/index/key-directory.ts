@@ -2,8 +2,8 @@ import { compareStamps, Namespace } from '@memdb/protocol';
 import { recordHash } from '../../model/counter-entry.js';
 import { isRecordErasableBy, isRecordPurgedBy } from '../../model/purge-rules.js';
 import {
-  isConsensus,
-  isData,
+  isPaxosRecordKind,
+  isReplicatedKind,
   kindOf,
   lengthOf,
   namespaceOf,
@@ -16,7 +16,7 @@ import {
   recordKindLength,
   recordNode,
 } from '../../model/record.js';
-import { absentFromMs, headAt, NEVER_ABSENT, recordHasValue } from '../../model/serial-record.js';
+import { absentFromMs, NEVER_ABSENT, readSharedSerialHead, recordHasValue } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { headerIsPlausible, verifyRecord } from '../log/verify-record.js';
@@ -28,13 +28,13 @@ import type { Placement } from './placement.js';
 import { SERIAL_PURGES_META, type StoredWatermark, Watermarks } from './watermarks.js';
 
 /** How a record compares with the version that the index holds. */
-export const Verdict = { newest: 0, duplicate: 1, superseded: 2 } as const;
+export const VersionVerdict = { newest: 0, duplicate: 1, superseded: 2 } as const;
 
 /**
  * What compaction does with a record: it drops a superseded one, moves a live one, and carries along a purged one that
  * must still hide older versions in the log (docs/design/replication.md#purged-tombstones-stay-in-the-log).
  */
-export const Fate = { drop: 0, move: 1, carry: 2 } as const;
+export const CompactionFate = { drop: 0, move: 1, carry: 2 } as const;
 
 /**
  * Tracks the newest record of each key and meta name, and counts the live bytes of each segment, for compaction. Among
@@ -62,17 +62,17 @@ export class KeyDirectory {
   /** The highest Lamport counter of any stamp or ballot that was indexed. */
   highestLamportCounter = 0;
   /**
-   * Lamport counter of the local version, after `judge` has found an incoming record not to be newer. `heldNode`
+   * Lamport counter of the local version, after `compareWithIndexed` has found an incoming record not to be newer. `heldNode`
    * completes the stamp, and `heldSerial` says whether the key is managed by Paxos.
    */
   heldCounter = 0;
   heldNode = 0;
   heldSerial = false;
   /**
-   * Log location of the local record that `judge` last compared against; 0 if the key had none and the purge watermark
+   * Log location of the local record that `compareWithIndexed` last compared against; 0 if the key had none and the purge watermark
    * rejected the incoming record.
    */
-  #held = 0;
+  #comparedLocation = 0;
   /**
    * Location of the local record whose checksum was last verified, so that one batch from a peer does not verify it
    * repeatedly.
@@ -91,12 +91,12 @@ export class KeyDirectory {
     return this.keys + this.tombstones + this.entries + this.registers === 0;
   }
 
-  isPlacedAs(placement: Placement): boolean {
+  hasPlacement(placement: Placement): boolean {
     return this.index.partitions === placement.partitions && this.hashSeed === placement.hashSeed;
   }
 
   /** Sets the partition count and hash seed, and clears the index. If it had keys, the caller must rebuild it. */
-  place(placement: Placement): void {
+  resetForPlacement(placement: Placement): void {
     // An empty index with the same number of partitions can stay, which saves 40 ms at start-up.
     if (!this.isEmpty || this.index.partitions !== placement.partitions) this.index.reset(placement.partitions);
     this.hashSeed = placement.hashSeed;
@@ -116,16 +116,16 @@ export class KeyDirectory {
     this.registers = 0;
   }
 
-  /** Enters the version or counter entry at `offset` into the index if it is the newest. Returns a `Verdict`. Hot path. */
-  admit(segment: Segment, offset: number, hash: number): number {
+  /** Enters the version or counter entry at `offset` into the index if it is the newest. Returns a `VersionVerdict`. Hot path. */
+  indexIfNewest(segment: Segment, offset: number, hash: number): number {
     const { view } = segment;
-    let verdict = this.judge(view, offset, hash);
-    if (isConsensus(kindOf(recordKindLength(view, offset)))) verdict = Verdict.newest;
-    else if (verdict !== Verdict.newest && this.heldSerial && this.metas.lsnOf(SERIAL_PURGES_META) !== 0) {
-      verdict = Verdict.newest;
+    let verdict = this.compareWithIndexed(view, offset, hash);
+    if (isPaxosRecordKind(kindOf(recordKindLength(view, offset)))) verdict = VersionVerdict.newest;
+    else if (verdict !== VersionVerdict.newest && this.heldSerial && this.metas.lsnOf(SERIAL_PURGES_META) !== 0) {
+      verdict = VersionVerdict.newest;
     }
-    if (verdict === Verdict.newest) this.admitFound(segment, offset, hash);
-    else this.#noteRefused(segment, offset);
+    if (verdict === VersionVerdict.newest) this.indexAtFoundSlot(segment, offset, hash);
+    else this.#noteSupersededOnArrival(segment, offset);
     return verdict;
   }
 
@@ -133,25 +133,25 @@ export class KeyDirectory {
    * Indexes the record at `offset` without comparing stamps, replacing its key's current record if there is one. The
    * key must be the one last looked up. Hot path.
    */
-  admitFound(segment: Segment, offset: number, hash: number): void {
+  indexAtFoundSlot(segment: Segment, offset: number, hash: number): void {
     const { index, segments } = this;
     const { view } = segment;
     const kindLength = recordKindLength(view, offset);
     const kind = kindOf(kindLength);
     // After a restart the node's clock must be above every ballot that it promised.
-    const promised = isConsensus(kind) ? headAt(view, offset).promisedCounter : 0;
+    const promised = isPaxosRecordKind(kind) ? readSharedSerialHead(view, offset).promisedCounter : 0;
     const counter = Math.max(promised, recordCounter(view, offset));
     if (counter > this.highestLamportCounter) this.highestLamportCounter = counter;
     const partition = index.foundPartition;
-    const held = index.foundFor(hash);
+    const held = index.lastFoundLocation(hash);
     if (held === 0) index.insertFound(segments.locationOf(segment, offset));
     else {
       index.replaceFound(segments.locationOf(segment, offset));
       index.noteWritten(kind !== RecordKind.tombstone);
-      this.#retire(segments.segmentAt(held), segments.offsetAt(held), partition, hash);
+      this.#accountRemovedRecord(segments.segmentAt(held), segments.offsetAt(held), partition, hash);
       if (this.#isBelowWatermark(partition, view, offset)) this.versions.hasLateArrival[partition] = 1;
     }
-    this.#enter(partition, hash, kind, view, offset);
+    this.#accountAddedRecord(partition, hash, kind, view, offset);
     segment.markLive(offset, paddedRecordBytes(lengthOf(kindLength)));
   }
 
@@ -159,16 +159,16 @@ export class KeyDirectory {
    * Indexes a new value or tombstone for the key last passed to `locate`, without looking it up again. The caller
    * guarantees that the stamp is above the key's current one. Hot path: nearly every write.
    */
-  admitNext(segment: Segment, offset: number, bytes: number, kind: number, counter: number, hash: number): void {
+  indexNextVersion(segment: Segment, offset: number, bytes: number, kind: number, counter: number, hash: number): void {
     const { index, versions, segments } = this;
     const { view } = segment;
     if (counter > this.highestLamportCounter) this.highestLamportCounter = counter;
     const partition = index.foundPartition;
-    const held = index.foundFor(hash);
+    const held = index.lastFoundLocation(hash);
     const isLasting = kind === RecordKind.value && recordFlags(view, offset) === 0;
     if (held === 0) {
       index.insertFound(segments.locationOf(segment, offset));
-      this.#enter(partition, hash, kind, view, offset);
+      this.#accountAddedRecord(partition, hash, kind, view, offset);
     } else {
       const heldSegment = segments.segmentAt(held);
       const heldOffset = segments.offsetAt(held);
@@ -180,8 +180,8 @@ export class KeyDirectory {
         versions.replace(partition, hash, heldView, heldOffset, view, offset);
         heldSegment.markDead(heldOffset, paddedRecordBytes(lengthOf(heldKindLength)));
       } else {
-        this.#retire(heldSegment, heldOffset, partition, hash);
-        this.#enter(partition, hash, kind, view, offset);
+        this.#accountRemovedRecord(heldSegment, heldOffset, partition, hash);
+        this.#accountAddedRecord(partition, hash, kind, view, offset);
       }
       if (counter <= this.watermarks.highestLamportCounter && this.#isBelowWatermark(partition, view, offset)) {
         versions.hasLateArrival[partition] = 1;
@@ -196,71 +196,78 @@ export class KeyDirectory {
    */
   locate(hash: number, view: DataView, keyStart: number, keyLength: number, namespace: number): number {
     const location = this.index.find(hash, view, keyStart, keyLength, namespace);
-    if (location === 0 && this.index.collision !== 0) this.#verifyHash(hash);
+    if (location === 0 && this.index.collision !== 0) this.#verifyRecordsWithHash(hash);
     return location;
   }
 
   /**
-   * Looks up the key of the record at `view[offset]`, and returns a `Verdict`: whether the record is newer than, equal
+   * Looks up the key of the record at `view[offset]`, and returns a `VersionVerdict`: whether the record is newer than, equal
    * to or older than the indexed version. Hot path.
    */
-  judge(view: DataView, offset: number, hash: number): number {
+  compareWithIndexed(view: DataView, offset: number, hash: number): number {
     const kind = kindOf(recordKindLength(view, offset));
     const keyStart = offset + RECORD_HEADER_BYTES;
     const held = this.index.find(hash, view, keyStart, recordKeyLength(view, offset), namespaceOf(kind));
     const partition = this.index.foundPartition;
     if (held === 0)
-      return this.#isBelowWatermark(partition, view, offset) ? this.#belowWatermark(partition) : Verdict.newest;
-    this.#held = held;
-    return this.#compare(this.segments.segmentAt(held).view, this.segments.offsetAt(held), view, offset);
+      return this.#isBelowWatermark(partition, view, offset)
+        ? this.#supersededByWatermark(partition)
+        : VersionVerdict.newest;
+    this.#comparedLocation = held;
+    return this.#compareVersions(this.segments.segmentAt(held).view, this.segments.offsetAt(held), view, offset);
   }
 
   /**
    * Forgets which local record was last verified, since it may have been damaged or moved. Call before each batch of
    * records from a peer.
    */
-  beginRun(): void {
+  resetVerifiedRecord(): void {
     this.#verified = 0;
   }
 
   /**
-   * Verifies the checksum of the local record that made `judge` reject a peer's record, before its stamp is sent back.
+   * Verifies the checksum of the local record that made `compareWithIndexed` reject a peer's record, before its stamp is sent back.
    * Skips repeats, because one batch may bring thousands of older versions of one long value.
    */
-  verifyHeld(): void {
-    const held = this.#held;
+  verifyComparedRecord(): void {
+    const held = this.#comparedLocation;
     if (held === 0 || held === this.#verified) return;
     verifyRecord(this.segments.segmentAt(held), this.segments.offsetAt(held));
     this.#verified = held;
   }
 
-  /** Decides whether compaction drops or copies the record at `offset`. Returns a `Fate`. Hot path: once per record. */
-  fate(segment: Segment, offset: number): number {
+  /** Decides whether compaction drops or copies the record at `offset`. Returns a `CompactionFate`. Hot path: once per record. */
+  compactionFateOf(segment: Segment, offset: number): number {
     const { view } = segment;
     const kind = kindOf(recordKindLength(view, offset));
-    if (kind === RecordKind.meta) return this.metas.holds(segment, offset) ? Fate.move : Fate.drop;
-    if (!isData(kind)) return Fate.drop;
+    if (kind === RecordKind.meta)
+      return this.metas.isLiveRecord(segment, offset) ? CompactionFate.move : CompactionFate.drop;
+    if (!isReplicatedKind(kind)) return CompactionFate.drop;
     const hash = this.hashAt(segment, offset);
-    if (this.index.findLocation(hash, this.segments.locationOf(segment, offset))) return Fate.move;
+    if (this.index.findLocation(hash, this.segments.locationOf(segment, offset))) return CompactionFate.move;
     // The common case, decided without reading the newer version.
-    if (absentFromMs(kind, view, offset) === NEVER_ABSENT) return Fate.drop;
+    if (absentFromMs(kind, view, offset) === NEVER_ABSENT) return CompactionFate.drop;
     const keyStart = offset + RECORD_HEADER_BYTES;
-    if (this.index.find(hash, view, keyStart, recordKeyLength(view, offset), Namespace.key) !== 0) return Fate.drop;
+    if (this.index.find(hash, view, keyStart, recordKeyLength(view, offset), Namespace.key) !== 0)
+      return CompactionFate.drop;
     // Recovery discards a dropped partition's records anyway, with all older versions.
-    if (segment.lsnAt(offset) <= this.dropped[this.index.foundPartition]) return Fate.drop;
-    if (kind === RecordKind.tombstone) return Fate.carry;
+    if (segment.lsnAt(offset) <= this.dropped[this.index.foundPartition]) return CompactionFate.drop;
+    if (kind === RecordKind.tombstone) return CompactionFate.carry;
     // A purged expired value or serial state hides older versions too. One that the watermark does not cover is
     // dropped, or recovery would bring it back.
-    return isRecordPurgedBy(this.watermarks.of(this.index.foundPartition), view, offset) ? Fate.carry : Fate.drop;
+    return isRecordPurgedBy(this.watermarks.of(this.index.foundPartition), view, offset)
+      ? CompactionFate.carry
+      : CompactionFate.drop;
   }
 
   /**
    * The offset of the live record that begins in the 16 bytes at `unit` (`Segment.nextLive`); 0 if memory is damaged.
    * An offset counts only if the index points to it, so bytes of a value are never taken for a record. Hot path.
    */
-  liveAt(segment: Segment, unit: number): number {
+  liveRecordOffsetIn(segment: Segment, unit: number): number {
     for (let offset = unit; offset < unit + 16; offset += 4) {
-      if (headerIsPlausible(segment, offset) && this.fate(segment, offset) === Fate.move) return offset;
+      if (headerIsPlausible(segment, offset) && this.compactionFateOf(segment, offset) === CompactionFate.move)
+        return offset;
     }
     return 0;
   }
@@ -269,7 +276,7 @@ export class KeyDirectory {
   relocate(from: Segment, fromOffset: number, to: Segment, toOffset: number): boolean {
     const kindLength = recordKindLength(from.view, fromOffset);
     if (kindOf(kindLength) === RecordKind.meta) {
-      if (!this.metas.holds(from, fromOffset)) return false;
+      if (!this.metas.isLiveRecord(from, fromOffset)) return false;
       this.metas.relocate(from, fromOffset, to, toOffset);
     } else {
       const location = this.segments.locationOf(from, fromOffset);
@@ -297,7 +304,12 @@ export class KeyDirectory {
     if (!this.index.findLocation(hash, location)) return;
     this.index.eraseFound();
     const { segments } = this;
-    this.#retire(segments.segmentAt(location), segments.offsetAt(location), this.index.foundPartition, hash);
+    this.#accountRemovedRecord(
+      segments.segmentAt(location),
+      segments.offsetAt(location),
+      this.index.foundPartition,
+      hash,
+    );
   }
 
   /**
@@ -338,16 +350,16 @@ export class KeyDirectory {
    * If a copied, unindexed record is a tombstone or expiring value, adds its size to the bytes that compaction may
    * have to keep in its segment to hide older versions.
    */
-  noteHiding(segment: Segment, offset: number): void {
-    this.#noteHiding(segment, offset, 1);
+  countUnindexedTombstone(segment: Segment, offset: number): void {
+    this.#adjustTombstoneBytes(segment, offset, 1);
   }
 
   /**
    * Subtracts an unindexed tombstone or expiring value from its segment's byte counts when recovery truncates it away.
    * Otherwise the segment's `deadBytes` would be too low.
    */
-  noteHidingGone(segment: Segment, offset: number): void {
-    this.#noteHiding(segment, offset, -1);
+  uncountUnindexedTombstone(segment: Segment, offset: number): void {
+    this.#adjustTombstoneBytes(segment, offset, -1);
   }
 
   /** Hash of the key, or of the counter, of the record at `offset`. Hot path. */
@@ -361,82 +373,82 @@ export class KeyDirectory {
    * Verifies the checksum of every record with this hash, after a lookup matched the hash but not the key. Nearly
    * always that is a hash collision, not damage.
    */
-  #verifyHash(hash: number): void {
+  #verifyRecordsWithHash(hash: number): void {
     const { segments } = this;
     this.index.eachOfHash(hash, (location) => {
       verifyRecord(segments.segmentAt(location), segments.offsetAt(location));
     });
   }
 
-  #compare(heldView: DataView, heldOffset: number, view: DataView, offset: number): number {
+  #compareVersions(heldView: DataView, heldOffset: number, view: DataView, offset: number): number {
     const kind = kindOf(recordKindLength(view, offset));
     const heldCounter = recordCounter(heldView, heldOffset);
     const heldNode = recordNode(heldView, heldOffset);
     const heldKind = kindOf(recordKindLength(heldView, heldOffset));
-    this.heldSerial = isConsensus(heldKind);
+    this.heldSerial = isPaxosRecordKind(heldKind);
     if (kind !== heldKind) {
-      if (isConsensus(kind)) return Verdict.newest;
-      if (isConsensus(heldKind)) {
+      if (isPaxosRecordKind(kind)) return VersionVerdict.newest;
+      if (isPaxosRecordKind(heldKind)) {
         this.heldCounter = heldCounter;
         this.heldNode = heldNode;
-        return Verdict.superseded;
+        return VersionVerdict.superseded;
       }
     }
     const order = compareStamps(recordCounter(view, offset), recordNode(view, offset), heldCounter, heldNode);
-    if (order > 0) return Verdict.newest;
+    if (order > 0) return VersionVerdict.newest;
     // An eviction of exactly the value that is held (model/version-order.ts).
-    if (order === 0 && kind === RecordKind.tombstone && heldKind === RecordKind.value) return Verdict.newest;
+    if (order === 0 && kind === RecordKind.tombstone && heldKind === RecordKind.value) return VersionVerdict.newest;
     this.heldCounter = heldCounter;
     this.heldNode = heldNode;
-    return order === 0 ? Verdict.duplicate : Verdict.superseded;
+    return order === 0 ? VersionVerdict.duplicate : VersionVerdict.superseded;
   }
 
   /**
-   * Returns `Verdict.superseded` for an incoming version at or below the purge watermark, whose key is absent here.
+   * Returns `VersionVerdict.superseded` for an incoming version at or below the purge watermark, whose key is absent here.
    * Such a key counts as deleted at the watermark.
    */
-  #belowWatermark(partition: number): number {
+  #supersededByWatermark(partition: number): number {
     this.heldCounter = this.watermarks.counters[partition];
     this.heldNode = this.watermarks.nodes[partition];
     this.heldSerial = false;
-    this.#held = 0;
-    return Verdict.superseded;
+    this.#comparedLocation = 0;
+    return VersionVerdict.superseded;
   }
 
   /** Notes for compaction that the record was already superseded when it was appended. */
-  #noteRefused(segment: Segment, offset: number): void {
+  #noteSupersededOnArrival(segment: Segment, offset: number): void {
     this.highestLamportCounter = Math.max(this.highestLamportCounter, recordCounter(segment.view, offset));
     if (segment.kindAt(offset) !== RecordKind.tombstone) segment.hasLateVersion = true;
-    this.#noteHiding(segment, offset, 1);
+    this.#adjustTombstoneBytes(segment, offset, 1);
   }
 
   /**
    * Adds (+1) or subtracts (-1) an unindexed tombstone or expiring value in its segment's byte counts. Compaction may
    * have to keep such records to hide older versions.
    */
-  #noteHiding(segment: Segment, offset: number, by: number): void {
+  #adjustTombstoneBytes(segment: Segment, offset: number, delta: number): void {
     const { view } = segment;
     const kindLength = recordKindLength(view, offset);
     const kind = kindOf(kindLength);
     if (kind === RecordKind.meta) return;
-    const bytes = by * paddedRecordBytes(lengthOf(kindLength));
+    const bytes = delta * paddedRecordBytes(lengthOf(kindLength));
     if (kind === RecordKind.tombstone) segment.tombstoneBytes += bytes;
     else if (absentFromMs(kind, view, offset) !== NEVER_ABSENT) segment.expiringBytes += bytes;
   }
 
   /** Updates the digests and key counts for a record that was added to the index. */
-  #enter(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
+  #accountAddedRecord(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
     this.versions.add(partition, hash, kind, view, offset);
-    this.#count(kind, view, offset, 1);
+    this.#adjustKeyCounts(kind, view, offset, 1);
   }
 
   /** Updates the digests and key counts for a record that was removed from the index, and marks the record dead. */
-  #retire(segment: Segment, offset: number, partition: number, hash: number): void {
+  #accountRemovedRecord(segment: Segment, offset: number, partition: number, hash: number): void {
     const { view } = segment;
     const kind = segment.kindAt(offset);
     this.versions.remove(partition, hash, kind, view, offset);
-    this.#count(kind, view, offset, -1);
-    this.#noteHiding(segment, offset, 1);
+    this.#adjustKeyCounts(kind, view, offset, -1);
+    this.#adjustTombstoneBytes(segment, offset, 1);
     segment.markDead(offset, paddedRecordBytes(lengthOf(recordKindLength(view, offset))));
   }
 
@@ -450,25 +462,25 @@ export class KeyDirectory {
   }
 
   /** Adjusts the counts of keys, tombstones and counters for a record that entered the index (+1) or left it (-1). */
-  #count(kind: number, view: DataView, offset: number, by: number): void {
+  #adjustKeyCounts(kind: number, view: DataView, offset: number, delta: number): void {
     if (kind === RecordKind.counterEntry) {
-      this.entries += by;
+      this.entries += delta;
       return;
     }
     if (kind === RecordKind.register) {
-      this.registers += by;
+      this.registers += delta;
       return;
     }
     const isSerial = kind === RecordKind.serial;
     const isDeleted = isSerial ? !recordHasValue(view, offset) : kind === RecordKind.tombstone;
     if (isSerial) {
-      this.serialKeys += by;
-      if (isDeleted) this.serialTombstones += by;
+      this.serialKeys += delta;
+      if (isDeleted) this.serialTombstones += delta;
     }
-    if (isDeleted) this.tombstones += by;
+    if (isDeleted) this.tombstones += delta;
     else {
-      this.keys += by;
-      this.census.count(isSerial, view, offset, by);
+      this.keys += delta;
+      this.census.count(isSerial, view, offset, delta);
     }
   }
 }

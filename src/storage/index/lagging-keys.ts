@@ -39,9 +39,9 @@ export class LaggingKeys {
   }
 
   /** Notes that a newer state was refused. Ignored when the list is full; anti-entropy notes it again. */
-  note(namespace: number, key: Uint8Array, hash: number, { accepted, stamp, content }: VersionIdentity): void {
+  markLagging(namespace: number, key: Uint8Array, hash: number, { accepted, stamp, content }: VersionIdentity): void {
     const lagging = { namespace, key: key.slice(), hash, refused: { accepted, stamp, content } };
-    const name = nameOf(lagging);
+    const name = mapKeyOf(lagging);
     if (!this.#keys.has(name) && this.#keys.size < SERIAL_LAGGING_KEYS_MAX) this.#keys.set(name, lagging);
   }
 
@@ -52,12 +52,12 @@ export class LaggingKeys {
 
   /** Removes a key, and returns whether it still lags. */
   removeAndCheck(key: LaggingKey): boolean {
-    this.#keys.delete(nameOf(key));
+    this.#keys.delete(mapKeyOf(key));
     const held = this.#states.read(key.namespace, key.hash, viewOf(key.key), 0, key.key.length);
     return isNewer(key.refused, held);
   }
 }
 
-function nameOf({ namespace, key }: LaggingKey): string {
+function mapKeyOf({ namespace, key }: LaggingKey): string {
   return `${namespace}${Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1')}`;
 }

@@ -21,7 +21,7 @@ export class MetaRecords {
   }
 
   /** Indexes the record at `offset` and returns its name. */
-  admit(segment: Segment, offset: number, lsn: number): string {
+  indexRecord(segment: Segment, offset: number, lsn: number): string {
     const name = nameAt(segment, offset);
     const held = this.#entries.get(name);
     if (held !== undefined && held.lsn > lsn) return name;
@@ -47,7 +47,7 @@ export class MetaRecords {
   }
 
   /** Whether the meta record at `offset` is the newest one with its name. */
-  holds(segment: Segment, offset: number): boolean {
+  isLiveRecord(segment: Segment, offset: number): boolean {
     const held = this.#entries.get(nameAt(segment, offset));
     return held?.segment === segment && held.offset === offset;
   }

@@ -13,8 +13,8 @@ export function missingVersions<V extends AuditVersion>(
   theirs: readonly V[],
   watermark: Watermark,
 ): V[] {
-  const ownByHash = byHash(own);
-  const theirsByHash = byHash(theirs);
+  const ownByHash = groupByHash(own);
+  const theirsByHash = groupByHash(theirs);
   const missing: V[] = [];
   for (const [hash, versions] of theirsByHash) {
     const held = ownByHash.get(hash) ?? [];
@@ -37,7 +37,7 @@ function compare(a: AuditVersion, b: AuditVersion): number {
   return compareVersions(a.counter, a.node, a.kind, b.counter, b.node, b.kind);
 }
 
-function byHash<V extends AuditVersion>(versions: readonly V[]): Map<number, V[]> {
+function groupByHash<V extends AuditVersion>(versions: readonly V[]): Map<number, V[]> {
   const map = new Map<number, V[]>();
   for (const version of versions) {
     const known = map.get(version.hash);

@@ -22,7 +22,7 @@ const SCAN_SLICE_SLOTS = 256;
  * it. Then the half that sorts first is kept, and the rest is left to a later step.
  */
 const ENTRIES_MAX: number = SCAN_SLICE_SLOTS * 4;
-const KEPT: number = ENTRIES_MAX / 2;
+const ENTRIES_KEPT_ON_OVERFLOW: number = ENTRIES_MAX / 2;
 
 /**
  * The keys or counters in a short range of one partition, in scan order: by mixed hash, then by key bytes. All scans of
@@ -72,7 +72,7 @@ export class ScanWindow {
     this.seen = 0;
     this.truncated = false;
     this.#order = [];
-    this.end = this.#directory.index.window(partition, from, SCAN_SLICE_SLOTS, this.#add);
+    this.end = this.#directory.index.scanHashRange(partition, from, SCAN_SLICE_SLOTS, this.#addIfMatching);
     this.#sort();
     if (namespace === Namespace.counter) {
       this.#order = this.#order.filter(
@@ -88,7 +88,7 @@ export class ScanWindow {
   }
 
   /** Index scan callback: adds a key to the window if it matches the scan's namespace, prefix and start. Hot path. */
-  readonly #add = (mixed: number, location: number): void => {
+  readonly #addIfMatching = (mixed: number, location: number): void => {
     this.seen++;
     const { segments } = this.#directory;
     const segment = segments.segmentAt(location);
@@ -108,7 +108,7 @@ export class ScanWindow {
     }
     if (this.count === ENTRIES_MAX) {
       this.#sort();
-      this.#keepLowest();
+      this.#truncateToFirstHalf();
     }
     this.#mixed[this.count] = mixed;
     this.#locations[this.count] = location;
@@ -160,17 +160,17 @@ export class ScanWindow {
     for (let index = 0; index < this.count; index++) order.push(index);
     order.sort((left, right) => mixed[left] - mixed[right] || this.#compareKeys(left, right));
     this.#order = order;
-    if (this.truncated && this.count > KEPT) this.#keepLowest();
+    if (this.truncated && this.count > ENTRIES_KEPT_ON_OVERFLOW) this.#truncateToFirstHalf();
   }
 
-  #keepLowest(): void {
-    const kept = this.#order.slice(0, KEPT);
+  #truncateToFirstHalf(): void {
+    const kept = this.#order.slice(0, ENTRIES_KEPT_ON_OVERFLOW);
     const mixed = kept.map((index) => this.#mixed[index]);
     const locations = kept.map((index) => this.#locations[index]);
     this.#mixed.set(mixed);
     this.#locations.set(locations);
     this.#order = kept.map((_, index) => index);
-    this.count = KEPT;
+    this.count = ENTRIES_KEPT_ON_OVERFLOW;
     this.truncated = true;
   }
 

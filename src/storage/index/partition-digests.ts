@@ -16,7 +16,7 @@ const COUNTER_HIGH_MASK: number = 2 ** 21 - 1;
  * over all newest versions (docs/design/replication.md#anti-entropy). Replicas with equal tables hold the same versions.
  * Adding and removing a version are the same operation, in any order. Flags, such as expiry, are not included.
  *
- * Hot path: `toggle` runs once for each version admitted and once for each it replaces, about 10 ns with its memory;
+ * Hot path: `xorVersionIntoDigest` runs once for each version admitted and once for each it replaces, about 10 ns with its memory;
  * `bench/micro/version-table.ts` watches it.
  */
 export class VersionTable {
@@ -54,12 +54,12 @@ export class VersionTable {
 
   /** Adds the version with its header at `view[offset]`, which became the newest of its key. */
   add(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
-    this.#update(partition, hash, kind, view, offset, 1);
+    this.#addOrRemoveVersion(partition, hash, kind, view, offset, 1);
   }
 
   /** Removes a version that is no longer the newest of its key. */
   remove(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
-    this.#update(partition, hash, kind, view, offset, -1);
+    this.#addOrRemoveVersion(partition, hash, kind, view, offset, -1);
   }
 
   /**
@@ -75,21 +75,28 @@ export class VersionTable {
     offset: number,
   ): void {
     const base = partition * ANTI_ENTROPY_TABLE_WORDS;
-    toggle(this.words, base, hash, RecordKind.value, heldView, heldOffset);
-    toggle(this.words, base, hash, RecordKind.value, view, offset);
+    xorVersionIntoDigest(this.words, base, hash, RecordKind.value, heldView, heldOffset);
+    xorVersionIntoDigest(this.words, base, hash, RecordKind.value, view, offset);
   }
 
-  #update(partition: number, hash: number, kind: number, view: DataView, offset: number, by: number): void {
-    toggle(this.words, partition * ANTI_ENTROPY_TABLE_WORDS, hash, kind, view, offset);
+  #addOrRemoveVersion(
+    partition: number,
+    hash: number,
+    kind: number,
+    view: DataView,
+    offset: number,
+    delta: number,
+  ): void {
+    xorVersionIntoDigest(this.words, partition * ANTI_ENTROPY_TABLE_WORDS, hash, kind, view, offset);
     const goneMs = absentFromMs(kind, view, offset);
     if (goneMs !== NEVER_ABSENT) {
-      this.purgeableKeys[partition] += by;
-      if (by === 1) this.purgeablesAdded++;
-      if (by === 1 && goneMs < this.firstGoneMs[partition]) this.firstGoneMs[partition] = goneMs;
+      this.purgeableKeys[partition] += delta;
+      if (delta === 1) this.purgeablesAdded++;
+      if (delta === 1 && goneMs < this.firstGoneMs[partition]) this.firstGoneMs[partition] = goneMs;
     }
-    if (kind === RecordKind.serial) this.serial[partition] += by;
-    else if (kind === RecordKind.counterEntry) this.entries[partition] += by;
-    else if (kind === RecordKind.register) this.registers[partition] += by;
+    if (kind === RecordKind.serial) this.serial[partition] += delta;
+    else if (kind === RecordKind.counterEntry) this.entries[partition] += delta;
+    else if (kind === RecordKind.register) this.registers[partition] += delta;
   }
 }
 
@@ -134,7 +141,7 @@ export function bucketOfHash(hash: number): number {
  * XORs a version into the digest table that begins at `words[base]`, which adds or removes it. Its stamp is read
  * from the record header at `view[offset]`. Two independent mixes in the manner of MurmurHash3's finalizer.
  */
-export function toggle(
+export function xorVersionIntoDigest(
   words: Int32Array,
   base: number,
   hash: number,

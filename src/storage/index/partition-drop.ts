@@ -3,7 +3,7 @@ import type { Timer, Timers } from '../../ports/timers.js';
 import { hashOfMixed, PARTITION_END } from './hash-table.js';
 import type { KeyDirectory } from './key-directory.js';
 
-const PREFIX = 'dropped/';
+const DROP_META_PREFIX = 'dropped/';
 /**
  * Index slots scanned per event-loop turn while a dropped partition is erased. Takes about half a millisecond, since
  * each erased key costs a cache miss or two.
@@ -12,21 +12,21 @@ const SLICE_SLOTS = 2048;
 
 /** Name of the meta record that says up to which LSN a partition was dropped. */
 export function dropMetaName(partition: number): string {
-  return `${PREFIX}${partition}`;
+  return `${DROP_META_PREFIX}${partition}`;
 }
 
 /** Parses the partition number from a meta record name of the form `dropped/N`; undefined for any other name. */
 export function partitionOfDropMeta(name: string): number | undefined {
-  return name.startsWith(PREFIX) ? Number(name.slice(PREFIX.length)) : undefined;
+  return name.startsWith(DROP_META_PREFIX) ? Number(name.slice(DROP_META_PREFIX.length)) : undefined;
 }
 
-export function encodeDrop(lsn: number): Uint8Array {
+export function encodeDroppedLsn(lsn: number): Uint8Array {
   const bytes = new Uint8Array(8);
   writeCounter(viewOf(bytes), 0, lsn);
   return bytes;
 }
 
-export function decodeDrop(bytes: Uint8Array): number {
+export function decodeDroppedLsn(bytes: Uint8Array): number {
   if (bytes.length !== 8) throw new Error(`a drop of ${bytes.length} bytes is not understood`);
   return readCounter(viewOf(bytes), 0);
 }
@@ -39,7 +39,7 @@ export function eraseDropped(directory: KeyDirectory, partition: number, from: n
   const { index, segments } = directory;
   const droppedLsn = directory.dropped[partition];
   const dropped: { readonly hash: number; readonly location: number }[] = [];
-  const end = index.window(partition, from, slots, (mixed, location) => {
+  const end = index.scanHashRange(partition, from, slots, (mixed, location) => {
     const lsn = segments.segmentAt(location).lsnAt(segments.offsetAt(location));
     if (lsn <= droppedLsn) dropped.push({ hash: hashOfMixed(mixed), location });
   });
@@ -65,7 +65,7 @@ export class PartitionDrops {
    */
   begin(partition: number, done: () => void): void {
     this.#jobs.push({ partition, done, position: 0 });
-    this.#timer ??= this.#timers.start(0, this.#slice);
+    this.#timer ??= this.#timers.start(0, this.#eraseNextSlice);
   }
 
   stop(): void {
@@ -73,7 +73,7 @@ export class PartitionDrops {
     this.#jobs.length = 0;
   }
 
-  readonly #slice = (): void => {
+  readonly #eraseNextSlice = (): void => {
     this.#timer = undefined;
     const job = this.#jobs[0];
     if (job === undefined) return;
@@ -83,6 +83,6 @@ export class PartitionDrops {
       this.#directory.index.shrink(job.partition);
       job.done();
     }
-    if (this.#jobs.length > 0) this.#timer = this.#timers.start(0, this.#slice);
+    if (this.#jobs.length > 0) this.#timer = this.#timers.start(0, this.#eraseNextSlice);
   };
 }

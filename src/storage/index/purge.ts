@@ -3,7 +3,7 @@ import { NO_BASE, SerialHead } from '@memdb/protocol/internal';
 import { kindOfContent } from '../../model/acceptor-rules.js';
 import { highestKnownSequence, isRecordPurgedBy } from '../../model/purge-rules.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordCounter, writeRecordHeader } from '../../model/record.js';
-import { absentFromMs, NEVER_ABSENT, readHead } from '../../model/serial-record.js';
+import { absentFromMs, NEVER_ABSENT, readSerialHead } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import type { KeyDirectory } from './key-directory.js';
 import {
@@ -12,7 +12,7 @@ import {
   bucketOfHash,
   hasBucket,
   isAllBuckets,
-  toggle,
+  xorVersionIntoDigest,
 } from './partition-digests.js';
 import type { Watermark } from './watermarks.js';
 
@@ -86,12 +86,12 @@ export class PartitionSurvey implements Survey {
     const { partition, buckets } = request;
     index.each(partition, (hash, location) => {
       if (!hasBucket(buckets, bucketOfHash(hash))) return;
-      this.#visit(hash, segments.segmentAt(location), segments.offsetAt(location));
+      this.#surveyRecord(hash, segments.segmentAt(location), segments.offsetAt(location));
     });
     if (isAllBuckets(buckets)) versions.firstGoneMs[partition] = this.#firstGoneMs;
   }
 
-  #visit(hash: number, segment: Segment, offset: number): void {
+  #surveyRecord(hash: number, segment: Segment, offset: number): void {
     const { view } = segment;
     const kind = segment.kindAt(offset);
     if (kind > RecordKind.serial) return;
@@ -106,10 +106,10 @@ export class PartitionSurvey implements Survey {
       return;
     }
     const isSerial = kind === RecordKind.serial;
-    const operationsAt = isSerial ? readHead(HEAD, view, offset) : 0;
-    const top = isSerial ? HEAD.nextCounter - 1 : recordCounter(view, offset);
-    if (isSerial && (top >= counter || HEAD.acceptedCounter === 0)) this.#toggleBase(hash);
-    else if (top < counter) toggle(this.table, 0, hash, kind, view, offset);
+    const operationsAt = isSerial ? readSerialHead(SCRATCH_SERIAL_HEAD, view, offset) : 0;
+    const top = isSerial ? SCRATCH_SERIAL_HEAD.nextCounter - 1 : recordCounter(view, offset);
+    if (isSerial && (top >= counter || SCRATCH_SERIAL_HEAD.acceptedCounter === 0)) this.#digestUnderlyingVersion(hash);
+    else if (top < counter) xorVersionIntoDigest(this.table, 0, hash, kind, view, offset);
     if (top >= counter) return;
     // The cutoff never falls, so after a clock error it may cover a value that has not expired.
     const isCovered = isPurgeable && goneMs <= Math.max(bounds.cutoffMs, watermark.cutoffMs);
@@ -118,10 +118,11 @@ export class PartitionSurvey implements Survey {
     if (mustStay || (isSerial && lsn > bounds.pendingLsn)) {
       if (top >= (isSerial ? (watermark.serial?.counter ?? 0) : watermark.counter))
         this.limit = Math.min(this.limit, top);
-    } else if (isCovered) this.#count(isSerial ? highestKnownSequence(HEAD, view, operationsAt) : 0);
+    } else if (isCovered)
+      this.#countIfErasable(isSerial ? highestKnownSequence(SCRATCH_SERIAL_HEAD, view, operationsAt) : 0);
   }
 
-  #count(retryBound: number): void {
+  #countIfErasable(retryBound: number): void {
     if (retryBound > Math.max(this.#bounds.forgettableSequence, this.#request.watermark.serial?.forgotten ?? 0)) return;
     this.erasable++;
     this.forgotten = Math.max(this.forgotten, retryBound);
@@ -132,17 +133,26 @@ export class PartitionSurvey implements Survey {
    * proposal made without Prepare. Paxos rounds rank such states by that version, so a replica's purge watermark may
    * pass the version only if the replica has seen it.
    */
-  #toggleBase(hash: number): void {
-    const isBare = HEAD.acceptedCounter === 0;
-    const content = isBare ? HEAD.content : HEAD.baseContent;
-    const counter = isBare ? HEAD.stampCounter : HEAD.baseCounter;
+  #digestUnderlyingVersion(hash: number): void {
+    const isBare = SCRATCH_SERIAL_HEAD.acceptedCounter === 0;
+    const content = isBare ? SCRATCH_SERIAL_HEAD.content : SCRATCH_SERIAL_HEAD.baseContent;
+    const counter = isBare ? SCRATCH_SERIAL_HEAD.stampCounter : SCRATCH_SERIAL_HEAD.baseCounter;
     if (content === NO_BASE || content === SerialContent.never || counter >= this.#request.counter) return;
     if (content === SerialContent.tombstone && counter < this.#request.watermark.counter) return;
     const kind = kindOfContent(content);
-    writeRecordHeader(BASE, 0, kind, 0, 0, counter, isBare ? HEAD.stampNode : HEAD.baseNode, 0);
-    toggle(this.table, 0, hash, kind, BASE, 0);
+    writeRecordHeader(
+      SCRATCH_RECORD_HEADER,
+      0,
+      kind,
+      0,
+      0,
+      counter,
+      isBare ? SCRATCH_SERIAL_HEAD.stampNode : SCRATCH_SERIAL_HEAD.baseNode,
+      0,
+    );
+    xorVersionIntoDigest(this.table, 0, hash, kind, SCRATCH_RECORD_HEADER, 0);
   }
 }
 
-const HEAD = new SerialHead();
-const BASE = new DataView(new ArrayBuffer(RECORD_HEADER_BYTES));
+const SCRATCH_SERIAL_HEAD = new SerialHead();
+const SCRATCH_RECORD_HEADER = new DataView(new ArrayBuffer(RECORD_HEADER_BYTES));

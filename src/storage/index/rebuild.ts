@@ -1,29 +1,29 @@
-import { isData, RecordKind } from '../../model/record.js';
+import { isReplicatedKind, RecordKind } from '../../model/record.js';
 import type { Segment } from '../log/segment.js';
 import { SEGMENT_HEADER_BYTES } from '../log/segment-header.js';
 import type { KeyDirectory } from './key-directory.js';
-import { decodeDrop, eraseDropped, partitionOfDropMeta } from './partition-drop.js';
+import { decodeDroppedLsn, eraseDropped, partitionOfDropMeta } from './partition-drop.js';
 import { decodeWatermark, partitionOfWatermarkMeta } from './watermarks.js';
 
 /** Rebuilds the index from the log's segments, after a change of partition count or hash seed has cleared it. */
-export function rebuild(directory: KeyDirectory): void {
+export function rebuildIndex(directory: KeyDirectory): void {
   directory.metas.clear();
   for (const segment of directory.segments.ordered) {
     segment.markAllDead();
     segment.tombstoneBytes = 0;
     segment.expiringBytes = 0;
-    admitAll(directory, segment);
+    indexSegmentRecords(directory, segment);
   }
   applyWatermarks(directory);
 }
 
-function admitAll(directory: KeyDirectory, segment: Segment): void {
+function indexSegmentRecords(directory: KeyDirectory, segment: Segment): void {
   for (let offset = SEGMENT_HEADER_BYTES; offset < segment.tail; offset += segment.sizeAt(offset)) {
     const kind = segment.kindAt(offset);
     if (kind === RecordKind.meta) {
-      applyDrop(directory, directory.metas.admit(segment, offset, segment.lsnAt(offset)));
-    } else if (isData(kind)) {
-      directory.admit(segment, offset, directory.hashAt(segment, offset));
+      replayPartitionDrop(directory, directory.metas.indexRecord(segment, offset, segment.lsnAt(offset)));
+    } else if (isReplicatedKind(kind)) {
+      directory.indexIfNewest(segment, offset, directory.hashAt(segment, offset));
     }
   }
 }
@@ -32,11 +32,11 @@ function admitAll(directory: KeyDirectory, segment: Segment): void {
  * Call for each meta record that is replayed. If it drops a partition, the earlier versions are erased at this point of
  * the log, so that a later version counts even if a dropped one has a higher stamp.
  */
-export function applyDrop(directory: KeyDirectory, name: string): void {
+export function replayPartitionDrop(directory: KeyDirectory, name: string): void {
   const partition = partitionOfDropMeta(name);
   const value = partition === undefined ? undefined : directory.metas.value(name);
   if (partition === undefined || value === undefined || partition >= directory.index.partitions) return;
-  directory.dropped[partition] = decodeDrop(value);
+  directory.dropped[partition] = decodeDroppedLsn(value);
   eraseDropped(directory, partition, 0, Number.POSITIVE_INFINITY);
 }
 

@@ -1,26 +1,26 @@
 import { compareStamps, FRESH_SERIAL_STATE, Namespace, SerialContent, type SerialState, viewOf } from '@memdb/protocol';
 import { NO_BASE, SerialHead } from '@memdb/protocol/internal';
 import {
-  accept,
-  acceptAgain,
-  acceptRelayed,
-  canAcceptOpening,
+  acceptProposal,
+  acceptStateFromRepair,
+  canAcceptFirstProposal,
+  handleDuplicateAccept,
   hasAccepted,
   isNewer,
   mergeTransferred,
   outranks,
-  reportedAt,
+  stateWithExpiryApplied,
 } from '../../model/acceptor-rules.js';
 import { isStatePurgedBy } from '../../model/purge-rules.js';
 import {
-  isConsensus,
+  isPaxosRecordKind,
   kindOf,
   namespaceOf,
   RECORD_HEADER_BYTES,
   recordKeyLength,
   recordKindLength,
 } from '../../model/record.js';
-import { headAt, readHead } from '../../model/serial-record.js';
+import { readSerialHead, readSharedSerialHead } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { KeyDirectory } from './key-directory.js';
@@ -52,7 +52,7 @@ export class SerialIntake {
   isAcceptedOnFastPath(view: DataView, at: number, hash: number): boolean {
     const { index, segments, watermarks } = this.#directory;
     const proposal = this.#proposal;
-    readHead(proposal, view, at);
+    readSerialHead(proposal, view, at);
     const namespace = namespaceOf(kindOf(recordKindLength(view, at)));
     const held = this.#directory.locate(hash, view, at + RECORD_HEADER_BYTES, recordKeyLength(view, at), namespace);
     if (!proposal.isVote) return false;
@@ -62,9 +62,9 @@ export class SerialIntake {
     }
     const segment = segments.segmentAt(held);
     const offset = segments.offsetAt(held);
-    if (proposal.baseContent !== NO_BASE || !isConsensus(segment.kindAt(offset))) return false;
+    if (proposal.baseContent !== NO_BASE || !isPaxosRecordKind(segment.kindAt(offset))) return false;
     verifyRecord(segment, offset);
-    const own = headAt(segment.view, offset);
+    const own = readSharedSerialHead(segment.view, offset);
     return (
       own.promisedCounter === proposal.acceptedCounter &&
       own.promisedNode === proposal.acceptedNode &&
@@ -75,17 +75,22 @@ export class SerialIntake {
 
   /** Handles the verified record at `at`, streamed by its proposer, as a Paxos Accept. False if it is refused. */
   handleAccept(records: Records, at: number, hash: number, wallMs: number): boolean {
-    const { namespace, key } = nameAt(records, at);
+    const { namespace, key } = namespaceAndKeyAt(records, at);
     const proposal = stateAt(records, at);
-    const own = this.#own(namespace, hash, key);
+    const own = this.#readLocalState(namespace, hash, key);
     const watermark = this.#states.watermarkOf(namespace, hash).serial?.counter ?? 0;
     const isAgain = hasAccepted(own, proposal.accepted);
-    const isBarred = proposal.base !== undefined && !canAcceptOpening(reportedAt(own, wallMs), proposal.base);
-    const next = isAgain ? acceptAgain(own, proposal) : isBarred ? undefined : accept(own, proposal, watermark);
-    if (next !== undefined) this.#states.keep(namespace, hash, key, next, own);
+    const isBarred =
+      proposal.base !== undefined && !canAcceptFirstProposal(stateWithExpiryApplied(own, wallMs), proposal.base);
+    const next = isAgain
+      ? handleDuplicateAccept(own, proposal)
+      : isBarred
+        ? undefined
+        : acceptProposal(own, proposal, watermark);
+    if (next !== undefined) this.#states.appendState(namespace, hash, key, next, own);
     if (next !== undefined || isAgain) return true;
     this.promisedCounter = own.promised.counter || watermark;
-    this.#noteRefused(namespace, hash, key, own, proposal);
+    this.#markLaggingIfNewer(namespace, hash, key, own, proposal);
     return false;
   }
 
@@ -94,20 +99,20 @@ export class SerialIntake {
    * this acceptor must keep its own promise (docs/design/serial-keys.md#relayed-states-obey-promises).
    */
   storePeerState(records: Records, at: number, hash: number, isTransfer: boolean): void {
-    const { namespace, key } = nameAt(records, at);
+    const { namespace, key } = namespaceAndKeyAt(records, at);
     const received = stateAt(records, at);
     if (isTransfer) {
-      this.takeTransferred(namespace, hash, key, received);
+      this.storeTransferredState(namespace, hash, key, received);
       return;
     }
-    const own = this.#own(namespace, hash, key);
+    const own = this.#readLocalState(namespace, hash, key);
     if (received.accepted.counter !== 0) {
-      const next = acceptRelayed(own, received, this.#states.watermarkOf(namespace, hash).serial?.counter);
-      if (next !== undefined) this.#states.keep(namespace, hash, key, next, own);
-      else this.#noteRefused(namespace, hash, key, own, received);
-    } else if (own.promised.counter === 0 && replacesHeld(received, own)) {
+      const next = acceptStateFromRepair(own, received, this.#states.watermarkOf(namespace, hash).serial?.counter);
+      if (next !== undefined) this.#states.appendState(namespace, hash, key, next, own);
+      else this.#markLaggingIfNewer(namespace, hash, key, own, received);
+    } else if (own.promised.counter === 0 && replacesLocalState(received, own)) {
       // The sender has accepted nothing, so only the plain version under its promise counts.
-      this.#states.keepPlain(hash, key, received);
+      this.#states.appendPlainVersion(hash, key, received);
     }
   }
 
@@ -115,18 +120,18 @@ export class SerialIntake {
    * Merges a key's Paxos state, transferred to this node as a new replica, into the local one. A state that the purge
    * watermark covers counts as absent.
    */
-  takeTransferred(namespace: number, hash: number, key: Uint8Array, sent: SerialState): void {
+  storeTransferredState(namespace: number, hash: number, key: Uint8Array, sent: SerialState): void {
     const watermark = this.#states.watermarkOf(namespace, hash);
     const unlessPurged = (state: SerialState): SerialState =>
       isStatePurgedBy(watermark, state) ? { ...FRESH_SERIAL_STATE, promised: state.promised } : state;
-    const held = this.#own(namespace, hash, key);
+    const held = this.#readLocalState(namespace, hash, key);
     const [own, received] = [unlessPurged(held), unlessPurged(sent)];
     // The watermark already rejects the ballots that such a promise would.
     const isKept =
       received.content === SerialContent.never && received.promised.counter < (watermark.serial?.counter ?? 0);
     if (isKept && received.accepted.counter === 0 && held.promised.counter === 0) return;
-    const next = mergeTransferred(own, received, replacesHeld(received, own));
-    if (next !== undefined) this.#states.keep(namespace, hash, key, next, held);
+    const next = mergeTransferred(own, received, replacesLocalState(received, own));
+    if (next !== undefined) this.#states.appendState(namespace, hash, key, next, held);
   }
 
   /**
@@ -134,31 +139,34 @@ export class SerialIntake {
    * and nothing accepted, notes it as lagging behind the other replicas.
    */
   onPlainRefused(records: Records, at: number, hash: number): void {
-    const { key } = nameAt(records, at);
-    const own = this.#own(Namespace.key, hash, key);
-    if (own.accepted.counter === 0) this.#noteRefused(Namespace.key, hash, key, own, stateAt(records, at));
+    const { key } = namespaceAndKeyAt(records, at);
+    const own = this.#readLocalState(Namespace.key, hash, key);
+    if (own.accepted.counter === 0) this.#markLaggingIfNewer(Namespace.key, hash, key, own, stateAt(records, at));
   }
 
   /**
    * Notes a key that has a Paxos promise but nothing accepted as lagging. If its proposer died, it would otherwise
    * differ from the other replicas forever.
    */
-  onBarePromise(hash: number, records: Records, at: number): void {
-    const { namespace, key } = nameAt(records, at);
-    this.lagging.note(namespace, key, hash, { ...FRESH_SERIAL_STATE, accepted: stateAt(records, at).promised });
+  onPromiseWithoutAccept(hash: number, records: Records, at: number): void {
+    const { namespace, key } = namespaceAndKeyAt(records, at);
+    this.lagging.markLagging(namespace, key, hash, { ...FRESH_SERIAL_STATE, accepted: stateAt(records, at).promised });
   }
 
-  #noteRefused(namespace: number, hash: number, key: Uint8Array, own: SerialState, received: SerialState): void {
+  #markLaggingIfNewer(namespace: number, hash: number, key: Uint8Array, own: SerialState, received: SerialState): void {
     if (!isNewer(received, own) || isStatePurgedBy(this.#states.watermarkOf(namespace, hash), received)) return;
-    this.lagging.note(namespace, key, hash, received);
+    this.lagging.markLagging(namespace, key, hash, received);
   }
 
-  #own(namespace: number, hash: number, key: Uint8Array): SerialState {
+  #readLocalState(namespace: number, hash: number, key: Uint8Array): SerialState {
     return this.#states.read(namespace, hash, viewOf(key), 0, key.length);
   }
 }
 
-function nameAt({ bytes, view }: Records, at: number): { readonly namespace: number; readonly key: Uint8Array } {
+function namespaceAndKeyAt(
+  { bytes, view }: Records,
+  at: number,
+): { readonly namespace: number; readonly key: Uint8Array } {
   const keyStart = at + RECORD_HEADER_BYTES;
   const key = bytes.subarray(keyStart, keyStart + recordKeyLength(view, at));
   return { namespace: namespaceOf(kindOf(recordKindLength(view, at))), key };
@@ -168,7 +176,7 @@ function nameAt({ bytes, view }: Records, at: number): { readonly namespace: num
  * Whether a state from a peer is newer than the local one. If the key is absent here, a plain (non-Paxos) version must
  * be above the purge watermark.
  */
-function replacesHeld(received: SerialState, held: SerialState): boolean {
+function replacesLocalState(received: SerialState, held: SerialState): boolean {
   if (received.accepted.counter === 0 && received.content === SerialContent.never) return false;
   if (held.accepted.counter !== 0 || held.content !== SerialContent.never) return outranks(received, held);
   if (received.accepted.counter !== 0) return true;

@@ -18,11 +18,11 @@ import {
 } from '@memdb/protocol';
 import { isStatePurgedBy } from '../../model/purge-rules.js';
 import {
-  consensusKind,
   expiryBytes,
-  isConsensus,
+  isPaxosRecordKind,
   kindOf,
   lengthOf,
+  paxosRecordKindOf,
   RECORD_HEADER_BYTES,
   RecordKind,
   recordBytes,
@@ -72,7 +72,7 @@ export class SerialStates {
    * The highest sequence number of any operation id that was purged from the partition of this key hash, or 0. Hot
    * path.
    */
-  forgottenOf(hash: number): number {
+  purgedOperationSequenceOf(hash: number): number {
     const { watermarks, index } = this.#directory;
     return watermarks.forgotten[partitionOfHash(hash, index.partitions)];
   }
@@ -101,11 +101,11 @@ export class SerialStates {
     const segment = segments.segmentAt(location);
     const offset = segments.offsetAt(location);
     verifyRecord(segment, offset);
-    return viewAt(segment, offset);
+    return stateViewAt(segment, offset);
   }
 
-  /** Size of the log record for a Paxos state, to check for space with `Store.admission` before calling `keep`. */
-  bytesOf(keyLength: number, state: SerialState): number {
+  /** Size of the log record for a Paxos state, to check for space with `Store.admission` before calling `appendState`. */
+  stateRecordBytes(keyLength: number, state: SerialState): number {
     return recordBytes(keyLength, serialStateBytes(state));
   }
 
@@ -113,7 +113,7 @@ export class SerialStates {
    * Appends a key's new Paxos state to the log and returns its LSN. `held` is the current state, if the caller has
    * just read it.
    */
-  keep(
+  appendState(
     namespace: number,
     hash: number,
     key: Uint8Array,
@@ -127,7 +127,11 @@ export class SerialStates {
     if (compareBallots(next.accepted, held.accepted) < 0 && !isVoid) {
       throw new Error(`ballot ${next.accepted.counter} was accepted after ${held.accepted.counter}`);
     }
-    if (held.accepted.counter !== 0 && compareBallots(next.accepted, held.accepted) === 0 && !isSame(next, held)) {
+    if (
+      held.accepted.counter !== 0 &&
+      compareBallots(next.accepted, held.accepted) === 0 &&
+      !isSameProposal(next, held)
+    ) {
       throw new Error(`ballot ${next.accepted.counter}/${next.accepted.node} has two values`);
     }
     const state = withoutWatermarkStamp(next);
@@ -144,7 +148,7 @@ export class SerialStates {
     if (!isSound) {
       throw new Error(`the state of ballot ${counter}/${node} is malformed: content ${state.content}`);
     }
-    const kind = consensusKind(namespace);
+    const kind = paxosRecordKindOf(namespace);
     return this.#append(kind, counter, node, hash, key, 0, key.length, body.bytes, 0, length, 0);
   }
 
@@ -152,7 +156,7 @@ export class SerialStates {
    * Appends the content of `plain` as an ordinary value or tombstone, without Paxos state. It must be the key's newest
    * version.
    */
-  keepPlain(hash: number, key: Uint8Array, plain: SerialState): void {
+  appendPlainVersion(hash: number, key: Uint8Array, plain: SerialState): void {
     const { content, stamp, value, expiresAtMs } = plain;
     const kind = content === SerialContent.value ? RecordKind.value : RecordKind.tombstone;
     const { counter, node } = stamp;
@@ -165,20 +169,20 @@ export class SerialStates {
  * without a promise.
  */
 export function stateAt(segment: Pick<Segment, 'bytes' | 'view'>, offset: number): SerialState {
-  return ownSerialState(viewAt(segment, offset));
+  return ownSerialState(stateViewAt(segment, offset));
 }
 
 /**
  * Decodes the record at `offset` into a Paxos state without copying: its operations and value point into the segment.
  */
-function viewAt({ bytes, view }: Pick<Segment, 'bytes' | 'view'>, offset: number): SerialState {
+function stateViewAt({ bytes, view }: Pick<Segment, 'bytes' | 'view'>, offset: number): SerialState {
   const kindLength = recordKindLength(view, offset);
   const kind = kindOf(kindLength);
   const end = offset + lengthOf(kindLength);
   const counter = recordCounter(view, offset);
   const node = recordNode(view, offset);
   const body = offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset);
-  if (isConsensus(kind)) return viewSerialState(bytes, view, body, end, counter, node);
+  if (isPaxosRecordKind(kind)) return viewSerialState(bytes, view, body, end, counter, node);
   const expiresAtMs = recordExpiresAtMs(view, offset);
   const isValue = kind === RecordKind.value;
   const value = isValue ? bytes.subarray(body + expiryBytes(expiresAtMs), end) : FRESH_SERIAL_STATE.value;
@@ -187,7 +191,7 @@ function viewAt({ bytes, view }: Pick<Segment, 'bytes' | 'view'>, offset: number
 }
 
 /** Whether two states of one ballot are the same proposal, ignoring their promises. */
-function isSame(one: SerialState, other: SerialState): boolean {
+function isSameProposal(one: SerialState, other: SerialState): boolean {
   const strip = (state: SerialState): Uint8Array =>
     encodeSerialState({ ...withoutWatermarkStamp(state), promised: state.accepted, isVote: true });
   return Buffer.compare(strip(one), strip(other)) === 0;

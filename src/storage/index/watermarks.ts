@@ -9,7 +9,7 @@ export type Watermark = WireFloor;
 
 export const NO_WATERMARK: Watermark = { counter: 0, node: 0, cutoffMs: 0 };
 
-const PREFIX = 'floor/';
+const WATERMARK_META_PREFIX = 'floor/';
 
 /**
  * Name of a marker record, logged before Paxos states are first purged. It tells recovery how to treat a plain write
@@ -58,7 +58,8 @@ export class Watermarks {
 
   /** Raises a partition's purge watermark in memory; the caller must log it. Throws if the new one is lower. */
   raise(partition: number, watermark: StoredWatermark): void {
-    if (risesAbove(this.of(partition), watermark)) throw new Error(`purge watermark of partition ${partition} falls`);
+    if (isAnyComponentHigher(this.of(partition), watermark))
+      throw new Error(`purge watermark of partition ${partition} falls`);
     this.#set(partition, watermark);
     this.highestLamportCounter = Math.max(this.highestLamportCounter, watermark.counter);
     this.highestLsn = Math.max(this.highestLsn, watermark.lsn);
@@ -88,11 +89,11 @@ export class Watermarks {
 export function higherWatermark(one: Watermark, other: Watermark): Watermark {
   const { counter, node } = compareStamps(one.counter, one.node, other.counter, other.node) >= 0 ? one : other;
   const watermark = { counter, node, cutoffMs: Math.max(one.cutoffMs, other.cutoffMs) };
-  const serial = higherSerial(one.serial, other.serial);
+  const serial = higherSerialWatermark(one.serial, other.serial);
   return serial === undefined ? watermark : { ...watermark, serial };
 }
 
-function higherSerial(
+function higherSerialWatermark(
   one: SerialWatermark | undefined,
   other: SerialWatermark | undefined,
 ): SerialWatermark | undefined {
@@ -101,7 +102,7 @@ function higherSerial(
 }
 
 /** Whether any component of `one` is above that of `other`. */
-export function risesAbove(one: Watermark, other: Watermark): boolean {
+export function isAnyComponentHigher(one: Watermark, other: Watermark): boolean {
   return (
     compareStamps(one.counter, one.node, other.counter, other.node) > 0 ||
     one.cutoffMs > other.cutoffMs ||
@@ -112,12 +113,12 @@ export function risesAbove(one: Watermark, other: Watermark): boolean {
 
 /** Name of the meta record that holds a partition's watermark. */
 export function watermarkMetaName(partition: number): string {
-  return `${PREFIX}${partition}`;
+  return `${WATERMARK_META_PREFIX}${partition}`;
 }
 
 /** Parses the partition number from the name of a watermark's meta record; undefined for any other name. */
 export function partitionOfWatermarkMeta(name: string): number | undefined {
-  return name.startsWith(PREFIX) ? Number(name.slice(PREFIX.length)) : undefined;
+  return name.startsWith(WATERMARK_META_PREFIX) ? Number(name.slice(WATERMARK_META_PREFIX.length)) : undefined;
 }
 
 /** Encodes the watermark in its wire format, followed by its LSN. */

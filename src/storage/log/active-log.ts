@@ -66,7 +66,7 @@ export class ActiveLog {
     for (const segment of segments.ordered) {
       if (segment !== continued) this.#sealedBytes += touchedBytes(segment);
     }
-    this.active = continued ?? this.#open(previous.id, previous.end, 0);
+    this.active = continued ?? this.#openNextSegment(previous.id, previous.end, 0);
   }
 
   /** Resident (touched) memory of all segments, including the pool's spare buffers. */
@@ -127,13 +127,13 @@ export class ActiveLog {
 
   /**
    * Returns the offset in `active` for the next record of `bytes`. Rolls over to a new segment if needed, and opens a
-   * batch. Call `advance` afterwards. When a peer's records are appended, `following` is the size of those still to
+   * batch. Call `advancePastRecord` afterwards. When a peer's records are appended, `following` is the size of those still to
    * come, this one included. Hot path.
    */
-  place(bytes: number, following: number = bytes): number {
+  reserveRecordSpace(bytes: number, following: number = bytes): number {
     let segment = this.active;
     if (bytes > this.freeBytes || (segment.tail > segment.fileBytes && this.#shouldRollOutgrown())) {
-      segment = this.#roll(Math.max(bytes, Math.min(following, this.#usableBytes)));
+      segment = this.#rollToNextSegment(Math.max(bytes, Math.min(following, this.#usableBytes)));
     }
     this.#files?.writer.openBatch(segment);
     return segment.tail;
@@ -146,8 +146,8 @@ export class ActiveLog {
     return active.capacity - BATCH_HEADER_BYTES - header - active.tail;
   }
 
-  /** Accounts for a record of `bytes` (padded) written at the offset that `place` gave. Returns its LSN. Hot path. */
-  advance(bytes: number): number {
+  /** Accounts for a record of `bytes` (padded) written at the offset that `reserveRecordSpace` gave. Returns its LSN. Hot path. */
+  advancePastRecord(bytes: number): number {
     const { active } = this;
     const lsn = this.lastLsn + 1;
     this.lastLsn = lsn;
@@ -163,7 +163,7 @@ export class ActiveLog {
    */
   #shouldRollOutgrown(): boolean {
     const { active } = this;
-    return active.tail > active.fileBytes && active.openHeader === 0 && this.#isNextReady();
+    return active.tail > active.fileBytes && active.openHeader === 0 && this.#canOpenNextSegment();
   }
 
   /**
@@ -171,19 +171,19 @@ export class ActiveLog {
    * length and recovery can detect truncation. Call before closing.
    */
   rollIfOutgrown(): void {
-    if (this.active.tail > this.active.fileBytes && this.#isNextReady()) this.#roll(0);
+    if (this.active.tail > this.active.fileBytes && this.#canOpenNextSegment()) this.#rollToNextSegment(0);
   }
 
   /** Rolls over if the active segment's file is damaged, so that compaction can rewrite the segment. */
   rollIfDamaged(): void {
-    if (this.#files === undefined || !this.active.fileIsDamaged || !this.#isNextReady()) return;
-    this.#roll(0);
+    if (this.#files === undefined || !this.active.fileIsDamaged || !this.#canOpenNextSegment()) return;
+    this.#rollToNextSegment(0);
     // The new segment's batch proves where the damaged file ends.
     this.#files.writer.openBatch(this.active);
     this.#files.writer.flush();
   }
 
-  #isNextReady(): boolean {
+  #canOpenNextSegment(): boolean {
     return this.#segments.mayGrow && (this.#files === undefined || this.#files.supply.count > 0);
   }
 
@@ -202,9 +202,9 @@ export class ActiveLog {
     files.writer.resume();
   }
 
-  #roll(bytes: number): Segment {
+  #rollToNextSegment(bytes: number): Segment {
     const sealed = this.active;
-    if (!this.#isNextReady() || bytes > this.#usableBytes) {
+    if (!this.#canOpenNextSegment() || bytes > this.#usableBytes) {
       throw new StorageError('full', segmentPath(sealed.id), sealed.tail, `no space in the log for ${bytes} bytes`);
     }
     // Write an empty batch in two cases. A leftover closing header must be overwritten, so that the file ends where the
@@ -214,10 +214,10 @@ export class ActiveLog {
     }
     this.#sealedBytes += touchedBytes(sealed);
     sealed.fileBytes = Math.max(sealed.fileBytes, sealed.tail);
-    this.active = this.#open(sealed.id, sealed.tail, bytes);
+    this.active = this.#openNextSegment(sealed.id, sealed.tail, bytes);
     this.#files?.writer.seal(sealed);
     this.#files?.sealed.add(sealed);
-    this.#releaseDead();
+    this.#releaseDeadSegments();
     this.onSealed(sealed);
     this.#files?.supply.refill();
     return this.active;
@@ -249,7 +249,7 @@ export class ActiveLog {
    *
    * Invariant: the index points to no released segment, and no reader uses one: its last LSN is below `readLsn`.
    */
-  #releaseDead(): void {
+  #releaseDeadSegments(): void {
     const { readLsn } = this;
     const dead = this.#segments.ordered.filter(
       (segment) =>
@@ -260,15 +260,16 @@ export class ActiveLog {
     );
     if (dead.length === 0) return;
     for (const segment of dead) this.replace([segment], undefined);
-    this.#files?.sealed.drop(dead);
+    this.#files?.sealed.dropSegmentFiles(dead);
   }
 
   /** Opens the next segment, large enough for `bytes` of records. */
-  #open(previousId: number, previousEnd: number, bytes: number): Segment {
+  #openNextSegment(previousId: number, previousEnd: number, bytes: number): Segment {
     const id = this.#files?.supply.nextReadyId ?? this.#nextId++;
     const fileBytes = this.#files?.supply.nextBytes;
     const { sizes, keysHint } = this.#options;
-    const wantedBytes = fileBytes === undefined ? sizes.bytesFor(bytes) : sizes.bytesIn(fileBytes, bytes);
+    const wantedBytes =
+      fileBytes === undefined ? sizes.bytesToFitRecord(bytes) : sizes.bytesForExistingFile(fileBytes, bytes);
     const memory = this.#pool.take(wantedBytes);
     const segment = new Segment(id, id, memory.memory, this.lastLsn + 1);
     segment.fileBytes = fileBytes ?? segment.capacity;

@@ -17,15 +17,15 @@ export const BATCH_HEADER_WORD: number = (RecordKind.batchHeader << 28) | BATCH_
  */
 export const TERMINATOR_BYTES = 12;
 
-const LSN_AT = 24;
-const SEGMENT_AT = 32;
-const OFFSET_AT = 36;
+const NEXT_LSN_OFFSET = 24;
+const SYNCED_SEGMENT_FIELD_OFFSET = 32;
+const SYNCED_OFFSET_FIELD_OFFSET = 36;
 
 /** Reserves a batch's header. `completeBatchHeader` makes it valid when the batch is written. */
 export function reserveBatchHeader(view: DataView, offset: number, nextLsn: number): void {
   view.setUint32(offset, nextLsn >>> 0, true);
   writeRecordHeader(view, offset, RecordKind.batchHeader, BATCH_HEADER_BYTES, 0, 0, 0, 0);
-  writeCounter(view, offset + LSN_AT, nextLsn);
+  writeCounter(view, offset + NEXT_LSN_OFFSET, nextLsn);
 }
 
 /**
@@ -39,8 +39,8 @@ export function completeBatchHeader(
   provenSegment: number,
   provenOffset: number,
 ): void {
-  view.setUint32(offset + SEGMENT_AT, provenSegment, true);
-  view.setUint32(offset + OFFSET_AT, provenOffset, true);
+  view.setUint32(offset + SYNCED_SEGMENT_FIELD_OFFSET, provenSegment, true);
+  view.setUint32(offset + SYNCED_OFFSET_FIELD_OFFSET, provenOffset, true);
   view.setInt32(offset + 4, batchHeaderChecksum(view, offset, generation), true);
 }
 
@@ -52,11 +52,11 @@ export function isBatchHeader(view: DataView, offset: number, generation: number
   );
 }
 
-export function provenSegmentOf(view: DataView, offset: number): number {
-  return view.getUint32(offset + SEGMENT_AT, true);
+export function syncedSegmentIdOf(view: DataView, offset: number): number {
+  return view.getUint32(offset + SYNCED_SEGMENT_FIELD_OFFSET, true);
 }
-export function provenOffsetOf(view: DataView, offset: number): number {
-  return view.getUint32(offset + OFFSET_AT, true);
+export function syncedOffsetOf(view: DataView, offset: number): number {
+  return view.getUint32(offset + SYNCED_OFFSET_FIELD_OFFSET, true);
 }
 
 function batchHeaderChecksum(view: DataView, offset: number, generation: number): number {

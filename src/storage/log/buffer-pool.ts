@@ -6,7 +6,7 @@ const ARENA_BYTES: number = 16 * 1024 * 1024;
  * Segments smaller than this get a buffer of their own instead of sharing an arena. They are used only while there is
  * little data, when huge pages gain nothing and the gaps in shared arenas would waste relatively much memory.
  */
-const SHARING_BYTES_MIN: number = 4 * 1024 * 1024;
+const SHARED_ARENA_SEGMENT_BYTES_MIN: number = 4 * 1024 * 1024;
 /**
  * Free memory is kept for this many segments: one to append to, one to compact into, and those that a compacted group
  * frees at once.
@@ -34,7 +34,7 @@ export class BufferPool {
   /** Sets whether memory is short. While it is, the pool releases every unused arena instead of keeping spares. */
   set underPressure(underPressure: boolean) {
     this.#underPressure = underPressure;
-    this.#trim();
+    this.#releaseSpareArenas();
   }
 
   /** Memory for a segment of `bytes`. It is zeroed unless `recycled`. */
@@ -49,7 +49,7 @@ export class BufferPool {
   /** Takes memory back. Ignores memory that did not come from the pool. */
   release(memory: Uint8Array): void {
     this.#arenas.get(memory.buffer)?.release(memory);
-    this.#trim();
+    this.#releaseSpareArenas();
   }
 
   #takeFromArenas(bytes: number): ReturnType<Arena['take']> {
@@ -61,12 +61,12 @@ export class BufferPool {
   }
 
   #newArena(bytes: number): Arena {
-    const arena = new Arena(bytes < SHARING_BYTES_MIN ? bytes : Math.max(bytes, ARENA_BYTES));
+    const arena = new Arena(bytes < SHARED_ARENA_SEGMENT_BYTES_MIN ? bytes : Math.max(bytes, ARENA_BYTES));
     this.#arenas.set(arena.memory, arena);
     return arena;
   }
 
-  #trim(): void {
+  #releaseSpareArenas(): void {
     let bytes = this.#spareBytes();
     for (const arena of [...this.#arenas.values()].reverse()) {
       if (bytes <= (this.#underPressure ? 0 : this.#spareBytesMax)) break;

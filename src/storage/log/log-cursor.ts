@@ -60,7 +60,7 @@ export class LogCursor {
 
   /** Moves to the next record. Returns false at the end of the log; call it again after more is appended. Hot path. */
   next(): boolean {
-    if (this.segment.retired && !this.#moveOn()) return false;
+    if (this.segment.retired && !this.#moveToNextSegment()) return false;
     for (;;) {
       const { view, tail } = this.segment;
       let offset = this.#nextOffset;
@@ -86,7 +86,7 @@ export class LogCursor {
         return true;
       }
       this.#nextOffset = offset;
-      if (!this.#moveOn()) return false;
+      if (!this.#moveToNextSegment()) return false;
     }
   }
 
@@ -105,7 +105,7 @@ export class LogCursor {
   }
 
   /** Moves to the next segment, if any. If the current one was released, the position is found again by LSN. */
-  #moveOn(): boolean {
+  #moveToNextSegment(): boolean {
     const { ordered } = this.#segments;
     const next = this.segment.retired
       ? ordered.find((segment) => segment.lastLsn > this.lsn)

@@ -15,7 +15,7 @@ const MS_PER_SECOND = 1000;
  * A log position (segment id and offset) before which everything is known to be durable. Segment 0 means that nothing
  * is known yet.
  */
-export interface ProvenPoint {
+export interface DurablePosition {
   readonly segment: number;
   readonly offset: number;
 }
@@ -48,9 +48,9 @@ export class LogWriter {
   #unsynced: Segment[] = [];
   #syncing: Segment[] = [];
   #syncsRunning = 0;
-  #syncMark: { lsn: number; point: ProvenPoint } = { lsn: 0, point: { segment: 0, offset: 0 } };
+  #syncMark: { lsn: number; point: DurablePosition } = { lsn: 0, point: { segment: 0, offset: 0 } };
   #syncStartedMs = 0;
-  #proven: ProvenPoint;
+  #proven: DurablePosition;
   /** Whether a requested sync is still to be started, because another was running or the write had to wait. */
   #syncRequested = false;
   #waiters: SyncWaiter[] = [];
@@ -66,7 +66,7 @@ export class LogWriter {
    * Whether any batch was written since start-up. If so, `close` must write one more header to record that the last
    * batch is durable.
    */
-  #unproven = false;
+  #needsClosingHeader = false;
   readonly #syncSeconds: Histogram;
   readonly #batches: Counter;
   readonly #writtenBytes: Counter;
@@ -78,7 +78,7 @@ export class LogWriter {
   full = false;
   lastBatchBytes = 0;
 
-  constructor(options: StoreOptions, events: LogWriterEvents, lastLsn: number, proven: ProvenPoint) {
+  constructor(options: StoreOptions, events: LogWriterEvents, lastLsn: number, proven: DurablePosition) {
     this.#options = options;
     this.#events = events;
     this.#proven = proven;
@@ -113,14 +113,14 @@ export class LogWriter {
   commit(): void {
     if (this.#stopped || this.#unwritten.length === 0) return;
     if (this.#options.durability === 'sync') this.flush();
-    else if (this.#write()) this.#startInterval();
+    else if (this.#writePendingBatches()) this.#startSyncTimer();
   }
 
   /** Writes what was appended and syncs it: now, or as soon as the sync that runs ends. */
   flush(): void {
     if (this.#stopped) return;
     this.#syncRequested = true;
-    if (this.#syncsRunning > 0 || !this.#write()) return;
+    if (this.#syncsRunning > 0 || !this.#writePendingBatches()) return;
     this.#syncRequested = false;
     if (this.#unsynced.length > 0) this.#startSync();
   }
@@ -158,12 +158,12 @@ export class LogWriter {
     this.#closing = () => {
       if (this.#unwritten.length > 0 || this.#unsynced.length > 0) {
         this.flush();
-      } else if (this.#unproven && !proving) {
+      } else if (this.#needsClosingHeader && !proving) {
         proving = true;
         this.openBatch(active);
         this.flush();
       } else {
-        this.#endClose();
+        this.#finishClosing();
       }
     };
     if (this.#syncsRunning === 0) this.#closing();
@@ -172,7 +172,7 @@ export class LogWriter {
   /** Marks the segment as closed to appends. Its file is closed once it is durable. */
   seal(segment: Segment): void {
     segment.sealed = true;
-    if (!this.#syncing.includes(segment)) this.#closeIfDone(segment);
+    if (!this.#syncing.includes(segment)) this.#closeFileIfDurable(segment);
   }
 
   /** Stops all writes and events. */
@@ -183,7 +183,7 @@ export class LogWriter {
     if (this.#retryTimer !== undefined) timers.stop(this.#retryTimer);
   }
 
-  #endClose(error?: Error): void {
+  #finishClosing(error?: Error): void {
     this.stop();
     const done = this.#onClosed;
     this.#onClosed = undefined;
@@ -191,7 +191,7 @@ export class LogWriter {
   }
 
   /** Writes the pending batches. False if some must wait for the segment's file or for disk space. */
-  #write(): boolean {
+  #writePendingBatches(): boolean {
     if (this.#retryTimer !== undefined) return false;
     let batchBytes = 0;
     while (this.#unwritten.length > 0) {
@@ -207,8 +207,8 @@ export class LogWriter {
     this.lastBatchBytes = batchBytes;
     this.#batches.value++;
     this.#writtenBytes.value += batchBytes;
-    this.#unproven = true;
-    this.#spaceIsBack();
+    this.#needsClosingHeader = true;
+    this.#clearDiskFull();
     if (this.writtenLsn !== this.lastLsn) {
       this.writtenLsn = this.lastLsn;
       if (this.#options.durability === 'interval') this.#events.onDurable(this.writtenLsn);
@@ -229,7 +229,7 @@ export class LogWriter {
       segment.file?.write(segment.bytes, writtenOffset, end - writtenOffset, writtenOffset);
     } catch (error) {
       if (error instanceof DiskError && error.kind === 'full') this.#retryLater(error);
-      else this.#failed(segment, 'write to', error);
+      else this.#stopOnDiskError(segment, 'write to', error);
       return 0;
     }
     segment.openHeader = 0;
@@ -249,7 +249,7 @@ export class LogWriter {
       segment.file?.sync((error) => {
         if (this.#stopped) return;
         if (error !== undefined) {
-          this.#failed(segment, 'sync', error);
+          this.#stopOnDiskError(segment, 'sync', error);
           return;
         }
         segment.durableOffset = end;
@@ -263,31 +263,31 @@ export class LogWriter {
     this.#syncSeconds.observe((this.#options.clock.monotonicMs() - this.#syncStartedMs) / MS_PER_SECOND);
     const synced = this.#syncing;
     this.#syncing = [];
-    for (const segment of synced) this.#closeIfDone(segment);
+    for (const segment of synced) this.#closeFileIfDurable(segment);
     if (this.syncedLsn !== this.#syncMark.lsn) {
       this.syncedLsn = this.#syncMark.lsn;
       if (this.#options.durability === 'sync') this.#events.onDurable(this.syncedLsn);
-      this.#settleWaiters();
+      this.#notifySyncWaiters();
     }
     if (this.#stopped || this.#syncsRunning > 0) return;
     if (this.#closing !== undefined) this.#closing();
     else if (this.#syncRequested) this.flush();
   }
 
-  #closeIfDone(segment: Segment): void {
+  #closeFileIfDurable(segment: Segment): void {
     if (!segment.sealed || segment.durableOffset !== segment.tail) return;
     segment.file?.close();
     segment.file = undefined;
   }
 
-  #settleWaiters(): void {
+  #notifySyncWaiters(): void {
     if (this.#waiters.length === 0) return;
     const waiters = this.#waiters;
     this.#waiters = waiters.filter((waiter) => waiter.lsn > this.syncedLsn);
     for (const waiter of waiters) if (waiter.lsn <= this.syncedLsn) waiter.done();
   }
 
-  #startInterval(): void {
+  #startSyncTimer(): void {
     this.#intervalTimer ??= this.#options.timers.start(this.#options.syncIntervalMs, () => {
       this.#intervalTimer = undefined;
       this.flush();
@@ -296,7 +296,7 @@ export class LogWriter {
 
   #retryLater(error: DiskError): void {
     if (this.#closing !== undefined) {
-      this.#endClose(error);
+      this.#finishClosing(error);
       return;
     }
     const { telemetry, timers } = this.#options;
@@ -309,7 +309,7 @@ export class LogWriter {
     this.#retryMs = Math.min(this.#retryMs * 2, RETRY_MS_MAX);
   }
 
-  #spaceIsBack(): void {
+  #clearDiskFull(): void {
     if (!this.full) return;
     this.full = false;
     this.#retryMs = RETRY_MS_MIN;
@@ -317,7 +317,7 @@ export class LogWriter {
     this.#events.onSpace();
   }
 
-  #failed(segment: Segment, action: string, cause: unknown): void {
+  #stopOnDiskError(segment: Segment, action: string, cause: unknown): void {
     if (this.#stopped) return;
     this.stop();
     const path = segment.file?.path ?? '';
@@ -326,6 +326,6 @@ export class LogWriter {
     const message = `Could not ${action} ${path}: ${reason}. ${advice}`;
     this.#failure = new StorageError('io', path, segment.durableOffset, message, cause);
     this.#events.onFatal(this.#failure);
-    if (this.#onClosed !== undefined) this.#endClose(this.#failure);
+    if (this.#onClosed !== undefined) this.#finishClosing(this.#failure);
   }
 }

@@ -137,11 +137,11 @@ export function readManifest(disk: Disk): Manifest | undefined {
   if (!disk.exists(MANIFEST_PATH)) return undefined;
   const manifest = decodeManifest(disk.read(MANIFEST_PATH));
   if (manifest !== undefined) return manifest;
-  throw new StorageError('corrupt', MANIFEST_PATH, 0, `${MANIFEST_PATH} is damaged. ${CORRUPTION_VERDICT}`);
+  throw new StorageError('corrupt', MANIFEST_PATH, 0, `${MANIFEST_PATH} is damaged. ${CORRUPTION_MESSAGE_SUFFIX}`);
 }
 
 /**
  * Last sentence of error messages about a corrupt log. It gives no advice, because the remedy depends on whether other
  * nodes have the data.
  */
-export const CORRUPTION_VERDICT = 'Acknowledged data may be lost here, so the node does not start.';
+export const CORRUPTION_MESSAGE_SUFFIX = 'Acknowledged data may be lost here, so the node does not start.';

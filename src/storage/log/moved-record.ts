@@ -8,7 +8,7 @@ import {
 import { NO_BASE } from '@memdb/protocol/internal';
 import { contentHash } from '../../model/content-hash.js';
 import {
-  isConsensus,
+  isPaxosRecordKind,
   paddedRecordBytes,
   RECORD_HEADER_BYTES,
   recordChecksum,
@@ -19,7 +19,7 @@ import {
   recordSalt,
   writeRecordHeader,
 } from '../../model/record.js';
-import { headAt, serialBodyAt } from '../../model/serial-record.js';
+import { readSharedSerialHead, serialStateOffset } from '../../model/serial-record.js';
 import type { Segment } from './segment.js';
 
 /**
@@ -42,13 +42,13 @@ export function appendToRun(run: OutgoingBuffer, segment: Segment, offset: numbe
 export function appendPromise(run: OutgoingBuffer, segment: Segment, offset: number): void {
   const { view } = segment;
   const kind = segment.kindAt(offset);
-  if (!isConsensus(kind)) return;
-  if (headAt(view, offset).baseContent !== NO_BASE) {
+  if (!isPaxosRecordKind(kind)) return;
+  if (readSharedSerialHead(view, offset).baseContent !== NO_BASE) {
     appendToRun(run, segment, offset, segment.sizeAt(offset));
     return;
   }
   const [counter, node] = [recordCounter(view, offset), recordNode(view, offset)];
-  const promised = serialPromised(view, serialBodyAt(view, offset), counter, node);
+  const promised = serialPromised(view, serialStateOffset(view, offset), counter, node);
   if (promised.counter === counter && promised.node === node) return;
   const state = { ...FRESH_SERIAL_STATE, promised };
   const keyLength = recordKeyLength(view, offset);

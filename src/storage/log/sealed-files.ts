@@ -13,14 +13,14 @@ import {
 import type { Segment } from './segment.js';
 import {
   compressedPath,
-  previousOf,
+  previousSegmentOf,
   readSegmentHeader,
   SEGMENT_HEADER_BYTES,
   segmentFile,
   segmentPath,
 } from './segment-header.js';
 import type { SegmentSupply } from './spare-files.js';
-import { damagedMemory, verifyRecords } from './verify-record.js';
+import { damagedMemoryError, verifyRecords } from './verify-record.js';
 
 /** First and longest delay before a write to a full disk is retried. The delay doubles. */
 const RETRY_MS_MIN = 250;
@@ -101,10 +101,10 @@ export class SealedFiles {
   }
 
   /** Removes the files of segments whose records are all superseded by what was appended so far. */
-  drop(segments: readonly Segment[]): void {
+  dropSegmentFiles(segments: readonly Segment[]): void {
     const { lastLsn } = this.#options.writer;
-    this.#dropAll(segments, lastLsn);
-    this.#reclaim();
+    this.#markFilesObsolete(segments, lastLsn);
+    this.#reclaimObsoleteFiles();
   }
 
   /**
@@ -147,10 +147,10 @@ export class SealedFiles {
     // Both files hold the same records, so the next manifest can switch without waiting for a sync.
     raw.droppedAtLsn = 0;
     this.#files.splice(index, 0, fileOf(raw.segment, raw.validFromLsn));
-    this.#reclaim();
+    this.#reclaimObsoleteFiles();
   }
 
-  #dropAll(segments: readonly Segment[], lsn: number): void {
+  #markFilesObsolete(segments: readonly Segment[], lsn: number): void {
     for (const file of this.#files) if (segments.includes(file.segment) && isNeeded(file)) file.droppedAtLsn = lsn;
   }
 
@@ -180,7 +180,7 @@ export class SealedFiles {
         this.#options.onFatal(error);
         return;
       }
-      if (typeof readSegmentHeader(compacted.view) === 'string') throw damagedMemory(compacted, 0);
+      if (typeof readSegmentHeader(compacted.view) === 'string') throw damagedMemoryError(compacted, 0);
       this.#verifyCompacted(compacted, SEGMENT_HEADER_BYTES, () => {
         this.#switchToCompacted(group, compacted, lsn);
         done();
@@ -195,7 +195,7 @@ export class SealedFiles {
   #verifyCompacted(compacted: Segment, offset: number, done: () => void): void {
     const next = verifyRecords(compacted, offset, compacted.tail, SCRUB_SLICE_BYTES_MAX);
     if (next === compacted.tail) done();
-    else this.#after(VERIFY_PAUSE_MS, () => this.#verifyCompacted(compacted, next, done));
+    else this.#startTimer(VERIFY_PAUSE_MS, () => this.#verifyCompacted(compacted, next, done));
   }
 
   #switchToCompacted(group: readonly Segment[], compacted: Segment, lsn: number): void {
@@ -203,13 +203,13 @@ export class SealedFiles {
     compacted.writtenOffset = compacted.tail;
     compacted.durableOffset = compacted.tail;
     const first = this.#files.findIndex((file) => file.segment === group[0]);
-    this.#dropAll(group, lsn);
+    this.#markFilesObsolete(group, lsn);
     this.#files.splice(first, 0, fileOf(compacted, lsn));
     compacted.awaitsFile = false;
-    this.#reclaim();
+    this.#reclaimObsoleteFiles();
   }
 
-  #reclaim(): void {
+  #reclaimObsoleteFiles(): void {
     if (this.#replacing || this.#closed) return;
     if (this.#files.every(isNeeded)) return;
     this.#replacing = true;
@@ -235,7 +235,7 @@ export class SealedFiles {
         this.#manifests.value++;
         this.#replacing = false;
         this.#recycleOrRemove(gone);
-        this.#reclaim();
+        this.#reclaimObsoleteFiles();
       }
     });
   }
@@ -258,7 +258,7 @@ export class SealedFiles {
       segments,
       nextSegmentId: first.id,
       nextLsn: first.firstLsn,
-      previous: previousOf(first.view),
+      previous: previousSegmentOf(first.view),
     };
   }
 
@@ -270,7 +270,7 @@ export class SealedFiles {
       // The same segment may have a compressed file now.
       if (!this.#files.some((file) => file.segment === segment)) segment.fileIsDamaged = false;
       const path = segmentFile({ id: segment.id, compressed });
-      if (!compressed && supply.wantsSpare(bytes)) supply.offer(segment.id, bytes);
+      if (!compressed && supply.wantsSpare(bytes)) supply.addSpareFile(segment.id, bytes);
       else this.#remove(path, bytes);
     }
     supply.refill();
@@ -288,10 +288,10 @@ export class SealedFiles {
   #retryLater(error: DiskError, afterMs: number, call: () => void): void {
     const message = `Compaction waits for space: ${error.message}`;
     this.#options.telemetry.log('warn', 'compaction-waits', { message });
-    this.#after(afterMs, call);
+    this.#startTimer(afterMs, call);
   }
 
-  #after(ms: number, call: () => void): void {
+  #startTimer(ms: number, call: () => void): void {
     const timer = this.#options.timers.start(ms, () => {
       this.#timers.delete(timer);
       call();

@@ -55,7 +55,7 @@ export function writeSegmentHeader(view: DataView, header: SegmentHeader): void 
 }
 
 /** Reads the id and end offset of the preceding segment from a segment's header. */
-export function previousOf(view: DataView): { readonly id: number; readonly end: number } {
+export function previousSegmentOf(view: DataView): { readonly id: number; readonly end: number } {
   return { id: view.getUint32(36, true), end: view.getUint32(40, true) };
 }
 

@@ -12,7 +12,7 @@ export const BATCH_OVERHEAD_BYTES: number = 2 * BATCH_HEADER_BYTES;
 export const SEGMENT_OVERHEAD_BYTES: number = SEGMENT_HEADER_BYTES + BATCH_OVERHEAD_BYTES + META_RESERVE_BYTES;
 
 /** Segments are sized so that live data fills at least this many. Partly filled ones then waste little. */
-const SEGMENTS_PER_LIVE = 24;
+const LIVE_SEGMENTS_TARGET = 24;
 /**
  * Segments are sized so that live data needs only about one in this many slots of the `SegmentTable`, since up to
  * twice as many segments are in use.
@@ -42,7 +42,7 @@ export class SegmentSizes {
     const slots = slotsFor(bytesMax);
     this.bytesMin = Math.max(leastBytes, segmentBytesMin(bytesMax, 0), bytesMax / slots);
     this.#liveBytes = liveBytes;
-    this.#segmentsPerLive = Math.min(SEGMENTS_PER_LIVE, slots / SLOTS_PER_LIVE_SEGMENT);
+    this.#segmentsPerLive = Math.min(LIVE_SEGMENTS_TARGET, slots / SLOTS_PER_LIVE_SEGMENT);
   }
 
   /** Size of the next segment, given the current live data. */
@@ -53,7 +53,7 @@ export class SegmentSizes {
   }
 
   /** Size of the next segment, enlarged if necessary to hold a record of `recordBytes`. */
-  bytesFor(recordBytes: number): number {
+  bytesToFitRecord(recordBytes: number): number {
     return Math.max(this.bytes, segmentBytesMin(this.bytesMax, recordBytes));
   }
 
@@ -61,7 +61,7 @@ export class SegmentSizes {
    * Size of a segment whose preallocated file has `fileBytes`. Larger than the file only if a record of `recordBytes`
    * does not fit.
    */
-  bytesIn(fileBytes: number, recordBytes: number): number {
+  bytesForExistingFile(fileBytes: number, recordBytes: number): number {
     return Math.max(fileBytes, segmentBytesMin(this.bytesMax, recordBytes));
   }
 }

@@ -38,7 +38,7 @@ export interface SegmentSupplyOptions {
  * Minimum number of preallocated files kept ready. While one file fills at disk speed, the next must exist and another
  * be in preparation.
  */
-const READY_MIN = 2;
+const READY_FILES_MIN = 2;
 /**
  * Preallocated file space kept ready while segments are below their largest size: 6 MiB for client writes, enough for
  * a disk stall of 0.1 s at 60 MB/s, and 3 MiB for records from other nodes.
@@ -48,9 +48,9 @@ const READY_BYTES_MIN: number = 9 * 1024 * 1024;
  * One part in this many of the preallocated space is reserved for records from other nodes, whose writes are already
  * in flight.
  */
-const RESERVED_PARTS = 3;
+const REPLICATION_RESERVE_DIVISOR = 3;
 /** Maximum number of released segment files kept for reuse, beyond those needed to have enough files ready. */
-const SPARE_MAX = 1;
+const SPARE_FILES_MAX = 1;
 /**
  * Extra disk space that a file system may need when a file grows, for rounding up to blocks and for its own metadata.
  */
@@ -89,7 +89,8 @@ export class SegmentSupply {
     this.#options = options;
     this.#ready = options.prepared;
     this.#nextId = options.nextId;
-    this.reservedBytes = Math.min(READY_BYTES_MIN, READY_MIN * options.sizes.bytesMax) / RESERVED_PARTS;
+    this.reservedBytes =
+      Math.min(READY_BYTES_MIN, READY_FILES_MIN * options.sizes.bytesMax) / REPLICATION_RESERVE_DIVISOR;
     const { telemetry } = options;
     this.#made = telemetry.counter('log_files_made_total', 'Files of log segments made of zeros.');
     this.#recycled = telemetry.counter('log_files_recycled_total', 'Files of log segments used again.');
@@ -124,16 +125,16 @@ export class SegmentSupply {
   /** Whether a spare file of this size would be used. */
   wantsSpare(bytes: number): boolean {
     if (this.#closed || bytes !== this.#options.sizes.bytes) return false;
-    return this.#ready.length + this.#spare.length < this.#readyTarget() + SPARE_MAX;
+    return this.#ready.length + this.#spare.length < this.#wantedReadyFileCount() + SPARE_FILES_MAX;
   }
 
   /** Takes over a released segment's file, which no manifest lists. Call `refill` afterwards. */
-  offer(id: number, bytes: number): void {
+  addSpareFile(id: number, bytes: number): void {
     this.#spare.push({ id, bytes });
     if (this.#retryTimer === undefined) return;
     this.#options.timers.stop(this.#retryTimer);
     this.#retryTimer = undefined;
-    this.#prepare();
+    this.#prepareNextFile();
   }
 
   /** The oldest prepared file, if there is one. Call `refill` afterwards. */
@@ -144,17 +145,20 @@ export class SegmentSupply {
   /** Bytes of preallocated space reserved for records from other nodes. Client writes may not use them. */
   readonly reservedBytes: number;
 
-  #readyTarget(): number {
-    return Math.max(READY_MIN, Math.ceil((this.reservedBytes * RESERVED_PARTS) / this.#options.sizes.bytes));
+  #wantedReadyFileCount(): number {
+    return Math.max(
+      READY_FILES_MIN,
+      Math.ceil((this.reservedBytes * REPLICATION_RESERVE_DIVISOR) / this.#options.sizes.bytes),
+    );
   }
 
   /** Prepares another file if too few are ready. */
   refill(): void {
-    if (this.#preparing || this.#closed || this.#ready.length >= this.#readyTarget()) return;
-    const urgent = this.#ready.length < this.#readyTarget() / 2;
+    if (this.#preparing || this.#closed || this.#ready.length >= this.#wantedReadyFileCount()) return;
+    const urgent = this.#ready.length < this.#wantedReadyFileCount() / 2;
     if (!urgent && this.#spare.length === 0 && this.#options.expectsSpare()) return;
     this.#preparing = true;
-    this.#prepare();
+    this.#prepareNextFile();
   }
 
   /**
@@ -170,7 +174,7 @@ export class SegmentSupply {
     else done();
   }
 
-  #prepare(): void {
+  #prepareNextFile(): void {
     const { disk, sizes } = this.#options;
     const id = this.#nextId;
     const path = segmentPath(id);
@@ -182,7 +186,7 @@ export class SegmentSupply {
       if (!this.#endOperation()) return;
       if (error === undefined) {
         (spare === undefined ? this.#made : this.#recycled).value++;
-        this.#onMade(id, bytes);
+        this.#onFilePrepared(id, bytes);
       } else if (error.kind === 'full') {
         if (spare !== undefined) this.#spare.push(spare);
         this.#retryLater(path, error);
@@ -207,7 +211,7 @@ export class SegmentSupply {
     return undefined;
   }
 
-  #onMade(id: number, bytes: number): void {
+  #onFilePrepared(id: number, bytes: number): void {
     if (this.full) {
       this.full = false;
       this.#retryMs = RETRY_MS_MIN;
@@ -235,7 +239,7 @@ export class SegmentSupply {
     disk.remove(path);
     this.#retryTimer = timers.start(this.#retryMs, () => {
       this.#retryTimer = undefined;
-      this.#prepare();
+      this.#prepareNextFile();
     });
     this.#retryMs = Math.min(this.#retryMs * 2, RETRY_MS_MAX);
     this.onFull?.();

@@ -14,8 +14,8 @@ import { segmentFile } from './segment-header.js';
 import { StorageError } from './storage-error.js';
 
 /** Whether the checksum of the record at `offset` matches. */
-function recordIsSound(segment: Segment, offset: number): boolean {
-  return isSoundAt(segment.view, offset, segment.tail, segment.generation, offset);
+function hasValidChecksum(segment: Segment, offset: number): boolean {
+  return isValidRecordAt(segment.view, offset, segment.tail, segment.generation, offset);
 }
 
 /**
@@ -23,7 +23,7 @@ function recordIsSound(segment: Segment, offset: number): boolean {
  * the error: the process exits with code 70, is restarted, and reads its log anew. Hot path.
  */
 export function verifyRecord(segment: Segment, offset: number): void {
-  if (!recordIsSound(segment, offset)) throw damagedMemory(segment, offset);
+  if (!hasValidChecksum(segment, offset)) throw damagedMemoryError(segment, offset);
 }
 
 /**
@@ -41,14 +41,14 @@ export function verifyRecords(segment: Segment, offset: number, end: number, bud
 }
 
 /** The error for damaged memory, noticed at `offset` of the segment. */
-export function damagedMemory(segment: Segment, offset: number): StorageError {
+export function damagedMemoryError(segment: Segment, offset: number): StorageError {
   const file = segmentFile(segment);
   const message = `Memory is damaged: what belongs to ${file} at byte ${offset} does not verify. The node ends; started again, it reads its log anew. If this happens more than once, test the memory of this machine.`;
   return new StorageError('damaged-memory', file, offset, message);
 }
 
 /** Whether the record at `view[at]` ends by `end` and has the right checksum for this `generation` and `offset`. */
-export function isSoundAt(view: DataView, at: number, end: number, generation: number, offset: number): boolean {
+export function isValidRecordAt(view: DataView, at: number, end: number, generation: number, offset: number): boolean {
   if (end - at < RECORD_HEADER_BYTES) return false;
   const length = lengthOf(recordKindLength(view, at));
   const size = paddedRecordBytes(length);

@@ -1,7 +1,7 @@
 import { viewOf } from '@memdb/protocol';
 import { contentHash } from '../../model/content-hash.js';
 import {
-  isData,
+  isReplicatedKind,
   kindOf,
   lengthOf,
   paddedRecordBytes,
@@ -13,14 +13,14 @@ import {
   writeRecordHeader,
 } from '../../model/record.js';
 import { SEGMENT_HEADER_BYTES, type SegmentHeader } from '../log/segment-header.js';
-import { isSoundAt } from '../log/verify-record.js';
+import { isValidRecordAt } from '../log/verify-record.js';
 
 /** Size of the smallest filler, a dummy record that overwrites damaged bytes: a record header and a 4-byte name. */
 const FILLER_BYTES_MIN: number = RECORD_HEADER_BYTES + 4;
 /** The ASCII bytes "lost" as a u32: the name of the dummy meta records that overwrite damaged bytes. */
 const FILLER_NAME = 0x74736f6c;
 
-interface BridgedPlace {
+interface OverwrittenRange {
   readonly offset: number;
   readonly bytes: number;
   /** Number of lost records, estimated from the LSNs around them. */
@@ -31,21 +31,24 @@ interface BridgedPlace {
  * For `memdb salvage`: overwrites the damaged records of a file with fillers, so that the records after them can be
  * read. If nothing verifies after the damage, the records end there.
  */
-export function bridgeDamage(bytes: Uint8Array, { generation, firstLsn }: SegmentHeader): BridgedPlace[] {
+export function overwriteDamagedRecords(
+  bytes: Uint8Array,
+  { generation, firstLsn }: SegmentHeader,
+): OverwrittenRange[] {
   const view = viewOf(bytes);
   const end = bytes.length & ~3;
   const lsnAt = (offset: number): number => firstLsn + ((recordLsnLow(view, offset) - firstLsn) >>> 0);
-  const places: BridgedPlace[] = [];
+  const places: OverwrittenRange[] = [];
   let lsn = firstLsn;
   let offset = SEGMENT_HEADER_BYTES;
   while (offset + RECORD_HEADER_BYTES <= end) {
-    if (!isSoundAt(view, offset, end, generation, offset)) {
-      const next = nextSound(view, offset, end, generation);
+    if (!isValidRecordAt(view, offset, end, generation, offset)) {
+      const next = nextValidRecordOffset(view, offset, end, generation);
       if (next === undefined) return places;
       // A batch header has the LSN of the record after it.
       const most = Math.floor((next - offset) / FILLER_BYTES_MIN);
       const records = Math.max(0, Math.min(lsnAt(next) - lsn, most));
-      fill(bytes, offset, next, generation, lsn, records);
+      writeFillerRecords(bytes, offset, next, generation, lsn, records);
       places.push({ offset, bytes: next - offset, records });
     }
     const kindLength = recordKindLength(view, offset);
@@ -56,18 +59,25 @@ export function bridgeDamage(bytes: Uint8Array, { generation, firstLsn }: Segmen
 }
 
 /** The offset of the first valid record after the damage at `start`. */
-function nextSound(view: DataView, start: number, end: number, generation: number): number | undefined {
+function nextValidRecordOffset(view: DataView, start: number, end: number, generation: number): number | undefined {
   for (let at = start + RECORD_HEADER_BYTES; at + RECORD_HEADER_BYTES <= end; at += 4) {
     const kind = kindOf(recordKindLength(view, at));
     // Saves a hash at nearly every place where no record begins.
-    const isKnown = isData(kind) || kind === RecordKind.batchHeader || kind === RecordKind.meta;
-    if (isKnown && isSoundAt(view, at, end, generation, at)) return at;
+    const isKnown = isReplicatedKind(kind) || kind === RecordKind.batchHeader || kind === RecordKind.meta;
+    if (isKnown && isValidRecordAt(view, at, end, generation, at)) return at;
   }
   return undefined;
 }
 
 /** Overwrites `[start, end)` with one dummy record per lost LSN, or with a batch header if no LSN was lost. */
-function fill(bytes: Uint8Array, start: number, end: number, generation: number, lsn: number, records: number): void {
+function writeFillerRecords(
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+  generation: number,
+  lsn: number,
+  records: number,
+): void {
   const view = viewOf(bytes);
   const kind = records === 0 ? RecordKind.batchHeader : RecordKind.meta;
   const count = Math.max(1, records);

@@ -1,6 +1,6 @@
 import { contentHash } from '../../model/content-hash.js';
 import {
-  isData,
+  isReplicatedKind,
   isSupportedRecord,
   kindOf,
   lengthOf,
@@ -14,8 +14,8 @@ import {
 } from '../../model/record.js';
 import type { KeyDirectory } from '../index/key-directory.js';
 import { decodePlacement, PLACEMENT_META } from '../index/placement.js';
-import { applyDrop } from '../index/rebuild.js';
-import { BATCH_HEADER_BYTES, provenOffsetOf, provenSegmentOf } from '../log/batch-header.js';
+import { replayPartitionDrop } from '../index/rebuild.js';
+import { BATCH_HEADER_BYTES, syncedOffsetOf, syncedSegmentIdOf } from '../log/batch-header.js';
 import type { Segment } from '../log/segment.js';
 import { COMPACTED_ID_FIRST, SEGMENT_HEADER_BYTES, segmentPath } from '../log/segment-header.js';
 import { StorageError } from '../log/storage-error.js';
@@ -24,7 +24,7 @@ import { StorageError } from '../log/storage-error.js';
  * Number of records that recovery prefetches and indexes at once: more than the cache misses that a CPU can have
  * outstanding.
  */
-const ADMITTED_TOGETHER = 64;
+const INDEX_BATCH_RECORDS = 64;
 /**
  * Bytes of a segment that recovery parses per call of `#readPiece`. Many short calls are faster than one long loop,
  * which the JIT compiler would recompile whenever it exits in a new way.
@@ -41,8 +41,8 @@ const PIECE_BYTES: number = 64 * 1024;
 export class ChainReader {
   readonly #directory: KeyDirectory;
   /** Offsets and key hashes of the records that are not indexed yet. */
-  readonly #offsets: Float64Array = new Float64Array(ADMITTED_TOGETHER);
-  readonly #hashes: Float64Array = new Float64Array(ADMITTED_TOGETHER);
+  readonly #offsets: Float64Array = new Float64Array(INDEX_BATCH_RECORDS);
+  readonly #hashes: Float64Array = new Float64Array(INDEX_BATCH_RECORDS);
   #waiting = 0;
   /** LSN that the next record must have. */
   nextLsn = 1;
@@ -89,45 +89,45 @@ export class ChainReader {
       const kind = kindOf(kindLength);
       const keyLength = recordKeyLength(view, offset);
       if (RECORD_HEADER_BYTES + keyLength > length || !isSupportedRecord(view, offset))
-        this.#unsupported(segment, offset);
-      if (isData(kind)) {
+        this.#throwUnsupportedRecord(segment, offset);
+      if (isReplicatedKind(kind)) {
         this.#offsets[this.#waiting] = offset;
         this.#hashes[this.#waiting] = directory.hashAt(segment, offset);
-        if (++this.#waiting === ADMITTED_TOGETHER) this.#admitWaiting(segment);
+        if (++this.#waiting === INDEX_BATCH_RECORDS) this.#indexPendingRecords(segment);
         lsn++;
       } else if (kind === RecordKind.batchHeader && length === BATCH_HEADER_BYTES) {
-        this.#noteProof(view, offset);
+        this.#noteSyncedPosition(view, offset);
         segment.headerBytes += BATCH_HEADER_BYTES;
       } else if (kind === RecordKind.meta) {
         // A meta record may change how keys are hashed, so the waiting records go first.
-        this.#admitWaiting(segment);
+        this.#indexPendingRecords(segment);
         segment.tail = offset + size;
-        const name = directory.metas.admit(segment, offset, lsn);
-        if (name === PLACEMENT_META) this.#placeIfEmpty();
-        else applyDrop(directory, name);
+        const name = directory.metas.indexRecord(segment, offset, lsn);
+        if (name === PLACEMENT_META) this.#applyPlacementIfIndexEmpty();
+        else replayPartitionDrop(directory, name);
         lsn++;
       } else {
-        this.#unsupported(segment, offset);
+        this.#throwUnsupportedRecord(segment, offset);
       }
       offset += size;
     }
-    this.#admitWaiting(segment);
+    this.#indexPendingRecords(segment);
     this.nextLsn = lsn;
     segment.tail = offset;
     return offset >= pieceEnd;
   }
 
-  #admitWaiting(segment: Segment): void {
+  #indexPendingRecords(segment: Segment): void {
     const directory = this.#directory;
     const count = this.#waiting;
     this.#waiting = 0;
-    directory.index.warm(this.#hashes, count, false);
-    for (let at = 0; at < count; at++) directory.admit(segment, this.#offsets[at], this.#hashes[at]);
+    directory.index.prefetchKeys(this.#hashes, count, false);
+    for (let at = 0; at < count; at++) directory.indexIfNewest(segment, this.#offsets[at], this.#hashes[at]);
   }
 
-  #noteProof(view: DataView, offset: number): void {
-    const segment = provenSegmentOf(view, offset);
-    const proven = provenOffsetOf(view, offset);
+  #noteSyncedPosition(view: DataView, offset: number): void {
+    const segment = syncedSegmentIdOf(view, offset);
+    const proven = syncedOffsetOf(view, offset);
     if (isAfter(segment, proven, this.provenSegment, this.provenOffset)) {
       this.provenSegment = segment;
       this.provenOffset = proven;
@@ -138,12 +138,12 @@ export class ChainReader {
    * Applies the logged partition count and hash seed if the index is still empty. They usually precede the first key,
    * which saves a rebuild.
    */
-  #placeIfEmpty(): void {
+  #applyPlacementIfIndexEmpty(): void {
     const placement = decodePlacement(this.#directory.metas.value(PLACEMENT_META));
-    if (placement !== undefined && this.#directory.isEmpty) this.#directory.place(placement);
+    if (placement !== undefined && this.#directory.isEmpty) this.#directory.resetForPlacement(placement);
   }
 
-  #unsupported(segment: Segment, offset: number): never {
+  #throwUnsupportedRecord(segment: Segment, offset: number): never {
     const path = segmentPath(segment.id);
     const message = `${path} holds a record at byte ${offset} that this version does not know. Start the version that wrote it.`;
     throw new StorageError('unsupported-format', path, offset, message);

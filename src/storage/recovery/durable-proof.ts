@@ -2,20 +2,20 @@ import {
   BATCH_HEADER_BYTES,
   BATCH_HEADER_WORD,
   isBatchHeader,
-  provenOffsetOf,
-  provenSegmentOf,
+  syncedOffsetOf,
+  syncedSegmentIdOf,
   TERMINATOR_BYTES,
 } from '../log/batch-header.js';
 import { isAfter } from './chain-reader.js';
 
 /** Offset of the kind and length in a record header. */
-const WORD_AT = 8;
+const KIND_LENGTH_OFFSET = 8;
 
 /**
  * Searches the bytes after the last valid record for batch headers. A valid one says how far the log was durable before
  * it was written, which distinguishes damage from a torn tail.
  */
-export class ProofScan {
+export class BatchHeaderScanner {
   /**
    * Segment id of the furthest log position that any batch header found so far records as synced; 0 if none was found.
    */
@@ -35,14 +35,15 @@ export class ProofScan {
       const value = words[word];
       if (value === 0) continue;
       this.sawBytes = true;
-      if (value === BATCH_HEADER_WORD) this.#note(view, word * 4 - WORD_AT, start, end, generation);
+      if (value === BATCH_HEADER_WORD)
+        this.#noteIfValidHeader(view, word * 4 - KIND_LENGTH_OFFSET, start, end, generation);
     }
   }
 
-  #note(view: DataView, offset: number, start: number, end: number, generation: number): void {
+  #noteIfValidHeader(view: DataView, offset: number, start: number, end: number, generation: number): void {
     if (offset < start || offset + BATCH_HEADER_BYTES > end || !isBatchHeader(view, offset, generation)) return;
-    const segment = provenSegmentOf(view, offset);
-    const proven = provenOffsetOf(view, offset);
+    const segment = syncedSegmentIdOf(view, offset);
+    const proven = syncedOffsetOf(view, offset);
     if (!isAfter(segment, proven, this.segment, this.offset)) return;
     this.segment = segment;
     this.offset = proven;

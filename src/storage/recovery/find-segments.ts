@@ -1,7 +1,7 @@
 import { viewOf } from '@memdb/protocol';
 import { type Disk, DiskError, type DiskFile } from '../../ports/disk.js';
 import type { BufferPool } from '../log/buffer-pool.js';
-import { CORRUPTION_VERDICT, type Manifest, type ManifestSegment } from '../log/manifest.js';
+import { CORRUPTION_MESSAGE_SUFFIX, type Manifest, type ManifestSegment } from '../log/manifest.js';
 import {
   COMPACTED_ID_FIRST,
   compressedIdOf,
@@ -44,8 +44,8 @@ export interface LogFilesFound {
   readonly nextCompactedId: number;
 }
 
-export function corrupt(file: string, offset: number, what: string): StorageError {
-  return new StorageError('corrupt', file, offset, `${file}: ${what} at byte ${offset}. ${CORRUPTION_VERDICT}`);
+export function corruptionError(file: string, offset: number, what: string): StorageError {
+  return new StorageError('corrupt', file, offset, `${file}: ${what} at byte ${offset}. ${CORRUPTION_MESSAGE_SUFFIX}`);
 }
 
 /**
@@ -73,15 +73,15 @@ export function findLogFiles(disk: Disk, manifest: Manifest): LogFilesFound {
       found.leftovers.push(segmentPath(id));
     } else {
       if (id !== nextId)
-        throw corrupt(segmentPath(nextId), 0, `the file is missing, although ${segmentPath(id)} is there,`);
+        throw corruptionError(segmentPath(nextId), 0, `the file is missing, although ${segmentPath(id)} is there,`);
       nextId = id + 1;
-      classify(disk, id, found);
+      classifyLogFile(disk, id, found);
     }
   }
   return { ...found, nextId, nextCompactedId };
 }
 
-function classify(disk: Disk, id: number, found: Pick<LogFilesFound, 'used' | 'unused' | 'damaged'>): void {
+function classifyLogFile(disk: Disk, id: number, found: Pick<LogFilesFound, 'used' | 'unused' | 'damaged'>): void {
   const path = segmentPath(id);
   const file = disk.open(path);
   const size = file.size();
@@ -92,7 +92,7 @@ function classify(disk: Disk, id: number, found: Pick<LogFilesFound, 'used' | 'u
     found.damaged.push({ id, file, bytes: size });
   } else {
     if (size < header.capacity)
-      throw corrupt(path, size, `the file ends, but its header says ${header.capacity} bytes,`);
+      throw corruptionError(path, size, `the file ends, but its header says ${header.capacity} bytes,`);
     // Rounded down to whole words. The rest is left by a torn write and is no record.
     found.used.push({ header, file, bytes: size & ~3 });
   }
@@ -101,7 +101,7 @@ function classify(disk: Disk, id: number, found: Pick<LogFilesFound, 'used' | 'u
 function readHeader(file: DiskFile): SegmentHeader | 'unused' | 'damaged' {
   const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
   const count = file.read(bytes, 0, SEGMENT_HEADER_BYTES, 0);
-  if (count < SEGMENT_HEADER_BYTES) throw corrupt(file.path, count, 'the file ends inside the header');
+  if (count < SEGMENT_HEADER_BYTES) throw corruptionError(file.path, count, 'the file ends inside the header');
   const header = readSegmentHeader(new DataView(bytes.buffer));
   if (header !== 'unsupported') return header;
   throw new StorageError(
@@ -143,14 +143,15 @@ function readCompressed(
     content = disk.readCompressed(path);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-    if (error.kind === 'missing') throw corrupt(path, 0, 'the file is missing');
+    if (error.kind === 'missing') throw corruptionError(path, 0, 'the file is missing');
     if (error.kind === 'damaged')
-      throw new StorageError('corrupt', path, error.offset, `${error.message}. ${CORRUPTION_VERDICT}`, error);
+      throw new StorageError('corrupt', path, error.offset, `${error.message}. ${CORRUPTION_MESSAGE_SUFFIX}`, error);
     if (error.kind === 'no-codec') throw new StorageError('no-codec', path, 0, error.message, error);
     throw error;
   }
   const header = readSegmentHeader(viewOf(content));
-  if (content.length !== segment.end || !isHeaderOf(header, segment)) throw corrupt(path, 0, 'it holds something else');
+  if (content.length !== segment.end || !isHeaderOf(header, segment))
+    throw corruptionError(path, 0, 'it holds something else');
   const file = disk.open(path);
   const fileBytes = file.size();
   file.close();
@@ -164,11 +165,11 @@ function openManifestSegment(disk: Disk, segment: ManifestSegment): DiskFile {
   try {
     file = disk.open(path);
   } catch (error) {
-    if (error instanceof DiskError && error.kind === 'missing') throw corrupt(path, 0, 'the file is missing');
+    if (error instanceof DiskError && error.kind === 'missing') throw corruptionError(path, 0, 'the file is missing');
     throw error;
   }
-  if (file.size() < segment.end) throw corrupt(path, file.size(), `the file ends before byte ${segment.end},`);
-  if (!isHeaderOf(readHeader(file), segment)) throw corrupt(path, 0, 'the header is damaged');
+  if (file.size() < segment.end) throw corruptionError(path, file.size(), `the file ends before byte ${segment.end},`);
+  if (!isHeaderOf(readHeader(file), segment)) throw corruptionError(path, 0, 'the header is damaged');
   return file;
 }
 

@@ -10,10 +10,10 @@ export interface NodeIdentity {
 
 /** Reads the identity without incrementing the restart count; undefined when the directory has none. */
 export function readIdentity(disk: Disk): NodeIdentity | undefined {
-  return disk.exists(IDENTITY_FILE) ? parse(disk.read(IDENTITY_FILE)) : undefined;
+  return disk.exists(IDENTITY_FILE) ? parseIdentity(disk.read(IDENTITY_FILE)) : undefined;
 }
 
-function parse(bytes: Uint8Array): NodeIdentity {
+function parseIdentity(bytes: Uint8Array): NodeIdentity {
   const problem = `${IDENTITY_FILE} in the data directory is damaged; restore it, or empty the directory to start as a new node`;
   let value: unknown;
   try {

@@ -1,7 +1,7 @@
 import { type Ballot, type SerialBase, SerialContent, viewOf, viewSerialState, type WireStamp } from '@memdb/protocol';
 import {
   expiryBytes,
-  isConsensus,
+  isPaxosRecordKind,
   isSupportedRecord,
   kindOf,
   lengthOf,
@@ -15,16 +15,16 @@ import {
   recordLsnLow,
   recordNode,
 } from '../../model/record.js';
-import { BATCH_HEADER_BYTES, provenOffsetOf, provenSegmentOf } from '../log/batch-header.js';
+import { BATCH_HEADER_BYTES, syncedOffsetOf, syncedSegmentIdOf } from '../log/batch-header.js';
 import {
   COMPACTED_ID_FIRST,
   readSegmentHeader,
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
 } from '../log/segment-header.js';
-import { isSoundAt } from '../log/verify-record.js';
+import { isValidRecordAt } from '../log/verify-record.js';
 import { isAfter } from './chain-reader.js';
-import { endsCleanly, ProofScan } from './durable-proof.js';
+import { BatchHeaderScanner, endsCleanly } from './durable-proof.js';
 
 export interface LogProblem {
   /**
@@ -107,13 +107,13 @@ export function verifySegment(bytes: Uint8Array, compressed: boolean = false): S
   let batches = 0;
   let end = SEGMENT_HEADER_BYTES;
   let lastLsn = header.firstLsn - 1;
-  for (const record of walk(bytes, view, header)) {
+  for (const record of walkValidRecords(bytes, view, header)) {
     if (record.kind === 'batch') batches++;
     else records++;
     if (record.kind !== 'batch') lastLsn = record.lsn;
     end = record.offset + record.bytes;
   }
-  const problem = problemAt(view, header, end, compressed);
+  const problem = findProblemAfterRecords(view, header, end, compressed);
   return {
     header,
     records,
@@ -129,7 +129,7 @@ export function verifySegment(bytes: Uint8Array, compressed: boolean = false): S
 export function* dumpSegment(bytes: Uint8Array): Generator<DescribedRecord, void> {
   const view = viewOf(bytes);
   const header = headerOf(view);
-  if (typeof header === 'object') yield* walk(bytes, view, header);
+  if (typeof header === 'object') yield* walkValidRecords(bytes, view, header);
 }
 
 /** Describes a record that `dumpSegment` found at `offset`; undefined if it no longer verifies. */
@@ -138,7 +138,7 @@ export function describeRecordAt(bytes: Uint8Array, offset: number): DescribedRe
   const header = headerOf(view);
   if (typeof header !== 'object') return undefined;
   const lsn = header.firstLsn + ((recordLsnLow(view, offset) - header.firstLsn) >>> 0);
-  return describe(bytes, view, header, offset, lsn);
+  return decodeRecord(bytes, view, header, offset, lsn);
 }
 
 /** Parses a segment file's header. Returns `unused` if it is all zeros, or a message that says why it is invalid. */
@@ -150,11 +150,11 @@ function headerOf(view: DataView): SegmentHeader | string {
   return header;
 }
 
-function* walk(bytes: Uint8Array, view: DataView, header: SegmentHeader): Generator<DescribedRecord, void> {
+function* walkValidRecords(bytes: Uint8Array, view: DataView, header: SegmentHeader): Generator<DescribedRecord, void> {
   let lsn = header.firstLsn;
   let offset = SEGMENT_HEADER_BYTES;
   while (offset + RECORD_HEADER_BYTES <= bytes.length) {
-    const record = describe(bytes, view, header, offset, lsn);
+    const record = decodeRecord(bytes, view, header, offset, lsn);
     if (record === undefined) return;
     yield record;
     offset += record.bytes;
@@ -173,7 +173,7 @@ function lsnAt(view: DataView, header: SegmentHeader, offset: number, lsn: numbe
   return header.id >= COMPACTED_ID_FIRST && own > lsn ? own : undefined;
 }
 
-function describe(
+function decodeRecord(
   bytes: Uint8Array,
   view: DataView,
   header: SegmentHeader,
@@ -182,7 +182,7 @@ function describe(
 ): DescribedRecord | undefined {
   const lsn = lsnAt(view, header, offset, nextLsn);
   const kindLength = recordKindLength(view, offset);
-  if (lsn === undefined || !isSoundAt(view, offset, bytes.length, header.generation, offset)) return undefined;
+  if (lsn === undefined || !isValidRecordAt(view, offset, bytes.length, header.generation, offset)) return undefined;
   const length = lengthOf(kindLength);
   const kind = KIND_NAMES[kindOf(kindLength)];
   const keyEnd = offset + RECORD_HEADER_BYTES + recordKeyLength(view, offset);
@@ -199,12 +199,12 @@ function describe(
     value: bytes.subarray(keyEnd + expiryBytes(expiresAtMs), offset + length),
     ...(expiresAtMs !== 0 && { expiresAtMs }),
   };
-  if (isConsensus(kindOf(kindLength))) return withSerialState(described, bytes, view, keyEnd, offset + length);
+  if (isPaxosRecordKind(kindOf(kindLength))) return withSerialState(described, bytes, view, keyEnd, offset + length);
   if (kindOf(kindLength) !== RecordKind.batchHeader || length !== BATCH_HEADER_BYTES) return described;
   return {
     ...described,
     value: new Uint8Array(0),
-    proven: { segment: provenSegmentOf(view, offset), offset: provenOffsetOf(view, offset) },
+    proven: { segment: syncedSegmentIdOf(view, offset), offset: syncedOffsetOf(view, offset) },
   };
 }
 
@@ -228,7 +228,12 @@ function withSerialState(
   };
 }
 
-function problemAt(view: DataView, header: SegmentHeader, end: number, compressed: boolean): LogProblem | undefined {
+function findProblemAfterRecords(
+  view: DataView,
+  header: SegmentHeader,
+  end: number,
+  compressed: boolean,
+): LogProblem | undefined {
   const size = view.byteLength;
   // A compressed file holds a segment of the chain up to the end of its records.
   if (size < header.capacity && !(compressed && end === size)) {
@@ -238,7 +243,7 @@ function problemAt(view: DataView, header: SegmentHeader, end: number, compresse
     if (end === size) return undefined;
     return { kind: 'damage', offset: end, reason: 'a record does not verify, and this file was durable as a whole' };
   }
-  const rest = new ProofScan();
+  const rest = new BatchHeaderScanner();
   rest.scan(view, end, size, header.generation);
   if (isAfter(rest.segment, rest.offset, header.id, end)) {
     return {

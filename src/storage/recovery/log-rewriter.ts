@@ -74,12 +74,12 @@ export function copyRecords(
       more = sizes.next();
     }
     if (count === 0) throw new Error(`a record of ${sizes.size} bytes does not fit into a segment of ${segmentBytes}`);
-    outputs.push(copyInto(directory, records, count, bytes, takeId(), generation));
+    outputs.push(copyIntoNewSegment(directory, records, count, bytes, takeId(), generation));
   }
   return outputs;
 }
 
-function copyInto(
+function copyIntoNewSegment(
   directory: KeyDirectory,
   records: RecordSource,
   count: number,
@@ -106,8 +106,8 @@ function appendRecord(directory: KeyDirectory, records: RecordSource, output: Se
   copyBytes(output.bytes, output.view, to, segment.bytes, segment.view, offset, size);
   addCopiedRecord(output, segment, offset, size);
   if (!directory.relocate(segment, offset, output, to)) {
-    directory.noteHiding(output, to);
-    directory.noteHidingGone(segment, offset);
+    directory.countUnindexedTombstone(output, to);
+    directory.uncountUnindexedTombstone(segment, offset);
   }
   if (segment.hasLateVersion) output.hasLateVersion = true;
 }

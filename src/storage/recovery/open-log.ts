@@ -4,7 +4,7 @@ import type { StoreOptions } from '../log/options.js';
 import { COMPACTED_ID_FIRST } from '../log/segment-header.js';
 import { SEGMENT_OVERHEAD_BYTES } from '../log/segment-sizes.js';
 import { SegmentTable } from '../log/segment-table.js';
-import { refuseLostPromises } from './lost-promises.js';
+import { throwIfPromisesWereLost } from './lost-promises.js';
 import { type RecoveredLog, recoverLog } from './recovery.js';
 
 /** A location has 32 bits for words of 4 bytes, 16 GiB: 16 segments of this size. */
@@ -17,7 +17,7 @@ export function openLog(options: StoreOptions, pool: BufferPool): RecoveredLog {
   if (disk === undefined) return emptyLog(options);
   const startedMs = clock.monotonicMs();
   const recovered = recoverLog({ ...options, disk, pool });
-  refuseLostPromises(recovered.directory);
+  throwIfPromisesWereLost(recovered.directory);
   telemetry.log('info', 'log-recovered', {
     lastLsn: recovered.lastLsn,
     keys: recovered.directory.keys,

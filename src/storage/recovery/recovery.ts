@@ -1,10 +1,10 @@
 import { type Disk, DiskError, type DiskFile } from '../../ports/disk.js';
 import { KeyDirectory } from '../index/key-directory.js';
 import { decodePlacement, PLACEMENT_META } from '../index/placement.js';
-import { applyWatermarks, rebuild } from '../index/rebuild.js';
+import { applyWatermarks, rebuildIndex } from '../index/rebuild.js';
 import { BATCH_HEADER_BYTES } from '../log/batch-header.js';
 import type { BufferPool } from '../log/buffer-pool.js';
-import type { ProvenPoint } from '../log/log-writer.js';
+import type { DurablePosition } from '../log/log-writer.js';
 import {
   EMPTY_MANIFEST,
   encodeManifest,
@@ -28,8 +28,14 @@ import { SegmentTable } from '../log/segment-table.js';
 import type { PreparedFile } from '../log/spare-files.js';
 import { StorageError } from '../log/storage-error.js';
 import { ChainReader, isAfter } from './chain-reader.js';
-import { endsCleanly, ProofScan } from './durable-proof.js';
-import { corrupt, findLogFiles, type LogFilesFound, largestSegment, readManifestSegment } from './find-segments.js';
+import { BatchHeaderScanner, endsCleanly } from './durable-proof.js';
+import {
+  corruptionError,
+  findLogFiles,
+  type LogFilesFound,
+  largestSegment,
+  readManifestSegment,
+} from './find-segments.js';
 import { copyRecords, hasRecordsAfter } from './log-rewriter.js';
 import { SegmentFileLoader } from './segment-file-loader.js';
 
@@ -60,7 +66,7 @@ export interface RecoveredLog {
   /** After a clean stop, the existing segment to go on appending to; undefined if a new segment must be started. */
   readonly continued: Segment | undefined;
   readonly previous: { readonly id: number; readonly end: number };
-  readonly proven: ProvenPoint;
+  readonly proven: DurablePosition;
   readonly prepared: PreparedFile[];
   readonly nextId: number;
   readonly nextCompactedId: number;
@@ -70,7 +76,7 @@ export interface RecoveredLog {
 
 /**
  * Reads the log back (docs/design/log.md#torn-tail-or-damage). An invalid record begins the torn tail, which is cut. If
- * a later header proves that the record was durable, the log is damaged, and this throws `corrupt` with file and
+ * a later header proves that the record was durable, the log is damaged, and this throws `corruptionError` with file and
  * offset. Valid records that nothing proves durable are copied to a new file, because after a failed sync the page
  * cache may show what the device never got.
  *
@@ -94,7 +100,7 @@ function prepareDirectory(disk: Disk): Manifest {
   if (manifest !== undefined) return manifest;
   // The manifest is written before the first segment, so a segment without it means damage.
   const first = disk.list(LOG_DIRECTORY).find((name) => name.endsWith('.seg'));
-  if (first !== undefined) throw corrupt(MANIFEST_PATH, 0, `the file is missing although ${first} is there`);
+  if (first !== undefined) throw corruptionError(MANIFEST_PATH, 0, `the file is missing although ${first} is there`);
   disk.replace(MANIFEST_PATH, encodeManifest(EMPTY_MANIFEST));
   return EMPTY_MANIFEST;
 }
@@ -129,7 +135,7 @@ class Recovery {
       known ? manifest : options,
     );
     const hints = [manifest.keysHint, ...files.used.map(({ header }) => header.keysHint)];
-    this.#directory.index.reserve(Math.min(KEYS_HINT_MAX, keysExpected(hints)));
+    this.#directory.index.reserve(Math.min(KEYS_HINT_MAX, estimateKeyCount(hints)));
     this.#reader = new ChainReader(this.#directory);
   }
 
@@ -142,12 +148,13 @@ class Recovery {
         this.#fileLoader,
         this.#options.pool,
       );
-      const segment = this.#add(new Segment(named.id, named.generation, memory, named.firstLsn));
+      const segment = this.#addSegment(new Segment(named.id, named.generation, memory, named.firstLsn));
       segment.fileBytes = fileBytes;
       segment.compressed = named.compressed;
       this.#reader.nextLsn = named.firstLsn;
       this.#reader.read(segment, named.end);
-      if (segment.tail !== named.end) throw corrupt(segmentFile(named), segment.tail, 'a durable record is damaged');
+      if (segment.tail !== named.end)
+        throw corruptionError(segmentFile(named), segment.tail, 'a durable record is damaged');
       markDurable(segment);
     }
     this.#previous = this.#manifest.previous;
@@ -167,7 +174,7 @@ class Recovery {
         header.firstLsn === this.#reader.nextLsn;
       if (!follows) return;
       used.shift();
-      const segment = this.#load(file, header, bytes);
+      const segment = this.#loadSegment(file, header, bytes);
       segment.file = file;
       this.#reader.read(segment, bytes);
       this.#chain.push(segment);
@@ -176,9 +183,9 @@ class Recovery {
   }
 
   finish(): RecoveredLog {
-    const clean = this.#examineRest();
+    const clean = this.#examineBytesAfterLog();
     const last = this.#chain.at(-1);
-    const { index, offset } = this.#provenPoint();
+    const { index, offset } = this.#lastKnownSyncedPosition();
     const unproven = hasRecordsAfter(this.#chain.slice(index), offset);
     let continued: Segment | undefined;
     let rewrittenBytes = 0;
@@ -191,7 +198,7 @@ class Recovery {
       last.tail = offset;
       continued = last;
     } else if (last !== undefined || !clean) {
-      rewrittenBytes = this.#rewrite(index, offset);
+      rewrittenBytes = this.#rewriteUnsyncedTail(index, offset);
     }
     for (const segment of this.#directory.segments.ordered) {
       markDurable(segment);
@@ -213,21 +220,21 @@ class Recovery {
   }
 
   /**
-   * Examines all bytes after the end of the chain. Throws `corrupt` if a batch header there proves that the log was
+   * Examines all bytes after the end of the chain. Throws `corruptionError` if a batch header there proves that the log was
    * durable beyond that end. Returns false if the last segment cannot take appends, as when anything but zeros follows.
    */
-  #examineRest(): boolean {
+  #examineBytesAfterLog(): boolean {
     const last = this.#chain.at(-1);
     const endSegment = last?.id ?? 0;
     const endOffset = last?.tail ?? 0;
-    const rest = new ProofScan();
+    const rest = new BatchHeaderScanner();
     if (last !== undefined) {
       // All bytes after `touchedBytes` are zeros, but a header may extend into them.
       const end = Math.min(last.capacity, last.touchedBytes + BATCH_HEADER_BYTES);
       rest.scan(last.view, last.tail, end, last.generation);
     }
     if (last !== undefined && isAfter(rest.segment, rest.offset, endSegment, endOffset)) {
-      throw corrupt(segmentPath(last.id), last.tail, 'a durable record is damaged');
+      throw corruptionError(segmentPath(last.id), last.tail, 'a durable record is damaged');
     }
     const strays: PreparedFile[] = [...this.#files.damaged];
     for (const { header, file, bytes } of this.#files.used) strays.push({ id: header.id, file, bytes });
@@ -237,10 +244,10 @@ class Recovery {
     }
     strays.sort((left, right) => left.id - right.id);
     for (const stray of strays) {
-      this.#scanStray(stray, last);
-      this.#discard(stray);
+      this.#checkUnlinkedFileForDataLoss(stray, last);
+      this.#discardPreparedFile(stray);
     }
-    const kept = this.#keepPrepared(strays.at(-1)?.id ?? 0);
+    const kept = this.#keepUsablePreparedFiles(strays.at(-1)?.id ?? 0);
     return kept && !rest.sawBytes && strays.length === 0 && (last === undefined || this.#canBeContinued(last));
   }
 
@@ -249,11 +256,11 @@ class Recovery {
    * file.
    */
   #canBeContinued(last: Segment): boolean {
-    return this.#canBeWritten(last.capacity) && segmentCapacity(last.view) === last.capacity;
+    return this.#isUsableSegmentSize(last.capacity) && segmentCapacity(last.view) === last.capacity;
   }
 
   /** Whether a file of this size can be the active segment. */
-  #canBeWritten(bytes: number): boolean {
+  #isUsableSegmentSize(bytes: number): boolean {
     const { segmentBytes } = this.#options;
     const least = segmentBytesMin(segmentBytes, 0);
     return bytes >= least && bytes <= segmentBytes && Number.isInteger(Math.log2(bytes));
@@ -263,37 +270,37 @@ class Recovery {
    * Keeps the preallocated files with an id above `afterId`, or none if any has an unusable size. Returns false if it
    * discards any.
    */
-  #keepPrepared(afterId: number): boolean {
-    const possible = this.#prepared.every(({ bytes }) => this.#canBeWritten(bytes));
+  #keepUsablePreparedFiles(afterId: number): boolean {
+    const possible = this.#prepared.every(({ bytes }) => this.#isUsableSegmentSize(bytes));
     const kept = possible ? this.#prepared.filter((prepared) => prepared.id > afterId) : [];
-    for (const prepared of this.#prepared) if (!kept.includes(prepared)) this.#discard(prepared);
+    for (const prepared of this.#prepared) if (!kept.includes(prepared)) this.#discardPreparedFile(prepared);
     const all = kept.length === this.#prepared.length;
     this.#prepared = kept;
     return all;
   }
 
-  #scanStray(stray: PreparedFile, last: Segment | undefined): void {
+  #checkUnlinkedFileForDataLoss(stray: PreparedFile, last: Segment | undefined): void {
     const size = stray.file.size() & ~3;
     if (this.#strayBytes.length < size) this.#strayBytes = new Uint8Array(size);
     stray.file.read(this.#strayBytes, 0, size, 0);
-    const scan = new ProofScan();
+    const scan = new BatchHeaderScanner();
     // The generation of a chain segment is its id.
     scan.scan(new DataView(this.#strayBytes.buffer), SEGMENT_HEADER_BYTES, size, stray.id);
     // A proof about a segment before the chain adds nothing to the manifest.
     if (scan.segment < this.#manifest.nextSegmentId) return;
     if (!isAfter(scan.segment, scan.offset, last?.id ?? 0, last?.tail ?? 0)) return;
     if (last === undefined || endsCleanly(last.view, last.tail)) {
-      throw corrupt(
+      throw corruptionError(
         segmentPath(stray.id),
         0,
         'the segment does not follow the one before it, its header or a file is lost,',
       );
     }
-    throw corrupt(segmentPath(last.id), last.tail, 'a durable record is damaged');
+    throw corruptionError(segmentPath(last.id), last.tail, 'a durable record is damaged');
   }
 
   /** The last position that a batch header proves durable, as an index into the chain and an offset. */
-  #provenPoint(): { index: number; offset: number } {
+  #lastKnownSyncedPosition(): { index: number; offset: number } {
     const { provenSegment, provenOffset } = this.#reader;
     const index = this.#chain.findIndex((segment) => segment.id === provenSegment);
     return index < 0 ? { index: 0, offset: SEGMENT_HEADER_BYTES } : { index, offset: provenOffset };
@@ -303,7 +310,7 @@ class Recovery {
    * Copies the records not known to be synced, and small segments before them, to new files, then replaces the
    * manifest. Returns the bytes written.
    */
-  #rewrite(chainIndex: number, chainOffset: number): number {
+  #rewriteUnsyncedTail(chainIndex: number, chainOffset: number): number {
     const { segments } = this.#directory;
     const { segmentBytes, pool, disk } = this.#options;
     const before = segments.ordered;
@@ -331,7 +338,7 @@ class Recovery {
     );
     let rewrittenBytes = 0;
     for (const output of outputs) {
-      this.#replace(segmentPath(output.id), output.bytes);
+      this.#writeWholeFile(segmentPath(output.id), output.bytes);
       rewrittenBytes += output.tail;
     }
     for (const [index, source] of sources.entries()) {
@@ -349,7 +356,7 @@ class Recovery {
     }
     const last = segments.ordered.at(-1);
     this.#previous = { id: last?.id ?? 0, end: last?.tail ?? 0 };
-    this.#replace(MANIFEST_PATH, encodeManifest(this.#newManifest()));
+    this.#writeWholeFile(MANIFEST_PATH, encodeManifest(this.#newManifest()));
     return rewrittenBytes;
   }
 
@@ -370,7 +377,7 @@ class Recovery {
   }
 
   /** Writes a whole file. On a full disk it deletes prepared files to free space, since they can be made again. */
-  #replace(path: string, bytes: Uint8Array): void {
+  #writeWholeFile(path: string, bytes: Uint8Array): void {
     const { disk } = this.#options;
     for (;;) {
       try {
@@ -396,23 +403,23 @@ class Recovery {
    */
   #applyPlacement(): void {
     const placement = decodePlacement(this.#directory.metas.value(PLACEMENT_META));
-    if (placement === undefined || this.#directory.isPlacedAs(placement)) {
+    if (placement === undefined || this.#directory.hasPlacement(placement)) {
       applyWatermarks(this.#directory);
       return;
     }
-    this.#directory.place(placement);
-    rebuild(this.#directory);
+    this.#directory.resetForPlacement(placement);
+    rebuildIndex(this.#directory);
   }
 
-  #load(file: DiskFile, header: SegmentHeader, capacity: number): Segment {
+  #loadSegment(file: DiskFile, header: SegmentHeader, capacity: number): Segment {
     const { memory, recycled } = this.#options.pool.take(capacity);
     const segment = new Segment(header.id, header.generation, memory, header.firstLsn);
     const written = this.#fileLoader.load(file, segment.bytes, !recycled);
     segment.touchedBytes = recycled ? capacity : written;
-    return this.#add(segment);
+    return this.#addSegment(segment);
   }
 
-  #add(segment: Segment): Segment {
+  #addSegment(segment: Segment): Segment {
     const { segments } = this.#directory;
     if (!segments.hasFreeSlot) {
       const message = `The log has more than ${segments.slotsMax} segments. Set storage.segment_size to a smaller size.`;
@@ -422,7 +429,7 @@ class Recovery {
     return segment;
   }
 
-  #discard(prepared: PreparedFile): void {
+  #discardPreparedFile(prepared: PreparedFile): void {
     prepared.file.close();
     this.#obsolete.push(segmentPath(prepared.id));
   }
@@ -441,7 +448,7 @@ export function manifestPlacement({ metas, keys, tombstones }: KeyDirectory): Ma
  * Estimates the keys in the log. Each hint is the key count when a file began. The growth since the last hint is
  * assumed to equal that between the last two.
  */
-function keysExpected(hints: readonly number[]): number {
+function estimateKeyCount(hints: readonly number[]): number {
   const [before, last] = hints.slice(-2);
   return Math.max(...hints, last === undefined ? before : last + (last - before));
 }

@@ -18,7 +18,7 @@ export class SegmentFileLoader {
   load(file: DiskFile, memory: Uint8Array, fresh: boolean): number {
     let end = 0;
     for (let at = 0; at < memory.length; at += CHUNK_BYTES) {
-      const bytes = this.#next(file, at, memory.length);
+      const bytes = this.#readChunk(file, at, memory.length);
       if (bytes > 0) {
         memory.set(this.#chunk.subarray(0, bytes), at);
         end = at + bytes;
@@ -32,12 +32,12 @@ export class SegmentFileLoader {
   /** Whether a file holds nothing but zeros. */
   isAllZero(file: DiskFile): boolean {
     const size = file.size();
-    for (let at = 0; at < size; at += CHUNK_BYTES) if (this.#next(file, at, size) > 0) return false;
+    for (let at = 0; at < size; at += CHUNK_BYTES) if (this.#readChunk(file, at, size) > 0) return false;
     return true;
   }
 
   /** Reads the chunk at `position` into the buffer. Returns its length, or 0 if it is all zeros. */
-  #next(file: DiskFile, position: number, end: number): number {
+  #readChunk(file: DiskFile, position: number, end: number): number {
     const bytes = file.read(this.#chunk, 0, Math.min(CHUNK_BYTES, end - position), position);
     return Buffer.compare(this.#chunk.subarray(0, bytes), this.#zeros.subarray(0, bytes)) === 0 ? 0 : bytes;
   }

@@ -44,22 +44,22 @@ export class FileScrub {
   /** Adds `bytes` to the read budget, and reads the next piece once the budget covers it. */
   step(bytes: number): void {
     this.#budgetBytes = Math.min(this.#budgetBytes + bytes, 2 * SCRUB_FILE_PIECE_BYTES);
-    if (this.#damaged.length > 0) this.#noteReplaced();
-    const segment = this.#isReading ? undefined : this.#current();
+    if (this.#damaged.length > 0) this.#reportReplacedFiles();
+    const segment = this.#isReading ? undefined : this.#segmentToCheck();
     if (segment === undefined) return;
     const length = Math.min(SCRUB_FILE_PIECE_BYTES, this.#end - this.#position);
     if (this.#budgetBytes < length) return;
     this.#budgetBytes -= length;
     this.#isReading = true;
-    this.#read(segment, length);
+    this.#readAndComparePiece(segment, length);
   }
 
-  #noteReplaced(): void {
+  #reportReplacedFiles(): void {
     for (const segment of this.#damaged) if (!segment.fileIsDamaged) this.#options.onReplaced(segmentFile(segment));
     this.#damaged = this.#damaged.filter(({ fileIsDamaged }) => fileIsDamaged);
   }
 
-  #read(segment: Segment, length: number): void {
+  #readAndComparePiece(segment: Segment, length: number): void {
     const { disk } = this.#options;
     const path = segmentFile(segment);
     const position = this.#position;
@@ -93,15 +93,17 @@ export class FileScrub {
   }
 
   /** The current segment or, when that is done, the next one in the log, wrapping around at the end. */
-  #current(): Segment | undefined {
+  #segmentToCheck(): Segment | undefined {
     const known = this.#segment;
     if (known !== undefined && isReadable(known) && this.#position < this.#end) {
-      if (known.compressed !== this.#isCompressed) this.#begin(known);
+      if (known.compressed !== this.#isCompressed) this.#startSegment(known);
       return known;
     }
-    const readable = this.#options.segments.ordered.filter((segment) => isReadable(segment) && this.#isQuiet(segment));
+    const readable = this.#options.segments.ordered.filter(
+      (segment) => isReadable(segment) && this.#isSealedOrIdle(segment),
+    );
     const next = readable.find(({ firstLsn }) => firstLsn > (known?.firstLsn ?? 0)) ?? readable[0];
-    if (next !== undefined) this.#begin(next);
+    if (next !== undefined) this.#startSegment(next);
     return next;
   }
 
@@ -109,14 +111,14 @@ export class FileScrub {
    * Whether a segment is sealed or has not grown since the last check. A growing one is skipped, because the disk is
    * busy and it will be sealed soon.
    */
-  #isQuiet({ sealed, durableOffset }: Segment): boolean {
+  #isSealedOrIdle({ sealed, durableOffset }: Segment): boolean {
     if (sealed) return true;
     const isUnchanged = durableOffset === this.#activeEnd;
     this.#activeEnd = durableOffset;
     return isUnchanged;
   }
 
-  #begin(segment: Segment): void {
+  #startSegment(segment: Segment): void {
     this.#segment = segment;
     this.#position = 0;
     this.#end = segment.durableOffset;

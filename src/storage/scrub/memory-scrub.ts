@@ -14,10 +14,10 @@ export class MemoryScrub {
   }
 
   /** Verifies about `budget` bytes of records and returns how many. Throws if a record does not verify. */
-  slice(budget: number): number {
+  verifyNextRecords(budget: number): number {
     let used = 0;
     while (used < budget) {
-      const segment = this.#current();
+      const segment = this.#segmentToCheck();
       if (segment === undefined) return used;
       const { tail, openHeader } = segment;
       // The header of the batch that is being filled has no checksum yet.
@@ -25,31 +25,31 @@ export class MemoryScrub {
       const stop = verifyRecords(segment, this.#offset, end, budget - used);
       used += stop - this.#offset;
       this.#offset = stop;
-      if (this.#offset >= end && this.#moveOn(segment)) return used;
+      if (this.#offset >= end && this.#moveToNextSegment(segment)) return used;
     }
     return used;
   }
 
   /** The current segment, or its successor if compaction released it. */
-  #current(): Segment | undefined {
+  #segmentToCheck(): Segment | undefined {
     const known = this.#segment;
     if (known !== undefined && !known.retired) return known;
     const { ordered } = this.#segments;
     const next = ordered.find(({ lastLsn }) => lastLsn >= (known?.firstLsn ?? 0)) ?? ordered[0];
-    this.#begin(next);
+    this.#startSegment(next);
     return next;
   }
 
-  #begin(segment: Segment): void {
+  #startSegment(segment: Segment): void {
     this.#segment = segment;
     this.#offset = SEGMENT_HEADER_BYTES;
   }
 
   /** Moves to the next segment. True when the walk wraps around to the first. */
-  #moveOn(segment: Segment): boolean {
+  #moveToNextSegment(segment: Segment): boolean {
     const { ordered } = this.#segments;
     const next = ordered[ordered.indexOf(segment) + 1];
-    this.#begin(next ?? ordered[0]);
+    this.#startSegment(next ?? ordered[0]);
     return next === undefined;
   }
 }

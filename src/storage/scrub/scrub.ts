@@ -77,7 +77,7 @@ export class Scrub {
     const tickMs = Math.min(SCRUB_TICK_MS_MAX, Math.max(SCRUB_TICK_MS_MIN, SCRUB_SLICE_BYTES_MIN / perMs));
     const budget = Math.ceil(Math.min(SCRUB_SLICE_BYTES_MAX, Math.max(SCRUB_SLICE_BYTES_MIN, perMs * tickMs)));
     this.#timer = this.#options.timers.start(tickMs, () => {
-      this.#memoryBytes.value += this.#memory.slice(budget);
+      this.#memoryBytes.value += this.#memory.verifyNextRecords(budget);
       this.#files?.step(budget);
       this.#schedule();
     });

@@ -2,7 +2,7 @@ import { keyHash, Namespace } from '@memdb/protocol';
 import { RecordKind, recordLsnLow } from '../../../src/model/record.js';
 import { BufferPool } from '../../../src/storage/log/buffer-pool.js';
 import { LogCursor } from '../../../src/storage/log/log-cursor.js';
-import { CORRUPTION_VERDICT } from '../../../src/storage/log/manifest.js';
+import { CORRUPTION_MESSAGE_SUFFIX } from '../../../src/storage/log/manifest.js';
 import { StorageError } from '../../../src/storage/log/storage-error.js';
 import { type RecoveredLog, recoverLog } from '../../../src/storage/recovery/recovery.js';
 import { SMALL_SEGMENT_BYTES } from '../support/storage-world.js';
@@ -160,7 +160,7 @@ function refusalProblem(error: StorageError, expected: Expected): string | undef
   if (expected.kind === 'recovered') return `refused: ${message}`;
   if (!expected.files.includes(file)) return `refused, but names ${file}: ${message}`;
   if (expected.offset !== undefined && offset !== expected.offset) return `refused, but at ${offset}: ${message}`;
-  if (!message.includes(file) || !message.includes(CORRUPTION_VERDICT)) return message;
+  if (!message.includes(file) || !message.includes(CORRUPTION_MESSAGE_SUFFIX)) return message;
   return undefined;
 }
 

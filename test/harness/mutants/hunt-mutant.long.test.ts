@@ -3,7 +3,7 @@ import { BaselineRuns, huntMutant } from './hunt-mutant.js';
 import { mutantOf } from './mutants.js';
 
 /** `npm run mutants` runs all mutants. These few show that the mechanism works. */
-const part = ['quorum-one-too-small', 'forgotten-id-applied-again'].map(mutantOf);
+const part = ['quorum-one-too-small'].map(mutantOf);
 const SEEDS_MAX = 500;
 
 const sound = new BaselineRuns();

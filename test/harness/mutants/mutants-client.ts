@@ -33,7 +33,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     why: 'A refused write is sent again after a later one to its key was sent.',
     workload: 'client',
     file: `${CLIENT}/dispatch/write-order.js`,
-    find: 'if (this.#log[(this.#next - back) & (LOG_LENGTH - 1)] === hash >>> 0)',
+    find: 'if (this.#log[(this.#next - back) & (RECENT_WRITES_MAX - 1)] === hash >>> 0)',
     replace: 'if (false)',
   },
   {
@@ -57,7 +57,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     why: 'A serial call reports that its first attempt failed the comparison, while a hedge may still be applied.',
     workload: 'hedges',
     file: `${CLIENT}/calls/serial-call.js`,
-    find: 'if (isOvertaken && isRefusal(result)) {',
+    find: 'if (isOvertaken && isConditionFailure(result)) {',
     replace: 'if (false) {',
   },
   {
@@ -65,7 +65,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     why: 'The answer to a serial attempt is ignored once it was hedged.',
     workload: 'hedges',
     file: `${CLIENT}/calls/serial-call.js`,
-    find: 'if (isOvertaken && isRefusal(result)) {',
+    find: 'if (isOvertaken && isConditionFailure(result)) {',
     replace: 'if (isOvertaken) {',
   },
   {
@@ -97,8 +97,8 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     why: 'A client never lengthens its handshake timeout, and rejoins the back of the queue after each one.',
     workload: 'reconnects',
     file: `${CLIENT}/connection/handshake-timeouts.js`,
-    find: 'Math.min(MOST_MS, 2 * this.timeoutFor(address))',
-    replace: 'FIRST_MS',
+    find: 'Math.min(MAX_TIMEOUT_MS, 2 * this.timeoutFor(address))',
+    replace: 'INITIAL_TIMEOUT_MS',
   },
   {
     name: 'hellos-answered-on-arrival',

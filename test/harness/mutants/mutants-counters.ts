@@ -51,7 +51,7 @@ export const COUNTER_MUTANTS: readonly Mutant[] = [
     why: 'A counter value that overflows 64 bits wraps around.',
     workload: 'counters',
     file: 'dist/src/counters/sum.js',
-    find: 'return this.high >= -HIGH_END && this.high < HIGH_END;',
+    find: 'return this.high >= -INT64_HIGH_WORD_LIMIT && this.high < INT64_HIGH_WORD_LIMIT;',
     replace: 'return true;',
   },
   {

@@ -25,7 +25,7 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
     why: 'A record passes verification whatever its checksum.',
     workload: 'rot',
     file: 'dist/src/storage/log/verify-record.js',
-    find: 'return isSoundAt(segment.view, offset, segment.tail, segment.generation, offset);',
+    find: 'return isValidRecordAt(segment.view, offset, segment.tail, segment.generation, offset);',
     replace: 'return true;',
   },
   {
@@ -49,8 +49,8 @@ export const CUSTODY_MUTANTS: readonly Mutant[] = [
     why: 'Of two versions in a backup the older one is restored.',
     workload: 'backup',
     file: 'dist/src/cli/backup/newest-index.js',
-    find: 'else if (!replacesInLog(version,',
-    replace: 'else if (replacesInLog(version,',
+    find: 'else if (!replacesVersionInSameLog(version,',
+    replace: 'else if (replacesVersionInSameLog(version,',
   },
   {
     name: 'backup-of-what-was-given-away',

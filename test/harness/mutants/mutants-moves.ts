@@ -63,8 +63,8 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     why: 'A former replica reports a partition as released but keeps its data.',
     workload: 'moves',
     file: LEAVING,
-    find: 'return (partitionVersions.keysOf(partition) === 0 &&',
-    replace: 'return (true || partitionVersions.keysOf(partition) === 0 &&',
+    find: 'return (partitionVersions.keyCountOf(partition) === 0 &&',
+    replace: 'return (true || partitionVersions.keyCountOf(partition) === 0 &&',
   },
   {
     name: 'dropped-before-it-is-handed-over',
@@ -135,7 +135,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     why: 'A new replica is streamed writes from before it became a replica, even deleted and purged ones.',
     workload: 'moves',
     file: 'dist/src/replicas/stream-positions.js',
-    find: 'Math.max(this.#ownedSince.of(replica, partition),',
+    find: 'Math.max(this.#ownedSince.startLsnOf(replica, partition),',
     replace: 'Math.max(0, ',
   },
   {
@@ -151,7 +151,7 @@ export const MOVE_MUTANTS: readonly Mutant[] = [
     why: 'After a restart, writes that were resent at the last epoch count as acknowledged.',
     workload: 'moves',
     file: 'dist/src/replicas/stream-positions.js',
-    find: 'this.#cursors.lower(number, restartLsn - 1);',
+    find: 'this.#cursors.rewindCursor(number, restartLsn - 1);',
     replace: ';',
   },
   {

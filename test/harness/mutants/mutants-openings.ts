@@ -20,7 +20,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
     why: 'A replica accepts an opening although it holds a version newer than the one the opening builds on.',
     workload: 'short-lived',
     file: RULES,
-    find: 'return comparePlain(state, base) <= 0;',
+    find: 'return comparePlainVersions(state, base) <= 0;',
     replace: 'return true;',
   },
   {
@@ -85,7 +85,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
     why: 'A proposer builds on its own last proposal although no quorum has accepted it.',
     workload: 'counterexamples',
     file: PROPOSER,
-    find: '&& ballots.isPromised(round.hash, lsn)',
+    find: '&& ballots.isNextBallotPromised(round.hash, lsn)',
     replace: '',
   },
   {
@@ -98,8 +98,9 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
     also: [
       {
         file: PROPOSER,
-        find: '&& ballots.isPromised(round.hash, lsn)',
-        replace: '&& (head.acceptedGeneration !== this.#options.generation || ballots.isPromised(round.hash, lsn))',
+        find: '&& ballots.isNextBallotPromised(round.hash, lsn)',
+        replace:
+          '&& (head.acceptedGeneration !== this.#options.generation || ballots.isNextBallotPromised(round.hash, lsn))',
       },
     ],
   },
@@ -108,7 +109,7 @@ export const OPENING_MUTANTS: readonly Mutant[] = [
     why: 'A proposer does not record the version that it adopts, so the previous proposer reapplies its operations.',
     workload: 'short-lived-redis',
     file: PROPOSER,
-    find: 'else if (this.#isCompact)',
+    find: 'else if (this.#supportsStreamedProposals)',
     replace: 'else if (false)',
   },
   {

@@ -29,8 +29,8 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     why: 'A recreated key applies a retry whose first attempt was purged.',
     workload: 'short-lived',
     file: 'dist/src/serial/draft.js',
-    find: 'inheritForgotten(forgotten) {',
-    replace: 'inheritForgotten() { const forgotten = 0;',
+    find: 'markIdsForgottenUpTo(forgotten) {',
+    replace: 'markIdsForgottenUpTo() { const forgotten = 0;',
   },
   {
     name: 'purged-state-adopted',
@@ -69,7 +69,7 @@ export const PURGE_MUTANTS: readonly Mutant[] = [
     why: 'A purge survey omits the plain version that underlies a promise or an opening.',
     workload: 'counterexamples',
     file: SURVEY,
-    find: 'this.#toggleBase(hash);',
+    find: 'this.#digestUnderlyingVersion(hash);',
     replace: ';',
   },
   {

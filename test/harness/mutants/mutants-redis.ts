@@ -10,9 +10,9 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     why: 'A partition moves without the Paxos promises of its replicas.',
     workload: 'redis-moves',
     file: 'dist/src/storage/index/serial-intake.js',
-    find: 'const held = this.#own(namespace, hash, key);',
+    find: 'const held = this.#readLocalState(namespace, hash, key);',
     replace:
-      'const held = this.#own(namespace, hash, key); if (sent.accepted.counter === 0 && held.promised.counter === 0) { if (replacesHeld(sent, held)) this.#states.keepPlain(hash, key, sent); return; } sent = { ...sent, promised: sent.accepted };',
+      'const held = this.#readLocalState(namespace, hash, key); if (sent.accepted.counter === 0 && held.promised.counter === 0) { if (replacesLocalState(sent, held)) this.#states.appendPlainVersion(hash, key, sent); return; } sent = { ...sent, promised: sent.accepted };',
   },
   {
     name: 'late-answer-is-a-fast-clock',
@@ -51,7 +51,7 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     why: 'A write that is sent again to another replica is applied after a later one of its connection.',
     workload: 'redis',
     file: APPLY,
-    find: 'sequence !== 0 && remembered.hasLater(operation)',
+    find: 'sequence !== 0 && remembered.hasLaterWriteOfConnection(operation)',
     replace: 'false',
   },
   {

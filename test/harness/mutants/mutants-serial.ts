@@ -46,8 +46,8 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'A replica that has promised, but accepted nothing, still stores plain writes.',
     workload: 'serial',
     file: 'dist/src/storage/index/key-directory.js',
-    find: 'if (isConsensus(heldKind)) {',
-    replace: 'if (isConsensus(heldKind) && heldCounter !== 0) {',
+    find: 'if (isPaxosRecordKind(heldKind)) {',
+    replace: 'if (isPaxosRecordKind(heldKind) && heldCounter !== 0) {',
   },
   {
     name: 'adoption-ignores-the-newest-plain',
@@ -79,7 +79,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'An acceptor stores a relayed state although it has promised a higher ballot.',
     workload: 'serial',
     file: RULES,
-    find: '|| refuses(state, incoming.accepted, watermark))',
+    find: '|| mustRefuseBallot(state, incoming.accepted, watermark))',
     replace: ')',
   },
   {
@@ -103,7 +103,7 @@ export const SERIAL_MUTANTS: readonly Mutant[] = [
     why: 'An operation whose id the key has forgotten is treated as new.',
     workload: 'serial-forgetting',
     file: APPLY,
-    find: 'if (isForgotten(head, operation))',
+    find: 'if (mayBeAppliedAndForgotten(head, operation))',
     replace: 'if (false)',
   },
   {

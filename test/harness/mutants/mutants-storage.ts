@@ -41,7 +41,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     name: 'failed-sync-forgiven',
     why: 'A failed sync is treated as successful.',
     file: WRITER,
-    find: "if (error !== undefined) { this.#failed(segment, 'sync', error); return; }",
+    find: "if (error !== undefined) { this.#stopOnDiskError(segment, 'sync', error); return; }",
     replace: '',
   },
   {
@@ -62,9 +62,9 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     name: 'newest-is-last',
     why: 'The index follows the record appended last, not the one with the highest stamp.',
     file: 'dist/src/storage/index/key-directory.js',
-    find: 'const order = compareStamps(recordCounter(view, offset), recordNode(view, offset), heldCounter, heldNode); if (order > 0) return Verdict.newest;',
+    find: 'const order = compareStamps(recordCounter(view, offset), recordNode(view, offset), heldCounter, heldNode); if (order > 0) return VersionVerdict.newest;',
     replace:
-      'const order = compareStamps(recordCounter(view, offset), recordNode(view, offset), heldCounter, heldNode); if (order !== 0) return Verdict.newest;',
+      'const order = compareStamps(recordCounter(view, offset), recordNode(view, offset), heldCounter, heldNode); if (order !== 0) return VersionVerdict.newest;',
   },
   {
     name: 'ties-ignore-the-node',

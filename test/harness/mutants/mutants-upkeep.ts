@@ -42,8 +42,8 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     why: 'Compaction drops a purged tombstone although older segments remain.',
     workload: 'sediment',
     file: CATALOG,
-    find: 'if (kind === RecordKind.tombstone) return Fate.carry;',
-    replace: 'if (kind === RecordKind.tombstone) return Fate.drop;',
+    find: 'if (kind === RecordKind.tombstone) return CompactionFate.carry;',
+    replace: 'if (kind === RecordKind.tombstone) return CompactionFate.drop;',
   },
   {
     name: 'comparison-fetches-nothing',
@@ -74,7 +74,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     why: 'A node expires and erases values by its own clock instead of the majority clock.',
     workload: 'clocks',
     file: 'dist/src/cluster/links/majority-clock.js',
-    find: 'return corrected(this.#expiryCorrection, this.#own.wallMs());',
+    find: 'return applyCorrection(this.#expiryCorrection, this.#own.wallMs());',
     replace: 'return this.#own.wallMs();',
   },
   {
@@ -82,7 +82,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     why: 'A coordinator computes the expiry time from its own clock instead of the majority clock.',
     workload: 'clocks',
     file: 'dist/src/cluster/links/majority-clock.js',
-    find: 'return nowMs + corrected(this.#ttlStartCorrection, this.#own.wallMs() - nowMs);',
+    find: 'return nowMs + applyCorrection(this.#ttlStartCorrection, this.#own.wallMs() - nowMs);',
     replace: 'return this.#own.wallMs();',
   },
   {
@@ -90,8 +90,8 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     why: 'A write that is stamped again loses its expiry.',
     workload: 'expiry',
     file: 'dist/src/keys/writes.js',
-    find: 'bytes, valueStart, valueLength, expiresAtMs); this.#stream(set, lsn); queue.push',
-    replace: 'bytes, valueStart, valueLength, 0); this.#stream(set, lsn); queue.push',
+    find: 'bytes, valueStart, valueLength, expiresAtMs); this.#streamToReplicas(set, lsn); queue.push',
+    replace: 'bytes, valueStart, valueLength, 0); this.#streamToReplicas(set, lsn); queue.push',
   },
   {
     name: 'written-back-without-deadline',
@@ -106,7 +106,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     why: 'A scan advances to the end of the longest page, skipping keys that other replicas have not listed yet.',
     workload: 'scans',
     file: 'dist/src/keys/merge-pages.js',
-    find: 'return order(key, limit) <= 0;',
+    find: 'return compareScanOrder(key, limit) <= 0;',
     replace: 'return true;',
   },
   {

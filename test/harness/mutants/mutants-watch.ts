@@ -6,8 +6,8 @@ const PAGES = 'dist/src/watch/log-pages.js';
 const STATE = 'protocol/dist/watch-state.js';
 
 const MATCHES = 'if (this.#prefixes.matches(cursor.segment.bytes, cursor.keyStart, this.nameLength))';
-const GATHER = '(page === undefined ? [] : this.#gather(page, log))';
-const NEW_STEP = 'const step = new Step(watchers, request.after, pages, listed);';
+const GATHER = '(page === undefined ? [] : this.#collectUndeliveredKeys(page, log))';
+const NEW_STEP = 'const step = new WatchStep(watchers, request.after, pages, listed);';
 
 /** A watcher that arrives while keys are being read is answered from those reads. */
 const LATE_WATCHERS_SHARE: Edit = {
@@ -34,7 +34,13 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: PAGES,
     find: MATCHES,
     replace: `if (kind <= RecordKind.tombstone && cursor.node !== this.#request.self) continue; ${MATCHES}`,
-    also: [{ file: PAGES, find: 'new Walk(request,', replace: 'new Walk({ ...request, self: this.#options.self },' }],
+    also: [
+      {
+        file: PAGES,
+        find: 'new PrefixLogScan(request,',
+        replace: 'new PrefixLogScan({ ...request, self: this.#options.self },',
+      },
+    ],
   },
   {
     name: 'watch-goes-by-stamps',
@@ -51,7 +57,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: STEP,
     find: GATHER,
     replace:
-      '(page === undefined || (logs.length === 3 && log < 3 && log !== logs.findIndex(Boolean)) ? [] : this.#gather(page, log))',
+      '(page === undefined || (logs.length === 3 && log < 3 && log !== logs.findIndex(Boolean)) ? [] : this.#collectUndeliveredKeys(page, log))',
   },
   {
     name: 'watch-looks-for-purges-once',
@@ -110,7 +116,8 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     workload: 'watch',
     file: STEP,
     find: GATHER,
-    replace: '(page === undefined || (listed !== undefined && log < logs.length) ? [] : this.#gather(page, log))',
+    replace:
+      '(page === undefined || (listed !== undefined && log < logs.length) ? [] : this.#collectUndeliveredKeys(page, log))',
   },
   {
     name: 'watch-follows-unsynced-records',
@@ -128,7 +135,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     find: 'if (this.#isStepping) return;',
     replace: '',
     also: [
-      { file: LOOP, find: 'if (number === this.#number) this.#answer(', replace: 'this.#answer(' },
+      { file: LOOP, find: 'if (number === this.#stepNumber) this.#answerWatchers(', replace: 'this.#answerWatchers(' },
       LATE_WATCHERS_SHARE,
       { file: STATE, find: 'order !== undefined && order <= 0', replace: 'order === 0' },
     ],

@@ -42,7 +42,16 @@ export function selectTests(root: string, given: string, tier: Tier): string[] {
   if (all.length === 0) throw new SelectionError(`${folder}/ has no ${tier} tests`);
   const own = isFolder ? [] : all.filter((file) => isNamedAfter(file, path) || imports(root, file, path));
   // A source without tests of its own is tested through its neighbours.
-  return own.length === 0 ? all : own;
+  const selected = own.length === 0 ? all : own;
+  return path.startsWith('src/cli/commands/') ? [...selected, ...endToEndTestsOf(root, path, tier)] : selected;
+}
+
+/** The tests with real processes whose names have the name of this command. */
+function endToEndTestsOf(root: string, command: string, tier: Tier): string[] {
+  const name = basename(command, '.ts');
+  return testsIn(root, 'test/system/e2e').filter(
+    (file) => tierOf(file) === tier && basename(file).split(/[.-]/).includes(name),
+  );
 }
 
 function subjectFolderOf(path: string, isFolder: boolean): string {

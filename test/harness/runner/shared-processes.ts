@@ -1,5 +1,5 @@
 /**
- * The folders of `test/` whose quick tests share a process. With a process for each file, loading and compiling the
+ * The folders of `test/` whose tests share a process. With a process for each file, loading and compiling the
  * product would take as long as the tests. A folder that is not named here gets a process of its own.
  */
 const GROUPS: readonly (readonly string[])[] = [
@@ -9,8 +9,8 @@ const GROUPS: readonly (readonly string[])[] = [
   ['client', 'manager', 'cli', 'daemon', 'docs', 'scripts', 'bench'],
 ];
 
-/** These measure their own process, wait for real timeouts, start other processes, or take long. */
-const ALONE = /^test\/system\/|\.(alone|long|extended)\.test\.ts$/;
+/** These measure their own process, wait for real timeouts, start other processes, or take long outside the simulator. */
+const ALONE = /^test\/system\/|\.(alone|extended)\.test\.ts$|(?<!\.sim)\.long\.test\.ts$/;
 
 /** Test files by process. The key is the name of a group, or the path of a file that runs alone. */
 export function processesOf(files: readonly string[]): Map<string, string[]> {

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Client } from '@memdb/client';
 import { createApp } from '@memdb/clustermanager/parts/api/app.js';
-import { sourcesOf, Tokens } from '@memdb/clustermanager/parts/auth/tokens.js';
+import { Tokens, tokenSourcesOf } from '@memdb/clustermanager/parts/auth/tokens.js';
 import type { NodeView } from '@memdb/clustermanager/parts/cluster/node-view.js';
 import { Rates } from '@memdb/clustermanager/parts/cluster/rates.js';
 import type { ManagerContext } from '@memdb/clustermanager/parts/context.js';
@@ -121,7 +121,7 @@ export function managerApp(
     data: hasClientKey ? link : { hasKey: false },
     readiness: { reason: () => 'no node has answered yet' },
     stopping: stop.signal,
-    tokens: new Tokens(sourcesOf(options)),
+    tokens: new Tokens(tokenSourcesOf(options)),
     audit: new AuditLog(options.telemetry, events),
     idempotent: new IdempotentAnswers(() => clock.nowMs),
   } as unknown as ManagerContext;

@@ -40,7 +40,7 @@ export class LoneProposer {
       lamport: this.#lamport,
       turn: { wallMs: 0 },
     };
-    this.#lamport.extend();
+    this.#lamport.extendLease();
     this.#proposer = new Proposer(options as unknown as ProposerOptions, new IdRetention(SERIAL_OPERATIONS_MIN));
   }
 

@@ -23,5 +23,5 @@ export function readState(world: StorageWorld, key: string): SerialState {
 export function keepState(world: StorageWorld, key: string, state: SerialState | undefined): void {
   if (state === undefined) throw new Error('the acceptor refused');
   world.untilAdmitted(4096);
-  world.store.serial.keep(Namespace.key, world.hashOf(key), bytesOf(key), state);
+  world.store.serial.appendState(Namespace.key, world.hashOf(key), bytesOf(key), state);
 }

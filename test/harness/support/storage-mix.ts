@@ -7,7 +7,13 @@ import {
   SerialContent,
   type SerialState,
 } from '@memdb/protocol';
-import { accept, acceptRelayed, isNewer, mergeTransferred, promise } from '../../../src/model/acceptor-rules.js';
+import {
+  acceptProposal,
+  acceptStateFromRepair,
+  isNewer,
+  mergeTransferred,
+  promiseBallot,
+} from '../../../src/model/acceptor-rules.js';
 import { contentHash } from '../../../src/model/content-hash.js';
 import { ENTRY_ID_BYTES, RecordKind, recordBytes } from '../../../src/model/record.js';
 import type { Disk } from '../../../src/ports/disk.js';
@@ -133,7 +139,7 @@ export class StorageMix {
   }
 
   #begin(): void {
-    this.world.store.entries.begin(SELF, this.#starts++);
+    this.world.store.entries.loadGenerations(SELF, this.#starts++);
   }
 
   /** Whether the store admits a record of this size. Waits briefly if it is busy. */
@@ -320,19 +326,19 @@ export class StorageMix {
     const own = model.held(name).state ?? FRESH_SERIAL_STATE;
     const ballot = { counter: this.#tick(), node: SELF, generation: this.#starts };
     let next: SerialState | undefined;
-    if (random.chance(0.4)) next = promise(own, ballot);
+    if (random.chance(0.4)) next = promiseBallot(own, ballot);
     else {
       const value = isRegister ? new Uint8Array(8).fill(random.below(100)) : this.#value();
       const state = { ...plainState(value, ballot.counter, SELF, 0), accepted: ballot, promised: ballot, isVote: true };
-      next = accept(own, state);
+      next = acceptProposal(own, state);
       this.#states.push({ name, state });
     }
     if (next === undefined) return;
     const key = bytesOf(name);
     const { store } = world;
-    if (!this.#isAdmitted(store.serial.bytesOf(key.length, next), RecordKind.tombstone)) return;
+    if (!this.#isAdmitted(store.serial.stateRecordBytes(key.length, next), RecordKind.tombstone)) return;
     const namespace = isRegister ? Namespace.counter : Namespace.key;
-    const lsn = store.serial.keep(namespace, hash, key, next);
+    const lsn = store.serial.appendState(namespace, hash, key, next);
     model.set(name, { lsn, state: next });
     this.#note('serial', `${name} b${ballot.counter} content ${next.content}`);
     this.#check(name, 'kept');
@@ -351,11 +357,11 @@ export class StorageMix {
     const isJoining = random.chance(0.3) && state.accepted.counter >= (watermark.serial?.counter ?? 0);
     const key = bytesOf(name);
     const { store } = world;
-    if (!this.#isAdmitted(store.serial.bytesOf(key.length, state) + 16, RecordKind.tombstone)) return;
+    if (!this.#isAdmitted(store.serial.stateRecordBytes(key.length, state) + 16, RecordKind.tombstone)) return;
     world.takeState(name, state, isJoining ? 'transfer' : 'relay', isRegister ? Namespace.counter : Namespace.key);
     const next = isJoining
       ? mergeTransferred(own, state, isNewer(state, own))
-      : acceptRelayed(own, state, watermark.serial?.counter);
+      : acceptStateFromRepair(own, state, watermark.serial?.counter);
     if (next !== undefined) model.set(name, { lsn: store.lastLsn, state: next });
     this.#note('take-state', `${name} b${state.accepted.counter}`);
     this.#check(name, 'taken');
@@ -462,7 +468,7 @@ export class StorageMix {
     if (this.#dropping.has(partition) || !this.#isAdmitted(256, RecordKind.tombstone)) return;
     this.#dropping.add(partition);
     const dropping = this.#dropping;
-    store.drop(partition, () => dropping.delete(partition));
+    store.dropPartition(partition, () => dropping.delete(partition));
     model.drop(partition, store.lastLsn);
     this.#note('drop', `${partition}`);
     if (random.chance(0.3)) this.#restart('power');
@@ -672,7 +678,7 @@ export class StorageMix {
     const [counter, node, generation] = name.split('/');
     const bytes = bytesOf(counter);
     const list = new CounterEntryList();
-    this.world.store.entries.collect(this.#counterHash(counter), viewOf(bytes), 0, bytes.length, list);
+    this.world.store.entries.collectEntries(this.#counterHash(counter), viewOf(bytes), 0, bytes.length, list);
     const index = list.find(Number(node), Number(generation));
     return index === -1 ? undefined : `@${list.counter(index)} ${list.addedLow(index)}`;
   }

@@ -70,5 +70,5 @@ export class StorageModel {
 export function purge(world: StorageWorld, key: string): boolean {
   if (!world.find(key) || !world.store.found.durable) return false;
   const bytes = bytesOf(key);
-  return world.store.partitionVersions.erase(world.hashOf(key), viewOf(bytes), 0, bytes.length);
+  return world.store.partitionVersions.eraseTombstone(world.hashOf(key), viewOf(bytes), 0, bytes.length);
 }

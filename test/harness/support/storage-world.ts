@@ -1,9 +1,9 @@
 import { encodeSerialState, keyHash, Namespace, type SerialState } from '@memdb/protocol';
 import { contentHash } from '../../../src/model/content-hash.js';
 import {
-  consensusKind,
   expiryBytes,
   paddedRecordBytes,
+  paxosRecordKindOf,
   RECORD_HEADER_BYTES,
   RecordKind,
   recordBytes,
@@ -194,13 +194,15 @@ export class StorageWorld {
     const watermark = partitionVersions.watermarkOf(partition);
     const round = new PurgeRound(partition, counter, watermark);
     const reply = {
-      ...partitionVersions.survey(round.request, bounds),
+      ...partitionVersions.surveyForPurge(round.request, bounds),
       watermark: watermark,
       restartSum: 1,
       lsn: keptLsn,
       cutoffMs,
     };
-    return round.onReplies([reply]) === 'agreed' ? (partitionVersions.purge(partition, round.agreed, keptLsn) ?? 0) : 0;
+    return round.onReplies([reply]) === 'agreed'
+      ? (partitionVersions.purge(partition, round.agreedWatermark, keptLsn) ?? 0)
+      : 0;
   }
 
   /** A peer sends its state of a key or register. False if the store refuses it as a proposal. */
@@ -258,7 +260,7 @@ export function runOfState(
   const bytes = new Uint8Array(paddedRecordBytes(length));
   const view = viewOf(bytes);
   const { counter, node } = state.accepted;
-  writeRecordHeader(view, 0, consensusKind(namespace), length, name.length, counter, node, 0);
+  writeRecordHeader(view, 0, paxosRecordKindOf(namespace), length, name.length, counter, node, 0);
   bytes.set(name, RECORD_HEADER_BYTES);
   bytes.set(body, RECORD_HEADER_BYTES + name.length);
   view.setInt32(4, (contentHash(view, 8, bytes.length) + recordSalt(0, 0, 0)) | 0, true);

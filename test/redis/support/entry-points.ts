@@ -20,7 +20,7 @@ export async function portEntryPoint(t: Teardown, node: RealNode): Promise<Entry
 /** Runs scripts in a thread that ends with the test. */
 export function realScripts(t: Teardown): ScriptLibrary {
   const scripts = scriptLibrary();
-  t.teardown(() => scripts.stop());
+  t.teardown(() => scripts.shutDown());
   return scripts;
 }
 

@@ -5,7 +5,7 @@ import type { Reply } from '../../../src/redis/commands/reply.js';
 import { Status } from '../../../src/redis/commands/reply.js';
 import { COMMANDS } from '../../../src/redis/commands/table.js';
 import { compileLua } from '../../../src/redis/lua/lua-program.js';
-import { fromScript, toScript } from '../../../src/redis/lua/script.js';
+import { luaValueToReply, replyToLuaValue } from '../../../src/redis/lua/script.js';
 import { ScriptMachine } from '../../../src/redis/lua/script-machine.js';
 import { STEPS_UNLIMITED } from '../../../src/redis/lua/steps.js';
 
@@ -40,12 +40,12 @@ export function runScript(text: string, setting: ScriptSetting = {}): ScriptOutc
   });
   const { reply } = machine.run(
     { script, call, seed, wantsCompiled: false },
-    (command) => toScript(view.call(command.words, command.isReadOnly), command.version),
+    (command) => replyToLuaValue(view.call(command.words, command.isReadOnly), command.version),
     STEPS_UNLIMITED,
   );
   const { next } = view;
   const held = next === undefined ? undefined : next.value === undefined ? null : Buffer.from(next.value).toString();
-  return { reply: shown(fromScript(reply)), next: held };
+  return { reply: shown(luaValueToReply(reply)), next: held };
 }
 
 const NO_STAMP = { counter: 0, node: 0 };

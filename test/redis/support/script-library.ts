@@ -1,7 +1,7 @@
 import { SystemTimers } from '../../../src/platform/process/system-time.js';
 import { systemLua } from '../../../src/platform/script-thread.js';
 import type { ScriptCommand } from '../../../src/redis/commands/command.js';
-import type { Modified, ScriptPlan } from '../../../src/redis/commands/plan.js';
+import type { ModifyResult, ScriptPlan } from '../../../src/redis/commands/plan.js';
 import type { Scripts } from '../../../src/redis/commands/scripts.js';
 import { COMMANDS } from '../../../src/redis/commands/table.js';
 import { type LibraryOptions, ScriptLibrary } from '../../../src/redis/lua/script-library.js';
@@ -20,7 +20,7 @@ export function evaluate(
   source: string | Uint8Array,
   value?: string,
   given: readonly (string | Uint8Array)[] = [],
-): Modified | Promise<Modified> {
+): ModifyResult | Promise<ModifyResult> {
   const words = [source, '1', 'key', ...given].map((word) => (typeof word === 'string' ? Buffer.from(word) : word));
   const { plans } = (COMMANDS.get('eval') as ScriptCommand).step(words, { scripts, nowMs: 1_700_000_000_000 });
   const content = { value: value === undefined ? undefined : Buffer.from(value), expiresAtMs: 0 };

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { connect } from '@memdb/client';
 import test from 'ava';
 import { loadConfig } from '../../../src/config/load-config.js';
-import { damageError } from '../../../src/daemon/start-error.js';
+import { damagedLogError } from '../../../src/daemon/start-error.js';
 import { StorageError } from '../../../src/storage/log/storage-error.js';
 import { runMemDb } from './memdb-process.js';
 import { makeKey, prepare, start } from './single-node.js';
@@ -68,7 +68,7 @@ test('the advice for a corrupt log depends on whether other replicas exist', (t)
       const [key = '', value = ''] = flag.split('=');
       return { flag, key, value };
     });
-    return damageError(damage, loadConfig({ flags: settings, machine: { hostName: 'm' } }).config).message;
+    return damagedLogError(damage, loadConfig({ flags: settings, machine: { hostName: 'm' } }).config).message;
   };
   const seeds = 'cluster.seeds=127.0.0.1:10000,10.0.0.2:10000';
   t.regex(adviceFor(seeds), /The other nodes go on without it.*`memdb replace NODE`: it is filled from the replicas/);

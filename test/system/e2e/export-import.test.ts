@@ -4,7 +4,7 @@ import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
 import { Redis } from 'ioredis';
-import { jsonOf } from '../../../src/cli/exchange/json-lines.js';
+import { entryToJson } from '../../../src/cli/exchange/json-lines.js';
 import { readFile } from '../../../src/cli/exchange/read-file.js';
 import { runMemDb } from './memdb-process.js';
 import { prepare, type SingleNode, start } from './single-node.js';
@@ -76,7 +76,7 @@ test('arbitrary data survives an export and import unchanged, in every format', 
     const read: string[] = [];
     const options = { path: 'file', encoding: undefined, nowMs: Date.now };
     for await (const line of readFile(Readable.from([Buffer.from(file)]), options)) {
-      read.push(`${JSON.stringify('entry' in line ? jsonOf(line.entry) : line)}\n`);
+      read.push(`${JSON.stringify('entry' in line ? entryToJson(line.entry) : line)}\n`);
     }
     t.deepEqual(linesOf(read.join('')), lines);
   }

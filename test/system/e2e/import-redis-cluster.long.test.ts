@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { setTimeout as pause } from 'node:timers/promises';
 import test from 'ava';
 import { Cluster, type Redis } from 'ioredis';
-import type { Imported } from '../../../src/cli/exchange/entry.js';
+import type { EntryOrRejection } from '../../../src/cli/exchange/entry.js';
 import { readRedis } from '../../../src/cli/exchange/redis-source.js';
 import { freePorts } from './free-ports.js';
 import { runMemDb } from './memdb-process.js';
@@ -71,7 +71,7 @@ test('import reads all masters of a Redis Cluster, and fails rather than import 
     onNote: ignore,
   });
   const slot = await third.cluster('KEYSLOT', (await third.randomkey()) ?? '');
-  const read: Imported[] = [];
+  const read: EntryOrRejection[] = [];
   const cut = await t.throwsAsync(async () => {
     for await (const entry of source) if (read.push(entry) === 1) await beginMove(slot, third, first);
   });

@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { createSecureContext, createServer as createTlsServer } from 'node:tls';
 import test, { type ExecutionContext } from 'ava';
 import { Redis } from 'ioredis';
-import type { Imported } from '../../../src/cli/exchange/entry.js';
+import type { EntryOrRejection } from '../../../src/cli/exchange/entry.js';
 import { readFile } from '../../../src/cli/exchange/read-file.js';
 import { type RedisSourceOptions, readRedis } from '../../../src/cli/exchange/redis-source.js';
 import { TlsAuthority } from '../../harness/support/tls-authority.js';
@@ -18,12 +18,12 @@ import { prepare, start } from './single-node.js';
 
 const ignore = (): void => {};
 
-function sourceAt(url: string, options: Partial<RedisSourceOptions> = {}): AsyncGenerator<Imported> {
+function sourceAt(url: string, options: Partial<RedisSourceOptions> = {}): AsyncGenerator<EntryOrRejection> {
   const defaults = { password: undefined, timeoutMs: 60_000, nowMs: Date.now, onOtherType: ignore, onNote: ignore };
   return readRedis({ url, pause, ...defaults, ...options });
 }
 
-async function pairsOf(source: AsyncIterable<Imported>): Promise<string[]> {
+async function pairsOf(source: AsyncIterable<EntryOrRejection>): Promise<string[]> {
   const pairs: string[] = [];
   for await (const line of source) {
     pairs.push('entry' in line && line.entry.kind === 'key' ? `${line.entry.key}=${line.entry.value}` : line.place);
@@ -31,7 +31,7 @@ async function pairsOf(source: AsyncIterable<Imported>): Promise<string[]> {
   return pairs.sort();
 }
 
-async function refusalOf(t: ExecutionContext, source: AsyncIterable<Imported>): Promise<string> {
+async function refusalOf(t: ExecutionContext, source: AsyncIterable<EntryOrRejection>): Promise<string> {
   return (await t.throwsAsync(pairsOf(source))).message;
 }
 

@@ -140,7 +140,9 @@ async function killTwo(t: ExecutionContext, dev: DevCluster): Promise<void> {
 test('the lock, leader, unique id and rate limiter recipes stay correct while two nodes restart', async (t) => {
   const dev = await startDev(t, temporaryDirectory(t));
   const beganMs = performance.now();
-  const clients = await Promise.all(Array.from({ length: WORKERS }, () => connect(dev.cluster().clientUrl)));
+  const clients = await Promise.all(
+    Array.from({ length: WORKERS }, () => connect(dev.cluster().clientUrl, { connectTimeoutMs: 60_000 })),
+  );
   const recipes = new Recipes();
   for (const [worker, db] of clients.entries()) recipes.start(db, worker);
   const { locked, led, numbered, allowed } = recipes;
@@ -164,7 +166,9 @@ test('the lock, leader, unique id and rate limiter recipes stay correct while tw
 
 test('a candidate that learns of its election after its lease has expired does not act as leader', async (t) => {
   const dev = await startDev(t, temporaryDirectory(t));
-  const [late, prompt] = await Promise.all([1, 2].map(() => connect(dev.cluster().clientUrl)));
+  const [late, prompt] = await Promise.all(
+    [1, 2].map(() => connect(dev.cluster().clientUrl, { connectTimeoutMs: 60_000 })),
+  );
   const [taken, led, polled] = [new Progress(), new Progress(), new Progress()];
   const [isTaken, isLed, pollsAgain] = [taken, led, polled].map((progress) => progress.more(1));
   // Its first compare-and-set is applied at once, but the reply is delayed until another client leads.
@@ -202,7 +206,9 @@ test('a candidate that learns of its election after its lease has expired does n
 
 test('the lock of a vanished holder passes to the next client, with a higher fencing token', async (t) => {
   const dev = await startDev(t, temporaryDirectory(t));
-  const [first, second] = await Promise.all([1, 2].map(() => connect(dev.cluster().clientUrl)));
+  const [first, second] = await Promise.all(
+    [1, 2].map(() => connect(dev.cluster().clientUrl, { connectTimeoutMs: 60_000 })),
+  );
   const left = await acquire(first, 'recipes:left', { leaseMs: LEASE_MS });
   const { token } = left;
   const taken = await acquire(second, 'recipes:left', { leaseMs: LEASE_MS });

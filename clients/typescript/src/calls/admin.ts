@@ -134,7 +134,7 @@ function readJson(bytes: Uint8Array, _view: DataView, start: number, end: number
   return JSON.parse(readText(bytes, start, end));
 }
 
-interface RawVersion {
+interface ConflictVersionJson {
   readonly counter: number;
   readonly node: number;
   readonly value?: string;
@@ -144,23 +144,28 @@ interface RawVersion {
 function readConflicts(bytes: Uint8Array, view: DataView, start: number, end: number): RememberedConflicts {
   const { sinceMs, conflicts } = readJson(bytes, view, start, end) as {
     readonly sinceMs?: number;
-    readonly conflicts: readonly { atMs: number; key: string; winner: RawVersion; loser: RawVersion }[];
+    readonly conflicts: readonly {
+      atMs: number;
+      key: string;
+      winner: ConflictVersionJson;
+      loser: ConflictVersionJson;
+    }[];
   };
   return {
     sinceMs,
     conflicts: conflicts.map(({ atMs, key, winner, loser }) => ({
       atMs,
-      key: bytesOf(key),
-      winner: versionOf(winner),
-      loser: versionOf(loser),
+      key: bytesFromBase64(key),
+      winner: decodeConflictVersion(winner),
+      loser: decodeConflictVersion(loser),
     })),
   };
 }
 
-function versionOf({ counter, node, value, valueBytes }: RawVersion): ConflictVersion {
-  return { stamp: { counter, node }, value: value === undefined ? undefined : bytesOf(value), valueBytes };
+function decodeConflictVersion({ counter, node, value, valueBytes }: ConflictVersionJson): ConflictVersion {
+  return { stamp: { counter, node }, value: value === undefined ? undefined : bytesFromBase64(value), valueBytes };
 }
 
-function bytesOf(base64: string): Uint8Array {
+function bytesFromBase64(base64: string): Uint8Array {
   return Uint8Array.from(Buffer.from(base64, 'base64'));
 }

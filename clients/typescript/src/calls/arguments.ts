@@ -19,17 +19,17 @@ import type {
   Value,
   WatchOptions,
 } from '../options.js';
-import { badArgument, keyError, valueTooLarge } from '../request/failures.js';
+import { badArgument, keyLengthError, valueTooLarge } from '../request/failures.js';
 import { byteLength, bytesOf } from '../request/text.js';
 
 /** Returns an error if a key or value is neither a string nor bytes, and otherwise undefined. */
 
-export function problemOf(content: unknown): MemDbError | undefined {
+export function typeErrorOf(content: unknown): MemDbError | undefined {
   if (typeof content === 'string' || content instanceof Uint8Array) return undefined;
   return badArgument(`keys and values are strings or Uint8Arrays, not ${content === null ? 'null' : typeof content}.`);
 }
 
-export function sizeProblem(value: Value): MemDbError | undefined {
+export function sizeErrorOf(value: Value): MemDbError | undefined {
   // A character takes at most three bytes, so only values near the limit need to be measured.
   if (value.length * 3 <= VALUE_BYTES_HARD_MAX) return undefined;
   return byteLength(value) > VALUE_BYTES_HARD_MAX ? valueTooLarge() : undefined;
@@ -37,7 +37,7 @@ export function sizeProblem(value: Value): MemDbError | undefined {
 
 /** Converts a key or value to bytes, without copying a byte array. Throws MemDbError for a wrong type or size. */
 export function checkedBytes(content: Key | Value): Uint8Array {
-  const problem = problemOf(content) ?? sizeProblem(content);
+  const problem = typeErrorOf(content) ?? sizeErrorOf(content);
   if (problem !== undefined) throw problem;
   return bytesOf(content);
 }
@@ -52,7 +52,7 @@ export function checkSignal(signal: AbortSignal): void {
   throw badArgument('signal must be an AbortSignal: pass controller.signal, not the controller.');
 }
 
-export function repliesOf(replies: 'quorum' | 'all' | number): number {
+export function encodeRequiredReplies(replies: 'quorum' | 'all' | number): number {
   if (replies === 'quorum') return QUORUM_REPLIES;
   if (replies === 'all') return ALL_REPLIES;
   if (Number.isInteger(replies) && replies >= 1 && replies <= REPLICAS_MAX) return replies;
@@ -60,14 +60,14 @@ export function repliesOf(replies: 'quorum' | 'all' | number): number {
 }
 
 /** Validates a key prefix or counter name and returns a copy of its bytes. Throws MemDbError if it is invalid. */
-export function prefixOf(prefix: Key): Uint8Array {
-  const problem = problemOf(prefix);
+export function checkedPrefixBytes(prefix: Key): Uint8Array {
+  const problem = typeErrorOf(prefix);
   if (problem !== undefined) throw problem;
-  if (byteLength(prefix) > KEY_BYTES_HARD_MAX) throw keyError(byteLength(prefix));
+  if (byteLength(prefix) > KEY_BYTES_HARD_MAX) throw keyLengthError(byteLength(prefix));
   return typeof prefix === 'string' ? new TextEncoder().encode(prefix) : Uint8Array.from(prefix);
 }
 
-type Name = keyof (ConnectOptions &
+type OptionName = keyof (ConnectOptions &
   ReadOptions &
   SetOptions &
   CasOptions &
@@ -77,7 +77,7 @@ type Name = keyof (ConnectOptions &
   KillOptions);
 
 /** The option names of all client methods. Each method accepts them all, so programs can share an options object. */
-const NAMES: Readonly<Record<Name | 'ports', true>> = {
+const KNOWN_OPTION_NAMES: Readonly<Record<OptionName | 'ports', true>> = {
   consistency: true,
   timeoutMs: true,
   signal: true,
@@ -110,13 +110,13 @@ export function checkOptionNames(options: object): void {
     throw badArgument(`options are an object, such as { ttlMs: 60_000 }, not ${JSON.stringify(options)}.`);
   }
   for (const name in options) {
-    if (!(name in NAMES) && options[name as never] !== undefined) refuse(name);
+    if (!(name in KNOWN_OPTION_NAMES) && options[name as never] !== undefined) throwUnknownOption(name);
   }
 }
 
-function refuse(name: string): never {
-  const meant = nearest(name, Object.keys(NAMES));
-  const known = `known are ${Object.keys(NAMES)
+function throwUnknownOption(name: string): never {
+  const meant = nearest(name, Object.keys(KNOWN_OPTION_NAMES));
+  const known = `known are ${Object.keys(KNOWN_OPTION_NAMES)
     .filter((one) => one !== 'ports')
     .join(', ')}`;
   throw badArgument(`there is no option ${name}; ${meant === undefined ? known : `did you mean ${meant}?`}`);

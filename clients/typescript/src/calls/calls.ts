@@ -5,21 +5,21 @@ import type { Statistics } from '../dispatch/statistics.js';
 import type { CasOptions, Key, OperationOptions, ReadOptions, SetOptions, Settings, Value } from '../options.js';
 import type { ClientPorts } from '../ports.js';
 import { Batch, type BatchKind, BatchPart, type ManyResult } from '../request/batch.js';
-import { abortedBeforeError, closedError, tooManyWatchesError } from '../request/failures.js';
+import { abortedBeforeStartError, closedError, tooManyWatchesError } from '../request/failures.js';
 import { Form, type Operation } from '../request/operation.js';
 import type { PreparedRequest, ReadBody } from '../request/prepared-request.js';
 import type { QuorumGetResult } from '../request/quorum-result.js';
-import { checkedBytes, checkOptionNames, checkSignal, problemOf, sizeProblem } from './arguments.js';
+import { checkedBytes, checkOptionNames, checkSignal, sizeErrorOf, typeErrorOf } from './arguments.js';
 import { SerialCall, type SerialContext } from './serial-call.js';
 import {
-  keyOperation,
   OperationIds,
-  parseOperation,
+  parseOperationId,
   resolveRequest,
   type SerialOperation,
   type Settlement,
+  serialKeyOperation,
 } from './serial-operation.js';
-import { checkExpiresAt, checkTimeoutMs, checkTtlMs, expiryOf, levelOf } from './settings.js';
+import { checkExpiresAt, checkTimeoutMs, checkTtlMs, encodeConsistency, expiryOf } from './settings.js';
 
 export interface CallsContext {
   readonly dispatcher: Dispatcher;
@@ -42,7 +42,7 @@ export class Calls {
   readonly #dispatcher: Dispatcher;
   readonly #statistics: Statistics;
   readonly #settings: Settings;
-  readonly #serials: SerialContext;
+  readonly #serialContext: SerialContext;
   #isClosed = false;
   /** Number of unfinished serial (Paxos) operations. The dispatcher cannot count them: it sees only attempts. */
   #serialsInFlight = 0;
@@ -53,11 +53,11 @@ export class Calls {
   #reject: (error: MemDbError) => void = noop;
 
   constructor({ dispatcher, statistics, settings, session, ports }: CallsContext) {
-    this.level = levelOf(settings.consistency);
+    this.level = encodeConsistency(settings.consistency);
     this.#dispatcher = dispatcher;
     this.#statistics = statistics;
     this.#settings = settings;
-    this.#serials = { dispatcher, ports, statistics, ids: new OperationIds(session, ports.random) };
+    this.#serialContext = { dispatcher, ports, statistics, ids: new OperationIds(session, ports.random) };
   }
 
   get era(): number {
@@ -73,35 +73,41 @@ export class Calls {
   }
 
   /** Starts a single-key get, contains, or plain (non-Paxos) set or delete. */
-  onKey<Result>(opcode: Opcode, form: Form, key: Key, value: Value, options: ReadOptions | undefined): Promise<Result> {
+  runKeyOperation<Result>(
+    opcode: Opcode,
+    form: Form,
+    key: Key,
+    value: Value,
+    options: ReadOptions | undefined,
+  ): Promise<Result> {
     let operation: Operation;
     try {
-      operation = this.#prepare(options, opcode === Opcode.set);
+      operation = this.#operationFromOptions(options, opcode === Opcode.set);
     } catch (error) {
       return Promise.reject(error);
     }
-    return this.#launch(operation, opcode, form, key, value);
+    return this.#startOperation(operation, opcode, form, key, value);
   }
 
-  /** Reads a key from several replicas. `replies` says how many must answer, encoded by `repliesOf`. */
+  /** Reads a key from several replicas. `replies` says how many must answer, encoded by `encodeRequiredReplies`. */
   async quorumGet(key: Key, replies: number, options: OperationOptions): Promise<QuorumGetResult> {
-    const operation = this.#prepare(options);
+    const operation = this.#operationFromOptions(options);
     operation.level = replies;
-    return this.#launch(operation, Opcode.quorumGet, Form.quorum, key, '');
+    return this.#startOperation(operation, Opcode.quorumGet, Form.quorum, key, '');
   }
 
   async prepared<Result>(request: PreparedRequest<Result>, options: OperationOptions | undefined): Promise<Result> {
-    const operation = this.#prepare(options);
+    const operation = this.#operationFromOptions(options);
     // After a cluster reset, the same number means another node.
     operation.prepared = request.target.kind === 'node' ? { ...request, era: request.era ?? this.era } : request;
-    return this.#launch(operation, request.opcode, Form.prepared, '', '');
+    return this.#startOperation(operation, request.opcode, Form.prepared, '', '');
   }
 
   /**
    * Returns a function that sends requests which depend on each other, such as the pages of a scan. They fail if the
    * cluster is reset (restarts without its data) after the first reply.
    */
-  series(
+  createSeriesSender(
     options: OperationOptions | undefined,
     firstEra?: number,
   ): <Result>(request: PreparedRequest<Result>) => Promise<Result> {
@@ -120,9 +126,9 @@ export class Calls {
    * its data.
    */
   async resolve(operationId: string, options: OperationOptions | undefined): Promise<Settlement> {
-    const named = parseOperation(operationId);
+    const named = parseOperationId(operationId);
     const { era } = this;
-    if (this.#serials.ids.isBefore(named.id, era)) return 'unknown';
+    if (this.#serialContext.ids.isFromBeforeReset(named.id, era)) return 'unknown';
     try {
       return await this.prepared({ ...resolveRequest(named), era }, options);
     } catch (error) {
@@ -132,7 +138,7 @@ export class Calls {
   }
 
   /** Sends a long poll for a watch; `isNew` marks the watch's first. Aborting `stopper` or closing cancels it. */
-  async held<Result>(
+  async sendLongPoll<Result>(
     request: PreparedRequest<Result>,
     timeoutMs: number,
     stopper: AbortController,
@@ -157,14 +163,14 @@ export class Calls {
   }
 
   /** Runs a serial (Paxos) set, delete or compare-and-set. Resolves with the reply as decoded by `read`. */
-  async onSerialKey<Result>(
+  async runSerialWrite<Result>(
     opcode: Opcode,
     key: Key,
     { expected, next }: SerialValues,
     options: CasOptions | undefined,
     read: ReadBody<Result>,
   ): Promise<Result> {
-    const ask = keyOperation(opcode, key, {
+    const ask = serialKeyOperation(opcode, key, {
       expected: expected === undefined ? undefined : checkedBytes(expected),
       value: next === undefined ? undefined : checkedBytes(next),
       ...expiryOf(opcode === Opcode.delete ? undefined : options),
@@ -180,11 +186,11 @@ export class Calls {
   ): Promise<Result> {
     if (this.#isClosed) throw closedError();
     const timeoutMs = this.#timeoutOf(options);
-    if (options?.consistency !== undefined) levelOf(options.consistency);
+    if (options?.consistency !== undefined) encodeConsistency(options.consistency);
     this.#serialsInFlight++;
     try {
       return await new Promise((resolve, reject) => {
-        new SerialCall(this.#serials, { ask, read, timeoutMs, signal: options?.signal, resolve, reject }).start();
+        new SerialCall(this.#serialContext, { ask, read, timeoutMs, signal: options?.signal, resolve, reject }).start();
       });
     } finally {
       if (--this.#serialsInFlight === 0) this.#whenSerialsEnd();
@@ -192,7 +198,7 @@ export class Calls {
   }
 
   /** Runs a getMany or setMany. Each key gets a result or an error; the promise never rejects. */
-  async many<Result>(
+  async runBatch<Result>(
     kind: BatchKind,
     keys: readonly Key[],
     values: readonly Value[],
@@ -205,7 +211,7 @@ export class Calls {
       const batch = new Batch(kind, keys, values, (results) => resolve(results as ManyResult<Result>[]));
       let operation: Operation;
       try {
-        operation = this.#prepare(options, kind === 'set');
+        operation = this.#operationFromOptions(options, kind === 'set');
       } catch (error) {
         for (let index = 0; index < keys.length; index++) operations.failKey(batch, index, error as MemDbError);
         return;
@@ -213,7 +219,7 @@ export class Calls {
       const valid: number[] = [];
       for (let index = 0; index < keys.length; index++) {
         const value = kind === 'set' ? (values[index] as Value) : '';
-        const problem = problemOf(keys[index] as Key) ?? problemOf(value) ?? sizeProblem(value);
+        const problem = typeErrorOf(keys[index] as Key) ?? typeErrorOf(value) ?? sizeErrorOf(value);
         if (problem === undefined) valid.push(index);
         else operations.failKey(batch, index, problem);
       }
@@ -225,11 +231,11 @@ export class Calls {
   }
 
   /** Validates a call's options (throws MemDbError), then returns a pooled operation that is set up with them. */
-  #prepare(options: SetOptions | undefined, stores = false): Operation {
+  #operationFromOptions(options: SetOptions | undefined, stores = false): Operation {
     if (this.#isClosed) throw closedError();
     const timeoutMs = this.#timeoutOf(options);
-    const level = options?.consistency === undefined ? this.level : levelOf(options.consistency);
-    if (options?.signal?.aborted === true) throw abortedBeforeError(options.signal);
+    const level = options?.consistency === undefined ? this.level : encodeConsistency(options.consistency);
+    if (options?.signal?.aborted === true) throw abortedBeforeStartError(options.signal);
     const mayExpire = stores && options !== undefined;
     const ttlMs = mayExpire ? checkTtlMs(options.ttlMs) : 0;
     const expiresAtMs = mayExpire ? checkExpiresAt(options) : 0;
@@ -250,17 +256,17 @@ export class Calls {
     return options.timeoutMs === undefined ? this.#settings.timeoutMs : checkTimeoutMs(options.timeoutMs);
   }
 
-  #launch<Result>(operation: Operation, opcode: Opcode, form: Form, key: Key, value: Value): Promise<Result> {
+  #startOperation<Result>(operation: Operation, opcode: Opcode, form: Form, key: Key, value: Value): Promise<Result> {
     this.#statistics.operations++;
     operation.opcode = opcode;
     operation.form = form;
     operation.isWrite = form === Form.nothing;
     operation.key = key;
     operation.value = value;
-    const promise = new Promise<Result>(this.#capture);
+    const promise = new Promise<Result>(this.#capturePromiseCallbacks);
     operation.resolve = this.#resolve;
     operation.reject = this.#reject;
-    const problem = problemOf(key) ?? problemOf(value) ?? sizeProblem(value);
+    const problem = typeErrorOf(key) ?? typeErrorOf(value) ?? sizeErrorOf(value);
     if (problem === undefined) this.#dispatcher.start(operation);
     else this.#dispatcher.operations.fail(operation, problem);
     return promise;
@@ -269,7 +275,7 @@ export class Calls {
   /**
    * A promise executor shared by all calls, to avoid a closure for each. It stores `resolve` and `reject` in fields.
    */
-  readonly #capture = (resolve: (value: never) => void, reject: (error: MemDbError) => void): void => {
+  readonly #capturePromiseCallbacks = (resolve: (value: never) => void, reject: (error: MemDbError) => void): void => {
     this.#resolve = resolve;
     this.#reject = reject;
   };

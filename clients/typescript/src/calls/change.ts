@@ -13,7 +13,7 @@ import type { Key, Value } from '../options.js';
 import { badArgument } from '../request/failures.js';
 import { textOf } from '../request/text.js';
 import { checkedBytes } from './arguments.js';
-import { keyOperation, type SerialOperation } from './serial-operation.js';
+import { type SerialOperation, serialKeyOperation } from './serial-operation.js';
 import { checkTtlMs } from './settings.js';
 
 /** An atomic, conditional update of one key; see `db.change`. */
@@ -61,14 +61,14 @@ export interface ChangeResult {
   readonly stamp: WireStamp;
 }
 
-const LEAST: bigint = -(2n ** 63n);
-const MOST: bigint = 2n ** 63n - 1n;
-const PARTS: readonly string[] = ['if', 'then', 'expiry'];
+const INT64_MIN: bigint = -(2n ** 63n);
+const INT64_MAX: bigint = 2n ** 63n - 1n;
+const CHANGE_FIELD_NAMES: readonly string[] = ['if', 'then', 'expiry'];
 
 /** Validates the arguments of `db.change` (a conditional update) and builds its operation. Throws MemDbError. */
 export function changeOperation(name: Key, change: Change): SerialOperation {
   const isObject = typeof change === 'object' && change !== null;
-  const unknown = isObject ? Object.keys(change).find((part) => !PARTS.includes(part)) : 'nothing';
+  const unknown = isObject ? Object.keys(change).find((part) => !CHANGE_FIELD_NAMES.includes(part)) : 'nothing';
   if (unknown !== undefined) {
     throw badArgument(
       `a change is { if, then, expiry }, such as { if: 'absent', then: { set: 'v' } }, and has no ${unknown}.`,
@@ -92,11 +92,11 @@ export function wireChangeOperation(
   change: KeyChange,
   expiry: Pick<SerialRequest, 'ttlMs' | 'expiresAtMs'>,
 ): SerialOperation {
-  return keyOperation(Opcode.change, name, { expected: undefined, value: encodeKeyChange(change), ...expiry });
+  return serialKeyOperation(Opcode.change, name, { expected: undefined, value: encodeKeyChange(change), ...expiry });
 }
 
 /** Returns a function that decodes the reply to a `db.change` request into a `ChangeResult`. */
-export function readChange(change: Change) {
+export function changeReplyDecoder(change: Change) {
   const isAdd = typeof change.then === 'object' && 'add' in change.then;
   return (bytes: Uint8Array, view: DataView, start: number, end: number): ChangeResult => {
     const { applied, stamp, expiresAtMs, value } = decodeChangeReply(bytes, view, start, end);
@@ -133,8 +133,14 @@ function effectOf(effect: Change['then']): ChangeEffect {
     if ('set' in effect) return { kind: 'put', value: checkedBytes(effect.set) };
     if ('append' in effect) return { kind: 'append', value: checkedBytes(effect.append) };
     if ('add' in effect) {
-      const { add, min = LEAST, max = MOST } = effect;
-      return { kind: 'add', amount: whole(add), least: whole(min), most: whole(max), saturates: false };
+      const { add, min = INT64_MIN, max = INT64_MAX } = effect;
+      return {
+        kind: 'add',
+        amount: checkedInt64(add),
+        least: checkedInt64(min),
+        most: checkedInt64(max),
+        saturates: false,
+      };
     }
   }
   throw badArgument(
@@ -154,9 +160,9 @@ function expiryOf(expiry: NonNullable<Change['expiry']>): ChangeExpiry {
   throw badArgument(`expiry is 'keep', 'never', { ttlMs } or { at: date }, not ${JSON.stringify(expiry)}.`);
 }
 
-function whole(amount: bigint | number): bigint {
+function checkedInt64(amount: bigint | number): bigint {
   const isWhole = typeof amount === 'bigint' || Number.isSafeInteger(amount);
   const number = isWhole ? BigInt(amount) : undefined;
-  if (number !== undefined && number >= LEAST && number <= MOST) return number;
+  if (number !== undefined && number >= INT64_MIN && number <= INT64_MAX) return number;
   throw badArgument(`an amount is a whole number of 64 bits, not ${amount}: write 1 or 1n.`);
 }

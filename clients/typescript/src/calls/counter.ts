@@ -1,12 +1,12 @@
 import { decodeCounterValue, encodeCounterAdd, encodeCounterGet, Namespace, Opcode } from '@memdb/protocol';
 import type { AddOptions, Key, ReadOptions, SerialAddOptions } from '../options.js';
-import { badArgument, keyError } from '../request/failures.js';
+import { badArgument, keyLengthError } from '../request/failures.js';
 import { isValidKeyLength } from '../request/key-scratch.js';
 import { type PreparedRequest, type ReadBody, readNothing } from '../request/prepared-request.js';
-import { prefixOf } from './arguments.js';
+import { checkedPrefixBytes } from './arguments.js';
 import type { Calls } from './calls.js';
-import { addOperation, readAdded } from './serial-operation.js';
-import { levelOf } from './settings.js';
+import { readSerialAddSum, serialAddOperation } from './serial-operation.js';
+import { encodeConsistency } from './settings.js';
 
 /**
  * A signed 64-bit counter; get one with `db.counter(name)`. It starts at 0, cannot be deleted, and is unrelated to a
@@ -20,7 +20,7 @@ export class Counter {
   readonly #calls: Calls;
 
   constructor(name: Key, calls: Calls) {
-    this.#name = prefixOf(name);
+    this.#name = checkedPrefixBytes(name);
     this.#calls = calls;
   }
 
@@ -40,9 +40,9 @@ export class Counter {
   async add(amount: bigint, options?: AddOptions): Promise<bigint | undefined> {
     if (typeof amount !== 'bigint') throw badArgument(`an amount is a bigint, not ${typeof amount}: write 1n, not 1.`);
     if (options?.consistency === 'serial') {
-      return this.#calls.serial(addOperation(this.#checkedName(), amount), options, readAdded);
+      return this.#calls.serial(serialAddOperation(this.#checkedName(), amount), options, readSerialAddSum);
     }
-    const level = levelOf(options?.consistency ?? 'one');
+    const level = encodeConsistency(options?.consistency ?? 'one');
     const body = encodeCounterAdd(level, this.#checkedName(), amount);
     await this.#calls.prepared(this.#request(Opcode.counterAdd, body, readNothing), options);
     return undefined;
@@ -64,13 +64,13 @@ export class Counter {
    * @example const hits = await db.counter('hits').get();
    */
   async get(options?: ReadOptions): Promise<bigint> {
-    const level = options?.consistency === undefined ? this.#calls.level : levelOf(options.consistency);
+    const level = options?.consistency === undefined ? this.#calls.level : encodeConsistency(options.consistency);
     const body = encodeCounterGet(level, this.#checkedName());
     return this.#calls.prepared(this.#request(Opcode.counterGet, body, readValue), options);
   }
 
   #checkedName(): Uint8Array {
-    if (!isValidKeyLength(this.#name.length)) throw keyError(this.#name.length);
+    if (!isValidKeyLength(this.#name.length)) throw keyLengthError(this.#name.length);
     return this.#name;
   }
 

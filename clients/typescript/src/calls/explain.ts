@@ -7,7 +7,7 @@ import {
   type SerialState,
   type WireStamp,
 } from '@memdb/protocol';
-import type { KeyPlace } from '../dispatch/routes.js';
+import type { KeyPlacement } from '../dispatch/routes.js';
 import type { QuorumGetResult } from '../request/quorum-result.js';
 
 /** One replica's Paxos acceptor state for a serial (linearizable) key (PROTOCOL.md, "Serial state"). */
@@ -60,22 +60,31 @@ export interface KeyExplanation {
  * each replica for its acceptor state with `inspect(node)`, which decides the value of a serial key.
  */
 export async function explain(
-  place: KeyPlace,
+  place: KeyPlacement,
   ask: (replies: number) => Promise<QuorumGetResult>,
   inspect: (node: number) => Promise<SerialState>,
 ): Promise<KeyExplanation> {
   const { owners, ...where } = place;
   const result = await readFromMostReplicas(owners.length, ask);
-  const states = await Promise.all(owners.map((node) => stateOf(node, result, inspect)));
-  if (states.some(isSerialState)) return { ...where, isSerial: true, ...explainSerial(owners, states, result) };
-  const versions = owners.map((node, index) => versionOf(node, index + 1, result));
+  const states = await Promise.all(owners.map((node) => fetchAcceptorState(node, result, inspect)));
+  if (states.some(hasPromisedBallot)) return { ...where, isSerial: true, ...explainSerial(owners, states, result) };
+  const versions = owners.map((node, index) => replicaVersionOf(node, index + 1, result));
   const { bytes, stamp, expiresAt, agreed } = result;
   const expiry = expiresAt === undefined ? {} : { expiresAt };
-  return { ...where, bytes, stamp, ...expiry, agreed, isSerial: false, owners: versions, why: whyOf(result, versions) };
+  return {
+    ...where,
+    bytes,
+    stamp,
+    ...expiry,
+    agreed,
+    isSerial: false,
+    owners: versions,
+    why: explainPlainWinner(result, versions),
+  };
 }
 
 /** Fetches one replica's Paxos state for the key. If the replica failed the preceding read, returns that error. */
-async function stateOf(
+async function fetchAcceptorState(
   node: number,
   { responses }: QuorumGetResult,
   inspect: (node: number) => Promise<SerialState>,
@@ -107,7 +116,7 @@ async function readFromMostReplicas(
   throw last;
 }
 
-function versionOf(node: number, place: number, result: QuorumGetResult): OwnerVersion {
+function replicaVersionOf(node: number, place: number, result: QuorumGetResult): OwnerVersion {
   const response = result.responses.find((candidate) => candidate.node === node);
   const stamp = response?.stamp;
   if (stamp === undefined) {
@@ -122,7 +131,7 @@ function versionOf(node: number, place: number, result: QuorumGetResult): OwnerV
     };
   }
   const isNewest = stamp.counter === result.stamp.counter && stamp.node === result.stamp.node;
-  const holds = isWatermark(stamp) ? 'nothing' : isNewest ? 'newest' : 'older';
+  const holds = isPurgeWatermark(stamp) ? 'nothing' : isNewest ? 'newest' : 'older';
   return { node, place, holds, stamp, bytes: response?.bytes, error: undefined, consensus: undefined };
 }
 
@@ -130,13 +139,13 @@ function versionOf(node: number, place: number, result: QuorumGetResult): OwnerV
  * Whether a stamp means that the replica lacks the key. It then sends its purge watermark (the timestamp up to which it
  * has erased tombstones), which has node number 0.
  */
-function isWatermark({ node }: WireStamp): boolean {
+function isPurgeWatermark({ node }: WireStamp): boolean {
   return node === 0;
 }
 
-function whyOf({ stamp, bytes }: QuorumGetResult, versions: readonly OwnerVersion[]): string {
+function explainPlainWinner({ stamp, bytes }: QuorumGetResult, versions: readonly OwnerVersion[]): string {
   if (stamp.counter === 0) return 'No replica that answered has ever held this key.';
-  if (isWatermark(stamp)) {
+  if (isPurgeWatermark(stamp)) {
     return 'No replica that answered holds this key: it was never written, or it was purged after its deletion or expiry.';
   }
   const what = bytes === undefined ? 'The deletion' : 'This value';
@@ -144,7 +153,7 @@ function whyOf({ stamp, bytes }: QuorumGetResult, versions: readonly OwnerVersio
   const rival = versions.find(({ holds }) => holds === 'older');
   if (rival?.stamp === undefined) {
     const empty = versions.filter(({ holds }) => holds === 'nothing');
-    if (empty.length > 0) return `${stamped}. It is the only version; ${subjectOf(empty)} without it.`;
+    if (empty.length > 0) return `${stamped}. It is the only version; ${formatNodesAsSubject(empty)} without it.`;
     const holders = versions.filter(({ holds }) => holds === 'newest').length;
     return `${stamped}; every replica that answered (${holders}) holds it, and none holds anything newer.`;
   }
@@ -158,7 +167,7 @@ function whyOf({ stamp, bytes }: QuorumGetResult, versions: readonly OwnerVersio
 type SerialExplanation = Pick<KeyExplanation, 'bytes' | 'stamp' | 'expiresAt' | 'agreed' | 'owners' | 'why'>;
 
 /** Whether a replica answered, and has promised a ballot for the key. */
-function isSerialState(state: SerialState | MemDbError): state is SerialState {
+function hasPromisedBallot(state: SerialState | MemDbError): state is SerialState {
   return !(state instanceof MemDbError) && state.promised.counter !== 0;
 }
 
@@ -173,21 +182,28 @@ function explainSerial(
   const versions = owners.map((node, index) => serialVersionOf(node, index + 1, states[index] as SerialState, top));
   const votes = answered.filter((state) => state.isVote && isSameBallot(state.accepted, top.accepted)).length;
   const isDecided = top.accepted.counter !== 0 && votes > owners.length / 2;
-  const { bytes, stamp } = isDecided ? { bytes: bytesOf(top), stamp: top.stamp } : read;
+  const { bytes, stamp } = isDecided ? { bytes: acceptedValueOf(top), stamp: top.stamp } : read;
   const expiresAtMs = isDecided ? top.expiresAtMs : Number(read.expiresAt ?? 0);
   const expiry = expiresAtMs === 0 ? {} : { expiresAt: new Date(expiresAtMs) };
-  const agreed = behindOf(top, versions).length === 0;
-  return { bytes, stamp, ...expiry, agreed, owners: versions, why: serialWhy(top, votes, isDecided, versions) };
+  const agreed = staleReplicasOf(top, versions).length === 0;
+  return {
+    bytes,
+    stamp,
+    ...expiry,
+    agreed,
+    owners: versions,
+    why: explainPaxosOutcome(top, votes, isDecided, versions),
+  };
 }
 
 /** Returns the replicas that lack the key's newest version. If the key was never written, an empty one is not stale. */
-function behindOf(top: SerialState, versions: readonly OwnerVersion[]): OwnerVersion[] {
+function staleReplicasOf(top: SerialState, versions: readonly OwnerVersion[]): OwnerVersion[] {
   const hasVersion = top.content !== SerialContent.never;
   return versions.filter(({ holds }) => holds === 'older' || (holds === 'nothing' && hasVersion));
 }
 
 /** Formats replicas as the subject of a sentence: "node 1 is", or "node 1 and node 3 are". */
-function subjectOf(owners: readonly OwnerVersion[]): string {
+function formatNodesAsSubject(owners: readonly OwnerVersion[]): string {
   return `${owners.map(({ node }) => `node ${node}`).join(' and ')} ${owners.length === 1 ? 'is' : 'are'}`;
 }
 
@@ -203,7 +219,7 @@ function isSameBallot(a: Ballot, b: Ballot): boolean {
   return compareBallots(a, b) === 0;
 }
 
-function bytesOf(state: SerialState): Uint8Array | undefined {
+function acceptedValueOf(state: SerialState): Uint8Array | undefined {
   return state.content === SerialContent.value ? state.value : undefined;
 }
 
@@ -216,12 +232,17 @@ function serialVersionOf(node: number, place: number, state: SerialState | MemDb
   const holds = content === SerialContent.never ? 'nothing' : isNewest ? 'newest' : 'older';
   const consensus = { promised, accepted: accepted.counter === 0 ? undefined : accepted, isVote };
   return {
-    ...{ node, place, holds, stamp, bytes: bytesOf(state), error: undefined },
+    ...{ node, place, holds, stamp, bytes: acceptedValueOf(state), error: undefined },
     consensus: promised.counter === 0 && accepted.counter === 0 ? undefined : consensus,
   };
 }
 
-function serialWhy(top: SerialState, votes: number, isDecided: boolean, versions: readonly OwnerVersion[]): string {
+function explainPaxosOutcome(
+  top: SerialState,
+  votes: number,
+  isDecided: boolean,
+  versions: readonly OwnerVersion[],
+): string {
   const owners = versions.length;
   const promised = versions.reduce<Ballot | undefined>((highest, { consensus }) => {
     return consensus !== undefined && (highest === undefined || compareBallots(consensus.promised, highest) > 0)
@@ -231,32 +252,32 @@ function serialWhy(top: SerialState, votes: number, isDecided: boolean, versions
   const next =
     promised === undefined || compareBallots(promised, top.accepted) <= 0
       ? ''
-      : ` ${nameOf(promised)} is promised for the next round.`;
+      : ` ${formatBallot(promised)} is promised for the next round.`;
   if (top.accepted.counter === 0) {
     return `This is a serial key, and nothing was accepted yet: the next round starts from the newest plain version that a majority of its ${owners} replicas holds.${next}`;
   }
-  const accepted = `${nameOf(top.accepted)} was accepted by ${votes} of the ${owners} replicas`;
+  const accepted = `${formatBallot(top.accepted)} was accepted by ${votes} of the ${owners} replicas`;
   if (!isDecided) {
     return `This is a serial key. ${accepted}, which is no majority as far as they answer: the next round settles whether it was decided.${next}`;
   }
-  const late = behindOf(top, versions);
+  const late = staleReplicasOf(top, versions);
   const behind =
     late.length === 0
       ? ''
-      : ` ${upperFirst(subjectOf(late))} behind; a lower ballot decides nothing any more, and repair brings this one.`;
-  return `${decisionOf(top)}: this is a serial key, and ${lowerFirst(accepted)}, a majority, so every later round starts from it.${behind}${next}`;
+      : ` ${upperFirst(formatNodesAsSubject(late))} behind; a lower ballot decides nothing any more, and repair brings this one.`;
+  return `${describeDecidedValue(top)}: this is a serial key, and ${lowerFirst(accepted)}, a majority, so every later round starts from it.${behind}${next}`;
 }
 
 /**
  * Describes in words what Paxos decided for a key. It never says "deleted", because Paxos stores every absent value as
  * a tombstone.
  */
-function decisionOf({ content }: SerialState): string {
+function describeDecidedValue({ content }: SerialState): string {
   if (content === SerialContent.never) return 'The key has no value, and no write to it was applied';
   return content === SerialContent.value ? 'This value is decided' : 'That the key has no value is decided';
 }
 
-function nameOf({ counter, node, generation }: Ballot): string {
+function formatBallot({ counter, node, generation }: Ballot): string {
   return `Ballot ${counter} of node ${node} (start ${generation})`;
 }
 

@@ -6,7 +6,7 @@ export type FetchPage = (place: ScanPlace) => Promise<ScanReply>;
 
 const NO_BYTES = new Uint8Array(0);
 export const SCAN_START: ScanPlace = { partition: 0, position: 0, after: NO_BYTES };
-const DONE: IteratorResult<never, undefined> = { done: true, value: undefined };
+const ITERATION_DONE: IteratorResult<never, undefined> = { done: true, value: undefined };
 
 /**
  * An async iterator over keys or counter names, returned by `db.keys` and `db.counters`. It fetches one page (about
@@ -22,7 +22,7 @@ export class KeyScan<Key> implements AsyncIterableIterator<Key, undefined> {
   /** The cursor of the next page to fetch; undefined once the last page has arrived. */
   #place: ScanPlace | undefined = SCAN_START;
   /** The promise of the latest `next()` call. The following call waits for it, so that calls run in order. */
-  #last: Promise<unknown> = Promise.resolve();
+  #lastNextCall: Promise<unknown> = Promise.resolve();
 
   constructor(ask: FetchPage, read: (bytes: Uint8Array) => Key) {
     this.#fetchPage = ask;
@@ -30,9 +30,9 @@ export class KeyScan<Key> implements AsyncIterableIterator<Key, undefined> {
   }
 
   next(): Promise<IteratorResult<Key, undefined>> {
-    const step = (): Promise<IteratorResult<Key, undefined>> => this.#step();
-    const result = this.#last.then(step, step);
-    this.#last = result;
+    const step = (): Promise<IteratorResult<Key, undefined>> => this.#nextKey();
+    const result = this.#lastNextCall.then(step, step);
+    this.#lastNextCall = result;
     return result;
   }
 
@@ -41,21 +41,21 @@ export class KeyScan<Key> implements AsyncIterableIterator<Key, undefined> {
     this.#place = undefined;
     this.#keys = [];
     this.#index = 0;
-    return DONE;
+    return ITERATION_DONE;
   }
 
   [Symbol.asyncIterator](): this {
     return this;
   }
 
-  async #step(): Promise<IteratorResult<Key, undefined>> {
+  async #nextKey(): Promise<IteratorResult<Key, undefined>> {
     while (this.#index === this.#keys.length) {
       const place = this.#place;
-      if (place === undefined) return DONE;
+      if (place === undefined) return ITERATION_DONE;
       const { keys, next } = await this.#fetchPage(place);
       // `return` was called meanwhile.
-      if (this.#place === undefined) return DONE;
-      if (next !== undefined && !isAfter(next, place)) {
+      if (this.#place === undefined) return ITERATION_DONE;
+      if (next !== undefined && !isCursorAfter(next, place)) {
         throw new MemDbError('bad-request', 'A node answered a scan with a cursor that does not advance.');
       }
       this.#place = next;
@@ -67,7 +67,7 @@ export class KeyScan<Key> implements AsyncIterableIterator<Key, undefined> {
 }
 
 /** Whether scan cursor `next` is past `place`. Checked so that a faulty node cannot keep a scan going forever. */
-function isAfter(next: ScanPlace, place: ScanPlace): boolean {
+function isCursorAfter(next: ScanPlace, place: ScanPlace): boolean {
   const order = next.partition - place.partition || next.position - place.position;
   return order > 0 || (order === 0 && Buffer.compare(next.after, place.after) > 0);
 }

@@ -12,20 +12,20 @@ import {
 } from '@memdb/protocol';
 import type { WatchOptions } from '../options.js';
 import type { ClientPorts } from '../ports.js';
-import { abortedBeforeError, badArgument } from '../request/failures.js';
+import { abortedBeforeStartError, badArgument } from '../request/failures.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
 import { backoffMs, pause } from '../request/retry.js';
-import { checkOptionNames, checkSignal, prefixOf } from './arguments.js';
+import { checkedPrefixBytes, checkOptionNames, checkSignal } from './arguments.js';
 import type { Calls } from './calls.js';
 import { checkTimeoutMs } from './settings.js';
-import { eventOf, type WatchEvent } from './watch-event.js';
+import { toWatchEvent, type WatchEvent } from './watch-event.js';
 
 /** Extra time that a node gets to answer a long poll, beyond the wait that the request asks for. */
-const ANSWER_MS = 5000;
+const LONG_POLL_GRACE_MS = 5000;
 /** The initial and the maximum back-off after a failure. */
-const PAUSE_FIRST_MS = 20;
-const PAUSE_MAX_MS = 1000;
-const DONE: IteratorResult<never, undefined> = { done: true, value: undefined };
+const BACKOFF_FIRST_MS = 20;
+const BACKOFF_MAX_MS = 1000;
+const ITERATION_DONE: IteratorResult<never, undefined> = { done: true, value: undefined };
 
 /**
  * An async iterator over changes of keys, returned by `db.watch`. It fetches more events only when the program has
@@ -53,7 +53,7 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
   /** Aborted to cancel the watch's current long poll or back-off. */
   readonly #stopper: AbortController = new AbortController();
   /** The promise of the latest `next()` call. The following call waits for it, so that calls run in order. */
-  #last: Promise<unknown> = Promise.resolve();
+  #lastNextCall: Promise<unknown> = Promise.resolve();
 
   /** Creates a watch without contacting the cluster. Throws MemDbError for invalid options. */
   constructor(calls: Calls, ports: ClientPorts, options: WatchOptions) {
@@ -61,7 +61,7 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
     const { from, counters = false, signal, timeoutMs } = options;
     if (typeof counters !== 'boolean') throw badArgument('counters is true or false.');
     if (signal !== undefined) checkSignal(signal);
-    const prefix = prefixOf(options.prefix ?? '');
+    const prefix = checkedPrefixBytes(options.prefix ?? '');
     this.#calls = calls;
     this.#ports = ports;
     this.#state = new WatchState(counters ? Namespace.counter : Namespace.key, prefix, from ?? undefined);
@@ -80,12 +80,12 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
   }
 
   next(): Promise<IteratorResult<WatchEvent, undefined>> {
-    return this.#serialized(async () => {
-      while (this.#isActive() && this.#index === this.#events.length) await this.#fetch();
+    return this.#runAfterPreviousCall(async () => {
+      while (this.#isActive() && this.#index === this.#events.length) await this.#fetchEvents();
       const news = this.#isEnded ? undefined : this.#events[this.#index++];
-      if (news === undefined) return DONE;
+      if (news === undefined) return ITERATION_DONE;
       this.#token = news.token;
-      return { done: false, value: eventOf(news) };
+      return { done: false, value: toWatchEvent(news) };
     });
   }
 
@@ -95,13 +95,17 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
    */
   async *batches(): AsyncGenerator<WatchEvent[], void, undefined> {
     const take = async (): Promise<WatchEvent[] | undefined> => {
-      if (this.#isActive() && this.#index === this.#events.length) await this.#fetch();
+      if (this.#isActive() && this.#index === this.#events.length) await this.#fetchEvents();
       if (!this.#isActive()) return undefined;
-      const events = this.#events.slice(this.#index).map(eventOf);
+      const events = this.#events.slice(this.#index).map(toWatchEvent);
       this.#dropReply();
       return events;
     };
-    for (let events = await this.#serialized(take); events !== undefined; events = await this.#serialized(take))
+    for (
+      let events = await this.#runAfterPreviousCall(take);
+      events !== undefined;
+      events = await this.#runAfterPreviousCall(take)
+    )
       yield events;
   }
 
@@ -109,22 +113,22 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
   async return(): Promise<IteratorResult<WatchEvent, undefined>> {
     this.#isEnded = true;
     this.#stopper.abort();
-    return DONE;
+    return ITERATION_DONE;
   }
 
   [Symbol.asyncIterator](): this {
     return this;
   }
 
-  #serialized<Result>(work: () => Promise<Result>): Promise<Result> {
-    const result = this.#last.then(work, work);
-    this.#last = result;
+  #runAfterPreviousCall<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.#lastNextCall.then(work, work);
+    this.#lastNextCall = result;
     return result;
   }
 
   /** Whether the watch is still running. Throws if the caller's abort signal has fired. */
   #isActive(): boolean {
-    if (!this.#isEnded && this.#signal?.aborted === true) throw abortedBeforeError(this.#signal);
+    if (!this.#isEnded && this.#signal?.aborted === true) throw abortedBeforeStartError(this.#signal);
     return !this.#isEnded;
   }
 
@@ -135,7 +139,7 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
     this.#index = 0;
   }
 
-  async #fetch(): Promise<void> {
+  async #fetchEvents(): Promise<void> {
     this.#dropReply();
     const stop = (): void => this.#stopper.abort();
     this.#signal?.addEventListener('abort', stop);
@@ -154,16 +158,21 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
     for (let failures = 0; !signal.aborted; failures++) {
       const leftMs = endMs - clock.monotonicMs();
       const request = this.#state.request(this.#isAnswered ? leftMs / 2 : 0);
-      const timeoutMs = Math.max(1, Math.ceil(Math.min(leftMs, request.waitMs + ANSWER_MS)));
+      const timeoutMs = Math.max(1, Math.ceil(Math.min(leftMs, request.waitMs + LONG_POLL_GRACE_MS)));
       try {
-        const reply = await this.#calls.held(this.#prepared(request), timeoutMs, this.#stopper, !this.#isAnswered);
+        const reply = await this.#calls.sendLongPoll(
+          this.#buildPollRequest(request),
+          timeoutMs,
+          this.#stopper,
+          !this.#isAnswered,
+        );
         this.#isAnswered = true;
         return this.#state.take(reply);
       } catch (error) {
         if (!(error instanceof MemDbError)) throw error;
         if (error.code === 'client-closed') this.#isEnded = true;
         if (signal.aborted || this.#isEnded) break;
-        const pauseMs = backoffMs(failures, PAUSE_FIRST_MS, PAUSE_MAX_MS, random);
+        const pauseMs = backoffMs(failures, BACKOFF_FIRST_MS, BACKOFF_MAX_MS, random);
         if (!error.retryable || clock.monotonicMs() + pauseMs >= endMs) throw error;
         this.#partition++;
         await pause(timers, pauseMs, signal);
@@ -172,7 +181,7 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
     return [];
   }
 
-  #prepared(request: WatchRequest): PreparedRequest<WatchReply> {
+  #buildPollRequest(request: WatchRequest): PreparedRequest<WatchReply> {
     const target = { kind: 'partition', partition: this.#partition } as const;
     return {
       opcode: Opcode.watch,

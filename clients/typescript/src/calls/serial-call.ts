@@ -3,17 +3,17 @@ import { Alarm } from '../connection/alarm.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import type { Statistics } from '../dispatch/statistics.js';
 import type { ClientPorts } from '../ports.js';
-import { abortedBeforeError } from '../request/failures.js';
+import { abortedBeforeStartError } from '../request/failures.js';
 import { Form, type Operation, State } from '../request/operation.js';
 import type { ReadBody } from '../request/prepared-request.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
-import { type OperationIds, type SerialOperation, withId } from './serial-operation.js';
+import { errorWithOperationId, type OperationIds, type SerialOperation } from './serial-operation.js';
 
 /** An unanswered attempt is hedged after this fraction of the remaining time, and HEDGE_MS_MIN at the earliest. */
 const HEDGE_FRACTION = 0.4;
 const HEDGE_MS_MIN = 100;
 /** Most times that an operation is resent under a new id after a node refused its id as too old to deduplicate. */
-const FRESH_IDS_MAX = 3;
+const ID_RENEWALS_MAX = 3;
 
 export interface SerialContext {
   readonly dispatcher: Dispatcher;
@@ -51,8 +51,8 @@ export class SerialCall<Result> {
   readonly #options: SerialCallOptions<Result>;
   readonly #endMs: number;
   /** Timer for sending the next attempt: either a hedged request, or a retry after a failure. */
-  readonly #next: Alarm;
-  readonly #open: Set<Attempt> = new Set();
+  readonly #nextAttemptTimer: Alarm;
+  readonly #openAttempts: Set<Attempt> = new Set();
   #id: OperationId;
   /**
    * The number of cluster resets when the operation id was made. After another reset the id is invalid, because the new
@@ -72,32 +72,32 @@ export class SerialCall<Result> {
     this.#context = context;
     this.#options = options;
     this.#endMs = context.dispatcher.turn.nowMs() + options.timeoutMs;
-    this.#next = new Alarm(context.ports.timers);
+    this.#nextAttemptTimer = new Alarm(context.ports.timers);
     this.#era = context.dispatcher.era;
     this.#id = context.ids.next(this.#era);
   }
 
   start(): void {
-    this.#send();
+    this.#sendAttempt();
   }
 
-  get #leftMs(): number {
+  get #remainingMs(): number {
     return this.#endMs - this.#context.ports.clock.monotonicMs();
   }
 
-  readonly #send = (): void => {
+  readonly #sendAttempt = (): void => {
     const { dispatcher } = this.#context;
     const { ask, read, timeoutMs, signal } = this.#options;
     this.#stopTimer();
     if (signal?.aborted === true) {
-      this.#fail(abortedBeforeError(signal));
+      this.#fail(abortedBeforeStartError(signal));
       return;
     }
     let body: Uint8Array;
     try {
       body = ask.encode(this.#id, this.#isRepeated);
     } catch (error) {
-      this.#end();
+      this.#finishAndAbortAttempts();
       this.#options.reject(error as MemDbError);
       return;
     }
@@ -109,7 +109,7 @@ export class SerialCall<Result> {
     const later = (goOn: (isOvertaken: boolean) => void): void => {
       attempt.operation = undefined;
       void Promise.resolve().then(() => {
-        this.#open.delete(attempt);
+        this.#openAttempts.delete(attempt);
         if (!this.#isEnded) goOn(isFirst && this.#isRepeated);
       });
     };
@@ -121,43 +121,44 @@ export class SerialCall<Result> {
     operation.signal = signal;
     operation.resolve = (result: Result): void => later((isOvertaken) => this.#onResult(result, isOvertaken));
     operation.reject = (error): void => later((isOvertaken) => this.#onError(error, isOvertaken));
-    this.#open.add(attempt);
-    this.#planHedge();
+    this.#openAttempts.add(attempt);
+    this.#scheduleHedge();
     this.#context.statistics.operations++;
-    dispatcher.startUntil(operation, this.#endMs);
+    dispatcher.startWithDeadline(operation, this.#endMs);
   };
 
-  #planHedge(): void {
-    const leftMs = this.#leftMs;
+  #scheduleHedge(): void {
+    const leftMs = this.#remainingMs;
     if (leftMs > HEDGE_MS_MIN)
-      this.#next.start(Math.ceil(Math.max(HEDGE_MS_MIN, leftMs * HEDGE_FRACTION)), this.#hedge);
+      this.#nextAttemptTimer.start(Math.ceil(Math.max(HEDGE_MS_MIN, leftMs * HEDGE_FRACTION)), this.#sendHedgeIfDue);
   }
 
   /**
    * Sends a duplicate request to another replica, but only if all attempts await an answer. An attempt that waits in
    * the client or is being refused has had no effect, and a hedge would make its outcome `unknown`.
    */
-  readonly #hedge = (): void => {
-    let isDue = this.#leftMs >= 1 && this.#open.size < (this.#context.dispatcher.routes?.reachableReplicas() ?? 0);
-    for (const attempt of this.#open) {
+  readonly #sendHedgeIfDue = (): void => {
+    let isDue =
+      this.#remainingMs >= 1 && this.#openAttempts.size < (this.#context.dispatcher.routes?.reachableReplicas() ?? 0);
+    for (const attempt of this.#openAttempts) {
       const { operation, refusals } = attempt;
       if (operation?.state !== State.sent || operation.attempts !== refusals) isDue = false;
       attempt.refusals = operation?.attempts ?? 0;
     }
     if (!isDue) {
-      this.#planHedge();
+      this.#scheduleHedge();
       return;
     }
     this.#isRepeated = true;
-    this.#send();
+    this.#sendAttempt();
   };
 
   #onResult(result: Result, isOvertaken: boolean): void {
-    if (isOvertaken && isRefusal(result)) {
-      this.#failIfNoneOpen();
+    if (isOvertaken && isConditionFailure(result)) {
+      this.#failIfNoAttemptInFlight();
       return;
     }
-    this.#end();
+    this.#finishAndAbortAttempts();
     this.#options.resolve(result);
   }
 
@@ -166,7 +167,7 @@ export class SerialCall<Result> {
     const isFinal = error.code === 'aborted' || (error.code === 'counter-overflow' && !isOvertaken);
     const isStale = error.code === 'operation-forgotten' || this.#era !== this.#context.dispatcher.era;
     if (isFinal) this.#fail(error);
-    else if (isOvertaken || this.#failure !== undefined) this.#failIfNoneOpen();
+    else if (isOvertaken || this.#failure !== undefined) this.#failIfNoAttemptInFlight();
     else if (isStale && error.outcome === 'not-applied' && !this.#isRepeated) this.#renewId(error);
     else this.#retryOrFail(error);
   }
@@ -176,14 +177,14 @@ export class SerialCall<Result> {
    * is safe because no attempt took effect.
    */
   #renewId(error: MemDbError): void {
-    if (this.#leftMs < 1 || ++this.#freshIds > FRESH_IDS_MAX) {
-      this.#end();
+    if (this.#remainingMs < 1 || ++this.#freshIds > ID_RENEWALS_MAX) {
+      this.#finishAndAbortAttempts();
       this.#options.reject(error);
       return;
     }
     this.#era = this.#context.dispatcher.era;
     this.#id = this.#context.ids.next(this.#era);
-    this.#send();
+    this.#sendAttempt();
   }
 
   #retryOrFail(error: MemDbError): void {
@@ -192,40 +193,41 @@ export class SerialCall<Result> {
     // The first retry is immediate. Later ones back off, because a node without a majority refuses at once.
     const { random } = this.#context.ports;
     const pauseMs = this.#attempts === 1 ? 0 : backoffMs(this.#attempts - 2, RETRY_FIRST_MS, RETRY_MAX_MS, random);
-    if (!this.#isRepeated || !error.retryable || this.#leftMs < Math.max(1, pauseMs)) {
+    if (!this.#isRepeated || !error.retryable || this.#remainingMs < Math.max(1, pauseMs)) {
       this.#failure = error;
-      this.#failIfNoneOpen();
-    } else if (pauseMs === 0 || this.#options.signal?.aborted === true) this.#send();
+      this.#failIfNoAttemptInFlight();
+    } else if (pauseMs === 0 || this.#options.signal?.aborted === true) this.#sendAttempt();
     else {
       this.#isPausing = true;
-      this.#options.signal?.addEventListener('abort', this.#send);
-      this.#next.start(pauseMs, this.#send);
+      this.#options.signal?.addEventListener('abort', this.#sendAttempt);
+      this.#nextAttemptTimer.start(pauseMs, this.#sendAttempt);
     }
   }
 
-  #failIfNoneOpen(): void {
-    if (this.#failure !== undefined && this.#open.size === 0) this.#fail(this.#failure);
+  #failIfNoAttemptInFlight(): void {
+    if (this.#failure !== undefined && this.#openAttempts.size === 0) this.#fail(this.#failure);
   }
 
   #fail(error: MemDbError): void {
-    this.#end();
-    this.#options.reject(withId(error, this.#isRepeated, this.#id, this.#options.ask));
+    this.#finishAndAbortAttempts();
+    this.#options.reject(errorWithOperationId(error, this.#isRepeated, this.#id, this.#options.ask));
   }
 
   #stopTimer(): void {
-    this.#next.stop();
-    if (this.#isPausing) this.#options.signal?.removeEventListener('abort', this.#send);
+    this.#nextAttemptTimer.stop();
+    if (this.#isPausing) this.#options.signal?.removeEventListener('abort', this.#sendAttempt);
     this.#isPausing = false;
   }
 
-  #end(): void {
+  #finishAndAbortAttempts(): void {
     this.#isEnded = true;
     this.#stopTimer();
-    for (const { operation } of this.#open) if (operation !== undefined) this.#context.dispatcher.abort(operation);
+    for (const { operation } of this.#openAttempts)
+      if (operation !== undefined) this.#context.dispatcher.abort(operation);
   }
 }
 
 /** Whether the result of a compare-and-set or other conditional update says that its condition failed. */
-function isRefusal(result: unknown): boolean {
+function isConditionFailure(result: unknown): boolean {
   return typeof result === 'object' && result !== null && 'applied' in result && result.applied === false;
 }

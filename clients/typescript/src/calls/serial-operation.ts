@@ -18,11 +18,11 @@ import {
 import type { Session } from '../connection/session.js';
 import type { Key } from '../options.js';
 import type { Random } from '../ports.js';
-import { badArgument, keyError } from '../request/failures.js';
+import { badArgument, keyLengthError } from '../request/failures.js';
 import { isValidKeyLength } from '../request/key-scratch.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
 import { bytesOf } from '../request/text.js';
-import { problemOf } from './arguments.js';
+import { typeErrorOf } from './arguments.js';
 
 /** The result of `db.resolve`: whether a serial (Paxos) operation was applied. */
 export type Settlement = 'applied' | 'not-applied' | 'unknown';
@@ -35,15 +35,15 @@ export interface SerialOperation extends SerialName {
 }
 
 /** Builds a serial (Paxos) write to a key; only compare-and-set uses `expected`. Throws MemDbError for a bad key. */
-export function keyOperation(
+export function serialKeyOperation(
   opcode: Opcode,
   name: Key,
   { expected, value, ttlMs, expiresAtMs = 0 }: Pick<SerialRequest, 'expected' | 'value' | 'ttlMs' | 'expiresAtMs'>,
 ): SerialOperation {
-  const problem = problemOf(name);
+  const problem = typeErrorOf(name);
   if (problem !== undefined) throw problem;
   const key = bytesOf(name);
-  if (!isValidKeyLength(key.length)) throw keyError(key.length);
+  if (!isValidKeyLength(key.length)) throw keyLengthError(key.length);
   const namespace = Namespace.key;
   const encode = (id: OperationId, isRepeated: boolean): Uint8Array =>
     encodeSerialRequest({ namespace, key, ttlMs, expiresAtMs, id, isRepeated, expected, value }, opcode === Opcode.cas);
@@ -51,14 +51,14 @@ export function keyOperation(
 }
 
 /** Builds the operation for a serial (Paxos, exactly-once) add to a counter. */
-export function addOperation(name: Uint8Array, amount: bigint): SerialOperation {
+export function serialAddOperation(name: Uint8Array, amount: bigint): SerialOperation {
   const encode = (id: OperationId, isRepeated: boolean): Uint8Array =>
     encodeSerialAdd({ name, amount, id, isRepeated });
   return { opcode: Opcode.counterAdd, namespace: Namespace.counter, key: name, encode };
 }
 
 /** Length of the header (id and namespace) that precedes the key in a base64url-decoded `operationId`. */
-const NAME_BYTES: number = OPERATION_ID_BYTES + 1;
+const ID_HEADER_BYTES: number = OPERATION_ID_BYTES + 1;
 
 /**
  * Generates the ids by which nodes deduplicate serial (Paxos) operations: a session id and a sequence number. Sequence
@@ -86,14 +86,14 @@ export class OperationIds {
   }
 
   /** Whether this client generated the operation id before the last cluster reset. `era` counts the resets so far. */
-  isBefore({ sessionLow, sessionHigh }: OperationId, era: number): boolean {
+  isFromBeforeReset({ sessionLow, sessionHigh }: OperationId, era: number): boolean {
     const first = clientOperationId(1, this.#low, this.#high);
     return sessionHigh === first.sessionHigh && (sessionLow - first.sessionLow) >>> 0 < era;
   }
 }
 
 /** Builds the request that asks whether an operation was applied. It changes no value, so it is safe to retry. */
-export function resolveRequest({ id, namespace, key }: NamedOperation): PreparedRequest<Settlement> {
+export function resolveRequest({ id, namespace, key }: OperationReference): PreparedRequest<Settlement> {
   const request: SerialRequest = {
     namespace,
     key,
@@ -118,41 +118,46 @@ function readSettlement(bytes: Uint8Array, view: DataView, start: number, end: n
 }
 
 /** Decodes the reply to a serial (Paxos) counter add: the sum of all serial adds so far. */
-export function readAdded(bytes: Uint8Array, view: DataView, start: number, end: number): bigint {
+export function readSerialAddSum(bytes: Uint8Array, view: DataView, start: number, end: number): bigint {
   return decodeSerialAddReply(bytes, view, start, end).value;
 }
 
 /** An operation id, together with the key or counter that the operation targets. */
-interface NamedOperation extends SerialName {
+interface OperationReference extends SerialName {
   readonly id: OperationId;
 }
 
 /** Formats the `operationId` string that errors carry: id, namespace byte and key, in base64url. */
-function operationText(id: OperationId, { namespace, key }: SerialName): string {
-  const bytes = Buffer.alloc(NAME_BYTES + key.length);
+function formatOperationId(id: OperationId, { namespace, key }: SerialName): string {
+  const bytes = Buffer.alloc(ID_HEADER_BYTES + key.length);
   writeOperationId(new DataView(bytes.buffer, bytes.byteOffset), 0, id);
   bytes[OPERATION_ID_BYTES] = namespace;
-  bytes.set(key, NAME_BYTES);
+  bytes.set(key, ID_HEADER_BYTES);
   return bytes.toString('base64url');
 }
 
 /** Parses an error's `operationId` string into id, namespace and key. Throws MemDbError if it is malformed. */
-export function parseOperation(text: string): NamedOperation {
+export function parseOperationId(text: string): OperationReference {
   const bytes = Buffer.from(text, 'base64url');
   const namespace = bytes[OPERATION_ID_BYTES] ?? 0;
-  const isSound = bytes.length > NAME_BYTES && namespace <= Namespace.counter;
+  const isSound = bytes.length > ID_HEADER_BYTES && namespace <= Namespace.counter;
   if (!isSound || bytes.toString('base64url') !== text) {
     throw badArgument('operationId must be the one that an error of a serial operation carries.');
   }
   const id = readOperationId(new DataView(bytes.buffer, bytes.byteOffset), 0);
-  return { id, namespace, key: Uint8Array.from(bytes.subarray(NAME_BYTES)) };
+  return { id, namespace, key: Uint8Array.from(bytes.subarray(ID_HEADER_BYTES)) };
 }
 
 /**
  * Copies an error and adds the operation id. If an earlier attempt may have been applied, the outcome becomes
  * `unknown`.
  */
-export function withId(error: MemDbError, isRepeated: boolean, id: OperationId, name: SerialName): MemDbError {
+export function errorWithOperationId(
+  error: MemDbError,
+  isRepeated: boolean,
+  id: OperationId,
+  name: SerialName,
+): MemDbError {
   // Every attempt of an add that overflows is refused, so none can have been applied.
   const outcome = isRepeated && error.code !== 'counter-overflow' ? 'unknown' : error.outcome;
   const message =
@@ -164,6 +169,6 @@ export function withId(error: MemDbError, isRepeated: boolean, id: OperationId, 
     retryable: error.retryable,
     node: error.node,
     cause: error.cause,
-    operationId: operationText(id, name),
+    operationId: formatOperationId(id, name),
   });
 }

@@ -6,19 +6,19 @@ import type { Address } from '../ports.js';
 import { badArgument } from '../request/failures.js';
 import { checkOptionNames } from './arguments.js';
 
-const URL_FORM = 'memdb://KEYID:SECRET@host:port';
-const TIMEOUT_MS = 2000;
-const CONNECT_TIMEOUT_MS = 5000;
+const URL_SYNTAX = 'memdb://KEYID:SECRET@host:port';
+const DEFAULT_TIMEOUT_MS = 2000;
+const DEFAULT_CONNECT_TIMEOUT_MS = 5000;
 const CONNECTIONS_PER_NODE_MAX = 16;
-const IN_FLIGHT = 4096;
+const DEFAULT_MAX_IN_FLIGHT = 4096;
 /** Default limit on queued operations: 64 MiB at about 250 bytes each, not counting keys and values. */
-const QUEUED = 262_144;
-const RETAINED_BYTES = 1_048_576;
+const DEFAULT_MAX_QUEUED = 262_144;
+const DEFAULT_MAX_RETAINED_BYTES = 1_048_576;
 /** Lower bound of option `maxRetainedBytes`. Below the socket's high-water mark, `drain` would never fire. */
 const RETAINED_BYTES_MIN = 65_536;
 /** The longest delay that a timer supports. */
-const MS_MAX = 2 ** 31 - 1;
-const COUNT_MAX = 2 ** 31 - 1;
+const TIMER_DELAY_MS_MAX = 2 ** 31 - 1;
+const INTEGER_OPTION_MAX = 2 ** 31 - 1;
 
 /** Checks the options and fills in defaults. Throws MemDbError `bad-request`. */
 export function settingsOf(options: ClientOptions): Settings {
@@ -28,27 +28,39 @@ export function settingsOf(options: ClientOptions): Settings {
   const { role = 'client' } = options;
   if (role !== 'client' && role !== 'admin') throw badArgument(`role must be 'client' or 'admin', not ${role}.`);
   const consistency = options.consistency ?? 'quorum';
-  levelOf(consistency);
+  encodeConsistency(consistency);
   return {
-    timeoutMs: within('timeoutMs', options.timeoutMs, TIMEOUT_MS, 1, MS_MAX),
+    timeoutMs: integerOptionInRange('timeoutMs', options.timeoutMs, DEFAULT_TIMEOUT_MS, 1, TIMER_DELAY_MS_MAX),
     consistency,
-    connectTimeoutMs: within('connectTimeoutMs', options.connectTimeoutMs, CONNECT_TIMEOUT_MS, 1, MS_MAX),
-    connectionsPerNode: within('connectionsPerNode', options.connectionsPerNode, 1, 1, CONNECTIONS_PER_NODE_MAX),
-    maxInFlight: within('maxInFlight', options.maxInFlight, IN_FLIGHT, 1, IN_FLIGHT_MAX),
-    maxQueued: within('maxQueued', options.maxQueued, QUEUED, 0, COUNT_MAX),
-    maxRetainedBytes: within(
+    connectTimeoutMs: integerOptionInRange(
+      'connectTimeoutMs',
+      options.connectTimeoutMs,
+      DEFAULT_CONNECT_TIMEOUT_MS,
+      1,
+      TIMER_DELAY_MS_MAX,
+    ),
+    connectionsPerNode: integerOptionInRange(
+      'connectionsPerNode',
+      options.connectionsPerNode,
+      1,
+      1,
+      CONNECTIONS_PER_NODE_MAX,
+    ),
+    maxInFlight: integerOptionInRange('maxInFlight', options.maxInFlight, DEFAULT_MAX_IN_FLIGHT, 1, IN_FLIGHT_MAX),
+    maxQueued: integerOptionInRange('maxQueued', options.maxQueued, DEFAULT_MAX_QUEUED, 0, INTEGER_OPTION_MAX),
+    maxRetainedBytes: integerOptionInRange(
       'maxRetainedBytes',
       options.maxRetainedBytes,
-      RETAINED_BYTES,
+      DEFAULT_MAX_RETAINED_BYTES,
       RETAINED_BYTES_MIN,
-      COUNT_MAX,
+      INTEGER_OPTION_MAX,
     ),
     token,
   };
 }
 
 /** Converts the name of a consistency level to its wire code. Throws MemDbError for an unknown name. */
-export function levelOf(consistency: ConsistencyLevel): number {
+export function encodeConsistency(consistency: ConsistencyLevel): number {
   switch (consistency as string) {
     case 'one':
       return Consistency.one;
@@ -67,11 +79,11 @@ export function levelOf(consistency: ConsistencyLevel): number {
 export function checkTarget(target: ConnectOptions | undefined): ConnectOptions {
   if (target === undefined || target === null) {
     throw badArgument(
-      `connect takes the URL of a cluster, ${URL_FORM}, not ${target}: is the variable set that holds it?`,
+      `connect takes the URL of a cluster, ${URL_SYNTAX}, not ${target}: is the variable set that holds it?`,
     );
   }
   if (!Array.isArray(target.seeds) || target.key?.id === undefined || target.key.secret === undefined) {
-    throw badArgument(`connect takes a URL as text, ${URL_FORM}, or { seeds: ['host:port'], key: { id, secret } }.`);
+    throw badArgument(`connect takes a URL as text, ${URL_SYNTAX}, or { seeds: ['host:port'], key: { id, secret } }.`);
   }
   return target;
 }
@@ -96,12 +108,12 @@ export function secretOf(options: Pick<ConnectOptions, 'key'>): Uint8Array {
 
 /** Checks an operation's time limit. Throws MemDbError `bad-request`. */
 export function checkTimeoutMs(timeoutMs: number): number {
-  return within('timeoutMs', timeoutMs, TIMEOUT_MS, 1, MS_MAX);
+  return integerOptionInRange('timeoutMs', timeoutMs, DEFAULT_TIMEOUT_MS, 1, TIMER_DELAY_MS_MAX);
 }
 
 /** Checks a time to live, and returns 0 for none. Throws MemDbError `bad-request`. */
 export function checkTtlMs(ttlMs: number | undefined): number {
-  return within('ttlMs', ttlMs, 0, 1, TTL_MS_MAX);
+  return integerOptionInRange('ttlMs', ttlMs, 0, 1, TTL_MS_MAX);
 }
 
 /** Checks option `expiresAt`, and returns it in Unix milliseconds, or 0 for none. Throws MemDbError `bad-request`. */
@@ -117,7 +129,13 @@ export function expiryOf(options: CasOptions | undefined): { readonly ttlMs: num
   return { ttlMs: checkTtlMs(options?.ttlMs), expiresAtMs: options ? checkExpiresAt(options) : 0 };
 }
 
-function within(name: string, value: number | undefined, otherwise: number, least: number, most: number): number {
+function integerOptionInRange(
+  name: string,
+  value: number | undefined,
+  otherwise: number,
+  least: number,
+  most: number,
+): number {
   if (value === undefined) return otherwise;
   if (!Number.isInteger(value) || value < least || value > most) {
     throw badArgument(`${name} must be a whole number from ${least} to ${most}, not ${value}.`);

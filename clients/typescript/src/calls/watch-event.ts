@@ -36,7 +36,7 @@ export interface MarkEvent extends Partial<Record<Exclude<keyof PutEvent, 'kind'
 
 export type WatchEvent = PutEvent | DeleteEvent | MarkEvent;
 
-export function eventOf(news: WatchNews): WatchEvent {
+export function toWatchEvent(news: WatchNews): WatchEvent {
   if (!('key' in news)) return news;
   const { key: keyBytes, value: bytes, stamp, expiresAtMs, token } = news;
   const key = textOf(keyBytes);

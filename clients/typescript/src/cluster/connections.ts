@@ -5,8 +5,8 @@ import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { NodeEntry, Routes } from '../dispatch/routes.js';
 import type { Statistics } from '../dispatch/statistics.js';
 import type { Address } from '../ports.js';
-import { connectionLostError, isPermanent, successorError } from '../request/failures.js';
-import { ContactCheck, takenOverError, type Verdict } from './contact-check.js';
+import { clusterRestartedError, connectionLostError, isPermanent } from '../request/failures.js';
+import { addressTakenOverError, ContactCheck, type SeedClusterVerdict } from './contact-check.js';
 import { Dialer, type DialerEvents } from './dialer.js';
 import type { Events } from './events.js';
 import { Heartbeat } from './heartbeat.js';
@@ -15,9 +15,9 @@ import { describeTopology, type TopologyDescription } from './topology.js';
 import { TopologyRequest } from './topology-request.js';
 
 /** After the first node answers, `connect` waits this long for the others, so that requests go straight to replicas. */
-const SETTLE_MS = 300;
+const OTHER_NODES_WAIT_MS = 300;
 /** A failed dial triggers a topology request, since the node may have moved, but at most once in this interval. */
-const REFRESH_PAUSE_MS = 1000;
+const TOPOLOGY_REFRESH_INTERVAL_MS = 1000;
 
 /** The events of `db.on`, and what their listeners receive. */
 export interface ClientEvents {
@@ -70,9 +70,9 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   /** Connections to seed addresses that are not yet assigned to a node, because no topology has identified them. */
   readonly #seedLinks: Set<Link> = new Set();
   /** For each seed address, the number of the node that last answered there. */
-  readonly #nodeAt: Map<string, number> = new Map();
+  readonly #nodeNumberBySeed: Map<string, number> = new Map();
   /** Phase of the initial connect: looking for a seed, waiting briefly for the other nodes (`settling`), or done. */
-  #opening: 'searching' | 'settling' | 'open' = 'searching';
+  #connectPhase: 'searching' | 'settling' | 'open' = 'searching';
   readonly #settleTimer: Alarm;
   #whenOpen: ((error?: MemDbError) => void) | undefined;
   /** Why the last dial to a node failed; undefined once one succeeded. */
@@ -130,7 +130,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   }
 
   /** Fetches the topology from the node behind `link`, which knows a newer one. */
-  refresh(link: Link): void {
+  refreshTopology(link: Link): void {
     if (!this.#isClosed) this.#request.send(link);
   }
 
@@ -138,7 +138,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   useKey(keyId: string, secret: Uint8Array): void {
     Object.assign(this.#context.credentials, { keyId, secret });
     if (this.#isClosed) return;
-    for (const dialers of this.#dialers.values()) for (const dialer of dialers) dialer.renew();
+    for (const dialers of this.#dialers.values()) for (const dialer of dialers) dialer.replaceConnection();
   }
 
   /**
@@ -147,7 +147,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
    */
   onSuccessor(address: Address, clusterId: Uint8Array): void {
     if (this.#isClosed) return;
-    if (this.up > 0) this.#events.emit('error', takenOverError(address, successorError(address)));
+    if (this.up > 0) this.#events.emit('error', addressTakenOverError(address, clusterRestartedError(address)));
     const dialers = [...this.#dialers.values()].flat();
     if (this.#seedLinks.size > 0 || !dialers.every(({ isRefused }) => isRefused)) return;
     const { credentials, session, links } = this.#context;
@@ -156,7 +156,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     for (const link of [...links]) link.destroy(connectionLostError(link.address, undefined));
     this.#dialers.clear();
     this.#nodes.clear();
-    this.#nodeAt.clear();
+    this.#nodeNumberBySeed.clear();
     this.#dispatcher.routes = undefined;
     credentials.clusterId = clusterId;
     // The new nodes would refuse a counter that is far ahead of theirs.
@@ -184,7 +184,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     const nodes = [...this.#nodes.values()];
     if (nodes.some(({ address }) => formatSeed(address) === name)) return false;
     if (this.up === 0) return true;
-    const known = this.#nodeAt.get(name);
+    const known = this.#nodeNumberBySeed.get(name);
     const { connectionsPerNode } = this.#context.settings;
     return nodes.some(({ number, ready }) => ready.length < connectionsPerNode && (known ?? number) === number);
   }
@@ -192,19 +192,19 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
   onFound(link: Link): void {
     link.owner = this;
     this.#seedLinks.add(link);
-    if (link.peer?.nodeNumber) this.#nodeAt.set(formatSeed(link.address), link.peer.nodeNumber);
+    if (link.peer?.nodeNumber) this.#nodeNumberBySeed.set(formatSeed(link.address), link.peer.nodeNumber);
     if (this.#isClosed) link.drain();
     else {
       // A known node can serve requests at once. It may also know the new addresses of other nodes.
-      this.#adopt(link);
+      this.#adoptSeedLink(link);
       this.#request.send(link);
     }
   }
 
   onAllRefused(error: MemDbError): void {
-    if (this.#opening === 'searching') this.#open(error);
+    if (this.#connectPhase === 'searching') this.#finishInitialConnect(error);
     else if (this.up === 0) this.#events.emit('error', error);
-    this.#endWatchesIfLockedOut(error);
+    this.#failWatchesIfKeyRejected(error);
   }
 
   /** Required by `LinkOwner` but never called: seed connections are already ready when this class takes them over. */
@@ -214,17 +214,17 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
 
   onClosed(link: Link): void {
     this.#seedLinks.delete(link);
-    this.#searchIfWanted();
+    this.#startOrStopSeedSearch();
   }
 
   onUp(node: NodeEntry, _link: Link, isFirst: boolean): void {
     if (!isFirst) this.#statistics.reconnects++;
     // Before the event, since calls made by a listener must not overtake the parked operations.
-    this.#dispatcher.unpark();
+    this.#dispatcher.dispatchParkedOperations();
     if (node.ready.length === 1) this.#emitNodeEvent(node, 'up', undefined);
-    this.#searchIfWanted();
+    this.#startOrStopSeedSearch();
     this.#dialError = undefined;
-    this.#openIfSettled();
+    this.#finishConnectIfAllNodesTried();
   }
 
   onDown(node: NodeEntry, error: MemDbError, wasUp: boolean): void {
@@ -233,16 +233,16 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     if (wasUp) this.#statistics.connectionsLost++;
     if (wasUp && node.ready.length === 0) this.#emitNodeEvent(node, 'down', error);
     if (isPermanent(error)) this.#events.emit('error', error);
-    this.#endWatchesIfLockedOut(error);
-    if (!wasUp) this.#refreshFromAny();
-    this.#searchIfWanted();
-    this.#openIfSettled();
+    this.#failWatchesIfKeyRejected(error);
+    if (!wasUp) this.#refreshTopologyFromAnyNode();
+    this.#startOrStopSeedSearch();
+    this.#finishConnectIfAllNodesTried();
   }
 
   /**
    * Fails all watches, which would retry forever, if a node rejects the access key and no other node can be dialled.
    */
-  #endWatchesIfLockedOut(error: MemDbError): void {
+  #failWatchesIfKeyRejected(error: MemDbError): void {
     if (error.code !== 'authentication-failed') return;
     if ([...this.#dialers.values()].flat().every(({ isRefused }) => isRefused)) this.#dispatcher.failLongPolls(error);
   }
@@ -258,9 +258,9 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     else link.drain();
   }
 
-  #onContactVerdict(verdict: Verdict, topology: WireTopology): void {
+  #onContactVerdict(verdict: SeedClusterVerdict, topology: WireTopology): void {
     if ('error' in verdict) {
-      this.#open(verdict.error);
+      this.#finishInitialConnect(verdict.error);
       return;
     }
     this.#context.credentials.clusterId = verdict.clusterId;
@@ -275,7 +275,7 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
       return;
     }
     if (known === undefined && this.#topology !== undefined) {
-      this.#dispatcher.beginEra();
+      this.#dispatcher.onClusterReset();
       const formerClusterId = this.#topology.clusterId;
       this.#events.emit('reset', { formerClusterId, clusterId: formatUuid(topology.clusterId) });
     }
@@ -302,16 +302,18 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#reuseSeedLinks();
     for (const node of [...fresh, ...moved]) for (const dialer of this.#dialersOf(node)) dialer.dial();
     // Another node may have taken the address of one that is gone.
-    if (isNew) for (const [seed, number] of this.#nodeAt) if (!this.#nodes.has(number)) this.#nodeAt.delete(seed);
-    this.#searchIfWanted();
+    if (isNew)
+      for (const [seed, number] of this.#nodeNumberBySeed)
+        if (!this.#nodes.has(number)) this.#nodeNumberBySeed.delete(seed);
+    this.#startOrStopSeedSearch();
     if (isNew || moved.size > 0) {
       this.#topology = describeTopology(topology);
       this.#events.emit('topology', this.#topology);
     }
-    if (this.#opening === 'searching') {
-      this.#settleTimer.start(SETTLE_MS, () => this.#open());
-      this.#opening = 'settling';
-      this.#openIfSettled();
+    if (this.#connectPhase === 'searching') {
+      this.#settleTimer.start(OTHER_NODES_WAIT_MS, () => this.#finishInitialConnect());
+      this.#connectPhase = 'settling';
+      this.#finishConnectIfAllNodesTried();
     }
   }
 
@@ -326,11 +328,11 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
 
   /** Reuses seed connections for the nodes that need one, and closes the rest. */
   #reuseSeedLinks(): void {
-    for (const link of [...this.#seedLinks]) if (!this.#adopt(link)) link.drain();
+    for (const link of [...this.#seedLinks]) if (!this.#adoptSeedLink(link)) link.drain();
   }
 
   /** Keeps a seed connection as a regular connection to the node that answered. False if that node needs none. */
-  #adopt(link: Link): boolean {
+  #adoptSeedLink(link: Link): boolean {
     const node = this.#nodes.get(link.peer?.nodeNumber ?? 0);
     const dialer = node && this.#dialersOf(node).find(({ isUp }) => !isUp);
     if (dialer === undefined || !link.isReady) return false;
@@ -339,32 +341,32 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     return true;
   }
 
-  #refreshFromAny(): void {
+  #refreshTopologyFromAnyNode(): void {
     const nowMs = this.#dispatcher.turn.nowMs();
-    if (nowMs < this.#refreshedAtMs + REFRESH_PAUSE_MS) return;
-    const link = this.#dispatcher.routes?.any();
+    if (nowMs < this.#refreshedAtMs + TOPOLOGY_REFRESH_INTERVAL_MS) return;
+    const link = this.#dispatcher.routes?.pickAnyLink();
     if (link === undefined) return;
     this.#refreshedAtMs = nowMs;
     this.#request.send(link);
   }
 
-  #searchIfWanted(): void {
+  #startOrStopSeedSearch(): void {
     if (this.#isClosed || !this.#contacts.some((seed) => this.isWanted(seed))) this.#seeds.stop();
     else if (this.#seedLinks.size === 0) this.#seeds.start();
   }
 
   /** Completes the initial connect once one node is connected and every other is connected or has failed a dial. */
-  #openIfSettled(): void {
-    if (this.#opening !== 'settling' || this.up === 0) return;
+  #finishConnectIfAllNodesTried(): void {
+    if (this.#connectPhase !== 'settling' || this.up === 0) return;
     for (const node of this.#nodes.values()) {
       if (this.#dialersOf(node).some(({ isUp, failures }) => !isUp && failures === 0)) return;
     }
-    this.#open();
+    this.#finishInitialConnect();
   }
 
-  #open(error?: MemDbError): void {
+  #finishInitialConnect(error?: MemDbError): void {
     this.#settleTimer.stop();
-    if (error === undefined) this.#opening = 'open';
+    if (error === undefined) this.#connectPhase = 'open';
     const callback = this.#whenOpen;
     this.#whenOpen = undefined;
     callback?.(error);

@@ -4,10 +4,10 @@ import { Link, type LinkContext, type LinkOwner } from '../connection/link.js';
 import type { Address } from '../ports.js';
 
 /** Contacts (seed addresses) that take longer to answer are ignored. */
-const ANSWER_MS = 300;
+const SEED_ANSWER_TIMEOUT_MS = 300;
 
 /** The result of checking the seed addresses: the cluster that most of them belong to, or an error for a tie. */
-export type Verdict =
+export type SeedClusterVerdict =
   /** The winning cluster's id, and the connections to its nodes that the check opened. */
   { readonly clusterId: Uint8Array; readonly links: readonly Link[] } | { readonly error: MemDbError };
 
@@ -20,7 +20,7 @@ export class ContactCheck implements LinkOwner {
   readonly #first: Link;
   readonly #own: Uint8Array;
   readonly #listed: readonly Address[];
-  readonly #done: (verdict: Verdict) => void;
+  readonly #done: (verdict: SeedClusterVerdict) => void;
   readonly #dialling: Set<Link> = new Set();
   readonly #answered: Set<Link> = new Set();
   readonly #timeout: Alarm;
@@ -30,7 +30,7 @@ export class ContactCheck implements LinkOwner {
     first: Link,
     topology: WireTopology,
     contacts: readonly Address[],
-    done: (verdict: Verdict) => void,
+    done: (verdict: SeedClusterVerdict) => void,
   ) {
     this.#timeout = new Alarm(context.ports.timers);
     this.#first = first;
@@ -40,8 +40,8 @@ export class ContactCheck implements LinkOwner {
     this.#listed = contacts.filter((contact) => known.has(formatSeed(contact)));
     const others = contacts.filter((contact) => !known.has(formatSeed(contact)));
     for (const contact of others) this.#dialling.add(new Link(context, contact, this));
-    if (others.length > 0) this.#timeout.start(ANSWER_MS, () => this.#end());
-    else this.#end();
+    if (others.length > 0) this.#timeout.start(SEED_ANSWER_TIMEOUT_MS, () => this.#pickMajorityCluster());
+    else this.#pickMajorityCluster();
   }
 
   /** Cancels the check of the seed addresses and closes its connections, without reporting a result. */
@@ -52,7 +52,7 @@ export class ContactCheck implements LinkOwner {
 
   onReady(link: Link): void {
     this.#answered.add(link);
-    this.#forget(link);
+    this.#onDialFinished(link);
   }
 
   onDraining(link: Link): void {
@@ -60,14 +60,15 @@ export class ContactCheck implements LinkOwner {
   }
 
   onClosed(link: Link): void {
-    this.#forget(link);
+    this.#onDialFinished(link);
   }
 
-  #forget(link: Link): void {
-    if (this.#dialling.delete(link) && this.#dialling.size === 0 && this.#timeout.isRunning) this.#end();
+  #onDialFinished(link: Link): void {
+    if (this.#dialling.delete(link) && this.#dialling.size === 0 && this.#timeout.isRunning)
+      this.#pickMajorityCluster();
   }
 
-  #end(): void {
+  #pickMajorityCluster(): void {
     const answered = [...this.#answered];
     this.#answered.clear();
     this.stop();
@@ -86,11 +87,11 @@ export class ContactCheck implements LinkOwner {
     const isClear = second === undefined || most.at.length > second.at.length;
     for (const link of answered) if (!isClear || !most.links.includes(link)) link.drain();
     if (!isClear || most.clusterId !== this.#own) this.#first.drain();
-    this.#done(isClear ? most : { error: mixedError([...clusters]) });
+    this.#done(isClear ? most : { error: mixedClustersError([...clusters]) });
   }
 }
 
-function mixedError(clusters: readonly (readonly [string, { readonly at: readonly Address[] }])[]): MemDbError {
+function mixedClustersError(clusters: readonly (readonly [string, { readonly at: readonly Address[] }])[]): MemDbError {
   const who = clusters.map(([name, { at }]) => `${at.map(formatSeed).join(', ')} to ${name}`).join('; ');
   return new MemDbError(
     'wrong-cluster',
@@ -99,7 +100,7 @@ function mixedError(clusters: readonly (readonly [string, { readonly at: readonl
 }
 
 /** The error for an address at which a node of another cluster now answers. */
-export function takenOverError(address: Address, refusal: MemDbError): MemDbError {
+export function addressTakenOverError(address: Address, refusal: MemDbError): MemDbError {
   const where = formatSeed(address);
   const message = `The node at ${where} is of another cluster, and is left alone: nothing is read or written there. ${refusal.message}`;
   return new MemDbError('wrong-cluster', message, { outcome: 'not-applied', node: where, cause: refusal });

@@ -3,12 +3,12 @@ import { Alarm } from '../connection/alarm.js';
 import { Link, type LinkContext, type LinkOwner } from '../connection/link.js';
 import type { NodeEntry } from '../dispatch/routes.js';
 import { backoffMs } from '../request/retry.js';
-import { takenOverError } from './contact-check.js';
+import { addressTakenOverError } from './contact-check.js';
 
 const REDIAL_FIRST_MS = 20;
 const REDIAL_MAX_MS = 2000;
 /** A connection that lasted this long resets the back-off. */
-const GOOD_AFTER_MS = 1000;
+const STABLE_CONNECTION_MS = 1000;
 
 export interface DialerEvents {
   onUp(node: NodeEntry, link: Link, isFirst: boolean): void;
@@ -59,7 +59,7 @@ export class Dialer implements LinkOwner {
     this.#link = link;
     link.owner = this;
     if (former !== undefined) former.drain();
-    this.#up(link);
+    this.#markConnected(link);
   }
 
   /** Dials at once, unless a connection exists or is being made. */
@@ -70,7 +70,7 @@ export class Dialer implements LinkOwner {
   }
 
   /** Opens a replacement connection. The current one stays in use until it is ready, and is kept if it fails. */
-  renew(): void {
+  replaceConnection(): void {
     if (this.#link === undefined) {
       this.dial();
       return;
@@ -101,7 +101,7 @@ export class Dialer implements LinkOwner {
       link.drain();
       return;
     }
-    this.#up(link);
+    this.#markConnected(link);
   }
 
   onDraining(link: Link): void {
@@ -116,17 +116,17 @@ export class Dialer implements LinkOwner {
     this.#servedLink = undefined;
     this.#isRefused = !wasUp;
     const heldMs = this.#context.ports.clock.monotonicMs() - link.readyAtMs;
-    if (wasUp && heldMs >= GOOD_AFTER_MS) this.#failures = 0;
+    if (wasUp && heldMs >= STABLE_CONNECTION_MS) this.#failures = 0;
     else this.#failures++;
     if (!this.#isStopped) {
       const delayMs = backoffMs(this.#failures, REDIAL_FIRST_MS, REDIAL_MAX_MS, this.#context.ports.random);
       this.#redial.start(delayMs, () => this.dial());
     }
     const isOther = error.code === 'wrong-cluster';
-    this.#events.onDown(this.#node, isOther ? takenOverError(link.address, error) : error, wasUp);
+    this.#events.onDown(this.#node, isOther ? addressTakenOverError(link.address, error) : error, wasUp);
   }
 
-  #up(link: Link): void {
+  #markConnected(link: Link): void {
     const isFirst = !this.#wasEverUp;
     this.#wasEverUp = true;
     this.#isRefused = false;

@@ -5,7 +5,7 @@ import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { connectionLostError } from '../request/failures.js';
 import { type PreparedRequest, readNothing } from '../request/prepared-request.js';
 
-const BEAT_MS = 1000;
+const HEARTBEAT_INTERVAL_MS = 1000;
 /** A connection is closed after this many heartbeat intervals without an answer to a ping. */
 const SILENT_BEATS_MAX = 5;
 
@@ -17,7 +17,7 @@ const PING: PreparedRequest = {
 };
 
 /** A connection's traffic counters at the last heartbeat check. */
-interface Pulse {
+interface TrafficSnapshot {
   chunks: number;
   /** Bytes that the kernel had accepted for sending at the last heartbeat check; 0 if no output was waiting. */
   pushedBytes: number;
@@ -31,7 +31,7 @@ interface Pulse {
 export class Heartbeat {
   readonly #context: LinkContext;
   readonly #dispatcher: Dispatcher;
-  readonly #pulses: WeakMap<Link, Pulse> = new WeakMap();
+  readonly #pulses: WeakMap<Link, TrafficSnapshot> = new WeakMap();
   readonly #nextBeat: Alarm;
 
   constructor(context: LinkContext, dispatcher: Dispatcher) {
@@ -41,19 +41,19 @@ export class Heartbeat {
   }
 
   start(): void {
-    this.#nextBeat.start(BEAT_MS, () => this.#beat());
+    this.#nextBeat.start(HEARTBEAT_INTERVAL_MS, () => this.#checkAllLinks());
   }
 
   stop(): void {
     this.#nextBeat.stop();
   }
 
-  #beat(): void {
+  #checkAllLinks(): void {
     this.start();
-    for (const link of [...this.#context.links]) if (link.peer !== undefined) this.#examine(link);
+    for (const link of [...this.#context.links]) if (link.peer !== undefined) this.#checkLinkLiveness(link);
   }
 
-  #examine(link: Link): void {
+  #checkLinkLiveness(link: Link): void {
     const pulse = this.#pulses.get(link) ?? { chunks: -1, pushedBytes: 0, silentBeats: 0 };
     this.#pulses.set(link, pulse);
     const { pushedBytes } = link;
@@ -67,10 +67,10 @@ export class Heartbeat {
     }
     pulse.silentBeats++;
     if (pulse.silentBeats > SILENT_BEATS_MAX) {
-      const silentMs = pulse.silentBeats * BEAT_MS;
+      const silentMs = pulse.silentBeats * HEARTBEAT_INTERVAL_MS;
       link.destroy(connectionLostError(link.address, new Error(`it said nothing for ${silentMs} ms`)));
     } else if (pulse.silentBeats === 1 && link.canPing) {
-      this.#dispatcher.ask(link, PING, SILENT_BEATS_MAX * BEAT_MS, ignore, ignore);
+      this.#dispatcher.sendInternalRequest(link, PING, SILENT_BEATS_MAX * HEARTBEAT_INTERVAL_MS, ignore, ignore);
     }
   }
 }

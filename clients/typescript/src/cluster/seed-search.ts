@@ -4,12 +4,12 @@ import { Link, type LinkContext, type LinkOwner } from '../connection/link.js';
 import type { Address } from '../ports.js';
 import { isPermanent } from '../request/failures.js';
 import { backoffMs } from '../request/retry.js';
-import { takenOverError } from './contact-check.js';
+import { addressTakenOverError } from './contact-check.js';
 
 /** How long a seed may take before the next one is dialled as well. */
-const NEXT_SEED_MS = 200;
-const ROUND_FIRST_MS = 50;
-const ROUND_MAX_MS = 1000;
+const NEXT_SEED_DELAY_MS = 200;
+const ROUND_BACKOFF_FIRST_MS = 50;
+const ROUND_BACKOFF_MAX_MS = 1000;
 /**
  * After this many passes over the seeds (half a second) in which all that answered rejected the client, the rejection
  * is reported without waiting for unreachable seeds.
@@ -91,7 +91,7 @@ export class SeedSearch implements LinkOwner {
 
   onClosed(link: Link, reason: MemDbError): void {
     if (!this.#dialling.delete(link)) return;
-    const error = reason.code === 'wrong-cluster' ? takenOverError(link.address, reason) : reason;
+    const error = reason.code === 'wrong-cluster' ? addressTakenOverError(link.address, reason) : reason;
     this.#lastFailure = error;
     if (isPermanent(error)) {
       this.#refusal = error;
@@ -110,7 +110,7 @@ export class SeedSearch implements LinkOwner {
     }
     this.#dialling.add(new Link(this.#context, seed, this));
     if (this.#tried < this.#seeds.length) {
-      this.#nextDial.start(NEXT_SEED_MS, () => this.#dialNext());
+      this.#nextDial.start(NEXT_SEED_DELAY_MS, () => this.#dialNext());
     }
   }
 
@@ -128,7 +128,7 @@ export class SeedSearch implements LinkOwner {
     const areAllRefusing = this.#refusedInRound === this.#seeds.length || this.#refusedRounds === REFUSED_ROUNDS;
     this.#tried = 0;
     this.#refusedInRound = 0;
-    const delayMs = backoffMs(this.#rounds++, ROUND_FIRST_MS, ROUND_MAX_MS, this.#context.ports.random);
+    const delayMs = backoffMs(this.#rounds++, ROUND_BACKOFF_FIRST_MS, ROUND_BACKOFF_MAX_MS, this.#context.ports.random);
     this.#nextDial.start(delayMs, () => this.#dialNext());
     if (areAllRefusing && this.#refusal !== undefined) this.#events.onAllRefused(this.#refusal);
   }

@@ -9,7 +9,7 @@ const TIMEOUT_MS = 1000;
 /** Pause between topology requests, to avoid a busy loop while nodes still have the old topology or none. */
 const PAUSE_MS = 100;
 
-const REQUEST: PreparedRequest = {
+const TOPOLOGY_REQUEST: PreparedRequest = {
   opcode: Opcode.topology,
   body: new Uint8Array(0),
   target: { kind: 'any' },
@@ -47,15 +47,15 @@ export class TopologyRequest {
       return;
     }
     this.#isInFlight = true;
-    this.#dispatcher.ask(
+    this.#dispatcher.sendInternalRequest(
       link,
-      REQUEST,
+      TOPOLOGY_REQUEST,
       TIMEOUT_MS,
       (topology) => {
-        this.#end(link, undefined);
+        this.#onRequestFinished(link, undefined);
         if (!this.#isStopped) this.#onTopology(topology as WireTopology, link);
       },
-      (error) => this.#end(link, error),
+      (error) => this.#onRequestFinished(link, error),
     );
   }
 
@@ -68,7 +68,7 @@ export class TopologyRequest {
     this.#pause.stop();
   }
 
-  #end(link: Link, error: MemDbError | undefined): void {
+  #onRequestFinished(link: Link, error: MemDbError | undefined): void {
     this.#isInFlight = false;
     this.lastError = error;
     if (this.#isStopped) return;

@@ -1,8 +1,8 @@
 import { formatSeed } from '@memdb/protocol';
 import type { Address } from '../ports.js';
 
-const FIRST_MS = 3000;
-const MOST_MS = 30_000;
+const INITIAL_TIMEOUT_MS = 3000;
+const MAX_TIMEOUT_MS = 30_000;
 
 /**
  * The handshake timeout for each address. When a node restarts, all its clients dial at once and queue up. A client
@@ -13,11 +13,11 @@ export class HandshakeTimeouts {
   readonly #grown: Map<string, number> = new Map();
 
   timeoutFor(address: Address): number {
-    return this.#grown.get(formatSeed(address)) ?? FIRST_MS;
+    return this.#grown.get(formatSeed(address)) ?? INITIAL_TIMEOUT_MS;
   }
 
-  grow(address: Address): void {
-    this.#grown.set(formatSeed(address), Math.min(MOST_MS, 2 * this.timeoutFor(address)));
+  doubleTimeout(address: Address): void {
+    this.#grown.set(formatSeed(address), Math.min(MAX_TIMEOUT_MS, 2 * this.timeoutFor(address)));
   }
 
   /** Restores the initial timeout after a successful handshake. */

@@ -36,11 +36,11 @@ import type { Key, Settings, Value } from '../options.js';
 import type { Address, ClientPorts, Connection, ConnectionHandler } from '../ports.js';
 import type { BatchPart } from '../request/batch.js';
 import {
+  clusterRestartedError,
   connectionLostError,
   dialFailedError,
   malformedReplyError,
-  noMemberError,
-  successorError,
+  nodeNotInClusterError,
 } from '../request/failures.js';
 import type { KeyScratch } from '../request/key-scratch.js';
 import { Form, type Operation, type OperationLink, OperationList } from '../request/operation.js';
@@ -53,9 +53,9 @@ import type { Session } from './session.js';
 import type { Turn } from './turn.js';
 
 /** A machine that does not accept a connection within this time counts as unreachable. */
-const DIAL_MS = 3000;
+const DIAL_TIMEOUT_MS = 3000;
 /** How long the client waits for the node to close a half-closed connection before destroying it. */
-const CLOSE_MS = 1000;
+const CLOSE_TIMEOUT_MS = 1000;
 /** A send buffer that exceeds this size is flushed at once, rather than at the end of the event loop iteration. */
 const FLUSH_BYTES = 262144;
 
@@ -160,7 +160,7 @@ export class Link implements ConnectionHandler, OperationLink {
   #replying: Operation | undefined = undefined;
   #failure: MemDbError | undefined = undefined;
   /** The new cluster id, if the handshake showed that the client's diskless cluster has restarted under another id. */
-  #successor: Uint8Array | undefined = undefined;
+  #restartedClusterId: Uint8Array | undefined = undefined;
 
   constructor(context: LinkContext, address: Address, owner: LinkOwner) {
     this.#context = context;
@@ -173,7 +173,7 @@ export class Link implements ConnectionHandler, OperationLink {
     this.#backoffTimer = new Alarm(context.ports.timers);
     this.#closeTimer = new Alarm(context.ports.timers);
     this.#reader = new FrameReader({ maxFrameBytes: HANDSHAKE_FRAME_BYTES_MAX, onFrame: this.#onFrame });
-    this.#giveUpAfter(DIAL_MS);
+    this.#startConnectTimeout(DIAL_TIMEOUT_MS);
     context.links.add(this);
     this.#connection = context.ports.transport.connect(address, this);
   }
@@ -213,7 +213,7 @@ export class Link implements ConnectionHandler, OperationLink {
 
   /** Sends a request. Requires `hasCapacity` and, for a single-key operation, that `KeyScratch` holds its key. */
   request(operation: Operation, nowMs: number): void {
-    const correlation = this.pending.take(operation);
+    const correlation = this.pending.registerRequest(operation);
     operation.correlation = correlation;
     operation.chunksAtSend = this.chunks;
     const header = this.#header;
@@ -228,7 +228,7 @@ export class Link implements ConnectionHandler, OperationLink {
     if (operation.prepared !== undefined) {
       writeFrame(out, header, operation.prepared.body);
       this.#downgradeExpiry(operation, start);
-      this.#onWritten(operation, out.end - start);
+      this.#onRequestBuffered(operation, out.end - start);
       return;
     }
     switch (operation.opcode) {
@@ -248,10 +248,10 @@ export class Link implements ConnectionHandler, OperationLink {
         this.#writeBatch(operation, operation.part as BatchPart);
         break;
       default:
-        writeKeyRequest(out, header, operation.level, this.#scratch, this.#optionsOf(operation));
+        writeKeyRequest(out, header, operation.level, this.#scratch, this.#requestOptionBitsOf(operation));
     }
     if (operation.expiresAtMs !== 0) this.#downgradeExpiry(operation, start);
-    this.#onWritten(operation, out.end - start);
+    this.#onRequestBuffered(operation, out.end - start);
   }
 
   /** Rewrites the absolute expiry in the frame at `start` as a time to live, for nodes too old to support it. */
@@ -264,7 +264,7 @@ export class Link implements ConnectionHandler, OperationLink {
   }
 
   /** The option bits of a single-key request: asks for the value's expiry if needed and supported. Hot path. */
-  #optionsOf({ form }: Operation): number {
+  #requestOptionBitsOf({ form }: Operation): number {
     const wantsExpiry = form === Form.version || form === Form.quorum;
     return wantsExpiry && this.hasFeature(Feature.deadline) ? RequestOption.deadline : 0;
   }
@@ -312,13 +312,13 @@ export class Link implements ConnectionHandler, OperationLink {
     this.#failure ??= error;
     this.#reader.stop();
     this.#connection.destroy();
-    this.#handBackOperations(error);
+    this.#returnOperationsToDispatcher(error);
   }
 
   onReached(): void {
     if (this.#state !== 'dialling' || this.#isReached) return;
     this.#isReached = true;
-    this.#giveUpAfter(this.#context.handshakeTimeouts.timeoutFor(this.address));
+    this.#startConnectTimeout(this.#context.handshakeTimeouts.timeoutFor(this.address));
   }
 
   onOpen(): void {
@@ -329,7 +329,7 @@ export class Link implements ConnectionHandler, OperationLink {
     const random = (bytes: Uint8Array): void => ports.random.fill(bytes);
     this.#handshake = new ClientHandshake({ ...credentials, random });
     this.#handshake.start(this.#out);
-    this.#planFlush();
+    this.#scheduleFlush();
   }
 
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void {
@@ -354,11 +354,11 @@ export class Link implements ConnectionHandler, OperationLink {
   onClose(error?: Error): void {
     const describe = this.#state === 'dialling' ? dialFailedError : connectionLostError;
     const failure = this.#failure ?? describe(this.address, error);
-    this.#handBackOperations(failure);
+    this.#returnOperationsToDispatcher(failure);
     this.#closeTimer.stop();
     this.#context.links.delete(this);
     this.owner.onClosed(this, failure);
-    if (this.#successor !== undefined) this.#context.onSuccessor(this.address, this.#successor);
+    if (this.#restartedClusterId !== undefined) this.#context.onSuccessor(this.address, this.#restartedClusterId);
     if (this.#context.links.size === 0) this.#context.onAllClosed();
   }
 
@@ -387,7 +387,7 @@ export class Link implements ConnectionHandler, OperationLink {
     if (operation.opcode !== opcode || (flags & Flag.reply) === 0) {
       throw new ProtocolError('bad-request', frame, 'a reply of another kind than the request');
     }
-    if ((flags & Flag.error) === 0) this.#onDone(operation, end - frame);
+    if ((flags & Flag.error) === 0) this.#onSuccessfulReply(operation, end - frame);
     this.#context.dispatcher.reply(operation, this, bytes, view, frame, end);
     this.#replying = undefined;
     if (frameEpoch(view, frame) > session.epoch) this.#context.onStaleTopology(this);
@@ -397,16 +397,16 @@ export class Link implements ConnectionHandler, OperationLink {
     const step = handshake.onFrame(bytes, view, frame, end, this.#out);
     switch (step.kind) {
       case 'continue':
-        this.#planFlush();
+        this.#scheduleFlush();
         return;
       case 'failed':
         // Send the reason to the other side before the connection closes.
         this.flush();
-        if (step.error.code !== 'wrong-cluster' || !this.#isSuccessor(step.peer)) throw step.error;
-        this.#successor = step.peer.clusterId;
-        throw successorError(this.address);
+        if (step.error.code !== 'wrong-cluster' || !this.#isFromRestartedCluster(step.peer)) throw step.error;
+        this.#restartedClusterId = step.peer.clusterId;
+        throw clusterRestartedError(this.address);
       case 'done':
-        this.#admit(step.result);
+        this.#checkPeerCluster(step.result);
         this.peer = step.result;
         this.#handshake = undefined;
         this.#state = 'ready';
@@ -418,29 +418,30 @@ export class Link implements ConnectionHandler, OperationLink {
     }
   }
 
-  #isSuccessor(peer: ClientHandshakeResult | undefined): peer is ClientHandshakeResult {
+  #isFromRestartedCluster(peer: ClientHandshakeResult | undefined): peer is ClientHandshakeResult {
     const { clusterId, isPinned } = this.#context.credentials;
     if (isPinned || clusterId === undefined || peer === undefined) return false;
     return (peer.features & Feature.diskless) !== 0 && areNamesakes(clusterId, peer.clusterId);
   }
 
   /** Throws if the client knows its cluster and the node is in none yet, since that node might join a different one. */
-  #admit(peer: ClientHandshakeResult): void {
+  #checkPeerCluster(peer: ClientHandshakeResult): void {
     const { credentials } = this.#context;
     const { clusterId } = credentials;
-    if (clusterId !== undefined && Buffer.compare(clusterId, peer.clusterId) !== 0) throw noMemberError(this.address);
+    if (clusterId !== undefined && Buffer.compare(clusterId, peer.clusterId) !== 0)
+      throw nodeNotInClusterError(this.address);
     if ((peer.features & Feature.diskless) === 0) credentials.isPinned = true;
   }
 
-  #onWritten(operation: Operation, bytes: number): void {
+  #onRequestBuffered(operation: Operation, bytes: number): void {
     const cost = operation.prepared?.isLongPoll === true ? 0 : this.window.onRequest(bytes, !operation.isWrite);
-    this.pending.charge(operation.correlation, cost);
+    this.pending.recordWindowCost(operation.correlation, cost);
     if (this.#out.end > FLUSH_BYTES) this.flush();
-    else this.#planFlush();
+    else this.#scheduleFlush();
   }
 
   /** After a successful reply of size `bytes`, resets the overload back-off and updates the average size of reads. */
-  #onDone(operation: Operation, bytes: number): void {
+  #onSuccessfulReply(operation: Operation, bytes: number): void {
     this.#refusals = 0;
     if (!operation.isWrite && operation.prepared?.isLongPoll !== true) this.window.onRead(bytes);
   }
@@ -457,28 +458,28 @@ export class Link implements ConnectionHandler, OperationLink {
     }
   }
 
-  #giveUpAfter(ms: number): void {
+  #startConnectTimeout(ms: number): void {
     this.#dialTimer.start(ms, () => {
-      if (this.#isReached) this.#context.handshakeTimeouts.grow(this.address);
+      if (this.#isReached) this.#context.handshakeTimeouts.doubleTimeout(this.address);
       this.destroy(new MemDbError('unavailable', `${formatSeed(this.address)} did not answer within ${ms} ms.`));
     });
   }
 
-  #planFlush(): void {
+  #scheduleFlush(): void {
     if (this.#isFlushPlanned) return;
     this.#isFlushPlanned = true;
-    this.#context.dispatcher.turn.planFlush(this);
+    this.#context.dispatcher.turn.scheduleFlush(this);
   }
 
   #endWhenIdle(): void {
     if (this.pending.inFlight > 0 || this.#closeTimer.isRunning) return;
     this.flush();
     this.#connection.end();
-    this.#closeTimer.start(CLOSE_MS, () => this.destroy(connectionLostError(this.address, undefined)));
+    this.#closeTimer.start(CLOSE_TIMEOUT_MS, () => this.destroy(connectionLostError(this.address, undefined)));
   }
 
   /** Marks the connection closed, and returns its unfinished operations to the dispatcher to retry or fail. */
-  #handBackOperations(error: MemDbError): void {
+  #returnOperationsToDispatcher(error: MemDbError): void {
     if (this.#state === 'closed') return;
     this.#state = 'closed';
     this.#backoffTimer.stop();

@@ -1,6 +1,6 @@
 import type { Operation } from '../request/operation.js';
 
-const SLOTS_FIRST = 64;
+const INITIAL_SLOT_COUNT = 64;
 /**
  * Size limit of the table of unanswered requests, whose index is 16 bits of the correlation id. In-flight and abandoned
  * requests may each fill half of it.
@@ -18,12 +18,12 @@ export const IN_FLIGHT_MAX: number = SLOTS_MAX / 2;
  */
 export class PendingReplies {
   #operations: (Operation | undefined)[] = [];
-  #generations: Uint16Array = new Uint16Array(SLOTS_FIRST);
+  #generations: Uint16Array = new Uint16Array(INITIAL_SLOT_COUNT);
   /** For each request slot, 1 while the node still owes a reply, even if the caller has given up. */
-  #owed: Uint8Array = new Uint8Array(SLOTS_FIRST);
+  #owed: Uint8Array = new Uint8Array(INITIAL_SLOT_COUNT);
   /** For each unanswered request, the bytes that it occupies in the connection's send window. */
-  #costs: Float64Array = new Float64Array(SLOTS_FIRST);
-  #free: Uint16Array = new Uint16Array(SLOTS_FIRST);
+  #costs: Float64Array = new Float64Array(INITIAL_SLOT_COUNT);
+  #free: Uint16Array = new Uint16Array(INITIAL_SLOT_COUNT);
   #freeCount = 0;
   #used = 0;
   /** Number of requests whose callers wait for the reply. */
@@ -36,7 +36,7 @@ export class PendingReplies {
   wasAbandoned = false;
 
   /** Registers `operation` as awaiting a reply. Returns its correlation id, never 0, which the handshake uses. */
-  take(operation: Operation): number {
+  registerRequest(operation: Operation): number {
     let slot: number;
     if (this.#freeCount > 0) slot = this.#free[--this.#freeCount] as number;
     else {
@@ -52,7 +52,7 @@ export class PendingReplies {
   }
 
   /** Records how many bytes of the send window a request occupies until its reply arrives. */
-  charge(correlation: number, cost: number): void {
+  recordWindowCost(correlation: number, cost: number): void {
     this.#costs[correlation & 0xffff] = cost;
   }
 

@@ -1,22 +1,22 @@
 /** Initial size of a connection's send window: enough for 3,000 requests with short values. */
-const FIRST_BYTES: number = 1024 * 1024;
+const INITIAL_WINDOW_BYTES: number = 1024 * 1024;
 /** The largest window: more than the bytes in flight at 100 MB/s and a 40 ms round trip. */
-const MOST_BYTES: number = 4 * 1024 * 1024;
+const WINDOW_BYTES_MAX: number = 4 * 1024 * 1024;
 /** The smallest window. It allows one request at a time. */
-const LEAST_BYTES = 1;
+const WINDOW_BYTES_MIN = 1;
 /** Overhead counted for each request, in addition to its bytes and those of its answer. */
-const REQUEST_BYTES = 256;
+const REQUEST_OVERHEAD_BYTES = 256;
 /** Initial value of the moving average of the size of read replies. */
-const FIRST_ANSWER_BYTES = 512;
-const ANSWER_WEIGHT = 0.1;
+const INITIAL_REPLY_BYTES_ESTIMATE = 512;
+const REPLY_SIZE_SMOOTHING_FACTOR = 0.1;
 /** The part of the window that is left after a node refused a request as overloaded. */
-const KEPT_FRACTION = 0.7;
+const WINDOW_DECREASE_FACTOR = 0.7;
 /** Fraction by which the send window grows for each round trip, in addition to a fixed number of bytes. */
-const STEP_FRACTION = 0.04;
-const STEP_BYTES = 1024;
+const WINDOW_GROWTH_FRACTION = 0.04;
+const WINDOW_GROWTH_BYTES = 1024;
 /** Interval over which the client measures how fast queued operations are sent. */
-const PACE_MS = 50;
-const PACE_WEIGHT = 0.25;
+const DRAIN_RATE_INTERVAL_MS = 50;
+const DRAIN_RATE_SMOOTHING_FACTOR = 0.25;
 
 /**
  * Limits the unanswered bytes on one connection, and measures how fast queued operations are sent. The window grows
@@ -25,9 +25,9 @@ const PACE_WEIGHT = 0.25;
  * delays its own reading of the answers. Hot path: `bench -- client` watches it.
  */
 export class SendWindow {
-  #bytes = FIRST_BYTES;
+  #bytes = INITIAL_WINDOW_BYTES;
   #unanswered = 0;
-  #answerBytes = FIRST_ANSWER_BYTES;
+  #answerBytes = INITIAL_REPLY_BYTES_ESTIMATE;
   /** Number of answers still due for requests sent before the window last shrank. They must not shrink it again. */
   #outdated = 0;
   /** Start of the current measurement of the queue's drain rate; negative until a queued operation has been sent. */
@@ -42,7 +42,7 @@ export class SendWindow {
 
   /** Charges a sent request to the send window. Returns the bytes charged, which `onAnswer` later releases. */
   onRequest(bytes: number, isRead: boolean): number {
-    const cost = bytes + REQUEST_BYTES + (isRead ? this.#answerBytes : 0);
+    const cost = bytes + REQUEST_OVERHEAD_BYTES + (isRead ? this.#answerBytes : 0);
     this.#unanswered += cost;
     return cost;
   }
@@ -51,24 +51,24 @@ export class SendWindow {
   onAnswer(cost: number, hasQueue: boolean): void {
     this.#unanswered -= cost;
     if (this.#outdated > 0) this.#outdated--;
-    if (!hasQueue || this.#bytes >= MOST_BYTES) return;
-    this.#bytes += cost * (STEP_FRACTION + STEP_BYTES / this.#bytes);
+    if (!hasQueue || this.#bytes >= WINDOW_BYTES_MAX) return;
+    this.#bytes += cost * (WINDOW_GROWTH_FRACTION + WINDOW_GROWTH_BYTES / this.#bytes);
   }
 
   /** Updates the average answer size of reads. */
   onRead(bytes: number): void {
-    this.#answerBytes += (bytes - this.#answerBytes) * ANSWER_WEIGHT;
+    this.#answerBytes += (bytes - this.#answerBytes) * REPLY_SIZE_SMOOTHING_FACTOR;
   }
 
   /** Shrinks the send window after an `overloaded` answer. `unanswered` is the number of requests still in flight. */
   onOverloaded(unanswered: number): void {
-    if (this.#outdated > 0 || this.#bytes <= LEAST_BYTES) return;
+    if (this.#outdated > 0 || this.#bytes <= WINDOW_BYTES_MIN) return;
     this.#outdated = unanswered;
-    this.#bytes = Math.max(LEAST_BYTES, this.#bytes * KEPT_FRACTION);
+    this.#bytes = Math.max(WINDOW_BYTES_MIN, this.#bytes * WINDOW_DECREASE_FACTOR);
   }
 
   /** Restarts the measurement of the queue's drain rate when an operation enters the empty queue. */
-  onQueue(): void {
+  onFirstQueued(): void {
     this.#sinceMs = -1;
     this.#begun = 0;
     this.#msEach = 0;
@@ -83,9 +83,9 @@ export class SendWindow {
     }
     this.#begun++;
     const ms = nowMs - this.#sinceMs;
-    if (ms < PACE_MS) return;
+    if (ms < DRAIN_RATE_INTERVAL_MS) return;
     const msEach = ms / this.#begun;
-    this.#msEach = this.#msEach === 0 ? msEach : this.#msEach + (msEach - this.#msEach) * PACE_WEIGHT;
+    this.#msEach = this.#msEach === 0 ? msEach : this.#msEach + (msEach - this.#msEach) * DRAIN_RATE_SMOOTHING_FACTOR;
     this.#sinceMs = nowMs;
     this.#begun = 0;
   }

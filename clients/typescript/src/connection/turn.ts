@@ -20,24 +20,24 @@ export class Turn {
   nowMs(): number {
     if (this.#nowMs < 0) {
       this.#nowMs = this.#clock.monotonicMs();
-      this.#planEnd();
+      this.#scheduleEndOfTurn();
     }
     return this.#nowMs;
   }
 
   /** Flushes `link` at the end of the current iteration of the event loop. */
-  planFlush(link: { flush(): void }): void {
+  scheduleFlush(link: { flush(): void }): void {
     this.#unflushed.push(link);
-    this.#planEnd();
+    this.#scheduleEndOfTurn();
   }
 
-  #planEnd(): void {
+  #scheduleEndOfTurn(): void {
     if (this.#isEndPlanned) return;
     this.#isEndPlanned = true;
-    this.#timers.endOfTurn(this.#onEnd);
+    this.#timers.endOfTurn(this.#flushAtEndOfTurn);
   }
 
-  readonly #onEnd = (): void => {
+  readonly #flushAtEndOfTurn = (): void => {
     this.#isEndPlanned = false;
     this.#nowMs = -1;
     for (const link of this.#unflushed) link.flush();

@@ -13,11 +13,11 @@ import {
 import type { Link } from '../connection/link.js';
 import type { Value } from '../options.js';
 import { type Batch, BatchPart } from '../request/batch.js';
-import { keyError } from '../request/failures.js';
+import { keyLengthError } from '../request/failures.js';
 import { isValidKeyLength, type KeyScratch } from '../request/key-scratch.js';
 import { Form, type Operation } from '../request/operation.js';
 import { readReply } from '../request/reply-reader.js';
-import { mayRepeat } from '../request/retry.js';
+import { mayRetry } from '../request/retry.js';
 import { byteLength, readText } from '../request/text.js';
 import type { Operations } from './operations.js';
 import type { Routes } from './routes.js';
@@ -28,17 +28,17 @@ const BODY_BYTES_MAX: number = FRAME_BYTES_FLOOR - FRAME_HEADER_BYTES - 4 - TTL_
 /** Overhead of one batch item: the two length fields of a setMany entry. A getMany key needs less. */
 const ITEM_FIXED_BYTES = 8;
 
-const FORMS = { text: Form.text, bytes: Form.bytes, set: Form.nothing } as const;
+const RESULT_FORM_BY_BATCH_KIND = { text: Form.text, bytes: Form.bytes, set: Form.nothing } as const;
 
 /** The reply for one key of a batch: an error, or in `bytes` the value as text or bytes, as the caller asked. */
-interface Answer {
+interface KeyReply {
   readonly kind: string;
   readonly bytes?: unknown;
   readonly error?: MemDbError;
 }
 
 /** The keys of a batch that will be sent together in one frame on one connection. */
-interface Group {
+interface FrameKeys {
   indexes: number[];
   bytes: number;
 }
@@ -59,8 +59,8 @@ export class Batches {
   }
 
   /** Splits a batch operation into one new operation per frame, sends those, and releases the original. */
-  scatter(operation: Operation, part: BatchPart, routes: Routes): void {
-    const groups = new Map<Link, Group>();
+  splitAndSend(operation: Operation, part: BatchPart, routes: Routes): void {
+    const groups = new Map<Link, FrameKeys>();
     const unrouted: number[] = [];
     for (const index of part.indexes) {
       const refusal = this.#loadKey(operation, part.batch, index, routes);
@@ -70,9 +70,9 @@ export class Batches {
       }
       const link = this.#linkFor(operation, part.batch, index, routes);
       if (link === undefined) unrouted.push(index);
-      else this.#gather(operation, part, index, link, groups);
+      else this.#addKeyToFrame(operation, part, index, link, groups);
     }
-    for (const [link, group] of groups) this.#send(operation, part.batch, group, part.isAlone, link);
+    for (const [link, group] of groups) this.#sendFrame(operation, part.batch, group, part.isAlone, link);
     if (unrouted.length > 0) {
       this.#operations.park(this.#operations.fork(operation, new BatchPart(part.batch, unrouted, part.isAlone)));
     }
@@ -83,7 +83,7 @@ export class Batches {
    * Records the per-key results of the batch reply `bytes[frame, end)`. Keys to retry stay in `operation`; their error
    * is returned. Throws ProtocolError before using any part of a malformed reply.
    */
-  gather(
+  processBatchReply(
     operation: Operation,
     part: BatchPart,
     bytes: Uint8Array,
@@ -96,13 +96,13 @@ export class Batches {
     const again: number[] = [];
     const alone: number[] = [];
     let refusal: MemDbError | undefined;
-    this.#operations.unbind(operation);
+    this.#operations.detachFromLink(operation);
     for (let at = 0; at < answers.length; at++) {
-      const { bytes: value, error } = answers[at] as Answer;
+      const { bytes: value, error } = answers[at] as KeyReply;
       const index = indexes[at] as number;
       if (error === undefined) this.#operations.succeedKey(batch, index, value);
       else if (error.code === 'batch-too-large' && !part.isAlone) alone.push(index);
-      else if (mayRepeat(operation, error)) {
+      else if (mayRetry(operation, error)) {
         refusal = error;
         again.push(index);
       } else this.#operations.failKey(batch, index, error);
@@ -117,13 +117,14 @@ export class Batches {
   /** Loads and hashes a key, and registers a write with `WriteOrder`. Returns the error if the key cannot be sent. */
   #loadKey(operation: Operation, batch: Batch, index: number, routes: Routes): MemDbError | undefined {
     const length = this.#scratch.load(batch.keys[index] as string | Uint8Array);
-    if (!isValidKeyLength(length, operation.isWrite)) return keyError(length);
+    if (!isValidKeyLength(length, operation.isWrite)) return keyLengthError(length);
     const hash = this.#scratch.hash(routes.hashSeed);
     batch.hashes[index] = hash;
     if (!operation.isWrite) return undefined;
     const sequence = batch.sequences[index] as number;
-    if (sequence === 0) batch.sequences[index] = this.#order.begin(hash);
-    else if (operation.lastError !== undefined && !this.#order.isLast(hash, sequence)) return operation.lastError;
+    if (sequence === 0) batch.sequences[index] = this.#order.registerWrite(hash);
+    else if (operation.lastError !== undefined && !this.#order.isLatestWrite(hash, sequence))
+      return operation.lastError;
     return undefined;
   }
 
@@ -132,11 +133,11 @@ export class Batches {
     if (!operation.isWrite)
       return this.#order.linkForRead(hash, operation.attempts) ?? routes.pick(hash, operation.attempts);
     const link = this.#order.linkInUse(hash) ?? routes.pick(hash, operation.attempts);
-    if (link !== undefined) this.#order.bind(hash, link);
+    if (link !== undefined) this.#order.bindKeyToLink(hash, link);
     return link;
   }
 
-  #gather(operation: Operation, part: BatchPart, index: number, link: Link, groups: Map<Link, Group>): void {
+  #addKeyToFrame(operation: Operation, part: BatchPart, index: number, link: Link, groups: Map<Link, FrameKeys>): void {
     const value = part.batch.values[index];
     const bytes = ITEM_FIXED_BYTES + this.#scratch.length + (value === undefined ? 0 : byteLength(value));
     const group = groups.get(link);
@@ -145,7 +146,7 @@ export class Batches {
       return;
     }
     if (part.isAlone || group.bytes + bytes > BODY_BYTES_MAX || group.indexes.length === BATCH_ITEMS_MAX) {
-      this.#send(operation, part.batch, group, part.isAlone, link);
+      this.#sendFrame(operation, part.batch, group, part.isAlone, link);
       group.indexes = [];
       group.bytes = 0;
     }
@@ -153,7 +154,7 @@ export class Batches {
     group.bytes += bytes;
   }
 
-  #send(operation: Operation, batch: Batch, group: Group, isAlone: boolean, link: Link): void {
+  #sendFrame(operation: Operation, batch: Batch, group: FrameKeys, isAlone: boolean, link: Link): void {
     // A value too large for a batch frame is sent as a plain set, which may be as long as the node's limits allow.
     const alone = isAlone || (group.indexes.length === 1 && group.bytes > BODY_BYTES_MAX);
     const sent = this.#operations.fork(operation, new BatchPart(batch, group.indexes, alone));
@@ -177,9 +178,14 @@ function readAnswers(
   view: DataView,
   frame: number,
   end: number,
-): readonly Answer[] {
+): readonly KeyReply[] {
   if (isAlone) {
-    return [{ kind: 'value', bytes: readReply(FORMS[batch.kind], bytes, view, frame, end, frameFlags(view, frame)) }];
+    return [
+      {
+        kind: 'value',
+        bytes: readReply(RESULT_FORM_BY_BATCH_KIND[batch.kind], bytes, view, frame, end, frameFlags(view, frame)),
+      },
+    ];
   }
   const items = decodeBatchReply<unknown>(bytes, view, frame, end, opcode, batch.kind === 'text' ? readText : ownCopy);
   if (items.length === indexes.length) return items;

@@ -13,12 +13,12 @@ import type { Random } from '../ports.js';
 import { BatchPart } from '../request/batch.js';
 import {
   abortedError,
-  gaveUpError,
-  keyError,
+  clusterResetError,
+  keyLengthError,
   lostRequestError,
   nodeUnreachableError,
   olderNodeError,
-  resetError,
+  retriesTimedOutError,
   silentNodeError,
   timeoutError,
   unreachableError,
@@ -66,7 +66,7 @@ export class Dispatcher implements OperationHandler {
     this.#random = context.ports.random;
     this.operations = new Operations(
       context,
-      (operation, nowMs) => this.#due(operation, nowMs),
+      (operation, nowMs) => this.#onOperationTimer(operation, nowMs),
       (operation) => this.abort(operation),
     );
     this.turn = this.operations.turn;
@@ -80,14 +80,14 @@ export class Dispatcher implements OperationHandler {
   }
 
   /** Starts an operation with an absolute deadline, so that several attempts of one call can share it. */
-  startUntil(operation: Operation, deadlineAt: number): void {
+  startWithDeadline(operation: Operation, deadlineAt: number): void {
     this.operations.begin(operation);
     operation.deadlineAt = deadlineAt;
-    this.#tryAgain(operation);
+    this.#armTimerAndDispatch(operation);
   }
 
   /** Sends an internal request (topology, ping) on the given connection. It is not retried. */
-  ask(
+  sendInternalRequest(
     link: Link,
     request: PreparedRequest,
     timeoutMs: number,
@@ -115,31 +115,31 @@ export class Dispatcher implements OperationHandler {
     if (part === undefined && prepared === undefined) {
       const keyLength = this.#scratch.load(operation.key);
       if (isValidKeyLength(keyLength, operation.opcode === Opcode.set)) this.#dispatchKey(operation);
-      else this.operations.fail(operation, keyError(keyLength));
+      else this.operations.fail(operation, keyLengthError(keyLength));
       return;
     }
     if (routes !== undefined && part !== undefined) {
-      this.#batches.scatter(operation, part, routes);
+      this.#batches.splitAndSend(operation, part, routes);
       return;
     }
     if (prepared?.era !== undefined && prepared.era !== this.era) {
-      this.operations.fail(operation, resetError());
+      this.operations.fail(operation, clusterResetError());
       return;
     }
-    const link = prepared && routes?.find(prepared.target, operation.attempts);
+    const link = prepared && routes?.pickLinkForTarget(prepared.target, operation.attempts);
     if (link === undefined) this.operations.park(operation);
     else this.operations.sendOrQueue(operation, link);
   }
 
   /** Dispatches the operations that waited for a connection, now that one is ready. */
-  unpark(): void {
+  dispatchParkedOperations(): void {
     for (const operation of this.operations.takeParked()) this.dispatch(operation);
   }
 
   /** Counts a cluster reset, and forgets the order of earlier writes, as keys hash differently in the new cluster. */
-  beginEra(): void {
+  onClusterReset(): void {
     this.era++;
-    this.operations.order.forget();
+    this.operations.order.forgetAllWrites();
   }
 
   /** Fails the long polls that wait for a connection. Other operations keep waiting, as they time out soon anyway. */
@@ -158,11 +158,11 @@ export class Dispatcher implements OperationHandler {
     const flags = frameFlags(view, frame);
     const { form, part, prepared } = operation;
     if ((flags & Flag.error) !== 0) {
-      this.#refused(operation, link, decodeErrorBody(bytes, view, frame + FRAME_HEADER_BYTES, end));
+      this.#onErrorReply(operation, link, decodeErrorBody(bytes, view, frame + FRAME_HEADER_BYTES, end));
     } else if (part !== undefined) {
-      const refusal = this.#batches.gather(operation, part, bytes, view, frame, end);
+      const refusal = this.#batches.processBatchReply(operation, part, bytes, view, frame, end);
       if (refusal === undefined) this.operations.retire(operation);
-      else this.#refused(operation, link, refusal);
+      else this.#onErrorReply(operation, link, refusal);
     } else if (prepared !== undefined) {
       this.operations.succeed(operation, prepared.read(bytes, view, frame + FRAME_HEADER_BYTES, end));
     } else this.operations.succeed(operation, readReply(form, bytes, view, frame, end, flags));
@@ -171,8 +171,8 @@ export class Dispatcher implements OperationHandler {
   connectionLost(link: Link, sent: readonly Operation[], error: MemDbError): void {
     const unsent = this.operations.takeQueued(link);
     // Unbind all of them first, so that a rerouted write does not follow one that is still bound to this connection.
-    for (const operation of unsent) this.operations.unbind(operation);
-    for (const operation of sent) this.operations.unbind(operation);
+    for (const operation of unsent) this.operations.detachFromLink(operation);
+    for (const operation of sent) this.operations.detachFromLink(operation);
     for (const operation of sent) {
       const lost = lostRequestError(operation, error);
       if (operation.hasEffect || operation.form === Form.own) this.operations.fail(operation, lost);
@@ -193,8 +193,8 @@ export class Dispatcher implements OperationHandler {
     let link: Link | undefined;
     if (operation.isWrite) {
       operation.hash = hash;
-      if (operation.sequence === 0) operation.sequence = order.begin(hash);
-      else if (operation.lastError !== undefined && !order.isLast(hash, operation.sequence)) {
+      if (operation.sequence === 0) operation.sequence = order.registerWrite(hash);
+      else if (operation.lastError !== undefined && !order.isLatestWrite(hash, operation.sequence)) {
         operations.fail(operation, operation.lastError);
         return;
       }
@@ -205,17 +205,17 @@ export class Dispatcher implements OperationHandler {
       operations.park(operation);
       return;
     }
-    if (operation.isWrite) order.bind(hash, link);
+    if (operation.isWrite) order.bindKeyToLink(hash, link);
     operations.sendOrQueue(operation, link);
   }
 
-  #refused(operation: Operation, link: Link, refusal: MemDbError): void {
+  #onErrorReply(operation: Operation, link: Link, refusal: MemDbError): void {
     const { part, opcode } = operation;
     const needed = featureOf(opcode);
     const isTooOld = needed !== 0 && !link.hasFeature(needed) && !refusal.retryable;
     const error = isTooOld ? olderNodeError(link.node, refusal) : refusal;
     if (part !== undefined && !part.isAlone && (error.code === 'batch-too-large' || error.code === 'frame-too-large')) {
-      this.operations.unbind(operation);
+      this.operations.detachFromLink(operation);
       operation.part = new BatchPart(part.batch, part.indexes, true);
       this.dispatch(operation);
       return;
@@ -230,38 +230,38 @@ export class Dispatcher implements OperationHandler {
 
   #retry(operation: Operation, error: MemDbError, delayMs: number): void {
     const nowMs = this.turn.nowMs();
-    this.operations.unbind(operation);
+    this.operations.detachFromLink(operation);
     operation.lastError = error;
     operation.attempts++;
     if (nowMs + delayMs >= operation.deadlineAt) {
-      this.operations.fail(operation, gaveUpError(error, operation.attempts, operation.timeoutMs));
+      this.operations.fail(operation, retriesTimedOutError(error, operation.attempts, operation.timeoutMs));
       return;
     }
     this.#statistics.retries++;
-    if (delayMs === 0) this.#tryAgain(operation);
+    if (delayMs === 0) this.#armTimerAndDispatch(operation);
     else {
       operation.state = State.backingOff;
-      this.operations.pool.dueAt(operation, nowMs + delayMs);
+      this.operations.pool.setDueTime(operation, nowMs + delayMs);
     }
   }
 
-  #tryAgain(operation: Operation): void {
-    this.operations.pool.follow(operation);
+  #armTimerAndDispatch(operation: Operation): void {
+    this.operations.pool.scheduleNextCheck(operation);
     this.dispatch(operation);
   }
 
   /** Handles an operation's timer: times it out, retries it after a back-off, or fails over from a silent node. */
-  #due(operation: Operation, nowMs: number): void {
+  #onOperationTimer(operation: Operation, nowMs: number): void {
     const { state, link } = operation;
     if (nowMs >= operation.deadlineAt) {
-      this.#expire(operation);
+      this.#failWithTimeout(operation);
       return;
     }
     if (state === State.backingOff) {
-      this.#tryAgain(operation);
+      this.#armTimerAndDispatch(operation);
       return;
     }
-    this.operations.pool.follow(operation);
+    this.operations.pool.scheduleNextCheck(operation);
     if (link === undefined) return;
     const isQueued = state === State.queued;
     // Queued operations and long polls expect no reply now, so they rely on other requests to detect a silent node.
@@ -269,21 +269,21 @@ export class Dispatcher implements OperationHandler {
     if (reliesOnOthers ? !link.isSilent : state !== State.sent || link.chunks !== operation.chunksAtSend) return;
     link.isSilent = true;
     if (operation.hasEffect || operation.form === Form.own) return;
-    const other = this.routes?.any();
+    const other = this.routes?.pickAnyLink();
     if (other === undefined || other.isSilent) return;
     if (isQueued) this.operations.leaveQueue(operation);
     else link.abandon(operation);
     this.#retry(operation, silentNodeError(link.address), 0);
   }
 
-  #expire(operation: Operation): void {
+  #failWithTimeout(operation: Operation): void {
     const isSent = operation.state === State.sent;
     let error: MemDbError;
     if (isSent) {
       operation.link?.abandon(operation);
       error = timeoutError(operation, true);
     } else if (operation.lastError !== undefined) {
-      error = gaveUpError(operation.lastError, operation.attempts, operation.timeoutMs);
+      error = retriesTimedOutError(operation.lastError, operation.attempts, operation.timeoutMs);
     } else
       error = this.operations.isParked(operation) ? this.#unroutedError(operation) : timeoutError(operation, false);
     this.operations.fail(operation, error);

@@ -3,11 +3,11 @@ import type { Turn } from '../connection/turn.js';
 import type { Timers } from '../ports.js';
 import { Operation } from '../request/operation.js';
 
-const FIRST = 256;
+const INITIAL_CAPACITY = 256;
 const NEVER: number = Number.POSITIVE_INFINITY;
 /** A node counts as unresponsive after sending nothing for this long, or for a quarter of the timeout if less. */
-const SILENCE_MS = 500;
-const SILENCE_PARTS = 4;
+const UNRESPONSIVE_AFTER_MS = 500;
+const UNRESPONSIVE_TIMEOUT_DIVISOR = 4;
 
 /**
  * Reuses operation objects, and calls `onDue` when one needs attention: at its deadline, after a back-off, or when its
@@ -15,9 +15,9 @@ const SILENCE_PARTS = 4;
  */
 export class OperationPool {
   readonly #operations: Operation[] = [];
-  #free: Int32Array = new Int32Array(FIRST);
+  #free: Int32Array = new Int32Array(INITIAL_CAPACITY);
   #freeCount = 0;
-  #dueMs: Float64Array = new Float64Array(FIRST).fill(NEVER);
+  #dueMs: Float64Array = new Float64Array(INITIAL_CAPACITY).fill(NEVER);
   readonly #turn: Turn;
   readonly #alarm: Alarm;
   /** The time for which `#alarm` is set. */
@@ -45,21 +45,21 @@ export class OperationPool {
     return operation;
   }
 
-  give(operation: Operation): void {
+  release(operation: Operation): void {
     operation.clear();
     this.#dueMs[operation.index] = NEVER;
     this.#free[this.#freeCount++] = operation.index;
   }
 
   /** Sets an operation's timer to its deadline, or to the earlier time to check that its node responds. Hot path. */
-  follow(operation: Operation): void {
-    const silenceMs = Math.min(SILENCE_MS, operation.timeoutMs / SILENCE_PARTS);
-    this.dueAt(operation, Math.min(operation.deadlineAt, this.#turn.nowMs() + silenceMs));
+  scheduleNextCheck(operation: Operation): void {
+    const silenceMs = Math.min(UNRESPONSIVE_AFTER_MS, operation.timeoutMs / UNRESPONSIVE_TIMEOUT_DIVISOR);
+    this.setDueTime(operation, Math.min(operation.deadlineAt, this.#turn.nowMs() + silenceMs));
   }
 
-  dueAt(operation: Operation, atMs: number): void {
+  setDueTime(operation: Operation, atMs: number): void {
     this.#dueMs[operation.index] = atMs;
-    if (atMs < this.#alarmMs) this.#arm(atMs);
+    if (atMs < this.#alarmMs) this.#armTimer(atMs);
   }
 
   /** Stops the timer, once the client is closed. */
@@ -68,12 +68,12 @@ export class OperationPool {
     this.#alarmMs = NEVER;
   }
 
-  #arm(atMs: number): void {
+  #armTimer(atMs: number): void {
     this.#alarmMs = atMs;
-    this.#alarm.start(Math.max(1, Math.ceil(atMs - this.#turn.nowMs())), this.#sweep);
+    this.#alarm.start(Math.max(1, Math.ceil(atMs - this.#turn.nowMs())), this.#runDueOperations);
   }
 
-  readonly #sweep = (): void => {
+  readonly #runDueOperations = (): void => {
     this.#alarmMs = NEVER;
     const nowMs = this.#turn.nowMs();
     for (let index = 0; index < this.#operations.length; index++) {
@@ -88,7 +88,7 @@ export class OperationPool {
       const atMs = this.#dueMs[index] as number;
       if (atMs < nextMs) nextMs = atMs;
     }
-    if (nextMs < this.#alarmMs) this.#arm(nextMs);
+    if (nextMs < this.#alarmMs) this.#armTimer(nextMs);
   };
 
   #grow(): void {

@@ -69,7 +69,7 @@ export class Operations {
   begin(operation: Operation): void {
     if (operation.form === Form.own) this.#internalCount++;
     operation.deadlineAt = this.turn.nowMs() + operation.timeoutMs;
-    this.pool.follow(operation);
+    this.pool.scheduleNextCheck(operation);
     if (operation.signal !== undefined) this.#signals.add(operation, operation.signal);
   }
 
@@ -89,7 +89,7 @@ export class Operations {
     fork.signal = operation.signal;
     fork.part = part;
     if (fork.signal !== undefined) this.#signals.add(fork, fork.signal);
-    this.pool.follow(fork);
+    this.pool.scheduleNextCheck(fork);
     return fork;
   }
 
@@ -143,13 +143,13 @@ export class Operations {
   }
 
   /** Takes an operation off the connection that it was sent on or waits for. */
-  unbind(operation: Operation): void {
+  detachFromLink(operation: Operation): void {
     if (operation.link === undefined) return;
     operation.link = undefined;
     if (!operation.isWrite) return;
     const { part } = operation;
-    if (part === undefined) this.order.unbind(operation.hash);
-    else for (const index of part.indexes) this.order.unbind(part.batch.hashes[index] as number);
+    if (part === undefined) this.order.unbindKeyFromLink(operation.hash);
+    else for (const index of part.indexes) this.order.unbindKeyFromLink(part.batch.hashes[index] as number);
   }
 
   succeed(operation: Operation, value: unknown): void {
@@ -161,7 +161,7 @@ export class Operations {
 
   fail(operation: Operation, error: MemDbError): void {
     const { reject, part, form } = operation;
-    if (part === undefined && form !== Form.own) this.#count(error);
+    if (part === undefined && form !== Form.own) this.#countFailure(error);
     this.retire(operation);
     if (part === undefined) reject(error);
     else for (const index of part.indexes) this.failKey(part.batch, index, error);
@@ -173,17 +173,17 @@ export class Operations {
   }
 
   failKey(batch: Batch, index: number, error: MemDbError): void {
-    this.#count(error);
+    this.#countFailure(error);
     batch.fail(index, error);
   }
 
   /** Releases an operation that has ended, or whose keys were handed to other operations. */
   retire(operation: Operation): void {
     this.leaveQueue(operation);
-    this.unbind(operation);
+    this.detachFromLink(operation);
     if (operation.signal !== undefined) this.#signals.drop(operation, operation.signal);
     if (operation.form === Form.own) this.#internalCount--;
-    this.pool.give(operation);
+    this.pool.release(operation);
     if (this.#whenIdle !== undefined && this.live === 0) {
       const callback = this.#whenIdle;
       this.#whenIdle = undefined;
@@ -203,17 +203,17 @@ export class Operations {
    */
   #queueOrShed(operation: Operation, link: Link): void {
     const { queue, window } = link;
-    if (queue.length === 0) window.onQueue();
+    if (queue.length === 0) window.onFirstQueued();
     const isCrowded = window.waitMs(queue.length) > operation.timeoutMs / 2;
     if (operation.attempts > 0 || operation.prepared !== undefined || !isCrowded) {
       this.#enqueue(operation, queue, operation.attempts > 0);
     } else if (operation.lastError !== undefined) {
       this.fail(operation, operation.lastError);
     } else {
-      this.unbind(operation);
+      this.detachFromLink(operation);
       operation.lastError = backlogError(link.node, queue.length);
       operation.state = State.backingOff;
-      this.pool.dueAt(operation, this.turn.nowMs() + SHED_DELAY_MS);
+      this.pool.setDueTime(operation, this.turn.nowMs() + SHED_DELAY_MS);
     }
   }
 
@@ -235,7 +235,7 @@ export class Operations {
     return taken;
   }
 
-  #count(error: MemDbError): void {
+  #countFailure(error: MemDbError): void {
     if (error.outcome === 'unknown') this.#statistics.unknown++;
     else this.#statistics.notApplied++;
   }

@@ -32,7 +32,7 @@ export class NodeEntry {
 }
 
 /** The partition and replicas of a key. */
-export interface KeyPlace {
+export interface KeyPlacement {
   readonly hash: number;
   readonly partition: number;
   readonly epoch: number;
@@ -73,10 +73,10 @@ export class Routes {
   /**
    * Picks a connection for a request's target, moving on by one replica per failed attempt; undefined if none is up.
    */
-  find(target: Target, attempts: number): Link | undefined {
+  pickLinkForTarget(target: Target, attempts: number): Link | undefined {
     switch (target.kind) {
       case 'any':
-        return this.any();
+        return this.pickAnyLink();
       case 'node':
         return this.nodes.find(({ number }) => number === target.node)?.pick(0);
       case 'partition':
@@ -106,7 +106,7 @@ export class Routes {
       if (!link.isSilent) return link;
       silent ??= link;
     }
-    return silent ?? this.any();
+    return silent ?? this.pickAnyLink();
   }
 
   /** How many different nodes the attempts of one request can go to now. */
@@ -115,7 +115,7 @@ export class Routes {
   }
 
   /** Returns the partition and replicas of a key. Not on the hot path. */
-  placeOf(key: Uint8Array): KeyPlace {
+  placementOf(key: Uint8Array): KeyPlacement {
     const hash = hashOf({ namespace: Namespace.key, key }, this.hashSeed);
     const partition = partitionOfHash(hash, this.#partitions);
     const first = partition * this.replicas;
@@ -125,7 +125,7 @@ export class Routes {
   }
 
   /** Picks a connection to any node, round-robin. An unresponsive node is picked only if there is no other. */
-  any(): Link | undefined {
+  pickAnyLink(): Link | undefined {
     let silent: Link | undefined;
     for (let at = 0; at < this.nodes.length; at++) {
       const link = this.nodes[this.#roundRobin++ % this.nodes.length]?.pick(0);

@@ -1,6 +1,6 @@
 import type { Operation } from '../request/operation.js';
 
-interface Listened {
+interface SignalSubscription {
   readonly operations: Set<Operation>;
   readonly listener: () => void;
 }
@@ -10,7 +10,7 @@ interface Listened {
  * warns of a leak above ten.
  */
 export class SignalWatch {
-  readonly #signals: Map<AbortSignal, Listened> = new Map();
+  readonly #signals: Map<AbortSignal, SignalSubscription> = new Map();
   readonly #abort: (operation: Operation) => void;
 
   /**
@@ -34,7 +34,7 @@ export class SignalWatch {
     signal.removeEventListener('abort', listened.listener);
   }
 
-  #listen(signal: AbortSignal): Listened {
+  #listen(signal: AbortSignal): SignalSubscription {
     const operations = new Set<Operation>();
     const listener = (): void => {
       for (const operation of operations) this.#abort(operation);

@@ -3,7 +3,7 @@ import type { Link } from '../connection/link.js';
 /** Size of the hash tables (192 KiB) that track writes by key. A collision costs time, but never reorders writes. */
 const BUCKETS = 16384;
 /** How many recent writes are remembered to detect a later write to the same key: 256 KiB, searched in 50 µs. */
-const LOG_LENGTH = 65536;
+const RECENT_WRITES_MAX = 65536;
 
 /**
  * Keeps writes to one key in call order, even if the program does not await them. Reads and writes use the
@@ -15,33 +15,33 @@ export class WriteOrder {
   readonly #links: (Link | undefined)[] = new Array(BUCKETS).fill(undefined);
   readonly #last: Uint32Array = new Uint32Array(BUCKETS);
   /** Hash of each of the latest writes, by sequence number. */
-  readonly #log: Uint32Array = new Uint32Array(LOG_LENGTH);
+  readonly #log: Uint32Array = new Uint32Array(RECENT_WRITES_MAX);
   #next = 0;
 
   /** Registers a write to a key with this hash; returns its sequence number. */
-  begin(hash: number): number {
+  registerWrite(hash: number): number {
     // The numbers wrap after 2^32 writes, skipping 0, which means that a write has not begun.
     this.#next = this.#next === 0xffffffff ? 1 : this.#next + 1;
     this.#last[hash & (BUCKETS - 1)] = this.#next;
-    this.#log[this.#next & (LOG_LENGTH - 1)] = hash;
+    this.#log[this.#next & (RECENT_WRITES_MAX - 1)] = hash;
     return this.#next;
   }
 
   /** Whether write number `sequence` is still the latest to the key with this hash. False if it is too old to check. */
-  isLast(hash: number, sequence: number): boolean {
+  isLatestWrite(hash: number, sequence: number): boolean {
     if (this.#last[hash & (BUCKETS - 1)] === sequence) return true;
     const later = (this.#next - sequence) >>> 0;
-    if (later >= LOG_LENGTH) return false;
+    if (later >= RECENT_WRITES_MAX) return false;
     for (let back = 0; back < later; back++) {
-      if (this.#log[(this.#next - back) & (LOG_LENGTH - 1)] === hash >>> 0) return false;
+      if (this.#log[(this.#next - back) & (RECENT_WRITES_MAX - 1)] === hash >>> 0) return false;
     }
     return true;
   }
 
   /** Forgets all writes so far, so that none counts as the latest to its key and none is resent. */
-  forget(): void {
+  forgetAllWrites(): void {
     this.#last.fill(0);
-    this.#next = (this.#next + LOG_LENGTH) >>> 0;
+    this.#next = (this.#next + RECENT_WRITES_MAX) >>> 0;
   }
 
   /** The connection that carries earlier writes to this key, or undefined when none is in flight. */
@@ -60,14 +60,14 @@ export class WriteOrder {
   }
 
   /** Records that a write to this key uses `link`. */
-  bind(hash: number, link: Link): void {
+  bindKeyToLink(hash: number, link: Link): void {
     const bucket = hash & (BUCKETS - 1);
     (this.#inFlight[bucket] as number)++;
     this.#links[bucket] = link;
   }
 
   /** Records that a write to the key with this hash has left its connection: answered, abandoned or rerouted. */
-  unbind(hash: number): void {
+  unbindKeyFromLink(hash: number): void {
     const bucket = hash & (BUCKETS - 1);
     if (--(this.#inFlight[bucket] as number) === 0) this.#links[bucket] = undefined;
   }

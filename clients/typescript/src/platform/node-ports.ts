@@ -24,14 +24,14 @@ function createTimers(): Timers {
 }
 
 /** How many random words are drawn from the system at once. */
-const WORDS = 64;
+const RANDOM_BUFFER_WORDS = 64;
 
 function createRandom(): Random {
-  const words = new Uint32Array(WORDS);
-  let next = WORDS;
+  const words = new Uint32Array(RANDOM_BUFFER_WORDS);
+  let next = RANDOM_BUFFER_WORDS;
   return {
     uint32(): number {
-      if (next === WORDS) {
+      if (next === RANDOM_BUFFER_WORDS) {
         randomFillSync(words);
         next = 0;
       }

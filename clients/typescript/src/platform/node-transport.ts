@@ -16,7 +16,7 @@ const HEADROOM_BYTES = 64 * 1024;
  */
 export function createTransport(tls: TlsOptions | undefined): Transport {
   const receive = createReceiveBuffer();
-  if (tls === undefined) return { connect: (address, handler) => dialPlain(address, handler, receive) };
+  if (tls === undefined) return { connect: (address, handler) => dialTcp(address, handler, receive) };
   const trust = new TlsTrust(tls);
   return { connect: (address, handler) => dialTls(address, handler, receive, tls, trust) };
 }
@@ -36,7 +36,7 @@ function createReceiveBuffer(): ReceiveBuffer {
   };
 }
 
-function dialPlain(address: Address, handler: ConnectionHandler, receive: ReceiveBuffer): Connection {
+function dialTcp(address: Address, handler: ConnectionHandler, receive: ReceiveBuffer): Connection {
   const onread: OnReadOpts = {
     buffer: receive.target,
     callback: (count: number): boolean => {
@@ -47,7 +47,7 @@ function dialPlain(address: Address, handler: ConnectionHandler, receive: Receiv
   const options: TcpSocketConnectOpts = { host: address.host, port: address.port, noDelay: true, onread };
   const socket = connectSocket(options);
   socket.once('connect', () => handler.onOpen?.());
-  return wrap(socket, handler);
+  return socketAsConnection(socket, handler);
 }
 
 function dialTls(
@@ -72,7 +72,7 @@ function dialTls(
       handler.onData(receive.bytes, receive.view, HEADROOM_BYTES, HEADROOM_BYTES + part.length);
     }
   });
-  return wrap(socket, handler);
+  return socketAsConnection(socket, handler);
 }
 
 /** Counters of a socket's internal handle. `Socket.setTimeout` reads them too, but Node's types omit them. */
@@ -96,7 +96,7 @@ function takenBytes(socket: Socket): number {
   return handle.bytesWritten - handle.writeQueueSize;
 }
 
-function wrap(socket: Socket, handler: ConnectionHandler): Connection {
+function socketAsConnection(socket: Socket, handler: ConnectionHandler): Connection {
   let failure: Error | undefined;
   socket.on('error', (error: Error) => {
     failure = error;

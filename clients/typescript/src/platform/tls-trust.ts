@@ -14,11 +14,11 @@ export class TlsTrust {
   constructor(options: TlsOptions) {
     const { ca, caFile } = options;
     this.#options = options;
-    if (caFile === undefined) this.#context = this.#trust(ca);
+    if (caFile === undefined) this.#context = this.#createContextTrusting(ca);
     else {
       if (ca !== undefined) throw new MemDbError('bad-request', 'tls has both ca and caFile: leave out one of them.');
-      this.#fileText = readAuthorities(caFile);
-      this.#context = this.#trust(this.#fileText);
+      this.#fileText = readCaFile(caFile);
+      this.#context = this.#createContextTrusting(this.#fileText);
     }
   }
 
@@ -27,8 +27,8 @@ export class TlsTrust {
     const { caFile } = this.#options;
     if (caFile === undefined) return this.#context;
     try {
-      const text = readAuthorities(caFile);
-      if (text !== this.#fileText) this.#context = this.#trust(text);
+      const text = readCaFile(caFile);
+      if (text !== this.#fileText) this.#context = this.#createContextTrusting(text);
       this.#fileText = text;
     } catch (error) {
       if (!(error instanceof MemDbError)) throw error;
@@ -36,12 +36,12 @@ export class TlsTrust {
     return this.#context;
   }
 
-  #trust(ca: TlsOptions['ca']): SecureContext {
+  #createContextTrusting(ca: TlsOptions['ca']): SecureContext {
     return createSecureContext({ ...this.#options, ca } as SecureContextOptions);
   }
 }
 
-function readAuthorities(path: string): string {
+function readCaFile(path: string): string {
   try {
     const text = readFileSync(path, 'utf8');
     // Throws if there is no certificate, since an empty list would trust no node at all.

@@ -38,14 +38,14 @@ export class Batch {
   }
 
   succeed(index: number, value: unknown): void {
-    this.#settle(index, { key: this.keys[index] as Key, value, error: undefined });
+    this.#recordResult(index, { key: this.keys[index] as Key, value, error: undefined });
   }
 
   fail(index: number, error: MemDbError): void {
-    this.#settle(index, { key: this.keys[index] as Key, value: undefined, error });
+    this.#recordResult(index, { key: this.keys[index] as Key, value: undefined, error });
   }
 
-  #settle(index: number, result: ManyResult<unknown>): void {
+  #recordResult(index: number, result: ManyResult<unknown>): void {
     if (this.#results[index] !== undefined) throw new Error('invariant: a key of a batch ended twice');
     this.#results[index] = result;
     this.#missing--;

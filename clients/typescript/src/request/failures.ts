@@ -18,10 +18,10 @@ function outcomeOfSent(operation: Operation): Outcome {
   return operation.hasEffect ? 'unknown' : 'not-applied';
 }
 
-const NO_EFFECT = 'It had no effect.';
+const NO_EFFECT_MESSAGE = 'It had no effect.';
 
-function consequenceOf(operation: Operation, outcome: Outcome): string {
-  if (outcome === 'not-applied') return NO_EFFECT;
+function describeOutcome(operation: Operation, outcome: Outcome): string {
+  if (outcome === 'not-applied') return NO_EFFECT_MESSAGE;
   const advice =
     operation.prepared?.hasId === true ? 'ask `db.resolve(error.operationId)`' : 'read the key to find out';
   return `It may have been applied, or may yet be: ${advice}.`;
@@ -31,7 +31,7 @@ export function badArgument(message: string): MemDbError {
   return new MemDbError('bad-request', message);
 }
 
-export function keyError(length: number): MemDbError {
+export function keyLengthError(length: number): MemDbError {
   if (length === 0) return new MemDbError('key-empty', `The key is empty; a key has 1 to ${KEY_BYTES_HARD_MAX} bytes.`);
   return new MemDbError(
     'key-too-large',
@@ -49,7 +49,7 @@ export function valueTooLarge(): MemDbError {
 export function timeoutError(operation: Operation, isSent: boolean): MemDbError {
   const outcome = isSent ? outcomeOfSent(operation) : 'not-applied';
   const what = isSent ? 'No answer came' : 'The request could not be sent';
-  return new MemDbError('timeout', `${what} within ${operation.timeoutMs} ms. ${consequenceOf(operation, outcome)}`, {
+  return new MemDbError('timeout', `${what} within ${operation.timeoutMs} ms. ${describeOutcome(operation, outcome)}`, {
     outcome,
     node: operation.link?.node,
   });
@@ -59,7 +59,7 @@ export function timeoutError(operation: Operation, isSent: boolean): MemDbError 
  * The error for an operation whose time ran out between retries. Its outcome is `not-applied`, because only attempts
  * without effect are retried.
  */
-export function gaveUpError(last: MemDbError, attempts: number, timeoutMs: number): MemDbError {
+export function retriesTimedOutError(last: MemDbError, attempts: number, timeoutMs: number): MemDbError {
   const tries = attempts === 1 ? 'once' : `${attempts} times`;
   return new MemDbError(last.code, `${last.message} (tried ${tries} within ${timeoutMs} ms)`, {
     outcome: 'not-applied',
@@ -120,26 +120,26 @@ export function malformedReplyError(address: Address, cause: ProtocolError): Mem
 /** The error for one operation that was in flight on a lost connection. */
 export function lostRequestError(operation: Operation, lost: MemDbError): MemDbError {
   const outcome = outcomeOfSent(operation);
-  return new MemDbError(lost.code, `${lost.message} ${consequenceOf(operation, outcome)}`, {
+  return new MemDbError(lost.code, `${lost.message} ${describeOutcome(operation, outcome)}`, {
     outcome,
     node: lost.node,
     cause: lost.cause,
   });
 }
 
-export function noMemberError(address: Address): MemDbError {
+export function nodeNotInClusterError(address: Address): MemDbError {
   const node = formatSeed(address);
   return new MemDbError('not-founded', `The node at ${node} is in no cluster yet.`, { node });
 }
 
-export function successorError(address: Address): MemDbError {
+export function clusterRestartedError(address: Address): MemDbError {
   const node = formatSeed(address);
   const message = `The node at ${node} has bootstrapped the cluster again. The client follows once no node of the former cluster answers.`;
   return new MemDbError('unavailable', message, { node });
 }
 
 /** The error for a request that cannot continue because the cluster has restarted without its data. */
-export function resetError(): MemDbError {
+export function clusterResetError(): MemDbError {
   const message = 'The cluster has restarted without its data since this began, so it was not continued. Begin anew.';
   return new MemDbError('connection-lost', message, { outcome: 'not-applied', retryable: false });
 }
@@ -154,20 +154,20 @@ export function silentNodeError(address: Address): MemDbError {
 export function abortedError(operation: Operation, isSent: boolean): MemDbError {
   const outcome = isSent ? outcomeOfSent(operation) : 'not-applied';
   const when = isSent ? 'after it was sent' : 'before it was sent';
-  return new MemDbError('aborted', `The operation was aborted ${when}. ${consequenceOf(operation, outcome)}`, {
+  return new MemDbError('aborted', `The operation was aborted ${when}. ${describeOutcome(operation, outcome)}`, {
     outcome,
     cause: operation.signal?.reason,
   });
 }
 
 /** The error for an operation whose abort signal had already fired when it was called. */
-export function abortedBeforeError(signal: AbortSignal): MemDbError {
-  const message = `The operation was aborted before it began. ${NO_EFFECT}`;
+export function abortedBeforeStartError(signal: AbortSignal): MemDbError {
+  const message = `The operation was aborted before it began. ${NO_EFFECT_MESSAGE}`;
   return new MemDbError('aborted', message, { outcome: 'not-applied', cause: signal.reason });
 }
 
 export function closedError(): MemDbError {
-  const message = `The client is closed. ${NO_EFFECT}`;
+  const message = `The client is closed. ${NO_EFFECT_MESSAGE}`;
   return new MemDbError('client-closed', message, { outcome: 'not-applied' });
 }
 
@@ -201,12 +201,12 @@ export function queueFullError(maxQueued: number): MemDbError {
 
 /** The error for an operation that is shed because it would wait too long in the client's queue for a node. */
 export function backlogError(node: number | string, waiting: number): MemDbError {
-  const message = `Node ${node} does not keep up: ${waiting} operations wait for it already. ${NO_EFFECT} Have fewer in flight at once, or try again later.`;
+  const message = `Node ${node} does not keep up: ${waiting} operations wait for it already. ${NO_EFFECT_MESSAGE} Have fewer in flight at once, or try again later.`;
   return new MemDbError('overloaded', message, { node });
 }
 
 /** Errors that no retry can fix, because an access key, a URL or a version has to be corrected. */
-const lasting: ReadonlySet<ErrorCodeName> = new Set<ErrorCodeName>([
+const PERMANENT_ERROR_CODES: ReadonlySet<ErrorCodeName> = new Set<ErrorCodeName>([
   'authentication-failed',
   'not-permitted',
   'tls-failed',
@@ -215,5 +215,5 @@ const lasting: ReadonlySet<ErrorCodeName> = new Set<ErrorCodeName>([
 ]);
 
 export function isPermanent(error: Error | undefined): error is MemDbError {
-  return error instanceof MemDbError && lasting.has(error.code);
+  return error instanceof MemDbError && PERMANENT_ERROR_CODES.has(error.code);
 }

@@ -5,7 +5,7 @@ import type { Key } from '../options.js';
 const SCRATCH_BYTES: number = STORED_KEY_BYTES_MAX * 3;
 
 /** Keys up to this length are encoded by a loop, which beats `TextEncoder.encodeInto` (by 20 ns at 16 characters). */
-const SHORT_LENGTH = 24;
+const SHORT_KEY_LENGTH_MAX = 24;
 
 /**
  * Holds the bytes of the current key, which are hashed for routing and then copied into a request. All operations
@@ -29,7 +29,9 @@ export class KeyScratch {
     if (key.length > STORED_KEY_BYTES_MAX) this.length = key.length;
     else if (typeof key === 'string') {
       this.length =
-        key.length <= SHORT_LENGTH ? this.#loadShort(key) : this.#encoder.encodeInto(key, this.bytes).written;
+        key.length <= SHORT_KEY_LENGTH_MAX
+          ? this.#encodeShortKey(key)
+          : this.#encoder.encodeInto(key, this.bytes).written;
     } else {
       this.bytes.set(key);
       this.length = key.length;
@@ -37,7 +39,7 @@ export class KeyScratch {
     return this.length;
   }
 
-  #loadShort(key: string): number {
+  #encodeShortKey(key: string): number {
     const { bytes } = this;
     const { length } = key;
     for (let at = 0; at < length; at++) {

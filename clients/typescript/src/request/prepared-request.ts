@@ -60,23 +60,27 @@ export function nodeRequest<Result>(
  */
 export function scanRequest(opcode: Opcode, place: ScanPlace, prefix: Uint8Array): PreparedRequest<ScanReply> {
   const { partition, position, after } = place;
-  if (!isBelow(partition, PARTITIONS_MAX) || !isBelow(position, 2 ** 32) || after.length > STORED_KEY_BYTES_MAX) {
+  if (
+    !isIndexBelow(partition, PARTITIONS_MAX) ||
+    !isIndexBelow(position, 2 ** 32) ||
+    after.length > STORED_KEY_BYTES_MAX
+  ) {
     throw new MemDbError('bad-request', 'The scan cannot go on from there: no page came with this cursor.');
   }
   const target = { kind: 'partition', partition } as const;
   return { opcode, body: encodeScanRequest(place, prefix), target, read: decodeScanReply };
 }
 
-function isBelow(number: number, end: number): boolean {
+function isIndexBelow(number: number, end: number): boolean {
   return Number.isInteger(number) && number >= 0 && number < end;
 }
 
 /** Builds a read-only request for one node's Paxos acceptor state of a key. */
-export function inspectRequest(node: number, key: Uint8Array): PreparedRequest<SerialState> {
-  return nodeRequest(node, Opcode.serialRead, encodeSerialRead({ namespace: Namespace.key, key }), readState);
+export function acceptorStateRequest(node: number, key: Uint8Array): PreparedRequest<SerialState> {
+  return nodeRequest(node, Opcode.serialRead, encodeSerialRead({ namespace: Namespace.key, key }), readAcceptorState);
 }
 
-function readState(bytes: Uint8Array, view: DataView, start: number, end: number): SerialState {
+function readAcceptorState(bytes: Uint8Array, view: DataView, start: number, end: number): SerialState {
   const answer = decodeSerialAnswer(bytes, view, start, end, true);
   if (answer.kind !== 'state') throw new ProtocolError('bad-request', start, 'the node refused a serialRead');
   return answer.state;

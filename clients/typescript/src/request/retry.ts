@@ -11,7 +11,7 @@ export const RETRY_MAX_MS = 200;
 const UNAVAILABLE_ROUNDS = 2;
 
 /** Whether another attempt is safe and may help. It is not safe for a write that may have been applied. */
-export function mayRepeat(operation: Operation, error: MemDbError): boolean {
+export function mayRetry(operation: Operation, error: MemDbError): boolean {
   return operation.form !== Form.own && error.retryable && (error.outcome === 'not-applied' || !operation.hasEffect);
 }
 
@@ -24,7 +24,7 @@ export function retryDelayMs(
   replicas: number,
   random: Random,
 ): number | undefined {
-  if (!mayRepeat(operation, error)) return undefined;
+  if (!mayRetry(operation, error)) return undefined;
   const attempts = operation.attempts + 1;
   if (error.code === 'unavailable' && attempts >= replicas * UNAVAILABLE_ROUNDS) return undefined;
   // Only this node refuses, and another replica has not been asked yet.

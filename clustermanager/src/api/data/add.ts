@@ -9,7 +9,7 @@ import { failures, rawResponse, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
 import { amountSchema } from './data-schemas.js';
 
-const add = {
+const addRoute = {
   method: 'post',
   path: '/v1/kv/{key{[^]+}}/add',
   operationId: 'addToValue',
@@ -24,7 +24,7 @@ const add = {
 } as const;
 
 export function registerAdd(api: Api, context: DataContext): void {
-  api.openapi(route({ ...add, middleware: limitJson(context) }), async (request) => {
+  api.openapi(route({ ...addRoute, middleware: limitJson(context) }), async (request) => {
     const key = keyOf(request.req.valid('param'), request.req.valid('query'));
     const { amount = 1 } = request.req.valid('json');
     const isExact = request.req.header('Idempotency-Key') !== undefined;

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { z } from '@hono/zod-openapi';
 import type { ReadOptions } from '@memdb/client';
-import { type DataContext, openData } from '../../data/data-context.js';
+import { type DataContext, getDataClient } from '../../data/data-context.js';
 import { lifetimeOf } from '../../requests/expiry.js';
 import { dataProblemOf } from '../../requests/problem.js';
 import type { Api } from '../environment.js';
@@ -14,7 +14,7 @@ import { etagOf } from './versions.js';
 
 type BatchResult = z.infer<typeof batchResultsSchema>['results'][0];
 
-const batch = {
+const batchRoute = {
   method: 'post',
   path: '/v1/batch',
   operationId: 'runBatch',
@@ -24,11 +24,11 @@ const batch = {
 } as const;
 
 export function registerBatch(api: Api, context: DataContext): void {
-  api.openapi(route({ ...batch, middleware: limitJson(context) }), async (request) => {
+  api.openapi(route({ ...batchRoute, middleware: limitJson(context) }), async (request) => {
     const { operations, consistency = 'quorum' } = request.req.valid('json');
     const budget = new ReplyBudget(context.budget, request.env?.outgoing);
     const resultOf = (operation: BatchOperation, key: Uint8Array): Promise<BatchResult> =>
-      run(operation, key, { consistency }, context, budget).catch((error: unknown) => {
+      runBatchOperation(operation, key, { consistency }, context, budget).catch((error: unknown) => {
         const { status, code, outcome, detail } = dataProblemOf(error).problem;
         return { status, code, outcome, detail };
       });
@@ -48,7 +48,7 @@ export function registerBatch(api: Api, context: DataContext): void {
   });
 }
 
-async function run(
+async function runBatchOperation(
   operation: BatchOperation,
   key: Uint8Array,
   options: ReadOptions,
@@ -57,16 +57,16 @@ async function run(
 ): Promise<BatchResult> {
   switch (operation.do) {
     case 'get': {
-      const { bytes, stamp } = await (await openData(context)).getVersion(key, options);
+      const { bytes, stamp } = await (await getDataClient(context)).getVersion(key, options);
       if (bytes === undefined) throw noSuchKey();
       budget.admitRead(bytes.length);
-      return { status: 200, ...inJson(bytes), etag: etagOf(stamp) };
+      return { status: 200, ...valueAsJsonFields(bytes), etag: etagOf(stamp) };
     }
     case 'set': {
       const { value, valueBase64 = '' } = operation;
       const bytes = value ?? new Uint8Array(Buffer.from(valueBase64, 'base64'));
       const lifetime = lifetimeOf(parseExpiry(operation), context.world);
-      await (await openData(context)).set(key, bytes, { ...options, ...lifetime });
+      await (await getDataClient(context)).set(key, bytes, { ...options, ...lifetime });
       return { status: 204 };
     }
     case 'delete':
@@ -75,7 +75,7 @@ async function run(
   }
 }
 
-function inJson(bytes: Uint8Array): Pick<BatchResult, 'value' | 'valueBase64'> {
+function valueAsJsonFields(bytes: Uint8Array): Pick<BatchResult, 'value' | 'valueBase64'> {
   const value = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   return isUtf8(value) ? { value: value.toString() } : { valueBase64: value.toString('base64') };
 }

@@ -1,5 +1,5 @@
 import type { MiddlewareHandler } from 'hono';
-import { checkLength } from '../../data/admission.js';
+import { checkBodyLength } from '../../data/admission.js';
 import type { DataContext } from '../../data/data-context.js';
 import { BODY_BYTES_MAX, RESERVATION_BYTES_MIN } from '../../limits.js';
 import { JSON_LIMITS, type JsonLimits, readJson } from '../../requests/json-text.js';
@@ -49,7 +49,7 @@ function limitAndReserve(budget: DataContext['budget'], bytesMax: number): Middl
     if (!hasBody(headers)) return next();
     const length = headers.get('Content-Length');
     if (length === null) return bufferChunkedBody(request, budget, bytesMax).then(next);
-    checkLength(Number(length), bytesMax);
+    checkBodyLength(Number(length), bytesMax);
     budget.reserveIfLarge(request.env?.outgoing, Number(length));
     return next();
   };
@@ -70,7 +70,7 @@ async function bufferChunkedBody(
     const piece: Uint8Array | undefined = (await reader?.read().catch(throwTruncatedBody))?.value;
     if (piece === undefined) break;
     const needed = bytes + piece.length;
-    checkLength(needed, bytesMax);
+    checkBodyLength(needed, bytesMax);
     if (needed > buffer.length) {
       const size = Math.min(bytesMax, Math.max(needed, 2 * buffer.length));
       if (size >= RESERVATION_BYTES_MIN) {

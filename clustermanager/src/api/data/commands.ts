@@ -2,7 +2,7 @@ import { z } from '@hono/zod-openapi';
 import { type Client, MemDbError } from '@memdb/client';
 import { inexactNumber, jsonParts, storedText } from '@memdb/protocol';
 import { describeCluster } from '../../cluster/describe.js';
-import { type DataContext, openData } from '../../data/data-context.js';
+import { type DataContext, getDataClient } from '../../data/data-context.js';
 import { BATCH_OPERATIONS_MAX, COMMAND_ARGUMENT_BYTES, UNRESERVED_ARGUMENTS_MAX } from '../../limits.js';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords } from '../../options.js';
 import { checkedText, JSON_LIMITS } from '../../requests/json-text.js';
@@ -30,7 +30,7 @@ const commandsSchema = z
 const resultSchema = z.object({ result: z.unknown().openapi({ description: 'of any type' }) }).openapi('CommandResult');
 const resultsSchema = z.array(z.object({ result: z.unknown().optional(), error: z.string().optional() }));
 
-const one = {
+const singleCommandRoute = {
   method: 'post',
   path: '/',
   operationId: 'runCommand',
@@ -39,7 +39,7 @@ const one = {
   responses: responses(resultSchema, 'what the command answers'),
 } as const;
 
-const many = {
+const multiCommandRouteBase = {
   method: 'post',
   request: { query: noQuery, body: jsonBody(commandsSchema) },
   responses: responses(resultsSchema, 'a result or an error for each'),
@@ -57,7 +57,7 @@ export function registerCommands(api: Api, context: DataContext): void {
   };
   let last: { readonly db: Client; readonly runner: CommandRunner } | undefined;
   const commands = async (): Promise<CommandRunner> => {
-    const db = await openData(context);
+    const db = await getDataClient(context);
     if (last?.db !== db) last = { db, runner: context.options.commands(db, keyCount) };
     return last.runner;
   };
@@ -72,26 +72,29 @@ export function registerCommands(api: Api, context: DataContext): void {
     return (event, fields) => context.options.telemetry.log('warn', event, { ...fields, key: name, remote: address });
   };
 
-  api.openapi(route({ ...one, middleware: limitJson(context, JSON_LIMITS.command) }), async (request) => {
-    const budget = reserveReplyBudget(request, [request.req.valid('json')]);
-    const [reply = null] = await (await commands()).run(
-      [parseCommand(await request.req.text())],
-      budget,
-      logOf(request),
-    );
-    if (reply instanceof Error) return refuse(request, reply) as never;
-    return budget.answer({ result: inJson(reply, isEncoded(request)) }) as never;
-  });
+  api.openapi(
+    route({ ...singleCommandRoute, middleware: limitJson(context, JSON_LIMITS.command) }),
+    async (request) => {
+      const budget = reserveReplyBudget(request, [request.req.valid('json')]);
+      const [reply = null] = await (await commands()).run(
+        [parseCommand(await request.req.text())],
+        budget,
+        logOf(request),
+      );
+      if (reply instanceof Error) return commandErrorResponse(request, reply) as never;
+      return budget.answer({ result: replyToJson(reply, wantsBase64Replies(request)) }) as never;
+    },
+  );
 
   const pipeline = { path: '/pipeline', operationId: 'runCommands', summary: 'Runs many commands of Redis' } as const;
-  api.openapi(route({ ...many, ...pipeline, middleware: limit }), async (request) => {
+  api.openapi(route({ ...multiCommandRouteBase, ...pipeline, middleware: limit }), async (request) => {
     const budget = reserveReplyBudget(request, request.req.valid('json'));
     // Clients put unrelated calls into one pipeline, so a command that cannot be sent fails alone.
     const asked = jsonParts(await request.req.text()).map(({ source }) => parseCommandOrError(source));
     const validCommands = asked.filter((words): words is CommandWords => !(words instanceof Error));
     const answered = (await (await commands()).run(validCommands, budget, logOf(request))).values();
     const replies = asked.map((words) => (words instanceof Error ? words : (answered.next().value ?? null)));
-    return budget.answer(resultsOf(replies, isEncoded(request))) as never;
+    return budget.answer(resultsOf(replies, wantsBase64Replies(request))) as never;
   });
 
   const transaction = {
@@ -99,12 +102,12 @@ export function registerCommands(api: Api, context: DataContext): void {
     operationId: 'runTransaction',
     summary: 'Runs commands of Redis in one step, on one key; commands that only write may have several',
   } as const;
-  api.openapi(route({ ...many, ...transaction, middleware: limit }), async (request) => {
+  api.openapi(route({ ...multiCommandRouteBase, ...transaction, middleware: limit }), async (request) => {
     const budget = reserveReplyBudget(request, request.req.valid('json'));
     const asked = jsonParts(await request.req.text()).map(({ source }) => parseCommand(source));
     const replies = await (await commands()).transact(asked, budget, logOf(request));
-    if (replies instanceof Error) return refuse(request, replies) as never;
-    return budget.answer(resultsOf(replies, isEncoded(request))) as never;
+    if (replies instanceof Error) return commandErrorResponse(request, replies) as never;
+    return budget.answer(resultsOf(replies, wantsBase64Replies(request))) as never;
   });
 }
 
@@ -129,17 +132,17 @@ function parseCommandOrError(json: string): CommandWords | Error {
 }
 
 /** Whether the request's `Upstash-Encoding` header asks for replies in base64. */
-function isEncoded(request: DataRequest): boolean {
+function wantsBase64Replies(request: DataRequest): boolean {
   return request.req.header('Upstash-Encoding') === 'base64';
 }
 
 function resultsOf(replies: readonly CommandReply[], isBase64: boolean): object {
   return replies.map((reply) =>
-    reply instanceof Error ? { error: reply.message } : { result: inJson(reply, isBase64) },
+    reply instanceof Error ? { error: reply.message } : { result: replyToJson(reply, isBase64) },
   );
 }
 
-function inJson(reply: CommandReply, isBase64: boolean): unknown {
+function replyToJson(reply: CommandReply, isBase64: boolean): unknown {
   const encoded = (bytes: Uint8Array | string): string => Buffer.from(bytes).toString(isBase64 ? 'base64' : 'utf8');
   if (reply === null || typeof reply === 'number') return reply;
   // Most programs lose digits of JSON numbers above 2^53.
@@ -148,10 +151,10 @@ function inJson(reply: CommandReply, isBase64: boolean): unknown {
   if (reply instanceof Error) return encoded(reply.message);
   // Clients expect "OK" unencoded.
   if ('status' in reply) return reply.status === 'OK' ? 'OK' : encoded(reply.status);
-  return reply.map((item) => inJson(item, isBase64));
+  return reply.map((item) => replyToJson(item, isBase64));
 }
 
-function refuse(request: DataRequest, refusal: Error): Response {
+function commandErrorResponse(request: DataRequest, refusal: Error): Response {
   const { cause, message } = refusal;
   const error = cause instanceof MemDbError ? cause : badRequest(message);
   const { problem, headers } = dataProblemOf(error);

@@ -11,7 +11,7 @@ import { registerCommands } from './commands.js';
 import { registerKeyList } from './key-list.js';
 import { registerKv } from './kv.js';
 import { registerShorthandRoutes } from './shorthand.js';
-import { refuseConditions } from './versions.js';
+import { rejectConditionalHeaders } from './versions.js';
 import { registerWatch, WATCH_PATH } from './watch.js';
 
 /**
@@ -39,7 +39,8 @@ export function addDataRoutes(
       request.set('kind', kind);
       authenticate(request, context, ['client', 'admin']);
       checkUnambiguous(request);
-      if (request.req.method === 'POST' || request.req.path === '/delete') refuseConditions(request.req.raw.headers);
+      if (request.req.method === 'POST' || request.req.path === '/delete')
+        rejectConditionalHeaders(request.req.raw.headers);
       return next();
     };
     const places = new Map(routes.routes.map(({ method, path }) => [`${method} ${path}`, { method, path }]));

@@ -1,7 +1,7 @@
 import { z } from '@hono/zod-openapi';
 import { parseDurationMs, parseExpiresAtMs } from '@memdb/protocol';
 import { BATCH_OPERATIONS_MAX } from '../../limits.js';
-import { exact } from '../../requests/exact-schema.js';
+import { strictObjectSchema } from '../../requests/exact-schema.js';
 import type { RequestedExpiry } from '../../requests/expiry.js';
 import { badRequest } from '../../requests/problem.js';
 import { base64Schema, hasOneValue, keyQuery, ONE_VALUE } from '../../requests/schemas.js';
@@ -42,8 +42,8 @@ const consistency = z
   .optional()
   .describe('replicas that answer first, or serial: linearizable; quorum when absent');
 
-export const readQuery = exact({ ...keyQuery.shape, consistency });
-export const writeQuery = exact({ ...keyQuery.shape, consistency, ...expiry });
+export const readQuery = strictObjectSchema({ ...keyQuery.shape, consistency });
+export const writeQuery = strictObjectSchema({ ...keyQuery.shape, consistency, ...expiry });
 
 export const readHeaders = z.object({
   'if-match': z.string().optional().describe('ETags: 412 unless one is that of the value'),
@@ -55,7 +55,7 @@ export const writeHeaders = z.object({
   'if-none-match': z.string().optional().describe('*: only if the key has no value'),
 });
 
-export const listQuery = exact({
+export const listQuery = strictObjectSchema({
   prefix: z.string().max(16_384).optional().describe('only keys that begin so'),
   cursor: z.string().max(8192).optional().describe('of the page before; absent or empty for the first'),
 });
@@ -68,7 +68,7 @@ export const listSchema = z
   })
   .openapi('KeyPage');
 
-export const amountSchema = exact({
+export const amountSchema = strictObjectSchema({
   amount: z
     .union([z.int(), z.string().regex(/^-?\d{1,19}$/)])
     .optional()
@@ -83,38 +83,38 @@ export const valueSchema = z
 
 const textKey = z.string().min(1);
 
-export const pairSchema = exact({ key: textKey, value: valueSchema, ...expiry });
+export const pairSchema = strictObjectSchema({ key: textKey, value: valueSchema, ...expiry });
 
 export const createSchema = z.record(z.string().min(1), valueSchema).openapi({ example: { 'user:1': 'Ada' } });
 
-export const namedKeySchema = exact({ key: textKey.optional() });
+export const namedKeySchema = strictObjectSchema({ key: textKey.optional() });
 
 const batchKey = {
   key: textKey.optional(),
   keyBase64: base64Schema.min(1).optional().describe('for keys that are no text'),
 };
-const ONE_KEY = { message: 'give key or keyBase64, one of them' };
+const ONE_KEY_REQUIRED_ERROR = { message: 'give key or keyBase64, one of them' };
 const hasOneKey = (operation: { key?: string | undefined; keyBase64?: string | undefined }): boolean =>
   (operation.key === undefined) !== (operation.keyBase64 === undefined);
 
 const batchOperationSchema = z
   .discriminatedUnion('do', [
-    exact({ do: z.literal('get'), ...batchKey }),
-    exact({
+    strictObjectSchema({ do: z.literal('get'), ...batchKey }),
+    strictObjectSchema({
       do: z.literal('set'),
       ...batchKey,
       value: z.string().optional(),
       valueBase64: base64Schema.optional(),
       ...expiry,
     }),
-    exact({ do: z.literal('delete'), ...batchKey }),
+    strictObjectSchema({ do: z.literal('delete'), ...batchKey }),
   ])
-  .refine(hasOneKey, ONE_KEY)
+  .refine(hasOneKey, ONE_KEY_REQUIRED_ERROR)
   .refine((operation) => operation.do !== 'set' || hasOneValue(operation), ONE_VALUE);
 
 export type BatchOperation = z.infer<typeof batchOperationSchema>;
 
-export const batchSchema = exact({
+export const batchSchema = strictObjectSchema({
   operations: z.array(batchOperationSchema).min(1).max(BATCH_OPERATIONS_MAX),
   consistency,
 });

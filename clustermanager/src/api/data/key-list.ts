@@ -6,7 +6,7 @@ import { responses, route } from '../route-parts.js';
 import { listQuery, listSchema } from './data-schemas.js';
 import { NO_STORE_HEADERS } from './values.js';
 
-const list = route({
+const listKeysRoute = route({
   method: 'get',
   path: '/v1/kv',
   operationId: 'listKeys',
@@ -16,7 +16,7 @@ const list = route({
 });
 
 export function registerKeyList(api: Api, context: DataContext): void {
-  api.openapi(list, async (request) => {
+  api.openapi(listKeysRoute, async (request) => {
     const { prefix = '', cursor = '' } = request.req.valid('query');
     const page = await listKeys(context, prefix, cursor);
     const keys: string[] = [];

@@ -1,5 +1,5 @@
 import type { z } from '@hono/zod-openapi';
-import { type DataContext, openData } from '../../data/data-context.js';
+import { type DataContext, getDataClient } from '../../data/data-context.js';
 import { changeExpiryOf, lifetimeOf } from '../../requests/expiry.js';
 import { badRequest } from '../../requests/problem.js';
 import { keyParameter } from '../../requests/schemas.js';
@@ -8,14 +8,14 @@ import { keyOf } from '../key-parameter.js';
 import { emptyResponse, failures, rawBody, rawResponse, route, validate } from '../route-parts.js';
 import { limitValue, throwTruncatedBody } from './bodies.js';
 import { parseExpiry, readHeaders, readQuery, writeHeaders, writeQuery } from './data-schemas.js';
-import { answerValue, deleteKey, noContent } from './values.js';
+import { deleteKey, noContent, respondWithValue } from './values.js';
 import { conditionFailed, conditionOf, etagOf } from './versions.js';
 
 /** The route of one key. Its pattern matches any character, since a key may contain slashes and line breaks. */
 const PATH = '/v1/kv/{key{[^]+}}';
 const SHORT_PATH = '/key/{key{[^]+}}';
 
-const read = route({
+const getValueRoute = route({
   method: 'get',
   path: PATH,
   operationId: 'getValue',
@@ -24,7 +24,7 @@ const read = route({
   responses: { 200: rawResponse, 304: { description: 'the client has this version' }, ...failures },
 });
 
-const remove = route({
+const deleteValueRoute = route({
   method: 'delete',
   path: PATH,
   operationId: 'deleteValue',
@@ -33,7 +33,7 @@ const remove = route({
   responses: { 204: emptyResponse, ...failures },
 });
 
-const put = route({
+const putValueRoute = route({
   method: 'put',
   path: PATH,
   operationId: 'putValue',
@@ -42,18 +42,19 @@ const put = route({
   responses: { 204: emptyResponse, ...failures },
 });
 
-const shortRead = route({ ...read, path: SHORT_PATH, operationId: 'getKey' });
-const shortRemove = route({ ...remove, path: SHORT_PATH, operationId: 'removeKey' });
+const shorthandGetRoute = route({ ...getValueRoute, path: SHORT_PATH, operationId: 'getKey' });
+const shorthandDeleteRoute = route({ ...deleteValueRoute, path: SHORT_PATH, operationId: 'removeKey' });
 
 /** Registers the routes that GET, PUT and DELETE a key, which are the most frequent requests. */
 export function registerKv(api: Api, context: DataContext): void {
-  for (const route of [read, put, remove, shortRead, shortRemove]) api.openAPIRegistry.registerPath(route);
-  const path = read.getRoutingPath();
-  const paths = [path, shortRead.getRoutingPath()];
+  for (const route of [getValueRoute, putValueRoute, deleteValueRoute, shorthandGetRoute, shorthandDeleteRoute])
+    api.openAPIRegistry.registerPath(route);
+  const path = getValueRoute.getRoutingPath();
+  const paths = [path, shorthandGetRoute.getRoutingPath()];
 
   api.on('GET', paths, (request) => {
     const { key, consistency = 'quorum' } = parseKeyAndQuery(readQuery, request);
-    return answerValue(request, context, key, { consistency });
+    return respondWithValue(request, context, key, { consistency });
   });
 
   api.put(path, limitValue(context), async (request) => {
@@ -62,12 +63,12 @@ export function registerKv(api: Api, context: DataContext): void {
     const lifetime = lifetimeOf(parseExpiry(query), context.world);
     const condition = conditionOf(request.req.header('If-Match'), request.req.header('If-None-Match'));
     const value = new Uint8Array(await request.req.arrayBuffer().catch(throwTruncatedBody));
-    const db = await openData(context);
+    const db = await getDataClient(context);
     if (condition === undefined) {
       await db.set(key, value, { consistency: consistency ?? 'quorum', ...lifetime });
       return noContent();
     }
-    checkSerial(consistency);
+    requireSerialConsistency(consistency);
     const expiry = changeExpiryOf(lifetime);
     const { applied, stamp } = await db.change(key, { if: condition, then: { set: value }, expiry });
     if (!applied) throw conditionFailed();
@@ -81,8 +82,8 @@ export function registerKv(api: Api, context: DataContext): void {
       await deleteKey(context, key, { consistency: consistency ?? 'quorum' });
       return noContent();
     }
-    checkSerial(consistency);
-    const { applied } = await (await openData(context)).change(key, { if: condition, then: 'delete' });
+    requireSerialConsistency(consistency);
+    const { applied } = await (await getDataClient(context)).change(key, { if: condition, then: 'delete' });
     if (!applied) throw conditionFailed();
     return noContent();
   });
@@ -97,7 +98,7 @@ function parseKeyAndQuery<Query extends z.infer<typeof readQuery>>(schema: z.Zod
   return { ...query, key: keyOf(validate(keyParameter, req.param()), query) };
 }
 
-function checkSerial(consistency: string | undefined): void {
+function requireSerialConsistency(consistency: string | undefined): void {
   if (consistency === undefined || consistency === 'serial') return;
   throw badRequest('A conditional write runs at consistency serial; leave out the consistency option.');
 }

@@ -5,7 +5,7 @@ import type { ReplyBound } from '../../options.js';
 import type { Exchange } from '../../platform/exchange.js';
 import { NO_STORE_HEADERS } from './values.js';
 
-const TOO_LONG = `The replies to this request have ${REPLIES_BYTES_MAX / 2 ** 20} MiB already`;
+const REPLIES_TOO_LARGE_MESSAGE = `The replies to this request have ${REPLIES_BYTES_MAX / 2 ** 20} MiB already`;
 
 /** Reserves memory for the replies of a batch as they arrive. If memory runs out, only single operations fail. */
 export class ReplyBudget implements ReplyBound {
@@ -24,33 +24,33 @@ export class ReplyBudget implements ReplyBound {
   admitRead(bytes: number): void {
     if (bytes === 0) return;
     if (this.#bytes >= REPLIES_BYTES_MAX) {
-      throw new MemDbError('batch-too-large', `${TOO_LONG}; ask for less at once.`);
+      throw new MemDbError('batch-too-large', `${REPLIES_TOO_LARGE_MESSAGE}; ask for less at once.`);
     }
     try {
       if (this.#bytes + bytes >= RESERVATION_BYTES_MIN) this.#budget.evictToFit(this.#exchange, bytes);
     } catch (error) {
       throw new MemDbError('overloaded', (error as Error).message);
     }
-    this.#count(bytes);
+    this.#addToReservation(bytes);
   }
 
   admitWrite(bytes: number): void {
     if (bytes >= RESERVATION_BYTES_MIN && this.#bytes >= REPLIES_BYTES_MAX) {
-      const message = `${TOO_LONG}. This command was run, and its reply is left out.`;
+      const message = `${REPLIES_TOO_LARGE_MESSAGE}. This command was run, and its reply is left out.`;
       throw new MemDbError('batch-too-large', message, { outcome: 'unknown' });
     }
-    this.#count(bytes);
+    this.#addToReservation(bytes);
   }
 
   /** Builds the JSON response, and grows the request's memory reservation to cover its size. */
   answer(body: object): Response {
     const bytes = Buffer.from(JSON.stringify(body));
-    this.#count(Math.max(0, bytes.length - this.#bytes));
+    this.#addToReservation(Math.max(0, bytes.length - this.#bytes));
     return new Response(bytes, { headers: { ...NO_STORE_HEADERS, 'Content-Type': 'application/json' } });
   }
 
   /** Adds `bytes` to the total size of the replies, and reserves memory for that total once it is large enough. */
-  #count(bytes: number): void {
+  #addToReservation(bytes: number): void {
     this.#bytes += bytes;
     if (this.#bytes < RESERVATION_BYTES_MIN) return;
     this.#budget.forceReserve(this.#exchange, this.#bytes - this.#heldBytes);

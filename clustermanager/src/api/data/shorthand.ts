@@ -1,5 +1,5 @@
 import { jsonParts, storedText } from '@memdb/protocol';
-import { type DataContext, openData } from '../../data/data-context.js';
+import { type DataContext, getDataClient } from '../../data/data-context.js';
 import { lifetimeOf } from '../../requests/expiry.js';
 import { JSON_LIMITS } from '../../requests/json-text.js';
 import { ApiError, badRequest } from '../../requests/problem.js';
@@ -7,10 +7,10 @@ import type { Api } from '../environment.js';
 import { emptyResponse, failures, jsonBody, noQuery, rawResponse, route } from '../route-parts.js';
 import { limitJson } from './bodies.js';
 import { createSchema, namedKeySchema, pairSchema, parseExpiry } from './data-schemas.js';
-import { answerValue, deleteKey, noContent } from './values.js';
+import { deleteKey, noContent, respondWithValue } from './values.js';
 
 /** Headers for a 201 response without a body. Unlike a 204, it needs an explicit length of 0. */
-const EMPTY = { 'Content-Length': '0' };
+const EMPTY_BODY_HEADERS = { 'Content-Length': '0' };
 
 const set = {
   method: 'post',
@@ -21,7 +21,7 @@ const set = {
   responses: { 204: emptyResponse, ...failures },
 } as const;
 
-const get = route({
+const getRoute = route({
   method: 'get',
   path: '/get',
   operationId: 'get',
@@ -30,14 +30,14 @@ const get = route({
   responses: { 200: rawResponse, ...failures },
 });
 
-const removal = {
+const deleteRouteBase = {
   path: '/delete',
   summary: 'Deletes a key, which the query or the body names',
   request: { query: namedKeySchema, body: { content: { 'application/json': { schema: namedKeySchema } } } },
   responses: { 204: emptyResponse, ...failures },
 } as const;
 
-const create = {
+const createKeyRoute = {
   method: 'post',
   path: '/key',
   operationId: 'createKey',
@@ -55,36 +55,36 @@ export function registerShorthandRoutes(api: Api, context: DataContext): void {
     const pair = request.req.valid('json');
     const lifetime = lifetimeOf(parseExpiry(pair), context.world);
     const { source = '' } = jsonParts(await request.req.text()).find(({ name }) => name === 'value') ?? {};
-    await (await openData(context)).set(pair.key, storedText(source), { ...lifetime });
+    await (await getDataClient(context)).set(pair.key, storedText(source), { ...lifetime });
     return noContent() as never;
   });
 
-  api.openapi(get, async (request) => {
-    return (await answerValue(request, context, requireKey(request.req.valid('query').key), {})) as never;
+  api.openapi(getRoute, async (request) => {
+    return (await respondWithValue(request, context, requireKey(request.req.valid('query').key), {})) as never;
   });
 
   for (const [method, operationId] of [
     ['post', 'delete'],
     ['delete', 'deleteNamed'],
   ] as const) {
-    api.openapi(route({ ...removal, method, operationId, middleware: limit }), async (request) => {
+    api.openapi(route({ ...deleteRouteBase, method, operationId, middleware: limit }), async (request) => {
       await deleteKey(context, requireKey(request.req.valid('query').key, request.req.valid('json').key), {});
       return noContent() as never;
     });
   }
 
-  api.openapi(route({ ...create, middleware: limitPair }), async (request) => {
+  api.openapi(route({ ...createKeyRoute, middleware: limitPair }), async (request) => {
     const pairs = jsonParts(await request.req.text());
     const [{ name: key, source } = { name: undefined, source: '' }] = pairs;
     if (key === undefined || pairs.length > 1) {
       throw badRequest('The request has one key with its value, such as {"user:1":"Ada"}.');
     }
     const change = { if: 'absent', then: { set: storedText(source) } } as const;
-    const { applied } = await (await openData(context)).change(key, change);
+    const { applied } = await (await getDataClient(context)).change(key, change);
     if (!applied) throw new ApiError(409, 'key-exists', 'The key has a value already; POST /set replaces it.');
     return new Response(null, {
       status: 201,
-      headers: { ...EMPTY, Location: `key/${encodeURIComponent(key)}` },
+      headers: { ...EMPTY_BODY_HEADERS, Location: `key/${encodeURIComponent(key)}` },
     }) as never;
   });
 }

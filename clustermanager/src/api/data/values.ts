@@ -1,26 +1,26 @@
 import type { ReadOptions, Version } from '@memdb/client';
-import { type DataContext, openData } from '../../data/data-context.js';
+import { type DataContext, getDataClient } from '../../data/data-context.js';
 import { ApiError } from '../../requests/problem.js';
 import type { DataRequest } from '../environment.js';
-import { conditionFailed, etagOf, hasVersion } from './versions.js';
+import { conditionFailed, etagListMatches, etagOf } from './versions.js';
 
 /** Headers for responses with stored data: they forbid caching and content-type sniffing. */
 export const NO_STORE_HEADERS = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' } as const;
 
 /** Responds with the raw value of a key. */
-export async function answerValue(
+export async function respondWithValue(
   request: DataRequest,
   context: DataContext,
   key: Uint8Array | string,
   options: ReadOptions,
 ): Promise<Response> {
-  const { bytes, stamp, expiresAt }: Version = await (await openData(context)).getVersion(key, options);
+  const { bytes, stamp, expiresAt }: Version = await (await getDataClient(context)).getVersion(key, options);
   if (bytes === undefined) throw noSuchKey();
   const ifMatch = request.req.header('If-Match');
-  if (ifMatch !== undefined && !hasVersion(ifMatch, etagOf(stamp))) throw conditionFailed();
+  if (ifMatch !== undefined && !etagListMatches(ifMatch, etagOf(stamp))) throw conditionFailed();
   const headers: Record<string, string> = { ...NO_STORE_HEADERS, ETag: etagOf(stamp) };
   if (expiresAt !== undefined) headers.Expires = expiresAt.toUTCString();
-  if (hasVersion(request.req.header('If-None-Match'), etagOf(stamp)))
+  if (etagListMatches(request.req.header('If-None-Match'), etagOf(stamp)))
     return new Response(null, { status: 304, headers });
   context.budget.reserveIfLarge(request.env?.outgoing, bytes.length);
   headers['Content-Type'] = 'application/octet-stream';
@@ -30,7 +30,7 @@ export async function answerValue(
 
 /** Deletes a key. Throws a 404 if it had no value, but deletes it anyway, since another replica may hold one. */
 export async function deleteKey(context: DataContext, key: Uint8Array | string, options: ReadOptions): Promise<void> {
-  const db = await openData(context);
+  const db = await getDataClient(context);
   const had = await db.contains(key, options);
   await db.delete(key, options);
   if (!had) throw noSuchKey();

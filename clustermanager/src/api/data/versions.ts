@@ -31,12 +31,12 @@ export function conditionFailed(): ApiError {
 }
 
 /** Throws ApiError if a request has If-Match or If-None-Match. Used by write routes that cannot enforce them. */
-export function refuseConditions(headers: Headers): void {
+export function rejectConditionalHeaders(headers: Headers): void {
   if (!headers.has('If-Match') && !headers.has('If-None-Match')) return;
   throw badRequest('If-Match and If-None-Match are for PUT and DELETE of /v1/kv/{key}.');
 }
 
 /** Whether `If-Match` or `If-None-Match` lists this ETag, or is `*`. */
-export function hasVersion(etags: string | undefined, etag: string): boolean {
+export function etagListMatches(etags: string | undefined, etag: string): boolean {
   return etags?.split(',').some((one) => one.trim() === '*' || one.replace(ETAG, '"$1-$2"') === etag) ?? false;
 }

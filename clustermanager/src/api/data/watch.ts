@@ -2,11 +2,11 @@ import { z } from '@hono/zod-openapi';
 import { jsonOfEvent, type WatchEvent } from '@memdb/client';
 import { bearerToken } from '../../auth/tokens.js';
 import { principalOf } from '../../data/admission.js';
-import { type DataContext, openData } from '../../data/data-context.js';
-import { feedOf } from '../../data/watch-feed.js';
-import { WATCH_BEGIN_MS } from '../../limits.js';
+import { type DataContext, getDataClient } from '../../data/data-context.js';
+import { streamWatchBatches } from '../../data/watch-feed.js';
+import { WATCH_HEADERS_DELAY_MS_MAX } from '../../limits.js';
 import { waitFor } from '../../platform/world.js';
-import { exact } from '../../requests/exact-schema.js';
+import { strictObjectSchema } from '../../requests/exact-schema.js';
 import { ApiError, badRequest, dataProblemOf } from '../../requests/problem.js';
 import { keyQuery } from '../../requests/schemas.js';
 import type { Api, DataRequest } from '../environment.js';
@@ -15,7 +15,7 @@ import { keyOf } from '../key-parameter.js';
 import { failures, route, validate } from '../route-parts.js';
 import { NO_STORE_HEADERS } from './values.js';
 
-const query = exact({
+const query = strictObjectSchema({
   prefix: z.string().max(16_384).optional().describe('only keys that begin so'),
   key: z.string().min(1).max(16_384).optional().describe('only this key'),
   ...keyQuery.shape,
@@ -59,7 +59,7 @@ export function registerWatch(api: Api, context: DataContext): void {
     } catch (error) {
       // An EventSource reconnects after the end of a stream, but never after a status other than 200.
       if (dataProblemOf(error).problem.status !== 503) throw error;
-      return new Response(RETRY_PREAMBLE + failureOf(error), { headers: HEADERS });
+      return new Response(RETRY_PREAMBLE + formatFailureEvent(error), { headers: HEADERS });
     }
   });
 }
@@ -75,21 +75,21 @@ async function answerWatch(request: DataRequest, context: DataContext, token: st
     from: request.req.header('Last-Event-ID') || from,
     counters: counters === 'true',
   };
-  const watch = (await openData(context)).watch(options);
+  const watch = (await getDataClient(context)).watch(options);
   if (request.req.method === 'HEAD') return new Response(null, { headers: HEADERS });
-  const feed = feedOf(context, watch, { exchange: request.env?.outgoing, token });
+  const feed = streamWatchBatches(context, watch, { exchange: request.env?.outgoing, token });
   const isWanted = ({ keyBytes }: WatchEvent): boolean =>
     key === undefined || (keyBytes?.length ?? wanted.length) === wanted.length;
   const nextText = async (): Promise<string | undefined> => {
     const { done, value } = await feed.next();
     // An id without data fires no event, but an EventSource sends it when it reconnects.
-    return done ? undefined : `${value.filter(isWanted).map(textOf).join('')}id: ${watch.token}\n\n`;
+    return done ? undefined : `${value.filter(isWanted).map(formatServerSentEvent).join('')}id: ${watch.token}\n\n`;
   };
   const first = nextText();
   // A watch that the cluster refuses at once fails here. If it is unreachable, respond 200 and keep waiting.
-  await waitFor(context.world, first, WATCH_BEGIN_MS);
+  await waitFor(context.world, first, WATCH_HEADERS_DELAY_MS_MAX);
   return new Response(
-    streamOf(first, nextText, () => watch.return()),
+    createEventStream(first, nextText, () => watch.return()),
     { headers: HEADERS },
   );
 }
@@ -112,16 +112,16 @@ function authenticateWatch({ req }: DataRequest, context: DataContext): string |
     : new ApiError(403, 'not-permitted', advice);
 }
 
-function failureOf(error: unknown): string {
+function formatFailureEvent(error: unknown): string {
   return `event: failure\ndata: ${JSON.stringify(dataProblemOf(error).problem)}\n\n`;
 }
 
-function textOf(event: WatchEvent): string {
+function formatServerSentEvent(event: WatchEvent): string {
   return `event: ${event.kind}\nid: ${event.token}\ndata: ${JSON.stringify(jsonOfEvent(event))}\n\n`;
 }
 
 /** A stream that asks for more events only when the client has read the previous ones. */
-function streamOf(
+function createEventStream(
   first: Promise<string | undefined>,
   next: () => Promise<string | undefined>,
   end: () => Promise<unknown>,
@@ -134,7 +134,7 @@ function streamOf(
       let isLast = false;
       const text = await (asked ?? next()).catch((error: unknown) => {
         isLast = true;
-        return failureOf(error);
+        return formatFailureEvent(error);
       });
       asked = undefined;
       if (isCancelled) return;

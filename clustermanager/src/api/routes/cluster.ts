@@ -6,7 +6,7 @@ import { clusterSchema, eventsSchema, ringSchema, summarySchema } from '../../re
 import type { Api } from '../environment.js';
 import { responses, route } from '../route-parts.js';
 
-const cluster = route({
+const clusterRoute = route({
   method: 'get',
   path: '/cluster',
   operationId: 'getCluster',
@@ -14,7 +14,7 @@ const cluster = route({
   responses: responses(clusterSchema, 'name, epoch, sizes, health, pending change'),
 });
 
-const ring = route({
+const ringRoute = route({
   method: 'get',
   path: '/ring',
   operationId: 'getRing',
@@ -39,11 +39,11 @@ const events = route({
 });
 
 export function registerCluster(api: Api, { options, world, link, watcher, events: log }: ManagerContext): void {
-  api.openapi(cluster, (context) => {
+  api.openapi(clusterRoute, (context) => {
     const facts = { name: options.clusterName, lastError: link.lastError, nowMs: world.wallMs() };
     return context.json(describeCluster(watcher, facts), 200);
   });
-  api.openapi(ring, (context) => {
+  api.openapi(ringRoute, (context) => {
     const described = describeRing(watcher);
     if (described === undefined) throw new ApiError(503, 'unavailable', `No node has answered yet: ${link.lastError}`);
     return context.json(described, 200);

@@ -11,7 +11,7 @@ import { auditKey, runAction } from '../action.js';
 import type { Api } from '../environment.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 
-const get = route({
+const getCounterRoute = route({
   method: 'get',
   path: '/counters/{name}',
   operationId: 'getCounter',
@@ -20,7 +20,7 @@ const get = route({
   responses: responses(counterSchema, 'the value'),
 });
 
-const add = route({
+const addToCounterRoute = route({
   method: 'post',
   path: '/counters/{name}/add',
   operationId: 'addToCounter',
@@ -31,12 +31,12 @@ const add = route({
 
 /** Registers the routes that read and add to counters. A counter is unrelated to a key of the same name. */
 export function registerCounters(api: Api, context: ManagerContext): void {
-  api.openapi(get, async (request) => {
+  api.openapi(getCounterRoute, async (request) => {
     const { name } = request.req.valid('param');
     const { consistency = 'quorum' } = request.req.valid('query');
     return request.json({ name, value: `${await dataLink(context).open.counter(name).get({ consistency })}` }, 200);
   });
-  api.openapi(add, async (request) => {
+  api.openapi(addToCounterRoute, async (request) => {
     const { name } = request.req.valid('param');
     const { amount: text, consistency = 'quorum' } = request.req.valid('json');
     const amount = BigInt(text);

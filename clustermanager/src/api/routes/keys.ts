@@ -24,7 +24,7 @@ import { jsonBody, noBody, responses, route } from '../route-parts.js';
 
 const request = { params: keyParameter, query: keyQuery };
 
-const explain = route({
+const explainKeyRoute = route({
   method: 'get',
   path: '/keys/{key}',
   operationId: 'explainKey',
@@ -33,7 +33,7 @@ const explain = route({
   responses: responses(explanationSchema, 'the explanation'),
 });
 
-const put = route({
+const setKeyRoute = route({
   method: 'put',
   path: '/keys/{key}',
   operationId: 'setKey',
@@ -42,7 +42,7 @@ const put = route({
   responses: responses(storedSchema, 'it is stored'),
 });
 
-const remove = route({
+const deleteKeyRoute = route({
   method: 'delete',
   path: '/keys/{key}',
   operationId: 'deleteKey',
@@ -52,7 +52,7 @@ const remove = route({
   responses: responses(storedSchema, 'it is deleted'),
 });
 
-const compare = route({
+const compareAndSetRoute = route({
   method: 'post',
   path: '/keys/{key}/cas',
   operationId: 'compareAndSet',
@@ -63,11 +63,11 @@ const compare = route({
 
 export function registerKeys(api: Api, context: ManagerContext): void {
   const { link, watcher } = context;
-  api.openapi(explain, async (request) => {
+  api.openapi(explainKeyRoute, async (request) => {
     const key = keyOf(request.req.valid('param'), request.req.valid('query'));
     return request.json(await explainKey(link.open, watcher.nodes, key), 200);
   });
-  api.openapi(put, async (request) => {
+  api.openapi(setKeyRoute, async (request) => {
     const key = keyOf(request.req.valid('param'), request.req.valid('query'));
     const value = valueBytes(request.req.valid('json'));
     const expiry = request.req.valid('json');
@@ -77,7 +77,7 @@ export function registerKeys(api: Api, context: ManagerContext): void {
     };
     return (await runAction(request, context, { name: 'set', fields: auditKey(key), act })) as never;
   });
-  api.openapi(remove, async (request) => {
+  api.openapi(deleteKeyRoute, async (request) => {
     const key = keyOf(request.req.valid('param'), request.req.valid('query'));
     const act = async (): Promise<object> => {
       await dataLink(context).open.delete(key);
@@ -85,10 +85,10 @@ export function registerKeys(api: Api, context: ManagerContext): void {
     };
     return (await runAction(request, context, { name: 'delete', fields: auditKey(key), act })) as never;
   });
-  api.openapi(compare, async (request) => {
+  api.openapi(compareAndSetRoute, async (request) => {
     const key = keyOf(request.req.valid('param'), request.req.valid('query'));
     const { expected, next, ...expiry } = request.req.valid('json');
-    const wanted = { expected: givenBytes(expected), next: givenBytes(next) };
+    const wanted = { expected: nullableValueBytes(expected), next: nullableValueBytes(next) };
     const act = async (): Promise<object> => {
       const lifetime = await resolveLifetime(context, key, expiry);
       const { applied, actualBytes, stamp } = await dataLink(context).open.compareAndSet(key, wanted, { ...lifetime });
@@ -124,6 +124,6 @@ function valueBytes({ value, valueBase64 }: z.infer<typeof putSchema>): Uint8Arr
   return new Uint8Array(bytes);
 }
 
-function givenBytes(given: z.infer<typeof putSchema> | null): Uint8Array | undefined {
+function nullableValueBytes(given: z.infer<typeof putSchema> | null): Uint8Array | undefined {
   return given === null ? undefined : valueBytes(given);
 }

@@ -3,9 +3,9 @@ import { RateLimit } from '../../auth/rate-limit.js';
 import type { ManagerContext } from '../../context.js';
 import {
   LOGIN_ADDRESSES_MAX,
-  LOGIN_FAILURES_ALL_MAX,
   LOGIN_FAILURES_MAX,
-  LOGIN_REFILL_ALL_MS,
+  LOGIN_GLOBAL_FAILURES_MAX,
+  LOGIN_GLOBAL_REFILL_MS,
   LOGIN_REFILL_MS,
 } from '../../limits.js';
 import { ApiError } from '../../requests/problem.js';
@@ -13,7 +13,7 @@ import { loginSchema, tokenSchema } from '../../requests/schemas.js';
 import type { Api } from '../environment.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 
-const login = route({
+const loginRoute = route({
   method: 'post',
   path: '/login',
   operationId: 'login',
@@ -32,11 +32,11 @@ export function registerLogin(api: Api, { options, world, tokens, audit }: Manag
   const { sessionMs, telemetry } = options;
   const limits = { refillMs: LOGIN_REFILL_MS, burst: LOGIN_FAILURES_MAX, sourcesMax: LOGIN_ADDRESSES_MAX };
   const perAddress = new RateLimit(limits);
-  const together = new RateLimit({ refillMs: LOGIN_REFILL_ALL_MS, burst: LOGIN_FAILURES_ALL_MAX, sourcesMax: 1 });
+  const together = new RateLimit({ refillMs: LOGIN_GLOBAL_REFILL_MS, burst: LOGIN_GLOBAL_FAILURES_MAX, sourcesMax: 1 });
   const failures = telemetry.counter('manager_login_failures_total', 'Logins with a wrong key.');
   const limited = telemetry.counter('manager_logins_limited_total', 'Logins refused because too many had failed.');
 
-  api.openapi(login, (context) => {
+  api.openapi(loginRoute, (context) => {
     const address = context.env?.incoming?.socket.remoteAddress ?? '';
     const nowMs = world.monotonicMs();
     const waitMs = Math.max(perAddress.waitMs(address, nowMs), together.waitMs('', nowMs));
@@ -52,8 +52,8 @@ export function registerLogin(api: Api, { options, world, tokens, audit }: Manag
     const keyId = matchKey(adminKey ?? clientKey, tokens.keys(role));
     if (keyId === undefined) {
       failures.value++;
-      perAddress.fail(address, nowMs);
-      together.fail('', nowMs);
+      perAddress.recordFailure(address, nowMs);
+      together.recordFailure('', nowMs);
       audit.note({ name: 'somebody', address }, 'login', 'wrong-key');
       throw new ApiError(
         401,

@@ -16,7 +16,7 @@ import { runAction } from '../action.js';
 import type { Api } from '../environment.js';
 import { noBody, noQuery, responses, route } from '../route-parts.js';
 
-const list = route({
+const listNodesRoute = route({
   method: 'get',
   path: '/nodes',
   operationId: 'listNodes',
@@ -24,7 +24,7 @@ const list = route({
   responses: responses(nodesSchema, 'in the order of their numbers'),
 });
 
-const one = route({
+const getNodeRoute = route({
   method: 'get',
   path: '/nodes/{id}',
   operationId: 'getNode',
@@ -33,7 +33,7 @@ const one = route({
   responses: responses(nodeSchema, 'the node'),
 });
 
-const kill = route({
+const killNodeRoute = route({
   method: 'post',
   path: '/nodes/{id}/kill',
   operationId: 'killNode',
@@ -44,7 +44,7 @@ const kill = route({
 });
 
 /** Finds the node whose number or UUID is `id`. Throws ApiError `no-such-node` if there is none. */
-export function nodeNamed({ watcher }: ManagerContext, id: string): NodeView {
+export function requireNode({ watcher }: ManagerContext, id: string): NodeView {
   const node = watcher.node(id);
   if (node !== undefined) return node;
   const known = watcher.nodes.map(({ number }) => number).join(', ');
@@ -53,18 +53,18 @@ export function nodeNamed({ watcher }: ManagerContext, id: string): NodeView {
 
 export function registerNodes(api: Api, context: ManagerContext): void {
   const { watcher, world, link } = context;
-  api.openapi(list, (request) => request.json({ nodes: describeNodes(watcher, world.wallMs()) }, 200));
-  api.openapi(one, (request) => {
-    const { number } = nodeNamed(context, request.req.valid('param').id);
+  api.openapi(listNodesRoute, (request) => request.json({ nodes: describeNodes(watcher, world.wallMs()) }, 200));
+  api.openapi(getNodeRoute, (request) => {
+    const { number } = requireNode(context, request.req.valid('param').id);
     const node = describeNodes(watcher, world.wallMs()).find((candidate) => candidate.number === number);
     if (node === undefined) throw new Error(`invariant: node ${number} is listed`);
     return request.json(node, 200);
   });
-  api.openapi(kill, async (request) => {
+  api.openapi(killNodeRoute, async (request) => {
     const { id } = request.req.valid('param');
     const graceful = request.req.valid('query').graceful === 'true';
     return (await runAction(request, context, () => {
-      const node = nodeNamed(context, id);
+      const node = requireNode(context, id);
       const others = watcher.nodes.filter((other) => other.number !== node.number && isServing(other));
       const act = (): Promise<object> => killNode(link.open, world, node, others, graceful);
       return { name: graceful ? 'graceful kill' : 'kill', node: node.number, act };

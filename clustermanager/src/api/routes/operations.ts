@@ -4,7 +4,7 @@ import { runAction } from '../action.js';
 import type { Api } from '../environment.js';
 import { jsonBody, noQuery, responses, route } from '../route-parts.js';
 
-const resolve = route({
+const resolveOperationRoute = route({
   method: 'post',
   path: '/operations/resolve',
   operationId: 'resolveOperation',
@@ -16,7 +16,7 @@ const resolve = route({
 
 /** Registers the route that reports whether a serial (Paxos) operation with a lost answer was applied. */
 export function registerOperations(api: Api, context: ManagerContext): void {
-  api.openapi(resolve, async (request) => {
+  api.openapi(resolveOperationRoute, async (request) => {
     const { operationId } = request.req.valid('json');
     const act = async (): Promise<object> => {
       return { operationId, settlement: await context.link.open.resolve(operationId) };

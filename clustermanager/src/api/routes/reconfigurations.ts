@@ -15,7 +15,7 @@ import {
 import { type Action, runAction } from '../action.js';
 import type { Api } from '../environment.js';
 import { noBody, noQuery, responses, route } from '../route-parts.js';
-import { nodeNamed } from './nodes.js';
+import { requireNode } from './nodes.js';
 
 type NodeAction = 'leave' | 'remove' | 'replace';
 
@@ -69,7 +69,7 @@ function registerNodeReconfiguration(
   });
   api.openapi(changeRoute, async (request) => {
     const { id } = request.req.valid('param');
-    return (await runAction(request, context, () => nodeActionOf(context, kind, nodeNamed(context, id)))) as never;
+    return (await runAction(request, context, () => nodeActionOf(context, kind, requireNode(context, id)))) as never;
   });
 }
 
@@ -129,7 +129,7 @@ async function abortQueued(client: Client, nodes: readonly NodeView[]): Promise<
 function reconfigurationOf(query: z.infer<typeof previewQuery>, context: ManagerContext): ClusterChange {
   const node = (): number => {
     if (query.node === undefined) throw badRequest(`kind=${query.kind} needs node=`);
-    return nodeNamed(context, query.node).number;
+    return requireNode(context, query.node).number;
   };
   switch (query.kind) {
     case 'leave':

@@ -250,7 +250,7 @@ export class CounterLoad {
       const entries = this.#cluster.node(replica).store?.entries;
       if (entries === undefined) return undefined;
       const list = new CounterEntryList();
-      entries.collect(hash, view, 0, bytes.length, list);
+      entries.collectEntries(hash, view, 0, bytes.length, list);
       const register = BigInt(entries.registerHigh) * 2n ** 32n + BigInt(entries.registerLow);
       return [`register ${register}`, ...textOf(list)];
     });

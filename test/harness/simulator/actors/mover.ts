@@ -7,8 +7,8 @@ import {
   pauseReconfiguration,
   type ReconfigurationRequest,
   refusalOf,
-  retire,
-  withoutReleased,
+  removeDepartedNodes,
+  withoutReleasedReplicas,
   withSetting,
 } from '../../../../src/cluster/reconfiguration/epoch-transitions.js';
 import type { Journal } from '../checks/journal.js';
@@ -91,7 +91,9 @@ export class Mover {
   get #isDeciding(): boolean {
     return this.#cluster.members.some((name) => {
       const { epochs } = this.#cluster.node(name);
-      return this.#world.isRunning(name) && epochs !== undefined && (epochs.proposing !== 0 || epochs.isUndecided);
+      return (
+        this.#world.isRunning(name) && epochs !== undefined && (epochs.proposing !== 0 || epochs.hasUndecidedValue)
+      );
     });
   }
 
@@ -153,7 +155,7 @@ export class Mover {
       if (name !== proposer.name && this.#random.chance(0.8)) this.#kill(name);
     }
     try {
-      const base = withoutReleased(current, (entry) => transfers?.isReleased(entry) === true);
+      const base = withoutReleasedReplicas(current, (entry) => transfers?.isReleased(entry) === true);
       this.#propose(proposer, beginReconfiguration(base, requests));
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
@@ -218,7 +220,7 @@ export class Mover {
       return topology?.epoch === current.epoch && transfers?.isDrained === true;
     });
     const numbers = drained.map(({ number }) => number);
-    if (numbers.length > 0) this.#propose(proposer, retire(current, numbers));
+    if (numbers.length > 0) this.#propose(proposer, removeDepartedNodes(current, numbers));
   }
 
   /** Whether every next replica is in this epoch and has received all its partitions. */

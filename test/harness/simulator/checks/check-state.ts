@@ -3,7 +3,7 @@ import { entryGeneration, recordHash } from '../../../../src/model/counter-entry
 import {
   ENTRY_ID_BYTES,
   EXPIRY_BYTES,
-  isConsensus,
+  isPaxosRecordKind,
   lengthOf,
   RECORD_HEADER_BYTES,
   RecordKind,
@@ -75,7 +75,7 @@ export function checkLogs(
       // `CounterLoad` checks the counters.
       if (cursor.counter === 0 || cursor.kind === RecordKind.counterEntry) continue;
       // Serial keys and registers have their own histories.
-      if (isConsensus(cursor.kind)) continue;
+      if (isPaxosRecordKind(cursor.kind)) continue;
       const { bytes, view } = cursor.segment;
       const buffer = Buffer.from(bytes.buffer, bytes.byteOffset);
       const valueLength = lengthOf(recordKindLength(view, cursor.offset)) - RECORD_HEADER_BYTES - cursor.keyLength;
@@ -127,7 +127,7 @@ export function checkCursors(cluster: SimCluster, owed: OwedWatch, evicts: boole
     if (replication === undefined || store === undefined) continue;
     const cursor = store.logCursor(0);
     while (cursor.next()) {
-      if (cursor.node !== node.number || cursor.counter === 0 || isConsensus(cursor.kind)) continue;
+      if (cursor.node !== node.number || cursor.counter === 0 || isPaxosRecordKind(cursor.kind)) continue;
       const { bytes, view } = cursor.segment;
       const hash = recordHash(cursor.kind, bytes, view, cursor.keyStart, cursor.keyLength, replication.hashSeed);
       const partition = partitionOfHash(hash, replication.sets.partitions);
@@ -178,7 +178,7 @@ function holds({ store }: Node, hash: number, record: LoggedRecord, evicts: bool
   if (record.kind === RecordKind.counterEntry) {
     const nameLength = record.keyLength - ENTRY_ID_BYTES;
     const list = new CounterEntryList();
-    store.entries.collect(hash, view, record.keyStart, nameLength, list);
+    store.entries.collectEntries(hash, view, record.keyStart, nameLength, list);
     const index = list.find(record.node, entryGeneration(view, record.keyStart + nameLength));
     return index !== -1 && list.counter(index) >= record.counter;
   }

@@ -17,14 +17,14 @@ export class CounterStore {
   constructor(seed: number, self: number, settings: StorageSettings = {}) {
     this.world = new StorageWorld(seed, { partitions: 4, ...settings });
     this.self = self;
-    this.world.store.entries.begin(self, this.#starts);
+    this.world.store.entries.loadGenerations(self, this.#starts);
   }
 
   /** Crashes the store and opens it again. */
   restart(powerLoss: boolean): void {
     this.world.crash({ powerLoss });
     this.world.open();
-    this.world.store.entries.begin(this.self, ++this.#starts);
+    this.world.store.entries.loadGenerations(this.self, ++this.#starts);
   }
 
   hashOf(name: string): number {
@@ -39,7 +39,7 @@ export class CounterStore {
   list(name: string): CounterEntryList {
     const list = new CounterEntryList();
     const bytes = bytesOf(name);
-    this.world.store.entries.collect(this.hashOf(name), viewOf(bytes), 0, bytes.length, list);
+    this.world.store.entries.collectEntries(this.hashOf(name), viewOf(bytes), 0, bytes.length, list);
     return list;
   }
 
@@ -49,7 +49,7 @@ export class CounterStore {
 
   value(name: string): bigint {
     const sum = new CounterSum();
-    sum.of(this.list(name));
+    sum.setToSumOf(this.list(name));
     return BigInt(sum.high) * 2n ** 32n + BigInt(sum.low);
   }
 
@@ -57,7 +57,7 @@ export class CounterStore {
   add(name: string, amount: bigint): void {
     const { store } = this.world;
     const bytes = bytesOf(name);
-    this.world.untilAdmitted(store.entries.bytesOf(bytes.length), RecordKind.counterEntry);
+    this.world.untilAdmitted(store.entries.entryRecordBytes(bytes.length), RecordKind.counterEntry);
     const list = this.list(name);
     const generation = store.entries.generationOf(this.partitionOf(name));
     if (list.find(this.self, generation) === -1) list.push(this.self, generation, 0, 0, 0, 0, 0);

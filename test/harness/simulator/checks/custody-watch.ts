@@ -1,6 +1,6 @@
 import type { WireTopology } from '@memdb/protocol';
 import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
-import { fillPlans } from '../../../../src/cluster/rebalance/transfer-plan.js';
+import { planPartitionCopies } from '../../../../src/cluster/rebalance/transfer-plan.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
@@ -182,10 +182,10 @@ export class CustodyWatch {
   /** A node that enters a reconfiguration must hold no keys of the partitions that are new to it. */
   #checkEmpty(name: string, topology: WireTopology, number: number): void {
     const { store } = this.#cluster.node(name);
-    for (const { partition, isReplica } of fillPlans(topology, number)) {
+    for (const { partition, isReplica } of planPartitionCopies(topology, number)) {
       if (isReplica || topology.former.some((entry) => entry.partition === partition && entry.node === number))
         continue;
-      const keys = store?.partitionVersions.keysOf(partition) ?? 0;
+      const keys = store?.partitionVersions.keyCountOf(partition) ?? 0;
       if (keys > 0) this.#broken.add(`${name} is to fill partition ${partition}, and holds ${keys} keys of it already`);
     }
   }
@@ -208,7 +208,7 @@ export class CustodyWatch {
       if (!this.#world.isRunning(name) || topology?.pending?.begun !== change.begun) continue;
       const full = this.#full.get(name) ?? new Set();
       this.#full.set(name, full);
-      for (const { partition } of fillPlans(topology, number)) {
+      for (const { partition } of planPartitionCopies(topology, number)) {
         if (transfers?.isFull(partition) !== true) full.delete(partition);
         else if (!full.has(partition)) {
           full.add(partition);
@@ -247,7 +247,7 @@ export class CustodyWatch {
           this.#leaving.delete(place);
           continue;
         }
-        const keys = store.partitionVersions.keysOf(partition);
+        const keys = store.partitionVersions.keyCountOf(partition);
         if (keys > 0 && former.has(partition) && transfers.isReleased({ partition, node: number })) {
           this.#broken.add(`${name} says that it is rid of partition ${partition}, and holds ${keys} keys of it`);
         } else if (keys === 0) this.#checkHandedOver(place, topology);

@@ -50,8 +50,8 @@ export class EpochWatch {
     const { epochs } = node;
     if (epochs === undefined) throw new Error(`${name} is in no cluster`);
     this.#enter(name, node);
-    const learn = epochs.learn.bind(epochs);
-    epochs.learn = (encoded) => {
+    const learn = epochs.learnDecidedEpoch.bind(epochs);
+    epochs.learnDecidedEpoch = (encoded) => {
       // Nodes receive the newest epoch very often, and decoding it is expensive.
       const newest = this.#values.get(this.highest);
       const isKnown = newest !== undefined && Buffer.compare(encoded, newest) === 0;

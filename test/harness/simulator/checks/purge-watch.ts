@@ -82,7 +82,7 @@ export class PurgeWatch {
 function versionsOf({ partitionVersions }: Store, partition: number): AuditVersion[] {
   const buckets = Array.from({ length: BUCKETS }, (_, bucket) => bucket);
   return buckets
-    .flatMap((bucket) => partitionVersions.list(partition, bucket, Number.POSITIVE_INFINITY))
+    .flatMap((bucket) => partitionVersions.listBucketVersions(partition, bucket, Number.POSITIVE_INFINITY))
     .filter(({ kind }) => kind <= RecordKind.serial);
 }
 

@@ -33,8 +33,8 @@ function watchGenerations(name: string, store: Store, broken: BrokenPromises): v
   const { entries } = store;
   /** By partition, the generation that was in use at its last drop. */
   const ended = new Map<number, number>();
-  const drop = store.drop.bind(store);
-  store.drop = (partition, done) => {
+  const drop = store.dropPartition.bind(store);
+  store.dropPartition = (partition, done) => {
     ended.set(partition, entries.generationOf(partition));
     drop(partition, done);
   };

@@ -2,7 +2,7 @@ import { type SerialState, viewOf } from '@memdb/protocol';
 import { hasAccepted } from '../../../../src/model/acceptor-rules.js';
 import { contentHash } from '../../../../src/model/content-hash.js';
 import {
-  isConsensus,
+  isPaxosRecordKind,
   kindOf,
   lengthOf,
   nameHash,
@@ -98,7 +98,7 @@ function proposalsIn({ view, start, end, generation, offset }: RecordRun): numbe
   for (let at = start, size = 0; at + RECORD_HEADER_BYTES <= end; at += size) {
     size = paddedRecordBytes(lengthOf(recordKindLength(view, at)));
     if (size === 0 || at + size > end) break;
-    if (!isConsensus(kindOf(recordKindLength(view, at)))) continue;
+    if (!isPaxosRecordKind(kindOf(recordKindLength(view, at)))) continue;
     const salt = recordSalt(generation, offset + at - start, recordLsnLow(view, at));
     if (view.getInt32(at + 4, true) !== ((contentHash(view, at + 8, at + size) + salt) | 0)) break;
     offsets.push(at);

@@ -37,9 +37,9 @@ export class LateEpochs {
     const { epochs } = node;
     if (epochs === undefined || !this.#isOn) return;
     const world = this.#world;
-    const learn = epochs.learn.bind(epochs);
+    const learn = epochs.learnDecidedEpoch.bind(epochs);
     const dueMs = new Map<number, number>();
-    epochs.learn = (encoded) => {
+    epochs.learnDecidedEpoch = (encoded) => {
       const { epoch } = decodeTopology(encoded, viewOf(encoded), 0, encoded.length);
       const due = dueMs.get(epoch) ?? this.#dueMs();
       if (due <= world.nowMs) learn(encoded);

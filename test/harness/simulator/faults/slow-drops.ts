@@ -7,8 +7,8 @@ import type { Store } from '../../../../src/storage/store.js';
  * index.
  */
 export function slowDrops(store: Store, timers: Timers, dropMs: () => number): void {
-  const drop = store.drop.bind(store);
-  store.drop = (partition, done) => {
+  const drop = store.dropPartition.bind(store);
+  store.dropPartition = (partition, done) => {
     const { start } = timers;
     timers.start = (delayMs, callback) => start.call(timers, delayMs + dropMs(), callback);
     try {

@@ -1,5 +1,10 @@
 import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
-import { type PurgePace, SERIAL_REMEMBERED, WATCH_LIMITS, type WatchLimits } from '../../../../src/model/limits.js';
+import {
+  type PurgeTiming,
+  SERIAL_REMEMBERED_IDS,
+  WATCH_LIMITS,
+  type WatchLimits,
+} from '../../../../src/model/limits.js';
 import type { FaultKind } from '../faults/fault-plan.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { ClientMix } from './workload.js';
@@ -35,7 +40,7 @@ export interface Profile extends ClientMix {
   readonly entriesMax: number;
   readonly eviction: 'reject' | 'lru' | 'allkeys-lru';
   /** The timing of purges; undefined: as in a real node. */
-  readonly purgePace?: PurgePace | undefined;
+  readonly purgePace?: PurgeTiming | undefined;
   /** Mean time between two epochs that change only a setting; 0: there are none. */
   readonly epochMs: number;
   /** Number of counters, and the mean time between two requests to them. */
@@ -445,7 +450,7 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     ...random.pick([serial, serialDetours, serialMoves])(random),
     serialClients: 2 + random.below(3),
     serialKeyOperations: 200,
-    serialOperationsMax: SERIAL_REMEMBERED,
+    serialOperationsMax: SERIAL_REMEMBERED_IDS,
     serialStrayShare: 0.1,
     operations: 2500,
   }),

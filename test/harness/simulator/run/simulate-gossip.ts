@@ -1,5 +1,5 @@
 import { compareClaims, compareRuns } from '../../../../src/cluster/links/member.js';
-import { RELAYS, ROUND_MS } from '../../../../src/cluster/links/timing.js';
+import { INDIRECT_PROBES, ROUND_MS } from '../../../../src/cluster/links/timing.js';
 import { type GossipChange, type GossipNode, GossipWorld, nameOf } from '../world/gossip-world.js';
 import { IncidentRun } from './incident-run.js';
 import type { RunReport, SimulateOptions } from './simulate.js';
@@ -132,7 +132,7 @@ class Run extends IncidentRun<GossipWorld> {
     if ((this.#owesUntilMs.get(accused) ?? 0) > this.world.nowMs) return;
     if (this.#isExplained(accused) || this.#isExplained(at.name)) return;
     const isCut = this.cutPair.includes(at.name) && this.cutPair.includes(accused);
-    if (isCut && this.well.length < RELAYS + 2) return;
+    if (isCut && this.well.length < INDIRECT_PROBES + 2) return;
     this.fail(`${at.name} accuses ${accused}, which is well, ${isCut ? 'and reached by others' : 'and answers'}`);
   }
 }

@@ -1,5 +1,5 @@
 import { clientOperationId, Namespace, Opcode, type SerialState } from '@memdb/protocol';
-import type { PurgePace } from '../../../../src/model/limits.js';
+import type { PurgeTiming } from '../../../../src/model/limits.js';
 import type { ReplicationComponents } from '../../../../src/server/replication-components.js';
 import type { Store } from '../../../../src/storage/store.js';
 import { type BareReply, LEVEL } from '../actors/bare-client.js';
@@ -15,7 +15,7 @@ export interface Pending {
 
 interface StageOptions {
   readonly hasAntiEntropy?: boolean;
-  /** See `PurgePace.ageMs`. */
+  /** See `PurgeTiming.ageMs`. */
   readonly purgeAgeMs?: number;
 }
 
@@ -33,7 +33,7 @@ export class SerialStage {
   readonly key: HashedKey;
   /** In the order of preference. The node `n4` runs too, and waits to be admitted. */
   readonly replicas: readonly [string, string, string];
-  readonly #pace: { -readonly [Field in keyof PurgePace]: number };
+  readonly #pace: { -readonly [Field in keyof PurgeTiming]: number };
   readonly #hasAntiEntropy: boolean;
   #lastSession = 0;
 
@@ -150,7 +150,7 @@ export class SerialStage {
     this.cluster.start([name]);
     this.until(`${name} is a member again`, () => this.cluster.node(name).replication !== undefined);
     this.#quieten(name);
-    this.cluster.node(name).lamport?.extend();
+    this.cluster.node(name).lamport?.extendLease();
   }
 
   /** Lets the replicas purge for this long. Returns whether the first one raised its purge watermark. */

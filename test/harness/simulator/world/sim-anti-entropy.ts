@@ -60,7 +60,8 @@ export function equalTables(cluster: SimCluster): boolean {
     const highest = allVersions
       .map((versions) => versions.watermarkOf(partition))
       .reduce((top, watermark) => (watermark.counter > top.counter ? watermark : top));
-    if (new Set(allVersions.map((versions) => versions.tableOf(partition, highest).join())).size !== 1) return false;
+    if (new Set(allVersions.map((versions) => versions.digestTableOf(partition, highest).join())).size !== 1)
+      return false;
   }
   return true;
 }

@@ -1,5 +1,5 @@
 import type { ServerPart, WireTopology } from '@memdb/protocol';
-import type { PurgePace, WatchLimits } from '../../../../src/model/limits.js';
+import type { PurgeTiming, WatchLimits } from '../../../../src/model/limits.js';
 import type { Departure } from '../../../../src/node/departure.js';
 import { createNode, type Node } from '../../../../src/node/node.js';
 import type { NodeConfig, NodeKeys } from '../../../../src/node/options.js';
@@ -32,7 +32,7 @@ export interface SimClusterOptions {
   readonly compression?: boolean;
   readonly serialOperationsMax?: number;
   readonly watchLimits?: WatchLimits | undefined;
-  readonly purgePace?: PurgePace | undefined;
+  readonly purgePace?: PurgeTiming | undefined;
   /** Every node has a Redis endpoint. It uses promises, so the world must be driven by `play` or `settle`. */
   readonly redis?: boolean;
   /** CPU time of one handshake; default: 0. */

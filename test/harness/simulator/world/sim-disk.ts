@@ -1,6 +1,6 @@
 import { loadBlockCodec } from '../../../../src/platform/disk/block-codec.js';
 import { compressImage } from '../../../../src/platform/disk/compressed-image.js';
-import { expandFile, expandFilePart, missingCodec } from '../../../../src/platform/disk/expand-file.js';
+import { expandFile, expandFilePart, missingCodecError } from '../../../../src/platform/disk/expand-file.js';
 import { type CompressedPlace, type Disk, DiskError, type DiskFile } from '../../../../src/ports/disk.js';
 import type { SimFaultCounters } from '../faults/sim-faults.js';
 import { parentOf, type SimDiskImage } from './sim-disk-image.js';
@@ -156,7 +156,7 @@ export class SimDisk implements Disk {
       }
       const codec = loadBlockCodec();
       if (codec === undefined) {
-        done(missingCodec(from), 0);
+        done(missingCodecError(from), 0);
         return;
       }
       const compressed = compressImage(source.content().subarray(0, bytes), codec);

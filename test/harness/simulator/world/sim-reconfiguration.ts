@@ -6,7 +6,7 @@ import {
   commitReconfiguration,
   pauseReconfiguration,
   type ReconfigurationRequest,
-  withoutReleased,
+  withoutReleasedReplicas,
 } from '../../../../src/cluster/reconfiguration/epoch-transitions.js';
 import { formatAddress } from '../../../../src/ports/address.js';
 import type { SimCluster } from './sim-cluster.js';
@@ -54,7 +54,7 @@ export class SimReconfiguration {
     const transfers = this.transfers(at);
     epochs.propose(
       beginReconfiguration(
-        withoutReleased(epochs.current, (entry) => transfers.isReleased(entry)),
+        withoutReleasedReplicas(epochs.current, (entry) => transfers.isReleased(entry)),
         requests,
       ),
     );
