@@ -125,7 +125,7 @@ test('replicas that have not entered the pending epoch are not used as sources, 
     t.is(session.set('n2', `late-${index}`, 'v').error, undefined);
   }
   for (const name of ['n1', 'n4']) t.is(reconfiguration.transfers(name).progress().filled, 0, name);
-  for (const name of ['n2', 'n3']) Reflect.deleteProperty(reconfiguration.epochs(name), 'learn');
+  for (const name of ['n2', 'n3']) Reflect.deleteProperty(reconfiguration.epochs(name), 'learnDecidedEpoch');
   for (const learn of late) learn();
   reconfiguration.awaitComplete(cluster.names);
   reconfiguration.commit('n1', cluster.names);

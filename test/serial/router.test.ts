@@ -29,7 +29,7 @@ test('forwarded operations waiting for a newer cluster configuration stay within
       refuse: (_: SerialOperation, error: ReplyError) => refused.push(error),
       expire: (operation: SerialOperation) => expired.push(operation),
     },
-    forwarder: { choose: () => 2, forwardSerial: ({ opcode }: ReplyContext) => forwarded.push(opcode) },
+    forwarder: { chooseReplica: () => 2, forwardSerial: ({ opcode }: ReplyContext) => forwarded.push(opcode) },
   } as unknown as SerialRouterOptions);
   const value = new Uint8Array(MiB);
   const fits = SERIAL_VALUES_BYTES_MAX / MiB + 1;

@@ -16,7 +16,7 @@ test('a write forwarded to a node that has just lost the partition is refused as
     turn: { nowMs: 1, beginMs: 1 },
     clock,
     telemetry: new NullTelemetry(),
-    operationLog: { every: 64 },
+    operationLog: { sampleEvery: 64 },
     replication: () => replication,
     limits: () => ({ keyBytesMax: 100, valueBytesMax: 100 }),
   };
