@@ -8,6 +8,7 @@ import { isDirectoryUsed } from '../../src/platform/disk/directory-use.js';
 import { FileDisk } from '../../src/platform/disk/file-disk.js';
 import { ownIdentity, parseStartTicks } from '../../src/platform/disk/process-identity.js';
 import { DiskError } from '../../src/ports/disk.js';
+import { lacksPrograms } from '../harness/support/optional-programs.js';
 
 const MODULE = new URL('../../src/platform/disk/file-disk.js', import.meta.url).href;
 
@@ -25,6 +26,9 @@ function script(directory: string, body: string): string[] {
 }
 
 const lockFiles = (directory: string): string[] => readdirSync(directory).filter((name) => name.startsWith('LOCK'));
+
+/** The kernel's lock is taken through one of these programs. */
+const lacksKernelLock = (t: ExecutionContext): boolean => lacksPrograms(t, 'flock', 'perl');
 
 test('the error of a directory in use names the process that holds it and what to do', (t) => {
   const directory = directoryOf(t);
@@ -53,6 +57,7 @@ test('a directory lock excludes other processes, and is released when its holder
 });
 
 test('a directory stays locked when its lock file is removed', (t) => {
+  if (lacksKernelLock(t)) return;
   const directory = directoryOf(t);
   new FileDisk(directory).lock();
   rmSync(join(directory, 'LOCK'));
@@ -60,6 +65,7 @@ test('a directory stays locked when its lock file is removed', (t) => {
 });
 
 test('a copy of a locked directory is not locked', (t) => {
+  if (lacksKernelLock(t)) return;
   const directory = directoryOf(t);
   new FileDisk(directory).lock();
   const copy = directoryOf(t);
@@ -89,6 +95,7 @@ test('the lock falls back from flock to perl, and returns a warning if neither i
 });
 
 test("a process that reads a directory's files is detected by their access times", async (t) => {
+  if (lacksKernelLock(t)) return;
   const directory = directoryOf(t);
   t.false(isDirectoryUsed(directory), 'there is nothing to lose in an empty one');
   writeFileSync(join(directory, 'segment'), 'x');

@@ -5,12 +5,14 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Redis } from '@upstash/redis';
 import test from 'ava';
+import { lacksPrograms } from '../../harness/support/optional-programs.js';
 import { startHttp } from './http-cluster.js';
 
 const run = promisify(execFile);
 const JSON_TYPE = 'Content-Type: application/json';
 
 test('curl and fetch read back the bytes that they stored, and write conditionally by version', async (t) => {
+  if (lacksPrograms(t, 'curl')) return;
   const { url, token, directory, clientUrl } = await startHttp(t);
   const curl = async (...words: string[]): Promise<Buffer> => {
     const all = ['-sS', '-H', `Authorization: Bearer ${token}`, ...words];
