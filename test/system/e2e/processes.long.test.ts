@@ -179,14 +179,17 @@ test.serial(
   'a server process re-added while it is leaving joins as a new node, and one that lost its data fails readiness',
   async (t) => {
     const { node, start, http } = await prepareServer(t);
-    await stop(await start(2));
+    let server = await start(2);
+    // The join must be over, so that the next pending reconfiguration is the departure.
+    await server.printed(/"members":2,"pending":false/);
+    await stop(server);
     const words = (processes: number) => [
       'server',
       '--config',
       node.configFile,
       ...settings(`node.processes=${processes}`),
     ];
-    let server = startMemDb(t, words(1), node);
+    server = startMemDb(t, words(1), node);
     await server.printed(/"pending":true/);
     await stop(server);
     server = startMemDb(t, words(2), node);
