@@ -38,7 +38,11 @@ const CONTENT_KIND_MASK = 0xf00;
  */
 const FORMAT_2_FLAG = 0x1000;
 const PROMISES_NEXT_BALLOT_FLAG = 0x2000;
-const UNKNOWN_FLAGS_MASK = 0xc000;
+/** Flag of an encoded Paxos state: its value is a root. It needs cluster format 3. */
+const HAS_ROOT_FLAG = 0x4000;
+const UNKNOWN_FLAGS_MASK = 0x8000;
+/** A root has a u16 count, as many names of pages, and a summary. */
+const [ROOT_NAME_BYTES, ROOT_FIXED_BYTES] = [12, 9];
 
 const COUNTER_BYTES = 8;
 
@@ -61,6 +65,7 @@ export class SerialHead {
   promisedGeneration = 0;
   isVote = false;
   content: number = SerialContent.never;
+  hasRoot = false;
   stampCounter = 0;
   stampNode = 0;
   expiresAtMs = 0;
@@ -89,6 +94,7 @@ export class SerialHead {
     this.isVote = (flags & IS_VOTE_FLAG) !== 0;
     this.isCompact = (flags & FORMAT_2_FLAG) !== 0;
     this.content = (flags & CONTENT_KIND_MASK) >> 8;
+    this.hasRoot = (flags & HAS_ROOT_FLAG) !== 0;
     this.operations = word >>> 16;
     let at = start + SERIAL_FIXED_BYTES + ((flags & HAS_PROMISE_FLAG) === 0 ? 0 : BALLOT_BYTES);
     const hasStamp = (flags & HAS_STAMP_FLAG) !== 0;
@@ -128,6 +134,11 @@ export class SerialHead {
   /** The counter of the proposer's next ballot. In format 2, accepting a proposal implicitly promises this ballot. */
   get nextCounter(): number {
     return Math.max(this.acceptedCounter, this.stampCounter) + 1;
+  }
+
+  /** Whether the key holds a collection. A deleted key may have a root too, for the replies that it remembers. */
+  get isCollection(): boolean {
+    return this.hasRoot && this.content === SerialContent.value;
   }
 
   /** Whether the promised and the accepted ballot come from the same node, with no restart in between. */
@@ -184,7 +195,7 @@ export class SerialHead {
 
   get #flags(): number {
     const { acceptedCounter, forgotten } = this;
-    let flags = this.isVote ? IS_VOTE_FLAG : 0;
+    let flags = (this.isVote ? IS_VOTE_FLAG : 0) | (this.hasRoot ? HAS_ROOT_FLAG : 0);
     if (this.promisesNext) flags |= PROMISES_NEXT_BALLOT_FLAG;
     else if (this.promisedCounter !== acceptedCounter || !this.promisesProposer) flags |= HAS_PROMISE_FLAG;
     if (this.stampCounter !== acceptedCounter || this.stampNode !== this.acceptedNode) flags |= HAS_STAMP_FLAG;
@@ -230,7 +241,8 @@ export function isSerialState(view: DataView, start: number, end: number, counte
   if (counter === 0 && view.getUint32(start + 4, true) !== 0) return false;
   const valueAt = start + serialValueOffset(view, start);
   const isValue = serialContent(view, start) === SerialContent.value;
-  if (valueAt > end || (!isValue && (valueAt !== end || (flags & HAS_EXPIRY_FLAG) !== 0))) return false;
+  if (valueAt > end || (!isValue && (flags & HAS_EXPIRY_FLAG) !== 0)) return false;
+  if ((flags & HAS_ROOT_FLAG) === 0 ? !isValue && valueAt !== end : !isRootShape(view, valueAt, end)) return false;
   // The counter in every field must be below 2^53.
   let at = start + SERIAL_FIXED_BYTES;
   for (let index = 0; index < OPTIONAL_FIELD_FLAGS.length; index++) {
@@ -247,12 +259,17 @@ export function isSerialState(view: DataView, start: number, end: number, counte
   return true;
 }
 
+function isRootShape(view: DataView, start: number, end: number): boolean {
+  const left = end - start - ROOT_FIXED_BYTES;
+  return left >= 0 && left >= view.getUint16(start, true) * ROOT_NAME_BYTES;
+}
+
 function areValidFlags(flags: number, counter: number): boolean {
   if ((flags & UNKNOWN_FLAGS_MASK) !== 0 || (flags & CONTENT_KIND_MASK) >> 8 > SerialContent.tombstone) return false;
   if ((flags & HAS_FORGOTTEN_FLAG) !== 0 && (flags & FORGOTTEN_IS_BALLOT_FLAG) !== 0) return false;
   if ((flags & HAS_PROMISE_FLAG) !== 0 && (flags & PROMISES_NEXT_BALLOT_FLAG) !== 0) return false;
-  if ((flags & FORMAT_2_FLAG) === 0 && (flags & (HAS_BASE_FLAG | HAS_RETRIES_FLAG | PROMISES_NEXT_BALLOT_FLAG)) !== 0)
-    return false;
+  const compactOnly = HAS_BASE_FLAG | HAS_RETRIES_FLAG | PROMISES_NEXT_BALLOT_FLAG | HAS_ROOT_FLAG;
+  if ((flags & FORMAT_2_FLAG) === 0 && (flags & compactOnly) !== 0) return false;
   return counter !== 0 || (flags & (IS_VOTE_FLAG | FORMAT_2_FLAG)) === 0;
 }
 
@@ -280,4 +297,8 @@ export function serialExpiresAtMs(view: DataView, start: number): number {
 /** Whether the proposal in the encoded Paxos state at `start` counts as this acceptor's vote. Hot path. */
 export function serialIsVote(view: DataView, start: number): boolean {
   return (view.getUint8(start) & IS_VOTE_FLAG) !== 0;
+}
+/** Whether the value of the encoded Paxos state at `start` is a root. Hot path. */
+export function serialHasRoot(view: DataView, start: number): boolean {
+  return (view.getUint16(start, true) & HAS_ROOT_FLAG) !== 0;
 }

@@ -14,7 +14,9 @@ import { execute } from '../redis/commands/execute.js';
 import { KeyConcurrencyLimiter } from '../redis/commands/key-window.js';
 import {
   DoubleReply,
+  EncodedReply,
   NULL_ARRAY,
+  plainReply,
   RedisError,
   type Reply,
   Resp3Reply,
@@ -24,6 +26,7 @@ import {
 import { replyValueBytes } from '../redis/commands/reply-size.js';
 import type { Scripts } from '../redis/commands/scripts.js';
 import { COMMANDS, isReadOnlyCommand } from '../redis/commands/table.js';
+import type { ParsedCommandOrScript } from '../redis/commands/transaction.js';
 import { SERVER_INFO } from '../redis/endpoint/connection-state.js';
 import { errorText } from '../redis/endpoint/error-text.js';
 import { TransactionQueue } from '../redis/endpoint/transaction-queue.js';
@@ -91,7 +94,12 @@ export class HttpCommands implements CommandRunner {
     return {
       nowMs: this.#options.nowMs(),
       scripts: this.#options.scripts,
+      hasCollections: this.#database.hasCollections,
       database: this.#database,
+      selected: 0,
+      block: () => {
+        throw new RedisError('ERR requests over HTTP cannot wait for elements; use a pop that does not block');
+      },
       allDatabases: this.#allDatabases,
       onFlush: (command) => log('flush', { command, ...(command === 'FLUSHDB' && { database: 0 }) }),
       estimateKeys: () => this.#estimateKeys(),
@@ -152,20 +160,23 @@ function run(words: CommandWords, { context, bound, order, window }: Pipeline): 
   switch (command.kind) {
     case 'keys':
     case 'script': {
-      const { plans, join } = command.step(given, context);
-      const keys = plans.map(({ key }) => byteText(key));
-      return order.runAfterCommandsOnKeys(keys, async () => {
+      const runAlone = command.kind === 'keys' ? command.runAlone : undefined;
+      if (runAlone !== undefined) return order.runAfterAllCommands(async () => admit(await runAlone(given, context)));
+      const { plans, join, mayPublish }: ParsedCommandOrScript = command.step(given, context);
+      const answer = async (): Promise<Reply> => {
         const { database } = context;
         if (plans.length <= 1) return admit(await join(await Promise.all(plans.map((one) => execute(database, one)))));
         // Each value counts against the size limit of the reply as soon as it arrives.
         const parts = window.map(plans, (plan) => execute(database, plan).then(admit));
         return join(await markPartialWriteUnknown(parts, mayWrite(command)));
-      });
+      };
+      const keys = plans.map(({ key }) => byteText(key));
+      return mayPublish === true ? order.runAfterAllCommands(answer) : order.runAfterCommandsOnKeys(keys, answer);
     }
     case 'server': {
       const answer = async (): Promise<Reply> =>
         admit(await markPartialWriteUnknown(command.run(given, context), mayWrite(command)));
-      return command.isAboutAllKeys ? order.runAfterAllCommands(answer) : answer();
+      return command.isAboutAllKeys || command.messageOf !== undefined ? order.runAfterAllCommands(answer) : answer();
     }
     case 'session':
       throw new RedisError(`ERR '${command.name}' is about a connection, and requests over HTTP have none`);
@@ -214,6 +225,7 @@ async function catchAsReply(answer: () => Reply | Promise<Reply>, onlyReads = fa
 /** Converts a reply to the types of RESP2. */
 function toResp2Reply(reply: Reply): CommandReply {
   if (reply === NULL_ARRAY) return null;
+  if (reply instanceof EncodedReply) return toResp2Reply(plainReply(reply));
   if (reply instanceof Status) return { status: reply.text };
   if (reply instanceof VerbatimReply || reply instanceof DoubleReply) return reply.text;
   if (reply instanceof Resp3Reply) return toResp2Reply(reply.value.plain);

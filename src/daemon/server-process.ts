@@ -127,6 +127,7 @@ export class ServerProcess {
       telemetry,
       config: this.#config,
       keys: this.#keys,
+      lua: systemLua(),
       onFatal: (error) => this.#exitOnFatalError(error),
       onDeparted: (departure) => this.#exitAfterLeavingCluster(departure),
       onClusterSettings: ({ logLevel }) => {
@@ -137,7 +138,6 @@ export class ServerProcess {
         listen: redis.listen,
         transport: transports.redis,
         clientKeys,
-        lua: systemLua(),
         shareScript: supervised?.shareScript,
       },
       part: supervised?.part,

@@ -1,4 +1,5 @@
 import { copyBytes, Flag, Opcode, STAMP_BYTES, writeStamp } from '@memdb/protocol';
+import { summaryOfRoot } from '../model/page.js';
 import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { HeldReplies } from '../replies/held-replies.js';
@@ -37,6 +38,11 @@ export class LocalReads {
       found.kind === RecordKind.tombstone ||
       (found.expiresAtMs !== 0 && found.expiresAtMs <= this.#options.turn.wallMs);
     const answersValue = !absent && opcode === Opcode.get;
+    if (answersValue && found.serial && found.head.hasRoot) {
+      found.verify();
+      this.#answerCollection(request);
+      return;
+    }
     const valueLength = answersValue ? found.valueLength : 0;
     const saturation = valueLength === 0 ? undefined : target.saturation;
     if (saturation !== undefined) {
@@ -60,5 +66,15 @@ export class LocalReads {
     writeStamp(out.view, at, found.counter, found.node);
     copyBytes(out.bytes, out.view, at + STAMP_BYTES, found.bytes, found.view, found.valueStart, valueLength);
     if (expiresAtMs !== 0) writeExpiry(out.view, at + STAMP_BYTES + valueLength, expiresAtMs);
+  }
+
+  /** Answers for the collection in `store.found`, once its root is durable. */
+  #answerCollection({ target, opcode, correlation }: Request): void {
+    const { store, replies } = this.#options;
+    const { bytes, view, valueStart, counter, node, expiresAtMs, durable } = store.found;
+    const summary = Uint8Array.from(summaryOfRoot(bytes, view, valueStart));
+    const answer = (): void => replies.collection(target, opcode, correlation, { counter, node, expiresAtMs }, summary);
+    if (durable) answer();
+    else store.whenSynced(answer);
   }
 }

@@ -129,7 +129,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     const isSupported = sets.format >= FORMAT_SERIAL_STREAMS && read.opcode !== Opcode.quorumGet;
     const isAlive = expiresAtMs === 0 || expiresAtMs > turn.wallMs;
     const isVoted = head.isVote && isFirm(head) && lsn <= store.syncedLsn;
-    if (!isSupported || read.consistency !== Consistency.quorum || !isVoted || !isAlive) {
+    if (!isSupported || read.consistency !== Consistency.quorum || !isVoted || !isAlive || head.isCollection) {
       this.#continueAsSerialRead(read);
       return;
     }

@@ -1,6 +1,7 @@
 import { briefBytes, type KeyChange, SerialContent, viewOf, type WireStamp } from '@memdb/protocol';
 import { SerialHead } from '@memdb/protocol/internal';
-import { type BigIntAdd, Change, Condition, Effect, Expiry, NUMBER_MAX, NUMBER_MIN } from './change.js';
+import { type BigIntAdd, Change, Condition, Effect, Expiry, NUMBER_MAX, NUMBER_MIN, Returns } from './change.js';
+import { COLLECTION_VALUE, type CollectionSummary } from './page.js';
 import { Span } from './span.js';
 
 /** The content of a key. `value` is undefined if it has none, and `expiresAtMs` is 0 if it never expires. */
@@ -8,6 +9,8 @@ export interface KeyContent {
   readonly value: Uint8Array | undefined;
   readonly expiresAtMs: number;
   readonly stamp: WireStamp;
+  /** Set if the key holds a collection. `value` is `COLLECTION_VALUE` then. */
+  readonly collection?: CollectionSummary | undefined;
 }
 
 /** The result of applying a conditional write (a `KeyChange`) to a key. */
@@ -15,7 +18,7 @@ export type ChangeOutcome =
   | { readonly kind: 'applied'; readonly value: Uint8Array | undefined; readonly expiresAtMs: number }
   /** The condition did not hold, or the sum of an add is outside the requested bounds. */
   | { readonly kind: 'unmet' }
-  | { readonly kind: 'no-number' | 'too-long' };
+  | { readonly kind: 'no-number' | 'too-long' | 'wrong-type' };
 
 const CANONICAL_INTEGER_PATTERN = /^(?:0|-?[1-9][0-9]{0,18})$/;
 const DIGITS_MAX = 20;
@@ -38,6 +41,7 @@ export function applyChangeTo(
   valueBytesMax: number,
 ): ChangeOutcome['kind'] {
   const hasValue = head.content === SerialContent.value;
+  if (head.isCollection && needsString(change)) return 'wrong-type';
   if (!isConditionMet(change, head, hasValue, value)) return 'unmet';
   const { effect } = change;
   if (effect === Effect.remove || (effect === Effect.keep && !hasValue)) {
@@ -48,12 +52,19 @@ export function applyChangeTo(
   }
   const next = valueAfterChange(change, hasValue, value);
   if (typeof next === 'string') return next;
-  if (next.length > valueBytesMax) return 'too-long';
+  if (next.length > valueBytesMax && !(effect === Effect.keep && head.hasRoot)) return 'too-long';
   value.pointToSame(next);
+  head.hasRoot &&= effect === Effect.keep;
   head.content = SerialContent.value;
   const keeps = change.expiry === Expiry.keep || (change.unlessSet && head.expiresAtMs !== 0);
   if (!keeps) head.expiresAtMs = change.expiresAtMs;
   return 'applied';
+}
+
+/** Whether a change reads the value. All others work on a collection too. */
+function needsString({ condition, effect, returns }: Change): boolean {
+  const compares = condition === Condition.value || condition === Condition.otherValue;
+  return compares || effect > Effect.put || returns !== Returns.nothing;
 }
 
 function isConditionMet(change: Change, head: SerialHead, hasValue: boolean, value: Span): boolean {
@@ -150,6 +161,7 @@ const SCRATCH_CHANGE = new Change();
 /** Computes the outcome of a conditional write on a private copy of a key, as held by a transaction or a script. */
 export function applyChange(content: KeyContent, change: KeyChange, valueBytesMax: number): ChangeOutcome {
   SCRATCH_HEAD.content = content.value === undefined ? SerialContent.tombstone : SerialContent.value;
+  SCRATCH_HEAD.hasRoot = content.collection !== undefined;
   SCRATCH_HEAD.expiresAtMs = content.expiresAtMs;
   SCRATCH_HEAD.stampCounter = content.stamp.counter;
   SCRATCH_HEAD.stampNode = content.stamp.node;
@@ -157,6 +169,7 @@ export function applyChange(content: KeyContent, change: KeyChange, valueBytesMa
   else SCRATCH_VALUE.pointToAll(content.value);
   const kind = applyChangeTo(SCRATCH_HEAD, SCRATCH_VALUE, SCRATCH_CHANGE.load(change), valueBytesMax);
   if (kind !== 'applied') return { kind };
+  if (SCRATCH_HEAD.isCollection) return { kind, value: COLLECTION_VALUE, expiresAtMs: SCRATCH_HEAD.expiresAtMs };
   const isWhole = SCRATCH_VALUE.bytes !== SUM_DIGITS_BUFFER;
   const value =
     SCRATCH_HEAD.content !== SerialContent.value

@@ -596,3 +596,28 @@ export const WATCH_STEP_REPLY_BYTES: number = 32 * 1024 * 1024;
 export const WATCH_PAUSE_MS = 1;
 export const WATCH_PAUSE_MS_PER_WATCHER = 0.02;
 export const WATCH_PAUSE_MS_PER_REPLY = 0.4;
+
+/** A node of a collection's tree splits above this size. Larger pages cost more bytes for each write. */
+export const PAGE_BYTES = 1024;
+/** A longer value gets a page of its own, so that it is written once. */
+export const PAGE_INLINE_VALUE_BYTES_MAX = 256;
+/** A longer remembered reply gets a page of its own. */
+export const ROOT_INLINE_REPLY_BYTES_MAX = 32;
+/** How many decoded nodes of trees a node keeps. */
+export const PAGES_CACHED_MAX = 2048;
+/** For how many sweeps (5 seconds) pages wait for their root, or for the next step of their pull. */
+export const PAGE_PINNED_SWEEPS = 250;
+/** The pages that one turn frees, beside as many as have arrived: about half a millisecond. */
+export const PAGES_FREED_PER_TURN = 1024;
+/** The most pages that one `pageFetch` asks for, and about the most bytes in one frame of pages. */
+export const PAGE_FETCH_NAMES_MAX = 1024;
+export const PAGE_FRAME_BYTES: number = 1024 * 1024;
+/** A pull turns to another replica when a fetch has no answer for this long. */
+export const PAGE_FETCH_TIMEOUT_MS = 2000;
+/** The most keys whose pages are pulled, and the most fetches in flight. Other roots are offered again later. */
+export const PULLS_MAX = 4096;
+export const PULL_FETCHES_MAX = 16;
+/** A round takes no further command once it has this many bytes of pages to write. */
+export const ROUND_PAGE_BYTES: number = 1024 * 1024;
+/** The longest reply of a command on a collection. */
+export const COLLECTION_REPLY_BYTES_MAX: number = 32 * 1024 * 1024;

@@ -19,6 +19,8 @@ export type HandlerComponent =
   | 'replica'
   | 'acceptor'
   | 'entries'
+  | 'pages'
+  | 'messages'
   | 'anti-entropy'
   | 'purge'
   | 'log'
@@ -55,6 +57,9 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
   scan: ['client', 'scans', 'reads'],
   cas: ['client', 'serial', 'writes'],
   change: ['client', 'serial', 'writes'],
+  query: ['client', 'serial', 'reads'],
+  execute: ['client', 'serial', 'writes'],
+  publish: ['client', 'messages'],
   // It may cancel an operation, but is safe to repeat.
   resolve: ['client', 'serial', 'reads'],
   counterAdd: ['client', 'counters', 'writes'],
@@ -84,6 +89,9 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
   repair: ['node', 'replica'],
   serialPrepare: ['node', 'acceptor'],
   serialAccept: ['node', 'acceptor'],
+  pageFetch: ['node', 'pages'],
+  pagePush: ['node', 'pages'],
+  interest: ['node', 'messages'],
   counterEntries: ['node', 'entries'],
   counterMerge: ['node', 'entries'],
   auditRoots: ['node', 'anti-entropy'],
@@ -109,6 +117,7 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
   gossipExchange: ['node', 'gossip'],
   introduce: ['node', 'gossip'],
 
+  message: ['nobody', 'messages'],
   heartbeat: ['nobody', 'session'],
   streamOpen: ['nobody', 'session'],
   hello: ['nobody', 'session'],

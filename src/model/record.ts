@@ -7,6 +7,7 @@ import {
   Namespace,
   viewOf,
 } from '@memdb/protocol';
+import { isPageBody, PAGE_KEY_BYTES } from './page.js';
 
 /**
  * The record: the unit of the log in memory, on disk and on the wire (docs/log-format.md). Little-endian, 4-byte
@@ -43,6 +44,8 @@ export const RecordKind = {
    * name.
    */
   register: 7,
+  /** A page of a collection (`page.ts`). It has no stamp, and an index of its own. */
+  page: 8,
 } as const;
 export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
 
@@ -84,7 +87,7 @@ export function isVersion(kind: number): boolean {
 
 /**
  * Whether records of this kind are indexed, and exchanged with peers: versions of keys and registers, and entries of
- * counters. All other kinds are local to a node. Hot path.
+ * counters. Pages have their own index, and all other kinds are local to a node. Hot path.
  */
 export function isReplicatedKind(kind: number): boolean {
   return kind >= RecordKind.value && kind !== RecordKind.meta && kind <= RecordKind.register;
@@ -185,6 +188,10 @@ export function isSupportedRecord(view: DataView, offset: number): boolean {
     const body = offset + RECORD_HEADER_BYTES + keyLength;
     if (flags !== 0 || !isSerialState(view, body, end, recordCounter(view, offset))) return false;
     return kind === RecordKind.serial || isRegisterShape(view, body, end);
+  }
+  if (kind === RecordKind.page) {
+    const body = offset + RECORD_HEADER_BYTES + PAGE_KEY_BYTES;
+    return flags === 0 && keyLength === PAGE_KEY_BYTES && isPageBody(view, body, offset + lengthOf(kindLength));
   }
   if (kind === RecordKind.counterEntry) {
     const keyStart = offset + RECORD_HEADER_BYTES;

@@ -1,5 +1,11 @@
-import { SERIAL_FIXED_BYTES, SerialContent, serialContent, serialExpiresAtMs } from '@memdb/protocol';
-import { NO_BASE, SerialHead } from '@memdb/protocol/internal';
+import {
+  SERIAL_FIXED_BYTES,
+  SerialContent,
+  serialContent,
+  serialExpiresAtMs,
+  serialValueOffset,
+} from '@memdb/protocol';
+import { NO_BASE, SerialHead, serialHasRoot } from '@memdb/protocol/internal';
 import {
   isPaxosRecordKind,
   kindOf,
@@ -66,4 +72,11 @@ export function absentFromMs(kind: number, view: DataView, offset: number): numb
   if (kind !== RecordKind.serial) return NEVER_ABSENT;
   const body = serialStateOffset(view, offset);
   return serialContent(view, body) === SerialContent.value ? serialExpiresAtMs(view, body) || NEVER_ABSENT : 0;
+}
+
+/** The offset of the root in the record at `offset`; 0 if the record has none. Hot path. */
+export function rootOffset(view: DataView, offset: number): number {
+  if (kindOf(recordKindLength(view, offset)) !== RecordKind.serial) return 0;
+  const body = serialStateOffset(view, offset);
+  return serialHasRoot(view, body) ? body + serialValueOffset(view, body) : 0;
 }

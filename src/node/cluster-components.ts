@@ -7,8 +7,10 @@ import type { MajorityClock } from '../cluster/links/majority-clock.js';
 import type { PeerLinkContext } from '../cluster/links/peer-link.js';
 import { Transfers } from '../cluster/rebalance/transfers.js';
 import { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
+import type { CommandExecutor } from '../collections/executor.js';
 import { clusterSettingError } from '../config/cluster-settings.js';
 import { Replica } from '../keys/replica.js';
+import type { Broker } from '../messages/broker.js';
 import { PURGE_TIMING, WATCH_LIMITS } from '../model/limits.js';
 import type { Operations } from '../server/operations.js';
 import { OperationsForWatches } from '../server/operations-for-watches.js';
@@ -31,6 +33,8 @@ export interface ClusterComponents {
   readonly share: StorageShare | undefined;
   /** A sentence about this node's progress with joining; undefined once it is a member. */
   readonly joining: () => string | undefined;
+  /** Whether this node is that member, or has a link to it that carries data. */
+  readonly isLinked: (member: number) => boolean;
 }
 
 export interface ClusterOptions {
@@ -44,6 +48,8 @@ export interface ClusterOptions {
   readonly describe: () => Omit<SelfDescription, 'epoch' | 'logEnd'>;
   readonly link: PeerLinkContext;
   readonly operations: Operations;
+  readonly broker: Broker;
+  readonly executor: CommandExecutor;
   /** Called when a new topology epoch takes effect, before the cluster components are notified of it. */
   readonly onEpoch: (topology: WireTopology) => void;
   /**
@@ -59,7 +65,7 @@ export function memberNumber(topology: WireTopology | undefined, uuid: string): 
 
 /** Builds and wires the cluster components for `options.topology`, and starts to dial the other members. */
 export function joinCluster(options: ClusterOptions): ClusterComponents {
-  const { ports, components, topology, number: self, link } = options;
+  const { ports, components, topology, number: self, link, broker } = options;
   const { timers, random, telemetry, config, part } = ports;
   const { turn } = link;
   const { store, lamport, replies, held, identity } = components;
@@ -72,9 +78,13 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     // No event fires before `membership.start`, when all the components used here exist.
     events: {
       onLinked: (peer) => epochs.onUp(peer),
-      onUp: (peer) => replication.onUp(peer),
+      onUp: (peer) => {
+        replication.onUp(peer);
+        broker.onUp(peer);
+      },
       onDown: (peer) => {
         replication.onDown(peer);
+        broker.onDown(peer);
         watches.logs.onLost(peer.number);
       },
       onUnlinked: (peer) => transfers.onDown(peer),
@@ -83,6 +93,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
         if (epoch !== epochs.current.epoch) epochs.onPeerEpoch(peer.number, epoch);
         if (transfers.onReply(peer, bytes, view, start, end)) return;
         if (replication.onReply(peer, bytes, view, start, end)) return;
+        if (broker.onReply(peer, bytes, view, start, end)) return;
         if (reconfigurer.onReply(peer, bytes, view, start, end)) return;
         if (frameOpcode(view, start) === Opcode.logNames) watches.logs.onReply(peer, bytes, view, start, end);
         else if (!epochs.onReply(peer, bytes, view, start, end)) membership.onReply(peer, bytes, view, start, end);
@@ -128,6 +139,8 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     eviction: config.storage.eviction === 'reject' ? undefined : store.bounds,
     generation: identity.generation,
     operationsMax: config.limits.serialOperationsMax ?? SERIAL_OPERATIONS_MAX,
+    executor: options.executor,
+    onElements: (key) => broker.onElements(key),
     purgePace: config.limits.purge ?? PURGE_TIMING,
   });
   const watches = new Watches({
@@ -192,7 +205,8 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     const why = blockedReason === undefined ? '' : `; ${blockedReason}`;
     return `the node is joining: it holds ${filled} of its ${partitions} partitions${why}`;
   };
+  const isLinked = (member: number): boolean => member === self || (membership.links[member]?.generation ?? 0) !== 0;
   membership.start(topology.nodes);
   records.forgetAllBut((uuid) => membership.swim.others.has(uuid));
-  return { epochs, replica, membership, replication, watches, reconfigurer, transfers, share, joining };
+  return { epochs, replica, membership, replication, watches, reconfigurer, transfers, share, joining, isLinked };
 }

@@ -17,6 +17,7 @@ import type { HostProcess } from '../ports/host-process.js';
 import type { Timer } from '../ports/timers.js';
 import type { Address } from '../ports/transport.js';
 import { Turn } from '../ports/turn.js';
+import { RedisExecutor } from '../redis/command-executor.js';
 import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
@@ -296,6 +297,7 @@ export class Node {
     this.#cluster?.membership.stop();
     this.#serving?.server.stop();
     this.#redis?.stop();
+    this.#serving?.scripts.shutDown();
     const unlock = (error?: Error): void => {
       this.#options.disk?.unlock();
       this.#stopping = undefined;
@@ -358,7 +360,7 @@ export class Node {
     });
   }
 
-  #listenForRedis({ operations }: ServingComponents, done: (error?: Error) => void): void {
+  #listenForRedis(serving: ServingComponents, done: (error?: Error) => void): void {
     const { redis, telemetry } = this.#options;
     if (redis === undefined) {
       done();
@@ -369,7 +371,8 @@ export class Node {
       redis,
       turn: this.#turn,
       components: this.#requireRecoveredComponents(),
-      operations,
+      serving,
+      isFullyLinked: () => this.#topology?.nodes.every(({ number }) => this.#cluster?.isLinked(number)) === true,
       limits: () => this.#limits,
     });
     this.#redis = server;
@@ -409,8 +412,8 @@ export class Node {
     return { address, http: http === undefined ? '' : formatAddress(http), zone, host, weight };
   }
 
-  #onBootstrapped(topology: WireTopology, { operations }: ServingComponents): void {
-    const { telemetry } = this.#options;
+  #onBootstrapped(topology: WireTopology, { operations, broker, scripts }: ServingComponents): void {
+    const { telemetry, random } = this.#options;
     const components = this.#requireRecoveredComponents();
     const self = topology.nodes.find((node) => node.uuid === this.uuid);
     if (self === undefined) throw new Error(`epoch ${topology.epoch} does not name this node`);
@@ -430,6 +433,8 @@ export class Node {
         load: operations.metrics.perSecond,
       }),
       operations,
+      broker,
+      executor: new RedisExecutor({ scripts, turn: this.#turn, random, telemetry }),
       link: this.#linkContext(),
       onEpoch: (next) => this.#onEpoch(next),
       onNewRun: () => this.#closeRefusedPeers(),
@@ -527,6 +532,7 @@ export class Node {
    */
   #endOfTurn(): void {
     this.#cluster?.replication.flush();
+    this.#serving?.broker.flush();
     for (const link of this.#openLinks) link.flush();
     this.#components?.store.commit();
     this.#syncClockLease();

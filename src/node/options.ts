@@ -56,6 +56,8 @@ export interface NodePorts {
   readonly disk: Disk | undefined;
   readonly transport: Transport;
   readonly telemetry: Telemetry;
+  /** Every node runs scripts, also without a Redis endpoint: those on the collections that it proposes for. */
+  readonly lua: Lua;
 }
 
 /** Options of the endpoint for Redis clients, such as its address and the authentication keys that it accepts. */
@@ -63,7 +65,6 @@ export interface RedisOptions {
   readonly listen: Address;
   readonly transport: Transport;
   readonly clientKeys: () => readonly { readonly id: string; readonly secret: Uint8Array }[];
-  readonly lua: Lua;
   /** Sends a Lua script that a client has loaded to the server's other processes; resolves once they have it. */
   readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
 }

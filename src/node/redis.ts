@@ -1,10 +1,10 @@
 import type { Turn } from '../ports/turn.js';
 import { RedisServer } from '../redis/endpoint/redis-server.js';
-import type { Operations } from '../server/operations.js';
 import { estimateOf } from './keyspace.js';
 import type { NodeConfig, NodeOptions, RedisOptions } from './options.js';
 import type { NodeComponents } from './recovery.js';
 import { type RedisInfoSources, redisConfigSettings, redisInfoSections } from './redis-facts.js';
+import type { ServingComponents } from './serving.js';
 import type { NodeState } from './status.js';
 
 export interface RedisWiring {
@@ -12,22 +12,24 @@ export interface RedisWiring {
   readonly redis: RedisOptions;
   readonly turn: Turn;
   readonly components: NodeComponents;
-  readonly operations: Operations;
+  readonly serving: ServingComponents;
+  readonly isFullyLinked: () => boolean;
   readonly limits: () => NodeConfig['limits'];
 }
 
 /** Makes the endpoint for clients of Redis; it does not listen yet. */
 export function makeRedisServer(node: NodeState, wiring: RedisWiring): RedisServer {
-  const { ports, redis, turn, components, operations, limits } = wiring;
+  const { ports, redis, turn, components, serving, isFullyLinked, limits } = wiring;
+  const { operations, broker, scripts } = serving;
   const { timers, telemetry } = ports;
   const { lamport } = components;
   const sources = (): RedisInfoSources => ({ node, server, ports, limits: limits() });
   const server: RedisServer = new RedisServer({
     transport: redis.transport,
     clientKeys: redis.clientKeys,
-    random: ports.random,
-    lua: redis.lua,
-    shareScript: redis.shareScript,
+    scripts,
+    broker,
+    isFullyLinked,
     timers,
     telemetry,
     turn,

@@ -22,7 +22,7 @@ import { HashChains } from '../model/hash-chains.js';
 import { SERIAL_VALUES_BYTES_MAX, SWEEP_INTERVAL_MS } from '../model/limits.js';
 import { isRead } from '../model/operation-table.js';
 import type { Turn } from '../ports/turn.js';
-import { type Replies, type ReplyError, type ReplyTarget, refusal } from './replies.js';
+import { type Replies, type ReplyError, type ReplyTarget, refusal, WRONG_TYPE } from './replies.js';
 import type { ReplyContext } from './request.js';
 import { SERIAL_TIMEOUT_OUTCOME_UNKNOWN } from './serial-errors.js';
 import type { Traces } from './traces.js';
@@ -105,6 +105,7 @@ const CHANGE_REPLY_BYTES_MAX: number = STAMP_BYTES + 8;
 const DECIDED_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode['counter-overflow'],
   ErrorCode['no-number'],
+  ErrorCode['wrong-type'],
   ErrorCode.aborted,
 ]);
 
@@ -214,14 +215,18 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     if (frameOpcode(view, start) !== forwarded.opcode) return;
     const { target } = forwarded;
     const bodyBytes = end - start - FRAME_HEADER_BYTES;
-    const flags = frameFlags(view, start) & (Flag.absent | Flag.error | Flag.expires);
+    const flags = frameFlags(view, start) & (Flag.absent | Flag.error | Flag.expires | Flag.collection);
     const isRepeated = mayBeApplied(forwarded);
     this.#finishRequest(forwarded, (flags & Flag.error) === 0);
     if (target.closed) {
       target.inflight--;
       return;
     }
-    const saturation = (flags & Flag.error) === 0 && bodyBytes > CHANGE_REPLY_BYTES_MAX ? target.saturation : undefined;
+    const isLong = (flags & Flag.error) === 0 && bodyBytes > CHANGE_REPLY_BYTES_MAX;
+    // A client must learn of an applied write.
+    const isApplied = isLong && !isRead(forwarded.opcode) && bytes[start + FRAME_HEADER_BYTES + STAMP_BYTES] === 1;
+    const isWrongType = (flags & Flag.collection) !== 0 && target.readsSummaries !== true;
+    const saturation = isWrongType ? WRONG_TYPE : isLong && !isApplied ? target.saturation : undefined;
     if (saturation !== undefined) {
       this.#refuse(target, forwarded.opcode, forwarded.correlation, isRepeated, saturation);
       return;

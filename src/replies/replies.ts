@@ -12,7 +12,7 @@ import {
   writeStamp,
 } from '@memdb/protocol';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { expiryBytes, writeExpiry } from '../model/record.js';
+import { EXPIRY_BYTES, expiryBytes, writeExpiry } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { FailureCounts } from './failure-counts.js';
 import type { Trace } from './traces.js';
@@ -34,6 +34,8 @@ export interface ReplyTarget {
   readonly trace?: Trace | undefined;
   /** Whether the client asked for the value's expiry time, which is then appended to the read's reply. */
   readonly returnsExpiry?: boolean;
+  /** Whether a `get` of a collection is answered with its summary. Other targets get the error `wrong-type`. */
+  readonly readsSummaries?: boolean;
   /** Sends the contents of `out`. Called at the end of the turn. */
   flush(): void;
 }
@@ -124,6 +126,27 @@ export class Replies {
     if (returnedExpiry !== 0) writeExpiry(out.view, at + STAMP_BYTES + length, returnedExpiry);
   }
 
+  /** Answers a read of a key that holds a collection, whose encoded summary is given. */
+  collection(
+    target: ReplyTarget,
+    opcode: number,
+    correlation: number,
+    { counter, node, expiresAtMs }: Omit<ValueVersion, 'value'>,
+    summary: Uint8Array,
+  ): void {
+    if (opcode === Opcode.contains) this.stamp(target, opcode, 0, correlation, counter, node);
+    else if (opcode !== Opcode.get || target.readsSummaries !== true)
+      this.error(target, opcode, correlation, WRONG_TYPE);
+    else if (target.closed) target.inflight--;
+    else {
+      const flags = Flag.collection | Flag.expires;
+      const at = this.begin(target, opcode, flags, correlation, STAMP_BYTES + summary.length + EXPIRY_BYTES);
+      writeStamp(target.out.view, at, counter, node);
+      target.out.bytes.set(summary, at + STAMP_BYTES);
+      writeExpiry(target.out.view, at + STAMP_BYTES + summary.length, expiresAtMs);
+    }
+  }
+
   error(target: ReplyTarget, opcode: number, correlation: number, error: ReplyError): void {
     if (target.closed) {
       target.inflight--;
@@ -211,4 +234,9 @@ export function returnedExpiryMs(target: ReplyTarget, expiresAtMs: number): numb
 export const TARGET_SATURATED: ReplyError = refusal(
   'overloaded',
   'this connection does not read its replies as fast as it asks; read them, or have fewer requests in flight',
+);
+
+export const WRONG_TYPE: ReplyError = refusal(
+  'wrong-type',
+  'the key holds a hash, set, sorted set or list, which has no single value; use the operations of its type',
 );

@@ -87,6 +87,9 @@ export class RequestTarget implements ReplyTarget {
   get saturation(): ReplyError | undefined {
     return this.#target.saturation;
   }
+  get readsSummaries(): boolean {
+    return this.#target.readsSummaries === true;
+  }
   get session(): object {
     return this.#target.session;
   }

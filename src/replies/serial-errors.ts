@@ -80,3 +80,8 @@ export const RESULT_LOST: ReplyError = {
   message:
     'the change was applied once, but its answer was lost, and the key no longer has the value to return; read the key to see what it holds now',
 };
+
+export const TOO_MANY_PAGES: ReplyError = refusal(
+  'batch-too-large',
+  'this would rewrite more of the collection than fits into a log segment, and nothing was changed; add or remove fewer elements at a time, or raise storage.segment_size',
+);

@@ -5,6 +5,7 @@ import {
   decodeSerialRead,
   encodeSerialAnswer,
   FRAME_HEADER_BYTES,
+  FRESH_SERIAL_STATE,
   frameCorrelation,
   frameCounter,
   frameOpcode,
@@ -101,7 +102,7 @@ export class SerialAcceptor {
 
   /**
    * Sends a client this node's Paxos state of a key. The request is only for diagnosis, so the cluster's epoch is not
-   * checked. The state is encoded in format version 1, which every client can decode.
+   * checked. The state is encoded in format version 1, which every client can decode; so a collection shows as an empty value.
    */
   sendStateToClient(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const correlation = frameCorrelation(view, start);
@@ -110,7 +111,9 @@ export class SerialAcceptor {
       const opcode = Opcode.serialRead;
       if (isReplyError(given)) this.#replies.error(target, opcode, correlation, given);
       else if (given.kind === 'state') {
-        const state = { ...given.state, forgottenRetries: undefined, base: undefined };
+        const { hasRoot, value } = given.state;
+        const shown = hasRoot === true ? FRESH_SERIAL_STATE.value : value;
+        const state = { ...given.state, forgottenRetries: undefined, base: undefined, hasRoot: false, value: shown };
         this.#replies.sendUnlessSaturated(target, opcode, correlation, encodeSerialAnswer({ kind: 'state', state }));
       }
     });
@@ -161,7 +164,7 @@ export class SerialAcceptor {
         fillSerialHead(new SerialHead(), state),
       );
       const next = isClosed && namespace === Namespace.key ? undefined : acceptProposal(state, proposal, watermark);
-      if (next === undefined) {
+      if (next === undefined || this.#store.serialIntake.lacksPages(hash, key, next, true)) {
         this.#refuseBallot(state, watermark, answer);
         return;
       }

@@ -3,9 +3,12 @@ import { SerialHead } from '@memdb/protocol/internal';
 import { applyChangeTo } from '../model/apply-change.js';
 import { NUMBER_MAX, NUMBER_MIN, Returns } from '../model/change.js';
 import type { LamportClock } from '../model/lamport-clock.js';
+import { latin1Of } from '../model/page.js';
 import { Span } from '../model/span.js';
+import type { RoundCommands } from './commands.js';
 import type { SerialDraft } from './draft.js';
 import type { SerialOperation } from './operation.js';
+import type { ResultKind } from './result.js';
 
 /**
  * The node number and Lamport clock that timestamp new versions. The caller ensures that the clock is ahead of the
@@ -14,6 +17,10 @@ import type { SerialOperation } from './operation.js';
 export interface TimestampSource {
   readonly self: number;
   readonly lamport: LamportClock;
+}
+
+export interface ApplyContext extends TimestampSource {
+  readonly commands: RoundCommands;
 }
 
 /** Deletes the key's value in the draft (the Paxos proposal being built) if it has expired at `wallMs`. Hot path. */
@@ -28,19 +35,46 @@ export function deleteValueIfExpired(draft: SerialDraft, wallMs: number, { self,
 
 /**
  * Applies an operation to the draft (the Paxos proposal being built), and sets the operation's result. A duplicate of
- * an earlier operation is not applied again. Hot path.
+ * an earlier operation is not applied again. Returns false if the operation must wait for the next round. Hot path.
  */
-export function applyOperation(draft: SerialDraft, operation: SerialOperation, stamper: TimestampSource): void {
+export function applyOperation(draft: SerialDraft, operation: SerialOperation, stamper: ApplyContext): boolean {
   const { head } = draft;
   const { result, task } = operation;
-  if (operation.proposed !== undefined && reuseProposedResult(draft, operation)) return;
-  if (operation.isWrite && (operation.sequence !== 0 || operation.isRepeated) && deduplicate(draft, operation)) return;
+  if (operation.proposed !== undefined && reuseProposedResult(draft, operation)) return true;
+  if (operation.isWrite && (operation.sequence !== 0 || operation.isRepeated) && deduplicate(draft, operation))
+    return true;
   result.set('applied', head.stampCounter, head.stampNode);
   if (task === 'change') change(draft, operation, stamper);
   else if (task === 'read') draft.copyValueToResult(result);
   else if (task === 'add') applyCounterAdd(draft, operation, stamper);
   else if (task === 'sum') result.number = draft.number + operation.amount;
   else if (task === 'resolve') resolveOperationOutcome(draft, operation);
+  else if (task !== 'settle') return runCommands(draft, operation, stamper);
+  return true;
+}
+
+/** Runs a `query` or `execute`. The reply is remembered with the id, since it could not be computed again. */
+function runCommands(draft: SerialDraft, operation: SerialOperation, context: ApplyContext): boolean {
+  const { result, isWrite, valueBytesMax } = operation;
+  if (!context.commands.apply(draft, operation)) return false;
+  if (!isWrite) return true;
+  const index = result.kind === 'applied' ? recordWrite(draft, operation, context) : rememberFailure(draft, operation);
+  const { bytes, start, length } = result.value;
+  if (index !== -1 && result.hasValue && length <= valueBytesMax)
+    draft.remembered.setReply(index, latin1Of(bytes, start, start + length));
+  return true;
+}
+
+/** Sets the result for a retry of an `execute`. If its reply was not kept, the result is `otherwise`. */
+function setRememberedReply(
+  draft: SerialDraft,
+  { result }: SerialOperation,
+  index: number,
+  otherwise: ResultKind,
+): void {
+  const reply = draft.replyAt(index);
+  if (reply === undefined) result.kind = otherwise;
+  else result.setValue(new Span().pointToAll(reply), 0);
 }
 
 /**
@@ -71,7 +105,10 @@ function deduplicate(draft: SerialDraft, operation: SerialOperation): boolean {
     } else return false;
   } else if (remembered.isAppliedAt(index)) setResultOfAppliedRetry(draft, operation, index);
   else if (remembered.verdictAt(index) === SerialVerdict.cancelled) result.set('cancelled', 0, 0);
-  else if (remembered.hasLaterWriteOfConnection(operation)) result.set('overtaken', 0, 0);
+  else if (operation.task === 'execute') {
+    result.set('unmet', head.stampCounter, head.stampNode);
+    setRememberedReply(draft, operation, index, 'cancelled');
+  } else if (remembered.hasLaterWriteOfConnection(operation)) result.set('overtaken', 0, 0);
   else setResultOfFailedRetry(draft, operation);
   return true;
 }
@@ -115,6 +152,7 @@ function setResultOfAppliedRetry(draft: SerialDraft, operation: SerialOperation,
   if (operation.isElsewhere) remembered.markRetried(index);
   const { counter, node } = result.set('applied', remembered.counterAt(index), remembered.nodeAt(index));
   if (task === 'add') result.number = remembered.numbers[index];
+  else if (task === 'execute') setRememberedReply(draft, operation, index, 'result-lost');
   else if (change.returns === Returns.after && counter === head.stampCounter && node === head.stampNode)
     draft.copyValueToResult(result);
   else if (change.returns === Returns.after || change.returns === Returns.before) result.kind = 'result-lost';
@@ -185,11 +223,12 @@ function recordWrite(draft: SerialDraft, operation: SerialOperation, { self, lam
 
 /**
  * Remembers that a retry failed. Otherwise a delayed earlier attempt would be evaluated again, and could be applied
- * (docs/design/serial-keys.md#an-operation-has-its-effect-once). A first attempt needs no record.
+ * (docs/design/serial-keys.md#an-operation-has-its-effect-once). A first attempt needs no record. Returns the index in
+ * the deduplication list, or -1.
  */
-function rememberFailure({ remembered, head }: SerialDraft, operation: SerialOperation): void {
-  if (operation.sequence === 0 || !operation.isElsewhere) return;
-  remembered.add(operation, SerialVerdict.failed, head.stampCounter, head.stampNode);
+function rememberFailure({ remembered, head }: SerialDraft, operation: SerialOperation): number {
+  if (operation.sequence === 0 || !operation.isElsewhere) return -1;
+  return remembered.add(operation, SerialVerdict.failed, head.stampCounter, head.stampNode);
 }
 
 /**

@@ -55,6 +55,8 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   readonly inFlight: HashChains<RoundDriver> = new HashChains(KEY_BUCKETS);
   /** Number of operations on this node that are queued for a Paxos round, or are part of a round in flight. */
   pending = 0;
+  /** Sends operations to the replica from which their key is being pulled; false if there is none. The router sets it. */
+  forwardToSource: (hash: number, take: () => readonly SerialOperation[]) => boolean = () => false;
   readonly #retention: IdRetention;
   readonly #idle: RoundDriver[] = [];
   /**
@@ -122,7 +124,8 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   #capacityError(operation: SerialOperation): ReplyError | undefined {
     if (this.#heldBytes > SERIAL_VALUES_BYTES_MAX && operation.heldBytes !== 0) return TOO_MANY_BYTES_WAITING;
     const { namespace, key, hash, writtenBytes, isRepeated } = operation;
-    if (writtenBytes === 0 || isRepeated) return undefined;
+    // Whether commands make their key larger shows only when they have run.
+    if (writtenBytes === 0 || isRepeated || operation.task === 'execute') return undefined;
     const { store } = this.options;
     if (store.admission(recordBytes(key.length, writtenBytes), RecordKind.value) === 'memory-full') {
       return REFUSAL_BY_ADMISSION['memory-full'];
@@ -297,6 +300,19 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.#heldBytes -= operation.heldBytes;
     this.pending--;
     this.pool.release(operation);
+  }
+
+  handOver({ hash, waiting }: RoundDriver): boolean {
+    for (let operation = waiting.first; operation !== undefined; operation = operation.next) {
+      // Only this node knows the results that it has proposed, and a serial quorumGet cannot be forwarded.
+      if (operation.isSent || operation.opcode === Opcode.quorumGet) return false;
+    }
+    return this.forwardToSource(hash, () => {
+      const operations = waiting.drain();
+      this.pending -= operations.length;
+      for (const { heldBytes } of operations) this.#heldBytes -= heldBytes;
+      return operations;
+    });
   }
 
   done(driver: RoundDriver): void {

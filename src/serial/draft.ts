@@ -1,5 +1,17 @@
-import { briefCopy, Namespace, REGISTER_NUMBER_BYTES, SerialContent, type SerialState, viewOf } from '@memdb/protocol';
+import {
+  briefCopy,
+  Namespace,
+  OutgoingBuffer,
+  REGISTER_NUMBER_BYTES,
+  SerialContent,
+  type SerialState,
+  viewOf,
+} from '@memdb/protocol';
 import { fillSerialHead, NO_BASE, SerialHead, serialStateOf } from '@memdb/protocol/internal';
+import { type Collection, decodeRoot, encodeRoot } from '../collections/collection.js';
+import type { PageReader } from '../collections/page-reader.js';
+import type { KeyContent } from '../model/apply-change.js';
+import { COLLECTION_VALUE, encodeSummary, latin1Of, type Page, type PageNames, writeLatin1 } from '../model/page.js';
 import { RecordKind } from '../model/record.js';
 import { readSerialHead } from '../model/serial-record.js';
 import { Span } from '../model/span.js';
@@ -24,6 +36,20 @@ export class SerialDraft {
   /** One copy of the key's long value, shared by all results of the round that return that value. */
   readonly #sharedValue: Span = new Span();
   #hasSharedValue = false;
+  /** The new pages of the finished draft, children before their parents. */
+  readonly pages: Page[] = [];
+  /** Whether the key had no collection at some point of this round, so that a client may be waiting for one. */
+  wasEmpty = false;
+  /** Meaningful only while `head.isCollection`. `value` is outdated then, until `finish` encodes the root anew. */
+  #collection: Collection | undefined = undefined;
+  readonly #root: OutgoingBuffer = new OutgoingBuffer();
+  readonly #reader: PageReader;
+  readonly #names: PageNames;
+
+  constructor(reader: PageReader, names: PageNames) {
+    this.#reader = reader;
+    this.#names = names;
+  }
 
   /**
    * Initializes the draft from the key's Paxos record in the local log. The caller has verified the record's checksum.
@@ -51,6 +77,7 @@ export class SerialDraft {
     const { head } = this;
     const isValue = has && found.kind === RecordKind.value && (found.expiresAtMs === 0 || found.expiresAtMs > wallMs);
     head.content = isValue ? SerialContent.value : has ? SerialContent.tombstone : SerialContent.never;
+    head.hasRoot = false;
     head.stampCounter = found.counter;
     head.stampNode = found.node;
     head.expiresAtMs = isValue ? found.expiresAtMs : 0;
@@ -73,9 +100,72 @@ export class SerialDraft {
     this.#isRegister = namespace === Namespace.counter;
     remembered.load(bytes, view, at, head.operations, this.#isRegister);
     if (!head.isCompact) head.forgottenRetries = remembered.inferHighestDroppedId(head);
+    if (this.pages.length !== 0) this.pages.length = 0;
+    this.wasEmpty = !head.isCollection;
+    if (head.hasRoot) this.#loadRoot();
     if (!this.#isRegister) return;
     this.number = value.length === 0 ? 0n : value.view.getBigInt64(value.start, true);
     remembered.loadAddResults(value);
+  }
+
+  #loadRoot(): void {
+    const { value, remembered } = this;
+    const { collection, replies } = decodeRoot(
+      latin1Of(value.bytes, value.start, value.start + value.length),
+      this.#reader,
+    );
+    this.#collection = collection;
+    // The answer to a read has no operations.
+    if (replies.length === remembered.count) remembered.replies = [...replies];
+  }
+
+  /** The key's collection; undefined if it holds a string, or nothing. */
+  get collection(): Collection | undefined {
+    return this.head.isCollection ? this.#collection : undefined;
+  }
+
+  /** About the bytes of the pages that `finish` will add for the collection. */
+  get unwrittenBytes(): number {
+    return this.collection?.tree.unwrittenBytes ?? 0;
+  }
+
+  /** The key as commands see it. A string in it is valid only as long as the draft's value. */
+  content(): KeyContent {
+    const { head, collection } = this;
+    const isValue = head.content === SerialContent.value;
+    const value = collection !== undefined ? COLLECTION_VALUE : isValue ? this.value.subarray() : undefined;
+    return {
+      value,
+      collection,
+      expiresAtMs: head.expiresAtMs,
+      stamp: { counter: head.stampCounter, node: head.stampNode },
+    };
+  }
+
+  /** The content of the finished draft, which stays valid as long as its pages are held. */
+  finishedContent(): KeyContent {
+    if (this.head.hasRoot) this.#loadRoot();
+    const content = this.content();
+    return content.collection === undefined && content.value !== undefined
+      ? { ...content, value: this.value.copy() }
+      : content;
+  }
+
+  /** Stores what commands have written. The caller gives it a stamp. */
+  setContent({ value, collection, expiresAtMs }: Omit<KeyContent, 'stamp'>): void {
+    const { head } = this;
+    head.content = value === undefined ? SerialContent.tombstone : SerialContent.value;
+    head.expiresAtMs = expiresAtMs;
+    head.hasRoot = collection !== undefined;
+    this.#collection = collection as Collection | undefined;
+    if (value === undefined || head.hasRoot) this.value.length = 0;
+    else this.value.pointToAll(value);
+  }
+
+  /** The reply of the remembered operation at `index`; undefined if it was not kept. */
+  replyAt(index: number): Uint8Array | undefined {
+    const reply = this.#reader.value(this.remembered.replies?.[index] ?? '');
+    return reply === '' ? undefined : Buffer.from(reply, 'latin1');
   }
 
   /**
@@ -104,6 +194,7 @@ export class SerialDraft {
     this.head.stampCounter = counter;
     this.head.stampNode = node;
     this.isWritten = true;
+    this.wasEmpty ||= !this.head.isCollection;
     this.#hasSharedValue = false;
   }
 
@@ -111,6 +202,11 @@ export class SerialDraft {
   copyValueToResult(result: SerialResult): void {
     const { head, value } = this;
     if (head.content !== SerialContent.value) return;
+    if (this.collection !== undefined) {
+      result.setValue(new Span().pointToAll(encodeSummary(this.collection)), head.expiresAtMs);
+      result.isCollection = true;
+      return;
+    }
     const isLong = value.length > RESULT_COPIED_BYTES_MAX;
     if (isLong && !this.#hasSharedValue)
       this.#sharedValue.pointToAll(briefCopy(value.bytes, value.start, value.start + value.length));
@@ -128,6 +224,7 @@ export class SerialDraft {
     head.isVote = true;
     // The stamp of a key that was never written is one replica's purge watermark, and is not stored.
     if (head.content === SerialContent.never) this.head.stampCounter = this.head.stampNode = 0;
+    if (head.hasRoot || remembered.replies !== undefined) this.#finishRoot();
     if (!this.#isRegister || head.content !== SerialContent.value) return;
     const { view } = this.value.pointToAll(new Uint8Array((1 + remembered.count) * REGISTER_NUMBER_BYTES));
     view.setBigInt64(0, this.number, true);
@@ -135,6 +232,27 @@ export class SerialDraft {
       view.setBigInt64((index + 1) * REGISTER_NUMBER_BYTES, remembered.numbers[index], true);
     }
   }
+
+  /** A deleted key keeps a root while it remembers replies. A string has none, so its replies are lost. */
+  #finishRoot(): void {
+    const { head, remembered, collection } = this;
+    const kept = remembered.replies?.slice(0, remembered.count) ?? [];
+    const replies = kept.some(({ length }) => length !== 0) ? kept : [];
+    if (collection === undefined && head.content === SerialContent.value) return;
+    head.hasRoot = collection !== undefined || replies.length !== 0;
+    const text = head.hasRoot ? encodeRoot({ collection, replies }, this.#addPage) : '';
+    const root = this.#root;
+    root.clearAndShrink();
+    root.reserve(text.length);
+    writeLatin1(root.bytes, 0, text);
+    this.value.point(root.bytes, root.view, 0, text.length);
+  }
+
+  readonly #addPage = (body: string): string => {
+    const name = this.#names.next();
+    this.pages.push({ name, body });
+    return name;
+  };
 
   /** Copies the finished draft into a standalone `SerialState`. Allocates, so it is not for the hot path. */
   toState(): SerialState {

@@ -4,17 +4,18 @@ import { SERIAL_POOLED_BYTES_MAX, SERIAL_POOLED_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { ReplyTarget } from '../replies/replies.js';
 import type { ReplyContext } from '../replies/request.js';
-import { type ProposedResult, SerialResult } from './result.js';
+import { type ProposedResult, SerialResult, type SlowRun } from './result.js';
 
 /**
  * The kind of a serial operation.
  *
  * - `change` is every write of a key, and `add` adds `amount` to the register of a counter.
+ * - `query` and `execute` run the Redis commands in `change.value`. Those of a `query` only read.
  * - `sum` reads a counter: the value of its register plus `amount`, the sum of its entries.
  * - `resolve` asks whether the operation with this id was applied, and cancels it if not.
  * - `settle` is maintenance by the node itself: it completes an undecided round and deletes an expired value.
  */
-export type SerialTask = 'read' | 'change' | 'add' | 'sum' | 'resolve' | 'settle';
+export type SerialTask = 'read' | 'change' | 'query' | 'execute' | 'add' | 'sum' | 'resolve' | 'settle';
 
 /** The highest connection number that a node embeds in the operation ids it assigns (PROTOCOL.md, "Operation ids"). */
 export const CONNECTION_NUMBER_MAX: number = 2 ** 31 - 1;
@@ -80,6 +81,7 @@ export class SerialOperation {
    */
   readonly result: SerialResult = new SerialResult();
   proposed: ProposedResult[] | undefined = undefined;
+  slow: SlowRun | undefined = undefined;
   /** The next operation in the same `OperationList`, or in the pool's free list. */
   next: SerialOperation | undefined = undefined;
   #bytes: Uint8Array = new Uint8Array(0);
@@ -120,7 +122,7 @@ export class SerialOperation {
 
   /** Whether the operation may modify its key or counter. */
   get isWrite(): boolean {
-    return this.task === 'change' || this.task === 'add';
+    return this.task === 'change' || this.task === 'execute' || this.task === 'add';
   }
 
   /** Whether the operation's id was chosen by a client rather than by a node. */
@@ -135,6 +137,7 @@ export class SerialOperation {
 
   /** Estimated size of the value that the operation may store, at least 1 byte; 0 if it stores no new value. */
   get writtenBytes(): number {
+    if (this.task === 'execute') return this.change.value.length;
     if (this.task !== 'change') return this.task === 'add' ? REGISTER_NUMBER_BYTES : 0;
     const { effect, value } = this.change;
     if (effect === Effect.add) return NUMBER_TEXT_BYTES;
@@ -179,6 +182,7 @@ export class SerialOperation {
   clear(): void {
     this.target = undefined;
     this.proposed = undefined;
+    this.slow = undefined;
     this.result.clear();
     if (this.#bytes.length <= SERIAL_POOLED_BYTES_MAX) return;
     this.#setBuffer(new Uint8Array(0));
@@ -234,6 +238,13 @@ export class OperationList {
     if (this.#last === undefined) this.first = operation;
     else this.#last.next = operation;
     this.#last = operation;
+    this.size++;
+  }
+
+  unshift(operation: SerialOperation): void {
+    operation.next = this.first;
+    this.first = operation;
+    this.#last ??= operation;
     this.size++;
   }
 

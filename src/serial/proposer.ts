@@ -1,15 +1,17 @@
-import { type Ballot, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
+import { type Ballot, CollectionType, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
 import { NO_BASE } from '@memdb/protocol/internal';
-import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { FORMAT_SERIAL_STREAMS } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { SERIAL_BATCH_IDS_MAX, SERIAL_BATCH_MAX } from '../model/limits.js';
+import { PageNames } from '../model/page.js';
 import { RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { OutgoingStream } from '../replicas/outgoing-stream.js';
 import type { Store } from '../storage/store.js';
 import { applyOperation, deleteValueIfExpired } from './apply.js';
 import type { Ballots } from './ballots.js';
+import type { RoundCommands } from './commands.js';
 import { SerialDraft } from './draft.js';
 import type { IdRetention } from './id-retention.js';
 import type { Round } from './round.js';
@@ -23,6 +25,7 @@ export interface ProposerOptions {
   readonly lamport: LamportClock;
   readonly turn: Turn;
   readonly ballots: Ballots;
+  readonly commands: RoundCommands;
   /** The outgoing replication stream to each peer, indexed by member number. */
   readonly streams: readonly (OutgoingStream | undefined)[];
 }
@@ -44,7 +47,7 @@ const BALLOT_TO_BE_CHOSEN = 0;
  * false, and changes nothing, if its preconditions do not hold. Hot path.
  */
 export class Proposer {
-  readonly draft: SerialDraft = new SerialDraft();
+  readonly draft: SerialDraft;
   readonly #options: ProposerOptions;
   readonly #retention: IdRetention;
   /**
@@ -55,6 +58,7 @@ export class Proposer {
 
   constructor(options: ProposerOptions, retention: IdRetention) {
     this.#options = options;
+    this.draft = new SerialDraft(options.commands.pages, new PageNames(options.self, options.generation));
     this.#retention = retention;
   }
 
@@ -140,6 +144,8 @@ export class Proposer {
     const { head } = draft;
     const { self, store } = this.#options;
     draft.loadState(round.namespace, base);
+    // The proposer of that state may have been lost before it could wake anybody.
+    draft.wasEmpty = true;
     if (head.acceptedCounter === 0 || head.baseContent !== NO_BASE) draft.markIdsForgottenUpTo(forgotten);
     draft.convertOpeningToOrdinaryState();
     // The node that wrote this version may still need to know whether it became part of the history.
@@ -172,10 +178,13 @@ export class Proposer {
     while (batch.size < SERIAL_BATCH_MAX && ids < SERIAL_BATCH_IDS_MAX) {
       const operation = waiting.shift();
       if (operation === undefined) break;
-      batch.push(operation);
       operation.since ||= since;
       if (isCompact && operation.answeredUpTo !== 0) remembered.dropAnsweredIds(operation);
-      applyOperation(draft, operation, options);
+      if (!applyOperation(draft, operation, options)) {
+        waiting.unshift(operation);
+        break;
+      }
+      batch.push(operation);
       operation.isSent = true;
       if (operation.sequence !== 0) ids++;
     }
@@ -190,6 +199,10 @@ export class Proposer {
       round,
       ballot === BALLOT_TO_BE_CHOSEN ? round.stampCounter || options.lamport.next(0) : ballot,
     );
+    const type = draft.collection?.type;
+    round.wakesWaiters = draft.wasEmpty && (type === CollectionType.list || type === CollectionType.zset);
+    const slow = waiting.first?.slow;
+    if (slow !== undefined) slow.content ??= draft.finishedContent();
   }
 
   #finishProposal(round: Round, ballot: number): void {
@@ -209,20 +222,30 @@ export class Proposer {
    * Returns its LSN; 0 if this node cannot accept it, or the cluster's format version is too old to stream proposals.
    */
   logAndReplicateProposal({ namespace, hash, key, set }: Round): number {
-    const { self, store, streams } = this.#options;
-    const { head, remembered, value } = this.draft;
+    const { store } = this.#options;
+    const { head, remembered, value, pages } = this.draft;
     const { members } = set;
     if (!this.#canAcceptLocally || !(this.#supportsStreamedProposals || members.length === 1)) return 0;
+    for (let at = 0; at < pages.length; at++) {
+      if (store.appendPage(hash, pages[at]) === 0) return 0;
+      this.#streamAppended(set);
+    }
     const operations = remembered.span;
     const bytes = RECORD_HEADER_BYTES + key.length + head.bytes + operations.length + value.length;
     // Like a repair, consensus may exceed the memory limit.
     if (store.admission(bytes, RecordKind.tombstone) !== 'ok') return 0;
     const lsn = store.appendSerial(namespace, hash, key, head, operations, value);
-    const { appended } = store;
-    for (let at = 0; at < members.length; at++) {
-      if (members[at] !== self) streams[members[at]]?.enqueue(appended.segment, appended.offset, appended.bytes, lsn);
-    }
+    this.#streamAppended(set);
     return lsn;
+  }
+
+  #streamAppended({ members }: ReplicaSet): void {
+    const { self, store, streams } = this.#options;
+    const { appended, lastLsn } = store;
+    for (let at = 0; at < members.length; at++) {
+      if (members[at] !== self)
+        streams[members[at]]?.enqueue(appended.segment, appended.offset, appended.bytes, lastLsn);
+    }
   }
 
   get #supportsStreamedProposals(): boolean {

@@ -9,6 +9,7 @@ import {
   writeCounter,
 } from '@memdb/protocol';
 import type { SerialHead } from '@memdb/protocol/internal';
+import type { RememberedReply } from '../collections/collection.js';
 import { SERIAL_BATCH_IDS_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { SerialOperation } from './operation.js';
@@ -42,6 +43,8 @@ export class RememberedOperations {
    * Only for a counter: its value after each remembered operation, so that a retried add returns its original result.
    */
   readonly numbers: BigInt64Array = new BigInt64Array(CAPACITY);
+  /** Only for a key with a root: the reply of each remembered operation that ran commands. Others have an empty one. */
+  replies: RememberedReply[] | undefined = undefined;
   #hasNumbers = false;
   readonly #bytes: Uint8Array = new Uint8Array(CAPACITY * ENTRY_BYTES);
   readonly #view: DataView = viewOf(this.#bytes);
@@ -56,6 +59,7 @@ export class RememberedOperations {
   load(bytes: Uint8Array, view: DataView, start: number, count: number, hasNumbers: boolean): void {
     this.count = count;
     this.#hasNumbers = hasNumbers;
+    this.replies = undefined;
     if (count !== 0) this.#span.point(bytes, view, start, count * ENTRY_BYTES).copyTo(this.#bytes, this.#view, 0);
   }
 
@@ -80,6 +84,11 @@ export class RememberedOperations {
       }
     }
     return -1;
+  }
+
+  setReply(index: number, reply: string): void {
+    this.replies ??= new Array<RememberedReply>(this.count).fill('');
+    this.replies[index] = reply;
   }
 
   /** The outcome (a `SerialVerdict`) of the remembered operation at `index`. */
@@ -170,6 +179,7 @@ export class RememberedOperations {
     writeCounter(view, at + STAMP_OFFSET, counter);
     view.setUint32(at + NODE_OFFSET, node | (verdict << 16), true);
     if (this.#hasNumbers) this.numbers[this.count] = 0n;
+    if (this.replies !== undefined) this.replies[this.count] = '';
     return this.count++;
   }
 
@@ -242,5 +252,6 @@ export class RememberedOperations {
     if (from === to) return;
     this.#bytes.copyWithin(to * ENTRY_BYTES, from * ENTRY_BYTES, (from + count) * ENTRY_BYTES);
     if (this.#hasNumbers) this.numbers.copyWithin(to, from, from + count);
+    this.replies?.copyWithin(to, from, from + count);
   }
 }

@@ -1,11 +1,14 @@
 import { viewOf } from '@memdb/protocol';
+import type { CommandsOutcome } from '../collections/executor.js';
+import type { KeyContent } from '../model/apply-change.js';
 import { Span } from '../model/span.js';
 
 /**
  * The outcome of an operation in a round.
  *
  * - `applied`: it wrote a version, or read one.
- * - `unmet`, `no-number`, `too-long`, `overflow`: it was evaluated, and had no effect.
+ * - `unmet`, `no-number`, `too-long`, `overflow`, `wrong-type`: it was evaluated, and had no effect.
+ * - `too-many-pages`, `too-many-keys`, `memory-full`: what its commands wrote exceeds a limit, and was discarded.
  * - `result-lost`: it was applied earlier, and the value that it was to return is no longer known.
  * - `cancelled`: a `resolve` cancelled it, or an earlier attempt failed its comparison.
  * - `overtaken`: it was not applied, and never will be, since a later write of its connection was applied first.
@@ -17,6 +20,10 @@ export type ResultKind =
   | 'no-number'
   | 'too-long'
   | 'overflow'
+  | 'wrong-type'
+  | 'too-many-pages'
+  | 'too-many-keys'
+  | 'memory-full'
   | 'result-lost'
   | 'cancelled'
   | 'overtaken'
@@ -40,6 +47,8 @@ export class SerialResult {
   hasValue = false;
   readonly value: Span = new Span();
   expiresAtMs = 0;
+  /** Whether that value is only the summary of a collection. */
+  isCollection = false;
   /** The numeric result: a counter's value or, for a `resolve` request, a `Resolution` code. */
   number = 0n;
   #bytes: Uint8Array | undefined = undefined;
@@ -51,6 +60,7 @@ export class SerialResult {
     this.counter = counter;
     this.node = node;
     this.hasValue = false;
+    this.isCollection = false;
     this.expiresAtMs = 0;
     return this;
   }
@@ -71,6 +81,7 @@ export class SerialResult {
 
   copyFrom(other: SerialResult): this {
     this.set(other.kind, other.counter, other.node).number = other.number;
+    this.isCollection = other.isCollection;
     if (other.hasValue) this.setValue(other.value, other.expiresAtMs);
     return this;
   }
@@ -88,4 +99,15 @@ export interface ProposedResult {
   readonly counter: number;
   readonly node: number;
   readonly result: SerialResult;
+}
+
+/**
+ * The commands of an operation that could not run within a round, because a script is slow. They run between two
+ * rounds, and their outcome counts if the key still has the version that they ran on.
+ */
+export interface SlowRun {
+  /** The key's content; undefined until the proposal that had to leave the operation out is finished. */
+  content: KeyContent | undefined;
+  isStarted: boolean;
+  outcome: CommandsOutcome | undefined;
 }

@@ -7,6 +7,7 @@ import {
   NO_BALLOT,
   Opcode,
   type SerialAnswer,
+  type SerialState,
 } from '@memdb/protocol';
 import type { Quorum } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
@@ -17,6 +18,7 @@ import {
   SERIAL_PHASE_TIMEOUT_MS_MAX,
   SERIAL_REMEMBERED_IDS,
 } from '../model/limits.js';
+import type { Span } from '../model/span.js';
 import type { Random } from '../ports/random.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { ReplyError } from '../replies/replies.js';
@@ -25,6 +27,7 @@ import { unavailable } from '../replies/write-errors.js';
 import { isReplyError, type OnAnswer, type SerialAcceptor } from './acceptor.js';
 import { applyOperation } from './apply.js';
 import type { SerialOperation } from './operation.js';
+import type { PagePulls } from './page-pulls.js';
 import type { Proposer, ProposerOptions } from './proposer.js';
 import { chooseProposalBase, decidedState, type StateAnswer } from './quorum-states.js';
 import { SerialResult } from './result.js';
@@ -35,6 +38,9 @@ export interface RoundOptions extends ProposerOptions {
   readonly random: Random;
   readonly traces: Traces;
   readonly acceptor: SerialAcceptor;
+  readonly pulls: PagePulls;
+  /** Called when a list or sorted set may have got its first element. The span is valid during the call only. */
+  readonly onElements: (key: Span) => void;
 }
 
 /** The services that the `SerialCoordinator` provides to each `RoundDriver`, which runs the Paxos rounds of one key. */
@@ -67,12 +73,17 @@ export interface SerialContext {
   expire(operation: SerialOperation): void;
   /** Returns an answered operation to the pool. The driver must no longer refer to it. */
   release(operation: SerialOperation): void;
+  /**
+   * Sends the driver's waiting operations to the replica from which this node is pulling their key, so that they need
+   * not wait for the pull. Returns false, and does nothing, if they must stay here.
+   */
+  handOver(driver: RoundDriver): boolean;
   /** Called when the driver's key has no operations left, so that the driver can be reused for another key. */
   done(driver: RoundDriver): void;
 }
 
-/** The phase of the current Paxos attempt on a key. `due` means scheduled to start, and `waiting` means backing off. */
-type Phase = 'idle' | 'due' | 'reading' | 'preparing' | 'accepting' | 'waiting';
+/** The phase of the current Paxos attempt on a key. `due` means scheduled to start, `waiting` means backing off, and `running` that a slow script runs. */
+type Phase = 'idle' | 'due' | 'reading' | 'preparing' | 'accepting' | 'waiting' | 'running';
 
 /**
  * Runs the Paxos rounds for the operations on one key or counter. The waiting operations go into one round together
@@ -91,6 +102,8 @@ export class RoundDriver extends Round {
   /** The ballot of the last Prepare that this driver sent. */
   #ballot: Ballot = NO_BALLOT;
   #answers: StateAnswer[] = [];
+  /** The member that gave each of those answers. */
+  #answerers: number[] = [];
   /**
    * Whether the next attempt must begin with Prepare: after a failed attempt, the local record may show a promise that
    * no quorum has given.
@@ -193,7 +206,7 @@ export class RoundDriver extends Round {
     this.answered |= 1 << at;
     this.failed &= ~(1 << at);
     this.#markTraces(`node ${this.set.members[at]}`);
-    if (answer.kind === 'state') this.#answers.push(answer);
+    if (answer.kind === 'state') this.#answerers[this.#answers.push(answer) - 1] = this.set.members[at];
     if (!this.isQuorum(this.answered)) return;
     if (this.#phase === 'reading') this.#onReadQuorum();
     else if (this.#phase === 'preparing') this.#onPrepareQuorum();
@@ -270,7 +283,13 @@ export class RoundDriver extends Round {
    */
   #scheduleAttemptOrGoIdle(): void {
     const context = this.#context;
-    if (this.waiting.size !== 0) {
+    const { first } = this.waiting;
+    if (first?.slow?.content !== undefined && first.slow.outcome === undefined) {
+      this.#phase = 'running';
+      context.options.commands.startSlowRun(first, first.slow, first.slow.content, this.#onSlowRunEnded);
+      return;
+    }
+    if (first !== undefined) {
       this.#phase = 'due';
       context.schedule(this);
       return;
@@ -281,6 +300,10 @@ export class RoundDriver extends Round {
     this.#traces = undefined;
     context.done(this);
   }
+
+  readonly #onSlowRunEnded = (): void => {
+    if (this.#phase === 'running') this.#scheduleAttemptOrGoIdle();
+  };
 
   /** Starts the scheduled attempt: a quorum read if all queued operations are reads, otherwise a Paxos round. */
   startScheduledAttempt(): void {
@@ -326,12 +349,29 @@ export class RoundDriver extends Round {
       this.#scheduleAttemptOrGoIdle();
       return;
     }
+    if (hasQuery(this.batch.first) && !this.#holdsPagesOf(state)) return;
     const { draft } = context.proposer;
     draft.loadState(this.namespace, state);
     for (let operation = this.batch.first; operation !== undefined; operation = operation.next) {
       applyOperation(draft, operation, context.options);
     }
     this.#answerBatch();
+  }
+
+  /** Whether this node holds the pages of a state that an acceptor has reported. If not, the attempt ends. */
+  #holdsPagesOf(state: SerialState): boolean {
+    const context = this.#context;
+    const member = this.#answerers[this.#answers.findIndex((answer) => answer.state === state)];
+    if (context.options.pulls.obtainState(this.hash, state, member)) return true;
+    this.#abortAttempt();
+    if (context.handOver(this)) {
+      this.reads = 0;
+      this.#scheduleAttemptOrGoIdle();
+    } else {
+      this.#attempts++;
+      this.#backOff();
+    }
+    return false;
   }
 
   #sendPrepare(alive: number): void {
@@ -359,6 +399,7 @@ export class RoundDriver extends Round {
       this.#retry();
       return;
     }
+    if (!this.#holdsPagesOf(state)) return;
     // If another node drove this busy key before, its clients may now send retries.
     const isBusy = countOperations(state.operations) >= SERIAL_REMEMBERED_IDS;
     if (isBusy && state.accepted.node !== context.options.self) context.expectRetries();
@@ -388,6 +429,7 @@ export class RoundDriver extends Round {
       const [key, proposal] = [this.key.copy(), proposer.draft.toState()];
       // If the local acceptor cannot store the proposal, its record still promises the ballot that is now used up.
       options.ballots.doubt(hash, options.store.lastLsn);
+      for (const member of this.set.members) options.pulls.push(member, hash, proposer.draft.pages);
       this.#sendToAcceptors(alive, Opcode.serialAccept, encodeSerialAccept({ namespace, key, proposal }), (answer) =>
         options.acceptor.accept(namespace, hash, key, proposal, answer),
       );
@@ -412,6 +454,7 @@ export class RoundDriver extends Round {
     ) {
       this.#timeoutMs /= 2;
     }
+    if (this.wakesWaiters) this.#context.options.onElements(this.key);
     this.#answerBatch();
   }
 
@@ -473,6 +516,8 @@ export class RoundDriver extends Round {
         if (earlier.counter !== 0) operation.proposed = [...(operation.proposed ?? []), earlier];
       }
       this.#context.expectRetries();
+      // The proposal may yet be decided. A waiter's pop settles that.
+      if (this.wakesWaiters && this.size !== 0) this.#context.options.onElements(this.key);
     }
     this.#requeueBatch();
   }
@@ -526,8 +571,15 @@ function hasOperationOfSession(
   return operation !== undefined;
 }
 
+function hasQuery(first: SerialOperation | undefined): boolean {
+  let operation = first;
+  while (operation !== undefined && operation.task !== 'query') operation = operation.next;
+  return operation !== undefined;
+}
+
 function areAllReads(first: SerialOperation | undefined): boolean {
   let operation = first;
-  while (operation?.task === 'read' || operation?.task === 'sum') operation = operation.next;
+  while (operation?.task === 'read' || operation?.task === 'query' || operation?.task === 'sum')
+    operation = operation.next;
   return operation === undefined;
 }

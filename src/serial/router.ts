@@ -15,6 +15,7 @@ import type { Ballots } from './ballots.js';
 import type { SerialCoordinator } from './coordinator.js';
 import { CONNECTION_NUMBER_MAX, SerialOperation } from './operation.js';
 import { setOperationId, writeOperation } from './operation-codec.js';
+import type { PagePulls } from './page-pulls.js';
 
 export interface SerialRouterOptions {
   readonly self: number;
@@ -25,6 +26,7 @@ export interface SerialRouterOptions {
   readonly ballots: Ballots;
   readonly forwarder: Forwarder<SerialOperation>;
   readonly coordinator: SerialCoordinator;
+  readonly pulls: PagePulls;
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
 }
@@ -61,6 +63,17 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     this.#options = options;
     this.#answered = new AnsweredIds(options.lamport.current);
     options.forwarder.sender = this;
+    options.coordinator.forwardToSource = (hash, take) => {
+      const source = this.#pullSourceOf(hash);
+      if (source !== 0) for (const operation of take()) this.submit(operation, source, 0);
+      return source !== 0;
+    };
+  }
+
+  /** The live replica from which this node is pulling the key with this hash; 0 if there is none. Hot path. */
+  #pullSourceOf(hash: number): number {
+    const source = this.#options.pulls.sourceOf(hash);
+    return source !== 0 && this.isLiveReplica(source, hash) ? source : 0;
   }
 
   /** Number of forwarded operations that wait for this node to reach a newer epoch (cluster configuration). */
@@ -210,7 +223,10 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     const set = sets.ofHash(hash);
     if (!set.coordinates) return forwarder.chooseReplica(sets.preferenceOfHash(hash));
     // A serial quorumGet has no encoding in which it could be forwarded.
-    if (isChosen || set.members.length === 1 || operation.opcode === Opcode.quorumGet) return self;
+    if (set.members.length === 1 || operation.opcode === Opcode.quorumGet) return self;
+    const source = operation.namespace === Namespace.key ? this.#pullSourceOf(hash) : 0;
+    if (source !== 0 && coordinator.driverOf(operation) === undefined) return source;
+    if (isChosen) return self;
     const supportsOpenings = sets.format >= FORMAT_SERIAL_STREAMS;
     if (supportsOpenings && ballots.isContended(hash, turn.nowMs)) return this.preferredReplica(hash);
     if (coordinator.driverOf(operation) !== undefined) return self;

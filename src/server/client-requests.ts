@@ -3,6 +3,7 @@ import {
   Consistency,
   checkKeyRequest,
   decodeCounterAdd,
+  decodeMessage,
   decodeSerialAdd,
   decodeWatchRequest,
   encodeTopology,
@@ -18,6 +19,7 @@ import {
   keyRequestKeyLength,
   keyRequestKeyStart,
   keyRequestOptions,
+  type Message,
   Namespace,
   Opcode,
   ProtocolError,
@@ -98,7 +100,8 @@ export class ClientRequests {
   /** Refuses a request frame of `frameBytes` that is too long to be read. */
   onTooLarge(target: ReplyTarget, view: DataView, start: number, frameBytes: number): void {
     const opcode = frameOpcode(view, start);
-    const hasValue = opcode === Opcode.set || opcode === Opcode.cas || opcode === Opcode.change;
+    const hasValue =
+      opcode === Opcode.set || opcode === Opcode.cas || opcode === Opcode.change || opcode === Opcode.execute;
     const limits = this.#options.limits();
     this.refuse(target, view, start, hasValue ? requestTooLarge(frameBytes, limits) : frameTooLarge(frameBytes));
   }
@@ -163,6 +166,10 @@ export class ClientRequests {
       case 'scans':
         this.#options.operations.scan(request, bytes, view, body, end);
         return undefined;
+      case 'messages':
+        return opcode === Opcode.publish
+          ? this.#onPublish(request, decodeMessage(bytes, view, body, end))
+          : unknownOpcode(opcode);
       case 'watches':
         this.#options.operations.watch(request, decodeWatchRequest(bytes, view, body, end));
         return undefined;
@@ -234,7 +241,10 @@ export class ClientRequests {
   }
 
   #runSerially(request: Request, operation: SerialOperation): ReplyError | undefined {
-    const isValid = operation.task === 'read' ? operation.sequence === 0 : this.#isValidOperationId(request, operation);
+    const isValid =
+      operation.task === 'read' || operation.task === 'query'
+        ? operation.sequence === 0
+        : this.#isValidOperationId(request, operation);
     if (!request.isForwarded && !isValid) return BAD_OPERATION_ID;
     this.#options.operations.runSerially(request, operation);
     return undefined;
@@ -307,6 +317,16 @@ export class ClientRequests {
     keyValue.view = view;
     operations.metrics.count(opcode, request.consistency);
     new Batch(replies, this.#batchMemory, request, count).run(operations, request, at, end);
+    return undefined;
+  }
+
+  #onPublish({ target, opcode, correlation }: Request, message: Message): ReplyError | undefined {
+    const { operations, replies } = this.#options;
+    const receivers = operations.publish(message);
+    if (typeof receivers !== 'number') return receivers;
+    const body = Buffer.alloc(4);
+    body.writeUInt32LE(receivers);
+    replies.body(target, opcode, 0, correlation, body);
     return undefined;
   }
 

@@ -1,8 +1,10 @@
 import {
   briefCopy,
   type ChangeReply,
+  type CommandsReply,
   Consistency,
   decodeChangeReply,
+  decodeCommandsReply,
   decodeCounterValue,
   decodeErrorBody,
   decodeScanReply,
@@ -28,6 +30,7 @@ import {
   type WatchRequest,
 } from '@memdb/protocol';
 import type { KeyContent } from '../model/apply-change.js';
+import { COLLECTION_VALUE, readSummary } from '../model/page.js';
 import { EXPIRY_BYTES, readExpiry } from '../model/record.js';
 import type { ReplyError, ReplyTarget } from '../replies/replies.js';
 import { Request } from '../replies/request.js';
@@ -68,6 +71,7 @@ const KEY_AND_VALUE_BUFFER = new OutgoingBuffer();
 export class LocalClient implements ReplyTarget {
   readonly out: OutgoingBuffer = new OutgoingBuffer();
   readonly session: LocalSession;
+  readonly readsSummaries = true;
   inflight = 0;
   dirty = false;
   readonly #operations: Operations;
@@ -144,6 +148,15 @@ export class LocalClient implements ReplyTarget {
       NO_BYTES,
     );
     SCRATCH_OPERATION.reset('change', Namespace.key).change.load(change);
+    SCRATCH_OPERATION.key.point(KEY_AND_VALUE_BUFFER.bytes, KEY_AND_VALUE_BUFFER.view, 0, key.length);
+    this.#operations.runSerially(request, SCRATCH_OPERATION);
+  }
+
+  /** Runs encoded Redis commands on a key. Unless `isWrite`, they may only read. */
+  execute(key: Uint8Array, commands: Uint8Array, isWrite: boolean, receiver: ResultReceiver<CommandsReply>): void {
+    const call = this.#beginCall(isWrite ? Opcode.execute : Opcode.query, decodeCommandsReply, receiver);
+    const request = fillKeyRequest(call, Consistency.serial, key, NO_BYTES);
+    SCRATCH_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key).change.value.pointToAll(commands);
     SCRATCH_OPERATION.key.point(KEY_AND_VALUE_BUFFER.bytes, KEY_AND_VALUE_BUFFER.view, 0, key.length);
     this.#operations.runSerially(request, SCRATCH_OPERATION);
   }
@@ -232,6 +245,8 @@ function decodeKeyContent(bytes: Uint8Array, view: DataView, body: number, end: 
   if ((flags & Flag.absent) !== 0) return { value: undefined, expiresAtMs: 0, stamp };
   const expires = (flags & Flag.expires) !== 0;
   const valueEnd = expires ? end - EXPIRY_BYTES : end;
-  const value = briefCopy(bytes, body + STAMP_BYTES, valueEnd);
-  return { value, expiresAtMs: expires ? readExpiry(view, valueEnd) : 0, stamp };
+  const expiresAtMs = expires ? readExpiry(view, valueEnd) : 0;
+  if ((flags & Flag.collection) === 0)
+    return { value: briefCopy(bytes, body + STAMP_BYTES, valueEnd), expiresAtMs, stamp };
+  return { value: COLLECTION_VALUE, collection: readSummary(view, body + STAMP_BYTES), expiresAtMs, stamp };
 }

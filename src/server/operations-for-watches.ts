@@ -65,7 +65,13 @@ export class OperationsForWatches implements WatchReads {
       const key = textBytes(name.name);
       if (namespace === Namespace.key) {
         client.get(key, Consistency.quorum, {
-          resolve: ({ value, stamp, expiresAtMs }) => end(name, { key, value, stamp, expiresAtMs }),
+          resolve: ({ value, collection, stamp, expiresAtMs }) =>
+            end(
+              name,
+              collection === undefined
+                ? { key, value, stamp, expiresAtMs }
+                : { key, value: undefined, stamp, expiresAtMs: 0 },
+            ),
           reject: () => end(name, undefined),
         });
       } else {

@@ -5,13 +5,17 @@ import {
   encodeCounterAdd,
   encodeCounterGet,
   keyHash,
+  type Message,
   Namespace,
   Opcode,
   OutgoingBuffer,
   type ScanPlace,
+  VALUE_BYTES_HARD_MAX,
   type WatchRequest,
 } from '@memdb/protocol';
+import type { Broker } from '../messages/broker.js';
 import { Expiry } from '../model/change.js';
+import { FORMAT_COLLECTIONS } from '../model/cluster-format.js';
 import { consistencyOfRequest } from '../model/operation-table.js';
 import { expiryAfter, isValidExpiry } from '../model/record.js';
 import type { Clock } from '../ports/clock.js';
@@ -27,9 +31,12 @@ import {
   BAD_CONSISTENCY,
   badExpiry,
   badTtl,
+  COLLECTIONS_NOT_ENABLED,
+  commandsTooLarge,
   isValidTtl,
   KEY_EMPTY,
   keyTooLarge,
+  MESSAGES_NEED_MAJORITY,
   NOT_BOOTSTRAPPED,
   NOT_REPLICA,
   type RequestLimits,
@@ -48,6 +55,9 @@ export interface OperationsOptions {
   readonly replication: () => ReplicationComponents | undefined;
   readonly watches: () => Watches | undefined;
   readonly limits: () => RequestLimits;
+  readonly broker: Broker;
+  /** Whether this node has links to a majority of the members that decide. */
+  readonly hasMajority: () => boolean;
 }
 
 /** The timeout that a client asks for is capped at this multiple of `limits.request_timeout`. */
@@ -90,6 +100,26 @@ export class Operations {
     return replication === undefined
       ? 0
       : replication.serial.coordinator.pending + replication.forwarder.serialInFlight;
+  }
+
+  /** Whether the cluster's format allows collections and messages. Hot path. */
+  get hasCollections(): boolean {
+    return (this.#options.replication()?.sets.format ?? 0) >= FORMAT_COLLECTIONS;
+  }
+
+  /** Why a message cannot be published, or a channel subscribed to, now; undefined if it can. */
+  get messagesRefusal(): ReplyError | undefined {
+    if (this.#options.replication() === undefined) return NOT_BOOTSTRAPPED;
+    if (!this.hasCollections) return COLLECTIONS_NOT_ENABLED;
+    return this.#options.hasMajority() ? undefined : MESSAGES_NEED_MAJORITY;
+  }
+
+  /** Sends a message to the subscribers of its channel. Returns their number, or why nothing was sent. */
+  publish(message: Message): number | ReplyError {
+    const limits = this.#options.limits();
+    const longest = Math.max(message.channel.length, message.payload.length);
+    if (longest > limits.valueBytesMax) return valueTooLarge(longest, limits);
+    return this.messagesRefusal ?? this.#options.broker.publish(message);
   }
 
   /** Whether every connected node accepts writes with an absolute expiry. */
@@ -158,10 +188,14 @@ export class Operations {
     if (ttlMs !== 0 && !isValidTtl(ttlMs)) return badTtl(ttlMs);
     if (expiresAtMs !== 0 && !isValidExpiry(expiresAtMs)) return badExpiry(Math.max(0, expiresAtMs));
     const valueLength = Math.max(change.compared.length, change.value.length);
-    if (valueLength > limits.valueBytesMax) return valueTooLarge(valueLength, limits);
+    const hasCommands = task === 'query' || task === 'execute';
+    // The proposer limits each argument of a command.
+    if (hasCommands && valueLength > VALUE_BYTES_HARD_MAX) return commandsTooLarge(valueLength);
+    if (!hasCommands && valueLength > limits.valueBytesMax) return valueTooLarge(valueLength, limits);
     const replication = this.#options.replication();
     if (replication === undefined) return NOT_BOOTSTRAPPED;
     if (namespace !== Namespace.key && task !== 'resolve' && task !== 'add') return UNSUPPORTED_OPTIONS;
+    if (hasCommands && !this.hasCollections) return COLLECTIONS_NOT_ENABLED;
     if (task === 'change' && change.expiry === Expiry.at && (ttlMs !== 0 || expiresAtMs !== 0)) {
       change.expiresAtMs = ttlMs === 0 ? expiresAtMs : expiryAfter(this.#options.turn.beginMs, ttlMs);
     }

@@ -29,6 +29,7 @@ import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { CounterReplica } from '../counters/replica.js';
 import type { Replica } from '../keys/replica.js';
 import type { ScanPages } from '../keys/scan-pages.js';
+import type { Broker } from '../messages/broker.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { operationOf } from '../model/operation-table.js';
 import type { Clock } from '../ports/clock.js';
@@ -40,6 +41,7 @@ import type { HeldReplies } from '../replies/held-replies.js';
 import { type Replies, refusal } from '../replies/replies.js';
 import type { Traces } from '../replies/traces.js';
 import type { SerialAcceptor } from '../serial/acceptor.js';
+import type { PagePulls } from '../serial/page-pulls.js';
 import type { Store } from '../storage/store.js';
 import type { LogPages } from '../watch/log-pages.js';
 import type { ClientRequests } from './client-requests.js';
@@ -69,6 +71,8 @@ export interface PeerRequestsOptions {
   readonly replica: () => Replica | undefined;
   readonly counters: () => CounterReplica | undefined;
   readonly acceptor: () => SerialAcceptor | undefined;
+  readonly pulls: () => PagePulls | undefined;
+  readonly broker: Broker;
   readonly antiEntropy: AntiEntropyResponder;
   readonly scanPages: () => ScanPages | undefined;
   readonly logPages: () => LogPages | undefined;
@@ -130,6 +134,17 @@ export class PeerRequests {
         acceptor.onRequest(session, bytes, view, start, end);
         return;
       }
+      // Pages never change, so they are the same in every epoch.
+      case 'pages': {
+        const pulls = this.#options.pulls();
+        if (pulls !== undefined) pulls.onRequest(session, bytes, view, start, end);
+        else if (opcode === Opcode.pageFetch) this.#admitOrRefuseRequest(session, view, start);
+        return;
+      }
+      case 'messages':
+        if (opcode !== Opcode.interest) throw new ProtocolError('bad-request', start, 'a message is no request');
+        this.#options.broker.onInterests(session, correlation, bytes, view, body, end);
+        return;
       case 'scans':
         if ((frameFlags(view, start) & Flag.forwarded) !== 0) this.#sendScanPage(session, bytes, view, start, end);
         else this.#options.clientRequests.onRequest(session, bytes, view, start, end);

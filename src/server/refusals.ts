@@ -113,3 +113,17 @@ export const EVICTION_TOO_SLOW: ReplyError = refusal(
   'timeout',
   'eviction did not free enough memory before the deadline; try again, write less at once, or raise storage.max_memory',
 );
+
+export const COLLECTIONS_NOT_ENABLED: ReplyError = refusal(
+  'not-supported',
+  'collections and messages need cluster format 3; upgrade all nodes (memdb nodes), and leave cluster.format at "auto"',
+);
+
+export const MESSAGES_NEED_MAJORITY: ReplyError = refusal(
+  'unavailable',
+  'this node reaches no majority of the cluster, so it would miss subscribers and messages; use another node',
+);
+
+export function commandsTooLarge(bytes: number): ReplyError {
+  return refusal('batch-too-large', `the commands on one key have ${bytes} bytes; send fewer elements at a time`);
+}

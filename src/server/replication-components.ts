@@ -3,6 +3,7 @@ import { Flag, frameCorrelation, frameEpoch, frameFlags, frameOpcode, Opcode, pa
 import { nodeOf } from '../cluster/epochs/epoch-roles.js';
 import { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import type { CommandExecutor } from '../collections/executor.js';
 import { CounterAdds } from '../counters/adds.js';
 import { CounterReads } from '../counters/reads.js';
 import { CounterReplica } from '../counters/replica.js';
@@ -19,8 +20,10 @@ import { recordHash } from '../model/counter-entry.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { PREFETCH_STORED_KEYS_MIN, type PurgeTiming, SWEEP_INTERVAL_MS } from '../model/limits.js';
 import { operationOf } from '../model/operation-table.js';
+import { PAGE_NAME_BYTES } from '../model/page.js';
 import { isPaxosRecordKind, RecordKind } from '../model/record.js';
 import { readSharedSerialHead } from '../model/serial-record.js';
+import type { Span } from '../model/span.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -39,8 +42,10 @@ import { Traces } from '../replies/traces.js';
 import { NODE_REMOVED } from '../replies/write-errors.js';
 import { SerialAcceptor } from '../serial/acceptor.js';
 import { Ballots } from '../serial/ballots.js';
+import { RoundCommands } from '../serial/commands.js';
 import { SerialCoordinator } from '../serial/coordinator.js';
 import type { SerialOperation } from '../serial/operation.js';
+import { PagePulls } from '../serial/page-pulls.js';
 import { SerialRouter } from '../serial/router.js';
 import { SerialMaintenance } from '../serial/settler.js';
 import type { LogCursor } from '../storage/log/log-cursor.js';
@@ -68,6 +73,9 @@ export interface ReplicationComponentsOptions {
   /** Most operation ids that a serial (Paxos-managed) key remembers in order to recognize retries. */
   readonly operationsMax: number;
   readonly purgePace: PurgeTiming;
+  readonly executor: CommandExecutor;
+  /** Called when a list or sorted set may have got its first element. */
+  readonly onElements: (key: Span) => void;
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
@@ -91,6 +99,7 @@ export class ReplicationComponents {
     readonly acceptor: SerialAcceptor;
     readonly coordinator: SerialCoordinator;
     readonly router: SerialRouter;
+    readonly pulls: PagePulls;
   };
   readonly #settler: SerialMaintenance;
   readonly keys: KeyRouter;
@@ -131,8 +140,11 @@ export class ReplicationComponents {
     this.traces = traces;
     this.forwarder = forwarder;
     const ballots = new Ballots(sets.partitions, store.lastLsn);
+    const pulls = new PagePulls({ ...options, sets });
     const shared = {
       ...options,
+      pulls,
+      commands: new RoundCommands(options.executor, store, pulls),
       sets,
       streams,
       hashSeed,
@@ -145,7 +157,7 @@ export class ReplicationComponents {
     const acceptor = new SerialAcceptor(store, replies, hashSeed, turn, ballots);
     const coordinator = new SerialCoordinator({ ...shared, acceptor });
     const router = new SerialRouter({ ...shared, coordinator });
-    this.serial = { acceptor, coordinator, router };
+    this.serial = { acceptor, coordinator, router, pulls };
     this.#settler = new SerialMaintenance({ ...shared, coordinator, router });
 
     this.writes = new KeyWrites({ ...shared, onSerial: (request, id) => router.submitWrite(request, id) });
@@ -222,6 +234,7 @@ export class ReplicationComponents {
     this.reads.onEpoch();
     this.counters.adds.onEpoch();
     this.counters.reads.onEpoch();
+    this.serial.pulls.onEpoch();
     this.serial.coordinator.onEpoch();
     this.serial.router.onEpoch();
     this.scans.onEpoch();
@@ -373,6 +386,9 @@ export class ReplicationComponents {
       case 'acceptor':
         this.serial.coordinator.onReply(link, bytes, view, start, end);
         return true;
+      case 'pages':
+        this.serial.pulls.onReply(bytes, view, start, end);
+        return true;
       case 'entries':
         if (opcode === Opcode.counterEntries) this.counters.reads.onReply(link, bytes, view, start, end);
         else this.counters.reads.onRepaired(link, view, start, end);
@@ -414,6 +430,7 @@ export class ReplicationComponents {
   flush(): void {
     this.keys.flush();
     this.serial.coordinator.flush();
+    this.serial.pulls.flush();
     this.counters.adds.flush(this.#onCountersSynced);
     for (const stream of this.streams) stream?.flush();
   }
@@ -478,8 +495,12 @@ export class ReplicationComponents {
   #isRecordForPeer(peer: number, bytes: Uint8Array, view: DataView, cursor: LogCursor): boolean {
     const isPlain = cursor.kind === RecordKind.value || cursor.kind === RecordKind.tombstone;
     if (cursor.node !== this.#options.self) return false;
-    if (!isPlain && cursor.kind !== RecordKind.counterEntry && !isProposal(view, cursor)) return false;
-    const hash = recordHash(cursor.kind, bytes, view, cursor.keyStart, cursor.keyLength, this.hashSeed);
+    // A freed page is left out. The peer refuses the old roots that need it, and takes the newest.
+    const isPage = cursor.kind === RecordKind.page && this.#options.store.pages.isLive(cursor.segment, cursor.offset);
+    if (!isPlain && !isPage && cursor.kind !== RecordKind.counterEntry && !isProposal(view, cursor)) return false;
+    const hash = isPage
+      ? view.getUint32(cursor.keyStart + PAGE_NAME_BYTES, true)
+      : recordHash(cursor.kind, bytes, view, cursor.keyStart, cursor.keyLength, this.hashSeed);
     if (!this.sets.ofHash(hash).members.includes(peer)) return false;
     return cursor.lsn > this.#positions.streamStartLsn(peer, partitionOfHash(hash, this.sets.partitions));
   }
@@ -498,6 +519,7 @@ export class ReplicationComponents {
     this.scans.sweep(nowMs);
     this.serial.coordinator.sweep(nowMs);
     this.serial.router.sweep(nowMs);
+    this.serial.pulls.sweep(nowMs);
     this.#settler.tick(nowMs);
     this.keys.sweep(nowMs);
     this.#sweepTimer = timers.start(SWEEP_INTERVAL_MS, this.#sweep);

@@ -165,6 +165,10 @@ export class Session implements ConnectionHandler, ReplyTarget {
     return this.#out;
   }
 
+  get readsSummaries(): boolean {
+    return this.role === Role.node;
+  }
+
   get session(): object {
     return this;
   }

@@ -107,7 +107,7 @@ export class RunIntake {
       const lsnLow = recordLsnLow(view, at);
       const checksum = (contentHash(view, at + 8, at + size) + recordSalt(generation, at + salted, lsnLow)) | 0;
       if (view.getInt32(at + 4, true) !== checksum) throw damagedRecordsError(at - start, 'a checksum does not match');
-      if (isReplicatedKind(kind)) {
+      if (isReplicatedKind(kind) || kind === RecordKind.page) {
         if (keyLength === 0 || !isSupportedRecord(view, at))
           throw damagedRecordsError(at - start, 'a record is not understood');
         if (kind === RecordKind.counterEntry) this.hasCounterEntries = true;
@@ -133,6 +133,10 @@ export class RunIntake {
     let used = 0;
     for (let at = run.start; at < end; at += paddedRecordBytes(lengthOf(recordKindLength(view, at)))) {
       const kind = kindOf(recordKindLength(view, at));
+      if (kind === RecordKind.page && !this.#directory.pages.pinIfHeld(view, at)) {
+        const offset = this.#appendRecord(run, at);
+        this.#directory.pages.add(this.#log.active, offset);
+      }
       if (!isReplicatedKind(kind)) continue;
       if (used === hashed) {
         hashed = this.#hashAndPrefetchKeys(run, at);
@@ -142,7 +146,9 @@ export class RunIntake {
       const isTaken = isPaxosRecordKind(kind)
         ? this.#handleSerialState(run, at, hash, onRefused)
         : this.#handleVersion(run, at, hash, onRefused);
-      if (isTaken) this.#appendAndIndexRecord(run, at, hash);
+      if (!isTaken) continue;
+      const offset = this.#appendRecord(run, at);
+      this.#directory.indexAtFoundSlot(this.#log.active, offset, hash);
     }
   }
 
@@ -196,11 +202,8 @@ export class RunIntake {
     return count;
   }
 
-  /**
-   * Appends a peer's record to the log with a local LSN and checksum salt, and indexes it. Its key must be the one
-   * last looked up in the index.
-   */
-  #appendAndIndexRecord(run: RecordRun, at: number, hash: number): void {
+  /** Appends a peer's record to the log with a local LSN and checksum salt. Returns its offset in the active segment. */
+  #appendRecord(run: RecordRun, at: number): number {
     const { bytes, view } = run;
     const log = this.#log;
     const size = paddedRecordBytes(lengthOf(recordKindLength(view, at)));
@@ -214,7 +217,7 @@ export class RunIntake {
     const checksum = view.getInt32(at + 4, true) + recordSalt(segment.generation, offset, lsnLow) - theirs;
     own.setInt32(offset + 4, checksum | 0, true);
     log.advancePastRecord(size);
-    this.#directory.indexAtFoundSlot(segment, offset, hash);
+    return offset;
   }
 }
 

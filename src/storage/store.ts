@@ -1,7 +1,8 @@
 import { copyBytes, Namespace, type SerialState, viewOf } from '@memdb/protocol';
 import type { SerialHead } from '@memdb/protocol/internal';
 import { contentHash, copyHashed } from '../model/content-hash.js';
-import { EVICTION_CEILING_START_FRACTION, entriesSlack } from '../model/limits.js';
+import { EVICTION_CEILING_START_FRACTION, entriesSlack, PAGES_FREED_PER_TURN } from '../model/limits.js';
+import { PAGE_KEY_BYTES, PAGE_NAME_BYTES, type Page, writeLatin1 } from '../model/page.js';
 import {
   expiryBytes,
   paddedRecordBytes,
@@ -15,7 +16,9 @@ import {
   writeRecordHeader,
 } from '../model/record.js';
 import type { Span } from '../model/span.js';
+import type { Timer } from '../ports/timers.js';
 import { Compactor } from './compaction/compactor.js';
+import { countRoots } from './index/count-roots.js';
 import { CounterEntries } from './index/counter-entries.js';
 import { EvictionCandidates } from './index/eviction-candidates.js';
 import { ExpiredKeys } from './index/expired-keys.js';
@@ -24,6 +27,7 @@ import type { KeyCensus } from './index/key-census.js';
 import type { KeyDirectory } from './index/key-directory.js';
 import type { LaggingKeys } from './index/lagging-keys.js';
 import { ScanWindow } from './index/ordered-scan.js';
+import type { Pages } from './index/pages.js';
 import { dropMetaName, encodeDroppedLsn, PartitionDrops } from './index/partition-drop.js';
 import { decodePlacement, encodePlacement, PLACEMENT_META, type Placement } from './index/placement.js';
 import { rebuildIndex } from './index/rebuild.js';
@@ -70,7 +74,11 @@ export class Store {
   readonly #log: ActiveLog;
   readonly #files: LogFiles | undefined;
   readonly #intake: RunIntake;
-  readonly #serialIntake: SerialIntake;
+  /** Applies the acceptor's rules to the states that other nodes send. */
+  readonly serialIntake: SerialIntake;
+  /** The pages of collections. */
+  readonly pages: Pages;
+  #freeingTimer: Timer | undefined;
   readonly #compactor: Compactor;
   readonly #drops: PartitionDrops;
   readonly #scrub: Scrub;
@@ -86,7 +94,7 @@ export class Store {
    * from another replica.
    */
   get lagging(): LaggingKeys {
-    return this.#serialIntake.lagging;
+    return this.serialIntake.lagging;
   }
   /**
    * Limits on memory and on the number of keys. The node may change a limit at run time, but not from or to 0
@@ -118,8 +126,10 @@ export class Store {
     this.#options = options;
     this.bounds = { memoryBytesMax: options.memoryBytesMax, entriesMax: options.entriesMax };
     this.#directory = recovered.directory;
+    this.pages = recovered.directory.pages;
+    this.#countRoots();
     this.partitionVersions = new PartitionVersions(recovered.directory, this, (...key) =>
-      this.#serialIntake.onPromiseWithoutAccept(...key),
+      this.serialIntake.onPromiseWithoutAccept(...key),
     );
     this.expired = new ExpiredKeys(recovered.directory);
     this.candidates = new EvictionCandidates(recovered.directory, options.eviction === 'allkeys-lru');
@@ -140,8 +150,8 @@ export class Store {
       keysHint: () => this.#directory.keys + this.#directory.tombstones,
     });
     this.serial = new SerialStates(this.#directory, this.append.bind(this));
-    this.#serialIntake = new SerialIntake(this.#directory, this.serial);
-    this.#intake = new RunIntake(this.#directory, this.#log, this.#serialIntake);
+    this.serialIntake = new SerialIntake(this.#directory, this.serial);
+    this.#intake = new RunIntake(this.#directory, this.#log, this.serialIntake);
     this.#drops = new PartitionDrops(this.#directory, options.timers);
     this.scanWindow = new ScanWindow(this.#directory);
     this.entries = new CounterEntries(this.#directory, this);
@@ -213,7 +223,14 @@ export class Store {
     while (!isEmpty && cursor.next());
     this.#compactor.abortCompaction();
     this.#directory.resetForPlacement(placement);
-    if (!isEmpty) rebuildIndex(this.#directory);
+    if (isEmpty) return;
+    rebuildIndex(this.#directory);
+    this.#countRoots();
+  }
+
+  #countRoots(): void {
+    const keys = countRoots(this.#directory);
+    if (keys !== 0) this.#options.telemetry.log('error', 'collections-torn', { keys });
   }
 
   /**
@@ -249,14 +266,17 @@ export class Store {
   /** Whether a record of `bytes` (with header) can be appended now. Tombstones may exceed the memory bound. Hot path. */
   admission(bytes: number, kind: number): Admission {
     const size = paddedRecordBytes(bytes);
-    const max = this.bounds.memoryBytesMax;
     let admission: Admission = this.#closed ? 'busy' : this.#log.admission(size);
-    if (admission === 'ok' && kind !== RecordKind.tombstone) {
-      // The last segment that the table allows is reserved for deletions, since only they can free space then.
-      if ((max > 0 && this.accountedBytes + size > max) || !this.#directory.segments.mayGrow) admission = 'memory-full';
-    }
+    if (admission === 'ok' && kind !== RecordKind.tombstone && this.isBeyondMemory(size)) admission = 'memory-full';
     if (admission !== 'ok') this.#hasRefusedWrite = true;
     return admission;
+  }
+
+  /** Whether `bytes` more would exceed the memory bound. Hot path. */
+  isBeyondMemory(bytes: number): boolean {
+    const max = this.bounds.memoryBytesMax;
+    // The last segment that the table allows is reserved for deletions, since only they can free space then.
+    return (max > 0 && this.accountedBytes + bytes > max) || !this.#directory.segments.mayGrow;
   }
 
   /**
@@ -284,7 +304,7 @@ export class Store {
 
   /** Bytes that count against the memory limit: the resident memory of the log's segments, plus the index. */
   get accountedBytes(): number {
-    return this.#log.touchedBytes + this.#compactor.outputBytes + this.#directory.index.bytes;
+    return this.#log.touchedBytes + this.#compactor.outputBytes + this.#directory.index.bytes + this.pages.indexBytes;
   }
 
   /**
@@ -444,6 +464,42 @@ export class Store {
   }
 
   /**
+   * Appends a page for the key with this hash, and returns its LSN; 0 if the log has no space. The memory bound does
+   * not apply, since a pop writes pages too. Hot path.
+   */
+  appendPage(hash: number, { name, body }: Page): number {
+    const log = this.#log;
+    const length = RECORD_HEADER_BYTES + PAGE_KEY_BYTES + body.length;
+    if (this.admission(length, RecordKind.tombstone) !== 'ok') return 0;
+    const size = paddedRecordBytes(length);
+    const offset = log.reserveRecordSpace(size);
+    const segment = log.active;
+    const { bytes, view } = segment;
+    const lsnLow = (log.lastLsn + 1) >>> 0;
+    const keyAt = offset + RECORD_HEADER_BYTES;
+    view.setUint32(offset + size - 4, 0, true);
+    view.setUint32(offset, lsnLow, true);
+    writeLatin1(bytes, keyAt, name);
+    view.setUint32(keyAt + PAGE_NAME_BYTES, hash, true);
+    writeLatin1(bytes, keyAt + PAGE_KEY_BYTES, body);
+    writeRecordHeader(view, offset, RecordKind.page, length, PAGE_KEY_BYTES, 0, view.getUint16(keyAt, true), 0);
+    const checksum = contentHash(view, offset + 8, offset + size) + recordSalt(segment.generation, offset, lsnLow);
+    view.setInt32(offset + 4, checksum | 0, true);
+    const lsn = log.advancePastRecord(size);
+    this.pages.add(segment, offset);
+    const { appended } = this;
+    appended.segment = segment;
+    appended.offset = offset;
+    appended.bytes = size;
+    return lsn;
+  }
+
+  /** The most bytes of pages that one operation may write: what fits into a segment. */
+  get pageBytesMax(): number {
+    return this.#options.segmentBytes;
+  }
+
+  /**
    * Stores a batch of records from a peer. Each record is verified and gets a local LSN. `onRefused` is called for each
    * that is superseded here; a duplicate counts as stored. The memory bound does not apply.
    *
@@ -470,7 +526,7 @@ export class Store {
    * check for space.
    */
   storeTransferredState(namespace: number, hash: number, key: Uint8Array, state: SerialState): void {
-    this.#serialIntake.storeTransferredState(namespace, hash, key, state);
+    this.serialIntake.storeTransferredState(namespace, hash, key, state);
   }
 
   /**
@@ -525,6 +581,7 @@ export class Store {
   /** Writes and syncs the appended records, after any sync in progress. Call at the end of each event-loop turn. */
   commit(): void {
     const { lastLsn } = this.#log;
+    if (this.#freeingTimer === undefined) this.#freePages();
     this.#compactor.compactAfterAppends(lastLsn - this.#committedLsn);
     this.#committedLsn = lastLsn;
     if (this.#files !== undefined) {
@@ -534,6 +591,11 @@ export class Store {
       this.#options.onDurable(this.#announcedLsn);
     }
   }
+
+  readonly #freePages = (): void => {
+    const hasMore = !this.#closed && this.pages.free(PAGES_FREED_PER_TURN);
+    this.#freeingTimer = hasMore ? this.#options.timers.start(0, this.#freePages) : undefined;
+  };
 
   /** The highest Lamport counter of any stamp or ballot that was in the log. */
   highestLamportCounter(): number {

@@ -1,15 +1,17 @@
 import { Namespace, Opcode, SerialContent } from '@memdb/protocol';
 import { NO_BASE } from '@memdb/protocol/internal';
 import test from 'ava';
+import { PageReader } from '../../src/collections/page-reader.js';
 import { Condition, Effect, Expiry, Returns } from '../../src/model/change.js';
 import type { LamportClock } from '../../src/model/lamport-clock.js';
+import { PageNames } from '../../src/model/page.js';
 import { RecordKind } from '../../src/model/record.js';
-import { applyOperation } from '../../src/serial/apply.js';
+import { type ApplyContext, applyOperation } from '../../src/serial/apply.js';
 import { SerialDraft } from '../../src/serial/draft.js';
 import { SerialOperation } from '../../src/serial/operation.js';
 import type { FoundRecord } from '../../src/storage/index/found-record.js';
 
-const STAMPER = { self: 1, lamport: { next: () => 100 } as unknown as LamportClock };
+const STAMPER = { self: 1, lamport: { next: () => 100 } as unknown as LamportClock } as ApplyContext;
 
 /** An opening on the plain value that node 2 has stamped 50. */
 function opening(): SerialDraft {
@@ -25,7 +27,7 @@ function opening(): SerialDraft {
     valueStart: 0,
     valueLength: 4,
   };
-  const draft = new SerialDraft();
+  const draft = new SerialDraft(new PageReader({ read: () => undefined }), new PageNames(1, 1));
   draft.loadPlainVersion(true, found as unknown as FoundRecord, 1);
   return draft;
 }

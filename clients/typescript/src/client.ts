@@ -1,11 +1,14 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import {
   type ChangeReply,
+  type CommandsReply,
+  type CommandWords,
   decodeCasReply,
   decodeChangeReply,
   isKeyId,
   type KeyChange,
   type MemDbError,
+  type Message,
   Opcode,
   Role,
   type ScanPlace,
@@ -22,6 +25,7 @@ import {
   changeReplyDecoder,
   wireChangeOperation,
 } from './calls/change.js';
+import { publishRequest, runCommands } from './calls/commands.js';
 import { Counter } from './calls/counter.js';
 import { explain, type KeyExplanation } from './calls/explain.js';
 import { KeyScan, SCAN_START } from './calls/key-scan.js';
@@ -280,6 +284,21 @@ export class Client {
    */
   async relayChange(key: Key, change: KeyChange, options?: CasOptions): Promise<ChangeReply> {
     return this.#calls.serial(wireChangeOperation(key, change, expiryOf(options)), options, decodeChangeReply);
+  }
+
+  /** For gateways: runs Redis commands on one key in one step. The caller publishes the messages in the reply. */
+  relayCommands(
+    key: Key,
+    commands: readonly CommandWords[],
+    isWrite: boolean,
+    options?: OperationOptions,
+  ): Promise<CommandsReply> {
+    return runCommands(this.#calls, key, commands, isWrite, options);
+  }
+
+  /** For gateways: publishes a message, and returns the number of subscriptions that it was sent to. */
+  relayMessage(message: Message, options?: OperationOptions): Promise<number> {
+    return this.#calls.prepared(publishRequest(message), options);
   }
 
   /**

@@ -237,7 +237,7 @@ export class PartitionFill {
     then: CopyPhase | undefined,
     nowMs: number,
   ): void {
-    if (!this.#ingest(bytes, view, start, end, nowMs)) return;
+    if (!this.#ingestWhole(bytes, view, start, end, nowMs)) return;
     const rest = [...this.#filterMissingVersions(wanted), ...lacking.slice(wanted.length)];
     const came = end > start;
     if (rest.length === 0) this.#continueWith(then);
@@ -252,7 +252,7 @@ export class PartitionFill {
 
   #onPaxosPromisesPage({ bytes, view, start, end }: PeerAnswer, nowMs: number): void {
     const { recordsStart, next } = decodeTransferPage(bytes, view, start, end);
-    if (!this.#ingest(bytes, view, recordsStart, end, nowMs)) return;
+    if (!this.#ingestWhole(bytes, view, recordsStart, end, nowMs)) return;
     if (next === undefined) this.#markSourceVerified(nowMs);
     else this.#step = { kind: 'promises', place: next };
   }
@@ -275,6 +275,15 @@ export class PartitionFill {
     }
     this.#options.onRecordsStored(view, start, end);
     return true;
+  }
+
+  /** Like `#ingest`, but also false if the root of a collection was left out. Its pages are pulled meanwhile. */
+  #ingestWhole(bytes: Uint8Array, view: DataView, start: number, end: number, nowMs: number): boolean {
+    const { serialIntake } = this.#options.store;
+    const before = serialIntake.statesWithoutPages;
+    if (!this.#ingest(bytes, view, start, end, nowMs)) return false;
+    if (serialIntake.statesWithoutPages !== before) this.dueMs = nowMs + TRANSFER_WAIT_MS / 4;
+    return serialIntake.statesWithoutPages === before;
   }
 
   /** Selects the key versions that this node still needs: it holds neither them nor anything that supersedes them. */

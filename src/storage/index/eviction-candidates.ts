@@ -31,7 +31,7 @@ export class EvictionCandidates {
 
   /** Bytes that only eviction can free: live records and the index. */
   get heldBytes(): number {
-    return this.#directory.segments.liveBytes + this.#directory.index.bytes;
+    return this.#directory.segments.liveBytes + this.#directory.index.bytes + this.#directory.pages.indexBytes;
   }
 
   /** Average memory per stored record, including its share of the index; at least 1. */

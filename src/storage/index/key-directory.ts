@@ -16,13 +16,20 @@ import {
   recordKindLength,
   recordNode,
 } from '../../model/record.js';
-import { absentFromMs, NEVER_ABSENT, readSharedSerialHead, recordHasValue } from '../../model/serial-record.js';
+import {
+  absentFromMs,
+  NEVER_ABSENT,
+  readSharedSerialHead,
+  recordHasValue,
+  rootOffset,
+} from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { headerIsPlausible, verifyRecord } from '../log/verify-record.js';
 import { KeyIndex } from './hash-table.js';
 import { KeyCensus } from './key-census.js';
 import { MetaRecords } from './meta-records.js';
+import { Pages } from './pages.js';
 import { VersionTable } from './partition-digests.js';
 import type { Placement } from './placement.js';
 import { SERIAL_PURGES_META, type StoredWatermark, Watermarks } from './watermarks.js';
@@ -43,6 +50,7 @@ export const CompactionFate = { drop: 0, move: 1, carry: 2 } as const;
 export class KeyDirectory {
   readonly segments: SegmentTable;
   readonly index: KeyIndex;
+  readonly pages: Pages;
   readonly metas: MetaRecords = new MetaRecords();
   /** Digests of the index, for anti-entropy. */
   readonly versions: VersionTable = new VersionTable();
@@ -82,6 +90,7 @@ export class KeyDirectory {
   constructor(segments: SegmentTable, placement: Placement) {
     this.segments = segments;
     this.index = new KeyIndex(segments, placement.partitions);
+    this.pages = new Pages(segments);
     this.hashSeed = placement.hashSeed;
     this.#reset(placement.partitions);
   }
@@ -242,6 +251,7 @@ export class KeyDirectory {
     const kind = kindOf(recordKindLength(view, offset));
     if (kind === RecordKind.meta)
       return this.metas.isLiveRecord(segment, offset) ? CompactionFate.move : CompactionFate.drop;
+    if (kind === RecordKind.page) return this.pages.isLive(segment, offset) ? CompactionFate.move : CompactionFate.drop;
     if (!isReplicatedKind(kind)) return CompactionFate.drop;
     const hash = this.hashAt(segment, offset);
     if (this.index.findLocation(hash, this.segments.locationOf(segment, offset))) return CompactionFate.move;
@@ -278,6 +288,8 @@ export class KeyDirectory {
     if (kindOf(kindLength) === RecordKind.meta) {
       if (!this.metas.isLiveRecord(from, fromOffset)) return false;
       this.metas.relocate(from, fromOffset, to, toOffset);
+    } else if (kindOf(kindLength) === RecordKind.page) {
+      if (!this.pages.relocate(from, fromOffset, to, toOffset)) return false;
     } else {
       const location = this.segments.locationOf(from, fromOffset);
       if (!this.index.findLocation(this.hashAt(from, fromOffset), location)) return false;
@@ -440,6 +452,8 @@ export class KeyDirectory {
   #accountAddedRecord(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
     this.versions.add(partition, hash, kind, view, offset);
     this.#adjustKeyCounts(kind, view, offset, 1);
+    const root = kind === RecordKind.serial && this.pages.isCounting ? rootOffset(view, offset) : 0;
+    if (root !== 0) this.pages.addRoot(hash, view, root);
   }
 
   /** Updates the digests and key counts for a record that was removed from the index, and marks the record dead. */
@@ -448,6 +462,12 @@ export class KeyDirectory {
     const kind = segment.kindAt(offset);
     this.versions.remove(partition, hash, kind, view, offset);
     this.#adjustKeyCounts(kind, view, offset, -1);
+    const root = kind === RecordKind.serial && this.pages.isCounting ? rootOffset(view, offset) : 0;
+    if (root !== 0) {
+      // A flipped bit in the name of a page would free another one.
+      verifyRecord(segment, offset);
+      this.pages.removeRoot(view, root);
+    }
     this.#adjustTombstoneBytes(segment, offset, 1);
     segment.markDead(offset, paddedRecordBytes(lengthOf(recordKindLength(view, offset))));
   }

@@ -8,6 +8,7 @@ import { decodeWatermark, partitionOfWatermarkMeta } from './watermarks.js';
 /** Rebuilds the index from the log's segments, after a change of partition count or hash seed has cleared it. */
 export function rebuildIndex(directory: KeyDirectory): void {
   directory.metas.clear();
+  directory.pages.clear();
   for (const segment of directory.segments.ordered) {
     segment.markAllDead();
     segment.tombstoneBytes = 0;
@@ -22,7 +23,8 @@ function indexSegmentRecords(directory: KeyDirectory, segment: Segment): void {
     const kind = segment.kindAt(offset);
     if (kind === RecordKind.meta) {
       replayPartitionDrop(directory, directory.metas.indexRecord(segment, offset, segment.lsnAt(offset)));
-    } else if (isReplicatedKind(kind)) {
+    } else if (kind === RecordKind.page) directory.pages.add(segment, offset);
+    else if (isReplicatedKind(kind)) {
       directory.indexIfNewest(segment, offset, directory.hashAt(segment, offset));
     }
   }

@@ -20,7 +20,7 @@ import {
   recordKeyLength,
   recordKindLength,
 } from '../../model/record.js';
-import { readSerialHead, readSharedSerialHead } from '../../model/serial-record.js';
+import { readSerialHead, readSharedSerialHead, rootOffset } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { KeyDirectory } from './key-directory.js';
@@ -30,6 +30,12 @@ import { type SerialStates, stateAt } from './serial-states.js';
 /** The buffer that holds a peer's records. */
 type Records = Pick<Segment, 'bytes' | 'view'>;
 
+/**
+ * Called for a state that was not stored because some of its pages are absent. `isRelayed` says that it may be stored as
+ * a relayed state once they have come. Key and state are valid during the call only.
+ */
+export type OnPagesAbsent = (hash: number, key: Uint8Array, state: SerialState, isRelayed: boolean) => void;
+
 /** Applies the Paxos acceptor rules to the serial states in a peer's records (docs/design/serial-keys.md#rounds). */
 export class SerialIntake {
   readonly #directory: KeyDirectory;
@@ -38,6 +44,9 @@ export class SerialIntake {
   readonly lagging: LaggingKeys;
   /** Lamport counter of the promised ballot that made the last `handleAccept` call refuse a proposal. */
   promisedCounter = 0;
+  onPagesAbsent: OnPagesAbsent = () => {};
+  /** How many states were not stored for lack of their pages. */
+  statesWithoutPages = 0;
 
   constructor(directory: KeyDirectory, states: SerialStates) {
     this.#directory = directory;
@@ -56,6 +65,7 @@ export class SerialIntake {
     const namespace = namespaceOf(kindOf(recordKindLength(view, at)));
     const held = this.#directory.locate(hash, view, at + RECORD_HEADER_BYTES, recordKeyLength(view, at), namespace);
     if (!proposal.isVote) return false;
+    if (proposal.hasRoot && !this.#directory.pages.holdsAllBelow(view, rootOffset(view, at))) return false;
     if (held === 0) {
       const isAboveWatermark = proposal.acceptedCounter >= watermarks.serialCounters[index.foundPartition];
       return isAboveWatermark && proposal.baseContent === SerialContent.never;
@@ -87,9 +97,10 @@ export class SerialIntake {
       : isBarred
         ? undefined
         : acceptProposal(own, proposal, watermark);
+    this.promisedCounter = own.promised.counter || watermark;
+    if (next !== undefined && this.lacksPages(hash, key, next, true)) return false;
     if (next !== undefined) this.#states.appendState(namespace, hash, key, next, own);
     if (next !== undefined || isAgain) return true;
-    this.promisedCounter = own.promised.counter || watermark;
     this.#markLaggingIfNewer(namespace, hash, key, own, proposal);
     return false;
   }
@@ -101,15 +112,17 @@ export class SerialIntake {
   storePeerState(records: Records, at: number, hash: number, isTransfer: boolean): void {
     const { namespace, key } = namespaceAndKeyAt(records, at);
     const received = stateAt(records, at);
-    if (isTransfer) {
-      this.storeTransferredState(namespace, hash, key, received);
-      return;
-    }
+    if (isTransfer) this.storeTransferredState(namespace, hash, key, received);
+    else this.storeRelayedState(namespace, hash, key, received);
+  }
+
+  /** Stores another acceptor's state like a late Accept. */
+  storeRelayedState(namespace: number, hash: number, key: Uint8Array, received: SerialState): void {
     const own = this.#readLocalState(namespace, hash, key);
     if (received.accepted.counter !== 0) {
       const next = acceptStateFromRepair(own, received, this.#states.watermarkOf(namespace, hash).serial?.counter);
-      if (next !== undefined) this.#states.appendState(namespace, hash, key, next, own);
-      else this.#markLaggingIfNewer(namespace, hash, key, own, received);
+      if (next === undefined) this.#markLaggingIfNewer(namespace, hash, key, own, received);
+      else if (!this.lacksPages(hash, key, next, true)) this.#states.appendState(namespace, hash, key, next, own);
     } else if (own.promised.counter === 0 && replacesLocalState(received, own)) {
       // The sender has accepted nothing, so only the plain version under its promise counts.
       this.#states.appendPlainVersion(hash, key, received);
@@ -131,7 +144,16 @@ export class SerialIntake {
       received.content === SerialContent.never && received.promised.counter < (watermark.serial?.counter ?? 0);
     if (isKept && received.accepted.counter === 0 && held.promised.counter === 0) return;
     const next = mergeTransferred(own, received, replacesLocalState(received, own));
-    if (next !== undefined) this.#states.appendState(namespace, hash, key, next, held);
+    if (next === undefined || this.lacksPages(hash, key, next, false)) return;
+    this.#states.appendState(namespace, hash, key, next, held);
+  }
+
+  /** Whether a state must not be stored yet, because some of its pages are absent. If so, they are asked for. */
+  lacksPages(hash: number, key: Uint8Array, state: SerialState, isRelayed: boolean): boolean {
+    if (state.hasRoot !== true || this.#directory.pages.holdsAllOf(state.value)) return false;
+    this.statesWithoutPages++;
+    this.onPagesAbsent(hash, key, state, isRelayed);
+    return true;
   }
 
   /**

@@ -1,7 +1,6 @@
 import { viewOf } from '@memdb/protocol';
 import { contentHash } from '../../model/content-hash.js';
 import {
-  isReplicatedKind,
   kindOf,
   lengthOf,
   paddedRecordBytes,
@@ -63,7 +62,7 @@ function nextValidRecordOffset(view: DataView, start: number, end: number, gener
   for (let at = start + RECORD_HEADER_BYTES; at + RECORD_HEADER_BYTES <= end; at += 4) {
     const kind = kindOf(recordKindLength(view, at));
     // Saves a hash at nearly every place where no record begins.
-    const isKnown = isReplicatedKind(kind) || kind === RecordKind.batchHeader || kind === RecordKind.meta;
+    const isKnown = kind >= RecordKind.batchHeader && kind <= RecordKind.page;
     if (isKnown && isValidRecordAt(view, at, end, generation, at)) return at;
   }
   return undefined;

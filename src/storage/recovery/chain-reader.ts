@@ -95,6 +95,9 @@ export class ChainReader {
         this.#hashes[this.#waiting] = directory.hashAt(segment, offset);
         if (++this.#waiting === INDEX_BATCH_RECORDS) this.#indexPendingRecords(segment);
         lsn++;
+      } else if (kind === RecordKind.page) {
+        directory.pages.add(segment, offset);
+        lsn++;
       } else if (kind === RecordKind.batchHeader && length === BATCH_HEADER_BYTES) {
         this.#noteSyncedPosition(view, offset);
         segment.headerBytes += BATCH_HEADER_BYTES;

@@ -76,11 +76,11 @@ export class RealNode {
       ...(process && { process }),
       telemetry,
       keys,
+      lua: systemLua(),
       redis: {
         listen: { host: '127.0.0.1', port: 0 },
         transport,
         clientKeys: () => keys.all('client'),
-        lua: systemLua(),
       },
       onFatal: (error) => {
         throw error;

@@ -7,7 +7,7 @@ import { StorageError } from '../../../../src/storage/log/storage-error.js';
 import { TEST_NODE_KEYS } from '../../support/test-keys.js';
 import { slowDrops } from '../faults/slow-drops.js';
 import { simKeyAgreement } from './sim-crypto.js';
-import { simRedis } from './sim-redis.js';
+import { simLua, simRedis } from './sim-redis.js';
 import type { RecordedLine } from './sim-telemetry.js';
 import type { SimCrashOptions, SimPorts, SimWorld } from './sim-world.js';
 
@@ -149,6 +149,7 @@ export class SimCluster {
         disk: durability === 'none' ? undefined : ports.disk,
         config: this.#config(name, host ?? name, advertised ?? host ?? name),
         redis: this.#options.redis === true ? simRedis(ports, host ?? name) : undefined,
+        lua: simLua(ports),
         keys: this.#options.keysOf?.(name) ?? TEST_NODE_KEYS,
         part: this.#options.partOf?.(name),
         keyAgreement: simKeyAgreement(() => {

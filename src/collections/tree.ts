@@ -1,0 +1,291 @@
+import { PAGE_BYTES } from '../model/limits.js';
+import type { PageReader } from './page-reader.js';
+import { type Item, leafEntryBytes, type StoredValue, TreeNode } from './tree-node.js';
+
+/** Where a node has grown. One that grows at an end, like a queue, leaves full pages behind when it splits. */
+type Side = 'front' | 'middle' | 'back';
+
+/** Gets the entries of a range, one after the other. Returning `false` ends the walk. */
+export type VisitEntry = (key: string, value: string, rank: number) => unknown;
+
+const EMPTY_LEAF = new TreeNode(true, undefined);
+/** With fewer entries an inner node does not split, however long its keys are, so that the tree stays shallow. */
+const INNER_SPLIT_ENTRIES_MIN = 4;
+
+/**
+ * A counted copy-on-write B+tree (docs/design/collections.md#the-tree). Entries are found by key or by rank. A list
+ * uses ranks alone, and its keys are empty.
+ *
+ * Invariant: a tree changes only the nodes that it has made, so a `fork` leaves its origin as it is. The origin must
+ * not be changed afterwards.
+ */
+export class Tree {
+  top: TreeNode;
+  /** About the bytes of the pages that the changes of this tree, and of those that it was forked from, will write. */
+  unwrittenBytes: number;
+  isChanged = false;
+  readonly #pages: PageReader;
+  /** Whether the entry that `rankOf` last looked for exists. */
+  #isFound = false;
+
+  constructor(pages: PageReader, top: TreeNode = EMPTY_LEAF, unwrittenBytes = 0) {
+    this.#pages = pages;
+    this.top = top;
+    this.unwrittenBytes = unwrittenBytes;
+  }
+
+  fork(): Tree {
+    return new Tree(this.#pages, this.top, this.unwrittenBytes);
+  }
+
+  get count(): number {
+    return this.top.count;
+  }
+
+  /** The bytes of all keys and values. */
+  get bytes(): number {
+    return this.top.size;
+  }
+
+  get(key: string): string | undefined {
+    let node = this.top;
+    while (!node.isLeaf) node = this.#nodeOf(node.items[childOfKey(node, key)]);
+    const at = firstAtLeast(node.keys, key);
+    return node.keys[at] === key ? this.#pages.value(node.items[at] as string | StoredValue) : undefined;
+  }
+
+  has(key: string): boolean {
+    this.rankOf(key);
+    return this.#isFound;
+  }
+
+  /** The number of keys below `key`. */
+  rankOf(key: string): number {
+    let [node, rank] = [this.top, 0];
+    while (!node.isLeaf) {
+      const child = childOfKey(node, key);
+      for (let at = 0; at < child; at++) rank += node.counts[at];
+      node = this.#nodeOf(node.items[child]);
+    }
+    const at = firstAtLeast(node.keys, key);
+    this.#isFound = node.keys[at] === key;
+    return rank + at;
+  }
+
+  /** The key and value at a rank below `count`. */
+  entryAt(rank: number): readonly [key: string, value: string] {
+    let found: [string, string] | undefined;
+    this.each(rank, rank + 1, (key, value) => {
+      found = [key, value];
+    });
+    if (found === undefined) throw new Error(`a collection has no entry ${rank}`);
+    return found;
+  }
+
+  /** Visits the ranks `[from, to)`, upwards or, with `isReversed`, downwards. */
+  each(from: number, to: number, visit: VisitEntry, isReversed = false): void {
+    this.#walk(this.top, 0, from, to, visit, isReversed);
+  }
+
+  #walk(node: TreeNode, first: number, from: number, to: number, visit: VisitEntry, isReversed: boolean): boolean {
+    const { length } = node.keys;
+    let edge = isReversed ? first + node.count : first;
+    for (let step = 0; step < length && (isReversed ? edge > from : edge < to); step++) {
+      const at = isReversed ? length - 1 - step : step;
+      const count = node.isLeaf ? 1 : node.counts[at];
+      const start = isReversed ? edge - count : edge;
+      edge += isReversed ? -count : count;
+      if (Math.max(start, from) >= Math.min(start + count, to)) continue;
+      const goesOn = node.isLeaf
+        ? visit(node.keys[at], this.#pages.value(node.items[at] as string | StoredValue), start)
+        : this.#walk(this.#nodeOf(node.items[at]), start, from, to, visit, isReversed);
+      if (goesOn === false) return false;
+    }
+    return true;
+  }
+
+  /** Sets the value of a key. Returns whether the key is new. */
+  put(key: string, value: string): boolean {
+    const { count } = this;
+    this.#putAtTop(key, value, -1, true);
+    return this.count > count;
+  }
+
+  /** Inserts an entry without a key, so that it has this rank. */
+  insertAt(rank: number, value: string): void {
+    this.#putAtTop('', value, rank, false);
+  }
+
+  /** Replaces the value of an entry without a key. */
+  replaceAt(rank: number, value: string): void {
+    this.#putAtTop('', value, rank, true);
+  }
+
+  #putAtTop(key: string, value: string, rank: number, replaces: boolean): void {
+    this.isChanged = true;
+    this.unwrittenBytes += key.length + value.length;
+    const top = this.#owned(this.top);
+    this.top = top;
+    const side = this.#put(top, key, value, rank, replaces);
+    if (!isOverfull(top)) return;
+    this.top = new TreeNode(false, this);
+    this.top.keys.push('');
+    this.#setChild(this.top, 0, top);
+    this.#split(this.top, 0, side);
+  }
+
+  /** A `rank` of -1 stands for the place of `key`. */
+  #put(node: TreeNode, key: string, value: string, rank: number, replaces: boolean): Side {
+    if (node.isLeaf) return putInLeaf(node, key, value, rank, replaces);
+    let [at, within] = [rank === -1 ? childOfKey(node, key) : 0, rank];
+    for (; rank !== -1 && at < node.keys.length - 1 && within >= node.counts[at]; at++) within -= node.counts[at];
+    const child = this.#owned(node.items[at]);
+    const side = this.#put(child, key, value, within, replaces);
+    const isAtEdge = side === 'front' ? at === 0 : at === node.keys.length - 1;
+    node.count += child.count - node.counts[at];
+    node.size += child.size - node.sizes[at];
+    this.#setChild(node, at, child);
+    if (isOverfull(child)) this.#split(node, at, isAtEdge ? side : 'middle');
+    return isAtEdge ? side : 'middle';
+  }
+
+  #split(parent: TreeNode, at: number, side: Side): void {
+    const child = parent.items[at] as TreeNode;
+    const { length } = child.keys;
+    const middle = side === 'front' ? 1 : side === 'back' ? length - 1 : length >>> 1;
+    const [left, right] = [child.slice(0, middle, this), child.slice(middle, length, this)];
+    const separator = child.isLeaf ? shortestAbove(left.keys[middle - 1], right.keys[0]) : right.keys[0];
+    if (!child.isLeaf) right.keys[0] = '';
+    parent.keys.splice(at + 1, 0, separator);
+    parent.items.splice(at, 1, left, right);
+    parent.counts.splice(at, 1, left.count, right.count);
+    parent.sizes.splice(at, 1, left.size, right.size);
+    parent.recount();
+  }
+
+  /** Returns whether the key was there. */
+  delete(key: string): boolean {
+    const rank = this.rankOf(key);
+    if (!this.#isFound) return false;
+    this.cut(rank, rank + 1);
+    return true;
+  }
+
+  /** Removes the ranks `[from, to)`. Whole subtrees are dropped unread. */
+  cut(from: number, to: number): void {
+    if (from >= Math.min(to, this.count)) return;
+    this.isChanged = true;
+    let top = this.#owned(this.top);
+    this.#cut(top, from, to);
+    while (!top.isLeaf && top.keys.length === 1) top = this.#nodeOf(top.items[0]);
+    this.top = top.count === 0 ? EMPTY_LEAF : top;
+  }
+
+  #cut(node: TreeNode, from: number, to: number): void {
+    if (node.isLeaf) {
+      removeEntries(node, from, Math.min(to, node.count) - from);
+      node.recount();
+      return;
+    }
+    for (let [at, start] = [0, 0]; at < node.keys.length && start < to; at++) {
+      const count = node.counts[at];
+      const [low, high] = [Math.max(0, from - start), Math.min(count, to - start)];
+      start += count;
+      if (high - low === count) removeEntries(node, at--, 1);
+      else if (high > low) {
+        const child = this.#owned(node.items[at]);
+        this.#cut(child, low, high);
+        this.#setChild(node, at, child);
+      }
+    }
+    if (node.keys.length !== 0) node.keys[0] = '';
+    for (let at = node.keys.length - 1; at >= 0; at--) {
+      const child = node.items[at];
+      const isSmall = child instanceof TreeNode && child.owner === this && child.encodedBytes < PAGE_BYTES / 4;
+      if (isSmall && !this.#merge(node, at)) this.#merge(node, at - 1);
+    }
+    node.recount();
+  }
+
+  /** Joins the children `at` and `at + 1`, if both exist and they fit into one page. */
+  #merge(parent: TreeNode, at: number): boolean {
+    if (at < 0 || at + 1 >= parent.keys.length) return false;
+    const right = this.#nodeOf(parent.items[at + 1]);
+    if (this.#nodeOf(parent.items[at]).encodedBytes + right.encodedBytes > PAGE_BYTES) return false;
+    const left = this.#owned(parent.items[at]);
+    left.keys.push(right.isLeaf ? right.keys[0] : parent.keys[at + 1], ...right.keys.slice(1));
+    left.items.push(...right.items);
+    left.counts.push(...right.counts);
+    left.sizes.push(...right.sizes);
+    removeEntries(parent, at + 1, 1);
+    this.#setChild(parent, at, left.recount());
+    return true;
+  }
+
+  #setChild(parent: TreeNode, at: number, child: TreeNode): void {
+    parent.items[at] = child;
+    parent.counts[at] = child.count;
+    parent.sizes[at] = child.size;
+  }
+
+  #nodeOf(item: Item): TreeNode {
+    return typeof item === 'string' ? this.#pages.node(item) : (item as TreeNode);
+  }
+
+  /** The node, or a copy of it, that this tree may change. */
+  #owned(item: Item): TreeNode {
+    const node = this.#nodeOf(item);
+    if (node.owner === this) return node;
+    if (node.owner === undefined) this.unwrittenBytes += node.encodedBytes;
+    return node.slice(0, node.keys.length, this);
+  }
+}
+
+function putInLeaf(leaf: TreeNode, key: string, value: string, rank: number, replaces: boolean): Side {
+  const at = rank === -1 ? firstAtLeast(leaf.keys, key) : rank;
+  leaf.size += key.length + value.length;
+  leaf.encodedBytes += leafEntryBytes(key, value);
+  if (replaces && leaf.keys[at] === key) {
+    const old = leaf.items[at] as string | StoredValue;
+    leaf.size -= key.length + old.length;
+    leaf.encodedBytes -= leafEntryBytes(key, old);
+    leaf.items[at] = value;
+    return 'middle';
+  }
+  leaf.keys.splice(at, 0, key);
+  leaf.items.splice(at, 0, value);
+  return at === leaf.count++ ? 'back' : at === 0 ? 'front' : 'middle';
+}
+
+function removeEntries({ keys, items, counts, sizes }: TreeNode, at: number, count: number): void {
+  keys.splice(at, count);
+  items.splice(at, count);
+  counts.splice(at, count);
+  sizes.splice(at, count);
+}
+
+function isOverfull({ isLeaf, keys, encodedBytes }: TreeNode): boolean {
+  return encodedBytes > PAGE_BYTES && keys.length >= (isLeaf ? 2 : INNER_SPLIT_ENTRIES_MIN);
+}
+
+function firstAtLeast(keys: readonly string[], key: string): number {
+  let [low, high] = [0, keys.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (keys[middle] < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+function childOfKey({ keys }: TreeNode, key: string): number {
+  const at = firstAtLeast(keys, key);
+  return keys[at] === key ? at : at - 1;
+}
+
+/** The shortest beginning of `key` that is above `before`. */
+function shortestAbove(before: string, key: string): string {
+  let same = 0;
+  while (same < before.length && before.charCodeAt(same) === key.charCodeAt(same)) same++;
+  return key.slice(0, same + 1);
+}
