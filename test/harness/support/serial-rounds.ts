@@ -39,6 +39,7 @@ export class LoneProposer {
       store: { found: { head: {} } },
       lamport: this.#lamport,
       turn: { wallMs: 0 },
+      commands: {},
     };
     this.#lamport.extendLease();
     this.#proposer = new Proposer(options as unknown as ProposerOptions, new IdRetention(SERIAL_OPERATIONS_MIN));
