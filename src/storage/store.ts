@@ -609,6 +609,11 @@ export class Store {
 
   /** A snapshot of the durable log; undefined while compaction prevents one (see `takeSnapshot`). */
   snapshot(): LogSnapshot | undefined {
+    if (this.syncedLsn < this.#compactor.droppedAtLsn) {
+      // The durable log would have neither the dropped records nor those that replace them.
+      this.syncNow(() => {});
+      return undefined;
+    }
     return takeSnapshot(this.#directory.segments, this.#files !== undefined);
   }
 

@@ -89,6 +89,8 @@ export interface CompactorOptions {
  * Without appends it continues slowly until no segment is worth compacting.
  */
 export class Compactor {
+  /** The last LSN when segments without live records were last dropped. What replaces their records lies up to it. */
+  droppedAtLsn = 0;
   readonly #options: CompactorOptions;
   /** The compaction in progress. */
   #job: CompactionJob | undefined;
@@ -255,6 +257,7 @@ export class Compactor {
     if (job.isEmpty) {
       this.#releaseOutput(job);
       log.replace(group, undefined);
+      this.droppedAtLsn = log.lastLsn;
       files?.dropSegmentFiles(group);
       this.#freed.value += usedBytes;
     } else {
