@@ -43,6 +43,8 @@ function show(line: EntryOrRejection): string {
   const { entry } = line;
   if (entry.kind === 'counter') return `counter ${Buffer.from(entry.name)}=${entry.value}`;
   const expiry = entry.expiresAtMs === undefined ? '' : ` ${(entry.expiresAtMs - NOW_MS) / 1000}s`;
+  if (entry.kind === 'collection')
+    return `${entry.type} ${Buffer.from(entry.key)}=${entry.elements.join(' ')}${expiry}`;
   return `${Buffer.from(entry.key)}=${Buffer.from(entry.value)}${expiry}`;
 }
 

@@ -1,5 +1,7 @@
 import type { Client } from '@memdb/client';
 import { type Command, Option } from 'commander';
+import { ExitCode } from '../../terminal/cli-error.js';
+import { showValue } from '../../terminal/value-text.js';
 import { requireManifest } from '../backup/backup-manifest.js';
 import { type RestoreResult, restoreBackup } from '../backup/restore-backup.js';
 import type { ExistingKeysPolicy } from '../backup/restore-counters.js';
@@ -53,6 +55,10 @@ export function registerRestore(program: Command, context: CliContext): void {
         nowMs: () => io.nowMs(),
         timeoutMs: options.timeout ?? TIMEOUT_MS,
         onProgress: (restored) => showProgress(`${restored} keys`),
+        onTorn: (key) => {
+          report.note(`memdb: the collection ${showValue(key)} is left out: the backup lacks a page of it`);
+          context.exitCode = ExitCode.failed;
+        },
       });
       report.result(
         { directory, dryRun, begun: manifest.begun, ...result },
@@ -65,10 +71,11 @@ export function registerRestore(program: Command, context: CliContext): void {
 }
 
 function restoreResultText(directory: string, dryRun: boolean, result: RestoreResult): string {
-  const { keys, written, kept, deleted, expired, counters, countersWritten, countersKept } = result;
+  const { keys, written, kept, deleted, expired, torn, counters, countersWritten, countersKept } = result;
   const left = [
     ...(deleted === 0 ? [] : [`${deleted} deleted keys stay deleted`]),
     ...(expired === 0 ? [] : [`${expired} values have expired`]),
+    ...(torn === 0 ? [] : [`${torn} collections lack a page and are left out`]),
     ...(kept === 0 ? [] : [`${kept} keys existed and stay as they are`]),
     ...(countersKept === 0 ? [] : [`${countersKept} counters had a value and stay as they are`]),
   ];

@@ -157,10 +157,10 @@ export class FileDisk implements Disk {
     });
   }
 
-  open(path: string): DiskFile {
+  open(path: string, isReadOnly = false): DiskFile {
     return new FileDiskFile(
       path,
-      withDiskErrors(path, 'open', () => openSync(this.#absolutePath(path), 'r+')),
+      withDiskErrors(path, 'open', () => openSync(this.#absolutePath(path), isReadOnly ? 'r' : 'r+')),
     );
   }
 

@@ -48,6 +48,8 @@ export interface SegmentReport {
   /** LSN of the first record; 0 if the file has no records. */
   readonly firstLsn: number;
   readonly lastLsn: number;
+  /** Set if a record is a page or has a root, also an outdated one. Versions before cluster format 3 read neither. */
+  readonly hasCollections?: true;
   readonly problem?: LogProblem;
 }
 
@@ -56,7 +58,7 @@ export interface DescribedRecord {
   readonly offset: number;
   /** Size of the record, including padding. */
   readonly bytes: number;
-  readonly kind: 'batch' | 'value' | 'tombstone' | 'meta' | 'serial' | 'counterEntry' | 'register';
+  readonly kind: 'batch' | 'value' | 'tombstone' | 'meta' | 'serial' | 'counterEntry' | 'register' | 'page';
   /** The record's LSN. For a batch header, the LSN of the next record. */
   readonly lsn: number;
   readonly counter: number;
@@ -71,6 +73,8 @@ export interface DescribedRecord {
     /** The accepted Paxos ballot. Its counter is 0 if the key has only a promise and nothing was accepted. */
     readonly accepted: WireStamp;
     readonly hasValue: boolean;
+    /** Whether the record's `value` is a root. Without `hasValue` the key is deleted, and the root has only replies. */
+    readonly hasRoot: boolean;
     /** The promised Paxos ballot: the acceptor refuses all lower ones. */
     readonly promised: Ballot;
     /** Set for an opening (a key's first proposal, without Prepare): the plain version that it is based on. */
@@ -91,6 +95,7 @@ const KIND_NAMES: readonly (DescribedRecord['kind'] | undefined)[] = [
   'serial',
   'counterEntry',
   'register',
+  'page',
 ];
 
 /**
@@ -105,12 +110,14 @@ export function verifySegment(bytes: Uint8Array, compressed: boolean = false): S
   if (typeof header === 'string') return { ...empty, problem: { kind: 'damage', offset: 0, reason: header } };
   let records = 0;
   let batches = 0;
+  let hasCollections = false;
   let end = SEGMENT_HEADER_BYTES;
   let lastLsn = header.firstLsn - 1;
   for (const record of walkValidRecords(bytes, view, header)) {
     if (record.kind === 'batch') batches++;
     else records++;
     if (record.kind !== 'batch') lastLsn = record.lsn;
+    hasCollections ||= record.kind === 'page' || record.serial?.hasRoot === true;
     end = record.offset + record.bytes;
   }
   const problem = findProblemAfterRecords(view, header, end, compressed);
@@ -121,6 +128,7 @@ export function verifySegment(bytes: Uint8Array, compressed: boolean = false): S
     bytes: end,
     firstLsn: records === 0 ? 0 : header.firstLsn,
     lastLsn: records === 0 ? 0 : lastLsn,
+    ...(hasCollections && { hasCollections }),
     ...(problem && { problem }),
   };
 }
@@ -218,12 +226,12 @@ function withSerialState(
 ): DescribedRecord {
   const accepted = { counter: record.counter, node: record.node };
   const state = viewSerialState(bytes, view, start, end, accepted.counter, accepted.node);
-  const { stamp, value, content, promised, base, expiresAtMs } = state;
+  const { stamp, value, content, promised, base, expiresAtMs, hasRoot = false } = state;
   return {
     ...record,
     ...stamp,
     value,
-    serial: { accepted, hasValue: content === SerialContent.value, promised, base },
+    serial: { accepted, hasValue: content === SerialContent.value, hasRoot, promised, base },
     ...(expiresAtMs !== 0 && { expiresAtMs }),
   };
 }
