@@ -46,6 +46,7 @@ type ReportedVersion = WireStamp & { readonly hasValue: boolean };
 export class WatchState {
   readonly #namespace: number;
   readonly #prefix: Uint8Array;
+  readonly #reportsCollections: boolean;
   #token: Uint8Array;
   #isFromNow: boolean;
   #isListing = false;
@@ -62,14 +63,18 @@ export class WatchState {
   /** The time reported by the last node that answered. */
   #nowMs = 0;
 
-  /** Starts a watch at `from`: an event's resume token, `start` or `now`. Throws MemDbError if `from` is malformed. */
-  constructor(namespace: number, prefix: Uint8Array, from: string = FROM_START) {
+  /**
+   * Starts a watch at `from`: an event's resume token, `start` or `now`. Throws MemDbError if `from` is malformed. A
+   * written collection is a `put` with `reportsCollections`, and otherwise a `delete`.
+   */
+  constructor(namespace: number, prefix: Uint8Array, from: string = FROM_START, reportsCollections = false) {
     const given = typeof from === 'string' ? from.trim() || FROM_START : '';
     if (!TOKEN_PATTERN.test(given)) {
       throw new MemDbError('bad-request', "from is the token of an event, 'start' or 'now'; this one is none of them.");
     }
     this.#namespace = namespace;
     this.#prefix = prefix;
+    this.#reportsCollections = reportsCollections;
     this.#isFromNow = given === FROM_NOW;
     this.#token = given === FROM_NOW || given === FROM_START ? NO_BYTES : Buffer.from(given, 'base64url');
   }
@@ -106,7 +111,8 @@ export class WatchState {
     if (this.#reported.size >= DEDUPLICATED_KEYS_MIN)
       [this.#reportedBefore, this.#reported] = [this.#reported, new Map()];
     for (const version of reply.versions) {
-      const event = this.#eventOf(version, before);
+      const isHidden = version.collection !== undefined && !this.#reportsCollections;
+      const event = this.#eventOf(isHidden ? { ...version, collection: undefined, expiresAtMs: 0 } : version, before);
       if (event !== undefined) news.push(event);
     }
     if (isSynced) news.push({ kind: 'synced', token: before });
@@ -120,8 +126,8 @@ export class WatchState {
   /**
    * Turns a key's version into a put or delete event; undefined if this version or a newer one was already reported.
    */
-  #eventOf({ key, value, stamp, expiresAtMs }: WatchedVersion, token: string): WatchNews | undefined {
-    const hasValue = value !== undefined;
+  #eventOf({ key, value, collection, stamp, expiresAtMs }: WatchedVersion, token: string): WatchNews | undefined {
+    const hasValue = value !== undefined || collection !== undefined;
     const kind = hasValue ? 'put' : 'delete';
     // Counters have no stamps and never expire.
     if (this.#namespace === Namespace.counter) return { kind, key, value, stamp, expiresAtMs, token };
@@ -134,7 +140,7 @@ export class WatchState {
     if (order !== undefined && order <= 0) return undefined;
     this.#reported.set(name, { counter: stamp.counter, node: stamp.node, hasValue });
     const endMs = hasValue ? expiresAtMs : expiryMs <= this.#nowMs ? expiryMs : 0;
-    return { kind, key, value, stamp, expiresAtMs: endMs, token };
+    return { kind, key, value, collection, stamp, expiresAtMs: endMs, token };
   }
 
   /** Records a key's expiry and returns its previous one; 0 for none. */

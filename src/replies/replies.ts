@@ -36,6 +36,8 @@ export interface ReplyTarget {
   readonly returnsExpiry?: boolean;
   /** Whether a `get` of a collection is answered with its summary. Other targets get the error `wrong-type`. */
   readonly readsSummaries?: boolean;
+  /** Whether the replies to `watch` and `serialRead` may name the type of a collection. */
+  readonly knowsCollections?: boolean;
   /** Sends the contents of `out`. Called at the end of the turn. */
   flush(): void;
 }

@@ -29,6 +29,7 @@ import {
   promiseBallot,
   stateWithExpiryApplied,
 } from '../model/acceptor-rules.js';
+import { CHILD_COUNT_BYTES, summaryOfRoot } from '../model/page.js';
 import { nameHash, RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
@@ -102,7 +103,7 @@ export class SerialAcceptor {
 
   /**
    * Sends a client this node's Paxos state of a key. The request is only for diagnosis, so the cluster's epoch is not
-   * checked. The state is encoded in format version 1, which every client can decode; so a collection shows as an empty value.
+   * checked.
    */
   sendStateToClient(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const correlation = frameCorrelation(view, start);
@@ -111,9 +112,7 @@ export class SerialAcceptor {
       const opcode = Opcode.serialRead;
       if (isReplyError(given)) this.#replies.error(target, opcode, correlation, given);
       else if (given.kind === 'state') {
-        const { hasRoot, value } = given.state;
-        const shown = hasRoot === true ? FRESH_SERIAL_STATE.value : value;
-        const state = { ...given.state, forgottenRetries: undefined, base: undefined, hasRoot: false, value: shown };
+        const state = stateForClient(given.state, target.knowsCollections === true);
         this.#replies.sendUnlessSaturated(target, opcode, correlation, encodeSerialAnswer({ kind: 'state', state }));
       }
     });
@@ -210,6 +209,19 @@ export class SerialAcceptor {
   #hashOf(namespace: number, key: Uint8Array): number {
     return nameHash(namespace, key, this.#hashSeed);
   }
+}
+
+/**
+ * A state in format version 1, which every client can decode. A collection has an empty value there, so a client that
+ * knows collections gets a root that has nothing but the summary.
+ */
+function stateForClient(state: SerialState, knowsCollections: boolean): SerialState {
+  const { hasRoot, content, value } = state;
+  const plain = { ...state, forgottenRetries: undefined, base: undefined, hasRoot: false };
+  if (hasRoot !== true) return plain;
+  if (!knowsCollections || content !== SerialContent.value) return { ...plain, value: FRESH_SERIAL_STATE.value };
+  const root = Uint8Array.of(...new Uint8Array(CHILD_COUNT_BYTES), ...summaryOfRoot(value, viewOf(value), 0));
+  return { ...state, base: undefined, value: root };
 }
 
 /** Throws if a Lamport counter in a frame exceeds the sender's own clock, which means that the frame is corrupted. */

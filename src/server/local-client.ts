@@ -72,6 +72,7 @@ export class LocalClient implements ReplyTarget {
   readonly out: OutgoingBuffer = new OutgoingBuffer();
   readonly session: LocalSession;
   readonly readsSummaries = true;
+  readonly knowsCollections = true;
   inflight = 0;
   dirty = false;
   readonly #operations: Operations;

@@ -2,6 +2,7 @@ import {
   appendWatchedVersion,
   byteText,
   Consistency,
+  collectionTypeName,
   Namespace,
   type OutgoingBuffer,
   partitionOfHash,
@@ -70,7 +71,7 @@ export class OperationsForWatches implements WatchReads {
               name,
               collection === undefined
                 ? { key, value, stamp, expiresAtMs }
-                : { key, value: undefined, stamp, expiresAtMs: 0 },
+                : { key, value: undefined, collection: collectionTypeName(collection.type), stamp, expiresAtMs },
             ),
           reject: () => end(name, undefined),
         });

@@ -1,6 +1,7 @@
 import type { ErrorCodeName, ServerHandshakeOptions, ServerHandshakeResult } from '@memdb/protocol';
 import {
   beginsTls,
+  Feature,
   FrameReader,
   flushTo,
   HANDSHAKE_FRAME_BYTES_MAX,
@@ -163,6 +164,10 @@ export class Session implements ConnectionHandler, ReplyTarget {
   get out(): OutgoingBuffer {
     this.#out ??= this.#context.buffers.acquireBuffer();
     return this.#out;
+  }
+
+  get knowsCollections(): boolean {
+    return (this.features & Feature.collections) !== 0;
   }
 
   get readsSummaries(): boolean {

@@ -33,6 +33,7 @@ import { KeyWatch } from './calls/key-watch.js';
 import { NodeSnapshot } from './calls/node-snapshot.js';
 import type { Settlement } from './calls/serial-operation.js';
 import { expiryOf, secretOf, seedsOf, settingsOf } from './calls/settings.js';
+import type { CollectionEvent, WatchEvent } from './calls/watch-event.js';
 import { type ClientEvents, Connections } from './cluster/connections.js';
 import { Events } from './cluster/events.js';
 import type { TopologyDescription } from './cluster/topology.js';
@@ -425,7 +426,9 @@ export class Client {
    *
    * @example for await (const { kind, key, value, token } of db.watch({ prefix: 'config/', from: saved })) …
    */
-  watch(options: WatchOptions = {}): KeyWatch {
+  watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
+  watch(options?: WatchOptions): KeyWatch;
+  watch(options: WatchOptions = {}): KeyWatch<WatchEvent | CollectionEvent> {
     return new KeyWatch(this.#calls, this.#ports, options);
   }
 

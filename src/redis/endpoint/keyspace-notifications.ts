@@ -26,6 +26,8 @@ export interface KeyspaceSubscription {
 const KEYSPACE = '__keyspace@';
 const KEYEVENT = '__keyevent@';
 const RETRY_MS = 200;
+/** The change feed says what a key holds, not which command wrote it. So one event stands for all writes of a type. */
+const WRITE_EVENTS = { string: 'set', hash: 'hset', set: 'sadd', zset: 'zadd', list: 'lpush' } as const;
 
 /** Whether a channel, or every channel that a pattern matches, is one of keyspace notifications. */
 export function isKeyspaceName(name: Uint8Array): boolean {
@@ -35,7 +37,7 @@ export function isKeyspaceName(name: Uint8Array): boolean {
 /** The subscription to the change feed that a channel or pattern needs; undefined if it hears of no key. */
 export function keyspaceSubscriptionOf(name: Uint8Array, isPattern: boolean): KeyspaceSubscription | undefined {
   const prefix = watchedPrefix(name, isPattern);
-  return prefix && { name, isPattern, watch: new WatchState(Namespace.key, prefix, 'now') };
+  return prefix && { name, isPattern, watch: new WatchState(Namespace.key, prefix, 'now', true) };
 }
 
 function watchedPrefix(name: Uint8Array, isPattern: boolean): Uint8Array | undefined {
@@ -79,7 +81,8 @@ export async function forwardNotifications(
 
 function keyspaceMessagesFor({ name, isPattern }: KeyspaceSubscription, news: WatchNews): Reply[][] {
   if (!('key' in news)) return [];
-  const event = news.kind === 'put' ? 'set' : news.expiresAtMs === 0 ? 'del' : 'expired';
+  const removal = news.expiresAtMs === 0 ? 'del' : 'expired';
+  const event = news.kind === 'put' ? WRITE_EVENTS[news.collection ?? 'string'] : removal;
   const { database, key } = databaseOfKey(news.key);
   const notifications = [
     [textBytes(`${KEYSPACE}${database}__:${byteText(key)}`), event],

@@ -87,6 +87,7 @@ const KNOWN_OPTION_NAMES: Readonly<Record<OptionName | 'ports', true>> = {
   prefix: true,
   from: true,
   counters: true,
+  collections: true,
   graceful: true,
   connectTimeoutMs: true,
   connectionsPerNode: true,

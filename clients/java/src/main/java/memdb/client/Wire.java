@@ -52,9 +52,10 @@ final class Wire {
   private static final int FEATURE_WATCH = 4096;
   static final int FEATURE_DISKLESS = 16_384;
   static final int FEATURE_EXPIRES_AT = 65_536;
+  private static final int FEATURE_COLLECTIONS = 262_144;
   /** Nodes of the first release refuse a peer that lacks one of the nine lowest bits. */
   static final int FEATURES = 511 | FEATURE_DEADLINE | FEATURE_CHANGE | FEATURE_COUNTER_SCAN
-      | FEATURE_WATCH | FEATURE_DISKLESS | FEATURE_EXPIRES_AT;
+      | FEATURE_WATCH | FEATURE_DISKLESS | FEATURE_EXPIRES_AT | FEATURE_COLLECTIONS;
 
   static final int ALL_REPLIES = 255;
   static final int REPLICAS_MAX = 7;

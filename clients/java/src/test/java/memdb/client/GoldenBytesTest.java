@@ -89,7 +89,7 @@ class GoldenBytesTest {
         + damage("get-many-reply", BatchRequests.getMany(1, List.of(K, K)))
         + damage("set-many-reply", BatchRequests.setMany(1, List.of(K, K), List.of(K, K), Expiry.NEVER))
         + damage("scan-reply", ScanPlace.START.request(Wire.SCAN, K))
-        + damage("watch-reply", WatchMessages.request(new WatchState(false, K, null).ask(1), 0))
+        + damage("watch-reply", WatchMessages.request(new WatchState(false, K, null, false).ask(1), 0))
         + damage("change-reply", SerialRequest.change(K, Change.add(1)).copy(ID, false, 0))
         + damage("topology", Placement.REQUEST);
     assertTrue(refused > 500, "refused: " + refused);
@@ -189,7 +189,7 @@ class GoldenBytesTest {
     WatchMessages.Ask ask = new WatchMessages.Ask(false, false, bytes("c/"), token, List.of(bytes("c/x")), 10_000);
     Request<WatchMessages.Reply> watch = WatchMessages.request(ask, 0);
     assertFrame("watch", watch, 13, 15_000, 22);
-    WatchState state = new WatchState(false, bytes("c/"), "qrs");
+    WatchState state = new WatchState(false, bytes("c/"), "qrs", false);
     assertEquals("[PUT c/a \"yellow\" at 23/2 until 2023-11-14T22:14:20Z, DELETE c/x absent at 20/1]",
         state.take(read(watch, "watch-reply")).toString());
     assertEquals("qsw", state.token());
