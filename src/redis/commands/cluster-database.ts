@@ -13,9 +13,10 @@ import type { KeyContent } from '../../model/apply-change.js';
 import { type Database, type KeyPage, publishAfterCommit } from './database.js';
 import { databaseOfKey } from './database-prefix.js';
 import type { KeyStep } from './key-view.js';
-import { EncodedReply, RedisError, type Reply } from './reply.js';
+import { EncodedReply, ErrorAfterWrite, plainReply, RedisError, type Reply } from './reply.js';
 
 const NO_BYTES = new Uint8Array(0);
+const [ERROR_MARK] = Buffer.from('-');
 /** The number of scan positions per partition. A SCAN cursor is `partition * POSITIONS_PER_PARTITION + position`. */
 const POSITIONS_PER_PARTITION: number = 2 ** 32;
 
@@ -43,9 +44,11 @@ export abstract class ClusterDatabase implements Database {
   ): Promise<CommandsReply>;
 
   async execute(key: Uint8Array, commands: readonly CommandWords[], isWrite: boolean): Promise<readonly Reply[]> {
-    const { replies, messages } = await this.sendCommands(key, commands, isWrite);
+    const { applied, replies, messages } = await this.sendCommands(key, commands, isWrite);
     if (messages.length !== 0) await publishAfterCommit(this, messages);
-    return replies.map((reply) => new EncodedReply(reply));
+    const encoded = replies.map((reply) => new EncodedReply(reply));
+    const hasFailedAfterWrite = applied && replies.length === 1 && replies[0][0] === ERROR_MARK;
+    return hasFailedAfterWrite ? [new ErrorAfterWrite((plainReply(encoded[0]) as RedisError).message)] : encoded;
   }
 
   async scan(cursor: number, prefix: Uint8Array): Promise<KeyPage> {

@@ -19,6 +19,8 @@ export const DELETED_CONTENT: NextContent = { value: undefined, expiresAtMs: 0 }
 export interface RemoteCommand {
   readonly words: CommandWords;
   readonly isWrite: boolean;
+  /** The command could also run where it was parsed. */
+  readonly isOptional?: boolean;
 }
 
 /** What one command does to one key. The same plan can run against the cluster, in a transaction or in a script. */

@@ -86,7 +86,7 @@ function expireCommand(name: string, form: ExpiryFormat): KeyCommand {
   return keyCommand(name, -3, true, [1, 1, 1], (given, { nowMs, hasCollections }) => {
     const plan = planExpire(given, form, nowMs, name);
     const isRemote = plan.kind === 'modify' && hasCollections === true;
-    const remote = (): RemoteCommand => ({ words: [textBytes(name), ...given], isWrite: true });
+    const remote = (): RemoteCommand => ({ words: [textBytes(name), ...given], isWrite: true, isOptional: true });
     return { plans: [{ key: given[0], plan: isRemote ? { ...plan, remote: remote() } : plan }], join: firstReply };
   });
 }

@@ -163,14 +163,14 @@ async function presenceOf(database: Database, key: Uint8Array): Promise<KeyConte
   return (await database.has(key)) ? PRESENT_KEY_PLACEHOLDER : ABSENT_KEY_CONTENT;
 }
 
-/** Whether a command needs the content of a key that no earlier command has written. */
+/** Whether a command needs the content of a key that no earlier command has written, or needs its proposer. */
 function readsBeforeWriting(steps: readonly ParsedCommandOrScript[]): boolean {
   const written = new Set<string>();
   for (const { plans } of steps) {
     for (const { key, plan } of plans) {
+      const remote = remoteOf(plan);
       if (plan.kind === 'write') written.add(byteText(key));
-      // Only the proposer sends a script's messages.
-      else if (!written.has(byteText(key)) || (plan.kind === 'script' && plan.remote !== undefined)) return true;
+      else if (!written.has(byteText(key)) || (remote !== undefined && remote.isOptional !== true)) return true;
     }
   }
   return false;

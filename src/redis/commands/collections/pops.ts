@@ -111,8 +111,9 @@ async function popOrWait(pop: Pop, context: ServerContext): Promise<Reply> {
       const popped = await popFirst(pop, waiter.keysToTry(), context, isWoken);
       if (popped === undefined) continue;
       waiter.onPopped(popped.left);
-      if (waiter.isClientGone && pop.to === undefined) await pushBack(pop, popped.key, popped.items, context);
-      return pop.replyOf(popped.key, popped.items);
+      if (!waiter.isClientGone || pop.to !== undefined) return pop.replyOf(popped.key, popped.items);
+      // A client that has closed only its sending side still reads, so the reply must not have these elements.
+      await pushBack(pop, popped.key, popped.items, context);
     }
     return NULL_ARRAY;
   } finally {
