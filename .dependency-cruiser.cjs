@@ -55,7 +55,7 @@ const innerLayers = [
   {
     name: 'client',
     folder: 'clients/typescript/src',
-    layers: ['calls', 'cluster', 'dispatch', 'connection', 'request'],
+    layers: ['collections', 'calls', 'cluster', 'dispatch', 'connection', 'request'],
     shared: ['options', 'ports'],
   },
 ];

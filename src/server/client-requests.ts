@@ -47,6 +47,7 @@ import {
   badTtl,
   batchTooLarge,
   CLIENT_CLOCK_TOO_FAR_AHEAD,
+  commandsFrameTooLarge,
   frameTooLarge,
   isValidTtl,
   NOT_BOOTSTRAPPED,
@@ -100,10 +101,10 @@ export class ClientRequests {
   /** Refuses a request frame of `frameBytes` that is too long to be read. */
   onTooLarge(target: ReplyTarget, view: DataView, start: number, frameBytes: number): void {
     const opcode = frameOpcode(view, start);
-    const hasValue =
-      opcode === Opcode.set || opcode === Opcode.cas || opcode === Opcode.change || opcode === Opcode.execute;
-    const limits = this.#options.limits();
-    this.refuse(target, view, start, hasValue ? requestTooLarge(frameBytes, limits) : frameTooLarge(frameBytes));
+    const hasValue = opcode === Opcode.set || opcode === Opcode.cas || opcode === Opcode.change;
+    const hasCommands = opcode === Opcode.query || opcode === Opcode.execute;
+    const errorOf = hasValue ? requestTooLarge : hasCommands ? commandsFrameTooLarge : frameTooLarge;
+    this.refuse(target, view, start, errorOf(frameBytes, this.#options.limits()));
   }
 
   /** Refuses a request frame without reading its body. */

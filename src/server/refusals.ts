@@ -71,6 +71,13 @@ export function requestTooLarge(bytes: number, limits: RequestLimits): ReplyErro
     `the request has ${bytes} bytes, and its value, or both values of a cas together, may have ${limit} (limits.max_value)`,
   );
 }
+/** The error for a `query` or `execute` whose frame, `bytes` long, exceeds the size that this node reads. */
+export function commandsFrameTooLarge(bytes: number, limits: RequestLimits): ReplyError {
+  return refusal(
+    'batch-too-large',
+    `the request has ${bytes} bytes, and its elements together may have ${limits.valueBytesMax} (limits.max_value); send fewer or shorter ones at a time`,
+  );
+}
 export function tooManyInFlight(limit: number): ReplyError {
   return refusal('overloaded', `more than ${limit} requests of this connection are unanswered (limits.max_inflight)`);
 }

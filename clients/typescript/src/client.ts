@@ -37,6 +37,12 @@ import type { CollectionEvent, WatchEvent } from './calls/watch-event.js';
 import { type ClientEvents, Connections } from './cluster/connections.js';
 import { Events } from './cluster/events.js';
 import type { TopologyDescription } from './cluster/topology.js';
+import { CollectionCommands } from './collections/collection-commands.js';
+import { Hash } from './collections/hash.js';
+import { List } from './collections/list.js';
+import { readText } from './collections/replies.js';
+import { SetOf } from './collections/set-of.js';
+import { SortedSet } from './collections/sorted-set.js';
 import { Alarm } from './connection/alarm.js';
 import { HandshakeTimeouts } from './connection/handshake-timeouts.js';
 import type { Link, LinkContext } from './connection/link.js';
@@ -439,6 +445,42 @@ export class Client {
    */
   counter(name: Key): Counter {
     return new Counter(name, this.#calls);
+  }
+
+  /**
+   * Returns a handle for the hash at `key`, without contacting the cluster.
+   *
+   * @example await db.hash('user:1').set('name', 'Ada');
+   */
+  hash(key: Key): Hash {
+    return new Hash(new CollectionCommands(this.#calls, key), readText);
+  }
+
+  /**
+   * Returns a handle for the set at `key`, without contacting the cluster.
+   *
+   * @example await db.setOf('tags').add(['red', 'green']);
+   */
+  setOf(key: Key): SetOf {
+    return new SetOf(new CollectionCommands(this.#calls, key), readText);
+  }
+
+  /**
+   * Returns a handle for the sorted set at `key`, without contacting the cluster.
+   *
+   * @example const best = await db.sortedSet('scores').range(0, 9, { reverse: true });
+   */
+  sortedSet(key: Key): SortedSet {
+    return new SortedSet(new CollectionCommands(this.#calls, key), readText);
+  }
+
+  /**
+   * Returns a handle for the list at `key`, without contacting the cluster.
+   *
+   * @example const job = await db.list('jobs').popFirst();
+   */
+  list(key: Key): List {
+    return new List(new CollectionCommands(this.#calls, key), readText);
   }
 
   /** Returns a counter's value from a majority of its replicas, regardless of the client's default consistency. */

@@ -27,6 +27,12 @@ export {
 export { Client, type CompareAndSetResult, type CreateClientOptions, createClient } from './client.js';
 export type { ClientEvents, NodeEvent, ResetEvent } from './cluster/connections.js';
 export type { NodeDescription, TopologyDescription } from './cluster/topology.js';
+export type { Collection, CollectionScan, ExpireOptions } from './collections/collection.js';
+export type { Hash } from './collections/hash.js';
+export type { List } from './collections/list.js';
+export type { SetOf } from './collections/set-of.js';
+export type { RankOptions, ScoredMember, ScoreRangeOptions, SortedSet } from './collections/sorted-set.js';
+export type { Values } from './collections/words.js';
 export { connect } from './connect.js';
 export type { Session } from './connection/session.js';
 export type { ClientStatistics } from './dispatch/statistics.js';

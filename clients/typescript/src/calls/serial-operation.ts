@@ -18,11 +18,9 @@ import {
 import type { Session } from '../connection/session.js';
 import type { Key } from '../options.js';
 import type { Random } from '../ports.js';
-import { badArgument, keyLengthError } from '../request/failures.js';
-import { isValidKeyLength } from '../request/key-scratch.js';
+import { badArgument } from '../request/failures.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
-import { bytesOf } from '../request/text.js';
-import { typeErrorOf } from './arguments.js';
+import { checkedKeyBytes } from './arguments.js';
 
 /** The result of `db.resolve`: whether a serial (Paxos) operation was applied. */
 export type Settlement = 'applied' | 'not-applied' | 'unknown';
@@ -40,10 +38,7 @@ export function serialKeyOperation(
   name: Key,
   { expected, value, ttlMs, expiresAtMs = 0 }: Pick<SerialRequest, 'expected' | 'value' | 'ttlMs' | 'expiresAtMs'>,
 ): SerialOperation {
-  const problem = typeErrorOf(name);
-  if (problem !== undefined) throw problem;
-  const key = bytesOf(name);
-  if (!isValidKeyLength(key.length)) throw keyLengthError(key.length);
+  const key = checkedKeyBytes(name);
   const namespace = Namespace.key;
   const encode = (id: OperationId, isRepeated: boolean): Uint8Array =>
     encodeSerialRequest({ namespace, key, ttlMs, expiresAtMs, id, isRepeated, expected, value }, opcode === Opcode.cas);
