@@ -17,6 +17,9 @@ import { type ExistingKeysPolicy, requireNoCounters, restoreCounters } from './r
 import { hasAllPages, readElements } from './root-elements.js';
 import { readSegment } from './verify-backup.js';
 
+/** Memory limit of the restore's key index: about 4 million keys of 16 bytes. More keys take several passes. */
+export const INDEX_BYTES_MAX: number = 256 * 1024 * 1024;
+
 export interface RestoreOptions {
   /** The client of the target cluster; undefined for a dry run, which only counts keys. */
   readonly client: Client | undefined;
@@ -119,6 +122,30 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
   }
   await writer?.finish();
   return { ...result, ...counts, written: writer?.written ?? 0, kept: writer?.kept ?? 0 };
+}
+
+/** The keys of the collections that a restore would leave out, because the backup lacks a page of them. */
+export async function findTornCollections(
+  disk: Disk,
+  directory: string,
+  manifest: BackupManifest,
+  nowMs: number,
+): Promise<Uint8Array[]> {
+  const keys: Uint8Array[] = [];
+  if (manifest.format === 1) return keys;
+  await restoreBackup({
+    client: undefined,
+    disk,
+    directory,
+    manifest,
+    existing: 'merge',
+    indexBytesMax: INDEX_BYTES_MAX,
+    nowMs: () => nowMs,
+    timeoutMs: 0,
+    onProgress: () => {},
+    onTorn: (key) => keys.push(Uint8Array.from(key)),
+  });
+  return keys;
 }
 
 /** What to write for the newest record of a key; undefined for a collection that lacks a page. */

@@ -35,7 +35,7 @@ export async function importEntries(options: ImportOptions): Promise<ImportResul
       const { entry } = line;
       const isFirst = entry.kind === 'key' || entry.number === 1;
       // The first part decides for the whole collection.
-      if (isFirst) isExpired = entry.expiresAtMs !== undefined && entry.expiresAtMs <= nowMs();
+      isExpired = (isFirst || isExpired) && entry.expiresAtMs !== undefined && entry.expiresAtMs <= nowMs();
       if (!isExpired) await keys.add(entry, place);
       else if (isFirst) expired++;
     }
