@@ -161,7 +161,12 @@ function run(words: CommandWords, { context, bound, order, window }: Pipeline): 
     case 'keys':
     case 'script': {
       const runAlone = command.kind === 'keys' ? command.runAlone : undefined;
-      if (runAlone !== undefined) return order.runAfterAllCommands(async () => admit(await runAlone(given, context)));
+      if (runAlone !== undefined) {
+        const writesSeveral = command.name.startsWith('rename');
+        return order.runAfterAllCommands(() =>
+          markPartialWriteUnknown(runAlone(given, context), writesSeveral).then(admit),
+        );
+      }
       const { plans, join, mayPublish }: ParsedCommandOrScript = command.step(given, context);
       const answer = async (): Promise<Reply> => {
         const { database } = context;

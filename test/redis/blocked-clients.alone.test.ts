@@ -127,7 +127,7 @@ test.serial('a node that stops ends its waits, and the waiters of the others go 
   const waiters = [];
   for (const [at, key] of keys.entries()) waiters.push(await block(t, nodes[1], `BLPOP ${key} 0`, at + 1));
   const ended = await block(t, nodes[2], 'BLPOP last0 0');
-  await nodes[2].stop();
+  await new Promise((resolve) => nodes[2].node.drain(resolve));
   t.regex(`${await ended.reply}`, /^-UNBLOCKED/);
   await (await connectionAt(t, nodes[0])).ask(...keys.map((key) => `RPUSH ${key} job`));
   t.deepEqual(

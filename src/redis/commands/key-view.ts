@@ -10,7 +10,7 @@ import { ValueEditor } from './value-editor.js';
 const NO_BYTES = new Uint8Array(0);
 
 export const CROSS_SLOT_ERROR =
-  'CROSSSLOT Commands that read or compare work on one key in a transaction; several keys may be written, deleted and checked for existence';
+  'CROSSSLOT Commands that read, compare or use a collection work on one key in a transaction; several keys may be set, deleted and checked for existence';
 
 export const SEVERAL_KEYS_ERROR =
   'CROSSSLOT this would change or compare several keys in one step, and a step works on one key';
