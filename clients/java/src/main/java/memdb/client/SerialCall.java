@@ -46,7 +46,7 @@ final class SerialCall<T> extends Call<T> {
   }
 
   /** One attempt. The dispatcher is mid-update when it ends one, so the call continues at the end of the step. */
-  private final class Copy implements Receiver<SerialRequest.Answer<T>> {
+  private final class Copy implements Receiver<Answer<T>> {
     private final boolean isFirst = !isRepeated;
     /** Null once it has ended. */
     private Operation<?> operation;
@@ -54,7 +54,7 @@ final class SerialCall<T> extends Call<T> {
     private int refusals;
 
     @Override
-    public void succeed(SerialRequest.Answer<T> answer) {
+    public void succeed(Answer<T> answer) {
       later(() -> onAnswer(answer, isFirst && isRepeated));
     }
 
@@ -128,13 +128,13 @@ final class SerialCall<T> extends Call<T> {
     }
   }
 
-  private void onAnswer(SerialRequest.Answer<T> answer, boolean isOvertaken) {
+  private void onAnswer(Answer<T> answer, boolean isOvertaken) {
     if (isOvertaken && !answer.isApplied()) {
       failIfAlone();
       return;
     }
     finish();
-    succeed(answer.result());
+    answer.deliverTo(this);
   }
 
   private void onFailure(MemDbException error, boolean isOvertaken) {

@@ -11,9 +11,6 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
   private static final int ID_BYTES = Wire.OPERATION_ID_BYTES;
   private static final byte[] NOTHING = {};
 
-  /** {@code isApplied} is false if the operation's condition did not hold. */
-  record Answer<T>(T result, boolean isApplied) {}
-
   static SerialRequest<Void> set(byte[] key, byte[] value, Expiry expiry) {
     return onKey(Wire.SET, 0, key, expiry, NOTHING, value, KeyRequests::confirmed);
   }
@@ -33,6 +30,10 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
   static SerialRequest<ChangeResult> change(byte[] key, Change change) {
     Expiry ttl = Expiry.after(change.ttlMs);
     return onKey(Wire.CHANGE, 0, key, ttl, NOTHING, change.encode(), frame -> changeResult(frame, change));
+  }
+
+  static <T> SerialRequest<T> execute(byte[] key, byte[] commands, Function<Frame, T> reader) {
+    return onKey(Wire.EXECUTE, 0, key, Expiry.NEVER, NOTHING, commands, reader);
   }
 
   static SerialRequest<Long> add(byte[] name, long amount, boolean subtracts) {
@@ -72,8 +73,9 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
 
   /** In the reply to a cas or a change, the flag "applied" follows the stamp. */
   private Answer<T> answer(Frame frame) {
+    if (opcode == Wire.EXECUTE) return Command.answer(frame, reader);
     boolean isRefused = (opcode == Wire.CAS || opcode == Wire.CHANGE) && frame.body().peek(Wire.STAMP_BYTES) == 0;
-    return new Answer<>(reader.apply(frame), !isRefused);
+    return new Answer<>(reader.apply(frame), !isRefused, null);
   }
 
   /** Id, namespace and key as text. The TypeScript client uses the same format, so either can resolve it. */

@@ -21,6 +21,8 @@ final class Wire {
   static final int CAS = 0x40;
   static final int RESOLVE = 0x41;
   static final int CHANGE = 0x45;
+  static final int QUERY = 0x46;
+  static final int EXECUTE = 0x47;
   static final int COUNTER_ADD = 0x50;
   static final int COUNTER_GET = 0x51;
   static final int COUNTER_SCAN = 0x54;
@@ -52,7 +54,7 @@ final class Wire {
   private static final int FEATURE_WATCH = 4096;
   static final int FEATURE_DISKLESS = 16_384;
   static final int FEATURE_EXPIRES_AT = 65_536;
-  private static final int FEATURE_COLLECTIONS = 262_144;
+  static final int FEATURE_COLLECTIONS = 262_144;
   /** Nodes of the first release refuse a peer that lacks one of the nine lowest bits. */
   static final int FEATURES = 511 | FEATURE_DEADLINE | FEATURE_CHANGE | FEATURE_COUNTER_SCAN
       | FEATURE_WATCH | FEATURE_DISKLESS | FEATURE_EXPIRES_AT | FEATURE_COLLECTIONS;
@@ -81,6 +83,7 @@ final class Wire {
   static int featureOf(int opcode) {
     return switch (opcode) {
       case CHANGE -> FEATURE_CHANGE;
+      case QUERY, EXECUTE -> FEATURE_COLLECTIONS;
       case COUNTER_SCAN -> FEATURE_COUNTER_SCAN;
       case WATCH -> FEATURE_WATCH;
       default -> 0;
