@@ -17,7 +17,10 @@ export type CollectionTypeName = keyof typeof CollectionType;
 
 const TYPE_NAMES = Object.keys(CollectionType) as CollectionTypeName[];
 
-/** The name of a type, as Redis's `TYPE` spells it; undefined for 0, or for a type of a later version. */
+/**
+ * The name of a collection type, as Redis's `TYPE` command spells it; undefined for 0, or for a type of a later
+ * release.
+ */
 export function collectionTypeName(type: number): CollectionTypeName | undefined {
   return TYPE_NAMES[type - 1];
 }
@@ -25,7 +28,7 @@ export function collectionTypeName(type: number): CollectionTypeName | undefined
 /** A Redis command: its name, and then its arguments. */
 export type CommandWords = readonly Uint8Array[];
 
-/** A message on a channel. Sharded channels (`SPUBLISH`) are separate from the others. */
+/** A pub/sub message. Sharded channels (`SPUBLISH`) are a separate namespace from ordinary ones. */
 export interface Message {
   readonly channel: Uint8Array;
   readonly payload: Uint8Array;
@@ -37,11 +40,11 @@ export interface CommandsReply {
   readonly applied: boolean;
   /** One reply for each command, in the RESP version that was asked for. */
   readonly replies: readonly Uint8Array[];
-  /** What scripts have published. The receiver of this reply sends them. */
+  /** The pub/sub messages that scripts among the commands published. The receiver of this reply must deliver them. */
   readonly messages: readonly Message[];
 }
 
-/** The bytes of a reply to `query` or `execute` before its number of replies. */
+/** Size of the fields that precede the reply count in the response to `query` or `execute`: a timestamp and flags. */
 export const COMMANDS_REPLY_FIXED_BYTES: number = STAMP_BYTES + 4;
 
 export function encodeCommands(commands: readonly CommandWords[], version: number): Uint8Array {
@@ -88,7 +91,7 @@ export function encodeMessage({ channel, payload, isSharded }: Message): Uint8Ar
   return bytes;
 }
 
-/** Throws ProtocolError. */
+/** Decodes a pub/sub message: its channel and payload. Throws ProtocolError if it is malformed. */
 export function decodeMessage(bytes: Uint8Array, view: DataView, start: number, end: number): Message {
   const body = new BodyReader('message', bytes, view, start, end);
   const isSharded = body.flag('sharded');

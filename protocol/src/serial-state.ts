@@ -58,7 +58,10 @@ export interface SerialState {
   /** The most recent operations, remembered to deduplicate retries. */
   readonly operations: AppliedOperations;
   readonly value: Uint8Array;
-  /** Set if `value` is the root of a collection. A deleted key may have one too, for the replies that it remembers. */
+  /**
+   * Whether `value` is the root of a collection's tree. A deleted key may keep a root too, to store replies for
+   * retries.
+   */
   readonly hasRoot?: boolean | undefined;
 }
 

@@ -1,12 +1,22 @@
-import { ROOT_INLINE_REPLY_BYTES_MAX } from '../model/limits.js';
-import { type CollectionSummary, SUMMARY_BYTES, summaryText } from '../model/page.js';
+import { INLINE_STORED_REPLY_BYTES_MAX } from '../model/limits.js';
+import { COLLECTION_SUMMARY_BYTES, type CollectionSummary, encodeSummaryAsLatin1 } from '../model/page.js';
 import type { PageReader } from './page-reader.js';
 import { Tree } from './tree.js';
-import { BodyBuilder, BodyText, type StoredValue, TreeNode, varint, type WritePage } from './tree-node.js';
+import {
+  type OverflowValueRef,
+  PageBodyBuilder,
+  PageBodyParser,
+  TreeNode,
+  varint,
+  type WritePage,
+} from './tree-node.js';
 
-/** A hash, set, sorted set or list. It is never empty, and never changes: a command works on a fork of its tree. */
+/**
+ * An immutable, non-empty hash, set, sorted set or list. A command that writes works on a copy-on-write fork of its
+ * tree.
+ */
 export class Collection implements CollectionSummary {
-  /** A `CollectionType`. */
+  /** Whether this is a hash, set, sorted set or list, as a `CollectionType` value. */
   readonly type: number;
   readonly tree: Tree;
 
@@ -20,34 +30,45 @@ export class Collection implements CollectionSummary {
   }
 }
 
-/** The reply of a remembered operation; empty if it has none. */
-export type RememberedReply = string | StoredValue;
+/** The reply to an operation, stored with the key so that a retry gets the same one; empty if none was stored. */
+export type ReplyKeptForRetry = string | OverflowValueRef;
 
-/** The value of a serial key that holds a collection, or has held one (docs/log-format.md#collections). */
+/**
+ * The stored value of a key that holds a collection, or once held one: the top of its B+tree, and the replies kept for
+ * retries (docs/log-format.md#collections).
+ */
 export interface Root {
-  /** Undefined once the key is deleted. */
+  /** The key's collection; undefined once the key is deleted. */
   readonly collection: Collection | undefined;
-  /** One reply for each operation that the key's state remembers; none at all if all are empty. */
-  readonly replies: readonly RememberedReply[];
+  /**
+   * The stored reply for each operation in the key's deduplication list. An empty array if none of them has a reply.
+   */
+  readonly replies: readonly ReplyKeptForRetry[];
 }
 
-const NO_ENTRIES = new TreeNode(true, undefined);
+const EMPTY_LEAF = new TreeNode(true, undefined);
 
-/** Throws if the root is malformed. Hot path. */
+/**
+ * Decodes the stored value of a collection key: the top of its tree and its stored replies. Throws if it is malformed.
+ * Hot path.
+ */
 export function decodeRoot(text: string, pages: PageReader): Root {
-  const body = new BodyText(text);
-  const type = body.text(SUMMARY_BYTES).charCodeAt(0);
+  const body = new PageBodyParser(text);
+  const type = body.text(COLLECTION_SUMMARY_BYTES).charCodeAt(0);
   const top = body.node();
-  const replies: RememberedReply[] = [];
+  const replies: ReplyKeptForRetry[] = [];
   for (let left = body.varint(); left > 0; left--) replies.push(body.value());
   return { collection: top.count === 0 ? undefined : new Collection(type, new Tree(pages, top)), replies };
 }
 
-/** Encodes a root, after it has given each new page to `write`, children before their parents. Hot path. */
+/**
+ * Encodes the stored value of a collection key. First passes each new tree page to `write`, children before their
+ * parents. Hot path.
+ */
 export function encodeRoot({ collection, replies }: Root, write: WritePage): string {
-  const body = new BodyBuilder(write);
-  body.text(summaryText(collection?.type ?? 0, collection?.bytes ?? 0));
-  body.node(collection?.tree.top ?? NO_ENTRIES).text(varint(replies.length));
-  for (const reply of replies) body.value(reply, ROOT_INLINE_REPLY_BYTES_MAX);
+  const body = new PageBodyBuilder(write);
+  body.text(encodeSummaryAsLatin1(collection?.type ?? 0, collection?.bytes ?? 0));
+  body.node(collection?.tree.top ?? EMPTY_LEAF).text(varint(replies.length));
+  for (const reply of replies) body.value(reply, INLINE_STORED_REPLY_BYTES_MAX);
   return body.body;
 }

@@ -1,16 +1,16 @@
 import { PAGE_BYTES, PAGES_CACHED_MAX } from '../model/limits.js';
-import { BodyText, NO_CHILDREN, type StoredValue, type TreeNode } from './tree-node.js';
+import { CHILDLESS_PAGE_PREFIX, type OverflowValueRef, PageBodyParser, type TreeNode } from './tree-node.js';
 
-/** Where pages are kept: a node's store, or a backup. */
+/** Provides the stored B+tree pages of collections, from a node's store or from a backup. */
 export interface PageSource {
-  /** The body of a page; undefined if it is absent. */
+  /** Returns the body of the page with this name (id); undefined if there is no such page. */
   read(name: string): string | undefined;
 }
 
-/** Nodes with long keys are not cached. */
-const CACHED_BYTES_MAX: number = 4 * PAGE_BYTES;
+/** Largest encoded size of a tree node that is cached. Only nodes with very long keys exceed it. */
+const CACHED_NODE_BYTES_MAX: number = 4 * PAGE_BYTES;
 
-/** Decodes pages, and caches the nodes that were used last. Throws if a page is absent. Hot path. */
+/** Decodes stored pages into B+tree nodes, and caches the recently used ones. Throws if a page is missing. Hot path. */
 export class PageReader {
   readonly #source: PageSource;
   #recent: Map<string, TreeNode> = new Map();
@@ -23,8 +23,8 @@ export class PageReader {
   node(name: string): TreeNode {
     let node = this.#recent.get(name);
     if (node !== undefined) return node;
-    node = this.#older.get(name) ?? new BodyText(this.#bodyOf(name)).node();
-    if (node.encodedBytes > CACHED_BYTES_MAX) return node;
+    node = this.#older.get(name) ?? new PageBodyParser(this.#readPageBody(name)).node();
+    if (node.encodedBytes > CACHED_NODE_BYTES_MAX) return node;
     if (2 * this.#recent.size >= PAGES_CACHED_MAX) {
       this.#older = this.#recent;
       this.#recent = new Map();
@@ -33,11 +33,11 @@ export class PageReader {
     return node;
   }
 
-  value(value: string | StoredValue): string {
-    return typeof value === 'string' ? value : this.#bodyOf(value.name).slice(NO_CHILDREN.length);
+  value(value: string | OverflowValueRef): string {
+    return typeof value === 'string' ? value : this.#readPageBody(value.name).slice(CHILDLESS_PAGE_PREFIX.length);
   }
 
-  #bodyOf(name: string): string {
+  #readPageBody(name: string): string {
     const body = this.#source.read(name);
     if (body === undefined) throw new Error('a page of a collection is absent');
     return body;

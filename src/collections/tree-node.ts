@@ -1,42 +1,47 @@
 import { PAGE_INLINE_VALUE_BYTES_MAX } from '../model/limits.js';
-import { CHILD_COUNT_BYTES, littleEndianText, PAGE_NAME_BYTES } from '../model/page.js';
+import { CHILD_COUNT_BYTES, encodeLittleEndianAsLatin1, PAGE_NAME_BYTES } from '../model/page.js';
 
 /**
  * The nodes of a collection's tree, and their encoding (docs/log-format.md#collections). All keys, values and encodings
  * are text with one character for each byte, so that they compare like bytes.
  */
 
-/** A value that has a page of its own. */
-export interface StoredValue {
+/** A reference to a long value that is stored in a page of its own, rather than inline. */
+export interface OverflowValueRef {
   readonly name: string;
   readonly length: number;
 }
 
-/** In a leaf a value; in an inner node the name of a child's page, or a child that has no page yet. */
-export type Item = string | StoredValue | TreeNode;
+/**
+ * What one entry of a B+tree node holds. In a leaf it is a value. In an inner node it is the name (id) of a child's
+ * page, or the child itself if that is not written yet.
+ */
+export type Item = string | OverflowValueRef | TreeNode;
 
-/** Stores the body of a new page, and returns its name. */
+/** A function that stores a new page with this body, and returns the page's name (id). */
 export type WritePage = (body: string) => string;
 
-/** The body of a page without children begins so. */
-export const NO_CHILDREN: string = littleEndianText(0, CHILD_COUNT_BYTES);
-/** About the bytes of an inner node's entry beside its key: a name and three numbers. */
-const INNER_ENTRY_BYTES: number = PAGE_NAME_BYTES + 7;
+/** The prefix of the body of a page that refers to no other pages: a child count of zero. */
+export const CHILDLESS_PAGE_PREFIX: string = encodeLittleEndianAsLatin1(0, CHILD_COUNT_BYTES);
+/** Estimated encoded size of an inner node's entry, without its key: the child's page name and three varints. */
+const INNER_ENTRY_OVERHEAD_BYTES: number = PAGE_NAME_BYTES + 7;
 
 export class TreeNode {
-  /** The only tree that may change this node; undefined if none may. */
+  /** The tree that created this node and may modify it in place; undefined if the node is immutable. */
   readonly owner: object | undefined;
   readonly isLeaf: boolean;
-  /** In an inner node, the lowest key that each child may have. The first is empty. */
+  /** The keys of a leaf's entries. In an inner node, the lowest key that each child may have, the first being empty. */
   keys: string[] = [];
   items: Item[] = [];
-  /** In an inner node, the entries below each child, and the bytes of their keys and values. */
+  /**
+   * In an inner node, the number of entries in each child's subtree. `sizes` has the bytes of their keys and values.
+   */
   counts: number[] = [];
   sizes: number[] = [];
-  /** The sums of those; in a leaf, its own entries and their bytes. */
+  /** The number of entries in this node's subtree. `size` is the total bytes of their keys and values. */
   count = 0;
   size = 0;
-  /** About the length of the encoding. */
+  /** Estimated size of this node when it is encoded as a page. */
   encodedBytes = 0;
 
   constructor(isLeaf: boolean, owner: object | undefined) {
@@ -44,7 +49,7 @@ export class TreeNode {
     this.owner = owner;
   }
 
-  /** A new node with the entries `[from, to)`. */
+  /** Returns a new node with this node's entries at the indexes `[from, to)`. */
   slice(from: number, to: number, owner: object): TreeNode {
     const node = new TreeNode(this.isLeaf, owner);
     node.keys = this.keys.slice(from, to);
@@ -53,21 +58,21 @@ export class TreeNode {
       node.counts = this.counts.slice(from, to);
       node.sizes = this.sizes.slice(from, to);
     }
-    return node.recount();
+    return node.recomputeTotals();
   }
 
-  /** Computes the sums anew, after the entries were changed. */
-  recount(): this {
+  /** Recomputes the node's entry count and sizes after its entries were modified. */
+  recomputeTotals(): this {
     const { keys, items, isLeaf } = this;
     let [count, size, encoded] = [isLeaf ? keys.length : 0, 0, 0];
     for (let at = 0; at < keys.length; at++) {
       if (isLeaf) {
-        size += keys[at].length + (items[at] as string | StoredValue).length;
-        encoded += leafEntryBytes(keys[at], items[at] as string | StoredValue);
+        size += keys[at].length + (items[at] as string | OverflowValueRef).length;
+        encoded += leafEntryBytes(keys[at], items[at] as string | OverflowValueRef);
       } else {
         count += this.counts[at];
         size += this.sizes[at];
-        encoded += keys[at].length + INNER_ENTRY_BYTES;
+        encoded += keys[at].length + INNER_ENTRY_OVERHEAD_BYTES;
       }
     }
     this.count = count;
@@ -77,18 +82,21 @@ export class TreeNode {
   }
 }
 
-export function leafEntryBytes(key: string, { length }: string | StoredValue): number {
+export function leafEntryBytes(key: string, { length }: string | OverflowValueRef): number {
   return 3 + key.length + (length > PAGE_INLINE_VALUE_BYTES_MAX ? PAGE_NAME_BYTES : length);
 }
 
-/** A number in groups of seven bits, the lowest first. */
+/** Encodes a number as a varint (seven bits per character, the lowest first). */
 export function varint(number: number): string {
   if (number < 128) return String.fromCharCode(number);
   return String.fromCharCode(128 + (number % 128)) + varint(Math.floor(number / 128));
 }
 
-/** Reads the body of a page or root: its contents, and beside them the names of its children. Throws if it is cut. */
-export class BodyText {
+/**
+ * Parses an encoded tree page or root, which holds the names of its child pages and then its contents. Throws if it is
+ * truncated.
+ */
+export class PageBodyParser {
   readonly #text: string;
   readonly #namesEnd: number;
   #nameAt: number = CHILD_COUNT_BYTES;
@@ -122,7 +130,7 @@ export class BodyText {
       : this.#text.substring(this.#nameAt - PAGE_NAME_BYTES, this.#nameAt);
   }
 
-  value(): string | StoredValue {
+  value(): string | OverflowValueRef {
     const tagged = this.varint();
     return tagged % 2 === 0 ? this.text(tagged / 2) : { name: this.name(), length: (tagged - 1) / 2 };
   }
@@ -139,7 +147,7 @@ export class BodyText {
         node.sizes.push(this.varint());
       }
     }
-    return node.recount();
+    return node.recomputeTotals();
   }
 }
 
@@ -147,8 +155,11 @@ function malformed(): never {
   throw new Error('a page of a collection is malformed');
 }
 
-/** Builds the body of a page or root. Nodes and long values that have no page yet get one first. */
-export class BodyBuilder {
+/**
+ * Encodes a tree page or root. Child nodes and long values that are not stored yet are first written as pages of their
+ * own.
+ */
+export class PageBodyBuilder {
   readonly #write: WritePage;
   #names = '';
   #contents = '';
@@ -158,7 +169,9 @@ export class BodyBuilder {
   }
 
   get body(): string {
-    return littleEndianText(this.#names.length / PAGE_NAME_BYTES, CHILD_COUNT_BYTES) + this.#names + this.#contents;
+    return (
+      encodeLittleEndianAsLatin1(this.#names.length / PAGE_NAME_BYTES, CHILD_COUNT_BYTES) + this.#names + this.#contents
+    );
   }
 
   text(text: string): this {
@@ -166,12 +179,12 @@ export class BodyBuilder {
     return this;
   }
 
-  value(value: string | StoredValue, inlineBytesMax: number): void {
+  value(value: string | OverflowValueRef, inlineBytesMax: number): void {
     if (typeof value === 'string' && value.length <= inlineBytesMax) {
       this.#contents += varint(2 * value.length) + value;
       return;
     }
-    this.#names += typeof value === 'string' ? this.#write(NO_CHILDREN + value) : value.name;
+    this.#names += typeof value === 'string' ? this.#write(CHILDLESS_PAGE_PREFIX + value) : value.name;
     this.#contents += varint(2 * value.length + 1);
   }
 
@@ -180,10 +193,10 @@ export class BodyBuilder {
     for (let at = 0; at < keys.length; at++) {
       const item = items[at];
       this.#contents += varint(keys[at].length) + keys[at];
-      if (isLeaf) this.value(item as string | StoredValue, PAGE_INLINE_VALUE_BYTES_MAX);
+      if (isLeaf) this.value(item as string | OverflowValueRef, PAGE_INLINE_VALUE_BYTES_MAX);
       else {
         const write = this.#write;
-        this.#names += typeof item === 'string' ? item : write(new BodyBuilder(write).node(item as TreeNode).body);
+        this.#names += typeof item === 'string' ? item : write(new PageBodyBuilder(write).node(item as TreeNode).body);
         this.#contents += varint(counts[at]) + varint(sizes[at]);
       }
     }

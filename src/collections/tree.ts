@@ -1,16 +1,19 @@
 import { PAGE_BYTES } from '../model/limits.js';
 import type { PageReader } from './page-reader.js';
-import { type Item, leafEntryBytes, type StoredValue, TreeNode } from './tree-node.js';
+import { type Item, leafEntryBytes, type OverflowValueRef, TreeNode } from './tree-node.js';
 
-/** Where a node has grown. One that grows at an end, like a queue, leaves full pages behind when it splits. */
-type Side = 'front' | 'middle' | 'back';
+/**
+ * Where in a node an entry was inserted. A node that grows at one end, as in a queue, is split at that end, so that the
+ * pages left behind are full.
+ */
+type InsertionSide = 'front' | 'middle' | 'back';
 
-/** Gets the entries of a range, one after the other. Returning `false` ends the walk. */
+/** Callback for each entry of a range of the tree. Returning `false` stops the iteration. */
 export type VisitEntry = (key: string, value: string, rank: number) => unknown;
 
 const EMPTY_LEAF = new TreeNode(true, undefined);
-/** With fewer entries an inner node does not split, however long its keys are, so that the tree stays shallow. */
-const INNER_SPLIT_ENTRIES_MIN = 4;
+/** Fewest entries with which an inner node may split. It keeps the tree shallow even if the keys are very long. */
+const INNER_NODE_ENTRIES_TO_SPLIT_MIN = 4;
 
 /**
  * A counted copy-on-write B+tree (docs/design/collections.md#the-tree). Entries are found by key or by rank. A list
@@ -21,7 +24,9 @@ const INNER_SPLIT_ENTRIES_MIN = 4;
  */
 export class Tree {
   top: TreeNode;
-  /** About the bytes of the pages that the changes of this tree, and of those that it was forked from, will write. */
+  /**
+   * Estimated size of the pages that must be written to store this tree's changes, including those made before `fork`.
+   */
   unwrittenBytes: number;
   isChanged = false;
   readonly #pages: PageReader;
@@ -42,16 +47,16 @@ export class Tree {
     return this.top.count;
   }
 
-  /** The bytes of all keys and values. */
+  /** Total size in bytes of all keys and values in the tree. */
   get bytes(): number {
     return this.top.size;
   }
 
   get(key: string): string | undefined {
     let node = this.top;
-    while (!node.isLeaf) node = this.#nodeOf(node.items[childOfKey(node, key)]);
-    const at = firstAtLeast(node.keys, key);
-    return node.keys[at] === key ? this.#pages.value(node.items[at] as string | StoredValue) : undefined;
+    while (!node.isLeaf) node = this.#loadNode(node.items[childIndexForKey(node, key)]);
+    const at = indexOfFirstKeyAtLeast(node.keys, key);
+    return node.keys[at] === key ? this.#pages.value(node.items[at] as string | OverflowValueRef) : undefined;
   }
 
   has(key: string): boolean {
@@ -59,20 +64,20 @@ export class Tree {
     return this.#isFound;
   }
 
-  /** The number of keys below `key`. */
+  /** The rank (index in sorted order) that `key` has or would have: the number of smaller keys. */
   rankOf(key: string): number {
     let [node, rank] = [this.top, 0];
     while (!node.isLeaf) {
-      const child = childOfKey(node, key);
+      const child = childIndexForKey(node, key);
       for (let at = 0; at < child; at++) rank += node.counts[at];
-      node = this.#nodeOf(node.items[child]);
+      node = this.#loadNode(node.items[child]);
     }
-    const at = firstAtLeast(node.keys, key);
+    const at = indexOfFirstKeyAtLeast(node.keys, key);
     this.#isFound = node.keys[at] === key;
     return rank + at;
   }
 
-  /** The key and value at a rank below `count`. */
+  /** Returns the key and value at index `rank` in the tree's order. Throws if it is out of range. */
   entryAt(rank: number): readonly [key: string, value: string] {
     let found: [string, string] | undefined;
     this.each(rank, rank + 1, (key, value) => {
@@ -82,12 +87,21 @@ export class Tree {
     return found;
   }
 
-  /** Visits the ranks `[from, to)`, upwards or, with `isReversed`, downwards. */
+  /**
+   * Calls `visit` for the entries at the indexes `[from, to)`, in ascending order or, with `isReversed`, descending.
+   */
   each(from: number, to: number, visit: VisitEntry, isReversed = false): void {
-    this.#walk(this.top, 0, from, to, visit, isReversed);
+    this.#visitSubtreeRange(this.top, 0, from, to, visit, isReversed);
   }
 
-  #walk(node: TreeNode, first: number, from: number, to: number, visit: VisitEntry, isReversed: boolean): boolean {
+  #visitSubtreeRange(
+    node: TreeNode,
+    first: number,
+    from: number,
+    to: number,
+    visit: VisitEntry,
+    isReversed: boolean,
+  ): boolean {
     const { length } = node.keys;
     let edge = isReversed ? first + node.count : first;
     for (let step = 0; step < length && (isReversed ? edge > from : edge < to); step++) {
@@ -97,8 +111,8 @@ export class Tree {
       edge += isReversed ? -count : count;
       if (Math.max(start, from) >= Math.min(start + count, to)) continue;
       const goesOn = node.isLeaf
-        ? visit(node.keys[at], this.#pages.value(node.items[at] as string | StoredValue), start)
-        : this.#walk(this.#nodeOf(node.items[at]), start, from, to, visit, isReversed);
+        ? visit(node.keys[at], this.#pages.value(node.items[at] as string | OverflowValueRef), start)
+        : this.#visitSubtreeRange(this.#loadNode(node.items[at]), start, from, to, visit, isReversed);
       if (goesOn === false) return false;
     }
     return true;
@@ -107,63 +121,65 @@ export class Tree {
   /** Sets the value of a key. Returns whether the key is new. */
   put(key: string, value: string): boolean {
     const { count } = this;
-    this.#putAtTop(key, value, -1, true);
+    this.#putAndSplitRoot(key, value, -1, true);
     return this.count > count;
   }
 
-  /** Inserts an entry without a key, so that it has this rank. */
+  /** Inserts a list element (an entry without a key) at index `rank`. */
   insertAt(rank: number, value: string): void {
-    this.#putAtTop('', value, rank, false);
+    this.#putAndSplitRoot('', value, rank, false);
   }
 
-  /** Replaces the value of an entry without a key. */
+  /** Replaces the list element (an entry without a key) at index `rank`. */
   replaceAt(rank: number, value: string): void {
-    this.#putAtTop('', value, rank, true);
+    this.#putAndSplitRoot('', value, rank, true);
   }
 
-  #putAtTop(key: string, value: string, rank: number, replaces: boolean): void {
+  #putAndSplitRoot(key: string, value: string, rank: number, replaces: boolean): void {
     this.isChanged = true;
     this.unwrittenBytes += key.length + value.length;
-    const top = this.#owned(this.top);
+    const top = this.#writableNodeOf(this.top);
     this.top = top;
-    const side = this.#put(top, key, value, rank, replaces);
+    const side = this.#putInSubtree(top, key, value, rank, replaces);
     if (!isOverfull(top)) return;
     this.top = new TreeNode(false, this);
     this.top.keys.push('');
     this.#setChild(this.top, 0, top);
-    this.#split(this.top, 0, side);
+    this.#splitChild(this.top, 0, side);
   }
 
-  /** A `rank` of -1 stands for the place of `key`. */
-  #put(node: TreeNode, key: string, value: string, rank: number, replaces: boolean): Side {
+  /**
+   * Inserts or replaces an entry in the subtree of `node`, at index `rank` or, if that is -1, at the position of `key`.
+   */
+  #putInSubtree(node: TreeNode, key: string, value: string, rank: number, replaces: boolean): InsertionSide {
     if (node.isLeaf) return putInLeaf(node, key, value, rank, replaces);
-    let [at, within] = [rank === -1 ? childOfKey(node, key) : 0, rank];
+    let [at, within] = [rank === -1 ? childIndexForKey(node, key) : 0, rank];
     for (; rank !== -1 && at < node.keys.length - 1 && within >= node.counts[at]; at++) within -= node.counts[at];
-    const child = this.#owned(node.items[at]);
-    const side = this.#put(child, key, value, within, replaces);
+    const child = this.#writableNodeOf(node.items[at]);
+    const side = this.#putInSubtree(child, key, value, within, replaces);
     const isAtEdge = side === 'front' ? at === 0 : at === node.keys.length - 1;
     node.count += child.count - node.counts[at];
     node.size += child.size - node.sizes[at];
     this.#setChild(node, at, child);
-    if (isOverfull(child)) this.#split(node, at, isAtEdge ? side : 'middle');
+    if (isOverfull(child)) this.#splitChild(node, at, isAtEdge ? side : 'middle');
     return isAtEdge ? side : 'middle';
   }
 
-  #split(parent: TreeNode, at: number, side: Side): void {
+  #splitChild(parent: TreeNode, at: number, side: InsertionSide): void {
     const child = parent.items[at] as TreeNode;
     const { length } = child.keys;
     const middle = side === 'front' ? 1 : side === 'back' ? length - 1 : length >>> 1;
     const [left, right] = [child.slice(0, middle, this), child.slice(middle, length, this)];
-    const separator = child.isLeaf ? shortestAbove(left.keys[middle - 1], right.keys[0]) : right.keys[0];
+    const separator = child.isLeaf ? shortestSeparatorKey(left.keys[middle - 1], right.keys[0]) : right.keys[0];
     if (!child.isLeaf) right.keys[0] = '';
     parent.keys.splice(at + 1, 0, separator);
     parent.items.splice(at, 1, left, right);
     parent.counts.splice(at, 1, left.count, right.count);
     parent.sizes.splice(at, 1, left.size, right.size);
-    parent.recount();
+    parent.recomputeTotals();
   }
 
-  /** Returns whether the key was there. */
+  /** Removes the entry with this key, and returns whether it existed. */
   delete(key: string): boolean {
     const rank = this.rankOf(key);
     if (!this.#isFound) return false;
@@ -171,20 +187,23 @@ export class Tree {
     return true;
   }
 
-  /** Removes the ranks `[from, to)`. Whole subtrees are dropped unread. */
+  /**
+   * Removes the entries at the indexes `[from, to)`. Subtrees that lie wholly in the range are dropped without being
+   * read.
+   */
   cut(from: number, to: number): void {
     if (from >= Math.min(to, this.count)) return;
     this.isChanged = true;
-    let top = this.#owned(this.top);
-    this.#cut(top, from, to);
-    while (!top.isLeaf && top.keys.length === 1) top = this.#nodeOf(top.items[0]);
+    let top = this.#writableNodeOf(this.top);
+    this.#removeRangeFromSubtree(top, from, to);
+    while (!top.isLeaf && top.keys.length === 1) top = this.#loadNode(top.items[0]);
     this.top = top.count === 0 ? EMPTY_LEAF : top;
   }
 
-  #cut(node: TreeNode, from: number, to: number): void {
+  #removeRangeFromSubtree(node: TreeNode, from: number, to: number): void {
     if (node.isLeaf) {
       removeEntries(node, from, Math.min(to, node.count) - from);
-      node.recount();
+      node.recomputeTotals();
       return;
     }
     for (let [at, start] = [0, 0]; at < node.keys.length && start < to; at++) {
@@ -193,8 +212,8 @@ export class Tree {
       start += count;
       if (high - low === count) removeEntries(node, at--, 1);
       else if (high > low) {
-        const child = this.#owned(node.items[at]);
-        this.#cut(child, low, high);
+        const child = this.#writableNodeOf(node.items[at]);
+        this.#removeRangeFromSubtree(child, low, high);
         this.#setChild(node, at, child);
       }
     }
@@ -202,23 +221,23 @@ export class Tree {
     for (let at = node.keys.length - 1; at >= 0; at--) {
       const child = node.items[at];
       const isSmall = child instanceof TreeNode && child.owner === this && child.encodedBytes < PAGE_BYTES / 4;
-      if (isSmall && !this.#merge(node, at)) this.#merge(node, at - 1);
+      if (isSmall && !this.#mergeAdjacentChildren(node, at)) this.#mergeAdjacentChildren(node, at - 1);
     }
-    node.recount();
+    node.recomputeTotals();
   }
 
   /** Joins the children `at` and `at + 1`, if both exist and they fit into one page. */
-  #merge(parent: TreeNode, at: number): boolean {
+  #mergeAdjacentChildren(parent: TreeNode, at: number): boolean {
     if (at < 0 || at + 1 >= parent.keys.length) return false;
-    const right = this.#nodeOf(parent.items[at + 1]);
-    if (this.#nodeOf(parent.items[at]).encodedBytes + right.encodedBytes > PAGE_BYTES) return false;
-    const left = this.#owned(parent.items[at]);
+    const right = this.#loadNode(parent.items[at + 1]);
+    if (this.#loadNode(parent.items[at]).encodedBytes + right.encodedBytes > PAGE_BYTES) return false;
+    const left = this.#writableNodeOf(parent.items[at]);
     left.keys.push(right.isLeaf ? right.keys[0] : parent.keys[at + 1], ...right.keys.slice(1));
     left.items.push(...right.items);
     left.counts.push(...right.counts);
     left.sizes.push(...right.sizes);
     removeEntries(parent, at + 1, 1);
-    this.#setChild(parent, at, left.recount());
+    this.#setChild(parent, at, left.recomputeTotals());
     return true;
   }
 
@@ -228,25 +247,25 @@ export class Tree {
     parent.sizes[at] = child.size;
   }
 
-  #nodeOf(item: Item): TreeNode {
+  #loadNode(item: Item): TreeNode {
     return typeof item === 'string' ? this.#pages.node(item) : (item as TreeNode);
   }
 
-  /** The node, or a copy of it, that this tree may change. */
-  #owned(item: Item): TreeNode {
-    const node = this.#nodeOf(item);
+  /** Returns the node if this tree may modify it in place, and otherwise a copy that it may (copy-on-write). */
+  #writableNodeOf(item: Item): TreeNode {
+    const node = this.#loadNode(item);
     if (node.owner === this) return node;
     if (node.owner === undefined) this.unwrittenBytes += node.encodedBytes;
     return node.slice(0, node.keys.length, this);
   }
 }
 
-function putInLeaf(leaf: TreeNode, key: string, value: string, rank: number, replaces: boolean): Side {
-  const at = rank === -1 ? firstAtLeast(leaf.keys, key) : rank;
+function putInLeaf(leaf: TreeNode, key: string, value: string, rank: number, replaces: boolean): InsertionSide {
+  const at = rank === -1 ? indexOfFirstKeyAtLeast(leaf.keys, key) : rank;
   leaf.size += key.length + value.length;
   leaf.encodedBytes += leafEntryBytes(key, value);
   if (replaces && leaf.keys[at] === key) {
-    const old = leaf.items[at] as string | StoredValue;
+    const old = leaf.items[at] as string | OverflowValueRef;
     leaf.size -= key.length + old.length;
     leaf.encodedBytes -= leafEntryBytes(key, old);
     leaf.items[at] = value;
@@ -265,10 +284,10 @@ function removeEntries({ keys, items, counts, sizes }: TreeNode, at: number, cou
 }
 
 function isOverfull({ isLeaf, keys, encodedBytes }: TreeNode): boolean {
-  return encodedBytes > PAGE_BYTES && keys.length >= (isLeaf ? 2 : INNER_SPLIT_ENTRIES_MIN);
+  return encodedBytes > PAGE_BYTES && keys.length >= (isLeaf ? 2 : INNER_NODE_ENTRIES_TO_SPLIT_MIN);
 }
 
-function firstAtLeast(keys: readonly string[], key: string): number {
+function indexOfFirstKeyAtLeast(keys: readonly string[], key: string): number {
   let [low, high] = [0, keys.length];
   while (low < high) {
     const middle = (low + high) >>> 1;
@@ -278,13 +297,13 @@ function firstAtLeast(keys: readonly string[], key: string): number {
   return low;
 }
 
-function childOfKey({ keys }: TreeNode, key: string): number {
-  const at = firstAtLeast(keys, key);
+function childIndexForKey({ keys }: TreeNode, key: string): number {
+  const at = indexOfFirstKeyAtLeast(keys, key);
   return keys[at] === key ? at : at - 1;
 }
 
-/** The shortest beginning of `key` that is above `before`. */
-function shortestAbove(before: string, key: string): string {
+/** The shortest prefix of `key` that sorts after `before`, for use as the separator between two leaves. */
+function shortestSeparatorKey(before: string, key: string): string {
   let same = 0;
   while (same < before.length && before.charCodeAt(same) === key.charCodeAt(same)) same++;
   return key.slice(0, same + 1);

@@ -6,7 +6,7 @@ import {
   Opcode,
   readCounterMerge,
 } from '@memdb/protocol';
-import { COUNTER_ANSWERS_HELD_MAX } from '../model/limits.js';
+import { COUNTER_REPLIES_AWAITING_SYNC_MAX } from '../model/limits.js';
 import { type Replies, type ReplyTarget, refusal } from '../replies/replies.js';
 import type { Store } from '../storage/store.js';
 import { TOO_MANY_UNSYNCED_REPLIES_ERROR } from './errors.js';
@@ -85,7 +85,7 @@ export class CounterReplica {
 
   #replyOnceSynced(target: ReplyTarget, opcode: number, correlation: number, body: Uint8Array, lsn: number): void {
     if (lsn <= this.#store.syncedLsn) this.#replies.body(target, opcode, 0, correlation, body);
-    else if (this.#held >= COUNTER_ANSWERS_HELD_MAX)
+    else if (this.#held >= COUNTER_REPLIES_AWAITING_SYNC_MAX)
       this.#replies.error(target, opcode, correlation, TOO_MANY_UNSYNCED_REPLIES_ERROR);
     else {
       this.#held++;

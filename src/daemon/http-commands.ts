@@ -64,7 +64,7 @@ export class HttpCommands implements CommandRunner {
     };
     return Promise.all(
       commands.map(async (words) =>
-        toResp2Reply(await catchAsReply(() => run(words, pipeline), isReadOnlyCommand(words[0]))),
+        toResp2Reply(await convertErrorsToReply(() => run(words, pipeline), isReadOnlyCommand(words[0]))),
       ),
     );
   }
@@ -76,15 +76,15 @@ export class HttpCommands implements CommandRunner {
   ): Promise<readonly CommandReply[] | Error> {
     const queue = new TransactionQueue(this.#database, () => 0);
     queue.open();
-    const reply = await catchAsReply(async () => {
+    const reply = await convertErrorsToReply(async () => {
       const queued = commands.map(lookUpCommand);
       for (const [command, given] of queued) queue.add(command, given);
       const steps = queue.steps(this.#makeServerContext(log));
       const keys = new Set(steps.flatMap(({ plans }) => plans.map(({ key }) => byteText(key))));
       const writesSeveral = keys.size > 1 && queued.some(([command]) => mayWrite(command));
-      const replies = (await markPartialWriteUnknown(queue.run(steps), writesSeveral)) as readonly Reply[];
+      const replies = (await withUnknownOutcomeOnPartialWrite(queue.run(steps), writesSeveral)) as readonly Reply[];
       return Promise.all(
-        queued.map(([command], at) => catchAsReply(() => countAgainstReplyLimit(replies[at], command, bound))),
+        queued.map(([command], at) => convertErrorsToReply(() => countAgainstReplyLimit(replies[at], command, bound))),
       );
     });
     return reply instanceof Error ? reply : (reply as readonly Reply[]).map(toResp2Reply);
@@ -102,14 +102,14 @@ export class HttpCommands implements CommandRunner {
       },
       allDatabases: this.#allDatabases,
       onFlush: (command) => log('flush', { command, ...(command === 'FLUSHDB' && { database: 0 }) }),
-      estimateKeys: () => this.#estimateKeys(),
+      estimateKeys: () => this.#estimateKeyCount(),
       // Memory, limits and connections belong to a node, and an HTTP request is not tied to one.
       facts: () => ({ Server: () => SERVER_INFO }),
       settings: () => ({}),
     };
   }
 
-  async #estimateKeys(): Promise<KeyEstimate> {
+  async #estimateKeyCount(): Promise<KeyEstimate> {
     const { keyspace } = (await this.#client.admin.status()) as { readonly keyspace?: Keyspace };
     if (keyspace !== undefined) return estimateOf(keyspace, 0);
     const keys = this.#options.keyCount();
@@ -164,7 +164,7 @@ function run(words: CommandWords, { context, bound, order, window }: Pipeline): 
       if (runAlone !== undefined) {
         const writesSeveral = command.name.startsWith('rename');
         return order.runAfterAllCommands(() =>
-          markPartialWriteUnknown(runAlone(given, context), writesSeveral).then(admit),
+          withUnknownOutcomeOnPartialWrite(runAlone(given, context), writesSeveral).then(admit),
         );
       }
       const { plans, join, mayPublish }: ParsedCommandOrScript = command.step(given, context);
@@ -173,14 +173,14 @@ function run(words: CommandWords, { context, bound, order, window }: Pipeline): 
         if (plans.length <= 1) return admit(await join(await Promise.all(plans.map((one) => execute(database, one)))));
         // Each value counts against the size limit of the reply as soon as it arrives.
         const parts = window.map(plans, (plan) => execute(database, plan).then(admit));
-        return join(await markPartialWriteUnknown(parts, mayWrite(command)));
+        return join(await withUnknownOutcomeOnPartialWrite(parts, mayWrite(command)));
       };
       const keys = plans.map(({ key }) => byteText(key));
       return mayPublish === true ? order.runAfterAllCommands(answer) : order.runAfterCommandsOnKeys(keys, answer);
     }
     case 'server': {
       const answer = async (): Promise<Reply> =>
-        admit(await markPartialWriteUnknown(command.run(given, context), mayWrite(command)));
+        admit(await withUnknownOutcomeOnPartialWrite(command.run(given, context), mayWrite(command)));
       return command.isAboutAllKeys || command.messageOf !== undefined ? order.runAfterAllCommands(answer) : answer();
     }
     case 'session':
@@ -196,7 +196,7 @@ function mayWrite({ kind, flags }: Command): boolean {
  * Awaits `work`. If it writes several keys and fails, some may have been written, so the error is rethrown with outcome
  * "unknown".
  */
-async function markPartialWriteUnknown<Result>(
+async function withUnknownOutcomeOnPartialWrite<Result>(
   work: Result | Promise<Result>,
   writesSeveral: boolean,
 ): Promise<Result> {
@@ -217,7 +217,7 @@ function countAgainstReplyLimit(reply: Reply, command: Command, bound: ReplyBoun
 }
 
 /** The reply of a command, with Redis and MemDB errors turned into error replies. */
-async function catchAsReply(answer: () => Reply | Promise<Reply>, onlyReads = false): Promise<Reply> {
+async function convertErrorsToReply(answer: () => Reply | Promise<Reply>, onlyReads = false): Promise<Reply> {
   try {
     return await answer();
   } catch (error) {

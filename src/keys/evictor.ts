@@ -2,6 +2,7 @@ import { Opcode, PRESSURE_BYTES, writePressure } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import {
+  allowedKeyCountOvershoot,
   EVICTION_CEILING_MAX_FRACTION,
   EVICTION_CEILING_MIN_FRACTION,
   EVICTION_CEILING_START_FRACTION,
@@ -12,7 +13,6 @@ import {
   EVICTION_TIME_CONSTANT_MS,
   EVICTION_URGENT_FRACTION,
   EVICTION_URGENT_TIME_CONSTANT_MS,
-  entriesSlack,
 } from '../model/limits.js';
 import { expiryBytes, RecordKind, recordBytes } from '../model/record.js';
 import type { Span } from '../model/span.js';
@@ -252,7 +252,7 @@ export class Evictor {
     const { limits, store } = this.#options;
     const { memoryBytesMax, entriesMax } = limits;
     if (memoryBytesMax !== 0 && store.accountedBytes > memoryBytesMax * EVICTION_URGENT_FRACTION) return true;
-    return entriesMax !== 0 && store.keys > entriesMax + entriesSlack(entriesMax) / 2;
+    return entriesMax !== 0 && store.keys > entriesMax + allowedKeyCountOvershoot(entriesMax) / 2;
   }
 
   /** The largest number of keys by which any node, including this one, exceeds its limits. */

@@ -1,5 +1,9 @@
 import { keyHash } from '@memdb/protocol';
-import { EXPIRED_EARLY_DELETE_BYTES, EXPIRY_REMOVED_PER_TICK, EXPIRY_SLOTS_PER_TICK } from '../model/limits.js';
+import {
+  EARLY_DELETION_THRESHOLD_BYTES,
+  EXPIRED_VALUES_DELETED_PER_TICK,
+  EXPIRY_SCAN_SLOTS_PER_TICK,
+} from '../model/limits.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordKeyLength } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { Segment } from '../storage/log/segment.js';
@@ -38,10 +42,10 @@ export class Expiry {
     const isShort = store.isShortOfMemory;
     const isWatched = store.partitionVersions.expiredKeptMs !== 0;
     const wanted = (segment: Segment, offset: number): boolean =>
-      (isShort && segment.sizeAt(offset) > EXPIRED_EARLY_DELETE_BYTES) ||
+      (isShort && segment.recordSizeAt(offset) > EARLY_DELETION_THRESHOLD_BYTES) ||
       (isWatched && segment.kindAt(offset) === RecordKind.serial);
-    let left = EXPIRY_REMOVED_PER_TICK;
-    for (const { segment, offset } of store.expired.scanForExpired(EXPIRY_SLOTS_PER_TICK, turn.wallMs, wanted)) {
+    let left = EXPIRED_VALUES_DELETED_PER_TICK;
+    for (const { segment, offset } of store.expired.scanForExpired(EXPIRY_SCAN_SLOTS_PER_TICK, turn.wallMs, wanted)) {
       verifyRecord(segment, offset);
       const { bytes, view } = segment;
       const hash = keyHash(bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset), hashSeed);

@@ -1,5 +1,5 @@
 import { copyBytes, Flag, Opcode, STAMP_BYTES, writeStamp } from '@memdb/protocol';
-import { summaryOfRoot } from '../model/page.js';
+import { collectionSummaryOfRoot } from '../model/page.js';
 import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { HeldReplies } from '../replies/held-replies.js';
@@ -72,7 +72,7 @@ export class LocalReads {
   #answerCollection({ target, opcode, correlation }: Request): void {
     const { store, replies } = this.#options;
     const { bytes, view, valueStart, counter, node, expiresAtMs, durable } = store.found;
-    const summary = Uint8Array.from(summaryOfRoot(bytes, view, valueStart));
+    const summary = Uint8Array.from(collectionSummaryOfRoot(bytes, view, valueStart));
     const answer = (): void => replies.collection(target, opcode, correlation, { counter, node, expiresAtMs }, summary);
     if (durable) answer();
     else store.whenSynced(answer);

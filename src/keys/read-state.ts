@@ -88,7 +88,7 @@ export class ReportedVersion {
 /** One quorum read of a plain key, with the newest version reported so far. Reused, so that reads do not allocate. */
 export class KeyRead extends QuorumRead {
   hash = 0;
-  /** The next read in the same bucket of the hash table of reads in flight (`HashChains`). */
+  /** The next read in the same bucket of the hash table of reads in flight (`IntrusiveHashTable`). */
   following: KeyRead | undefined;
   counter = 0;
   node = 0;

@@ -15,10 +15,10 @@ import {
 } from '@memdb/protocol';
 import { HELD_SERIAL } from '@memdb/protocol/internal';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { FORMAT_SERIAL_STREAMS } from '../model/cluster-format.js';
-import { HashChains } from '../model/hash-chains.js';
+import { FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
+import { IntrusiveHashTable } from '../model/hash-chains.js';
 import { KeyValue } from '../model/key-value.js';
-import { READ_HEDGE_MS, READ_VALUES_BYTES_MAX, READS_MAX } from '../model/limits.js';
+import { CONCURRENT_QUORUM_READS_MAX, IN_FLIGHT_READ_VALUE_BYTES_MAX, READ_HEDGE_MS } from '../model/limits.js';
 import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import { isFirm } from '../model/serial-record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -49,7 +49,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   readonly #options: KeyReadsOptions;
   readonly #memory: ReadMemory = { bytes: 0 };
   /** Unanswered reads by the hash of their key. */
-  readonly inFlight: HashChains<KeyRead> = new HashChains(IN_FLIGHT_READ_BUCKETS);
+  readonly inFlight: IntrusiveHashTable<KeyRead> = new IntrusiveHashTable(IN_FLIGHT_READ_BUCKETS);
   /** Finished read objects, for reuse. */
   readonly #free: KeyRead[] = [];
   readonly #reported: ReportedVersion = new ReportedVersion();
@@ -78,7 +78,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
       replies.error(target, opcode, correlation, saturation);
       return;
     }
-    if (this.pending >= READS_MAX || this.#memory.bytes > READ_VALUES_BYTES_MAX) {
+    if (this.pending >= CONCURRENT_QUORUM_READS_MAX || this.#memory.bytes > IN_FLIGHT_READ_VALUE_BYTES_MAX) {
       replies.error(target, opcode, correlation, TOO_MANY_READS);
       return;
     }
@@ -126,7 +126,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   #startFastSerialRead(read: KeyRead): void {
     const { sets, store, turn } = this.#options;
     const { head, lsn, expiresAtMs } = store.found;
-    const isSupported = sets.format >= FORMAT_SERIAL_STREAMS && read.opcode !== Opcode.quorumGet;
+    const isSupported = sets.format >= FORMAT_WITH_STREAMED_PROPOSALS && read.opcode !== Opcode.quorumGet;
     const isAlive = expiresAtMs === 0 || expiresAtMs > turn.wallMs;
     const isVoted = head.isVote && isFirm(head) && lsn <= store.syncedLsn;
     if (!isSupported || read.consistency !== Consistency.quorum || !isVoted || !isAlive || head.isCollection) {

@@ -202,7 +202,7 @@ export class Replica {
     const hash = recordHash(kind, bytes, view, keyStart, keyLength, this.#hashSeed);
     if (kind === RecordKind.counterEntry) {
       if (store.admission(recordBytes(keyLength, valueLength), RecordKind.tombstone) !== 'ok') return 'full';
-      if (store.entries.mergeRecord(hash, bytes, view, keyStart, keyLength, counter, node)) this.onStored(node);
+      if (store.entries.mergeEntryRecord(hash, bytes, view, keyStart, keyLength, counter, node)) this.onStored(node);
       return 'stored';
     }
     const has = store.lookup(hash, view, keyStart, keyLength);

@@ -7,9 +7,9 @@ import {
   ScanReach,
 } from '@memdb/protocol';
 import {
+  INDEX_RANGES_PER_SCAN_PAGE_MAX,
   SCAN_KEYS_PER_TICK,
   SCAN_PAGE_BYTES,
-  SCAN_PAGE_SLICES,
   SCAN_PAGES_MAX,
   SCAN_SLICE_BYTES,
 } from '../model/limits.js';
@@ -23,7 +23,7 @@ import {
   recordLsnLow,
   recordNode,
 } from '../model/record.js';
-import { isFirm, readSharedSerialHead, recordHasValue, valueExpiresAtMs } from '../model/serial-record.js';
+import { isFirm, readPaxosHeaderIntoScratch, recordHasValue, valueExpiresAtMs } from '../model/serial-record.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import type { ScanWindow } from '../storage/index/ordered-scan.js';
@@ -153,12 +153,12 @@ export class ScanPages {
   }
 
   /**
-   * Counts a finished slice of work on a scan page. Once the page has used `SCAN_PAGE_SLICES`, completes it and returns
-   * true.
+   * Counts a finished slice of work on a scan page. Once the page has used `INDEX_RANGES_PER_SCAN_PAGE_MAX`, completes
+   * it and returns true.
    */
   #finishPageIfOutOfSlices(job: PendingPage, reach: number): boolean {
     job.slices++;
-    if (job.slices < SCAN_PAGE_SLICES || (reach === ScanReach.lastEntry && job.count === 0)) return false;
+    if (job.slices < INDEX_RANGES_PER_SCAN_PAGE_MAX || (reach === ScanReach.lastEntry && job.count === 0)) return false;
     return this.#finishPage(job, reach);
   }
 
@@ -179,7 +179,7 @@ export class ScanPages {
     const keyLength = this.#window.keyLengthOf(place);
     const keyStart = offset + RECORD_HEADER_BYTES;
     // Under a mere promise the version is still plain. An accepted state beats all plain ones, and ranks by ballot.
-    const head = kindOf(kindLength) === RecordKind.serial ? readSharedSerialHead(view, offset) : undefined;
+    const head = kindOf(kindLength) === RecordKind.serial ? readPaxosHeaderIntoScratch(view, offset) : undefined;
     const serial = head !== undefined && counter !== 0 && (isFirm(head) || 'opening');
     if (head !== undefined && serial !== true) {
       counter = serial === 'opening' ? head.baseCounter : head.stampCounter;

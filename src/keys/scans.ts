@@ -15,7 +15,7 @@ import {
   scannedNamespace,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { SCAN_PAGE_BYTES, SCAN_PARTITIONS_MAX, SCAN_REPLY_VERSIONS, SCANS_MAX } from '../model/limits.js';
+import { SCAN_PAGE_BYTES, SCAN_PARTITIONS_MAX, SCANS_MAX, VERSIONS_EXAMINED_PER_SCAN_REPLY } from '../model/limits.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
@@ -138,7 +138,7 @@ export class Scans extends QuorumReads<Scan> {
       if (sets.ofPartition(partition).selfIndex !== -1) held++;
     }
     const versionsEach = (1 + keys + tombstones + entries) / Math.max(1, held);
-    return Math.min(SCAN_PARTITIONS_MAX, Math.ceil(SCAN_REPLY_VERSIONS / versionsEach));
+    return Math.min(SCAN_PARTITIONS_MAX, Math.ceil(VERSIONS_EXAMINED_PER_SCAN_REPLY / versionsEach));
   }
 
   #admissionError(opcode: number, place: ScanPlace): ReplyError | undefined {

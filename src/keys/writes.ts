@@ -189,7 +189,7 @@ export class KeyWrites extends WriteQueues {
         this.conflicts.recordConflict(bytes, keyStart, keyLength, winner, store.found);
       }
     }
-    const lsn = store.appendNext(
+    const lsn = store.appendForLookedUpKey(
       kind,
       counter,
       self,

@@ -1,26 +1,29 @@
 import { BodyReader, byteText, type Message, OutgoingBuffer, textBytes } from '@memdb/protocol';
 
 /**
- * What a node's clients listen to (PROTOCOL.md, "Messages"). A topic is a `TopicKind` and a name, as one text with a
- * character for each byte.
+ * The kinds of things that clients subscribe to (PROTOCOL.md, "Messages"). A topic is a Latin-1 string: one of these
+ * letters, followed by the name of a channel, pattern or key.
  */
 export const TopicKind = {
   channel: 'c',
   pattern: 'p',
   shard: 's',
-  /** The name is a key. It hears when that key may have become a list or sorted set with elements. */
+  /**
+   * The topic of a blocking pop, named after its key. It fires when the key may have become a non-empty list or sorted
+   * set.
+   */
   ready: 'r',
 } as const;
 export type TopicKind = (typeof TopicKind)[keyof typeof TopicKind];
 
-export type MatchPattern = (pattern: Uint8Array, channel: Uint8Array) => boolean;
+export type ChannelPatternMatcher = (pattern: Uint8Array, channel: Uint8Array) => boolean;
 
-const INTERESTS_FRAME_BYTES: number = 1024 * 1024;
+const SUBSCRIPTION_FRAME_BYTES: number = 1024 * 1024;
 
-/** The topics of one node, each with its number of listeners. */
+/** The pub/sub subscriptions of one node: its topics, each with its number of subscribers. */
 export class Interests {
   readonly counts: Map<string, number> = new Map();
-  /** The names of the patterns among them, by topic. */
+  /** The glob pattern of each pattern subscription, by topic. */
   readonly #patterns: Map<string, Uint8Array> = new Map();
 
   set(topic: string, count: number): void {
@@ -33,19 +36,19 @@ export class Interests {
     if (topic.startsWith(TopicKind.pattern)) this.#patterns.set(topic, textBytes(topic.slice(1)));
   }
 
-  /** The topics that hear a message. `topic` is that of its channel. */
-  topicsOf(topic: string, { channel }: Message, matches: MatchPattern): string[] {
+  /** The subscribed topics that match a message: `topic`, which is that of its channel, and any matching patterns. */
+  topicsMatchingMessage(topic: string, { channel }: Message, matches: ChannelPatternMatcher): string[] {
     const topics = this.counts.has(topic) ? [topic] : [];
     if (!topic.startsWith(TopicKind.channel)) return topics;
     for (const [one, pattern] of this.#patterns) if (matches(pattern, channel)) topics.push(one);
     return topics;
   }
 
-  /** The bodies of the `interest` requests that give the counts of these topics. There is at least one. */
+  /** Encodes the subscriber counts of these topics as the bodies of one or more `interest` requests. */
   encode(topics: Iterable<string>): Uint8Array[] {
     const bodies = [new OutgoingBuffer()];
     for (const topic of topics) {
-      if (bodies[0].end > INTERESTS_FRAME_BYTES) bodies.unshift(new OutgoingBuffer());
+      if (bodies[0].end > SUBSCRIPTION_FRAME_BYTES) bodies.unshift(new OutgoingBuffer());
       const [out] = bodies;
       const at = out.reserve(8);
       out.view.setUint32(at, this.counts.get(topic) ?? 0, true);
@@ -55,7 +58,10 @@ export class Interests {
     return bodies.map(({ bytes, end }) => bytes.subarray(0, end));
   }
 
-  /** Takes over the counts in such a body. Throws `ProtocolError` when it is malformed. */
+  /**
+   * Applies the subscriber counts in the body of a peer's `interest` request. Throws `ProtocolError` if it is
+   * malformed.
+   */
   decode(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const body = new BodyReader('interests', bytes, view, start, end);
     while (body.at < end) {

@@ -11,6 +11,6 @@ export const FORMAT_HIGHEST = 3;
  * The format version that introduced Paxos proposals on the replication streams, first proposals without Prepare, and
  * purges of deleted keys agreed among replicas.
  */
-export const FORMAT_SERIAL_STREAMS = 2;
+export const FORMAT_WITH_STREAMED_PROPOSALS = 2;
 /** The format version that introduced collections and messages. */
 export const FORMAT_COLLECTIONS = 3;

@@ -12,70 +12,77 @@ export const PAGE_NAME_BYTES = 12;
 export const PAGE_KEY_BYTES: number = PAGE_NAME_BYTES + 4;
 export const CHILD_COUNT_BYTES = 2;
 
-/** A page that is not in the log yet. Name and body have one character for each byte. */
+/** A B+tree page of a collection that is not in the log yet. Its name (id) and body are Latin-1 strings of bytes. */
 export interface Page {
   readonly name: string;
   readonly body: string;
 }
 
-/** What a node can say about a collection without reading a page. */
+/** The type and size of a collection, which are known without reading any of its pages. */
 export interface CollectionSummary {
-  /** A `CollectionType`. */
+  /** Whether the collection is a hash, set, sorted set or list, as a `CollectionType` value. */
   readonly type: number;
-  /** The bytes of its elements. */
+  /** Total size of the collection's elements, in bytes. */
   readonly bytes: number;
 }
 
-/** A root's contents begin with its summary: u8 type, u48 bytes. */
-export const SUMMARY_BYTES = 7;
+/**
+ * Encoded size of a collection's summary (u8 type, u48 size in bytes), with which the contents of its tree root begin.
+ */
+export const COLLECTION_SUMMARY_BYTES = 7;
 
-/** The value that stands for a collection where only its presence matters. It is compared by identity. */
+/**
+ * Placeholder for the value of a key that holds a collection, for code that only checks presence. Compare it by
+ * identity.
+ */
 export const COLLECTION_VALUE: Uint8Array = new Uint8Array(0);
 
-/** The offset of the contents of the page or root that begins at `start`. Hot path. */
+/** Offset of the contents of the tree page or root at `start`, which follow the list of its child pages. Hot path. */
 export function contentsOffset(view: DataView, start: number): number {
   return start + CHILD_COUNT_BYTES + view.getUint16(start, true) * PAGE_NAME_BYTES;
 }
 
-/** Whether `[start, end)` is long enough for the children that it announces. */
-export function isPageBody(view: DataView, start: number, end: number): boolean {
+/** Whether the page body `[start, end)` is long enough for the number of child page names that it declares. */
+export function isWellFormedPageBody(view: DataView, start: number, end: number): boolean {
   return end - start >= CHILD_COUNT_BYTES && contentsOffset(view, start) <= end;
 }
 
-/** The encoded summary in the root that begins at `start`. */
-export function summaryOfRoot(bytes: Uint8Array, view: DataView, start: number): Uint8Array {
+/** Returns the encoded type and size of a collection, from its tree root at `start`. */
+export function collectionSummaryOfRoot(bytes: Uint8Array, view: DataView, start: number): Uint8Array {
   const at = contentsOffset(view, start);
-  return bytes.subarray(at, at + SUMMARY_BYTES);
+  return bytes.subarray(at, at + COLLECTION_SUMMARY_BYTES);
 }
 
-export function encodeSummary({ type, bytes }: CollectionSummary): Uint8Array {
-  return Buffer.from(summaryText(type, bytes), 'latin1');
+export function encodeCollectionSummary({ type, bytes }: CollectionSummary): Uint8Array {
+  return Buffer.from(encodeSummaryAsLatin1(type, bytes), 'latin1');
 }
 
-export function summaryText(type: number, bytes: number): string {
-  return String.fromCharCode(type) + littleEndianText(bytes, SUMMARY_BYTES - 1);
+export function encodeSummaryAsLatin1(type: number, bytes: number): string {
+  return String.fromCharCode(type) + encodeLittleEndianAsLatin1(bytes, COLLECTION_SUMMARY_BYTES - 1);
 }
 
 export function readSummary(view: DataView, at: number): CollectionSummary {
   return { type: view.getUint8(at), bytes: view.getUint32(at + 1, true) + view.getUint16(at + 5, true) * 2 ** 32 };
 }
 
-/** Gives the names of the pages that one run of a node writes. */
-export class PageNames {
+/**
+ * Generates unique names (ids) for new collection pages, from the node number, its restart count and a sequence number.
+ */
+export class PageNameGenerator {
   readonly #writer: string;
   #sequence = 0;
 
   constructor(node: number, generation: number) {
-    this.#writer = littleEndianText(node, 2) + littleEndianText(generation, 4);
+    this.#writer = encodeLittleEndianAsLatin1(node, 2) + encodeLittleEndianAsLatin1(generation, 4);
   }
 
   next(): string {
-    return this.#writer + littleEndianText(++this.#sequence, 6);
+    return this.#writer + encodeLittleEndianAsLatin1(++this.#sequence, 6);
   }
 }
 
-/** An unsigned number of up to 48 bits, as `bytes` characters. */
-export function littleEndianText(number: number, bytes: number): string {
+/** Encodes an unsigned number of up to 48 bits as a little-endian Latin-1 string of `bytes` characters. */
+export function encodeLittleEndianAsLatin1(number: number, bytes: number): string {
   const high = Math.floor(number / 2 ** 32);
   const all = String.fromCharCode(
     number & 255,
@@ -88,18 +95,21 @@ export function littleEndianText(number: number, bytes: number): string {
   return bytes === all.length ? all : all.slice(0, bytes);
 }
 
-/** The bytes `[start, end)` as text with one character for each. Hot path. */
+/** Converts `bytes[start, end)` to a Latin-1 string. Hot path. */
 export function latin1Of(bytes: Uint8Array, start: number, end: number): string {
-  return LATIN_1.latin1Slice.call(bytes, start, end);
+  return BUFFER_LATIN1_METHODS.latin1Slice.call(bytes, start, end);
 }
 
-/** Writes such text at `at`. Hot path. */
+/** Writes a Latin-1 string into `bytes` at offset `at`, one byte per character. Hot path. */
 export function writeLatin1(bytes: Uint8Array, at: number, text: string): void {
-  LATIN_1.latin1Write.call(bytes, text, at, text.length);
+  BUFFER_LATIN1_METHODS.latin1Write.call(bytes, text, at, text.length);
 }
 
-/** What `Buffer`'s `toString` and `write` call. They accept any `Uint8Array`, which saves wrapping it. */
-const LATIN_1 = Buffer.prototype as {
+/**
+ * The internal Latin-1 methods behind `Buffer`'s `toString` and `write`. They accept any `Uint8Array`, so none needs
+ * wrapping in a `Buffer`.
+ */
+const BUFFER_LATIN1_METHODS = Buffer.prototype as {
   latin1Slice(this: Uint8Array, start: number, end: number): string;
   latin1Write(this: Uint8Array, text: string, at: number, length: number): number;
 };

@@ -9,7 +9,12 @@ import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import { type ClusterSettings, clusterSettings } from '../config/cluster-settings.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { GOODBYE_WAIT_MS, SAMPLED_EVERY, SLOW_OPERATION_MS, TRANSFER_BYTES_PER_SECOND } from '../model/limits.js';
+import {
+  DEFAULT_TRACE_ONE_IN_N,
+  GOODBYE_WAIT_MS,
+  SLOW_OPERATION_MS,
+  TRANSFER_BYTES_PER_SECOND,
+} from '../model/limits.js';
 import { RecordKind } from '../model/record.js';
 import { RELEASE } from '../model/release.js';
 import { formatAddress } from '../ports/address.js';
@@ -477,7 +482,7 @@ export class Node {
     this.#limits = this.#computeEffectiveLimits();
     this.#options.onClusterSettings?.(agreed);
     const { operationLog } = this.#requireRecoveredComponents();
-    operationLog.sampleEvery = agreed.tracedEvery ?? SAMPLED_EVERY;
+    operationLog.sampleEvery = agreed.tracedEvery ?? DEFAULT_TRACE_ONE_IN_N;
     operationLog.slowMs = agreed.slowOperationMs ?? SLOW_OPERATION_MS;
     this.#setTransferRate();
   }

@@ -1,6 +1,6 @@
 import { readCounter, viewOf, writeCounter } from '@memdb/protocol';
 import { LamportClock } from '../model/lamport-clock.js';
-import { LOG_FILE_MIN_DIVISOR } from '../model/limits.js';
+import { MIN_LOG_FILE_SIZE_DIVISOR } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
 import { FailureCounts } from '../replies/failure-counts.js';
 import { HeldReplies } from '../replies/held-replies.js';
@@ -50,7 +50,7 @@ export function recoverComponents(options: NodeOptions, turn: Turn, wiring: Reco
     clock,
     telemetry,
     ...storage,
-    fileBytesMin: storage.segmentBytes / LOG_FILE_MIN_DIVISOR,
+    fileBytesMin: storage.segmentBytes / MIN_LOG_FILE_SIZE_DIVISOR,
     compression: storage.compression === 'on',
     partitions: cluster.partitions,
     hashSeed: 0,

@@ -78,7 +78,7 @@ export interface CompressedPlace {
   readonly file: number;
 }
 
-export const COMPRESSED_START: CompressedPlace = { content: 0, file: 0 };
+export const COMPRESSED_FILE_START: CompressedPlace = { content: 0, file: 0 };
 
 export interface DiskFile {
   readonly path: string;

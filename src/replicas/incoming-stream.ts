@@ -16,7 +16,7 @@ import {
   writeStamp,
   writeStreamAckHeader,
 } from '@memdb/protocol';
-import { STREAM_REFUSALS_HELD_MAX, STREAM_REFUSALS_MAX } from '../model/limits.js';
+import { REFUSALS_AWAITING_SYNC_MAX, REFUSALS_PER_REPLICATION_ACK_MAX } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyTarget } from '../replies/replies.js';
 import type { Traces } from '../replies/traces.js';
@@ -80,13 +80,13 @@ export class IncomingStream {
     }
     this.#lastLsn = runLastLsn(view, body);
     const stored = this.#storeRecords(bytes, view, body, end);
-    if (!stored || this.#refusals.length > STREAM_REFUSALS_HELD_MAX) {
+    if (!stored || this.#refusals.length > REFUSALS_AWAITING_SYNC_MAX) {
       this.#refuseStream(streamId, 'overloaded', 'no free space in the log of this node');
       return;
     }
     this.#ownLsns.push(this.#store.lastLsn);
     this.#senderLsns.push(this.#lastLsn);
-    const needsSync = this.#store.hasIngestedSerial && this.#store.durability === 'interval';
+    const needsSync = this.#store.lastIngestHadPaxosState && this.#store.durability === 'interval';
     this.#needsSync.push(needsSync);
     if (needsSync) this.#store.syncNow(this.#onSynced);
     if (this.#traced.length !== 0) this.#onTracedArrived();
@@ -181,8 +181,8 @@ export class IncomingStream {
     if (this.#target.closed) return;
     let from = 0;
     // Only the last frame acknowledges the LSN, so that the sender knows all refusals by then.
-    for (; count - from > STREAM_REFUSALS_MAX; from += STREAM_REFUSALS_MAX) {
-      this.#sendAck(0, refusals, from, from + STREAM_REFUSALS_MAX);
+    for (; count - from > REFUSALS_PER_REPLICATION_ACK_MAX; from += REFUSALS_PER_REPLICATION_ACK_MAX) {
+      this.#sendAck(0, refusals, from, from + REFUSALS_PER_REPLICATION_ACK_MAX);
     }
     this.#sendAck(lsn, refusals, from, count);
   }

@@ -16,7 +16,7 @@ import {
   writeStreamRunHeader,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { STREAM_FRAMES_BEFORE_BATCHING, STREAM_RUN_BYTES_MAX, STREAM_WINDOW_BYTES } from '../model/limits.js';
+import { REPLICATION_BATCH_BYTES_MAX, STREAM_FRAMES_BEFORE_BATCHING, STREAM_WINDOW_BYTES } from '../model/limits.js';
 import { RecordKind, recordChecksum, recordSalt } from '../model/record.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { LogCursor } from '../storage/log/log-cursor.js';
@@ -155,7 +155,7 @@ export class OutgoingStream {
     const last = this.#runSegments.length - 1;
     this.#queuedBytes += bytes;
     if (last >= 0 && this.#runEnds[last] === offset && this.#runSegments[last] === segment) {
-      if (end - this.#runStarts[last] <= STREAM_RUN_BYTES_MAX) {
+      if (end - this.#runStarts[last] <= REPLICATION_BATCH_BYTES_MAX) {
         this.#runEnds[last] = end;
         this.#runLastLsns[last] = lsn;
         return;
@@ -232,7 +232,7 @@ export class OutgoingStream {
   onStreamRefused(streamId: number): void {
     if (streamId !== this.#streamId || this.#state.kind === 'down' || this.#state.kind === 'refused') return;
     this.#clearQueuedAndUnacknowledged();
-    this.#windowBytes = STREAM_RUN_BYTES_MAX;
+    this.#windowBytes = REPLICATION_BATCH_BYTES_MAX;
     this.#state = { kind: 'refused', timer: this.#options.timers.start(REFUSED_RETRY_MS, () => this.#restart()) };
   }
 
@@ -265,7 +265,8 @@ export class OutgoingStream {
     if (link === undefined || this.#runSegments.length === 0) return;
     // While a few frames are in flight, small runs wait for an acknowledgement and are sent together: sending them one
     // by one would not speed up the peer's group commit.
-    if (this.#sentLastLsns.length >= STREAM_FRAMES_BEFORE_BATCHING && this.#queuedBytes < STREAM_RUN_BYTES_MAX) return;
+    if (this.#sentLastLsns.length >= STREAM_FRAMES_BEFORE_BATCHING && this.#queuedBytes < REPLICATION_BATCH_BYTES_MAX)
+      return;
     let sent = 0;
     const { syncedLsn } = this.#options.store;
     while (sent < this.#runSegments.length && this.#unacknowledgedBytes < this.#windowBytes) {
@@ -321,7 +322,7 @@ export class OutgoingStream {
     let bytes = 0;
     let lastLsn = 0;
     let found: CatchUpFrameResult = 'more';
-    while (bytes < STREAM_RUN_BYTES_MAX) {
+    while (bytes < REPLICATION_BATCH_BYTES_MAX) {
       if (!cursor.next()) {
         found = 'end';
         break;

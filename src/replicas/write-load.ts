@@ -12,7 +12,7 @@ const SWEEPS_UNTIL_WRITE_IS_LATE = 3;
 const PENDING_BYTES_MIN: number = 1024 * 1024;
 /**
  * Limit on the bytes of unanswered writes while none is late. Each log reserves this much for each of two other nodes
- * (`SegmentSupply`).
+ * (`SegmentFilePreallocator`).
  */
 const PENDING_BYTES_MAX: number = 4 * 1024 * 1024;
 /** A write of up to this many bytes counts as short: refusing it would cost about as much as performing it. */

@@ -18,8 +18,8 @@ import {
   viewOf,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { HashChains } from '../model/hash-chains.js';
-import { SERIAL_VALUES_BYTES_MAX, SWEEP_INTERVAL_MS } from '../model/limits.js';
+import { IntrusiveHashTable } from '../model/hash-chains.js';
+import { PENDING_PAXOS_VALUE_BYTES_MAX, SWEEP_INTERVAL_MS } from '../model/limits.js';
 import { isRead } from '../model/operation-table.js';
 import type { Turn } from '../ports/turn.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal, WRONG_TYPE } from './replies.js';
@@ -68,7 +68,7 @@ export interface ForwardedRequest<Operation> {
   correlation: number;
   member: number;
   hash: number;
-  /** The next request in the same bucket of `HashChains`. */
+  /** The next request in the same bucket of `IntrusiveHashTable`. */
   following: ForwardedRequest<Operation> | undefined;
   deadlineMs: number;
   replicas: Uint16Array | undefined;
@@ -122,7 +122,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   readonly #slots: ForwardedRequest<Operation>[] = [];
   readonly #free: number[] = [];
   /** Unanswered requests by the hash of their key. */
-  readonly inFlight: HashChains<ForwardedRequest<Operation>> = new HashChains(IN_FLIGHT_BUCKETS);
+  readonly inFlight: IntrusiveHashTable<ForwardedRequest<Operation>> = new IntrusiveHashTable(IN_FLIGHT_BUCKETS);
   /** Number of unanswered forwarded requests that are serial (Paxos) operations. */
   serialInFlight = 0;
   /** For each member: when it last sent anything, and for how many periodic checks since then it has owed an answer. */
@@ -165,7 +165,8 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     const body = this.#body;
     this.sender.write(operation, body);
     // Reads carry no value, so the limit does not apply to them.
-    const mayGo = target !== undefined && member !== 0 && !(isWrite && this.#serialBytes > SERIAL_VALUES_BYTES_MAX);
+    const mayGo =
+      target !== undefined && member !== 0 && !(isWrite && this.#serialBytes > PENDING_PAXOS_VALUE_BYTES_MAX);
     const forwarded = mayGo ? this.#allocateSlot(operation, target, hash, body.end) : undefined;
     if (forwarded === undefined) {
       if (target !== undefined)

@@ -1,5 +1,5 @@
 import { copyBytes, Opcode, OutgoingBuffer, STAMP_BYTES } from '@memdb/protocol';
-import { HELD_REPLY_BYTES_MAX } from '../model/limits.js';
+import { REPLY_BYTES_AWAITING_SYNC_MAX } from '../model/limits.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from './replies.js';
 
 /** The queue of held replies is compacted only after this many were released, which amortises the copying. */
@@ -36,7 +36,7 @@ export class HeldReplies {
 
   /** Whether the buffer is full; the caller then refuses the request as overloaded. */
   get full(): boolean {
-    return this.#bodies.end > HELD_REPLY_BYTES_MAX;
+    return this.#bodies.end > REPLY_BYTES_AWAITING_SYNC_MAX;
   }
 
   /** The buffer into which callers write a held reply's body, at the offset that `begin` returned. */

@@ -1,4 +1,4 @@
-import { SAMPLED_EVERY, SLOW_OPERATION_MS } from '../model/limits.js';
+import { DEFAULT_TRACE_ONE_IN_N, SLOW_OPERATION_MS } from '../model/limits.js';
 import type { Clock } from '../ports/clock.js';
 import type { LogFields, Telemetry } from '../ports/telemetry.js';
 
@@ -9,7 +9,7 @@ export class OperationLog {
   readonly #clock: Clock;
   readonly #telemetry: Telemetry;
   /** One operation in this many is sampled (`log.sample`). Hot path. */
-  sampleEvery: number = SAMPLED_EVERY;
+  sampleEvery: number = DEFAULT_TRACE_ONE_IN_N;
   /** An operation that takes at least this long is slow (`log.slow`). */
   slowMs: number = SLOW_OPERATION_MS;
   #windowMs = 0;

@@ -29,7 +29,7 @@ import {
   promiseBallot,
   stateWithExpiryApplied,
 } from '../model/acceptor-rules.js';
-import { CHILD_COUNT_BYTES, summaryOfRoot } from '../model/page.js';
+import { CHILD_COUNT_BYTES, collectionSummaryOfRoot } from '../model/page.js';
 import { nameHash, RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
@@ -45,7 +45,7 @@ export function isReplyError(answer: SerialAnswer | ReplyError): answer is Reply
 }
 
 /**
- * This node's Paxos acceptor for request frames (docs/design/serial-keys.md#rounds); `SerialIntake` handles the
+ * This node's Paxos acceptor for request frames (docs/design/serial-keys.md#rounds); `IncomingPaxosStates` handles the
  * proposals that arrive as log records. Promises and accepted states are on disk before it answers. A node without a
  * disk gets a new identity at each restart, so it is never queried about promises that it forgot.
  */
@@ -123,7 +123,7 @@ export class SerialAcceptor {
    * need.
    */
   read(namespace: number, hash: number, key: Uint8Array, answer: OnAnswer): void {
-    const held = this.#stateOf(namespace, hash, key);
+    const held = this.#paxosStateOf(namespace, hash, key);
     const isRegister = namespace === Namespace.counter && held.content === SerialContent.value;
     const value = isRegister ? held.value.subarray(0, REGISTER_NUMBER_BYTES) : held.value;
     const state = this.#withExpiryApplied(ownSerialState({ ...held, operations: NO_OPERATIONS, value }));
@@ -131,11 +131,11 @@ export class SerialAcceptor {
   }
 
   prepare(namespace: number, hash: number, key: Uint8Array, ballot: Ballot, answer: OnAnswer): void {
-    const held = this.#stateOf(namespace, hash, key);
+    const held = this.#paxosStateOf(namespace, hash, key);
     const state = ownSerialState(held);
     const watermark = this.#store.serial.watermarkOf(namespace, hash);
     const next = promiseBallot(state, ballot, watermark.serial?.counter);
-    this.#ballots.contend(hash, this.#turn.nowMs);
+    this.#ballots.markContended(hash, this.#turn.nowMs);
     if (next === undefined) this.#refuseBallot(state, watermark.serial?.counter, answer);
     else if (this.#persistState(namespace, hash, key, next, state, answer)) {
       const reported = { kind: 'state', state: this.#withExpiryApplied(next) } as const;
@@ -150,7 +150,7 @@ export class SerialAcceptor {
 
   /** Handles a Paxos Accept request. Keeps no reference to `key` or `proposal`, since their buffers may be reused. */
   accept(namespace: number, hash: number, key: Uint8Array, proposal: SerialState, answer: OnAnswer): void {
-    const state = this.#stateOf(namespace, hash, key);
+    const state = this.#paxosStateOf(namespace, hash, key);
     if (hasAccepted(state, proposal.accepted)) {
       const next = handleDuplicateAccept(state, proposal);
       if (next !== undefined && !this.#persistState(namespace, hash, key, next, state, answer)) return;
@@ -163,7 +163,7 @@ export class SerialAcceptor {
         fillSerialHead(new SerialHead(), state),
       );
       const next = isClosed && namespace === Namespace.key ? undefined : acceptProposal(state, proposal, watermark);
-      if (next === undefined || this.#store.serialIntake.lacksPages(hash, key, next, true)) {
+      if (next === undefined || this.#store.serialIntake.requestPagesIfMissing(hash, key, next, true)) {
         this.#refuseBallot(state, watermark, answer);
         return;
       }
@@ -178,7 +178,7 @@ export class SerialAcceptor {
     this.#whenSynced(() => answer({ kind: 'refused', promised }));
   }
 
-  #stateOf(namespace: number, hash: number, key: Uint8Array): SerialState {
+  #paxosStateOf(namespace: number, hash: number, key: Uint8Array): SerialState {
     return this.#store.serial.peek(namespace, hash, viewOf(key), 0, key.length);
   }
 
@@ -220,7 +220,7 @@ function stateForClient(state: SerialState, knowsCollections: boolean): SerialSt
   const plain = { ...state, forgottenRetries: undefined, base: undefined, hasRoot: false };
   if (hasRoot !== true) return plain;
   if (!knowsCollections || content !== SerialContent.value) return { ...plain, value: FRESH_SERIAL_STATE.value };
-  const root = Uint8Array.of(...new Uint8Array(CHILD_COUNT_BYTES), ...summaryOfRoot(value, viewOf(value), 0));
+  const root = Uint8Array.of(...new Uint8Array(CHILD_COUNT_BYTES), ...collectionSummaryOfRoot(value, viewOf(value), 0));
   return { ...state, base: undefined, value: root };
 }
 

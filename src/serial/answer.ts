@@ -40,7 +40,7 @@ const ERROR_BY_RESULT_KIND = {
 } as const;
 
 /** The member numbers of the Paxos acceptors that hold the decided state from which a reply is built. */
-export interface DecidedStateHolders {
+export interface AcceptorsWithDecidedState {
   readonly holders: readonly number[];
 }
 
@@ -49,7 +49,7 @@ export function writeOperationReply(
   replies: Replies,
   target: ReplyTarget,
   operation: SerialOperation,
-  round: DecidedStateHolders,
+  round: AcceptorsWithDecidedState,
 ): void {
   const { opcode, correlation, result, task } = operation;
   const { kind, counter, node } = result;
@@ -113,7 +113,7 @@ function writeReadReply(
   replies: Replies,
   target: ReplyTarget,
   operation: SerialOperation,
-  round: DecidedStateHolders,
+  round: AcceptorsWithDecidedState,
 ): void {
   const { opcode, correlation, result } = operation;
   const { counter, node, hasValue, expiresAtMs } = result;

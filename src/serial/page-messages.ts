@@ -1,11 +1,11 @@
 import { OutgoingBuffer, ProtocolError } from '@memdb/protocol';
-import { isPageBody, latin1Of, PAGE_NAME_BYTES, type Page, writeLatin1 } from '../model/page.js';
+import { isWellFormedPageBody, latin1Of, PAGE_NAME_BYTES, type Page, writeLatin1 } from '../model/page.js';
 
 /**
- * Bodies of the messages that carry pages (PROTOCOL.md, "Pages"). A request for pages lists them without bodies, and so
- * does its reply for those that the sender lacks.
+ * The body of a message that requests or carries B+tree pages of a collection (PROTOCOL.md, "Pages"). A request lists
+ * pages with empty bodies. In a reply, an empty body means that the sender lacks the page.
  *
- *     u32 hash of the key · for each page: name, u32 length, body
+ * Layout: u32 hash of the key · for each page: name, u32 length, body.
  */
 export interface PageList {
   readonly hash: number;
@@ -25,14 +25,14 @@ export function encodePageList({ hash, pages }: PageList): Uint8Array {
   return out.bytes.subarray(0, out.end);
 }
 
-/** Throws ProtocolError. */
+/** Decodes a message that requests or carries collection pages. Throws ProtocolError if it is malformed. */
 export function decodePageList(bytes: Uint8Array, view: DataView, start: number, end: number): PageList {
   const pages: Page[] = [];
   let at = start + 4;
   while (at + PAGE_NAME_BYTES + 4 <= end) {
     const body = at + PAGE_NAME_BYTES + 4;
     const bodyEnd = body + view.getUint32(body - 4, true);
-    if (bodyEnd > end || (bodyEnd > body && !isPageBody(view, body, bodyEnd))) break;
+    if (bodyEnd > end || (bodyEnd > body && !isWellFormedPageBody(view, body, bodyEnd))) break;
     pages.push({ name: latin1Of(bytes, at, at + PAGE_NAME_BYTES), body: latin1Of(bytes, body, bodyEnd) });
     at = bodyEnd;
   }

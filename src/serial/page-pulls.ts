@@ -14,11 +14,11 @@ import {
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import {
-  PAGE_FETCH_NAMES_MAX,
+  KEYS_FETCHING_PAGES_MAX,
   PAGE_FETCH_TIMEOUT_MS,
+  PAGE_FETCHES_IN_FLIGHT_MAX,
   PAGE_FRAME_BYTES,
-  PULL_FETCHES_MAX,
-  PULLS_MAX,
+  PAGES_PER_FETCH_MAX,
 } from '../model/limits.js';
 import type { Page } from '../model/page.js';
 import { RecordKind } from '../model/record.js';
@@ -28,7 +28,7 @@ import type { Replies, ReplyTarget } from '../replies/replies.js';
 import type { Store } from '../storage/store.js';
 import { decodePageList, encodePageList } from './page-messages.js';
 
-export interface PagePullsOptions {
+export interface MissingPageFetcherOptions {
   readonly self: number;
   readonly sets: ReplicaSets;
   readonly store: Store;
@@ -39,46 +39,49 @@ export interface PagePullsOptions {
   readonly links: readonly (PeerLink | undefined)[];
 }
 
-/** A root whose pages this node wants. */
-interface WantedRoot {
+/** The root of a collection's B+tree, some of whose pages this node lacks and must fetch. */
+interface IncompleteTree {
   readonly root: Uint8Array;
-  /** The members that may hold it, the likeliest first. One that lacks a page of it is struck off. */
+  /**
+   * The members that may have the missing pages, the likeliest first. A member is removed once it turns out to lack
+   * one.
+   */
   readonly sources: number[];
-  /** False if the root is that of another key, which is being copied. */
+  /** Whether the collection belongs to the key that it is fetched for; false if it is copied from another key. */
   readonly isOwn: boolean;
-  /** The state to store, like a relayed one, once the pages have come. */
+  /** A peer's Paxos state to store, like a late Accept, once all its pages have arrived. */
   readonly relayed?: { readonly key: Uint8Array; readonly state: SerialState } | undefined;
 }
 
-interface Pull {
+interface KeyPagePull {
   readonly hash: number;
-  wanted: WantedRoot;
+  wanted: IncompleteTree;
   isFetching: boolean;
 }
 
-interface Fetch {
-  readonly pull: Pull;
-  readonly wanted: WantedRoot;
+interface PageFetchRequest {
+  readonly pull: KeyPagePull;
+  readonly wanted: IncompleteTree;
   readonly member: number;
   readonly dueMs: number;
 }
 
 /**
- * Fetches the pages that this node lacks of a root, and serves those of its own (docs/design/collections.md#pulls). A
- * pull follows the root that was offered last. The pages of later proposals keep arriving on the stream meanwhile, so
- * it catches up with a busy key.
+ * Fetches missing B+tree pages of collections from other replicas, and answers their requests for pages
+ * (docs/design/collections.md#pulls). A key's fetch (a "pull") always targets the newest version seen. Pages of later
+ * writes keep arriving by replication meanwhile, so it catches up even with a busy key.
  */
-export class PagePulls {
-  readonly #options: PagePullsOptions;
-  /** By the hash of the key. */
-  readonly #pulls: Map<number, Pull> = new Map();
-  /** By correlation id. */
-  readonly #fetches: Map<number, Fetch> = new Map();
+export class MissingPageFetcher {
+  readonly #options: MissingPageFetcherOptions;
+  /** The keys whose missing pages are being fetched, by key hash. */
+  readonly #pulls: Map<number, KeyPagePull> = new Map();
+  /** The `pageFetch` requests in flight, by correlation id. */
+  readonly #fetches: Map<number, PageFetchRequest> = new Map();
   readonly #pulled: Counter;
   #correlation = 0;
-  #isDue = false;
+  #hasPullsToAdvance = false;
 
-  constructor(options: PagePullsOptions) {
+  constructor(options: MissingPageFetcherOptions) {
     this.#options = options;
     const { store, telemetry } = options;
     this.#pulled = telemetry.counter('collection_pages_pulled_total', 'Pages of collections fetched from other nodes.');
@@ -86,71 +89,83 @@ export class PagePulls {
     store.serialIntake.onPagesAbsent = (hash, key, offered, isRelayed) => {
       const state = ownSerialState(offered);
       const relayed = isRelayed ? { key: ownCopy(key, 0, key.length), state } : undefined;
-      this.#want(hash, {
+      this.#startOrRetargetPull(hash, {
         root: state.value,
-        sources: this.#holdersOf(hash, state.accepted.node),
+        sources: this.#connectedReplicasOf(hash, state.accepted.node),
         isOwn: true,
         relayed,
       });
     };
   }
 
-  /** Whether this node holds all pages of a state that `member` has reported. If not, it begins to pull them. */
-  obtainState(hash: number, { hasRoot, value }: SerialState, member: number): boolean {
-    if (hasRoot !== true || this.#options.store.pages.holdsAllOf(value)) return true;
-    this.#want(hash, { root: value, sources: this.#holdersOf(hash, member), isOwn: true });
+  /**
+   * Whether this node has all collection pages of the Paxos state that `member` reported. If not, starts fetching them.
+   */
+  ensurePagesOfState(hash: number, { hasRoot, value }: SerialState, member: number): boolean {
+    if (hasRoot !== true || this.#options.store.pages.hasAllPagesOfRoot(value)) return true;
+    this.#startOrRetargetPull(hash, { root: value, sources: this.#connectedReplicasOf(hash, member), isOwn: true });
     return false;
   }
 
-  /** The same for the root of the key with `sourceHash`, which is to be copied to the key with `hash`. */
-  readonly obtainCopy = (hash: number, root: Uint8Array, sourceHash: number): boolean => {
-    if (this.#options.store.pages.holdsAllOf(root)) return true;
-    this.#want(hash, { root, sources: this.#holdersOf(sourceHash, 0), isOwn: false });
+  /**
+   * Whether this node has all pages of a collection that is to be copied from the key with `sourceHash` to the key with
+   * `hash`. If not, starts fetching them.
+   */
+  readonly ensurePagesForKeyCopy = (hash: number, root: Uint8Array, sourceHash: number): boolean => {
+    if (this.#options.store.pages.hasAllPagesOfRoot(root)) return true;
+    this.#startOrRetargetPull(hash, { root, sources: this.#connectedReplicasOf(sourceHash, 0), isOwn: false });
     return false;
   };
 
-  /** The member from which this node is pulling the key with this hash; 0 if there is none. Hot path. */
-  sourceOf(hash: number): number {
+  /**
+   * The member from which this node is fetching the collection pages of the key with this hash; 0 if none. Hot path.
+   */
+  pageSourceOf(hash: number): number {
     const wanted = this.#pulls.size === 0 ? undefined : this.#pulls.get(hash)?.wanted;
     return wanted?.isOwn === true ? (wanted.sources[0] ?? 0) : 0;
   }
 
-  #holdersOf(hash: number, likeliest: number): number[] {
+  #connectedReplicasOf(hash: number, likeliest: number): number[] {
     const { self, sets } = this.#options;
-    return [...new Set([likeliest, ...sets.ofHash(hash).members])].filter((one) => one !== self && this.#isLinked(one));
+    return [...new Set([likeliest, ...sets.ofHash(hash).members])].filter(
+      (one) => one !== self && this.#isConnectedTo(one),
+    );
   }
 
-  #isLinked(member: number): boolean {
+  #isConnectedTo(member: number): boolean {
     return this.#options.links[member]?.isUp === true;
   }
 
-  #want(hash: number, wanted: WantedRoot): void {
+  #startOrRetargetPull(hash: number, wanted: IncompleteTree): void {
     const pull = this.#pulls.get(hash);
     if (pull !== undefined) pull.wanted = wanted;
-    else if (this.#pulls.size < PULLS_MAX) this.#pulls.set(hash, { hash, wanted, isFetching: false });
-    this.#isDue = true;
+    else if (this.#pulls.size < KEYS_FETCHING_PAGES_MAX) this.#pulls.set(hash, { hash, wanted, isFetching: false });
+    this.#hasPullsToAdvance = true;
     this.#options.turn.wake();
   }
 
-  /** Continues the pulls that wait for no answer. Called at the end of each turn. */
+  /**
+   * Requests the next missing pages for each key that has no request in flight. Called at the end of each event-loop
+   * turn.
+   */
   flush(): void {
-    if (!this.#isDue) return;
-    this.#isDue = false;
+    if (!this.#hasPullsToAdvance) return;
+    this.#hasPullsToAdvance = false;
     for (const pull of this.#pulls.values()) {
-      if (this.#fetches.size === PULL_FETCHES_MAX) return;
-      if (!pull.isFetching) this.#advance(pull);
+      if (this.#fetches.size === PAGE_FETCHES_IN_FLIGHT_MAX) return;
+      if (!pull.isFetching) this.#requestMissingPagesOrFinish(pull);
     }
   }
 
-  #advance(pull: Pull): void {
+  #requestMissingPagesOrFinish(pull: KeyPagePull): void {
     const { store, links, turn } = this.#options;
     const { hash, wanted } = pull;
     const absent: string[] = [];
-    const isWhole = store.pages.holdsAllBelow(viewOf(wanted.root), 0, absent, PAGE_FETCH_NAMES_MAX);
-    while (wanted.sources.length !== 0 && !this.#isLinked(wanted.sources[0])) wanted.sources.shift();
+    const isWhole = store.pages.hasAllDescendantPages(viewOf(wanted.root), 0, absent, PAGES_PER_FETCH_MAX);
+    while (wanted.sources.length !== 0 && !this.#isConnectedTo(wanted.sources[0])) wanted.sources.shift();
     if (isWhole || wanted.sources.length === 0) {
       this.#pulls.delete(hash);
-      if (isWhole) this.#storeRelayed(hash, wanted);
+      if (isWhole) this.#storeDeferredPaxosState(hash, wanted);
       return;
     }
     const [member] = wanted.sources;
@@ -161,7 +176,7 @@ export class PagePulls {
     links[member]?.send(Opcode.pageFetch, encodePageList({ hash, pages }), this.#correlation);
   }
 
-  #storeRelayed(hash: number, { relayed }: WantedRoot): void {
+  #storeDeferredPaxosState(hash: number, { relayed }: IncompleteTree): void {
     const { store, sets } = this.#options;
     if (relayed === undefined || sets.ofHash(hash).selfIndex === -1) return;
     const { key, state } = relayed;
@@ -178,12 +193,12 @@ export class PagePulls {
     const pages = isError ? [] : decodePageList(bytes, view, start + FRAME_HEADER_BYTES, end).pages;
     const sent = pages.filter(({ body }) => body !== '');
     this.#pulled.value += sent.length;
-    this.#endFetch(correlation, fetch, !isError && sent.length === pages.length);
+    this.#endPageRequest(correlation, fetch, !isError && sent.length === pages.length);
     // Without space in the log, the next sweep tries again.
-    this.#isDue = this.#storePages(fetch.pull.hash, sent);
+    this.#hasPullsToAdvance = this.#storePages(fetch.pull.hash, sent);
   }
 
-  #endFetch(correlation: number, { pull, wanted, member }: Fetch, isSourceGood: boolean): void {
+  #endPageRequest(correlation: number, { pull, wanted, member }: PageFetchRequest, isSourceGood: boolean): void {
     this.#fetches.delete(correlation);
     pull.isFetching = false;
     if (!isSourceGood && wanted.sources[0] === member) wanted.sources.shift();
@@ -217,7 +232,10 @@ export class PagePulls {
     replies.body(target, Opcode.pageFetch, 0, frameCorrelation(view, start), encodePageList({ hash, pages: found }));
   }
 
-  /** Sends an acceptor the new pages of a proposal that does not travel on a stream, ahead of its Accept. */
+  /**
+   * Sends an acceptor the new collection pages of a Paxos proposal, ahead of its Accept request. Only for proposals
+   * that are not sent on the replication streams.
+   */
   push(member: number, hash: number, pages: readonly Page[]): void {
     const { self, links } = this.#options;
     if (member === self) this.#storePages(hash, pages);
@@ -230,7 +248,10 @@ export class PagePulls {
     }
   }
 
-  /** A state that was offered in an earlier epoch must not be stored: this node may have dropped its partition. */
+  /**
+   * Cancels all page fetches when the epoch (cluster configuration) changes. Their Paxos states must not be stored,
+   * since this node may have dropped the partition.
+   */
   onEpoch(): void {
     this.#pulls.clear();
     this.#fetches.clear();
@@ -239,10 +260,10 @@ export class PagePulls {
   sweep(nowMs: number): void {
     const { store, turn } = this.#options;
     for (const [correlation, fetch] of this.#fetches) {
-      if (fetch.dueMs <= nowMs || !this.#isLinked(fetch.member)) this.#endFetch(correlation, fetch, false);
+      if (fetch.dueMs <= nowMs || !this.#isConnectedTo(fetch.member)) this.#endPageRequest(correlation, fetch, false);
     }
-    for (const hash of this.#pulls.keys()) store.pages.keepPinned(hash);
+    for (const hash of this.#pulls.keys()) store.pages.renewPagePins(hash);
     if (store.pages.sweep() || this.#pulls.size !== 0) turn.wake();
-    this.#isDue = this.#pulls.size !== 0;
+    this.#hasPullsToAdvance = this.#pulls.size !== 0;
   }
 }

@@ -33,7 +33,7 @@ export type ResultKind =
  * A value up to this size is copied into each operation's result. The results of one Paxos round share a single copy of
  * a longer value.
  */
-export const RESULT_COPIED_BYTES_MAX = 256;
+export const PER_RESULT_VALUE_COPY_BYTES_MAX = 256;
 
 /** The result of a serial operation, held until its Paxos proposal is decided. The object is reused. Hot path. */
 export class SerialResult {
@@ -47,7 +47,7 @@ export class SerialResult {
   hasValue = false;
   readonly value: Span = new Span();
   expiresAtMs = 0;
-  /** Whether that value is only the summary of a collection. */
+  /** Whether the key holds a collection, so that `value` holds only its type and size. */
   isCollection = false;
   /** The numeric result: a counter's value or, for a `resolve` request, a `Resolution` code. */
   number = 0n;
@@ -69,11 +69,11 @@ export class SerialResult {
   setValue(value: Span, expiresAtMs: number): void {
     this.hasValue = true;
     this.expiresAtMs = expiresAtMs;
-    if (value.length > RESULT_COPIED_BYTES_MAX) {
+    if (value.length > PER_RESULT_VALUE_COPY_BYTES_MAX) {
       this.value.pointToSame(value);
       return;
     }
-    this.#bytes ??= new Uint8Array(RESULT_COPIED_BYTES_MAX);
+    this.#bytes ??= new Uint8Array(PER_RESULT_VALUE_COPY_BYTES_MAX);
     this.#view ??= viewOf(this.#bytes);
     value.copyTo(this.#bytes, this.#view, 0);
     this.value.point(this.#bytes, this.#view, 0, value.length);
@@ -87,7 +87,7 @@ export class SerialResult {
   }
 
   clear(): void {
-    if (this.value.length > RESULT_COPIED_BYTES_MAX) this.value.clear();
+    if (this.value.length > PER_RESULT_VALUE_COPY_BYTES_MAX) this.value.clear();
   }
 }
 
@@ -95,18 +95,21 @@ export class SerialResult {
  * An operation's result in an earlier Paxos proposal. `counter` and `node` are the timestamp of that proposal's last
  * version: if the version appears in the key's history, the proposal was chosen and the result is valid.
  */
-export interface ProposedResult {
+export interface ResultInEarlierProposal {
   readonly counter: number;
   readonly node: number;
   readonly result: SerialResult;
 }
 
 /**
- * The commands of an operation that could not run within a round, because a script is slow. They run between two
- * rounds, and their outcome counts if the key still has the version that they ran on.
+ * The state of an operation whose script is too slow to run within a Paxos round. It runs between two rounds, and its
+ * outcome is used only if the key has not changed meanwhile.
  */
-export interface SlowRun {
-  /** The key's content; undefined until the proposal that had to leave the operation out is finished. */
+export interface SlowScriptRun {
+  /**
+   * The key's content that the script runs on; undefined until the current Paxos proposal, which omits the script, is
+   * built.
+   */
   content: KeyContent | undefined;
   isStarted: boolean;
   outcome: CommandsOutcome | undefined;

@@ -134,7 +134,8 @@ export class ClientRequests {
     const { inflightMax } = this.#options.limits();
     if (target.inflight > inflightMax) return tooManyInFlight(inflightMax);
     return (
-      this.#options.closing() ?? (this.#options.lamport.observeClient(token) ? undefined : CLIENT_CLOCK_TOO_FAR_AHEAD)
+      this.#options.closing() ??
+      (this.#options.lamport.observeClientCounter(token) ? undefined : CLIENT_CLOCK_TOO_FAR_AHEAD)
     );
   }
 
@@ -257,7 +258,10 @@ export class ClientRequests {
    */
   #isValidOperationId({ token }: Request, { task, sequence, isFromClient }: SerialOperation): boolean {
     // A resolve may come from another process than the operation did, and no node may have seen that sequence yet.
-    return isFromClient && (sequence <= token || (task === 'resolve' && this.#options.lamport.observeClient(sequence)));
+    return (
+      isFromClient &&
+      (sequence <= token || (task === 'resolve' && this.#options.lamport.observeClientCounter(sequence)))
+    );
   }
 
   #onCounterRequest(
@@ -273,7 +277,7 @@ export class ClientRequests {
     if (isAdd && end > body && view.getUint8(body) === Consistency.serial) {
       const { name, amount, id, isRepeated } = decodeSerialAdd(bytes, view, body, end);
       const operation = this.#operation.reset('add', Namespace.counter);
-      operation.key.pointToAll(name);
+      operation.key.pointToWholeArray(name);
       operation.amount = amount;
       operation.isRepeated = isRepeated;
       if (id !== undefined) setOperationId(operation, id);

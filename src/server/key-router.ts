@@ -14,9 +14,9 @@ import type { Evictor } from '../keys/evictor.js';
 import type { LocalReads } from '../keys/local-reads.js';
 import type { KeyReads } from '../keys/reads.js';
 import type { KeyWrites } from '../keys/writes.js';
-import { HashChains } from '../model/hash-chains.js';
+import { IntrusiveHashTable } from '../model/hash-chains.js';
 import type { KeyValue } from '../model/key-value.js';
-import { ORDER_WAITING_BYTES_MAX } from '../model/limits.js';
+import { PER_KEY_ORDERING_QUEUE_BYTES_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { Forwarder } from '../replies/forwarder.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
@@ -79,7 +79,7 @@ const SCRATCH_KEY_SPAN = new Span();
  */
 export class KeyRouter {
   readonly #options: KeyRouterOptions;
-  readonly #queues: HashChains<KeyQueue> = new HashChains(QUEUE_BUCKETS);
+  readonly #queues: IntrusiveHashTable<KeyQueue> = new IntrusiveHashTable(QUEUE_BUCKETS);
   #waitingBytes = 0;
   /** Reused buffer in which a request's body is encoded for forwarding to another node. */
   readonly #body: OutgoingBuffer = new OutgoingBuffer();
@@ -315,7 +315,7 @@ export class KeyRouter {
 
   /** Queues an operation behind the others of its session on this hash, or with `isFirst` in front of them. */
   #enqueueOperation(hash: number, operation: WaitingOperation, isFirst = false): void {
-    if (this.#waitingBytes > ORDER_WAITING_BYTES_MAX) {
+    if (this.#waitingBytes > PER_KEY_ORDERING_QUEUE_BYTES_MAX) {
       operation.fail(TOO_MANY_QUEUED);
       return;
     }

@@ -157,7 +157,7 @@ export class LocalClient implements ReplyTarget {
   execute(key: Uint8Array, commands: Uint8Array, isWrite: boolean, receiver: ResultReceiver<CommandsReply>): void {
     const call = this.#beginCall(isWrite ? Opcode.execute : Opcode.query, decodeCommandsReply, receiver);
     const request = fillKeyRequest(call, Consistency.serial, key, NO_BYTES);
-    SCRATCH_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key).change.value.pointToAll(commands);
+    SCRATCH_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key).change.value.pointToWholeArray(commands);
     SCRATCH_OPERATION.key.point(KEY_AND_VALUE_BUFFER.bytes, KEY_AND_VALUE_BUFFER.view, 0, key.length);
     this.#operations.runSerially(request, SCRATCH_OPERATION);
   }

@@ -1,5 +1,5 @@
 import { FRAME_HEADER_BYTES, frameOpcode, keyHash, Opcode } from '@memdb/protocol';
-import { LOOKAHEAD_FRAMES_MAX, LOOKAHEAD_FRAMES_MIN } from '../model/limits.js';
+import { PREFETCHED_REQUESTS_MAX, PREFETCHED_REQUESTS_MIN } from '../model/limits.js';
 
 /** What `Lookahead` needs in order to prefetch keys into the processor's cache. */
 export interface PrefetchTarget {
@@ -21,7 +21,7 @@ const KEY_OFFSET_IN_BODY = 4;
  */
 export class Lookahead {
   readonly #replication: () => PrefetchTarget | undefined;
-  readonly #hashes: Float64Array = new Float64Array(LOOKAHEAD_FRAMES_MAX);
+  readonly #hashes: Float64Array = new Float64Array(PREFETCHED_REQUESTS_MAX);
 
   constructor(replication: () => PrefetchTarget | undefined) {
     this.#replication = replication;
@@ -36,7 +36,7 @@ export class Lookahead {
     let values = false;
     let count = 0;
     let at = start;
-    while (count < LOOKAHEAD_FRAMES_MAX && end - at >= FRAME_HEADER_BYTES + KEY_OFFSET_IN_BODY) {
+    while (count < PREFETCHED_REQUESTS_MAX && end - at >= FRAME_HEADER_BYTES + KEY_OFFSET_IN_BODY) {
       const next = at + view.getUint32(at, true) + 4;
       if (next > end || next < at + FRAME_HEADER_BYTES) break;
       const opcode = frameOpcode(view, at);
@@ -50,7 +50,7 @@ export class Lookahead {
       }
       at = next;
     }
-    if (count >= LOOKAHEAD_FRAMES_MIN) replication.warm(hashes, count, values);
+    if (count >= PREFETCHED_REQUESTS_MIN) replication.warm(hashes, count, values);
     return at === start ? end : at;
   }
 }

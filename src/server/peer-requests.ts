@@ -41,7 +41,7 @@ import type { HeldReplies } from '../replies/held-replies.js';
 import { type Replies, refusal } from '../replies/replies.js';
 import type { Traces } from '../replies/traces.js';
 import type { SerialAcceptor } from '../serial/acceptor.js';
-import type { PagePulls } from '../serial/page-pulls.js';
+import type { MissingPageFetcher } from '../serial/page-pulls.js';
 import type { Store } from '../storage/store.js';
 import type { LogPages } from '../watch/log-pages.js';
 import type { ClientRequests } from './client-requests.js';
@@ -71,7 +71,7 @@ export interface PeerRequestsOptions {
   readonly replica: () => Replica | undefined;
   readonly counters: () => CounterReplica | undefined;
   readonly acceptor: () => SerialAcceptor | undefined;
-  readonly pulls: () => PagePulls | undefined;
+  readonly pulls: () => MissingPageFetcher | undefined;
   readonly broker: Broker;
   readonly antiEntropy: AntiEntropyResponder;
   readonly scanPages: () => ScanPages | undefined;
@@ -143,7 +143,7 @@ export class PeerRequests {
       }
       case 'messages':
         if (opcode !== Opcode.interest) throw new ProtocolError('bad-request', start, 'a message is no request');
-        this.#options.broker.onInterests(session, correlation, bytes, view, body, end);
+        this.#options.broker.onPeerSubscriptions(session, correlation, bytes, view, body, end);
         return;
       case 'scans':
         if ((frameFlags(view, start) & Flag.forwarded) !== 0) this.#sendScanPage(session, bytes, view, start, end);

@@ -22,7 +22,7 @@ import { PREFETCH_STORED_KEYS_MIN, type PurgeTiming, SWEEP_INTERVAL_MS } from '.
 import { operationOf } from '../model/operation-table.js';
 import { PAGE_NAME_BYTES } from '../model/page.js';
 import { isPaxosRecordKind, RecordKind } from '../model/record.js';
-import { readSharedSerialHead } from '../model/serial-record.js';
+import { readPaxosHeaderIntoScratch } from '../model/serial-record.js';
 import type { Span } from '../model/span.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
@@ -42,10 +42,10 @@ import { Traces } from '../replies/traces.js';
 import { NODE_REMOVED } from '../replies/write-errors.js';
 import { SerialAcceptor } from '../serial/acceptor.js';
 import { Ballots } from '../serial/ballots.js';
-import { RoundCommands } from '../serial/commands.js';
+import { ProposalCommandRunner } from '../serial/commands.js';
 import { SerialCoordinator } from '../serial/coordinator.js';
 import type { SerialOperation } from '../serial/operation.js';
-import { PagePulls } from '../serial/page-pulls.js';
+import { MissingPageFetcher } from '../serial/page-pulls.js';
 import { SerialRouter } from '../serial/router.js';
 import { SerialMaintenance } from '../serial/settler.js';
 import type { LogCursor } from '../storage/log/log-cursor.js';
@@ -99,7 +99,7 @@ export class ReplicationComponents {
     readonly acceptor: SerialAcceptor;
     readonly coordinator: SerialCoordinator;
     readonly router: SerialRouter;
-    readonly pulls: PagePulls;
+    readonly pulls: MissingPageFetcher;
   };
   readonly #settler: SerialMaintenance;
   readonly keys: KeyRouter;
@@ -140,11 +140,11 @@ export class ReplicationComponents {
     this.traces = traces;
     this.forwarder = forwarder;
     const ballots = new Ballots(sets.partitions, store.lastLsn);
-    const pulls = new PagePulls({ ...options, sets });
+    const pulls = new MissingPageFetcher({ ...options, sets });
     const shared = {
       ...options,
       pulls,
-      commands: new RoundCommands(options.executor, store, pulls),
+      commands: new ProposalCommandRunner(options.executor, store, pulls),
       sets,
       streams,
       hashSeed,
@@ -160,7 +160,10 @@ export class ReplicationComponents {
     this.serial = { acceptor, coordinator, router, pulls };
     this.#settler = new SerialMaintenance({ ...shared, coordinator, router });
 
-    this.writes = new KeyWrites({ ...shared, onSerial: (request, id) => router.submitWrite(request, id) });
+    this.writes = new KeyWrites({
+      ...shared,
+      onSerial: (request, id) => router.resubmitWriteThroughPaxos(request, id),
+    });
     this.reads = new KeyReads({
       ...shared,
       onSerial: (replyTo, key, hash) => this.keys.retryReadAsSerial(replyTo, key, hash),
@@ -171,7 +174,7 @@ export class ReplicationComponents {
       pendingLsn: (set) => writes.oldestLsnOf(set),
       closeBallots: (partition, counter, cutoffMs) => {
         ballots.forbidBallotsBelow(partition, counter, cutoffMs);
-        return coordinator.oldestCounterInPartition(partition) ?? counter;
+        return coordinator.lowestInFlightLamportCounter(partition) ?? counter;
       },
     });
     const remover = new Remover({ ...shared, serial: this.#settler });
@@ -261,7 +264,7 @@ export class ReplicationComponents {
   /** Whether this node has a write, a Paxos round or a counter increment in flight in the partition. */
   hasPendingIn(partition: number): boolean {
     const { writes, counters, serial } = this;
-    const hasRound = serial.coordinator.oldestCounterInPartition(partition) !== undefined;
+    const hasRound = serial.coordinator.lowestInFlightLamportCounter(partition) !== undefined;
     return hasRound || writes.hasPendingIn(partition) || counters.adds.hasPendingIn(partition);
   }
 
@@ -536,6 +539,6 @@ export class ReplicationComponents {
  * Whether a log record is a Paxos proposal that must be streamed to replicas, not a mere promise or a relayed state.
  */
 function isProposal(view: DataView, { kind, offset }: LogCursor): boolean {
-  const head = isPaxosRecordKind(kind) ? readSharedSerialHead(view, offset) : undefined;
+  const head = isPaxosRecordKind(kind) ? readPaxosHeaderIntoScratch(view, offset) : undefined;
   return head?.isVote === true && head.promisesNext;
 }

@@ -16,13 +16,13 @@ import {
   recordSalt,
 } from '../model/record.js';
 import { type KeyDirectory, VersionVerdict } from './index/key-directory.js';
-import type { SerialIntake } from './index/serial-intake.js';
+import type { IncomingPaxosStates } from './index/serial-intake.js';
 import type { ActiveLog } from './log/active-log.js';
 import { BATCH_HEADER_BYTES } from './log/batch-header.js';
 import { segmentPath } from './log/segment-header.js';
 import { StorageError } from './log/storage-error.js';
 
-/** A run: consecutive records that a peer sent, in `bytes[start, end)`. */
+/** A batch of consecutive log records that a peer sent, in `bytes[start, end)`. */
 export interface RecordRun {
   readonly bytes: Uint8Array;
   readonly view: DataView;
@@ -49,11 +49,11 @@ export interface RecordRun {
 const PREFETCH_RECORDS_MAX = 64;
 
 /**
- * Called for each refused record, with its LSN at the sender (low 32 bits) and the stamp that supersedes it. `serial`
- * is true if the reason is that the key is serial here, possibly by a bare promise. For a refused proposal, `counter` is
- * that of the promised ballot.
+ * Called for each record of a peer that is refused, with its LSN at the sender (low 32 bits) and the timestamp that
+ * supersedes it. `serial` is true if the reason is that the key has Paxos state here, even if only a promise. For a
+ * refused Paxos proposal, `counter` is that of the promised ballot.
  */
-export type OnRefused = (senderLsnLow: number, counter: number, node: number, serial: boolean) => void;
+export type RefusedRecordCallback = (senderLsnLow: number, counter: number, node: number, serial: boolean) => void;
 
 /**
  * Appends a peer's runs to the log. Records are verified in the receive buffer, and their checksums are only re-salted,
@@ -63,10 +63,10 @@ export type OnRefused = (senderLsnLow: number, counter: number, node: number, se
  *
  * Hot path: `bench/micro/storage.ts` watches it.
  */
-export class RunIntake {
+export class PeerRecordAppender {
   readonly #directory: KeyDirectory;
   readonly #log: ActiveLog;
-  readonly #serial: SerialIntake;
+  readonly #serial: IncomingPaxosStates;
   readonly #hashes: Float64Array = new Float64Array(PREFETCH_RECORDS_MAX);
   /** Size of the largest record in the batch that was last passed to `verify`. */
   largest = 0;
@@ -75,7 +75,7 @@ export class RunIntake {
   /** Whether the batch last passed to `verify` contains Paxos states. */
   hasSerialStates = false;
 
-  constructor(directory: KeyDirectory, log: ActiveLog, serial: SerialIntake) {
+  constructor(directory: KeyDirectory, log: ActiveLog, serial: IncomingPaxosStates) {
     this.#serial = serial;
     this.#directory = directory;
     this.#log = log;
@@ -126,14 +126,14 @@ export class RunIntake {
   }
 
   /** Appends a peer's records to the log. The caller must have called `verify` and checked that the log has space. */
-  store(run: RecordRun, onRefused: OnRefused): void {
+  store(run: RecordRun, onRefused: RefusedRecordCallback): void {
     const { view, end } = run;
-    this.#directory.resetVerifiedRecord();
+    this.#directory.forgetLastVerifiedRecord();
     let hashed = 0;
     let used = 0;
     for (let at = run.start; at < end; at += paddedRecordBytes(lengthOf(recordKindLength(view, at)))) {
       const kind = kindOf(recordKindLength(view, at));
-      if (kind === RecordKind.page && !this.#directory.pages.pinIfHeld(view, at)) {
+      if (kind === RecordKind.page && !this.#directory.pages.pinIfAlreadyStored(view, at)) {
         const offset = this.#appendRecord(run, at);
         this.#directory.pages.add(this.#log.active, offset);
       }
@@ -144,8 +144,8 @@ export class RunIntake {
       }
       const hash = this.#hashes[used++];
       const isTaken = isPaxosRecordKind(kind)
-        ? this.#handleSerialState(run, at, hash, onRefused)
-        : this.#handleVersion(run, at, hash, onRefused);
+        ? this.#handlePeerPaxosState(run, at, hash, onRefused)
+        : this.#comparePeerVersionWithLocal(run, at, hash, onRefused);
       if (!isTaken) continue;
       const offset = this.#appendRecord(run, at);
       this.#directory.indexAtFoundSlot(this.#log.active, offset, hash);
@@ -156,9 +156,9 @@ export class RunIntake {
    * Handles a Paxos state from a peer. Returns true if the caller must append the record unchanged, and false if it
    * was already stored or refused.
    */
-  #handleSerialState(run: RecordRun, at: number, hash: number, onRefused: OnRefused): boolean {
+  #handlePeerPaxosState(run: RecordRun, at: number, hash: number, onRefused: RefusedRecordCallback): boolean {
     const serial = this.#serial;
-    if (run.source !== 'stream') serial.storePeerState(run, at, hash, run.source === 'transfer');
+    if (run.source !== 'stream') serial.mergePeerPaxosState(run, at, hash, run.source === 'transfer');
     else if (serial.isAcceptedOnFastPath(run.view, at, hash)) return true;
     else if (!serial.handleAccept(run, at, hash, run.wallMs)) {
       onRefused(recordLsnLow(run.view, at), serial.promisedCounter, 0, true);
@@ -170,19 +170,19 @@ export class RunIntake {
    * Compares a peer's plain (non-Paxos) version or counter entry with the local one. Returns true if the peer's is
    * newer, so that the caller must append it. A superseded version is reported to `onRefused`.
    */
-  #handleVersion(run: RecordRun, at: number, hash: number, onRefused: OnRefused): boolean {
+  #comparePeerVersionWithLocal(run: RecordRun, at: number, hash: number, onRefused: RefusedRecordCallback): boolean {
     const directory = this.#directory;
     const { view } = run;
-    const verdict = directory.compareWithIndexed(view, at, hash);
+    const verdict = directory.compareWithIndexedVersion(view, at, hash);
     if (verdict === VersionVerdict.newest) return true;
     directory.verifyComparedRecord();
     // A later state of a counter entry includes the earlier one, so nothing was refused.
     if (verdict === VersionVerdict.duplicate || !isVersion(kindOf(recordKindLength(view, at)))) return false;
     const { heldCounter, heldNode, heldSerial } = directory;
-    if (heldSerial && run.source === 'transfer') this.#serial.storePeerState(run, at, hash, true);
+    if (heldSerial && run.source === 'transfer') this.#serial.mergePeerPaxosState(run, at, hash, true);
     else {
       onRefused(recordLsnLow(view, at), heldCounter, heldNode, heldSerial);
-      if (heldSerial) this.#serial.onPlainRefused(run, at, hash);
+      if (heldSerial) this.#serial.onNonPaxosWriteRefused(run, at, hash);
     }
     return false;
   }
@@ -195,14 +195,16 @@ export class RunIntake {
     let at = start;
     while (at < end && count < PREFETCH_RECORDS_MAX) {
       const kindLength = recordKindLength(view, at);
-      if (isReplicatedKind(kindOf(kindLength))) this.#hashes[count++] = directory.hashAt(run, at);
+      if (isReplicatedKind(kindOf(kindLength))) this.#hashes[count++] = directory.keyHashOfRecordAt(run, at);
       at += paddedRecordBytes(lengthOf(kindLength));
     }
     directory.index.prefetchKeys(this.#hashes, count, false);
     return count;
   }
 
-  /** Appends a peer's record to the log with a local LSN and checksum salt. Returns its offset in the active segment. */
+  /**
+   * Appends a peer's record to the log with a local LSN and checksum salt. Returns its offset in the active segment.
+   */
   #appendRecord(run: RecordRun, at: number): number {
     const { bytes, view } = run;
     const log = this.#log;

@@ -3,12 +3,12 @@ import { Collection, decodeRoot, encodeRoot } from '../../src/collections/collec
 import { PageReader } from '../../src/collections/page-reader.js';
 import { Tree } from '../../src/collections/tree.js';
 import { PAGE_BYTES } from '../../src/model/limits.js';
-import { PageNames } from '../../src/model/page.js';
+import { PageNameGenerator } from '../../src/model/page.js';
 
 /** A store of pages, and `commit`, which writes a tree and reads it back as the next round would. */
 function pageStore() {
   const bodies = new Map<string, string>();
-  const names = new PageNames(1, 1);
+  const names = new PageNameGenerator(1, 1);
   const pages = new PageReader({ read: (name) => bodies.get(name) });
   const written: string[] = [];
   const commit = (tree: Tree): Tree => {
@@ -37,7 +37,7 @@ function entriesOf(tree: Tree, from = 0, to = tree.count, isReversed = false): s
   return entries;
 }
 
-test('a tree with keys agrees with a sorted map while it grows and shrinks, and across commits', (t) => {
+test('a B+tree matches a reference map after random puts and deletes, also once it is written to pages', (t) => {
   const below = randomOf(1);
   const { empty, commit } = pageStore();
   const model = new Map<string, string>();
@@ -61,7 +61,7 @@ test('a tree with keys agrees with a sorted map while it grows and shrinks, and 
   }
 });
 
-test('a tree without keys agrees with an array under insertions, replacements and cuts', (t) => {
+test('a B+tree used as a list matches a reference array after inserts, replacements and range removals', (t) => {
   const below = randomOf(2);
   const { empty, commit } = pageStore();
   const model: string[] = [];
@@ -82,7 +82,7 @@ test('a tree without keys agrees with an array under insertions, replacements an
   }
 });
 
-test('changes of a fork leave its origin as it was', (t) => {
+test('modifying a copy-on-write fork of a tree leaves the original unchanged', (t) => {
   const { empty: origin } = pageStore();
   for (let at = 0; at < 2000; at++) origin.put(`${at}`, 'first');
   const before = entriesOf(origin);
@@ -93,7 +93,7 @@ test('changes of a fork leave its origin as it was', (t) => {
   t.is(fork.count, 400);
 });
 
-test('a push onto a long queue writes one path of pages, and a long value only once', (t) => {
+test('appending to a long list rewrites only the pages above the new element, and no earlier large value', (t) => {
   const { empty, commit, written } = pageStore();
   for (let at = 0; at < 50_000; at++) empty.insertAt(at, 'j'.repeat(100));
   let tree = commit(empty);

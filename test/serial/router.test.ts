@@ -1,6 +1,6 @@
 import { Opcode } from '@memdb/protocol';
 import test from 'ava';
-import { SERIAL_VALUES_BYTES_MAX } from '../../src/model/limits.js';
+import { PENDING_PAXOS_VALUE_BYTES_MAX } from '../../src/model/limits.js';
 import type { ReplyError, ReplyTarget } from '../../src/replies/replies.js';
 import type { ReplyContext } from '../../src/replies/request.js';
 import { OperationPool, type SerialOperation } from '../../src/serial/operation.js';
@@ -32,7 +32,7 @@ test('forwarded operations waiting for a newer cluster configuration stay within
     forwarder: { chooseReplica: () => 2, forwardSerial: ({ opcode }: ReplyContext) => forwarded.push(opcode) },
   } as unknown as SerialRouterOptions);
   const value = new Uint8Array(MiB);
-  const fits = SERIAL_VALUES_BYTES_MAX / MiB + 1;
+  const fits = PENDING_PAXOS_VALUE_BYTES_MAX / MiB + 1;
   const send = (count: number): void => {
     for (let index = 0; index < count; index++) {
       const id = { sequence: index + 1, sessionLow: 1, sessionHigh: 2 ** 31 };

@@ -15,7 +15,7 @@ import {
   writeFrameHeader,
 } from '@memdb/protocol';
 import type { LamportClock } from '../../model/lamport-clock.js';
-import { PEER_REPLY_BYTES_MAX, PEER_RETAINED_BYTES_MAX } from '../../model/limits.js';
+import { PEER_OUTPUT_QUEUE_BYTES_MAX, PEER_REPLY_BYTES_MAX } from '../../model/limits.js';
 import { formatAddress } from '../../ports/address.js';
 import type { Random } from '../../ports/random.js';
 import type { Telemetry } from '../../ports/telemetry.js';
@@ -261,7 +261,7 @@ export class PeerLink implements ConnectionHandler {
       return;
     }
     flushTo(this.out, this.#connection);
-    if (this.#connection.retainedBytes() > PEER_RETAINED_BYTES_MAX) this.reset('the peer stopped reading');
+    if (this.#connection.retainedBytes() > PEER_OUTPUT_QUEUE_BYTES_MAX) this.reset('the peer stopped reading');
   }
 
   /** Bytes written to the connection that the kernel has not accepted yet. */

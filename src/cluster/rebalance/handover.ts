@@ -9,7 +9,7 @@ import {
   VERSION_HEADER_BYTES,
   writeStamp,
 } from '@memdb/protocol';
-import { HANDOVER_REPAIRS_MAX, TRANSFER_WAIT_MS } from '../../model/limits.js';
+import { HANDOVER_RECORDS_IN_FLIGHT_MAX, TRANSFER_WAIT_MS } from '../../model/limits.js';
 import {
   kindOf,
   lengthOf,
@@ -171,11 +171,11 @@ export class Handover {
     buckets: readonly number[],
     nowMs: number,
   ): void {
-    const rest = lacking.slice(HANDOVER_REPAIRS_MAX);
+    const rest = lacking.slice(HANDOVER_RECORDS_IN_FLIGHT_MAX);
     this.#step = rest.length === 0 ? { kind: 'list', buckets } : { kind: 'send', lacking: rest, buckets };
-    this.#options.store.partitionVersions.forEachWantedRecord(
+    this.#options.store.partitionVersions.forEachRecordOfVersions(
       this.partition,
-      lacking.slice(0, HANDOVER_REPAIRS_MAX),
+      lacking.slice(0, HANDOVER_RECORDS_IN_FLIGHT_MAX),
       (segment, offset) => {
         this.#request(replica, Opcode.repair, encodeRepairRequest(segment, offset), nowMs, () => {});
         return true;

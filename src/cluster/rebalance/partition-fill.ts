@@ -13,7 +13,7 @@ import {
   type WireFloor,
 } from '@memdb/protocol';
 import {
-  ANTI_ENTROPY_FETCH_MAX,
+  ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX,
   TRANSFER_PAGE_BYTES,
   TRANSFER_POLLS_MAX,
   TRANSFER_WAIT_MS,
@@ -205,7 +205,7 @@ export class PartitionFill {
     this.#sourceWatermark = theirs.floor;
     // Adopt the watermark first. Otherwise a serial state that this source has purged, and another source has sent,
     // would block a later plain version.
-    if (!partitionVersions.adoptSerialWatermark(partition, theirs.floor)) {
+    if (!partitionVersions.adoptPaxosPurgeWatermark(partition, theirs.floor)) {
       this.dueMs = nowMs + TRANSFER_WAIT_MS;
       return;
     }
@@ -290,7 +290,7 @@ export class PartitionFill {
   #filterMissingVersions(versions: readonly TransferVersion[]): TransferVersion[] {
     const { partitionVersions } = this.#options.store;
     const { partition } = this.plan;
-    const own = partitionVersions.ownVersionsOf(partition, versions);
+    const own = partitionVersions.localVersionsOfKeys(partition, versions);
     return missingVersions(own, versions, partitionVersions.watermarkOf(partition));
   }
 }
@@ -303,7 +303,7 @@ function startCursorOf({ partition }: PartitionCopyPlan): TransferPlace {
 function firstBatchOf(lacking: readonly TransferVersion[]): readonly TransferVersion[] {
   let bytes = 0;
   let count = 0;
-  while (count < lacking.length && count < ANTI_ENTROPY_FETCH_MAX && bytes < TRANSFER_PAGE_BYTES)
+  while (count < lacking.length && count < ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX && bytes < TRANSFER_PAGE_BYTES)
     bytes += lacking[count++].bytes;
   return lacking.slice(0, count);
 }

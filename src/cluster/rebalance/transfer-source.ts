@@ -13,10 +13,10 @@ import {
 } from '@memdb/protocol';
 import { recordHash } from '../../model/counter-entry.js';
 import {
-  TRANSFER_ANSWERS_MAX,
-  TRANSFER_LIST_SLICES,
-  TRANSFER_LIST_VERSIONS,
+  INDEX_RANGES_PER_TRANSFER_REPLY_MAX,
+  PENDING_TRANSFER_REPLIES_MAX,
   TRANSFER_PAGE_BYTES,
+  VERSIONS_PER_TRANSFER_LIST,
 } from '../../model/limits.js';
 import {
   kindOf,
@@ -30,9 +30,9 @@ import type { Timer, Timers } from '../../ports/timers.js';
 import type { ScanWindow } from '../../storage/index/ordered-scan.js';
 import { type Buckets, bucketOfHash, hasBucket } from '../../storage/index/partition-digests.js';
 import { NO_WATERMARK, type Watermark } from '../../storage/index/watermarks.js';
-import { appendPromise, appendToRun } from '../../storage/log/moved-record.js';
+import { appendPaxosPromiseForPeer, appendRecordForPeer } from '../../storage/log/moved-record.js';
 import type { Segment } from '../../storage/log/segment.js';
-import { isPurgedState, listedVersion } from '../../storage/partition-versions.js';
+import { isPurgedPaxosState, versionListEntryOf } from '../../storage/partition-versions.js';
 import type { Store } from '../../storage/store.js';
 import { preferenceListOf } from '../epochs/epoch-roles.js';
 import type { PeerRequest } from '../links/peer-request.js';
@@ -103,7 +103,7 @@ export class TransferSource {
     }
     if (!this.#isSourceOf(place.partition)) {
       request.refuse('not-replica', `partition ${place.partition} does not move from here`);
-    } else if (this.#openAnswers >= TRANSFER_ANSWERS_MAX) {
+    } else if (this.#openAnswers >= PENDING_TRANSFER_REPLIES_MAX) {
       request.refuse('overloaded', 'too many partitions are copied from this node at once');
     } else {
       this.#openAnswers++;
@@ -152,8 +152,8 @@ export class TransferSource {
       const segment = window.segmentOf(at);
       const offset = window.offsetOf(at);
       window.verify(at);
-      if (job.isPromises) appendPromise(job.records, segment, offset);
-      else appendToRun(job.records, segment, offset, segment.sizeAt(offset));
+      if (job.isPromises) appendPaxosPromiseForPeer(job.records, segment, offset);
+      else appendRecordForPeer(job.records, segment, offset, segment.recordSizeAt(offset));
       const isLast = job.records.end >= TRANSFER_PAGE_BYTES || (window.truncated && at === window.count - 1);
       if (isLast)
         return this.#replyWhenSynced(job, cursorAfterRecord(partition, window.positionOf(at), segment, offset));
@@ -181,9 +181,9 @@ export class TransferSource {
       const hash = recordHash(kind, bytes, view, keyStart, recordKeyLength(view, offset), this.#topology.hashSeed);
       if (!hasBucket(job.buckets, bucketOfHash(hash))) continue;
       window.verify(at);
-      if (isPurgedState(job.watermark, segment, offset)) continue;
+      if (isPurgedPaxosState(job.watermark, segment, offset)) continue;
       const size = paddedRecordBytes(lengthOf(recordKindLength(view, offset)));
-      versions.push({ ...listedVersion(segment, offset, hash, this.#topology.hashSeed, true), bytes: size });
+      versions.push({ ...versionListEntryOf(segment, offset, hash, this.#topology.hashSeed, true), bytes: size });
       read += size;
     }
     return this.#advanceTo(job, window.end);
@@ -194,7 +194,8 @@ export class TransferSource {
     if (position === HASH_SPACE_END) return this.#replyWhenSynced(job, undefined);
     job.place = { partition: job.place.partition, position, after: NO_BYTES };
     job.slices++;
-    const isLong = job.versions.length >= TRANSFER_LIST_VERSIONS || job.slices === TRANSFER_LIST_SLICES;
+    const isLong =
+      job.versions.length >= VERSIONS_PER_TRANSFER_LIST || job.slices === INDEX_RANGES_PER_TRANSFER_REPLY_MAX;
     return isLong && this.#replyWhenSynced(job, job.place);
   }
 

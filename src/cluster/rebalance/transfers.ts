@@ -8,7 +8,7 @@ import {
   type WireTopology,
 } from '@memdb/protocol';
 import type { LamportClock } from '../../model/lamport-clock.js';
-import { HOLDINGS_INTERVAL_MS, TRANSFER_TICK_MS } from '../../model/limits.js';
+import { ANNOUNCE_HELD_PARTITIONS_INTERVAL_MS, TRANSFER_TICK_MS } from '../../model/limits.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
@@ -180,7 +180,7 @@ export class Transfers {
     if (!this.#topology.former.some(({ node }) => node === self)) return;
     const { holdings } = this.#releaser;
     const report = holdings.join(' ');
-    if (report === this.#lastReport && nowMs - this.#lastReportMs < HOLDINGS_INTERVAL_MS) return;
+    if (report === this.#lastReport && nowMs - this.#lastReportMs < ANNOUNCE_HELD_PARTITIONS_INTERVAL_MS) return;
     this.#lastReport = report;
     this.#lastReportMs = nowMs;
     const body = encodeHoldings(holdings);

@@ -19,14 +19,14 @@ import {
 } from '@memdb/protocol';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import {
-  ANTI_ENTROPY_CHECKS_MAX,
   ANTI_ENTROPY_CYCLE_MS,
-  ANTI_ENTROPY_FETCH_MAX,
+  ANTI_ENTROPY_DIGEST_REQUESTS_PER_TICK,
+  ANTI_ENTROPY_PASSES_PER_PARTITION_MAX,
   ANTI_ENTROPY_RECHECK_MS,
   ANTI_ENTROPY_REPAIRS_MAX,
-  ANTI_ENTROPY_TABLES_PER_TICK,
   ANTI_ENTROPY_TICK_MS,
   ANTI_ENTROPY_TIMEOUT_MS,
+  ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX,
 } from '../../model/limits.js';
 import { missingVersions } from '../../storage/index/missing-versions.js';
 import { ANTI_ENTROPY_TABLE_WORDS } from '../../storage/index/partition-digests.js';
@@ -103,7 +103,7 @@ export class PeerAntiEntropy {
     for (const repair of this.#repairs.values()) {
       if (repair.correlation !== 0) {
         if (nowMs - repair.requestedMs > ANTI_ENTROPY_TIMEOUT_MS) this.#repairs.delete(repair.partition);
-      } else if (nowMs >= repair.dueMs && tables++ < ANTI_ENTROPY_TABLES_PER_TICK)
+      } else if (nowMs >= repair.dueMs && tables++ < ANTI_ENTROPY_DIGEST_REQUESTS_PER_TICK)
         this.#requestBucketDigests(link, repair, nowMs);
     }
   }
@@ -209,7 +209,7 @@ export class PeerAntiEntropy {
     const bucket = repair.buckets.pop();
     if (bucket === undefined) {
       // If nothing was fetched, it is the peer that lacks versions, and it fetches them itself.
-      if (repair.fetched && repair.checks < ANTI_ENTROPY_CHECKS_MAX) {
+      if (repair.fetched && repair.checks < ANTI_ENTROPY_PASSES_PER_PARTITION_MAX) {
         repair.dueMs = nowMs + ANTI_ENTROPY_TICK_MS;
         repair.fetched = false;
       } else this.#repairs.delete(repair.partition);
@@ -240,7 +240,7 @@ export class PeerAntiEntropy {
   }
 
   #fetchMissingVersions(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
-    const wanted: AuditVersion[] = repair.missing.splice(0, ANTI_ENTROPY_FETCH_MAX);
+    const wanted: AuditVersion[] = repair.missing.splice(0, ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX);
     repair.includesOwnWrites = wanted.some(({ node }) => node === this.#options.self);
     if (wanted.length === 0) {
       this.#requestBucketVersions(link, repair, nowMs);

@@ -1,7 +1,7 @@
 import { BodyReader, BodyWriter, readPartitionFloor, writePartitionFloor } from '@memdb/protocol';
 import { readWireWatermark, writeWireWatermark } from '@memdb/protocol/internal';
 import { ANTI_ENTROPY_TABLE_WORDS } from '../../storage/index/partition-digests.js';
-import type { Survey, SurveyRequest } from '../../storage/index/purge.js';
+import type { PurgeSurveyRequest, Survey } from '../../storage/index/purge.js';
 import type { Watermark } from '../../storage/index/watermarks.js';
 
 /**
@@ -44,7 +44,7 @@ export interface FrameBody {
   readonly end: number;
 }
 
-export function encodeSurveyRequest({ partition, watermark, counter, buckets }: SurveyRequest): Uint8Array {
+export function encodeSurveyRequest({ partition, watermark, counter, buckets }: PurgeSurveyRequest): Uint8Array {
   return writePartitionFloor(new BodyWriter(), partition, watermark)
     .u64(counter)
     .u32(buckets.low)
@@ -52,7 +52,7 @@ export function encodeSurveyRequest({ partition, watermark, counter, buckets }: 
     .finish();
 }
 
-export function decodeSurveyRequest(body: FrameBody): SurveyRequest {
+export function decodeSurveyRequest(body: FrameBody): PurgeSurveyRequest {
   return decodeMessage('purgeSurvey', body, (reader) => ({
     ...readPartitionWatermark(reader, body.view),
     counter: reader.u64('counter'),

@@ -4,7 +4,7 @@ import type { LamportClock } from '../../model/lamport-clock.js';
 import type { PurgeTiming } from '../../model/limits.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Turn } from '../../ports/turn.js';
-import type { SurveyRequest } from '../../storage/index/purge.js';
+import type { PurgeSurveyRequest } from '../../storage/index/purge.js';
 import type { Store } from '../../storage/store.js';
 import { LamportClockHistory } from './counter-history.js';
 import type { PurgeCommit, SurveyReply } from './messages.js';
@@ -54,7 +54,7 @@ export class PurgeReplica {
    * From here on this node stamps nothing below the request's counter, not even after a restart, and proposes nothing
    * in a ballot that the purge could end. So the survey covers all its writes below that counter.
    */
-  survey(request: SurveyRequest): SurveyReply | undefined {
+  survey(request: PurgeSurveyRequest): SurveyReply | undefined {
     const { sets, store, lamport, turn, purgePace, pendingLsn, closeBallots } = this.#options;
     const { partition, counter, watermark } = request;
     const set = sets.ofPartition(partition);

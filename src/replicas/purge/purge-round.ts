@@ -1,7 +1,7 @@
 import { PURGE_ATTEMPTS_MAX } from '../../model/limits.js';
 import { ALL_BUCKETS, type Buckets, differingBuckets, hasNoBucket } from '../../storage/index/partition-digests.js';
-import type { SurveyRequest } from '../../storage/index/purge.js';
-import { higherWatermark, isAnyComponentHigher, type Watermark } from '../../storage/index/watermarks.js';
+import type { PurgeSurveyRequest } from '../../storage/index/purge.js';
+import { higherWatermark, isWatermarkHigherInAnyField, type Watermark } from '../../storage/index/watermarks.js';
 import type { SurveyReply } from './messages.js';
 
 /**
@@ -32,7 +32,7 @@ export class PurgeRound {
     this.#watermark = watermark;
   }
 
-  get request(): SurveyRequest {
+  get request(): PurgeSurveyRequest {
     const watermark = this.#watermark;
     const counter = Math.max(this.#counter, watermark.serial?.counter ?? 0);
     return { partition: this.partition, counter, buckets: this.#buckets, watermark };
@@ -46,7 +46,7 @@ export class PurgeRound {
     const [own, ...others] = replies;
     if (++this.#attempts > PURGE_ATTEMPTS_MAX || others.some(({ restartSum }) => restartSum !== own.restartSum))
       return 'over';
-    if (replies.some(({ watermark }) => isAnyComponentHigher(watermark, this.#watermark))) {
+    if (replies.some(({ watermark }) => isWatermarkHigherInAnyField(watermark, this.#watermark))) {
       this.#watermark = replies.reduce(
         (highest, { watermark }) => higherWatermark(highest, watermark),
         this.#watermark,

@@ -1,8 +1,8 @@
 import { Opcode, ProtocolError, type WireTopology } from '@memdb/protocol';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import { OutgoingRequests } from '../../cluster/rebalance/outgoing-requests.js';
-import { FORMAT_SERIAL_STREAMS } from '../../model/cluster-format.js';
-import { PURGE_KEYS_PER_PURGEABLE_WRITE, PURGE_KEYS_PER_TICK, PURGE_ROUNDS_MAX } from '../../model/limits.js';
+import { FORMAT_WITH_STREAMED_PROPOSALS } from '../../model/cluster-format.js';
+import { CONCURRENT_PURGES_MAX, PURGE_KEYS_PER_TICK, PURGE_SCAN_KEYS_PER_TOMBSTONE } from '../../model/limits.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { type Replies, type ReplyTarget, refusal } from '../../replies/replies.js';
 import {
@@ -176,7 +176,7 @@ export class Purger {
     this.#requests.expire(nowMs);
     const earned =
       PURGE_KEYS_PER_TICK +
-      PURGE_KEYS_PER_PURGEABLE_WRITE * (store.partitionVersions.purgeablesAdded - this.#purgeablesAddedAtLastTick);
+      PURGE_SCAN_KEYS_PER_TOMBSTONE * (store.partitionVersions.purgeablesAdded - this.#purgeablesAddedAtLastTick);
     this.#purgeablesAddedAtLastTick = store.partitionVersions.purgeablesAdded;
     this.#budget = Math.min(this.#budget, 0) + earned;
     for (const round of [...this.#rounds.values()]) if (!round.isAwaitingReplies) this.#queryReplicaDigests(round);
@@ -198,7 +198,11 @@ export class Purger {
   #canPurgeNow({ partition, others, former }: OwnedPartition): boolean {
     const { sets, links } = this.#options;
     const isSettled = former.length === 0 && sets.ofPartition(partition).nextMask === 0;
-    return isSettled && sets.format >= FORMAT_SERIAL_STREAMS && others.every((member) => links[member]?.isUp === true);
+    return (
+      isSettled &&
+      sets.format >= FORMAT_WITH_STREAMED_PROPOSALS &&
+      others.every((member) => links[member]?.isUp === true)
+    );
   }
 
   /**
@@ -215,7 +219,7 @@ export class Purger {
       links[first]?.send(Opcode.purgeWanted, encodePurgeWanted(partition), 0);
       return;
     }
-    if (this.#budget <= 0 || this.#rounds.size >= PURGE_ROUNDS_MAX || this.#rounds.has(partition)) return;
+    if (this.#budget <= 0 || this.#rounds.size >= CONCURRENT_PURGES_MAX || this.#rounds.has(partition)) return;
     // Multiplied, because this node also answers the surveys of the other first replicas.
     this.#budget -= store.partitionVersions.keyCountOf(partition) * sets.replicationFactor;
     owned.surveyedMs = nowMs;

@@ -55,7 +55,7 @@ export class EvictionCandidates {
     const end = this.slot + slots;
     while (this.slot < end) {
       const location = index.sweepToUnusedKey(partition, this.slot, end - this.slot);
-      this.slot = index.handSlot;
+      this.slot = index.evictionSweepSlot;
       if (location === 0) return false;
       const segment = segments.segmentAt(location);
       const offset = segments.offsetAt(location);
