@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
 import { byteText, MemDbError } from '@memdb/protocol';
-import { estimateOf, type Keyspace } from '../node/keyspace.js';
+import { type Keyspace, keyEstimateOfDatabase } from '../node/keyspace.js';
 import type { Arguments } from '../redis/commands/arguments.js';
 import {
   type Command,
@@ -111,7 +111,7 @@ export class HttpCommands implements CommandRunner {
 
   async #estimateKeyCount(): Promise<KeyEstimate> {
     const { keyspace } = (await this.#client.admin.status()) as { readonly keyspace?: Keyspace };
-    if (keyspace !== undefined) return estimateOf(keyspace, 0);
+    if (keyspace !== undefined) return keyEstimateOfDatabase(keyspace, 0);
     const keys = this.#options.keyCount();
     return { keys, versions: keys };
   }

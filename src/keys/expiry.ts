@@ -33,7 +33,7 @@ export class Expiry {
   }
 
   /** An estimate of the bytes that expired values are about to free. */
-  get freeingBytes(): number {
+  get reclaimableBytes(): number {
     return this.#options.store.expired.bytes(this.#options.isPurgeBlocked());
   }
 

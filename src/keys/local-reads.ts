@@ -4,7 +4,7 @@ import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { HeldReplies } from '../replies/held-replies.js';
 import { TOO_MANY_REPLIES_AWAIT_DISK } from '../replies/read-errors.js';
-import { type Replies, returnedExpiryMs } from '../replies/replies.js';
+import { expiryToIncludeInReply, type Replies } from '../replies/replies.js';
 import type { Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
 
@@ -40,7 +40,7 @@ export class LocalReads {
     const answersValue = !absent && opcode === Opcode.get;
     if (answersValue && found.serial && found.head.hasRoot) {
       found.verify();
-      this.#answerCollection(request);
+      this.#replyWithCollectionSummary(request);
       return;
     }
     const valueLength = answersValue ? found.valueLength : 0;
@@ -51,7 +51,7 @@ export class LocalReads {
     }
     // Verify tombstones too: one may be a value with a flipped bit.
     found.verify();
-    const expiresAtMs = answersValue ? returnedExpiryMs(target, found.expiresAtMs) : 0;
+    const expiresAtMs = answersValue ? expiryToIncludeInReply(target, found.expiresAtMs) : 0;
     const flags = absent ? Flag.absent : expiresAtMs === 0 ? 0 : Flag.expires;
     const bodyBytes = STAMP_BYTES + valueLength + expiryBytes(expiresAtMs);
     const { durable } = found;
@@ -68,8 +68,11 @@ export class LocalReads {
     if (expiresAtMs !== 0) writeExpiry(out.view, at + STAMP_BYTES + valueLength, expiresAtMs);
   }
 
-  /** Answers for the collection in `store.found`, once its root is durable. */
-  #answerCollection({ target, opcode, correlation }: Request): void {
+  /**
+   * Answers a `get` of the collection (hash, set, sorted set or list) just looked up in `store.found`, once its root
+   * record is durable.
+   */
+  #replyWithCollectionSummary({ target, opcode, correlation }: Request): void {
     const { store, replies } = this.#options;
     const { bytes, view, valueStart, counter, node, expiresAtMs, durable } = store.found;
     const summary = Uint8Array.from(collectionSummaryOfRoot(bytes, view, valueStart));

@@ -13,7 +13,7 @@ import type { Segment } from '../storage/log/segment.js';
 import type { Store } from '../storage/store.js';
 
 /** Deletes expired or evicted values of serial (Paxos-managed) keys, by running Paxos rounds. */
-export interface SerialRemover {
+export interface PaxosValueRemover {
   isResponsibleForDeleting(segment: Segment, offset: number, hash: number): boolean;
   remove(segment: Segment, offset: number, hash: number): boolean;
 }
@@ -25,7 +25,7 @@ export interface RemoverOptions {
   /** The outgoing replication stream to each peer, indexed by member number. */
   readonly streams: readonly (OutgoingStream | undefined)[];
   readonly reachable: (member: number) => boolean;
-  readonly serial: SerialRemover;
+  readonly serial: PaxosValueRemover;
 }
 
 /**

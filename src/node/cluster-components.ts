@@ -2,7 +2,7 @@ import { frameEpoch, frameOpcode, Opcode, SERIAL_OPERATIONS_MAX, type WireTopolo
 import { nodeOf, votersOf } from '../cluster/epochs/epoch-roles.js';
 import { Epochs } from '../cluster/epochs/epochs.js';
 import { MemberRecords } from '../cluster/gossip/member-records.js';
-import { Membership, type SelfDescription } from '../cluster/gossip/membership.js';
+import { Membership, type OwnProfileFields } from '../cluster/gossip/membership.js';
 import type { MajorityClock } from '../cluster/links/majority-clock.js';
 import type { PeerLinkContext } from '../cluster/links/peer-link.js';
 import { Transfers } from '../cluster/rebalance/transfers.js';
@@ -18,7 +18,7 @@ import { ReplicationComponents } from '../server/replication-components.js';
 import { Watches } from '../watch/watches.js';
 import { highestAllowedFormatVersion, type NodeOptions } from './options.js';
 import type { NodeComponents } from './recovery.js';
-import { StorageShare } from './share.js';
+import { ProcessStorageQuota } from './share.js';
 
 /** The components that exist once the node belongs to a cluster. */
 export interface ClusterComponents {
@@ -30,10 +30,10 @@ export interface ClusterComponents {
   readonly reconfigurer: Reconfigurer;
   readonly transfers: Transfers;
   /** Computes this process's share of a multi-process server's storage limits; undefined if the node runs alone. */
-  readonly share: StorageShare | undefined;
-  /** A sentence about this node's progress with joining; undefined once it is a member. */
+  readonly share: ProcessStorageQuota | undefined;
+  /** Returns a status message about this node's progress in joining the cluster; undefined once it is a full member. */
   readonly joining: () => string | undefined;
-  /** Whether this node is that member, or has a link to it that carries data. */
+  /** Whether `member` is this node itself, or a peer to which it has a link that may carry data. */
   readonly isLinked: (member: number) => boolean;
 }
 
@@ -45,7 +45,7 @@ export interface ClusterOptions {
   /** Number of this node in the topology. */
   readonly number: number;
   /** Returns what this node gossips about itself, except for its topology epoch and last LSN. */
-  readonly describe: () => Omit<SelfDescription, 'epoch' | 'logEnd'>;
+  readonly describe: () => Omit<OwnProfileFields, 'epoch' | 'logEnd'>;
   readonly link: PeerLinkContext;
   readonly operations: Operations;
   readonly broker: Broker;
@@ -179,7 +179,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   });
   const share =
     part &&
-    new StorageShare({
+    new ProcessStorageQuota({
       uuid: identity.uuid,
       totals: config.storage,
       store,
@@ -207,6 +207,6 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   };
   const isLinked = (member: number): boolean => member === self || (membership.links[member]?.generation ?? 0) !== 0;
   membership.start(topology.nodes);
-  records.forgetAllBut((uuid) => membership.swim.others.has(uuid));
+  records.deleteUnknownMembers((uuid) => membership.swim.others.has(uuid));
   return { epochs, replica, membership, replication, watches, reconfigurer, transfers, share, joining, isLinked };
 }

@@ -56,7 +56,10 @@ export interface NodePorts {
   readonly disk: Disk | undefined;
   readonly transport: Transport;
   readonly telemetry: Telemetry;
-  /** Every node runs scripts, also without a Redis endpoint: those on the collections that it proposes for. */
+  /**
+   * The Lua interpreter. A node needs it even without a Redis endpoint, since it runs the scripts on collections for
+   * which it is the Paxos proposer.
+   */
   readonly lua: Lua;
 }
 
@@ -92,8 +95,9 @@ export interface NodeOptions extends NodePorts {
   /** Options of the Redis endpoint; undefined turns the endpoint off. */
   readonly redis?: RedisOptions | undefined;
   /**
-   * Which process of a multi-process server this node is; undefined if it runs alone. The configured limits on memory,
-   * entries and connections then apply to the whole server, and a surplus process leaves the cluster.
+   * Which process of a multi-process server this node is; undefined if it runs alone. If set, the configured limits on
+   * memory, entries and connections apply to the whole server, and a process beyond the configured number leaves the
+   * cluster.
    */
   readonly part?: ServerPart | undefined;
   /** The operating-system process, if the node has its own. Only then can the node be killed on request. */

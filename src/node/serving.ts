@@ -18,7 +18,7 @@ import { Server } from '../server/server.js';
 import { SnapshotSessions } from '../storage/snapshot-sessions.js';
 import { type ClusterComponents, memberNumber } from './cluster-components.js';
 import type { NodeConfig, NodeOptions } from './options.js';
-import { previewOf } from './preview.js';
+import { previewReconfigurationAtNode } from './preview.js';
 import type { NodeComponents } from './recovery.js';
 import { type NodeState, nodeStatus } from './status.js';
 
@@ -91,7 +91,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
       replies,
       reconfigurer: () => cluster()?.reconfigurer,
       numberOf,
-      preview: (request) => previewOf(node, random, request),
+      preview: (request) => previewReconfigurationAtNode(node, random, request),
     }),
   });
   const peerRequests = new PeerRequests({

@@ -48,7 +48,7 @@ export class Request {
 export type ReplyContext = Pick<Request, 'target' | 'opcode' | 'correlation' | 'deadlineMs'>;
 
 /** Wraps the reply target for one request that is traced, or whose reply is to include the time of expiry. */
-export class RequestTarget implements ReplyTarget {
+export class PerRequestReplyTarget implements ReplyTarget {
   readonly returnsExpiry: boolean;
   readonly trace: Trace | undefined;
   readonly #target: ReplyTarget;

@@ -33,7 +33,7 @@ import { CHILD_COUNT_BYTES, collectionSummaryOfRoot } from '../model/page.js';
 import { nameHash, RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
-import { REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
+import { ERROR_BY_STORE_ADMISSION_RESULT } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
 import type { Ballots } from './ballots.js';
 
@@ -113,7 +113,7 @@ export class SerialAcceptor {
       if (isReplyError(given)) this.#replies.error(target, opcode, correlation, given);
       else if (given.kind === 'state') {
         const state = stateForClient(given.state, target.knowsCollections === true);
-        this.#replies.sendUnlessSaturated(target, opcode, correlation, encodeSerialAnswer({ kind: 'state', state }));
+        this.#replies.sendUnlessOutputFull(target, opcode, correlation, encodeSerialAnswer({ kind: 'state', state }));
       }
     });
   }
@@ -194,7 +194,7 @@ export class SerialAcceptor {
     const store = this.#store;
     // Like a repair, consensus may exceed the memory limit.
     const admission = store.admission(store.serial.stateRecordBytes(key.length, next), RecordKind.tombstone);
-    if (admission !== 'ok') answer(REFUSAL_BY_ADMISSION[admission]);
+    if (admission !== 'ok') answer(ERROR_BY_STORE_ADMISSION_RESULT[admission]);
     else store.serial.appendState(namespace, hash, key, next, held);
     return admission === 'ok';
   }

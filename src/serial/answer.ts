@@ -13,27 +13,27 @@ import { COUNTER_OUT_OF_RANGE_ERROR, COUNTER_OVERFLOW_ERROR } from '../counters/
 import { NUMBER_MAX, NUMBER_MIN } from '../model/change.js';
 import { type Replies, type ReplyTarget, WRONG_TYPE } from '../replies/replies.js';
 import {
+  APPLIED_BUT_RESULT_LOST_ERROR,
+  COLLECTION_UPDATE_TOO_LARGE_ERROR,
   OPERATION_CANCELLED_ERROR,
   OPERATION_FORGOTTEN_ERROR,
   OVERTAKEN_BY_LATER_WRITE_ERROR,
-  RESULT_LOST,
   STALE_OPERATION_ERROR,
-  TOO_MANY_PAGES,
   VALUE_NOT_INTEGER_ERROR,
   VALUE_TOO_LONG,
 } from '../replies/serial-errors.js';
-import { MAX_ENTRIES_REACHED, REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
+import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../replies/write-errors.js';
 import type { SerialOperation } from './operation.js';
 
 /** Maps each kind of failed result of a serial (Paxos) operation to the error that the client receives. */
 const ERROR_BY_RESULT_KIND = {
   'no-number': VALUE_NOT_INTEGER_ERROR,
   'too-long': VALUE_TOO_LONG,
-  'result-lost': RESULT_LOST,
+  'result-lost': APPLIED_BUT_RESULT_LOST_ERROR,
   'wrong-type': WRONG_TYPE,
-  'too-many-pages': TOO_MANY_PAGES,
+  'too-many-pages': COLLECTION_UPDATE_TOO_LARGE_ERROR,
   'too-many-keys': MAX_ENTRIES_REACHED,
-  'memory-full': REFUSAL_BY_ADMISSION['memory-full'],
+  'memory-full': ERROR_BY_STORE_ADMISSION_RESULT['memory-full'],
   overflow: COUNTER_OVERFLOW_ERROR,
   cancelled: OPERATION_CANCELLED_ERROR,
   overtaken: OVERTAKEN_BY_LATER_WRITE_ERROR,

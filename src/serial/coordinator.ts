@@ -19,12 +19,12 @@ import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRequests, type QuorumRequestsOptions } from '../replicas/quorum-requests.js';
 import type { Replies, ReplyError } from '../replies/replies.js';
 import {
+  KEY_QUEUE_FULL_ERROR,
   SERIAL_TIMEOUT_NOT_APPLIED,
   SERIAL_TIMEOUT_OUTCOME_UNKNOWN,
-  TOO_MANY_BYTES_WAITING,
-  TOO_MANY_WAITING_FOR_KEY,
+  TOO_MANY_QUEUED_BYTES_ERROR,
 } from '../replies/serial-errors.js';
-import { MAX_ENTRIES_REACHED, REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
+import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../replies/write-errors.js';
 import { writeOperationReply } from './answer.js';
 import { OperationIdRetention } from './id-retention.js';
 import { OperationPool, type SerialOperation } from './operation.js';
@@ -96,8 +96,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   add(operation: SerialOperation): void {
     if (operation.isRepeated) this.expectRetries();
     let driver = this.roundDriverOf(operation);
-    const refusal =
-      (driver?.size ?? 0) >= SERIAL_WAITING_MAX ? TOO_MANY_WAITING_FOR_KEY : this.#storageLimitErrorFor(operation);
+    const refusal = (driver?.size ?? 0) >= SERIAL_WAITING_MAX ? KEY_QUEUE_FULL_ERROR : this.#capacityError(operation);
     if (refusal !== undefined) {
       this.refuse(operation, refusal);
       return;
@@ -126,14 +125,15 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
    * because acceptors store proposals regardless of the memory limit. A retry passes, since it may be applied already
    * and only need a reply.
    */
-  #storageLimitErrorFor(operation: SerialOperation): ReplyError | undefined {
-    if (this.#heldBytes > PENDING_PAXOS_VALUE_BYTES_MAX && operation.heldBytes !== 0) return TOO_MANY_BYTES_WAITING;
+  #capacityError(operation: SerialOperation): ReplyError | undefined {
+    if (this.#heldBytes > PENDING_PAXOS_VALUE_BYTES_MAX && operation.heldBytes !== 0)
+      return TOO_MANY_QUEUED_BYTES_ERROR;
     const { namespace, key, hash, writtenBytes, isRepeated } = operation;
     // Whether commands make their key larger shows only when they have run.
     if (writtenBytes === 0 || isRepeated || operation.task === 'execute') return undefined;
     const { store } = this.options;
     if (store.admission(recordBytes(key.length, writtenBytes), RecordKind.value) === 'memory-full') {
-      return REFUSAL_BY_ADMISSION['memory-full'];
+      return ERROR_BY_STORE_ADMISSION_RESULT['memory-full'];
     }
     if (namespace !== Namespace.key || !store.isFull) return undefined;
     const has = store.lookup(hash, key.view, key.start, key.length);

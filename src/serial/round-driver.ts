@@ -487,7 +487,7 @@ export class RoundDriver extends Round {
     for (const [at, member] of members.entries()) {
       if ((alive & (1 << at)) === 0 || at === selfIndex || !context.send(this, member, opcode, body)) continue;
       this.queried |= 1 << at;
-      for (const trace of this.#traces ?? []) context.options.traces.traceRound(member, trace);
+      for (const trace of this.#traces ?? []) context.options.traces.tracePaxosRound(member, trace);
     }
     if (selfIndex === -1) return;
     this.queried |= 1 << selfIndex;

@@ -5,9 +5,9 @@ import { FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { OPERATIONS_AWAITING_EPOCH_MAX, PENDING_PAXOS_VALUE_BYTES_MAX } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
-import type { Forwarder, SerialSender } from '../replies/forwarder.js';
+import type { Forwarder, PaxosForwardingCallbacks } from '../replies/forwarder.js';
 import type { ReplyContext, Request } from '../replies/request.js';
-import { TOO_MANY_AWAITING_REPLICA } from '../replies/serial-errors.js';
+import { TOO_MANY_AWAITING_NEW_REPLICA_ERROR } from '../replies/serial-errors.js';
 import { CLOCK_LEASE_EXHAUSTED } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
 import { AnsweredIds } from './answered-ids.js';
@@ -45,7 +45,7 @@ interface OperationAwaitingEpoch {
  * Invariant: a forwarded operation is forwarded again only in an epoch that is not older than the sender's. So
  * operations do not circle between nodes that know different replicas.
  */
-export class SerialRouter implements SerialSender<SerialOperation> {
+export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
   readonly #options: SerialRouterOptions;
   readonly #template: SerialOperation = new SerialOperation();
   readonly #answered: AnsweredIds;
@@ -119,7 +119,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
       this.#awaitingEpoch.length >= OPERATIONS_AWAITING_EPOCH_MAX ||
       this.#awaitingEpochBytes > PENDING_PAXOS_VALUE_BYTES_MAX
     ) {
-      coordinator.refuse(operation, TOO_MANY_AWAITING_REPLICA);
+      coordinator.refuse(operation, TOO_MANY_AWAITING_NEW_REPLICA_ERROR);
     } else {
       // By this node's older epoch, the operation might go back to its sender. It waits for the newer epoch.
       this.#awaitingEpochBytes += operation.heldBytes;
@@ -140,10 +140,10 @@ export class SerialRouter implements SerialSender<SerialOperation> {
       this.#answered.trackOperation(operation);
     }
     if (sets.format < FORMAT_WITH_STREAMED_PROPOSALS) operation.answeredUpTo = 0;
-    forwarder.forwardSerial(operation, member);
+    forwarder.forwardPaxosOperation(operation, member);
   }
 
-  readonly write: SerialSender<SerialOperation>['write'] = writeOperation;
+  readonly write: PaxosForwardingCallbacks<SerialOperation>['write'] = writeOperation;
 
   onEnded(operation: SerialOperation, isAnswered: boolean): void {
     if (this.#isIdAssignedByThisNode(operation))
@@ -153,7 +153,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
 
   nextReplica({ hash }: SerialOperation, lost: number): number {
     const { self, sets, forwarder } = this.#options;
-    return sets.ofHash(hash).coordinates ? self : forwarder.chooseReplica(sets.preferenceOfHash(hash), lost);
+    return sets.ofHash(hash).coordinates ? self : forwarder.chooseReplica(sets.preferenceListOfHash(hash), lost);
   }
 
   onLost(operation: SerialOperation, next: number): void {
@@ -224,7 +224,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     const { self, sets, store, turn, ballots, forwarder, coordinator } = this.#options;
     const { hash, key } = operation;
     const set = sets.ofHash(hash);
-    if (!set.coordinates) return forwarder.chooseReplica(sets.preferenceOfHash(hash));
+    if (!set.coordinates) return forwarder.chooseReplica(sets.preferenceListOfHash(hash));
     // A serial quorumGet has no encoding in which it could be forwarded.
     if (set.members.length === 1 || operation.opcode === Opcode.quorumGet) return self;
     const source = operation.namespace === Namespace.key ? this.#livePageSourceOf(hash) : 0;
@@ -238,7 +238,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     const driver = store.found.head.promisedNode;
     if (driver === self) return self;
     // MemDB's clients send to the preferred replica, so it becomes the proposer again instead of forwarding forever.
-    if (operation.isFromClient && sets.preferenceOfHash(hash)[0] === self) return self;
+    if (operation.isFromClient && sets.preferenceListOfHash(hash)[0] === self) return self;
     return this.isLiveReplica(driver, hash) ? driver : this.preferredReplica(hash);
   }
 
@@ -255,7 +255,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
    */
   preferredReplica(hash: number): number {
     const { self, sets } = this.#options;
-    return sets.preferenceOfHash(hash).find((member) => this.#isLive(member)) ?? self;
+    return sets.preferenceListOfHash(hash).find((member) => this.#isLive(member)) ?? self;
   }
 
   #isLive(member: number): boolean {

@@ -47,7 +47,7 @@ export class SerialMaintenance {
     const { self, store, sets } = this.#options;
     let begun = 0;
     for (const lagging of store.lagging.all()) {
-      const preference = sets.preferenceOfHash(lagging.hash);
+      const preference = sets.preferenceListOfHash(lagging.hash);
       const place = preference.indexOf(self);
       const waitMs = (place === -1 ? preference.length : place + 1) * LAGGING_KEY_CATCH_UP_DELAY_MS;
       const dueMs = this.#dueMs.get(lagging) ?? nowMs + waitMs;

@@ -23,7 +23,7 @@ import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
 import type { OperationLog } from '../replies/operation-log.js';
 import type { Replies, ReplyError } from '../replies/replies.js';
-import { type Request, RequestTarget } from '../replies/request.js';
+import { PerRequestReplyTarget, type Request } from '../replies/request.js';
 import type { SerialOperation } from '../serial/operation.js';
 import type { Watches } from '../watch/watches.js';
 import { OperationMetrics } from './operation-metrics.js';
@@ -56,12 +56,12 @@ export interface OperationsOptions {
   readonly watches: () => Watches | undefined;
   readonly limits: () => RequestLimits;
   readonly broker: Broker;
-  /** Whether this node has links to a majority of the members that decide. */
+  /** Whether this node is connected to a majority of the cluster's voting members. */
   readonly hasMajority: () => boolean;
 }
 
 /** The timeout that a client asks for is capped at this multiple of `limits.request_timeout`. */
-const TIMEOUT_MULTIPLE_MAX = 30;
+const CLIENT_TIMEOUT_FACTOR_MAX = 30;
 
 /**
  * The entry point for operations on keys and counters, from MemDB's protocol and from the Redis endpoint alike. It
@@ -71,19 +71,20 @@ const TIMEOUT_MULTIPLE_MAX = 30;
 export class Operations {
   readonly metrics: OperationMetrics;
   readonly #options: OperationsOptions;
-  readonly #refused: Counter;
+  readonly #refusedRequestsMetric: Counter;
 
   constructor(options: OperationsOptions) {
     const { clock, telemetry, operationLog } = options;
     this.#options = options;
     this.metrics = new OperationMetrics(clock, telemetry, operationLog);
-    this.#refused = telemetry.counter('operations_refused_total', 'Requests refused before they began.');
+    this.#refusedRequestsMetric = telemetry.counter('operations_refused_total', 'Requests refused before they began.');
   }
 
   /** The monotonic deadline of a request with this timeout; 0 stands for the default timeout. Hot path. */
   deadlineOf(timeoutMs: number): number {
     const { requestTimeoutMs } = this.#options.limits();
-    const timeout = timeoutMs === 0 ? requestTimeoutMs : Math.min(timeoutMs, requestTimeoutMs * TIMEOUT_MULTIPLE_MAX);
+    const timeout =
+      timeoutMs === 0 ? requestTimeoutMs : Math.min(timeoutMs, requestTimeoutMs * CLIENT_TIMEOUT_FACTOR_MAX);
     return this.#options.turn.nowMs + timeout;
   }
 
@@ -102,7 +103,10 @@ export class Operations {
       : replication.serial.coordinator.pending + replication.forwarder.serialInFlight;
   }
 
-  /** Whether the cluster's format allows collections and messages. Hot path. */
+  /**
+   * Whether the cluster's format version supports collections (hashes, sets, sorted sets, lists) and pub/sub messages.
+   * Hot path.
+   */
   get hasCollections(): boolean {
     return (this.#options.replication()?.sets.format ?? 0) >= FORMAT_COLLECTIONS;
   }
@@ -134,17 +138,17 @@ export class Operations {
 
   /** Answers a request with an error before it has begun. */
   refuse({ target, opcode, correlation }: Request, error: ReplyError): void {
-    this.#refused.value++;
+    this.#refusedRequestsMetric.value++;
     this.#options.replies.error(target, opcode, correlation, error);
   }
 
   /** Validates and runs a get, set, delete, contains or quorumGet, alone or as an item of a batch. Hot path. */
   run(request: Request): void {
-    const refusal = this.#runOrReturnRefusal(request);
+    const refusal = this.#runKeyOperationOrReturnError(request);
     if (refusal !== undefined) this.refuse(request, refusal);
   }
 
-  #runOrReturnRefusal(request: Request): ReplyError | undefined {
+  #runKeyOperationOrReturnError(request: Request): ReplyError | undefined {
     const { opcode, consistency, ttlMs, keyValue } = request;
     const { keyLength } = keyValue;
     const limits = this.#options.limits();
@@ -156,14 +160,14 @@ export class Operations {
     const replication = this.#options.replication();
     if (replication === undefined) return NOT_BOOTSTRAPPED;
     const isQuorumGet = opcode === Opcode.quorumGet;
-    if (!isQuorumGet && !isConsistency(consistency)) return BAD_CONSISTENCY;
+    if (!isQuorumGet && !isValidConsistencyLevel(consistency)) return BAD_CONSISTENCY;
     const hash = keyHash(keyValue.bytes, keyValue.view, keyValue.keyStart, keyLength, replication.hashSeed);
     keyValue.hash = hash;
     keyValue.expiresAtMs = ttlMs === 0 ? request.expiresAtMs : expiryAfter(this.#options.turn.beginMs, ttlMs);
     const set = replication.sets.ofHash(hash);
     if (!set.coordinates && request.isForwarded) return NOT_REPLICA;
-    if (request.returnsExpiry) request.target = new RequestTarget(request.target, true);
-    this.#sampleIfDue(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
+    if (request.returnsExpiry) request.target = new PerRequestReplyTarget(request.target, true);
+    this.#traceRequestIfSampled(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     replication.keys.run(request, set);
     return undefined;
   }
@@ -173,11 +177,11 @@ export class Operations {
    * answer goes, and when a written value expires. Hot path.
    */
   runSerially(request: Request, operation: SerialOperation): void {
-    const refusal = this.#runSerially(request, operation);
+    const refusal = this.#runPaxosOperationOrReturnError(request, operation);
     if (refusal !== undefined) this.refuse(request, refusal);
   }
 
-  #runSerially(request: Request, operation: SerialOperation): ReplyError | undefined {
+  #runPaxosOperationOrReturnError(request: Request, operation: SerialOperation): ReplyError | undefined {
     const { opcode, ttlMs, expiresAtMs } = request;
     const { task, namespace, key, change } = operation;
     const limits = this.#options.limits();
@@ -208,19 +212,19 @@ export class Operations {
         : counterHash(bytes, view, start, length, hashSeed);
     request.keyValue.hash = operation.hash;
     request.consistency = Consistency.serial;
-    if (request.returnsExpiry) request.target = new RequestTarget(request.target, true);
-    this.#sampleIfDue(request, 'serial', replication);
+    if (request.returnsExpiry) request.target = new PerRequestReplyTarget(request.target, true);
+    this.#traceRequestIfSampled(request, 'serial', replication);
     replication.keys.runSerially(operation.setReplyContext(request), request);
     return undefined;
   }
 
   /** Adds `amount` to the counter that the request's key names, or reads that counter if `amount` is undefined. */
   runCounter(request: Request, amount: CounterAdd | undefined): void {
-    const refusal = this.#runCounter(request, amount);
+    const refusal = this.#runCounterOperationOrReturnError(request, amount);
     if (refusal !== undefined) this.refuse(request, refusal);
   }
 
-  #runCounter(request: Request, amount: CounterAdd | undefined): ReplyError | undefined {
+  #runCounterOperationOrReturnError(request: Request, amount: CounterAdd | undefined): ReplyError | undefined {
     const { opcode, consistency, keyValue } = request;
     const { bytes, view, keyStart, keyLength } = keyValue;
     const limits = this.#options.limits();
@@ -229,12 +233,12 @@ export class Operations {
     if (amount !== undefined && keyLength > limits.keyBytesMax) return keyTooLarge(keyLength, limits);
     const replication = this.#options.replication();
     if (replication === undefined) return NOT_BOOTSTRAPPED;
-    if (!isConsistency(consistency)) return BAD_CONSISTENCY;
+    if (!isValidConsistencyLevel(consistency)) return BAD_CONSISTENCY;
     const hash = counterHash(bytes, view, keyStart, keyLength, replication.hashSeed);
     keyValue.hash = hash;
     const set = replication.sets.ofHash(hash);
     if (!set.coordinates && request.isForwarded) return NOT_REPLICA;
-    this.#sampleIfDue(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
+    this.#traceRequestIfSampled(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     const { target } = request;
     if (!set.coordinates) {
       const name = keyValue.copyKey();
@@ -244,7 +248,7 @@ export class Operations {
           ? encodeCounterGet(consistency, name)
           : encodeCounterAdd(consistency, name, signedAmountOf(amount)),
       );
-      replication.forwarder.forward(request, replication.sets.preferenceOfHash(hash), hash, body);
+      replication.forwarder.forward(request, replication.sets.preferenceListOfHash(hash), hash, body);
       return undefined;
     }
     const { adds, reads } = replication.counters;
@@ -283,12 +287,12 @@ export class Operations {
   }
 
   /** Times and traces the operation if it is its turn to be sampled. Hot path. */
-  #sampleIfDue(request: Request, path: string, { traces }: ReplicationComponents): void {
+  #traceRequestIfSampled(request: Request, path: string, { traces }: ReplicationComponents): void {
     if (this.metrics.isSampleDue()) this.metrics.sample(request, path, () => traces.nextId());
   }
 }
 
-function isConsistency(consistency: number): boolean {
+function isValidConsistencyLevel(consistency: number): boolean {
   return consistency >= Consistency.one && consistency <= Consistency.serial;
 }
 

@@ -88,7 +88,7 @@ export function batchTooLarge(count: number): ReplyError {
   return refusal('batch-too-large', `the batch has ${count} items and the limit is ${BATCH_ITEMS_MAX}; split it`);
 }
 /** The error for a batch item whose value does not fit into the batch's reply. */
-export const BATCH_FULL: ReplyError = refusal(
+export const BATCH_REPLY_FULL_ERROR: ReplyError = refusal(
   'batch-too-large',
   'the values of this batch do not fit into one reply; ask for this key alone',
 );
@@ -107,7 +107,7 @@ export function badExpiry(expiresAtMs: number): ReplyError {
   );
 }
 
-export const TOO_MANY_QUEUED: ReplyError = refusal(
+export const TOO_MANY_QUEUED_OPERATIONS_ERROR: ReplyError = refusal(
   'overloaded',
   'too many operations wait for earlier ones of their connections on the same keys; have fewer in flight at once',
 );

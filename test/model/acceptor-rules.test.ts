@@ -8,7 +8,7 @@ import {
   outranks,
   promiseBallot,
 } from '../../src/model/acceptor-rules.js';
-import type { SurveyReply } from '../../src/replicas/purge/messages.js';
+import type { PurgeSurveyReply } from '../../src/replicas/purge/messages.js';
 import { PurgeRound } from '../../src/replicas/purge/purge-round.js';
 import { Ballots } from '../../src/serial/ballots.js';
 import { chooseProposalBase, decidedStateOfQuorum } from '../../src/serial/quorum-states.js';
@@ -89,7 +89,7 @@ test('once a tombstone purge is proposed, older ballots are refused, except for 
 
 test('tombstones are purged up to the lowest limit of any replica, once digests and restart counts match', (t) => {
   const table = new Int32Array(ANTI_ENTROPY_TABLE_WORDS);
-  const reply: SurveyReply = {
+  const reply: PurgeSurveyReply = {
     table,
     limit: 80,
     erasable: 1,

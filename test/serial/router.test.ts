@@ -17,7 +17,7 @@ test('forwarded operations waiting for a newer cluster configuration stay within
   const sets = {
     epoch: 1,
     ofHash: () => ({ coordinates: false, members: [] }),
-    preferenceOfHash: () => Uint16Array.of(2),
+    preferenceListOfHash: () => Uint16Array.of(2),
   };
   const router = new SerialRouter({
     lamport: { current: 0 },
@@ -29,7 +29,7 @@ test('forwarded operations waiting for a newer cluster configuration stay within
       refuse: (_: SerialOperation, error: ReplyError) => refused.push(error),
       expire: (operation: SerialOperation) => expired.push(operation),
     },
-    forwarder: { chooseReplica: () => 2, forwardSerial: ({ opcode }: ReplyContext) => forwarded.push(opcode) },
+    forwarder: { chooseReplica: () => 2, forwardPaxosOperation: ({ opcode }: ReplyContext) => forwarded.push(opcode) },
   } as unknown as SerialRouterOptions);
   const value = new Uint8Array(MiB);
   const fits = PENDING_PAXOS_VALUE_BYTES_MAX / MiB + 1;

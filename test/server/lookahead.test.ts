@@ -10,7 +10,7 @@ const SEED = 99;
 /** Records the prefetch calls. */
 class Warmed implements PrefetchTarget {
   readonly hashSeed = SEED;
-  worthWarming = true;
+  isPrefetchWorthwhile = true;
   readonly calls: { hashes: number[]; values: boolean }[] = [];
 
   warm(hashes: Float64Array, count: number, values: boolean): void {
@@ -65,9 +65,9 @@ test('lookahead prefetches nothing for few requests, a small store or a node wit
   const warmed = new Warmed();
   const { bytes, view, start, end } = placed(gets(PREFETCHED_REQUESTS_MIN));
   t.is(new Lookahead(() => undefined).prefetch(bytes, view, start, end), end);
-  warmed.worthWarming = false;
+  warmed.isPrefetchWorthwhile = false;
   t.is(new Lookahead(() => warmed).prefetch(bytes, view, start, end), end);
-  warmed.worthWarming = true;
+  warmed.isPrefetchWorthwhile = true;
   const few = placed(gets(PREFETCHED_REQUESTS_MIN - 1));
   new Lookahead(() => warmed).prefetch(few.bytes, few.view, few.start, few.end);
   t.is(warmed.calls.length, 0);

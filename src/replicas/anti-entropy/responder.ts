@@ -27,7 +27,7 @@ export class AntiEntropyResponder {
   readonly #store: Store;
   readonly #replies: Replies;
   /** Number of answers that wait for a log sync. */
-  #held = 0;
+  #repliesAwaitingSync = 0;
 
   constructor(store: Store, replies: Replies) {
     this.#store = store;
@@ -36,15 +36,15 @@ export class AntiEntropyResponder {
 
   /** Handles a request whose body is `[body, end)`. Throws `ProtocolError` when it is malformed. */
   onRequest(target: ReplyTarget, opcode: number, correlation: number, view: DataView, body: number, end: number): void {
-    if (this.#held >= ANTI_ENTROPY_REPLIES_AWAITING_SYNC_MAX) {
+    if (this.#repliesAwaitingSync >= ANTI_ENTROPY_REPLIES_AWAITING_SYNC_MAX) {
       const message = 'too many anti-entropy replies wait for the disk of this node';
       this.#replies.error(target, opcode, correlation, { code: 'overloaded', outcome: 'not-applied', message });
       return;
     }
     const answer = this.#buildReplyBody(opcode, view, body, end);
-    this.#held++;
+    this.#repliesAwaitingSync++;
     this.#store.whenSynced(() => {
-      this.#held--;
+      this.#repliesAwaitingSync--;
       this.#replies.body(target, opcode, 0, correlation, answer);
     });
   }
