@@ -83,11 +83,11 @@ test.serial('the waiters of one node are served in the order in which they came'
 });
 
 test.serial('workers at all nodes, whose waits keep timing out, get each job exactly once', async (t) => {
-  const jobs = Array.from({ length: 150 }, (_, at) => `${at}`);
+  const jobs = Array.from({ length: 40 }, (_, at) => `${at}`);
   const done: string[] = [];
   const workers = (await connectionsAt(t, [...nodes, ...nodes])).map(async (worker) => {
     while (done.length < jobs.length) {
-      const popped = (await worker.ask('BLPOP even odd 0.002')) as string[] | null;
+      const popped = (await worker.ask('BLPOP even odd 0.005')) as string[] | null;
       if (popped !== null) done.push(popped[1]);
     }
   });

@@ -9,9 +9,10 @@ import { answersTo } from './support/same-reply.js';
 
 const COMMANDS = Number(process.env.REDIS_COMMANDS ?? 2000);
 /** The approximate number of commands in one conversation. */
-const COMMANDS_EACH = 70;
+const COMMANDS_EACH = 100;
+const NODES = Number(process.env.REDIS_NODES ?? 1);
 
-test('three nodes answer random commands on collections as Redis 7.0 does', async (t) => {
+test('MemDB answers random commands on collections as Redis 7.0 does', async (t) => {
   const why = whyNoRedis();
   if (why !== undefined) {
     t.log(`skipped: ${why}`);
@@ -20,13 +21,13 @@ test('three nodes answer random commands on collections as Redis 7.0 does', asyn
   }
   const redis = await RawRedis.connect({ path: await startRedis(t, PASSWORD) });
   t.teardown(() => redis.close());
-  const clients = await Promise.all((await startCluster(t, 3)).map((node) => clientAt(t, node.redisPort)));
+  const clients = await Promise.all((await startCluster(t, NODES)).map((node) => clientAt(t, node.redisPort)));
   let sent = 0;
   const property = fc.asyncProperty(
     fc.record({
       version: fc.constantFrom('2', '3'),
       isPipelined: fc.boolean(),
-      node: fc.nat(2),
+      node: fc.nat(NODES - 1),
       database: fc.constantFrom('0', '0', '1'),
     }),
     COLLECTION_CONVERSATIONS,

@@ -45,8 +45,11 @@ const NORMALIZERS: Readonly<Record<string, Normalize>> = {
  * minus zero.
  */
 function withShortScores(reply: string): string {
-  const number = /(?:\$\d+\r\n|,)(-?0|-?\d+(?:\.\d+)?e[+-]\d+|-?\d+\.\d+|-?\d{16,})\r\n/g;
-  return reply.replaceAll(number, (whole, text) => `${whole[0] === ',' ? ',' : '+'}${Number(text)}\r\n`);
+  const number = /(?:\$\d+\r\n|,)(-0|-?\d+(?:\.\d+)?e[+-]\d+|-?\d+\.\d+|-?\d{16,})\r\n/g;
+  return reply.replaceAll(number, (whole, text) => {
+    const short = `${Number(text)}`;
+    return whole[0] === ',' ? `,${short}\r\n` : `$${short.length}\r\n${short}\r\n`;
+  });
 }
 
 export function isSameCollectionReply({ command, memdb, redis }: Answers): boolean {
