@@ -15,10 +15,12 @@ import {
   EVICTION_URGENT_TIME_CONSTANT_MS,
 } from '../model/limits.js';
 import { expiryBytes, RecordKind, recordBytes } from '../model/record.js';
+import { collectionBytes } from '../model/serial-record.js';
 import type { Span } from '../model/span.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
+import type { Segment } from '../storage/log/segment.js';
 import type { Store } from '../storage/store.js';
 import type { Expiry } from './expiry.js';
 import type { Remover } from './remover.js';
@@ -65,6 +67,10 @@ const PARTITION_SWITCH_COST_SLOTS = 16;
  */
 const THRESHOLD_DECREASE_FRACTION = 0.05;
 const THRESHOLD_INCREASE_FRACTION = 0.001;
+/** The replicas take turns to evict a collection that is above this fraction of `max_memory`, and above their share. */
+const LARGE_COLLECTION_FRACTION: number = 1 / 256;
+/** The length of such a turn. Its second half is left for the round, and for the reports that the memory is free. */
+const LARGE_EVICTION_TURN_MS = 80;
 
 /**
  * Evicts the least recently used keys when the node holds too much (docs/design/quorum.md#expiry-and-eviction). The
@@ -73,6 +79,9 @@ const THRESHOLD_INCREASE_FRACTION = 0.001;
  * The replicas report to each other how far they exceed their limits, and each evicts its share of the greatest excess.
  * If each went by its own excess, the fullest node would do all the evicting, and only among the keys of which it is
  * the first replica.
+ *
+ * A collection counts as the number of average records that its elements would fill. One collection may free more than
+ * all replicas lack together, so they take turns to evict large ones.
  *
  * `#evictionThresholdBytes` bounds the bytes of live versions and index. It is lowered while the memory in use, which
  * includes what compaction has not reclaimed yet, stays too near to `max_memory`.
@@ -87,8 +96,10 @@ export class Evictor {
    * The fraction of this node's partitions whose keys it is responsible for evicting. Other replicas evict in the rest.
    */
   #ownEvictionFraction = 0;
-  /** How many keys may be evicted now. The fractional part carries over to the next batch of evictions. */
+  /** How many keys may be evicted now. A fraction, or the debt for a collection, carries over to the next batch. */
   #evictionBudgetKeys = 0;
+  /** Until then this node evicts nothing, because it has evicted a large collection. */
+  #pausedUntilMs = 0;
   /** For each member, by how many keys it exceeds its memory or entry limit, and when it reported that. */
   readonly #excessKeysByPeer: Map<number, { readonly keys: number; readonly reportedMs: number }> = new Map();
   /** Size of the largest write that has waited for free memory since the last periodic check; 0 if none has. */
@@ -154,22 +165,25 @@ export class Evictor {
    * caller polls again in later turns. Hot path.
    */
   mustWriteWaitForMemory(hash: number, key: Span, valueLength: number): boolean {
-    const { store, limits } = this.#options;
+    const { store } = this.#options;
     const { candidates } = store;
     const bytes = recordBytes(key.length, expiryBytes(1) + valueLength);
     if (store.admission(bytes, RecordKind.value) === 'memory-full') {
-      const heldBytesMax = limits.memoryBytesMax * EVICTION_CEILING_MAX_FRACTION - bytes;
-      if (
-        heldBytesMax <= 0 ||
-        (candidates.keys === 0 && candidates.heldBytes - this.#reclaimableExpiredBytes > heldBytesMax)
-      )
-        return false;
+      if (!this.canFreeMemoryFor(bytes)) return false;
     } else {
       if (!store.isFull || candidates.keys === 0) return false;
       if (store.lookup(hash, key.view, key.start, key.length) && store.found.kind === RecordKind.value) return false;
     }
     this.#largestWaitingWriteBytes = Math.max(this.#largestWaitingWriteBytes, bytes);
     return true;
+  }
+
+  /** Whether eviction or compaction will make room for a write of `bytes`. */
+  canFreeMemoryFor(bytes: number): boolean {
+    const { store, limits } = this.#options;
+    const { keys, heldBytes } = store.candidates;
+    const heldBytesMax = limits.memoryBytesMax * EVICTION_CEILING_MAX_FRACTION - bytes;
+    return heldBytesMax > 0 && (keys !== 0 || heldBytes - this.#reclaimableExpiredBytes <= heldBytesMax);
   }
 
   /**
@@ -232,14 +246,17 @@ export class Evictor {
     });
     const elapsedMs = Math.min(EVICTION_PACING_INTERVAL_MS_MAX, turn.nowMs - this.#lastBatchMs);
     this.#lastBatchMs = turn.nowMs;
+    if (turn.nowMs < this.#pausedUntilMs) return;
     const timeConstantMs = this.#isNearHardLimit() ? EVICTION_URGENT_TIME_CONSTANT_MS : EVICTION_TIME_CONSTANT_MS;
-    const due = this.#evictionBudgetKeys + (excess * this.#ownEvictionFraction * elapsedMs) / timeConstantMs;
-    this.#evictionBudgetKeys = Math.min(due, excess, EVICTION_KEYS_PER_STEP_MAX);
-    let left = Math.floor(this.#evictionBudgetKeys);
-    this.#evictionBudgetKeys -= left;
+    const ownExcessKeys = excess * this.#ownEvictionFraction;
+    this.#evictionBudgetKeys = Math.min(
+      this.#evictionBudgetKeys + (ownExcessKeys * elapsedMs) / timeConstantMs,
+      excess,
+    );
+    let keysLeft = EVICTION_KEYS_PER_STEP_MAX;
     const { candidates } = store;
     let slots = EVICTION_SLOTS_PER_STEP;
-    while (left > 0 && slots > 0) {
+    while (this.#evictionBudgetKeys >= 1 && keysLeft > 0 && slots > 0) {
       const before = candidates.slot;
       // Any replica may be the proposer of a serial key.
       const isHeld = candidates.includesSerial
@@ -247,18 +264,48 @@ export class Evictor {
         : remover.isFirstReachableReplica(this.#currentPartition);
       const mine = isHeld && this.#isAnyReplicaOverLimit(this.#currentPartition);
       const segment = mine && candidates.next(this.#currentPartition, slots) ? candidates.segment : undefined;
-      const outcome = segment && remover.remove(segment, candidates.offset, candidates.hash);
-      if (outcome === 'no-capacity') break;
-      if (outcome === 'removed') {
-        this.#evictions.value++;
-        left--;
-      }
+      const outcome = segment && this.#evictCandidate(segment, ownExcessKeys);
+      if (outcome === 'wait') break;
+      if (outcome === 'removed') keysLeft--;
       slots -= candidates.slot - before;
       if (mine && !candidates.isAtEnd(this.#currentPartition)) continue;
       slots -= PARTITION_SWITCH_COST_SLOTS;
       this.#currentPartition = (this.#currentPartition + 1) % sets.partitions;
       candidates.slot = 0;
     }
+    // What could not be spent is not saved up for a burst.
+    if (this.#evictionBudgetKeys >= 1) this.#evictionBudgetKeys %= 1;
+  }
+
+  /** Evicts the key that the sweep has found, and charges it to the eviction budget. `wait` ends the batch. */
+  #evictCandidate(segment: Segment, ownExcessKeys: number): 'removed' | 'skipped' | 'wait' {
+    const { store, limits, remover, turn } = this.#options;
+    const { candidates } = store;
+    const { offset, hash } = candidates;
+    const isForMemory = limits.memoryBytesMax !== 0 && (limits.entriesMax === 0 || store.keys <= limits.entriesMax);
+    const bytes = isForMemory ? collectionBytes(segment.view, offset) : 0;
+    const keys = bytes === 0 ? 1 : Math.max(1, bytes / candidates.averageRecordBytes);
+    const isLarge = keys > ownExcessKeys && bytes > limits.memoryBytesMax * LARGE_COLLECTION_FRACTION;
+    if (isLarge && !this.#isOwnTurnForLargeEviction() && remover.isResponsibleFor(segment, offset, hash)) {
+      // Going on would evict keys that were used more recently.
+      candidates.stepBack();
+      return 'wait';
+    }
+    const outcome = remover.remove(segment, offset, hash);
+    if (outcome !== 'removed') return outcome === 'skipped' ? outcome : 'wait';
+    this.#evictions.value++;
+    this.#evictionBudgetKeys -= Math.min(keys, Math.max(1, ownExcessKeys));
+    if (!isLarge) return outcome;
+    this.#pausedUntilMs = turn.nowMs + LARGE_EVICTION_TURN_MS;
+    return 'wait';
+  }
+
+  /** Whether it is this node's turn, among the replicas of the partition being swept, to evict a large collection. */
+  #isOwnTurnForLargeEviction(): boolean {
+    const { sets, self, turn } = this.#options;
+    const { members } = sets.ofPartition(this.#currentPartition);
+    const place = members.filter((member) => member < self).length;
+    return Math.floor(turn.wallMs / (LARGE_EVICTION_TURN_MS / 2)) % (2 * members.length) === 2 * place;
   }
 
   /** Whether memory use or the key count is so close to its limit that writes will soon be refused. */

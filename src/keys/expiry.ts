@@ -6,7 +6,6 @@ import {
 } from '../model/limits.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordKeyLength } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
-import type { Segment } from '../storage/log/segment.js';
 import { verifyRecord } from '../storage/log/verify-record.js';
 import type { Store } from '../storage/store.js';
 import type { Remover } from './remover.js';
@@ -41,9 +40,8 @@ export class Expiry {
     const { store, turn, remover, hashSeed } = this.#options;
     const isShort = store.isShortOfMemory;
     const isWatched = store.partitionVersions.expiredKeptMs !== 0;
-    const wanted = (segment: Segment, offset: number): boolean =>
-      (isShort && segment.recordSizeAt(offset) > EARLY_DELETION_THRESHOLD_BYTES) ||
-      (isWatched && segment.kindAt(offset) === RecordKind.serial);
+    const wanted = (kind: number, bytes: number): boolean =>
+      (isShort && bytes > EARLY_DELETION_THRESHOLD_BYTES) || (isWatched && kind === RecordKind.serial);
     let left = EXPIRED_VALUES_DELETED_PER_TICK;
     for (const { segment, offset } of store.expired.scanForExpired(EXPIRY_SCAN_SLOTS_PER_TICK, turn.wallMs, wanted)) {
       verifyRecord(segment, offset);

@@ -6,6 +6,7 @@ import {
   serialValueOffset,
 } from '@memdb/protocol';
 import { NO_BASE, SerialHead, serialHasRoot } from '@memdb/protocol/internal';
+import { contentsOffset, readSummary } from './page.js';
 import {
   isPaxosRecordKind,
   kindOf,
@@ -82,4 +83,10 @@ export function collectionRootOffset(view: DataView, offset: number): number {
   if (kindOf(recordKindLength(view, offset)) !== RecordKind.serial) return 0;
   const body = serialStateOffset(view, offset);
   return serialHasRoot(view, body) ? body + serialValueOffset(view, body) : 0;
+}
+
+/** The bytes of the elements of the collection in the verified record at `offset`; 0 if it has none. */
+export function collectionBytes(view: DataView, offset: number): number {
+  const root = collectionRootOffset(view, offset);
+  return root === 0 ? 0 : readSummary(view, contentsOffset(view, root)).bytes;
 }

@@ -18,6 +18,8 @@ import { PER_RESULT_VALUE_COPY_BYTES_MAX, type ResultKind, type SlowScriptRun } 
  */
 export class ProposalCommandRunner {
   readonly pages: PageReader;
+  /** Whether eviction will make room for a write of `bytes`. Undefined on a node that evicts nothing. */
+  canEvictFor: ((bytes: number) => boolean) | undefined;
   readonly #executor: CommandExecutor;
   readonly #store: Store;
   readonly #pulls: MissingPageFetcher;
@@ -67,7 +69,8 @@ export class ProposalCommandRunner {
 
   /**
    * Checks a key's new content against the size, key count and memory limits. A write that does not grow the key is
-   * exempt from the memory limit, so that a queue can still be drained when memory is full.
+   * exempt from the memory limit, so that a queue can still be drained when memory is full. So is a write for
+   * which eviction will make room: it was admitted while there was some, and later ones wait.
    */
   #checkStorageLimits(
     { valueBytesMax }: SerialOperation,
@@ -80,10 +83,11 @@ export class ProposalCommandRunner {
     if (value.length > valueBytesMax) return 'too-long';
     if (collection instanceof Collection && collection.tree.unwrittenBytes > store.pageBytesPerOperationMax)
       return 'too-many-pages';
-    if (before.value === undefined && store.isFull) return 'too-many-keys';
+    const canEvictKey = this.canEvictFor !== undefined && store.candidates.keys !== 0;
+    if (before.value === undefined && store.isFull && !canEvictKey) return 'too-many-keys';
     const added = (collection?.bytes ?? value.length) - (before.collection?.bytes ?? before.value?.length ?? 0);
     const isFull = added > 0 && store.wouldExceedMemoryLimit(RECORD_HEADER_BYTES + added);
-    return isFull ? 'memory-full' : 'applied';
+    return isFull && this.canEvictFor?.(added) !== true ? 'memory-full' : 'applied';
   }
 
   /**

@@ -34,11 +34,16 @@ export class EvictionCandidates {
     return this.#directory.segments.liveBytes + this.#directory.index.bytes + this.#directory.pages.indexBytes;
   }
 
-  /** Average memory per stored record, including its share of the index; at least 1. */
+  /** Average memory per stored record, including its share of the index; at least 1. Pages are left out. */
   get averageRecordBytes(): number {
-    const { keys, tombstones, entries, registers } = this.#directory;
+    const { keys, tombstones, entries, registers, pages } = this.#directory;
     const versions = keys + tombstones + entries + registers;
-    return versions === 0 ? 1 : Math.max(1, this.heldBytes / versions);
+    return versions === 0 ? 1 : Math.max(1, (this.heldBytes - pages.recordBytes - pages.indexBytes) / versions);
+  }
+
+  /** Makes the eviction sweep look at the result of `next` again. */
+  stepBack(): void {
+    this.slot--;
   }
 
   /** Whether the eviction sweep has passed the last index slot of a partition. */

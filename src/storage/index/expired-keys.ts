@@ -1,6 +1,7 @@
 import { EARLY_DELETION_THRESHOLD_BYTES } from '../../model/limits.js';
-import { deletedOrExpiredAtMs } from '../../model/serial-record.js';
+import { collectionBytes, collectionRootOffset, deletedOrExpiredAtMs } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
+import { verifyRecord } from '../log/verify-record.js';
 import { IndexWalk } from './index-walk.js';
 import type { KeyDirectory } from './key-directory.js';
 
@@ -51,9 +52,9 @@ export class ExpiredKeys {
 
   /**
    * Scans about `slots` index slots, and returns the records that have expired at `nowMs` (Unix ms) and pass the filter
-   * `wanted`. Takes 100 ns for each key that is not in the CPU cache.
+   * `wanted`. The `bytes` of a collection include its elements. Takes 100 ns for each key that is not in the CPU cache.
    */
-  scanForExpired(slots: number, nowMs: number, wanted: (segment: Segment, offset: number) => boolean): ExpiredRecord[] {
+  scanForExpired(slots: number, nowMs: number, wanted: (kind: number, bytes: number) => boolean): ExpiredRecord[] {
     const { segments } = this.#directory;
     const found: ExpiredRecord[] = [];
     this.#nowMs = nowMs;
@@ -67,10 +68,11 @@ export class ExpiredKeys {
       this.#keys++;
       if (goneMs <= 0 || goneMs > nowMs) return;
       this.#counted++;
-      const bytes = segment.recordSizeAt(offset);
+      if (collectionRootOffset(segment.view, offset) !== 0) verifyRecord(segment, offset);
+      const bytes = segment.recordSizeAt(offset) + collectionBytes(segment.view, offset);
       if (bytes > EARLY_DELETION_THRESHOLD_BYTES) this.#longBytes += bytes;
       else this.#shortBytes += bytes;
-      if (wanted(segment, offset)) found.push({ segment, offset });
+      if (wanted(segment.kindAt(offset), bytes)) found.push({ segment, offset });
     });
     if (isComplete) {
       this.count = this.#counted;
