@@ -1,5 +1,8 @@
 import test from 'ava';
-import { ELEMENT, MEMORY_BYTES, names, smallCluster } from '../harness/support/small-cluster.js';
+import { checkFillAndDrain, ELEMENT, MEMORY_BYTES, names, smallCluster } from '../harness/support/small-cluster.js';
+
+test('lru: a list fills max_memory and is not evicted, then drains, and gives its memory back', (t) =>
+  checkFillAndDrain(t, 'lru'));
 
 test('DEL, SET, expiry and FLUSHALL free the pages of a collection for other writes', async (t) => {
   const { run, push, pass, pageBytes } = smallCluster(2, {});

@@ -1,3 +1,4 @@
+import type { ExecutionContext } from 'ava';
 import { RedisConnection } from '../simulator/actors/redis-connection.js';
 import { SimCluster, type SimClusterOptions } from '../simulator/world/sim-cluster.js';
 import { SimWorld } from '../simulator/world/sim-world.js';
@@ -62,4 +63,23 @@ export function smallCluster(seed: number, options: Partial<SimClusterOptions>):
 
 export function names(prefix: string, count: number): string[] {
   return Array.from({ length: count }, (_, index) => `${prefix}-${index}`);
+}
+
+/** Fills the memory with one list, and pops all of it. */
+export async function checkFillAndDrain(t: ExecutionContext, eviction: 'reject' | 'lru'): Promise<void> {
+  const { run, send, push, pass, seen, pageBytes } = smallCluster(1, { eviction });
+  t.regex(await push('queue', 2 * MEMORY_BYTES), /^-OOM /);
+  const length = Number((await run('LLEN', 'queue')).slice(1));
+  t.true(length * ELEMENT.length > 0.7 * MEMORY_BYTES, `${length} elements`);
+  await pass(1000);
+  t.regex(await push('queue', 2 * MEMORY_BYTES), /^-OOM /);
+  const popped: string[] = [];
+  for (let at = 0; at < 20; at++) popped.push(await run('LPOP', 'queue'));
+  while (!popped.includes('$-1') && !popped.at(-1)?.startsWith('-'))
+    popped.push(...(await send(new Array(100).fill(['LPOP', 'queue']))));
+  t.deepEqual([...new Set(popped)], [`$${ELEMENT.length}`, '$-1']);
+  t.true(popped.indexOf('$-1') >= length);
+  t.true(seen.peakBytes < 1.1 * MEMORY_BYTES, `${seen.peakBytes} bytes`);
+  t.is(pageBytes(), 0);
+  t.regex(await push('queue', MEMORY_BYTES / 2), /^:/);
 }
