@@ -220,3 +220,16 @@ test('a pop or push whose reply is lost takes effect once, and its retry returns
     t.is(await withLostReply(pop, async () => t.is(await other.size(), 0)), 'c');
     t.is(await other.size(), 0);
   }));
+
+test('a key drops the ids that a client reports as answered, and keeps one whose outcome is unknown', (t) =>
+  withClient({}, async (db, cluster) => {
+    const jobs = db.list('jobs');
+    await jobs.pushLast('first');
+    for (const name of cluster.names) cluster.world.cut(name, 'client', { oneWay: true });
+    const lost: MemDbError = await jobs.popFirst({ timeoutMs: 90 }).catch((error) => error);
+    t.is(lost.outcome, 'unknown');
+    cluster.world.heal();
+    // More writes than a key has ids for.
+    for (let count = 0; count < 100; count++) await jobs.pushLast(`${count}`);
+    t.is(await db.resolve(lost.operationId ?? ''), 'applied');
+  }));

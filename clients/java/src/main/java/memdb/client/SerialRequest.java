@@ -63,6 +63,20 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     return new Request<>(Wire.RESOLVE, Request.Kind.QUESTION, body, target, SerialRequest::resolution);
   }
 
+  /**
+   * The same request with a range of answered ids. An add has no place for one, and a long write goes without, since
+   * the range could make it exceed a node's limit on frames.
+   */
+  SerialRequest<T> withAnswered(long above, long upTo) {
+    int length = body.length + Wire.ANSWERED_BYTES;
+    if (opcode == Wire.COUNTER_ADD || Wire.HEADER_BYTES + length > Wire.FRAME_BYTES_FLOOR) return this;
+    int at = idAt + ID_BYTES;
+    byte[] longer = new BodyWriter(length)
+        .bytes(Arrays.copyOf(body, at)).u64(above).u64(upTo).bytes(Arrays.copyOfRange(body, at, body.length)).finish();
+    longer[1] |= Wire.OPTION_ANSWERED;
+    return new SerialRequest<>(opcode, target, longer, idAt, reader);
+  }
+
   /** The request for attempt number {@code copy}. Each attempt goes to the next replica. */
   Request<Answer<T>> copy(byte[] id, boolean isRepeated, int copy) {
     byte[] filled = body.clone();

@@ -66,6 +66,16 @@ class GoldenBytesTest {
   }
 
   @Test
+  void aNodeOfAnEarlierReleaseGetsNoRangeOfAnsweredIds() {
+    byte[] id = new byte[Wire.OPERATION_ID_BYTES];
+    for (Expiry expiry : List.of(Expiry.NEVER, Expiry.after(5), Expiry.at(5))) {
+      SerialRequest<Void> set = SerialRequest.set(bytes("key"), bytes("value"), expiry);
+      byte[] older = set.withAnswered(1, 2).copy(id, false, 0).bodyFor(Wire.FEATURES & ~Wire.FEATURE_ANSWERED);
+      assertArrayEquals(set.copy(id, false, 0).body(), older);
+    }
+  }
+
+  @Test
   void theErrorCodesAreThoseOfTheTable() {
     List<String> rows = Pattern.compile("(?m)^\\| (\\d+) +\\| ([a-z-]+) +\\| (?:not-applied|unknown) +\\| (yes|no) ")
         .matcher(document.text).results()
@@ -220,7 +230,8 @@ class GoldenBytesTest {
     Handshake own =
         new Handshake("k1", counting(0), identity, cluster, into -> System.arraycopy(random.remove(), 0, into, 0, 32));
     byte[] ofClient = new BodyWriter(120)
-        .u16(0x0101).u8(1).u8(2).u32(8191 + 16_384 + 65_536 + 262_144).bytes(Arrays.copyOfRange(hello, 8, 40)).zeros(12)
+        .u16(0x0101).u8(1).u8(2).u32(8191 + 16_384 + 65_536 + 131_072 + 262_144)
+        .bytes(Arrays.copyOfRange(hello, 8, 40)).zeros(12)
         .bytes(Arrays.copyOfRange(hello, 52, 118)).u16(0)
         .finish();
     assertArrayEquals(ofClient, own.hello);
