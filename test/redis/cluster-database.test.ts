@@ -72,6 +72,7 @@ const TABLE: readonly (readonly [lines: string, last: unknown])[] = [
   ['ZADD z 1 a 2 b 3 c, ZINCRBY z 0.5 c, ZSCORE z a, ZMSCORE z c d', ['3.5', null]],
   ['ZCARD z, ZCOUNT z 1 2, ZRANK z a, ZRANDMEMBER z, ZSCAN z 0, ZREVRANK z a WITHSCORE', [2, '1']],
   ['ZREVRANGE z 0 0, ZRANGEBYSCORE z 1 2, ZREVRANGEBYSCORE z 2 (1 WITHSCORES', ['b', '2']],
+  ['ZRANGE z [b [c BYLEX', ['b', 'c']],
   ['ZUNIONSTORE z 2 z z, ZINTERSTORE z 1 z, ZRANGESTORE z z 0 1, ZPOPMAX z', ['b', '4']],
   ['ZPOPMIN z, ZDIFFSTORE z 1 z, EXISTS z', 0],
   ['ZADD z 0 a 0 b 0 c, ZLEXCOUNT z - +, ZRANGEBYLEX z - +, ZREVRANGEBYLEX z + (a', ['c', 'b']],

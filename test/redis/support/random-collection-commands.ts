@@ -18,7 +18,8 @@ function element(number: number): string {
 
 const ELEMENTS: Text = mostly(
   fc.oneof(fc.nat(12), fc.nat(400)).map(element),
-  fc.constantFrom('', '\x00', '\x00\xff\r\n', '-1', '007', '9223372036854775807'),
+  // SORT ALPHA in Redis compares only up to the first zero byte.
+  fc.constantFrom('', '\x01', '\xff\x00\r\n', '-1', '007', '9223372036854775807'),
 );
 const INDEXES = mostly(fc.oneof(numbers(-4, 4), numbers(-300, 300)), oneOf('9223372036854775807 -4294967296 1.5'));
 const COUNTS = mostly(fc.oneof(numbers(0, 4), numbers(0, 300)), oneOf('-1 x 4294967296'));

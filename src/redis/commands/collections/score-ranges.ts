@@ -23,13 +23,21 @@ function parseScoreBound(word: string, isUpper: boolean): Bound {
   return (set) => (isOpen === isUpper ? set.rankOf(score, '') : set.rankAbove(score));
 }
 
-/** A range of names means something only if all members have one score. */
+/** A range of names means something only if the names ascend with the ranks, as they do if all scores are equal. */
 function parseLexBound(word: string, isUpper: boolean): Bound {
   if (word === '-') return () => 0;
   if (word === '+') return (set) => set.count;
   if (!/^[([]/.test(word)) throw new RedisError('ERR min or max not valid string range item');
   const name = word.slice(1) + (word.startsWith('(') === isUpper ? '' : '\0');
-  return (set) => (set.count === 0 ? 0 : set.rankOf(set.entryAt(0)[1], name));
+  return (set) => {
+    let [low, high] = [0, set.count];
+    while (low < high) {
+      const middle = Math.floor((low + high) / 2);
+      if (set.entryAt(middle)[0] < name) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  };
 }
 
 export function parseRange(kind: RangeKind, least: string, most: string): Range {
