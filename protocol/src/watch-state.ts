@@ -112,9 +112,10 @@ export class WatchState {
     this.#nowMs = reply.nowMs;
     if (this.#reported.size >= DEDUPLICATED_KEYS_MIN)
       [this.#reportedBefore, this.#reported] = [this.#reported, new Map()];
-    for (const version of reply.versions) {
-      const isHidden = version.collection !== undefined && !this.#reportsCollections;
-      const event = this.#eventOf(isHidden ? { ...version, collection: undefined, expiresAtMs: 0 } : version, before);
+    for (const sent of reply.versions) {
+      const isHidden = sent.collection !== undefined && !this.#reportsCollections;
+      const version = isHidden ? { ...sent, collection: undefined, expiresAtMs: 0 } : sent;
+      const event = this.#eventOf(version, before);
       if (event !== undefined) news.push(event);
     }
     if (isSynced) news.push({ kind: 'synced', token: before });

@@ -1,6 +1,6 @@
 import type { CollectionPreview, PreviewedElement } from '@memdb/client';
-import type { JsonObject } from './json-value.js';
-import { bytesField, showValue } from './value-text.js';
+import type { JsonObject } from '../../terminal/json-value.js';
+import { bytesField, showValue } from '../../terminal/value-text.js';
 
 /** A collection for people: its type and size, a line for each of its first elements, and how to read more. */
 export function collectionText({ type, size, elements, expiresAt, readMore }: CollectionPreview): string {
