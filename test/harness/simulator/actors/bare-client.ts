@@ -3,10 +3,12 @@ import {
   type CasReply,
   type ChangeReply,
   ClientHandshake,
+  type CommandsReply,
   Consistency,
   decodeBatchReply,
   decodeCasReply,
   decodeChangeReply,
+  decodeCommandsReply,
   decodeCounterValue,
   decodeErrorBody,
   decodeQuorumGetReply,
@@ -55,6 +57,7 @@ export interface BareReply {
   readonly number?: bigint;
   readonly cas?: CasReply;
   readonly change?: ChangeReply;
+  readonly commands?: CommandsReply;
   readonly resolved?: ResolveReply;
   /** The results of a getMany. */
   readonly items?: readonly BatchItem[];
@@ -272,6 +275,8 @@ function readReply(bytes: Uint8Array, view: DataView, start: number, end: number
     const change = decodeChangeReply(bytes, view, body, end);
     return { ...BLANK_REPLY, ...change.stamp, change };
   }
+  if (opcode === Opcode.query || opcode === Opcode.execute)
+    return { ...BLANK_REPLY, commands: decodeCommandsReply(bytes, view, body, end) };
   if (opcode === Opcode.resolve) {
     const resolved = decodeResolveReply(bytes, view, body, end);
     return { ...BLANK_REPLY, ...resolved.stamp, resolved };
