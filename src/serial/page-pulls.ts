@@ -113,7 +113,9 @@ export class MissingPageFetcher {
    */
   readonly ensurePagesForKeyCopy = (hash: number, root: Uint8Array, sourceHash: number): boolean => {
     if (this.#options.store.pages.hasAllPagesOfRoot(root)) return true;
-    this.#startOrRetargetPull(hash, { root, sources: this.#connectedReplicasOf(sourceHash, 0), isOwn: false });
+    const sources = this.#connectedReplicasOf(sourceHash, 0);
+    // The root lies in the buffer of an operation, which is reused.
+    this.#startOrRetargetPull(hash, { root: ownCopy(root, 0, root.length), sources, isOwn: false });
     return false;
   };
 
