@@ -78,6 +78,12 @@ export class CollectionHistory {
     if (outcome !== 'unknown') event.answered = this.#now();
   }
 
+  /** Records a read that has lasted since `begun`, and is answered now. */
+  addRead(key: string, command: Words, route: string, begun: number, reply: Value): void {
+    const answered = this.#now();
+    this.#events.get(key)?.push({ key, commands: [command], route, isPlain: false, begun, answered, outcome: [reply] });
+  }
+
   check(clocks: ClockErrors, broken: BrokenPromises): void {
     for (const [key, all] of this.#events) {
       const events = all.filter(({ outcome }) => outcome !== 'void');

@@ -534,7 +534,15 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   }),
   /** Lists, hashes and sorted sets of several levels of pages, through MemDB's own protocol. */
   collections: (random) => withCollections(random.pick(AROUND_COLLECTIONS)(random), random, false),
-  /** The same through the Redis endpoint too, with blocking pops, renames and messages. */
+  /** Backups are taken of them, in half of the runs while partitions move. */
+  'backup-collections': (random) => ({
+    ...withCollections(random.pick([serial, serialMoves])(random), random, false),
+    backupMs: 500,
+    silenceMs: random.pick([0, 300]),
+    faultMs: random.pick([800, 2000]),
+    faults: { always: ['power-loss'], others: true },
+  }),
+  /** Collections through the Redis endpoint too, with blocking pops, renames and messages. */
   'redis-collections': (random) => withCollections(random.pick(AROUND_COLLECTIONS)(random), random, true),
   /** Several nodes at once propose new epochs. No partition moves. */
   epochs: (random) => ({ ...mixed(random), epochMs: random.pick([50, 200, 800]) }),
@@ -599,6 +607,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   hot: ['hot', 'quick-purges'],
   lru: ['lru', 'lru', 'allkeys-lru'],
   'serial-detours': ['serial-detours', 'collections'],
+  backup: ['backup', 'backup', 'backup-collections'],
   counters: ['counters', 'counters', 'collections', 'redis-collections'],
   default: ['default', 'default', 'default', 'default', 'default', 'redis', 'redis-moves', 'redis-cuts'],
 };
@@ -654,6 +663,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
     'transfer_partitions_total',
     'serial_keys_purged',
   ],
+  'backup-collections': ['collections_restored'],
   'redis-collections': ['collection_pages_pulled_total', 'blocking_pops', 'renames', 'messages_heard'],
   watch: ['watch_reads_total', 'watch_gaps_total'],
   'watch-cuts': ['watch_reads_total'],

@@ -5,7 +5,7 @@ import { type CollectionEvent, type CollectionHistory, lineOf, type Outcome } fr
 import { WRONG_TYPE } from '../../checks/collection-model.js';
 import type { Actor, WorkloadContext } from '../../run/workload.js';
 import type { SimRandom } from '../../world/sim-random.js';
-import { COUNT, type CommandDrawer, isRead, READ_ALL, SHAPES, type Shape } from './draw-commands.js';
+import { COUNT, type CommandDrawer, isRead, READ_ALL, SHAPES, shapeOf } from './draw-commands.js';
 import type { Route } from './routes.js';
 
 /** A program that sends commands to a few collections, one transaction at a time. */
@@ -45,7 +45,7 @@ export class CollectionActor implements Actor {
   /** Reads all of a key. Returns the event; undefined if it cannot send yet. */
   readAll(key: string): CollectionEvent | undefined {
     if (this.#pending !== undefined || !this.#route.prepare()) return undefined;
-    return this.#send(key, [READ_ALL[key.split(/[:-]/)[1] as Shape]]);
+    return this.#send(key, [READ_ALL[shapeOf(key)]]);
   }
 
   unanswered(): string[] {

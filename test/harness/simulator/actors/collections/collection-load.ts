@@ -1,9 +1,10 @@
 import type { ClockErrors } from '../../checks/check-expiry.js';
 import { type CollectionEvent, CollectionHistory } from '../../checks/collection-history.js';
+import { WRONG_TYPE } from '../../checks/collection-model.js';
 import type { Actor, WorkloadContext } from '../../run/workload.js';
 import { BlockedPops } from './blocked-pops.js';
 import { CollectionActor } from './collection-actor.js';
-import { CommandDrawer } from './draw-commands.js';
+import { CommandDrawer, isRead, READ_ALL, shapeOf } from './draw-commands.js';
 import { Messages } from './messages.js';
 import { Renames } from './renames.js';
 import { AttemptsRoute, LibraryRoute, RedisRoute } from './routes.js';
@@ -28,6 +29,7 @@ export class CollectionLoad {
   readonly #history: CollectionHistory;
   readonly #reader: CollectionActor;
   readonly #incidents: readonly [BlockedPops, Renames, Messages] | readonly [];
+  #restored = 0;
 
   constructor(context: WorkloadContext, { clients, hasRedis, endShare }: CollectionMix) {
     const { world } = context;
@@ -51,7 +53,7 @@ export class CollectionLoad {
   /** Counts what the load is for. */
   get activity(): Record<string, number> {
     const [pops, renames, messages] = this.#incidents;
-    return { blocking_pops: pops?.popped ?? 0, renames: renames?.moved ?? 0, messages_heard: messages?.heard ?? 0 };
+    return { blocking_pops: pops?.popped ?? 0, renames: renames?.moved ?? 0, messages_heard: messages?.heard ?? 0, collections_restored: this.#restored };
   }
 
   /** Checks the ends of the incidents. Call once, when the cluster is at rest. */
@@ -71,6 +73,24 @@ export class CollectionLoad {
         await world.play(world.nowMs + STEP_MS);
       }
       if (!Array.isArray(read?.outcome)) broken.add('it cannot be read at the end', key);
+    }
+  }
+
+  /**
+   * Checks the collections of a backup that began at `begunMs` and has just ended. A backup may hold a proposal that is
+   * never decided. So it counts as a read only for a key that was not being written; others must have no foreign words.
+   */
+  judgeBackup(contents: ReadonlyMap<string, readonly string[]>, strings: ReadonlySet<string>, begunMs: number): void {
+    const history = this.#history;
+    for (const key of history.keys) {
+      const content = contents.get(key) ?? [];
+      const writes = history.eventsOf(key).filter(({ commands }) => !isRead(commands));
+      const words = new Set(writes.flatMap(({ commands }) => commands.flat()));
+      const foreign = content.find((word) => !words.has(word));
+      if (foreign !== undefined) this.#context.broken.add(`a backup has ${foreign}, which nobody wrote there`, key);
+      if (words.has('PEXPIRE') || writes.some(({ answered }) => answered >= begunMs)) continue;
+      history.addRead(key, READ_ALL[shapeOf(key)], 'a backup', begunMs, strings.has(key) ? WRONG_TYPE : content);
+      if (content.length > 0) this.#restored++;
     }
   }
 

@@ -27,6 +27,11 @@ const BULK_SIZES = [5, 30, 150];
 const TTLS_MS = [1, 30, 300, 1500];
 const READS = /^(TYPE|LLEN|LRANGE|HLEN|HGET|HGETALL|ZCARD|ZRANGE)$/;
 
+/** The shape that a key is named after. */
+export function shapeOf(key: string): Shape {
+  return key.split(/[:-]/)[1] as Shape;
+}
+
 export function isRead(commands: readonly Words[]): boolean {
   return commands.every(([name]) => READS.test(name));
 }

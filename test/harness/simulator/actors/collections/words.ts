@@ -21,6 +21,11 @@ export function padded(word: string): string {
   return word.padEnd(Number(SHORT_WORD.exec(word)?.[1] ?? 0), 'x');
 }
 
+export function shortened(text: string): string {
+  const word = SHORT_WORD.exec(text)?.[0] ?? text;
+  return padded(word) === text ? word : text;
+}
+
 /** The command as it is sent. */
 export function onKey(key: string, [name, ...given]: Words): Words {
   return [name, key, ...given.map(padded)];
@@ -39,9 +44,7 @@ export function decoded(reply: string): Value {
   if (reply[0] === '-') return reply.startsWith(WRONG_TYPE) ? WRONG_TYPE : `-${line}`;
   if (line === '-1') return null;
   if (reply[0] === '*') return partsOf(reply).map(decoded);
-  const text = reply.slice(line.length + 3, -2);
-  const word = SHORT_WORD.exec(text)?.[0] ?? text;
-  return padded(word) === text ? word : text;
+  return shortened(reply.slice(line.length + 3, -2));
 }
 
 /** What a reply of the Redis endpoint, or its loss, says about a failure; undefined if the command was run. */
