@@ -46,7 +46,8 @@ export class ProposalDraft {
   /** The collection pages that the finished proposal adds to the key's B+tree, children before their parents. */
   readonly pages: Page[] = [];
   /**
-   * Whether the key held no collection at some point of this Paxos round, so that a blocking pop may be waiting for it.
+   * Whether the key held no collection of its present type at some point of this Paxos round, so that a blocking pop
+   * may be waiting for it.
    */
   wasEmpty = false;
   /**
@@ -172,6 +173,7 @@ export class ProposalDraft {
   /** Replaces the key's content by the result of Redis commands. The caller then assigns the new timestamp. */
   setContent({ value, collection, expiresAtMs }: Omit<KeyContent, 'stamp'>): void {
     const { head } = this;
+    this.wasEmpty ||= collection?.type !== this.collection?.type;
     head.content = value === undefined ? SerialContent.tombstone : SerialContent.value;
     head.expiresAtMs = expiresAtMs;
     head.hasRoot = collection !== undefined;
