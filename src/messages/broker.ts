@@ -27,6 +27,8 @@ export interface BrokerOptions {
   readonly turn: Turn;
   readonly telemetry: Telemetry;
   readonly matches: ChannelPatternMatcher;
+  /** Whether this node has run before. It does not know whether it published messages then. */
+  readonly isRestarted: boolean;
 }
 
 /** A peer's connection, over which it announces its pub/sub subscriptions and receives the matching messages. */
@@ -209,7 +211,7 @@ export class Broker {
       Opcode.interest,
       0,
       correlation,
-      Uint8Array.of(Number(this.#published.value !== 0)),
+      Uint8Array.of(Number(this.#published.value !== 0 || this.#options.isRestarted)),
     );
   }
 
@@ -223,6 +225,11 @@ export class Broker {
     if (!this.#publishers.delete(link)) return;
     this.#reportPossibleMessageLoss(true);
     this.#options.turn.wake();
+  }
+
+  /** Call when a node has left the cluster. It may have published messages while it had no link to this one. */
+  onMemberRemoved(): void {
+    this.#reportPossibleMessageLoss(true);
   }
 
   /**

@@ -72,6 +72,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   store.entries.loadGenerations(self, identity.generation);
   const replica = new Replica(store, replies, held, topology.hashSeed);
   const records = new MemberRecords(store);
+  let members = topology.nodes;
   const membership = new Membership({
     context: link,
     clock: options.clock,
@@ -160,6 +161,8 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     onAccepted: () => reconfigurer.onAccepted(),
     onEpoch: (next) => {
       options.onEpoch(next);
+      if (members.some(({ uuid }) => memberNumber(next, uuid) === 0)) broker.onMemberRemoved();
+      members = next.nodes;
       membership.setMembers(next.nodes, () => {
         replication.onEpoch(next);
         watches.onEpoch(next);

@@ -59,7 +59,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
   };
   const numberOf = (uuid: string): number => memberNumber(node.topology, uuid);
   const snapshots = new SnapshotSessions(store, timers, random.uint32());
-  const broker = new Broker({ replies, turn, telemetry, matches: matchesGlob });
+  const broker = new Broker({ replies, turn, telemetry, matches: matchesGlob, isRestarted: identity.generation > 1 });
   const scripts = new ScriptLibrary({ ...ports, shareScript: ports.redis?.shareScript });
   const operations = new Operations({
     broker,
