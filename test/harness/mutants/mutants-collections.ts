@@ -160,6 +160,13 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
     replace: 'topic.startsWith(TopicKind.ready)',
   },
   {
+    name: 'new-link-hides-a-gap',
+    why: 'A subscriber stays connected although a node has published before its link came up.',
+    file: BROKER,
+    find: 'this.#reportGap(hasPublished);',
+    replace: 'this.#reportGap(false);',
+  },
+  {
     name: 'subscription-confirmed-early',
     why: 'A subscription is confirmed before the other nodes know of it.',
     file: BROKER,

@@ -137,6 +137,11 @@ function collector(client: Client, into: Map<string, string>, { relayCommands }:
   };
   // The counters of a backup are not checked here.
   const counter = (): object => ({ get: () => Promise.resolve(0n), add: (amount: bigint) => Promise.resolve(amount) });
-  const methods = { set: { value: set }, setMany: { value: setMany }, counter: { value: counter }, relayCommands: { value: relayCommands } };
+  const methods = {
+    set: { value: set },
+    setMany: { value: setMany },
+    counter: { value: counter },
+    relayCommands: { value: relayCommands },
+  };
   return Object.create(client, methods) as Client;
 }

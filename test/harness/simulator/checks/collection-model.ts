@@ -90,6 +90,17 @@ function run(held: Held, [name, ...given]: Words): Step<Held> {
   return [entries.length === 0 ? NOTHING : { type, entries, lease: held.lease }, reply];
 }
 
+/** Names with their values or scores, in the order of a sorted set if `hasScores`. */
+export function sortedPairs(words: readonly Value[], hasScores: boolean): string[] {
+  const pairs = words.flatMap((name, at): Entry[] => (at % 2 === 0 ? [[`${name}`, `${words[at + 1]}`]] : []));
+  return pairs.sort(hasScores ? byScore : byName).flat();
+}
+
+/** The fields of a hash have no order. */
+function textOf([name]: Words, reply: Value): string {
+  return JSON.stringify(name === 'HGETALL' && Array.isArray(reply) ? sortedPairs(reply, false) : reply);
+}
+
 /**
  * One key of a single Redis. An operation is a transaction of commands without their key. Its output is their replies,
  * or `any` if it is known to be applied but tells nothing.
@@ -100,7 +111,7 @@ export const collectionModel: SequentialModel<Held, readonly Words[], readonly V
     let held = before;
     for (const [at, words] of commands.entries()) {
       const [next, reply] = run(held, words);
-      if (typeof output === 'object' && JSON.stringify(reply) !== JSON.stringify(output[at])) return undefined;
+      if (typeof output === 'object' && textOf(words, reply) !== textOf(words, output[at])) return undefined;
       held = next;
     }
     return held;

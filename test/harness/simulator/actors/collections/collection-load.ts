@@ -1,6 +1,6 @@
 import type { ClockErrors } from '../../checks/check-expiry.js';
 import { type CollectionEvent, CollectionHistory } from '../../checks/collection-history.js';
-import { WRONG_TYPE } from '../../checks/collection-model.js';
+import { sortedPairs, WRONG_TYPE } from '../../checks/collection-model.js';
 import type { Actor, WorkloadContext } from '../../run/workload.js';
 import { BlockedPops } from './blocked-pops.js';
 import { CollectionActor } from './collection-actor.js';
@@ -53,7 +53,12 @@ export class CollectionLoad {
   /** Counts what the load is for. */
   get activity(): Record<string, number> {
     const [pops, renames, messages] = this.#incidents;
-    return { blocking_pops: pops?.popped ?? 0, renames: renames?.moved ?? 0, messages_heard: messages?.heard ?? 0, collections_restored: this.#restored };
+    return {
+      blocking_pops: pops?.popped ?? 0,
+      renames: renames?.moved ?? 0,
+      messages_heard: messages?.heard ?? 0,
+      collections_restored: this.#restored,
+    };
   }
 
   /** Checks the ends of the incidents. Call once, when the cluster is at rest. */
@@ -89,7 +94,9 @@ export class CollectionLoad {
       const foreign = content.find((word) => !words.has(word));
       if (foreign !== undefined) this.#context.broken.add(`a backup has ${foreign}, which nobody wrote there`, key);
       if (words.has('PEXPIRE') || writes.some(({ answered }) => answered >= begunMs)) continue;
-      history.addRead(key, READ_ALL[shapeOf(key)], 'a backup', begunMs, strings.has(key) ? WRONG_TYPE : content);
+      const shape = shapeOf(key);
+      const reply = strings.has(key) ? WRONG_TYPE : shape === 'zset' ? sortedPairs(content, true) : content;
+      history.addRead(key, READ_ALL[shape], 'a backup', begunMs, reply);
       if (content.length > 0) this.#restored++;
     }
   }
