@@ -608,7 +608,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   lru: ['lru', 'lru', 'allkeys-lru'],
   'serial-detours': ['serial-detours', 'collections'],
   backup: ['backup', 'backup', 'backup-collections'],
-  counters: ['counters', 'counters', 'collections', 'redis-collections'],
+  counters: ['collections', 'redis-collections', 'counters', 'counters'],
   default: ['default', 'default', 'default', 'default', 'default', 'redis', 'redis-moves', 'redis-cuts'],
 };
 

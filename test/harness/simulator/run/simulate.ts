@@ -401,7 +401,8 @@ class Run {
     const world = this.#world;
     const cluster = this.#cluster;
     const running = (): string[] => cluster.names.filter((name) => world.isRunning(name));
-    const isSettling = (): boolean => running().some((name) => cluster.node(name).store?.pages.isSettling === true);
+    const isSettling = (): boolean =>
+      running().some((name) => cluster.node(name).store?.pages.hasPinnedOrUnfreedPages === true);
     for (let waitedMs = 0; waitedMs < PAGES_FREED_MS && isSettling(); waitedMs += STEP_MS) {
       await world.play(world.nowMs + STEP_MS);
     }

@@ -1,5 +1,5 @@
 import type { MemDbError } from '@memdb/client';
-import { RESULT_LOST } from '../../../../../src/replies/serial-errors.js';
+import { APPLIED_BUT_RESULT_LOST_ERROR } from '../../../../../src/replies/serial-errors.js';
 import type { Words } from '../../../../redis/support/raw-redis.js';
 import { type CollectionEvent, type CollectionHistory, lineOf, type Outcome } from '../../checks/collection-history.js';
 import { WRONG_TYPE } from '../../checks/collection-model.js';
@@ -74,7 +74,7 @@ export class CollectionActor implements Actor {
     if (Array.isArray(outcome) && outcome.includes(WRONG_TYPE)) this.#stringKey = key;
     // Only a string has no room for the replies that its key remembers.
     const wasString = this.#history.eventsOf(key).some((other) => other.commands.some(([name]) => name === 'SET'));
-    if (error?.message.includes(RESULT_LOST.message) === true && !wasString)
+    if (error?.message.includes(APPLIED_BUT_RESULT_LOST_ERROR.message) === true && !wasString)
       broken.add(`a retry lost its reply: ${lineOf(event)}`, key);
   }
 }
