@@ -189,15 +189,15 @@ export class MissingPageFetcher {
   /** Handles the reply to a `pageFetch`. Throws `ProtocolError` when it is malformed. */
   onReply(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const correlation = frameCorrelation(view, start);
-    const fetch = this.#fetches.get(correlation);
-    if (fetch === undefined) return;
+    const inFlight = this.#fetches.get(correlation);
+    if (inFlight === undefined) return;
     const isError = (frameFlags(view, start) & Flag.error) !== 0;
     const pages = isError ? [] : decodePageList(bytes, view, start + FRAME_HEADER_BYTES, end).pages;
     const sent = pages.filter(({ body }) => body !== '');
     this.#pulled.value += sent.length;
-    this.#endPageRequest(correlation, fetch, !isError && sent.length === pages.length);
+    this.#endPageRequest(correlation, inFlight, !isError && sent.length === pages.length);
     // Without space in the log, the next sweep tries again.
-    this.#hasPullsToAdvance = this.#storePages(fetch.pull.hash, sent);
+    this.#hasPullsToAdvance = this.#storePages(inFlight.pull.hash, sent);
   }
 
   #endPageRequest(correlation: number, { pull, wanted, member }: PageFetchRequest, isSourceGood: boolean): void {
@@ -261,8 +261,9 @@ export class MissingPageFetcher {
 
   sweep(nowMs: number): void {
     const { store, turn } = this.#options;
-    for (const [correlation, fetch] of this.#fetches) {
-      if (fetch.dueMs <= nowMs || !this.#isConnectedTo(fetch.member)) this.#endPageRequest(correlation, fetch, false);
+    for (const [correlation, inFlight] of this.#fetches) {
+      if (inFlight.dueMs <= nowMs || !this.#isConnectedTo(inFlight.member))
+        this.#endPageRequest(correlation, inFlight, false);
     }
     for (const hash of this.#pulls.keys()) store.pages.renewPagePins(hash);
     if (store.pages.sweep() || this.#pulls.size !== 0) turn.wake();

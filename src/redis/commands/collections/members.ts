@@ -15,7 +15,7 @@ import { negatableNumberOf, numberOf } from './words.js';
 
 const HASH_BYTES = 4;
 /** Up to this size a collection is listed in order, and one scan returns all of it. Programs expect both of Redis. */
-export const SMALL_COUNT_MAX = 128;
+const SMALL_COUNT_MAX = 128;
 const SCAN_DEFAULT_COUNT = 10;
 /** A scan visits at most this many members, and stops after this many bytes, whatever its COUNT. */
 const [SCAN_COUNT_MAX, SCAN_BYTES] = [100_000, 4 * 1024 * 1024];
