@@ -34,7 +34,8 @@ const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
     why: 'A pull does not look below a page that the node holds, although that may have come without its children.',
     file: PAGES,
     find: 'if ((table.state & SUBTREE_COMPLETE_FLAG) !== 0) return true;',
-    replace: 'if ((table.state & SUBTREE_COMPLETE_FLAG) !== 0 || absent !== undefined) return true;',
+    replace:
+      'if (absent !== undefined) table.state |= SUBTREE_COMPLETE_FLAG; if ((table.state & SUBTREE_COMPLETE_FLAG) !== 0) return true;',
   },
   {
     name: 'pull-ignores-later-promise',
@@ -48,8 +49,8 @@ const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
     name: 'pull-loses-its-pages',
     why: 'The pages of a running pull are freed before the pull is complete.',
     file: PAGES,
-    find: 'if (++pinned.sweeps > PAGE_PIN_TIMEOUT_SWEEPS)',
-    replace: 'if (true)',
+    find: 'free(most) {',
+    replace: 'free(most) { for (const [hash, pinned] of this.#pinned) this.#unpinPages(hash, pinned, 0);',
   },
   {
     name: 'page-freed-though-reached-again',

@@ -275,8 +275,10 @@ function readReply(bytes: Uint8Array, view: DataView, start: number, end: number
     const change = decodeChangeReply(bytes, view, body, end);
     return { ...BLANK_REPLY, ...change.stamp, change };
   }
-  if (opcode === Opcode.query || opcode === Opcode.execute)
-    return { ...BLANK_REPLY, commands: decodeCommandsReply(bytes, view, body, end) };
+  if (opcode === Opcode.query || opcode === Opcode.execute) {
+    const commands = decodeCommandsReply(bytes, view, body, end);
+    return { ...BLANK_REPLY, counter: stampCounter(view, body), node: stampNode(view, body), commands };
+  }
   if (opcode === Opcode.resolve) {
     const resolved = decodeResolveReply(bytes, view, body, end);
     return { ...BLANK_REPLY, ...resolved.stamp, resolved };

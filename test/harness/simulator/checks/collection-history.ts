@@ -118,7 +118,7 @@ function operationOf({ commands, outcome, begun, answered }: CollectionEvent): C
 
 /** A key expires no sooner than its time to live after PEXPIRE began, and no later than that after the reply. */
 function expiryOf({ commands, begun, answered }: CollectionEvent, clocks: ClockErrors): CollectionOperation[] {
-  const lease = commands.find(([name]) => name === 'PEXPIRE')?.[1];
+  const lease = commands.findLast(([name]) => name === 'PEXPIRE')?.[1];
   if (lease === undefined) return [];
   return [
     {

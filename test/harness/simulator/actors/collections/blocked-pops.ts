@@ -47,7 +47,8 @@ export class BlockedPops extends Incidents {
   async #wait(jobs: Jobs): Promise<void> {
     const { random } = this;
     await this.pause(random.below(random.pick(DELAYS_MS)));
-    const connection = await this.connect();
+    // Most waiters of a key share a node, where one hands its wake-up on to the next.
+    const connection = await this.connect(random.chance(0.7) ? random.fork(jobs.key) : random);
     const timeout = random.pick(TIMEOUTS_S);
     const keys = random.chance(0.2) ? [jobs.key, 'redis:empty'] : [jobs.key];
     jobs.asleep++;
@@ -63,7 +64,7 @@ export class BlockedPops extends Incidents {
   async #push({ key, isList, pushes }: Jobs, index: number): Promise<void> {
     const { random } = this;
     await this.pause(random.below(random.pick(DELAYS_MS)));
-    const elements = Array.from({ length: 1 + random.below(2) }, (_, at) => `j${index}.${at}~${random.pick([0, 300])}`);
+    const elements = Array.from({ length: 1 + random.below(3) }, (_, at) => `j${index}.${at}~${random.pick([0, 300])}`);
     const words = isList ? ['RPUSH', key, ...elements] : ['ZADD', key, ...elements.flatMap((one) => ['1', one])];
     const answer = await this.askAny(words);
     for (const element of elements) pushes.set(element, answer);

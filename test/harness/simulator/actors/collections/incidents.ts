@@ -57,9 +57,9 @@ export abstract class Incidents implements Actor {
     return new Promise((resolve) => this.#ports.timers.start(ms, resolve));
   }
 
-  /** A connection to any member. It is ready or closed. */
-  protected async connect(): Promise<RedisConnection> {
-    const connection = dialAnyMember(this.context.cluster, this.#ports, this.random);
+  /** A connection to any member, which is drawn from `random`. It is ready or closed. */
+  protected async connect(random: SimRandom = this.random): Promise<RedisConnection> {
+    const connection = dialAnyMember(this.context.cluster, this.#ports, random);
     await connection.settled;
     return connection;
   }

@@ -124,7 +124,7 @@ export class AttemptsRoute implements Route {
   }
 
   send(event: CollectionEvent, done: (outcome: Outcome, error?: MemDbError) => void): void {
-    const { world, broken } = this.#context;
+    const { world, broken, workload } = this.#context;
     const random = this.#random;
     const { words, read } = relayed(event, random);
     const isWrite = !isRead(event.commands);
@@ -142,8 +142,9 @@ export class AttemptsRoute implements Route {
     const isFirstLate = isWrite && random.chance(0.15);
     let answer: string | undefined;
     /** All attempts that are told of a write get the same reply. */
-    const compare = ({ commands }: Partial<BareReply>): void => {
+    const compare = ({ commands, counter = 0, node = 0 }: Partial<BareReply>): void => {
       if (commands?.applied !== true) return;
+      workload.custody.onCollectionWritten(event.key, { counter, node });
       const text = JSON.stringify(read(commands));
       answer ??= text;
       if (answer !== text) broken.add(`two attempts of one operation got ${answer} and ${text}`, event.key);
