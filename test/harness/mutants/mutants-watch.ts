@@ -83,8 +83,8 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     why: 'Each event carries the token of its whole reply, so a program that stops midway skips the rest.',
     workload: 'watch',
     file: STATE,
-    find: ': version, before);',
-    replace: ': version, this.token);',
+    find: 'this.#eventOf(version, before)',
+    replace: 'this.#eventOf(version, this.token)',
   },
   {
     name: 'watch-skips-what-a-log-got-while-away',
