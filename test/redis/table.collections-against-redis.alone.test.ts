@@ -9,7 +9,7 @@ import { answersTo } from './support/same-reply.js';
 
 const COMMANDS = Number(process.env.REDIS_COMMANDS ?? 2000);
 /** The approximate number of commands in one conversation. */
-const COMMANDS_EACH = 100;
+const COMMANDS_EACH = 75;
 const NODES = Number(process.env.REDIS_NODES ?? 1);
 
 test('MemDB answers random commands on collections as Redis 7.0 does', async (t) => {

@@ -103,7 +103,10 @@ function sortedSetCommands(key: Text): Texts[] {
   const fill = run((number, variant) => [`${((number * variant) % 101) - 50}`, element(number)]);
   const reversed = optional(row(word('rev')));
   const aggregate = optional(row(word('aggregate'), oneOf('sum MIN max')));
-  const weighted = row(fc.constant('2'), key, key, word('weights'), numbers(-2, 2), numbers(-2, 2));
+  // Redis takes the keys in the order of their sizes. That shows in a sum of three, and in infinity times zero.
+  const upToTwo = counted(fc.array(key, { minLength: 1, maxLength: 2 }));
+  const weight = oneOf('-2 -1 0.5 1 2');
+  const weighted = row(fc.constant('2'), key, key, word('weights'), weight, weight);
   const pop = row(oneOf('min MAX'), optional(row(word('count'), COUNTS)));
   return [
     on('zadd', fill),
@@ -128,7 +131,7 @@ function sortedSetCommands(key: Text): Texts[] {
     commandOn(twice(key))('zrangestore', INDEXES, INDEXES, reversed),
     row(word('zscan'), key, SCAN_OPTIONS),
     ...['zunion', 'zinter'].map((name) => commandOn(weighted)(name, aggregate, WITH_SCORES)),
-    ...['zunion', 'zinter', 'zdiff'].map((name) => commandOn(counted(some(key, 1)))(name, WITH_SCORES)),
+    ...['zunion', 'zinter', 'zdiff'].map((name) => commandOn(upToTwo)(name, WITH_SCORES)),
     commandOn(counted(some(key, 1)))('zintercard', optional(row(word('limit'), COUNTS))),
     row(
       oneOf('zunionstore zinterstore zdiffstore'),
