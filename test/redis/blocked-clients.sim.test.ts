@@ -1,4 +1,5 @@
 import test from 'ava';
+import { simulateWakeUps } from '../harness/simulator/run/simulate-wake-ups.js';
 import { RedisStage } from '../harness/simulator/world/redis-stage.js';
 
 test('a waiter is woken when a list replaces a collection of another type in one step', async (t) => {
@@ -11,4 +12,8 @@ test('a waiter is woken when a list replaces a collection of another type in one
   await stage.call('n2', ['MULTI'], ['DEL', 'jobs'], ['RPUSH', 'jobs', 'job'], ['EXEC']);
   await stage.until(() => popped.length === 1);
   t.deepEqual(popped, ['*2\r\n$4\r\njobs\r\n$3\r\njob\r\n']);
+});
+
+test('a slow or lost link, or a crash, leaves no waiter asleep and no subscriber unaware of a lost message', async (t) => {
+  t.deepEqual((await simulateWakeUps({ seed: 1 })).broken, []);
 });

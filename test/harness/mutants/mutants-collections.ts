@@ -24,10 +24,17 @@ const OF_PAGES_AND_REPLIES: readonly Mutant[] = [
   },
   {
     name: 'transfer-leaves-roots-out',
-    why: 'A transfer counts as complete although roots still wait for their pages.',
+    why: 'A transfer counts as complete although it has left out the roots whose pages are absent.',
     file: 'dist/src/cluster/rebalance/partition-fill.js',
-    find: 'return serialIntake.statesWithoutPages === before;',
-    replace: 'return true;',
+    find: '[...this.#filterMissingVersions(wanted), ...lacking.slice(wanted.length)]',
+    replace: '[...(end > start ? [] : this.#filterMissingVersions(wanted)), ...lacking.slice(wanted.length)]',
+    also: [
+      {
+        file: INTAKE,
+        find: 'this.requestPagesIfMissing(hash, key, next, false)',
+        replace: '(next.hasRoot && !this.#directory.pages.hasAllPagesOfRoot(next.value))',
+      },
+    ],
   },
   {
     name: 'pull-skips-any-held-page',
@@ -114,6 +121,7 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
   {
     name: 'wake-up-is-not-handed-on',
     why: 'A waiter that leaves elements behind wakes no other waiter of its node.',
+    workload: 'wake-ups',
     file: BLOCKED,
     find: 'this.#tried?.wake(left);',
     replace: '',
@@ -121,6 +129,7 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
   {
     name: 'push-before-the-interest-is-missed',
     why: "A waiter does not try again once the other nodes know of its node's interest.",
+    workload: 'wake-ups',
     file: BLOCKED,
     find: 'broker.whenKnown(() => key.wake(1));',
     replace: '',
@@ -128,6 +137,7 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
   {
     name: 'wait-is-not-renewed',
     why: 'A waiter sleeps on although a wake-up may have been lost with a link.',
+    workload: 'wake-ups',
     file: BLOCKED,
     find: 'onGap() { this.wake(1); }',
     replace: 'onGap() {}',
@@ -163,6 +173,7 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
   {
     name: 'new-link-hides-a-gap',
     why: 'A subscriber stays connected although a node has published before its link came up.',
+    workload: 'wake-ups',
     file: BROKER,
     find: 'this.#reportPossibleMessageLoss(hasPublished);',
     replace: 'this.#reportPossibleMessageLoss(false);',

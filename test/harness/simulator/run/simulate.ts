@@ -44,6 +44,7 @@ import { simulateReconnects } from './simulate-reconnects.js';
 import { simulateResets } from './simulate-resets.js';
 import { simulateServers } from './simulate-servers.js';
 import { simulateStarts } from './simulate-starts.js';
+import { simulateWakeUps } from './simulate-wake-ups.js';
 import { busyShare, Workload } from './workload.js';
 
 /** The load continues this long after all faults are healed, so that even the hardest run completes some work. */
@@ -121,6 +122,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['reconnects', simulateReconnects],
   ['pipelines', simulatePipelines],
   ['memory', simulateMemory],
+  ['wake-ups', simulateWakeUps],
   ['counterexamples', simulateCounterexamples],
 ]);
 
@@ -219,7 +221,9 @@ class Run {
     const drops = random.fork('drops');
     const { collections } = profile;
     const lackOnlyCollections = collections !== undefined && random.chance(0.7);
-    const older = new OlderNodes(world, names, nodes, asksForOlder(profile), broken, lackOnlyCollections);
+    // An older node that joins offers the highest format. Its peers would then send it pages.
+    const mayBeOlder = collections === undefined ? names : names.slice(0, nodes);
+    const older = new OlderNodes(world, mayBeOlder, nodes, asksForOlder(profile), broken, lackOnlyCollections);
     this.#pages = collections && new PageCheck(broken);
     this.#cluster = new SimCluster(world, {
       nodes: nodes + spares,
@@ -294,6 +298,7 @@ class Run {
       const onWiped = (name: string): void => {
         recovery.forget(name);
         older.formats.delete(name);
+        if (collections !== undefined) older.features.delete(name);
         this.#serialWatch?.forget(name);
       };
       this.#mover = new Mover(world, this.#cluster, journal, {

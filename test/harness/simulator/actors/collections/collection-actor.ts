@@ -5,7 +5,7 @@ import { type CollectionEvent, type CollectionHistory, lineOf, type Outcome } fr
 import { WRONG_TYPE } from '../../checks/collection-model.js';
 import type { Actor, WorkloadContext } from '../../run/workload.js';
 import type { SimRandom } from '../../world/sim-random.js';
-import { COUNT, type CommandDrawer, isRead, READ_ALL, SHAPES, shapeOf } from './draw-commands.js';
+import { COUNT, type CommandDrawer, isRead, READ_ALL, shapeOf } from './draw-commands.js';
 import type { Route } from './routes.js';
 
 /** A program that sends commands to a few collections, one transaction at a time. */
@@ -30,8 +30,8 @@ export class CollectionActor implements Actor {
   act(): void {
     if (this.#pending !== undefined || !this.#route.prepare()) return;
     const random = this.#random;
-    const slot = random.below(SHAPES.length);
-    const shape = SHAPES[slot];
+    const slot = random.below(this.#drawer.shapes.length);
+    const shape = this.#drawer.shapes[slot];
     const key = this.#stringKey ?? this.#history.keyOf(`redis:${shape}-${slot}`);
     const draw = (): Words => this.#drawer.command(shape);
     const commands = this.#stringKey !== undefined ? [['DEL']] : random.chance(0.1) ? [draw(), draw()] : [draw()];

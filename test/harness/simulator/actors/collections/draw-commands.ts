@@ -3,7 +3,7 @@ import type { SimRandom } from '../../world/sim-random.js';
 
 /** A `queue` is a list that is often empty. The others grow to several levels of pages. */
 export type Shape = 'queue' | 'list' | 'hash' | 'zset';
-export const SHAPES: readonly Shape[] = ['queue', 'queue', 'list', 'list', 'hash', 'zset'];
+const SHAPES: readonly Shape[] = ['queue', 'queue', 'list', 'list', 'hash', 'zset'];
 
 export const COUNT: Readonly<Record<Shape, Words>> = {
   queue: ['LLEN'],
@@ -38,6 +38,8 @@ export function isRead(commands: readonly Words[]): boolean {
 
 /** Draws commands without their key. No two elements, values or times to live of a run are equal. */
 export class CommandDrawer {
+  /** The shapes of the keys that are in use at a time. With few, their clients contend. */
+  readonly shapes: readonly Shape[];
   readonly #random: SimRandom;
   /** The share of commands that end a collection. */
   readonly #endShare: number;
@@ -45,6 +47,7 @@ export class CommandDrawer {
   #values = 0;
 
   constructor(random: SimRandom, endShare: number) {
+    this.shapes = random.chance(0.5) ? SHAPES : [random.pick(SHAPES), random.pick(SHAPES)];
     this.#random = random;
     this.#endShare = endShare;
   }

@@ -45,7 +45,7 @@ export class Renames extends Incidents {
     const move: Move = { from, to, elements, replaced, moved: 'unknown', pushed: 'void' };
     this.#all.push(move);
     const isCopy = random.chance(0.25);
-    await Promise.all([this.#move(move, isCopy), this.#look(move), !isCopy && random.chance(0.3) && this.#push(move)]);
+    await Promise.all([this.#move(move, isCopy), this.#look(move), !isCopy && random.chance(0.8) && this.#push(move)]);
   }
 
   async #move(move: Move, isCopy: boolean): Promise<void> {
@@ -58,7 +58,7 @@ export class Renames extends Incidents {
   }
 
   async #push(move: Move): Promise<void> {
-    await this.pause(this.random.below(40));
+    await this.pause(this.random.below(this.random.pick([10, 30, 100])));
     move.pushed = 'unknown';
     move.pushed = await this.askAny(['RPUSH', move.from, LATE]);
   }

@@ -33,6 +33,7 @@ export interface Route {
 
 const TIMEOUT_MS = 800;
 const ATTEMPTS_MAX = 4;
+const LATE_MS = [30, 200, 600];
 const SCRIPT_SHARE = 0.2;
 
 const isSetOrDelete = (commands: readonly Words[]): boolean =>
@@ -94,8 +95,8 @@ export class LibraryRoute implements Route {
 }
 
 /**
- * Attempts with one id to random nodes, whether they are replicas or not. Some go to two nodes at once, and some first
- * attempts arrive only after their retry was answered.
+ * Attempts with one id to random nodes, whether they are replicas or not. Some go to two nodes at once, and some arrive
+ * only after another was answered.
  */
 export class AttemptsRoute implements Route {
   readonly name: string;
@@ -158,8 +159,11 @@ export class AttemptsRoute implements Route {
         compare(reply);
         if (commands !== undefined) {
           done(read(commands));
-          if (isFirstLate)
-            world.at(world.nowMs + random.below(60), () => this.#ask(this.#anyConnection(), first, compare));
+          if (!isFirstLate && !(isWrite && random.chance(0.15))) return;
+          const late = isFirstLate ? first : retry;
+          world.at(world.nowMs + random.below(random.pick(LATE_MS)), () =>
+            this.#ask(this.#anyConnection(), late, compare),
+          );
         } else if (error?.outcome === 'not-applied' && !request.isRepeated) done('void', error);
         else if (count === ATTEMPTS_MAX) done('unknown', error);
         else world.at(world.nowMs + random.between(1, 150), () => attempt(this.#anyConnection(), count + 1));
