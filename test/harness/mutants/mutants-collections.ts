@@ -166,6 +166,7 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
   {
     name: 'gap-is-not-reported',
     why: 'A subscriber stays connected although messages were lost with a link.',
+    workload: 'wake-ups',
     file: BROKER,
     find: 'isOfChannels || topic.startsWith(TopicKind.ready)',
     replace: 'topic.startsWith(TopicKind.ready)',
@@ -181,6 +182,7 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
   {
     name: 'subscription-confirmed-early',
     why: 'A subscription is confirmed before the other nodes know of it.',
+    workload: 'wake-ups',
     file: BROKER,
     find: 'this.#waiting.filter(({ change }) => change <= known);',
     replace: 'this.#waiting.slice();',

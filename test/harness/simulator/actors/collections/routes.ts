@@ -159,7 +159,8 @@ export class AttemptsRoute implements Route {
         compare(reply);
         if (commands !== undefined) {
           done(read(commands));
-          if (!isFirstLate && !(isWrite && random.chance(0.15))) return;
+          // Nodes do not remember a first attempt that wrote nothing, so no retry may follow its reply.
+          if (!isFirstLate && !(commands.applied && random.chance(0.3))) return;
           const late = isFirstLate ? first : retry;
           world.at(world.nowMs + random.below(random.pick(LATE_MS)), () =>
             this.#ask(this.#anyConnection(), late, compare),
