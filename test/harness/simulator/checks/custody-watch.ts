@@ -239,6 +239,9 @@ export class CustodyWatch {
       if (hashed === undefined) continue;
       const version = versionAt(this.#world, this.#cluster, name, hashed);
       if (this.#holds(version, promised)) continue;
+      // A purged Paxos state is below a watermark of its own. A later promise leaves a record without any stamp.
+      const purgedBelow = this.#cluster.node(name).store?.partitionVersions.watermarkOf(partition).serial?.counter ?? 0;
+      if (promised.isSerial === true && promised.stamp.counter < purgedBelow) continue;
       this.#broken.add(`${what}, and lacks @${stampText(promised.stamp)}: ${textOf(version)}`, key);
     }
   }

@@ -218,7 +218,8 @@ function withCollections(profile: Profile, random: SimRandom, hasRedis: boolean)
     collections: { clients: 4 + random.below(4), hasRedis, endShare: random.pick([0.01, 0.04, 0.15]) },
     valueBytesMax: 16_384,
     segmentBytes: random.pick([262_144, 262_144, 1_048_576]),
-    compression: random.chance(0.2),
+    // No bit can be flipped in a compressed file.
+    compression: random.chance(0.2) && profile.faults?.always.includes('bit-rot') !== true,
     operations: 1500,
     counterMs: 500,
   };

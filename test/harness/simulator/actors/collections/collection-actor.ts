@@ -72,9 +72,10 @@ export class CollectionActor implements Actor {
     if (outcome === 'unknown') workload.unknown++;
     else if (outcome !== 'void') workload.done++;
     if (Array.isArray(outcome) && outcome.includes(WRONG_TYPE)) this.#stringKey = key;
-    // Only a string has no room for the replies that its key remembers.
+    // A key remembers no reply that is longer than a value, and none at all while it holds a string.
+    const mayBeLong = commands.some((words) => Object.values(READ_ALL).includes(words));
     const wasString = this.#history.eventsOf(key).some((other) => other.commands.some(([name]) => name === 'SET'));
-    if (error?.message.includes(APPLIED_BUT_RESULT_LOST_ERROR.message) === true && !wasString)
+    if (error?.message.includes(APPLIED_BUT_RESULT_LOST_ERROR.message) === true && !wasString && !mayBeLong)
       broken.add(`a retry lost its reply: ${lineOf(event)}`, key);
   }
 }

@@ -4,15 +4,18 @@ import {
   type CommandsReply,
   clientOperationId,
   encodeCommands,
+  formatOf,
   Namespace,
   Opcode,
   type SerialRequest,
   textBytes,
 } from '@memdb/protocol';
+import { FORMAT_COLLECTIONS } from '../../../../../src/model/cluster-format.js';
 import type { Words } from '../../../../redis/support/raw-redis.js';
 import type { CollectionEvent, Outcome } from '../../checks/collection-history.js';
 import type { Value } from '../../checks/collection-model.js';
 import type { WorkloadContext } from '../../run/workload.js';
+import type { SimCluster } from '../../world/sim-cluster.js';
 import type { SimRandom } from '../../world/sim-random.js';
 import type { BareClient, BareReply } from '../bare-client.js';
 import { BareConnections, libraryClient, replyOrLoss } from '../connections.js';
@@ -199,12 +202,14 @@ export class AttemptsRoute implements Route {
 export class RedisRoute implements Route {
   readonly name: string;
   readonly #random: SimRandom;
+  readonly #cluster: SimCluster;
   readonly #dial: () => RedisConnection;
   #connection: RedisConnection;
 
   constructor({ world, cluster }: WorkloadContext, name: string) {
     this.name = name;
     this.#random = world.random.fork(name);
+    this.#cluster = cluster;
     const ports = world.createPorts(name);
     this.#dial = () => dialAnyMember(cluster, ports, this.#random);
     this.#connection = this.#dial();
@@ -213,7 +218,9 @@ export class RedisRoute implements Route {
   prepare(): boolean {
     if (this.#random.chance(0.03)) this.#connection.close();
     if (this.#connection.isClosed) this.#connection = this.#dial();
-    return this.#connection.isReady;
+    // In an older format a transaction would run its SET, and refuse its commands on collections.
+    const { topology } = this.#cluster.node(this.#connection.host);
+    return this.#connection.isReady && topology !== undefined && formatOf(topology) >= FORMAT_COLLECTIONS;
   }
 
   readonly isPlain: Route['isPlain'] = isSetOrDelete;
