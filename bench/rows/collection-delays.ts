@@ -17,6 +17,7 @@ import { TARGETS } from './targets.js';
 
 const THREE_NODES = { durability: 'sync', nodes: 3, profileDirectory: undefined } as const;
 const [WARM_SAMPLES, SAMPLES] = [1000, 2000];
+const WARM_PUSHES = 10_000;
 /** For a `BRPOP` to find its list empty, and begin to wait. */
 const BLOCK_MS = 5;
 
@@ -72,7 +73,9 @@ export async function returnRows(context: Context): Promise<void> {
       others.map((node) => memdb.redisPorts[node]),
       CLIENTS,
     );
-    await fillWith({ generator, pids: [] }, MILLION, write(['LPUSH', 'queue', JOB], integer(1, MILLION)), 16);
+    const push = write(['LPUSH', 'queue', JOB], integer(1, MILLION));
+    await fillWith({ generator, pids: [] }, WARM_PUSHES, push, 1);
+    await fillWith({ generator, pids: [] }, MILLION - WARM_PUSHES, push, 16);
     await generator.stop();
 
     const pagesAt = (node: number): Promise<number> =>

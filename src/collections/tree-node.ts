@@ -61,10 +61,27 @@ export class TreeNode {
     return node.recomputeTotals();
   }
 
+  /** A copy that `owner` may change. Hot path. */
+  copyFor(owner: object): TreeNode {
+    const node = new TreeNode(this.isLeaf, owner);
+    node.keys = this.keys.slice();
+    node.items = this.items.slice();
+    if (!this.isLeaf) {
+      node.counts = this.counts.slice();
+      node.sizes = this.sizes.slice();
+    }
+    node.count = this.count;
+    node.size = this.size;
+    node.encodedBytes = this.encodedBytes;
+    return node;
+  }
+
   /** Recomputes the node's entry count and sizes after its entries were modified. */
   recomputeTotals(): this {
     const { keys, items, isLeaf } = this;
-    let [count, size, encoded] = [isLeaf ? keys.length : 0, 0, 0];
+    let count = isLeaf ? keys.length : 0;
+    let size = 0;
+    let encoded = 0;
     for (let at = 0; at < keys.length; at++) {
       if (isLeaf) {
         size += keys[at].length + (items[at] as string | OverflowValueRef).length;

@@ -66,7 +66,8 @@ export class Tree {
 
   /** The rank (index in sorted order) that `key` has or would have: the number of smaller keys. */
   rankOf(key: string): number {
-    let [node, rank] = [this.top, 0];
+    let node = this.top;
+    let rank = 0;
     while (!node.isLeaf) {
       const child = childIndexForKey(node, key);
       for (let at = 0; at < child; at++) rank += node.counts[at];
@@ -153,7 +154,8 @@ export class Tree {
    */
   #putInSubtree(node: TreeNode, key: string, value: string, rank: number, replaces: boolean): InsertionSide {
     if (node.isLeaf) return putInLeaf(node, key, value, rank, replaces);
-    let [at, within] = [rank === -1 ? childIndexForKey(node, key) : 0, rank];
+    let at = rank === -1 ? childIndexForKey(node, key) : 0;
+    let within = rank;
     for (; rank !== -1 && at < node.keys.length - 1 && within >= node.counts[at]; at++) within -= node.counts[at];
     const child = this.#writableNodeOf(node.items[at]);
     const side = this.#putInSubtree(child, key, value, within, replaces);
@@ -169,7 +171,8 @@ export class Tree {
     const child = parent.items[at] as TreeNode;
     const { length } = child.keys;
     const middle = side === 'front' ? 1 : side === 'back' ? length - 1 : length >>> 1;
-    const [left, right] = [child.slice(0, middle, this), child.slice(middle, length, this)];
+    const left = child.slice(0, middle, this);
+    const right = child.slice(middle, length, this);
     const separator = child.isLeaf ? shortestSeparatorKey(left.keys[middle - 1], right.keys[0]) : right.keys[0];
     if (!child.isLeaf) right.keys[0] = '';
     parent.keys.splice(at + 1, 0, separator);
@@ -208,7 +211,8 @@ export class Tree {
     }
     for (let [at, start] = [0, 0]; at < node.keys.length && start < to; at++) {
       const count = node.counts[at];
-      const [low, high] = [Math.max(0, from - start), Math.min(count, to - start)];
+      const low = Math.max(0, from - start);
+      const high = Math.min(count, to - start);
       start += count;
       if (high - low === count) removeEntries(node, at--, 1);
       else if (high > low) {
@@ -256,7 +260,7 @@ export class Tree {
     const node = this.#loadNode(item);
     if (node.owner === this) return node;
     if (node.owner === undefined) this.unwrittenBytes += node.encodedBytes;
-    return node.slice(0, node.keys.length, this);
+    return node.copyFor(this);
   }
 }
 
@@ -288,7 +292,8 @@ function isOverfull({ isLeaf, keys, encodedBytes }: TreeNode): boolean {
 }
 
 function indexOfFirstKeyAtLeast(keys: readonly string[], key: string): number {
-  let [low, high] = [0, keys.length];
+  let low = 0;
+  let high = keys.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (keys[middle] < key) low = middle + 1;

@@ -157,7 +157,8 @@ function runCommand(execution: Execution, words: Arguments): Reply | Promise<Rep
         `${STRING_TOO_LONG}: an argument has ${length} bytes, and limits.max_value is ${call.valueBytesMax}`,
       );
   }
-  const [name, given] = [words[0], words.slice(1)];
+  const name = words[0];
+  const given = words.slice(1);
   const command = findCommand(name);
   if (command === undefined) return view.run({ kind: 'modify', modify: () => runRootCommand(execution, name, given) });
   if (command.kind !== 'keys' && command.kind !== 'script')
