@@ -20,7 +20,7 @@ import { TOO_MANY_READS, TOO_MANY_REPLIES_AWAIT_DISK } from '../replies/read-err
 import type { ReplyContext, Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
 import { COUNTER_OUT_OF_RANGE_ERROR } from './errors.js';
-import { MergedCounterEntries } from './merged-entries.js';
+import { MergedEntries } from './merged-entries.js';
 import { CounterSum } from './sum.js';
 
 export interface CounterReadsOptions extends QuorumReadsOptions {
@@ -30,8 +30,8 @@ export interface CounterReadsOptions extends QuorumReadsOptions {
   /** Called when a peer has restored counter entries that this node once wrote and then lost. */
   readonly onOwnWritesRecovered: () => void;
   /**
-   * Called to finish the read of a counter that has also been incremented through Paxos. The callee reads that part
-   * (the register) and adds it to `entries`, the sum of the counter's other increments.
+   * Called to finish reading a counter that also has a register (a part managed by Paxos). The callee adds the
+   * register's value to `entries`, the sum of the counter's non-Paxos adds.
    */
   readonly onRegister: (replyTo: ReplyContext, name: Uint8Array, hash: number, entries: bigint) => void;
 }
@@ -40,13 +40,10 @@ export interface CounterReadsOptions extends QuorumReadsOptions {
 class CounterRead extends QuorumRead {
   name: Uint8Array = NO_BYTES;
   hash = 0;
-  readonly merged: MergedCounterEntries = new MergedCounterEntries();
+  readonly merged: MergedEntries = new MergedEntries();
   /** Whether any replica reported that the counter has a register, which holds the adds made through Paxos. */
   hasRegister = false;
-  /**
-   * The counter's entries as read from the local store. They count as this node's answer only once they are synced to
-   * disk.
-   */
+  /** This node's own entries of the counter, held back until they are synced to disk. */
   readonly own: CounterEntryList = new CounterEntryList();
 
   override clear(): void {
@@ -70,9 +67,9 @@ class CounterRead extends QuorumRead {
  */
 export class CounterReads extends QuorumReads<CounterRead> {
   readonly #options: CounterReadsOptions;
-  readonly #readObjectPool: CounterRead[] = [];
-  readonly #scratchEntries: CounterEntryList = new CounterEntryList();
-  readonly #scratchSum: CounterSum = new CounterSum();
+  readonly #free: CounterRead[] = [];
+  readonly #entries: CounterEntryList = new CounterEntryList();
+  readonly #sum: CounterSum = new CounterSum();
   readonly #readRepairs: Counter;
 
   constructor(options: CounterReadsOptions) {
@@ -87,25 +84,19 @@ export class CounterReads extends QuorumReads<CounterRead> {
   /** Reads a counter's value from the local store alone. The request's key is the counter's name. */
   readLocal({ target, correlation, deadlineMs, keyValue }: Request): void {
     const { store, replies, held } = this.#options;
-    this.#scratchEntries.clear();
-    store.entries.collectEntries(
-      keyValue.hash,
-      keyValue.view,
-      keyValue.keyStart,
-      keyValue.keyLength,
-      this.#scratchEntries,
-    );
-    this.#scratchSum.setToSumOf(this.#scratchEntries);
-    this.#scratchSum.addInt64(store.entries.registerHigh, store.entries.registerLow);
-    if (!this.#scratchSum.isInRange) replies.error(target, Opcode.counterGet, correlation, COUNTER_OUT_OF_RANGE_ERROR);
+    this.#entries.clear();
+    store.entries.collectEntries(keyValue.hash, keyValue.view, keyValue.keyStart, keyValue.keyLength, this.#entries);
+    this.#sum.setToSumOf(this.#entries);
+    this.#sum.addInt64(store.entries.registerHigh, store.entries.registerLow);
+    if (!this.#sum.isInRange) replies.error(target, Opcode.counterGet, correlation, COUNTER_OUT_OF_RANGE_ERROR);
     else if (store.entries.lastLsn <= store.durableLsn) {
       const at = replies.begin(target, Opcode.counterGet, 0, correlation, COUNTER_VALUE_BYTES);
-      this.#scratchSum.write(target.out.view, at);
+      this.#sum.write(target.out.view, at);
     } else if (held.full) replies.error(target, Opcode.counterGet, correlation, TOO_MANY_REPLIES_AWAIT_DISK);
     else {
       const { lastLsn } = store;
       const at = held.holdReply(lastLsn, deadlineMs, target, Opcode.counterGet, 0, correlation, COUNTER_VALUE_BYTES);
-      this.#scratchSum.write(held.out.view, at);
+      this.#sum.write(held.out.view, at);
     }
   }
 
@@ -116,7 +107,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
       replies.error(target, Opcode.counterGet, correlation, TOO_MANY_READS);
       return;
     }
-    const read = this.#readObjectPool.pop() ?? new CounterRead();
+    const read = this.#free.pop() ?? new CounterRead();
     read.target = target;
     read.opcode = opcode;
     read.correlation = correlation;
@@ -137,27 +128,27 @@ export class CounterReads extends QuorumReads<CounterRead> {
     link.out.bytes.set(name, at + COUNTER_LIST_HEADER_BYTES);
   }
 
-  protected override queryLocalReplica(read: CounterRead): void {
+  protected override querySelf(read: CounterRead): void {
     const { entries, lastLsn, syncedLsn } = this.#options.store;
     read.own.clear();
     entries.collectEntries(read.hash, viewOf(read.name), 0, read.name.length, read.own);
     read.hasRegister ||= entries.hasRegister;
-    if (entries.lastLsn > syncedLsn) this.#suspendReadUntilSynced(read, lastLsn);
-    else this.onLocalLogDurable(read);
+    if (entries.lastLsn > syncedLsn) this.#awaitSynced(read, lastLsn);
+    else this.onOwnDurable(read);
   }
 
   /**
    * Makes the read wait until the log is synced up to `lsn`. Counter entries must be on disk before they are reported,
    * whatever `storage.durability` is.
    */
-  #suspendReadUntilSynced(read: CounterRead, lsn: number): void {
+  #awaitSynced(read: CounterRead, lsn: number): void {
     const { store } = this.#options;
     this.awaitDurable(read, lsn);
     // In the other modes `onDurable` is called after every sync anyway.
     if (store.durability === 'interval') store.whenSynced(() => this.onDurable(store.syncedLsn));
   }
 
-  protected override onLocalLogDurable(read: CounterRead): void {
+  protected override onOwnDurable(read: CounterRead): void {
     if (!read.isRepairing) read.recordReplicaEntries(read.set.selfIndex, read.own);
     else if (read.merged.areAllContainedIn(read.own)) read.holders |= 1 << read.set.selfIndex;
     this.advance(read);
@@ -171,15 +162,15 @@ export class CounterReads extends QuorumReads<CounterRead> {
     start: number,
     end: number,
   ): void {
-    const hasRegister = readCounterEntries(view, start, end, this.#scratchEntries);
+    const hasRegister = readCounterEntries(view, start, end, this.#entries);
     read.hasRegister ||= hasRegister;
     if (read.isRepairing) read.answered |= 1 << at;
-    else read.recordReplicaEntries(at, this.#scratchEntries);
+    else read.recordReplicaEntries(at, this.#entries);
   }
 
   protected override sendRepair(read: CounterRead, link: PeerLink, at: number): void {
     this.#readRepairs.value++;
-    const lacked = this.#scratchEntries;
+    const lacked = this.#entries;
     read.merged.collectEntriesMissingFrom(1 << at, lacked);
     const { name } = read;
     const bodyBytes = counterListBytes(lacked, name.length);
@@ -187,39 +178,38 @@ export class CounterReads extends QuorumReads<CounterRead> {
     writeCounterList(link.out.bytes, link.out.view, body, lacked, name, 0, name.length);
   }
 
-  protected override repairLocalReplica(read: CounterRead): void {
+  protected override repairSelf(read: CounterRead): void {
     this.#readRepairs.value++;
     const { store, turn, onOwnWritesRecovered } = this.#options;
     const { selfIndex } = read.set;
-    read.merged.collectEntriesMissingFrom(1 << selfIndex, this.#scratchEntries);
-    if (mergeEntriesIntoStore(store, read.hash, read.name, this.#scratchEntries, onOwnWritesRecovered)) {
+    read.merged.collectEntriesMissingFrom(1 << selfIndex, this.#entries);
+    if (mergeEntriesIntoStore(store, read.hash, read.name, this.#entries, onOwnWritesRecovered)) {
       turn.wake();
-      this.queryLocalReplica(read);
+      this.querySelf(read);
     } else read.failed |= 1 << selfIndex;
   }
 
   protected override finish(read: CounterRead): void {
     const { target, opcode, correlation, deadlineMs, name, hash, hasRegister } = read;
     const { replies } = this.#options;
-    this.#scratchSum.setToSumOf(read.merged.list);
+    this.#sum.setToSumOf(read.merged.list);
     this.release(read);
     if (target === undefined) return;
     // One replica's register may be undecided, so this needs a serial read, which is linearizable.
     if (hasRegister) {
-      this.#options.onRegister({ target, opcode, correlation, deadlineMs }, name, hash, this.#scratchSum.value);
-    } else if (!this.#scratchSum.isInRange)
-      replies.error(target, Opcode.counterGet, correlation, COUNTER_OUT_OF_RANGE_ERROR);
+      this.#options.onRegister({ target, opcode, correlation, deadlineMs }, name, hash, this.#sum.value);
+    } else if (!this.#sum.isInRange) replies.error(target, Opcode.counterGet, correlation, COUNTER_OUT_OF_RANGE_ERROR);
     else if (target.closed) target.inflight--;
     else {
       const at = replies.begin(target, Opcode.counterGet, 0, correlation, COUNTER_VALUE_BYTES);
-      this.#scratchSum.write(target.out.view, at);
+      this.#sum.write(target.out.view, at);
     }
   }
 
   protected override release(read: CounterRead): void {
     super.release(read);
     read.name = NO_BYTES;
-    this.#readObjectPool.push(read);
+    this.#free.push(read);
   }
 }
 

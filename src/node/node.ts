@@ -9,12 +9,7 @@ import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import { type ClusterSettings, clusterSettings } from '../config/cluster-settings.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import {
-  DEFAULT_TRACE_ONE_IN_N,
-  GOODBYE_WAIT_MS,
-  SLOW_OPERATION_MS,
-  TRANSFER_BYTES_PER_SECOND,
-} from '../model/limits.js';
+import { GOODBYE_WAIT_MS, SAMPLED_EVERY, SLOW_OPERATION_MS, TRANSFER_BYTES_PER_SECOND } from '../model/limits.js';
 import { RecordKind } from '../model/record.js';
 import { RELEASE } from '../model/release.js';
 import { formatAddress } from '../ports/address.js';
@@ -22,21 +17,15 @@ import type { HostProcess } from '../ports/host-process.js';
 import type { Timer } from '../ports/timers.js';
 import type { Address } from '../ports/transport.js';
 import { Turn } from '../ports/turn.js';
-import { RedisExecutor } from '../redis/command-executor.js';
 import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
-import { describeDeparture } from './departure.js';
-import {
-  incomingHandshakeOptions,
-  outgoingHandshakeOptions,
-  reasonToRefusePeer,
-  redialWithCurrentKey,
-} from './handshakes.js';
-import { estimateClusterKeyspace, type Keyspace } from './keyspace.js';
+import { departureOf } from './departure.js';
+import { acceptingHandshake, dialingHandshake, peerRefusal, redialWithCurrentKey } from './handshakes.js';
+import { type Keyspace, keyspaceOf } from './keyspace.js';
 import { ListenFailure } from './listen-failure.js';
 import { highestAllowedFormatVersion, type NodeConfig, type NodeOptions } from './options.js';
 import { type NodeComponents, recoverComponents } from './recovery.js';
@@ -78,25 +67,25 @@ export class Node {
   #phase: Phase = 'new';
   /** The store, the Lamport clock and other local components; undefined until the data directory is recovered. */
   #components: NodeComponents | undefined;
-  #servingComponents: ServingComponents | undefined;
+  #serving: ServingComponents | undefined;
   /** The server for Redis clients; undefined if the Redis endpoint is off. */
   #redis: RedisServer | undefined;
-  #selfChecks: SelfChecks | undefined;
+  #checks: SelfChecks | undefined;
   #bootstrap: Bootstrap | undefined;
   /** Membership, replication and the other cluster components; undefined until the cluster is bootstrapped. */
-  #clusterComponents: ClusterComponents | undefined;
+  #cluster: ClusterComponents | undefined;
   #topology: WireTopology | undefined;
-  #memberNumber = 0;
+  #number = 0;
   #address: Address;
   #drainTimer: Timer | undefined;
   /**
    * Callbacks of all pending `stop` calls. None runs before everything is closed, since any of them may exit the
    * process.
    */
-  #pendingStopCallbacks: ((error?: Error) => void)[] | undefined;
-  #hasLeftCluster = false;
-  /** Callback to run once the Lamport clock's newly reserved range of counters (its lease) has been synced to disk. */
-  #onClockLeaseSynced: (() => void) | undefined;
+  #stopping: ((error?: Error) => void)[] | undefined;
+  #hasDeparted = false;
+  /** Callback to run once the newly logged lease (a reserved range of Lamport counters) is synced to disk. */
+  #leaseDone: (() => void) | undefined;
 
   constructor(options: NodeOptions) {
     this.#options = options;
@@ -117,7 +106,7 @@ export class Node {
 
   /** This node's member number in the topology; 0 before the cluster is bootstrapped. */
   get number(): number {
-    return this.#memberNumber;
+    return this.#number;
   }
 
   get generation(): number {
@@ -141,27 +130,27 @@ export class Node {
   }
 
   get membership(): Membership | undefined {
-    return this.#clusterComponents?.membership;
+    return this.#cluster?.membership;
   }
 
   get epochs(): Epochs | undefined {
-    return this.#clusterComponents?.epochs;
+    return this.#cluster?.epochs;
   }
 
   get reconfigurer(): Reconfigurer | undefined {
-    return this.#clusterComponents?.reconfigurer;
+    return this.#cluster?.reconfigurer;
   }
 
   get replication(): ReplicationComponents | undefined {
-    return this.#clusterComponents?.replication;
+    return this.#cluster?.replication;
   }
 
   get transfers(): Transfers | undefined {
-    return this.#clusterComponents?.transfers;
+    return this.#cluster?.transfers;
   }
 
   get server(): Server | undefined {
-    return this.#servingComponents?.server;
+    return this.#serving?.server;
   }
 
   get redis(): RedisServer | undefined {
@@ -169,11 +158,11 @@ export class Node {
   }
 
   get keyspace(): Keyspace | undefined {
-    return estimateClusterKeyspace(this, this.#turn.wallMs);
+    return keyspaceOf(this, this.#turn.wallMs);
   }
 
   get checks(): SelfChecks | undefined {
-    return this.#selfChecks;
+    return this.#checks;
   }
 
   get process(): HostProcess | undefined {
@@ -195,7 +184,7 @@ export class Node {
    */
   start(done: (error?: Error) => void): void {
     try {
-      this.#recoverFromDataDirectory();
+      this.#recover();
     } catch (error) {
       done(error instanceof Error ? error : new Error(String(error)));
       return;
@@ -233,11 +222,11 @@ export class Node {
   /** Returns the reason why the node is not ready to serve; undefined if it is ready. */
   ready(): string | undefined {
     if (this.#phase !== 'running') return `the node is ${this.#phase}`;
-    if (this.#clusterComponents?.membership.admitted === true) {
-      const joining = this.#clusterComponents.joining();
-      return joining && (this.#selfChecks?.address.problem ?? joining);
+    if (this.#cluster?.membership.admitted === true) {
+      const joining = this.#cluster.joining();
+      return joining && (this.#checks?.address.problem ?? joining);
     }
-    if (this.#clusterComponents !== undefined) return `waiting for ${this.#clusterComponents.membership.waitingFor}`;
+    if (this.#cluster !== undefined) return `waiting for ${this.#cluster.membership.waitingFor}`;
     return this.#bootstrap?.waiting ?? 'waiting for the disk';
   }
 
@@ -263,18 +252,17 @@ export class Node {
       return;
     }
     this.#phase = 'draining';
-    const server = this.#servingComponents?.server;
+    const server = this.#serving?.server;
     server?.stopAccepting();
     this.#redis?.stopAccepting();
-    this.#clusterComponents?.watches.refuseAll(SHUTTING_DOWN_ERROR);
-    for (const session of server?.clientSessions ?? [])
-      this.#components?.replies.sendGoodbye(session, SHUTTING_DOWN_ERROR);
+    this.#cluster?.watches.refuseAll(SHUTTING_DOWN);
+    for (const session of server?.clientSessions ?? []) this.#components?.replies.sendGoodbye(session, SHUTTING_DOWN);
     const { timers, clock } = this.#options;
     const beganMs = clock.monotonicMs();
     const poll = (): void => {
       const tookMs = clock.monotonicMs() - beganMs;
       const isAnswered =
-        ((this.#clusterComponents?.replication.pending ?? 0) === 0 && (this.#redis?.pending ?? 0) === 0) ||
+        ((this.#cluster?.replication.pending ?? 0) === 0 && (this.#redis?.pending ?? 0) === 0) ||
         tookMs > this.#limits.requestTimeoutMs;
       const isAlone = tookMs > GOODBYE_WAIT_MS || (server?.clientSessions ?? []).length === 0;
       if (isAnswered && isAlone) this.stop(done);
@@ -286,50 +274,49 @@ export class Node {
   /** Syncs and closes everything at once. Clients get an unknown outcome for requests that were not yet answered. */
   stop(done: (error?: Error) => void): void {
     if (this.#phase === 'stopped') {
-      if (this.#pendingStopCallbacks === undefined) done();
-      else this.#pendingStopCallbacks.push(done);
+      if (this.#stopping === undefined) done();
+      else this.#stopping.push(done);
       return;
     }
     this.#phase = 'stopped';
     const stopping = [done];
-    this.#pendingStopCallbacks = stopping;
+    this.#stopping = stopping;
     if (this.#drainTimer !== undefined) this.#options.timers.stop(this.#drainTimer);
-    this.#clusterComponents?.replication.saveCursors();
-    this.#flushNetworkAndDiskOutput();
-    this.#clusterComponents?.replication.stop();
-    this.#clusterComponents?.watches.stop();
-    this.#servingComponents?.snapshots.stop();
-    this.#selfChecks?.stop();
+    this.#cluster?.replication.saveCursors();
+    this.#endOfTurn();
+    this.#cluster?.replication.stop();
+    this.#cluster?.watches.stop();
+    this.#serving?.snapshots.stop();
+    this.#checks?.stop();
     this.#bootstrap?.stop();
-    this.#clusterComponents?.share?.stop();
-    this.#clusterComponents?.reconfigurer.stop();
-    this.#clusterComponents?.epochs.stop();
-    this.#clusterComponents?.transfers.stop();
-    this.#clusterComponents?.membership.stop();
-    this.#servingComponents?.server.stop();
+    this.#cluster?.share?.stop();
+    this.#cluster?.reconfigurer.stop();
+    this.#cluster?.epochs.stop();
+    this.#cluster?.transfers.stop();
+    this.#cluster?.membership.stop();
+    this.#serving?.server.stop();
     this.#redis?.stop();
-    this.#servingComponents?.scripts.shutDown();
     const unlock = (error?: Error): void => {
       this.#options.disk?.unlock();
-      this.#pendingStopCallbacks = undefined;
+      this.#stopping = undefined;
       for (const stopped of stopping) stopped(error);
     };
     if (this.#components === undefined) unlock();
     else this.#components.store.close(unlock);
   }
 
-  #recoverFromDataDirectory(): void {
+  #recover(): void {
     this.#components = recoverComponents(this.#options, this.#turn, {
       epoch: () => this.#topology?.epoch ?? 0,
-      number: () => this.#memberNumber,
-      readLsn: () => this.#clusterComponents?.replication.readLsn ?? Number.POSITIVE_INFINITY,
+      number: () => this.#number,
+      readLsn: () => this.#cluster?.replication.readLsn ?? Number.POSITIVE_INFINITY,
       onDurable: (lsn) => this.#onDurable(lsn),
       onLease: (done) => {
-        this.#onClockLeaseSynced = done;
+        this.#leaseDone = done;
         this.#turn.wake();
       },
     });
-    this.#turn.addStage(() => this.#flushNetworkAndDiskOutput());
+    this.#turn.addStage(() => this.#endOfTurn());
   }
 
   #listen(done: (error?: Error) => void): void {
@@ -341,14 +328,14 @@ export class Node {
       turn: this.#turn,
       components: this.#requireRecoveredComponents(),
       bootstrap,
-      handshake: () => incomingHandshakeOptions(this, this.#requireRecoveredComponents().identity, this.#options),
+      handshake: () => acceptingHandshake(this, this.#requireRecoveredComponents().identity, this.#options),
       limits: () => this.#limits,
-      closing: () => (this.#phase === 'running' ? undefined : SHUTTING_DOWN_ERROR),
-      cluster: () => this.#clusterComponents,
+      closing: () => (this.#phase === 'running' ? undefined : SHUTTING_DOWN),
+      cluster: () => this.#cluster,
     });
-    this.#servingComponents = serving;
+    this.#serving = serving;
     registerGauges(this, telemetry);
-    this.#selfChecks = new SelfChecks(this, this.#options, this.#requireRecoveredComponents(), {
+    this.#checks = new SelfChecks(this, this.#options, this.#requireRecoveredComponents(), {
       server: serving.server,
       redis: () => this.#redis,
       connectionsMax: () => this.#limits.connectionsMax,
@@ -371,7 +358,7 @@ export class Node {
     });
   }
 
-  #listenForRedis(serving: ServingComponents, done: (error?: Error) => void): void {
+  #listenForRedis({ operations }: ServingComponents, done: (error?: Error) => void): void {
     const { redis, telemetry } = this.#options;
     if (redis === undefined) {
       done();
@@ -382,9 +369,7 @@ export class Node {
       redis,
       turn: this.#turn,
       components: this.#requireRecoveredComponents(),
-      serving,
-      isFullyLinked: () =>
-        this.#topology?.nodes.every(({ number }) => this.#clusterComponents?.isLinked(number)) === true,
+      operations,
       limits: () => this.#limits,
     });
     this.#redis = server;
@@ -401,7 +386,7 @@ export class Node {
     const self = this;
     return new Bootstrap({
       get self() {
-        return { uuid: self.uuid, ...self.#describeThisNode() };
+        return { uuid: self.uuid, ...self.#description() };
       },
       seeds: cluster.seeds,
       initialMembers: cluster.founders,
@@ -410,7 +395,7 @@ export class Node {
       format: highestAllowedFormatVersion(this.#config),
       store,
       timers,
-      link: this.#createPeerLinkContext(),
+      link: this.#linkContext(),
       onBootstrapped,
       onRemoved: () => this.#shutDownAfterRemoval(undefined),
       onRefused: this.#options.onFatal,
@@ -418,40 +403,38 @@ export class Node {
   }
 
   /** This node's address, zone, host and weight, as configured. */
-  #describeThisNode(): Omit<NodeRecord, 'uuid'> {
+  #description(): Omit<NodeRecord, 'uuid'> {
     const { http, zone, host, weight } = this.#config.node;
     const address = formatAddress(this.#address);
     return { address, http: http === undefined ? '' : formatAddress(http), zone, host, weight };
   }
 
-  #onBootstrapped(topology: WireTopology, { operations, broker, scripts }: ServingComponents): void {
-    const { telemetry, random } = this.#options;
+  #onBootstrapped(topology: WireTopology, { operations }: ServingComponents): void {
+    const { telemetry } = this.#options;
     const components = this.#requireRecoveredComponents();
     const self = topology.nodes.find((node) => node.uuid === this.uuid);
     if (self === undefined) throw new Error(`epoch ${topology.epoch} does not name this node`);
-    this.#memberNumber = self.number;
+    this.#number = self.number;
     this.#applyTopology(topology);
-    this.#disconnectRejectedPeers();
+    this.#closeRefusedPeers();
     components.store.configurePlacement(topology.partitions, topology.hashSeed);
-    this.#clusterComponents = joinCluster({
+    this.#cluster = joinCluster({
       ports: this.#options,
       components,
       clock: this.#clock,
       topology,
       number: self.number,
       describe: () => ({
-        ...this.#describeThisNode(),
+        ...this.#description(),
         release: RELEASE,
         load: operations.metrics.perSecond,
       }),
       operations,
-      broker,
-      executor: new RedisExecutor({ scripts, turn: this.#turn, random, telemetry }),
-      link: this.#createPeerLinkContext(),
+      link: this.#linkContext(),
       onEpoch: (next) => this.#onEpoch(next),
-      onNewRun: () => this.#disconnectRejectedPeers(),
+      onNewRun: () => this.#closeRefusedPeers(),
     });
-    this.#applyTransferRateLimit();
+    this.#setTransferRate();
     telemetry.log('info', 'cluster-ready', {
       epoch: topology.epoch,
       member: self.number,
@@ -463,7 +446,7 @@ export class Node {
   #onEpoch(topology: WireTopology): void {
     const last = this.#topology;
     this.#applyTopology(topology);
-    this.#disconnectRejectedPeers();
+    this.#closeRefusedPeers();
     this.#options.telemetry.log('info', 'epoch', {
       epoch: topology.epoch,
       format: formatOf(topology),
@@ -477,9 +460,9 @@ export class Node {
    * Closes the connections to peers whose handshake would now be refused, as after a peer's restart or a format
    * upgrade.
    */
-  #disconnectRejectedPeers(): void {
-    for (const link of this.#openLinks) link.reconnectIfPeerRejected();
-    this.#servingComponents?.server.closeSessionsOfRejectedPeers();
+  #closeRefusedPeers(): void {
+    for (const link of this.#openLinks) link.resetIfRefused();
+    this.#serving?.server.closeRefusedPeers();
   }
 
   #applyTopology(topology: WireTopology): void {
@@ -489,9 +472,9 @@ export class Node {
     this.#limits = this.#computeEffectiveLimits();
     this.#options.onClusterSettings?.(agreed);
     const { operationLog } = this.#requireRecoveredComponents();
-    operationLog.sampleEvery = agreed.tracedEvery ?? DEFAULT_TRACE_ONE_IN_N;
+    operationLog.sampleEvery = agreed.tracedEvery ?? SAMPLED_EVERY;
     operationLog.slowMs = agreed.slowOperationMs ?? SLOW_OPERATION_MS;
-    this.#applyTransferRateLimit();
+    this.#setTransferRate();
   }
 
   /**
@@ -509,19 +492,19 @@ export class Node {
     };
   }
 
-  #applyTransferRateLimit(): void {
+  #setTransferRate(): void {
     const bytesPerSecond = this.#clusterSettings.transferBytesPerSecond ?? TRANSFER_BYTES_PER_SECOND;
-    const transfers = this.#clusterComponents?.transfers;
+    const transfers = this.#cluster?.transfers;
     if (transfers !== undefined) transfers.bytesPerSecond = bytesPerSecond || Number.MAX_SAFE_INTEGER;
   }
 
   /** Shuts this node down because the cluster no longer lists it. `last` is the previous topology, if known. */
   #shutDownAfterRemoval(last: WireTopology | undefined): void {
     // Until its log is closed the node may learn of later epochs, which do not list it either.
-    if (this.#hasLeftCluster) return;
-    this.#hasLeftCluster = true;
-    const departure = describeDeparture(
-      this.#memberNumber,
+    if (this.#hasDeparted) return;
+    this.#hasDeparted = true;
+    const departure = departureOf(
+      this.#number,
       last,
       this.#requireRecoveredComponents().store.partitionVersions.isEmpty,
     );
@@ -533,28 +516,27 @@ export class Node {
 
   #onDurable(lsn: number): void {
     this.#components?.held.onDurable(lsn);
-    this.#clusterComponents?.replication.onDurable(lsn);
-    this.#clusterComponents?.watches.pages.onDurable();
-    this.#servingComponents?.server.onDurable(lsn);
+    this.#cluster?.replication.onDurable(lsn);
+    this.#cluster?.watches.pages.onDurable();
+    this.#serving?.server.onDurable(lsn);
     this.#turn.wake();
   }
 
   /**
    * Flushes the network and disk output of this event-loop iteration. Peers come first, so that they sync in parallel.
    */
-  #flushNetworkAndDiskOutput(): void {
-    this.#clusterComponents?.replication.flush();
-    this.#servingComponents?.broker.flush();
+  #endOfTurn(): void {
+    this.#cluster?.replication.flush();
     for (const link of this.#openLinks) link.flush();
     this.#components?.store.commit();
-    this.#syncPendingLamportLease();
+    this.#syncClockLease();
     this.#components?.replies.flush();
   }
 
-  #syncPendingLamportLease(): void {
-    const done = this.#onClockLeaseSynced;
+  #syncClockLease(): void {
+    const done = this.#leaseDone;
     if (done === undefined) return;
-    this.#onClockLeaseSynced = undefined;
+    this.#leaseDone = undefined;
     this.#components?.store.syncNow(done);
   }
 
@@ -563,7 +545,7 @@ export class Node {
     return this.#components;
   }
 
-  #createPeerLinkContext(): PeerLinkContext {
+  #linkContext(): PeerLinkContext {
     const { timers, random, transport, telemetry } = this.#options;
     const { lamport, identity } = this.#requireRecoveredComponents();
     return {
@@ -574,11 +556,11 @@ export class Node {
       turn: this.#turn,
       lamport,
       epoch: () => this.#topology?.epoch ?? 0,
-      handshake: () => outgoingHandshakeOptions(this, identity, this.#options),
-      refusalOf: (peer) => reasonToRefusePeer(this, peer),
+      handshake: () => dialingHandshake(this, identity, this.#options),
+      refusalOf: (peer) => peerRefusal(this, peer),
       openLinks: this.#openLinks,
     };
   }
 }
 
-const SHUTTING_DOWN_ERROR: ReplyError = refusal('shutting-down', 'this node is stopping; ask another one');
+const SHUTTING_DOWN: ReplyError = refusal('shutting-down', 'this node is stopping; ask another one');

@@ -7,14 +7,14 @@ import type { NodeConfig } from './options.js';
 
 const UPDATE_INTERVAL_MS = 1000;
 /**
- * When this process's share of the server's memory shrinks, its limit is lowered gradually, by this factor per update,
- * since compaction is slow to free the data that was handed over to other nodes.
+ * The memory limit normally shrinks by no more than this factor per update, since compaction is slow to free the data
+ * that was handed over to other nodes.
  */
 const MEMORY_LIMIT_DECAY_PER_UPDATE = 0.97;
 /** While the limit is being lowered step by step, it stays at most this factor above the memory in use. */
-const MEMORY_HEADROOM_FACTOR = 1.5;
+const HEADROOM_FACTOR = 1.5;
 
-export interface ProcessStorageQuotaOptions {
+export interface StorageShareOptions {
   readonly uuid: string;
   /** The limits of the whole server. */
   readonly totals: NodeConfig['storage'];
@@ -30,12 +30,12 @@ export interface ProcessStorageQuotaOptions {
  * holds. Equal parts would not work: when one process becomes four, the first holds everything until it has handed
  * over.
  */
-export class ProcessStorageQuota {
-  readonly #options: ProcessStorageQuotaOptions;
+export class StorageShare {
+  readonly #options: StorageShareOptions;
   #timer: Timer | undefined;
-  #memoryLimitBytes = 0;
+  #memoryBytes = 0;
 
-  constructor(options: ProcessStorageQuotaOptions) {
+  constructor(options: StorageShareOptions) {
     this.#options = options;
     this.update();
   }
@@ -45,16 +45,10 @@ export class ProcessStorageQuota {
    */
   update(): void {
     const { totals, store, timers } = this.#options;
-    const share = this.#ownFractionOfServerPartitions();
-    const lagging = Math.min(
-      this.#memoryLimitBytes * MEMORY_LIMIT_DECAY_PER_UPDATE,
-      store.accountedBytes * MEMORY_HEADROOM_FACTOR,
-    );
-    this.#memoryLimitBytes = Math.min(
-      MEMORY_BYTES_MAX,
-      Math.max(totals.memoryBytesMax * share, MEMORY_BYTES_MIN, lagging),
-    );
-    store.bounds.memoryBytesMax = Math.min(totals.memoryBytesMax, Math.floor(this.#memoryLimitBytes));
+    const share = this.#partitionFraction();
+    const lagging = Math.min(this.#memoryBytes * MEMORY_LIMIT_DECAY_PER_UPDATE, store.accountedBytes * HEADROOM_FACTOR);
+    this.#memoryBytes = Math.min(MEMORY_BYTES_MAX, Math.max(totals.memoryBytesMax * share, MEMORY_BYTES_MIN, lagging));
+    store.bounds.memoryBytesMax = Math.min(totals.memoryBytesMax, Math.floor(this.#memoryBytes));
     store.bounds.entriesMax = Math.ceil(totals.entriesMax * share);
     this.stop();
     this.#timer = timers.start(UPDATE_INTERVAL_MS, () => this.update());
@@ -65,7 +59,7 @@ export class ProcessStorageQuota {
   }
 
   /** This process's fraction of the server's partitions. Never 0, because a limit of 0 means no limit. */
-  #ownFractionOfServerPartitions(): number {
+  #partitionFraction(): number {
     const { uuid, holdings } = this.#options;
     const topology = this.#options.topology();
     const server = siblingsOf(topology.nodes, uuid);

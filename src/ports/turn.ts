@@ -9,7 +9,7 @@ export class Turn {
   readonly #timers: Timers;
   readonly #clock: Clock;
   readonly #stages: (() => void)[] = [];
-  #isEndScheduled = false;
+  #awake = false;
   /**
    * True while the end-of-turn callbacks run. Reading the clock then must not schedule them again, or the event loop
    * would never be idle.
@@ -53,14 +53,14 @@ export class Turn {
   }
 
   wake(): void {
-    if (this.#isEndScheduled) return;
-    this.#isEndScheduled = true;
-    this.#timers.endOfTurn(this.#runEndOfTurnCallbacks);
+    if (this.#awake) return;
+    this.#awake = true;
+    this.#timers.endOfTurn(this.#end);
   }
 
-  readonly #runEndOfTurnCallbacks = (): void => {
+  readonly #end = (): void => {
     // Cleared first: a stage that makes work for an earlier stage wakes the turn again.
-    this.#isEndScheduled = false;
+    this.#awake = false;
     this.#nowMs = 0;
     this.#wallMs = 0;
     this.#isEnding = true;

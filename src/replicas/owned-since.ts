@@ -40,10 +40,9 @@ export class NewReplicaStartLsns {
   }
 
   /**
-   * Records the LSN after which writes are streamed to each replica that the topology `next` adds. That is `lsn` (the
-   * log's end), or just before the partition's oldest unanswered write (in `oldest`), since the new replica must
-   * acknowledge that write too. Also drops the entries at or below `passed(node)`, which the stream to that node no
-   * longer needs. Called before `next` is logged.
+   * Records where streaming starts for each replica that the topology `next` adds: after `lsn` (the log's end), or just
+   * before the partition's oldest unanswered write in `oldest`, which needs the new replicas too. Drops entries up to
+   * `passed(node)`, which that node's stream has already passed. Called before `next` is logged.
    */
   beforeEpochIsLogged(
     current: WireTopology,
@@ -58,13 +57,13 @@ export class NewReplicaStartLsns {
     }
     const gained: StreamStartEntry[] = [];
     for (let partition = 0; partition < next.partitions; partition++) {
-      const replicas = currentAndFutureReplicas(current, partition);
+      const replicas = replicasIn(current, partition);
       const since = Math.min(lsn, (oldest.get(partition) ?? Number.POSITIVE_INFINITY) - 1);
-      for (const node of currentAndFutureReplicas(next, partition))
+      for (const node of replicasIn(next, partition))
         if (!replicas.has(node) && node !== self) gained.push({ partition, node, lsn: since });
     }
     for (const entry of gained) this.#setStartLsn(entry);
-    if (gained.length > 0) this.#persistStartLsns();
+    if (gained.length > 0) this.#save();
   }
 
   #setStartLsn({ partition, node, lsn }: StreamStartEntry): void {
@@ -73,7 +72,7 @@ export class NewReplicaStartLsns {
     lsns.set(partition, lsn);
   }
 
-  #persistStartLsns(): void {
+  #save(): void {
     const body = new BodyWriter();
     for (const [node, lsns] of this.#lsns) for (const [partition, lsn] of lsns) body.u32(partition).u16(node).u64(lsn);
     this.#store.putMeta(META_RECORD_NAME, body.finish());
@@ -81,7 +80,7 @@ export class NewReplicaStartLsns {
 }
 
 /** The current and next replicas of a partition. */
-function currentAndFutureReplicas({ owners, replicas, pending }: WireTopology, partition: number): Set<number> {
+function replicasIn({ owners, replicas, pending }: WireTopology, partition: number): Set<number> {
   const nodes = new Set(preferenceListOf(owners, replicas, partition));
   if (pending !== undefined)
     for (const node of preferenceListOf(pending.owners, pending.replicas, partition)) nodes.add(node);

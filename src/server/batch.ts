@@ -13,13 +13,13 @@ import { BATCH_REPLY_BYTES_MAX, BATCH_RESULTS_BYTES_MAX } from '../model/limits.
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import type { Request } from '../replies/request.js';
 import type { Operations } from './operations.js';
-import { BATCH_REPLY_FULL_ERROR } from './refusals.js';
+import { BATCH_FULL } from './refusals.js';
 
 /** Kinds of items in a batch reply (PROTOCOL.md, "Batches"). */
 const ITEM_KIND = { value: 0, absent: 1, error: 2 } as const;
 
 /** Bytes of the results that wait for the last item of their batch, summed over all batches of a node. */
-export interface BatchMemoryUsage {
+export interface BatchMemory {
   bytes: number;
 }
 
@@ -39,20 +39,20 @@ export class Batch implements ReplyTarget {
   readonly #opcode: number;
   readonly #correlation: number;
   readonly #results: (Uint8Array | undefined)[];
-  #unansweredItemCount: number;
-  readonly #sharedBatchMemory: BatchMemoryUsage;
+  #unanswered: number;
+  readonly #memory: BatchMemory;
   /** Total bytes of the item results that this batch has collected so far. */
-  #collectedResultBytes = 0;
+  #bytes = 0;
 
-  constructor(replies: Replies, memory: BatchMemoryUsage, { target, opcode, correlation }: Request, count: number) {
+  constructor(replies: Replies, memory: BatchMemory, { target, opcode, correlation }: Request, count: number) {
     this.#replies = replies;
-    this.#sharedBatchMemory = memory;
+    this.#memory = memory;
     this.#target = target;
     this.session = target.session;
     this.#opcode = opcode;
     this.#correlation = correlation;
     this.#results = new Array(count).fill(undefined);
-    this.#unansweredItemCount = count;
+    this.#unanswered = count;
   }
 
   /**
@@ -61,10 +61,8 @@ export class Batch implements ReplyTarget {
    */
   get saturation(): ReplyError | undefined {
     const added = this.out.end;
-    const isFull =
-      this.#collectedResultBytes + added > BATCH_REPLY_BYTES_MAX ||
-      this.#sharedBatchMemory.bytes + added > BATCH_RESULTS_BYTES_MAX;
-    return isFull ? BATCH_REPLY_FULL_ERROR : this.#target.saturation;
+    const isFull = this.#bytes + added > BATCH_REPLY_BYTES_MAX || this.#memory.bytes + added > BATCH_RESULTS_BYTES_MAX;
+    return isFull ? BATCH_FULL : this.#target.saturation;
   }
 
   /**
@@ -95,7 +93,7 @@ export class Batch implements ReplyTarget {
   /** Collects the replies of finished items, and sends the batch's reply once all items are answered. */
   flush(): void {
     this.#collectResults();
-    if (this.#unansweredItemCount === 0) this.#sendBatchReply();
+    if (this.#unanswered === 0) this.#sendBatchReply();
   }
 
   /** Moves the reply frames of finished items from the output buffer into the batch's list of results. */
@@ -107,9 +105,9 @@ export class Batch implements ReplyTarget {
       const flags = frameFlags(view, at);
       const result = this.#encodeItemResult(flags, bytes, body, end);
       this.#results[frameCorrelation(view, at)] = result;
-      this.#collectedResultBytes += result.length;
-      this.#sharedBatchMemory.bytes += result.length;
-      this.#unansweredItemCount--;
+      this.#bytes += result.length;
+      this.#memory.bytes += result.length;
+      this.#unanswered--;
     }
     this.out.clearAndShrink();
   }
@@ -132,12 +130,12 @@ export class Batch implements ReplyTarget {
 
   #sendBatchReply(): void {
     const target = this.#target;
-    this.#sharedBatchMemory.bytes -= this.#collectedResultBytes;
+    this.#memory.bytes -= this.#bytes;
     if (target.closed) {
       target.inflight--;
       return;
     }
-    let at = this.#replies.begin(target, this.#opcode, 0, this.#correlation, 4 + this.#collectedResultBytes);
+    let at = this.#replies.begin(target, this.#opcode, 0, this.#correlation, 4 + this.#bytes);
     target.out.view.setUint32(at, this.#results.length, true);
     at += 4;
     for (const item of this.#results) {

@@ -62,7 +62,7 @@ export class ReconfigurationRequests {
       return;
     }
     try {
-      replies.sendUnlessOutputFull(
+      replies.sendUnlessSaturated(
         target,
         opcode,
         correlation,

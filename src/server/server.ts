@@ -49,39 +49,33 @@ export class Server {
   readonly #options: ServerOptions;
   readonly #sessions = new Set<Session>();
   /** Connections that have not authenticated yet. */
-  readonly #unauthenticatedSessions = new Set<Session>();
-  readonly #clientRoleSessions = new Set<Session>();
-  readonly #acceptedConnectionsMetric: Counter;
-  readonly #refusedConnectionsMetric: Counter;
-  readonly #authenticationFailuresMetric: Counter;
+  readonly #handshaking = new Set<Session>();
+  readonly #clients = new Set<Session>();
+  readonly #accepted: Counter;
+  readonly #refused: Counter;
+  readonly #unauthenticated: Counter;
   #listener: Listener | undefined;
   #timer: Timer | undefined;
-  #nextSessionId = 1;
+  #nextId = 1;
   readonly #buffers: OutputBufferPool = new OutputBufferPool();
   readonly #handshakes: HandshakeQueue;
-  readonly #revokedKeySweeper: RevokedKeySweeper;
+  readonly #removedKeys: RevokedKeySweeper;
 
   constructor(options: ServerOptions) {
     this.#options = options;
     const { telemetry, timers } = options;
     this.#handshakes = new HandshakeQueue(timers);
-    this.#revokedKeySweeper = new RevokedKeySweeper(options.replies, telemetry);
-    this.#acceptedConnectionsMetric = telemetry.counter('connections_accepted_total', 'Connections accepted.');
-    this.#refusedConnectionsMetric = telemetry.counter(
-      'connections_refused_total',
-      'Connections refused at limits.max_connections.',
-    );
-    this.#authenticationFailuresMetric = telemetry.counter(
-      'authentication_failures_total',
-      'Handshakes that did not prove a key.',
-    );
+    this.#removedKeys = new RevokedKeySweeper(options.replies, telemetry);
+    this.#accepted = telemetry.counter('connections_accepted_total', 'Connections accepted.');
+    this.#refused = telemetry.counter('connections_refused_total', 'Connections refused at limits.max_connections.');
+    this.#unauthenticated = telemetry.counter('authentication_failures_total', 'Handshakes that did not prove a key.');
     telemetry.gauge('connections', 'Open connections.', () => this.#sessions.size);
   }
 
   /** Starts to accept; `ready` gets the bound address, or why the address cannot be used. */
   listen(address: Address, ready: (error: Error | undefined, bound: Address) => void): void {
     this.#listener = this.#options.transport.listen(address, (connection) => this.#accept(connection), ready);
-    this.#checkSessionsPeriodically();
+    this.#sweep();
   }
 
   get sessions(): ReadonlySet<Session> {
@@ -106,11 +100,8 @@ export class Server {
     for (const session of this.#sessions) session.end();
   }
 
-  /**
-   * Closes the incoming connections of peers that would now be rejected in a handshake, such as the old process of a
-   * restarted node. None of their frames is handled any more.
-   */
-  closeSessionsOfRejectedPeers(): void {
+  /** Closes the connections of nodes whose handshake would be refused now. None of their frames is handled any more. */
+  closeRefusedPeers(): void {
     const { refuses } = this.#options.handshake();
     for (const session of this.#sessions) {
       const { state } = session;
@@ -127,10 +118,10 @@ export class Server {
   #accept(connection: Connection): Session {
     const { turn, telemetry, handshake, clientRequests, adminRequests, peerRequests, onPeer, lookahead } =
       this.#options;
-    const session = new Session(this.#nextSessionId++, connection, {
+    const session = new Session(this.#nextId++, connection, {
       turn,
       telemetry,
-      handshake: () => ({ ...handshake(), refusesClients: this.#errorIfClientLimitReached }),
+      handshake: () => ({ ...handshake(), refusesClients: this.#clientLimitRefusal }),
       buffers: this.#buffers,
       handshakes: this.#handshakes,
       maxFrameBytes: (role) => this.#maxFrameBytesForRole(role),
@@ -154,24 +145,24 @@ export class Server {
       onTooLarge: (session, view, start, frameBytes) => clientRequests.onTooLarge(session, view, start, frameBytes),
       onSlowFrame: (session) => peerRequests.onSlowFrame(session),
       onOpen: (session, peer) => {
-        this.#unauthenticatedSessions.delete(session);
-        if (peer.role === Role.client) this.#clientRoleSessions.add(session);
+        this.#handshaking.delete(session);
+        if (peer.role === Role.client) this.#clients.add(session);
         if (peer.role === Role.node) onPeer(peer);
       },
       onClosed: (session) => {
         this.#sessions.delete(session);
-        this.#unauthenticatedSessions.delete(session);
-        this.#clientRoleSessions.delete(session);
+        this.#handshaking.delete(session);
+        this.#clients.delete(session);
       },
-      onAuthenticationFailed: () => this.#authenticationFailuresMetric.value++,
+      onAuthenticationFailed: () => this.#unauthenticated.value++,
     });
     this.#sessions.add(session);
-    this.#unauthenticatedSessions.add(session);
+    this.#handshaking.add(session);
     const handshakingMax = Math.max(this.#options.limits().connectionsMax, SESSIONS_UNAUTHENTICATED_MIN);
-    if (this.#unauthenticatedSessions.size > handshakingMax) {
-      this.#refusedConnectionsMetric.value++;
+    if (this.#handshaking.size > handshakingMax) {
+      this.#refused.value++;
       session.close('warn', 'session-refused', `${handshakingMax} connections have not proved a key yet`);
-    } else this.#acceptedConnectionsMetric.value++;
+    } else this.#accepted.value++;
     return session;
   }
 
@@ -179,10 +170,10 @@ export class Server {
    * Returns the refusal message for a new client once `limits.max_connections` is reached. Nodes and administrators are
    * exempt, so that the cluster keeps working and the limit can be raised.
    */
-  readonly #errorIfClientLimitReached = (): string | undefined => {
+  readonly #clientLimitRefusal = (): string | undefined => {
     const { connectionsMax } = this.#options.limits();
-    if (this.#clientRoleSessions.size < connectionsMax) return undefined;
-    this.#refusedConnectionsMetric.value++;
+    if (this.#clients.size < connectionsMax) return undefined;
+    this.#refused.value++;
     return `This node has ${connectionsMax} connections of clients, as many as limits.max_connections allows.`;
   };
 
@@ -192,11 +183,11 @@ export class Server {
     return maxFrameBytes(keyBytesMax, valueBytesMax);
   }
 
-  readonly #checkSessionsPeriodically = (): void => {
+  readonly #sweep = (): void => {
     const { turn, timers, handshake } = this.#options;
     for (const session of this.#sessions) session.sweep(turn.nowMs);
-    this.#revokedKeySweeper.sweep(this.#sessions, handshake(), turn.nowMs);
-    this.#timer = timers.start(SESSION_SWEEP_MS, this.#checkSessionsPeriodically);
+    this.#removedKeys.sweep(this.#sessions, handshake(), turn.nowMs);
+    this.#timer = timers.start(SESSION_SWEEP_MS, this.#sweep);
   };
 }
 

@@ -1,7 +1,7 @@
 import { CounterEntryList } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
-import { MergedCounterEntries } from '../../src/counters/merged-entries.js';
+import { MergedEntries } from '../../src/counters/merged-entries.js';
 import { addToEntry, CounterSum } from '../../src/counters/sum.js';
 import { CounterStore, textOf } from '../harness/simulator/checks/counter-store.js';
 
@@ -96,7 +96,7 @@ function toList(states: readonly State[]): CounterEntryList {
   return list;
 }
 
-test('merging counter entries is commutative, associative and idempotent, and keeps the larger of each total', (t) => {
+test('merging is commutative, associative and idempotent, and takes the larger of each sum', (t) => {
   const property = fc.property(
     histories,
     fc.array(fc.array(fc.nat(), { minLength: 4, maxLength: 4 }), { minLength: 1, maxLength: 5 }),
@@ -118,9 +118,9 @@ test('merging counter entries is commutative, associative and idempotent, and ke
           subtracted: known.subtracted > subtracted ? known.subtracted : subtracted,
         });
       }
-      const merged = new MergedCounterEntries();
+      const merged = new MergedEntries();
       for (const [index, replica] of replicas.entries()) merged.add(toList(replica), 1 << index);
-      const again = new MergedCounterEntries();
+      const again = new MergedEntries();
       const shuffled = [...replicas.entries(), ...replicas.entries()];
       for (const [to] of shuffled.entries()) {
         const from = Number(order.next().value) % shuffled.length;
@@ -128,9 +128,9 @@ test('merging counter entries is commutative, associative and idempotent, and ke
       }
       for (const [index, replica] of shuffled) again.add(toList(replica), 1 << index);
       // Associativity: merge two of them separately first.
-      const left = new MergedCounterEntries();
+      const left = new MergedEntries();
       for (const replica of replicas.slice(0, 2)) left.add(toList(replica), 1);
-      const right = new MergedCounterEntries();
+      const right = new MergedEntries();
       for (const replica of replicas.slice(2)) right.add(toList(replica), 1);
       right.add(left.list, 1);
       t.deepEqual(textOf(again.list), textOf(merged.list));

@@ -27,7 +27,6 @@ import {
   type BackupNode,
   type BackupSegment,
   MANIFEST_FILE,
-  manifestFormatOf,
   markIncomplete,
   nodeDirectory,
   type SalvageLosses,
@@ -79,7 +78,7 @@ export function salvageLogs(options: SalvageOptions): SalvageResult {
   }
   const numbered = nodes.map((node) => ({ ...node, number: nodeNumberOfUuid(topology, node.node) }));
   const manifest: BackupManifest = {
-    format: manifestFormatOf(numbered),
+    format: 1,
     cluster: formatUuid(topology.clusterId),
     epoch: topology.epoch,
     begun: new Date(nowMs).toISOString(),
@@ -135,9 +134,7 @@ class LogSalvager {
       kept.set(content.subarray(0, report.bytes));
       target.replace(file, kept);
       const checksum = segmentChecksum(kept.subarray(0, report.bytes));
-      const { bytes, hasCollections } = report;
-      const segment = { file, id, generation, bytes, capacity, checksum, ...(hasCollections && { hasCollections }) };
-      taken.push({ firstLsn, segment });
+      taken.push({ firstLsn, segment: { file, id, generation, bytes: report.bytes, capacity, checksum } });
       lastLsn = Math.max(lastLsn, report.lastLsn);
       this.bytes += report.bytes;
       this.#options.onProgress(this.bytes);

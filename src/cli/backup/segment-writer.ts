@@ -43,17 +43,7 @@ export async function downloadSegment(
       throw new CliError('segment-damaged', ExitCode.failed, message);
     }
     const checksum = segmentChecksum(content.subarray(0, bytes));
-    const { hasCollections } = report;
-    const segment = {
-      file: path,
-      id,
-      generation,
-      bytes,
-      capacity,
-      checksum,
-      ...(hasCollections && { hasCollections }),
-    };
-    return { segment, fresh: bytes - have };
+    return { segment: { file: path, id, generation, bytes, capacity, checksum }, fresh: bytes - have };
   } finally {
     file.close();
   }

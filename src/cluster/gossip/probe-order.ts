@@ -6,7 +6,7 @@ import type { Random } from '../../ports/random.js';
  */
 export class ProbeOrder {
   readonly #random: Random;
-  readonly #shuffledMemberUuids: string[] = [];
+  readonly #order: string[] = [];
   /** A member to probe next, ahead of the regular order. */
   #urgent: string | undefined;
   #next = 0;
@@ -16,20 +16,20 @@ export class ProbeOrder {
   }
 
   get size(): number {
-    return this.#shuffledMemberUuids.length;
+    return this.#order.length;
   }
 
   add(uuid: string): void {
-    if (this.#shuffledMemberUuids.includes(uuid)) return;
-    const at = randomBelow(this.#random, this.#shuffledMemberUuids.length + 1);
-    this.#shuffledMemberUuids.splice(at, 0, uuid);
+    if (this.#order.includes(uuid)) return;
+    const at = randomBelow(this.#random, this.#order.length + 1);
+    this.#order.splice(at, 0, uuid);
     if (at < this.#next) this.#next++;
   }
 
   remove(uuid: string): void {
-    const at = this.#shuffledMemberUuids.indexOf(uuid);
+    const at = this.#order.indexOf(uuid);
     if (at === -1) return;
-    this.#shuffledMemberUuids.splice(at, 1);
+    this.#order.splice(at, 1);
     if (at < this.#next) this.#next--;
   }
 
@@ -41,17 +41,17 @@ export class ProbeOrder {
   next(): string | undefined {
     const probeNext = this.#urgent;
     this.#urgent = undefined;
-    if (probeNext !== undefined && this.#shuffledMemberUuids.includes(probeNext)) return probeNext;
-    if (this.#next >= this.#shuffledMemberUuids.length) {
-      shuffle(this.#random, this.#shuffledMemberUuids);
+    if (probeNext !== undefined && this.#order.includes(probeNext)) return probeNext;
+    if (this.#next >= this.#order.length) {
+      shuffle(this.#random, this.#order);
       this.#next = 0;
     }
-    return this.#shuffledMemberUuids[this.#next++];
+    return this.#order[this.#next++];
   }
 
   /** Up to `count` distinct random members for which `fits` is true. */
   pick(count: number, fits: (uuid: string) => boolean): string[] {
-    const candidates = this.#shuffledMemberUuids.filter(fits);
+    const candidates = this.#order.filter(fits);
     shuffle(this.#random, candidates);
     return candidates.slice(0, count);
   }

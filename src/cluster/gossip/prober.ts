@@ -23,10 +23,7 @@ interface RelayedProbe {
   readonly untilMs: number;
 }
 
-/**
- * Maximum number of indirect probes that this node runs for others at once. Even in a cluster of 1,000 nodes, it is
- * asked for only about 3 per round.
- */
+/** Maximum number of indirect probes that this node runs for others at once. Among 1,000 nodes it gets 3 a round. */
 const RELAYED_PROBES_MAX = 64;
 
 export interface ProberOptions {
@@ -48,7 +45,7 @@ export interface ProberOptions {
 /** Probes one member each round, directly and then through others (SWIM, sections 3.1 and 4.3). */
 export class Prober {
   readonly #options: ProberOptions;
-  readonly #probesForOtherMembers: Map<number, RelayedProbe> = new Map();
+  readonly #relayed: Map<number, RelayedProbe> = new Map();
   #probe: Probe = { kind: 'none' };
   #roundEndsMs: number;
 
@@ -65,7 +62,7 @@ export class Prober {
 
   tick(nowMs: number): void {
     this.#expireRelayedProbes(nowMs);
-    if (nowMs >= this.#roundEndsMs) this.#startNextProbeRound(nowMs);
+    if (nowMs >= this.#roundEndsMs) this.#nextRound(nowMs);
     else if (this.#probe.kind === 'direct' && nowMs >= this.#probe.relaysAtMs) this.#requestIndirectProbes(this.#probe);
   }
 
@@ -76,9 +73,9 @@ export class Prober {
       this.#options.health.improve();
     }
     if (sequence === undefined) return;
-    const relayed = this.#probesForOtherMembers.get(sequence);
+    const relayed = this.#relayed.get(sequence);
     if (relayed?.target !== from) return;
-    this.#probesForOtherMembers.delete(sequence);
+    this.#relayed.delete(sequence);
     this.#options.answerRelay(relayed.replyTo, relayed.requesterSequence, true);
   }
 
@@ -92,21 +89,16 @@ export class Prober {
 
   /** Probes a target on behalf of another member. */
   probeOnBehalfOf(replyTo: string, requesterSequence: number, target: string, nowMs: number): void {
-    if (this.#probesForOtherMembers.size === RELAYED_PROBES_MAX) {
+    if (this.#relayed.size === RELAYED_PROBES_MAX) {
       this.#options.answerRelay(replyTo, requesterSequence, false);
       return;
     }
     const sequence = this.#options.nextSequence();
-    this.#probesForOtherMembers.set(sequence, {
-      replyTo,
-      requesterSequence,
-      target,
-      untilMs: nowMs + INDIRECT_PROBE_TIMEOUT_MS,
-    });
+    this.#relayed.set(sequence, { replyTo, requesterSequence, target, untilMs: nowMs + INDIRECT_PROBE_TIMEOUT_MS });
     this.#options.ping(target, sequence);
   }
 
-  #startNextProbeRound(nowMs: number): void {
+  #nextRound(nowMs: number): void {
     const { health, next, ping, failed } = this.#options;
     const probe = this.#probe;
     if (probe.kind === 'direct' || probe.kind === 'relayed') {
@@ -133,9 +125,9 @@ export class Prober {
   }
 
   #expireRelayedProbes(nowMs: number): void {
-    for (const [sequence, { replyTo, requesterSequence, untilMs }] of this.#probesForOtherMembers) {
+    for (const [sequence, { replyTo, requesterSequence, untilMs }] of this.#relayed) {
       if (nowMs < untilMs) continue;
-      this.#probesForOtherMembers.delete(sequence);
+      this.#relayed.delete(sequence);
       this.#options.answerRelay(replyTo, requesterSequence, false);
     }
   }

@@ -1,9 +1,6 @@
 import type { TransferProgress, WireTopology } from '@memdb/protocol';
 
-/**
- * Minimum interval between polls for transfer progress. With many nodes it grows to `POLL_MS_PER_NODE` per polled node:
- * 2 s for 1000 nodes.
- */
+/** Polls are `POLL_INTERVAL_MS` apart, or `POLL_MS_PER_NODE` per polled node if that is longer: 2 s for 1000 nodes. */
 const POLL_INTERVAL_MS = 250;
 const POLL_MS_PER_NODE = 2;
 
@@ -21,8 +18,8 @@ export interface ProgressPollOptions {
 export class ProgressPoll {
   readonly #options: ProgressPollOptions;
   #epoch = 0;
-  #lastPollMs: number = Number.NEGATIVE_INFINITY;
-  readonly #progressByNode: Map<number, TransferProgress> = new Map();
+  #polledMs: number = Number.NEGATIVE_INFINITY;
+  readonly #progress: Map<number, TransferProgress> = new Map();
 
   constructor(options: ProgressPollOptions) {
     this.#options = options;
@@ -30,23 +27,23 @@ export class ProgressPoll {
 
   onEpoch(epoch: number): void {
     this.#epoch = epoch;
-    this.#lastPollMs = Number.NEGATIVE_INFINITY;
-    this.#progressByNode.clear();
+    this.#polledMs = Number.NEGATIVE_INFINITY;
+    this.#progress.clear();
   }
 
-  /** Records a node's reported transfer progress, unless the report is from another epoch than the current one. */
+  /** Records a node's answer, given in `epoch`. */
   onProgress(node: number, epoch: number, progress: TransferProgress): void {
-    if (epoch === this.#epoch) this.#progressByNode.set(node, progress);
+    if (epoch === this.#epoch) this.#progress.set(node, progress);
   }
 
   /** Polls the nodes that have not yet reported that they are done. Limits its own rate. */
   pollIfDue(topology: WireTopology, nowMs: number): void {
     const open = [
-      ...replicaNodesAfterReconfiguration(topology).filter((node) => !this.#hasCopiedAllPartitions(node)),
+      ...newReplicasOf(topology).filter((node) => !this.#hasCopiedAllPartitions(node)),
       ...this.#nodesStillHandingOver(topology),
     ];
-    if (nowMs - this.#lastPollMs < Math.max(POLL_INTERVAL_MS, open.length * POLL_MS_PER_NODE)) return;
-    this.#lastPollMs = nowMs;
+    if (nowMs - this.#polledMs < Math.max(POLL_INTERVAL_MS, open.length * POLL_MS_PER_NODE)) return;
+    this.#polledMs = nowMs;
     for (const node of open) {
       if (node === this.#options.self) this.onProgress(node, topology.epoch, this.#options.own());
       else this.#options.requestProgress(node);
@@ -55,26 +52,26 @@ export class ProgressPoll {
 
   /** Whether every new replica has reported that it holds all its partitions. */
   isComplete(topology: WireTopology): boolean {
-    return replicaNodesAfterReconfiguration(topology).every((node) => this.#hasCopiedAllPartitions(node));
+    return newReplicasOf(topology).every((node) => this.#hasCopiedAllPartitions(node));
   }
 
   /** Departing nodes that have reported that they have handed over all their data. */
-  nodesDoneHandingOver(topology: WireTopology): Set<number> {
-    return new Set(departingNodesOf(topology).filter((node) => this.#progressByNode.get(node)?.isDrained === true));
+  drainedNodes(topology: WireTopology): Set<number> {
+    return new Set(departingNodesOf(topology).filter((node) => this.#progress.get(node)?.isDrained === true));
   }
 
   #hasCopiedAllPartitions(node: number): boolean {
-    const progress = this.#progressByNode.get(node);
+    const progress = this.#progress.get(node);
     return progress !== undefined && progress.filled >= progress.partitions;
   }
 
   #nodesStillHandingOver(topology: WireTopology): number[] {
-    return departingNodesOf(topology).filter((node) => this.#progressByNode.get(node)?.isDrained !== true);
+    return departingNodesOf(topology).filter((node) => this.#progress.get(node)?.isDrained !== true);
   }
 }
 
 /** The nodes that own partitions after the pending reconfiguration; empty if none is pending. */
-export function replicaNodesAfterReconfiguration({ pending }: WireTopology): number[] {
+export function newReplicasOf({ pending }: WireTopology): number[] {
   return pending === undefined ? [] : [...new Set(pending.owners)];
 }
 

@@ -3,18 +3,18 @@ import { basename } from 'node:path';
 import { blockFor } from '../process/system-time.js';
 import { systemErrorCode } from './disk-error.js';
 import { withFile } from './file-calls.js';
-import { LOCK_FILE_NAME } from './lock-holder.js';
-import { listFilesExceptOtherProcesses } from './process-directories.js';
+import { LOCK_NAME } from './lock-holder.js';
+import { ownFiles } from './process-directories.js';
 
 /** How long to watch for file reads. A running node's disk scrub reads a file at least every four seconds. */
-const ACCESS_TIME_WATCH_MS = 10_000;
+const WATCH_MS = 10_000;
 const POLL_MS = 100;
 
 /**
  * Whether any process, on any machine, uses the files below a directory, judging by their access times. Undefined if
  * the file system records none. Blocks for `watchMs` before it returns false.
  */
-export function isDirectoryUsed(directory: string, watchMs: number = ACCESS_TIME_WATCH_MS): boolean | undefined {
+export function isDirectoryUsed(directory: string, watchMs: number = WATCH_MS): boolean | undefined {
   try {
     return isAnyFileReadWithin(nonEmptyDataFiles(directory), watchMs);
   } catch (error) {
@@ -25,9 +25,7 @@ export function isDirectoryUsed(directory: string, watchMs: number = ACCESS_TIME
 }
 
 function nonEmptyDataFiles(directory: string): string[] {
-  return listFilesExceptOtherProcesses(directory).filter(
-    (path) => !basename(path).startsWith(LOCK_FILE_NAME) && statSync(path).size > 0,
-  );
+  return ownFiles(directory).filter((path) => !basename(path).startsWith(LOCK_NAME) && statSync(path).size > 0);
 }
 
 function isAnyFileReadWithin(files: readonly string[], watchMs: number): boolean | undefined {
@@ -35,11 +33,11 @@ function isAnyFileReadWithin(files: readonly string[], watchMs: number): boolean
   if (first === undefined) return false;
   resetAccessTime(first);
   withFile(first, 'r', (file) => readSync(file, new Uint8Array(1), 0, 1, 0));
-  if (!wasReadSinceAccessTimeReset(first)) return undefined;
+  if (!wasReadSinceReset(first)) return undefined;
   for (const path of files) resetAccessTime(path);
   for (let waitedMs = 0; waitedMs < watchMs; waitedMs += POLL_MS) {
     blockFor(POLL_MS);
-    if (files.some(wasReadSinceAccessTimeReset)) return true;
+    if (files.some(wasReadSinceReset)) return true;
   }
   return false;
 }
@@ -59,6 +57,6 @@ function resetAccessTime(path: string): void {
   utimesSync(path, 0, statSync(path).mtimeMs / 1000);
 }
 
-function wasReadSinceAccessTimeReset(path: string): boolean {
+function wasReadSinceReset(path: string): boolean {
   return statSync(path).atimeMs !== 0;
 }

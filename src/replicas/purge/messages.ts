@@ -1,7 +1,7 @@
 import { BodyReader, BodyWriter, readPartitionFloor, writePartitionFloor } from '@memdb/protocol';
 import { readWireWatermark, writeWireWatermark } from '@memdb/protocol/internal';
 import { ANTI_ENTROPY_TABLE_WORDS } from '../../storage/index/partition-digests.js';
-import type { PurgeSurveyRequest, Survey } from '../../storage/index/purge.js';
+import type { Survey, SurveyRequest } from '../../storage/index/purge.js';
 import type { Watermark } from '../../storage/index/watermarks.js';
 
 /**
@@ -13,13 +13,12 @@ import type { Watermark } from '../../storage/index/watermarks.js';
  * purgeWanted  u32 partition; no reply
  */
 
-/** A replica's reply to the digest comparison (survey) that precedes a purge of tombstones. */
-export interface PurgeSurveyReply extends Survey {
+/** A replica's answer to a survey, the check of all replicas that precedes a purge. */
+export interface SurveyReply extends Survey {
   /** The answering replica's current purge watermark, up to which it has erased tombstones. */
   readonly watermark: Watermark;
   /**
-   * The sum of all replicas' restart counts, as known to the answering replica. A purge proceeds only if all replicas
-   * report the same sum, which shows that they know of the same restarts.
+   * The sum of all replicas' restart counts as the answering replica knows them. A purge needs all sums to be equal.
    */
   readonly restartSum: number;
   /** The last LSN of the replica's log when it computed this answer. */
@@ -32,8 +31,7 @@ export interface PurgeCommit {
   readonly partition: number;
   readonly watermark: Watermark;
   /**
-   * The receiving replica's last LSN when it first reported its digests for this purge. Records logged after that were
-   * not compared.
+   * The end of the receiver's log when it first reported its digests for this purge. Later records were not compared.
    */
   readonly lsn: number;
 }
@@ -46,7 +44,7 @@ export interface FrameBody {
   readonly end: number;
 }
 
-export function encodePurgeSurveyRequest({ partition, watermark, counter, buckets }: PurgeSurveyRequest): Uint8Array {
+export function encodeSurveyRequest({ partition, watermark, counter, buckets }: SurveyRequest): Uint8Array {
   return writePartitionFloor(new BodyWriter(), partition, watermark)
     .u64(counter)
     .u32(buckets.low)
@@ -54,7 +52,7 @@ export function encodePurgeSurveyRequest({ partition, watermark, counter, bucket
     .finish();
 }
 
-export function decodePurgeSurveyRequest(body: FrameBody): PurgeSurveyRequest {
+export function decodeSurveyRequest(body: FrameBody): SurveyRequest {
   return decodeMessage('purgeSurvey', body, (reader) => ({
     ...readPartitionWatermark(reader, body.view),
     counter: reader.u64('counter'),
@@ -62,7 +60,7 @@ export function decodePurgeSurveyRequest(body: FrameBody): PurgeSurveyRequest {
   }));
 }
 
-export function encodePurgeSurveyReply(reply: PurgeSurveyReply): Uint8Array {
+export function encodeSurveyReply(reply: SurveyReply): Uint8Array {
   const body = writeWireWatermark(new BodyWriter(), reply.watermark)
     .u64(reply.restartSum)
     .u64(reply.lsn)
@@ -72,7 +70,7 @@ export function encodePurgeSurveyReply(reply: PurgeSurveyReply): Uint8Array {
   return body.finish();
 }
 
-export function decodePurgeSurveyReply(body: FrameBody): PurgeSurveyReply {
+export function decodeSurveyReply(body: FrameBody): SurveyReply {
   return decodeMessage('answer to purgeSurvey', body, (reader) => ({
     watermark: readWireWatermark(reader, body.view),
     restartSum: reader.u64('starts'),
@@ -96,11 +94,11 @@ export function decodePurgeCommit(body: FrameBody): PurgeCommit {
   }));
 }
 
-export function encodePurgeRequest(partition: number): Uint8Array {
+export function encodePurgeWanted(partition: number): Uint8Array {
   return new BodyWriter().u32(partition).finish();
 }
 
-export function decodePurgeRequest(body: FrameBody): number {
+export function decodePurgeWanted(body: FrameBody): number {
   return decodeMessage('purgeWanted', body, (reader) => reader.u32('partition'));
 }
 

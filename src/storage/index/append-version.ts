@@ -1,4 +1,4 @@
-/** A function that appends a version of a key to the log and returns its LSN, as `Store.append` does. */
+/** The signature of `Store.append`. */
 export type AppendVersion = (
   kind: number,
   counter: number,

@@ -15,8 +15,7 @@ export function whyNoRedis(): string | undefined {
 export async function startRedis(t: Teardown, password: string): Promise<string> {
   const path = join(temporaryDirectory(t), 'redis.sock');
   const words = ['--port', '0', '--unixsocket', path, '--save', '', '--requirepass', password];
-  // SORT ALPHA follows the locale.
-  const server = spawn(PROGRAM, words, { stdio: ['ignore', 'pipe', 'inherit'], env: { ...process.env, LC_ALL: 'C' } });
+  const server = spawn(PROGRAM, words, { stdio: ['ignore', 'pipe', 'inherit'] });
   t.teardown(() => {
     server.kill('SIGKILL');
   });

@@ -7,7 +7,6 @@ import { abortedBeforeStartError } from '../request/failures.js';
 import { Form, type Operation, State } from '../request/operation.js';
 import type { ReadBody } from '../request/prepared-request.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
-import type { AnsweredIds, TrackedId } from './answered-ids.js';
 import { errorWithOperationId, type OperationIds, type SerialOperation } from './serial-operation.js';
 
 /** An unanswered attempt is hedged after this fraction of the remaining time, and HEDGE_MS_MIN at the earliest. */
@@ -55,8 +54,6 @@ export class SerialCall<Result> {
   readonly #nextAttemptTimer: Alarm;
   readonly #openAttempts: Set<Attempt> = new Set();
   #id: OperationId;
-  #answered: AnsweredIds;
-  #tracked: TrackedId;
   /**
    * The number of cluster resets when the operation id was made. After another reset the id is invalid, because the new
    * cluster could not deduplicate a retry.
@@ -78,8 +75,6 @@ export class SerialCall<Result> {
     this.#nextAttemptTimer = new Alarm(context.ports.timers);
     this.#era = context.dispatcher.era;
     this.#id = context.ids.next(this.#era);
-    this.#answered = context.ids.answeredIn(this.#era);
-    this.#tracked = this.#answered.track(this.#id.sequence);
   }
 
   start(): void {
@@ -100,8 +95,7 @@ export class SerialCall<Result> {
     }
     let body: Uint8Array;
     try {
-      const answered = dispatcher.routes?.takesAnsweredIds === true ? this.#answered.range : undefined;
-      body = ask.encode(this.#id, this.#isRepeated, answered);
+      body = ask.encode(this.#id, this.#isRepeated);
     } catch (error) {
       this.#finishAndAbortAttempts();
       this.#options.reject(error as MemDbError);
@@ -164,7 +158,7 @@ export class SerialCall<Result> {
       this.#failIfNoAttemptInFlight();
       return;
     }
-    this.#finishAndAbortAttempts(!this.#isRepeated);
+    this.#finishAndAbortAttempts();
     this.#options.resolve(result);
   }
 
@@ -188,12 +182,8 @@ export class SerialCall<Result> {
       this.#options.reject(error);
       return;
     }
-    const { dispatcher, ids } = this.#context;
-    this.#answered.end(this.#tracked, false);
-    this.#era = dispatcher.era;
-    this.#id = ids.next(this.#era);
-    this.#answered = ids.answeredIn(this.#era);
-    this.#tracked = this.#answered.track(this.#id.sequence);
+    this.#era = this.#context.dispatcher.era;
+    this.#id = this.#context.ids.next(this.#era);
     this.#sendAttempt();
   }
 
@@ -229,10 +219,8 @@ export class SerialCall<Result> {
     this.#isPausing = false;
   }
 
-  /** `isAnswered`: the only attempt has succeeded. */
-  #finishAndAbortAttempts(isAnswered = false): void {
+  #finishAndAbortAttempts(): void {
     this.#isEnded = true;
-    this.#answered.end(this.#tracked, isAnswered);
     this.#stopTimer();
     for (const { operation } of this.#openAttempts)
       if (operation !== undefined) this.#context.dispatcher.abort(operation);

@@ -3,12 +3,10 @@ import {
   type CasReply,
   type ChangeReply,
   ClientHandshake,
-  type CommandsReply,
   Consistency,
   decodeBatchReply,
   decodeCasReply,
   decodeChangeReply,
-  decodeCommandsReply,
   decodeCounterValue,
   decodeErrorBody,
   decodeQuorumGetReply,
@@ -57,7 +55,6 @@ export interface BareReply {
   readonly number?: bigint;
   readonly cas?: CasReply;
   readonly change?: ChangeReply;
-  readonly commands?: CommandsReply;
   readonly resolved?: ResolveReply;
   /** The results of a getMany. */
   readonly items?: readonly BatchItem[];
@@ -274,10 +271,6 @@ function readReply(bytes: Uint8Array, view: DataView, start: number, end: number
   if (opcode === Opcode.change) {
     const change = decodeChangeReply(bytes, view, body, end);
     return { ...BLANK_REPLY, ...change.stamp, change };
-  }
-  if (opcode === Opcode.query || opcode === Opcode.execute) {
-    const commands = decodeCommandsReply(bytes, view, body, end);
-    return { ...BLANK_REPLY, counter: stampCounter(view, body), node: stampNode(view, body), commands };
   }
   if (opcode === Opcode.resolve) {
     const resolved = decodeResolveReply(bytes, view, body, end);
