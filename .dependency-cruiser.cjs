@@ -13,8 +13,10 @@ const layers = [
   'src/node',
   'src/redis',
   'src/server',
+  'src/messages',
   'src/watch',
   'src/serial',
+  'src/collections',
   'src/counters',
   'src/keys',
   'src/replicas',
@@ -53,7 +55,7 @@ const innerLayers = [
   {
     name: 'client',
     folder: 'clients/typescript/src',
-    layers: ['calls', 'cluster', 'dispatch', 'connection', 'request'],
+    layers: ['collections', 'calls', 'cluster', 'dispatch', 'connection', 'request'],
     shared: ['options', 'ports'],
   },
 ];
@@ -161,7 +163,10 @@ module.exports = {
     packages('protocol', ['tweetnacl', '@types']),
     packages('ring', []),
     packages('clients/typescript', ['tweetnacl', '@types']),
-    packages('src/(ports|model|storage|cluster|replies|replicas|keys|counters|serial|watch|server|redis)', ['@types']),
+    packages(
+      'src/(ports|model|storage|cluster|replies|replicas|keys|counters|serial|collections|messages|watch|server|redis)',
+      ['@types'],
+    ),
     {
       name: 'no-cycles',
       comment: 'files that need each other are one file cut in two, also when only types tie them',

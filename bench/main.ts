@@ -12,6 +12,7 @@ import { measureCeiling } from './rows/ceiling.js';
 import { churnRows } from './rows/churn.js';
 import { clientRows } from './rows/client.js';
 import { clusterRows } from './rows/cluster.js';
+import { collectionRows } from './rows/collections.js';
 import { durableRows } from './rows/durable.js';
 import { httpRows } from './rows/http.js';
 import { javaRows } from './rows/java.js';
@@ -33,6 +34,7 @@ import { workloadRows } from './rows/workloads.js';
 const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
   workloads: workloadRows,
   serial: serialRows,
+  collections: collectionRows,
   churn: churnRows,
   speed: speedRows,
   processes: processRows,

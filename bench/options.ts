@@ -4,12 +4,14 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Choices, parseChoices } from './choices.js';
 import { CHURN_CHOICES } from './rows/churn-loads.js';
+import { COLLECTION_CHOICES } from './rows/collection-loads.js';
 import { SERIAL_CHOICES } from './rows/serial-loads.js';
 import { WORKLOAD_CHOICES } from './rows/workload-loads.js';
 
 export const PARTS = [
   'workloads',
   'serial',
+  'collections',
   'churn',
   'speed',
   'processes',
@@ -43,12 +45,14 @@ const NOT_OF_NODE: ReadonlySet<Part> = new Set<Part>([
   'scale',
   'workloads',
   'serial',
+  'collections',
   'churn',
 ]);
 /** The parts whose rows can be chosen. */
 const OFFERED: { readonly [Name in Part]?: Choices } = {
   workloads: WORKLOAD_CHOICES,
   serial: SERIAL_CHOICES,
+  collections: COLLECTION_CHOICES,
   churn: CHURN_CHOICES,
 };
 
@@ -80,17 +84,17 @@ export const USAGE: string = `npm run bench -- WHAT [options]
 
   node      one node beside Redis, Valkey and memcached, three beside etcd, consensus, memory, restart, the client, background work
   all       the same, and latency under a set rate, without and with scans, while nodes join, beside watchers; many millions of keys;
-            what people use Redis for; serial operations beside plain ones; keys that live for a second
+            what people use Redis for; serial operations beside plain ones; collections; keys that live for a second
   ${OF_ALL.join(' | ')}
             one part of it
   versus    the main rows of node, beside another checkout of MemDB
 
   --rounds N       rounds of each side, in alternation (5)
   --seconds S      length of a round (1)
-  --loads LIST     only these of workloads (${WORKLOAD_CHOICES.loads}), serial (${SERIAL_CHOICES.loads}) or churn (${CHURN_CHOICES.loads})
-  --depths LIST    only these of workloads (${WORKLOAD_CHOICES.depths}) or serial (${SERIAL_CHOICES.depths}; 64 is one node, the others are three)
+  --loads LIST     only these of workloads (${WORKLOAD_CHOICES.loads}), serial (${SERIAL_CHOICES.loads}), collections (${COLLECTION_CHOICES.loads}) or churn (${CHURN_CHOICES.loads})
+  --depths LIST    only these of workloads and collections (${WORKLOAD_CHOICES.depths}) or serial (${SERIAL_CHOICES.depths}; 64 is one node, the others are three)
   --keys LIST      only these of serial (${SERIAL_CHOICES.keys})
-  --warm S         load before the rounds of workloads (40) or serial (5 for one node, 20 for three)
+  --warm S         load before the rounds of workloads (40), collections (5) or serial (5 for one node, 20 for three)
   --minutes N      length of each load of churn (10)
   --millions LIST  the keys of a node in scale (10,50)
   --other DIR      the other checkout of versus or workloads, built

@@ -4,7 +4,7 @@ import type { CallValue, RedisCall, ScriptRequest, ScriptResult } from './redis/
 import { ScriptMachine } from './redis/lua/script-machine.js';
 import { STEPS_UNLIMITED } from './redis/lua/steps.js';
 
-/** The thread of slow scripts: `systemLua` starts it. */
+/** The thread of slow scripts: `createSystemLuaPort` starts it. */
 serveScriptRequests<ScriptRequest, ScriptResult, RedisCall, CallValue>((bytes, ask) => {
   const lua = compileLua(bytes);
   let machine = new ScriptMachine(lua);

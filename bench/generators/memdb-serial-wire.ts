@@ -1,6 +1,7 @@
 import {
   Consistency,
   decodeErrorBody,
+  Feature,
   Flag,
   FRAME_HEADER_BYTES,
   frameCounter,
@@ -11,13 +12,16 @@ import {
   writeFrameHeader,
 } from '@memdb/protocol';
 import { KEY_BYTES, keyText, VALUE_BYTES, valueText } from './key-space.js';
-import type { LoadConnection, Opening, ReplyReader, Wire } from './load-connection.js';
+import type { LoadConnection, ReplyReader, Wire } from './load-connection.js';
+import type { MemdbOpening } from './memdb-opening.js';
 import { type Operation, RequestPool } from './request-pool.js';
 
 const REQUEST_HEAD = 4;
 const STAMP_BYTES = 12;
 const ID_BYTES = 16;
 const AMOUNT_BYTES = 8;
+/** The range of answered ids: a u64 above which it begins, and a u64 at which it ends. */
+const ANSWERED_BYTES = 16;
 /** Offset of the sender's Lamport counter in a frame. */
 const COUNTER_AT = 16;
 const DEADLINE_MS = 2000;
@@ -26,33 +30,57 @@ export const COUNTER_NAME: string = 'counter'.padEnd(KEY_BYTES, '.');
 /** Option of a counterAdd at consistency serial. */
 const ADD_OPERATION = 2;
 
+interface Clock {
+  sequence: number;
+  /** The sequences of each connection's unanswered requests. */
+  readonly inFlight: Map<LoadConnection, number[]>;
+}
+
 /**
  * Serial operations: a compare-and-set that finds what it expects (`cas`: the key's own value; `create`: none), or adds to
  * one counter. Each request has an id of its own, as the client of this repository gives it: a Lamport counter above all
- * that was seen; it is patched in when the request leaves.
+ * that was seen; it is patched in when the request leaves. Like that client, a `cas` also says which ids were answered,
+ * if the node can take that.
  */
-export function memdbSerialWire(opening: () => Opening | undefined): Wire {
-  const clock = { sequence: 1 };
+export function memdbSerialWire(open: () => MemdbOpening | undefined): Wire {
+  const clock: Clock = { sequence: 1, inFlight: new Map() };
+  let last: MemdbOpening | undefined;
+  const opening = (): MemdbOpening | undefined => {
+    last = open();
+    return last;
+  };
   const patch = (bytes: Buffer, count: number, connection: LoadConnection): void => {
     const operation = connection.pool?.operation ?? 'cas';
     const idAt = idOffset(operation);
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    let answered = clock.sequence;
+    for (const [first] of clock.inFlight.values()) if (first <= answered) answered = first - 1;
+    const inFlight = clock.inFlight.get(connection) ?? [];
+    clock.inFlight.set(connection, inFlight);
     let at = 0;
     for (let request = 0; request < count; request++) {
       clock.sequence++;
       writeCounter(view, at + COUNTER_AT, clock.sequence);
       writeCounter(view, at + idAt, clock.sequence);
+      if ((bytes[at + FRAME_HEADER_BYTES + 1] & RequestOption.answered) !== 0)
+        writeCounter(view, at + idAt + ID_BYTES + 8, answered);
+      inFlight.push(clock.sequence);
       at += 4 + view.getUint32(at, true);
     }
   };
-  return { pool, reader: (requests) => new SerialReader(requests.operation, clock), opening, patch };
+  return {
+    pool: (operation, order) => pool(operation, order, ((last?.features ?? 0) & Feature.answered) !== 0),
+    reader: (requests) => new SerialReader(requests.operation, clock),
+    opening,
+    patch,
+  };
 }
 
 function idOffset(operation: Operation): number {
   return FRAME_HEADER_BYTES + REQUEST_HEAD + KEY_BYTES + (operation === 'add' ? AMOUNT_BYTES : 0);
 }
 
-function pool(operation: Operation, order: Uint32Array): RequestPool {
+function pool(operation: Operation, order: Uint32Array, reportsAnswered: boolean): RequestPool {
   const keyOffset = FRAME_HEADER_BYTES + REQUEST_HEAD;
   if (operation === 'add') {
     const bodyBytes = REQUEST_HEAD + KEY_BYTES + AMOUNT_BYTES + ID_BYTES;
@@ -65,16 +93,18 @@ function pool(operation: Operation, order: Uint32Array): RequestPool {
   }
   const isCreate = operation === 'create';
   const expectedBytes = isCreate ? 0 : VALUE_BYTES;
-  const bodyBytes = REQUEST_HEAD + KEY_BYTES + ID_BYTES + 4 + expectedBytes + VALUE_BYTES;
-  const options = RequestOption.operation | (isCreate ? 0 : RequestOption.expected);
+  const idBytes = ID_BYTES + (reportsAnswered ? ANSWERED_BYTES : 0);
+  const bodyBytes = REQUEST_HEAD + KEY_BYTES + idBytes + 4 + expectedBytes + VALUE_BYTES;
+  const options =
+    RequestOption.operation | (reportsAnswered ? RequestOption.answered : 0) | (isCreate ? 0 : RequestOption.expected);
   return new RequestPool(operation, order, FRAME_HEADER_BYTES + bodyBytes, keyOffset, (bytes, offset, index, key) => {
     const view = begin(bytes, offset, bodyBytes, Opcode.cas, index, options);
     bytes.write(keyText(key), offset + keyOffset, 'latin1');
     const idAt = offset + idOffset(operation);
     writeSession(view, idAt);
-    view.setUint32(idAt + ID_BYTES, expectedBytes, true);
-    if (!isCreate) bytes.write(valueText(key), idAt + ID_BYTES + 4, 'latin1');
-    bytes.write(valueText(key), idAt + ID_BYTES + 4 + expectedBytes, 'latin1');
+    view.setUint32(idAt + idBytes, expectedBytes, true);
+    if (!isCreate) bytes.write(valueText(key), idAt + idBytes + 4, 'latin1');
+    bytes.write(valueText(key), idAt + idBytes + 4 + expectedBytes, 'latin1');
   });
 }
 
@@ -103,9 +133,9 @@ class SerialReader implements ReplyReader {
   errors = 0;
   mismatches = 0;
   private readonly isCas: boolean;
-  private readonly clock: { sequence: number };
+  private readonly clock: Clock;
 
-  constructor(operation: Operation, clock: { sequence: number }) {
+  constructor(operation: Operation, clock: Clock) {
     this.isCas = operation !== 'add';
     this.clock = clock;
   }
@@ -124,6 +154,8 @@ class SerialReader implements ReplyReader {
       replies++;
       at = next;
     }
+    // Replies may overtake each other by a little. No request is ever retried, so that does no harm.
+    this.clock.inFlight.get(connection)?.splice(0, replies);
     connection.receiveCursor += replies;
     return at;
   }

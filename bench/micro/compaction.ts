@@ -2,7 +2,7 @@ import { mkdtempSync, openSync, readdirSync, readSync, rmSync, statSync } from '
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { keyHash } from '@memdb/protocol';
-import { LOG_FILE_MIN_DIVISOR } from '../../src/model/limits.js';
+import { MIN_LOG_FILE_SIZE_DIVISOR } from '../../src/model/limits.js';
 import { RecordKind, recordBytes } from '../../src/model/record.js';
 import { FileDisk } from '../../src/platform/disk/file-disk.js';
 import { SystemClock, SystemTimers } from '../../src/platform/process/system-time.js';
@@ -41,7 +41,7 @@ async function overwrite(directory: string, durability: Durability): Promise<str
     durability,
     syncIntervalMs: 100,
     segmentBytes: SEGMENT_BYTES,
-    fileBytesMin: SEGMENT_BYTES / LOG_FILE_MIN_DIVISOR,
+    fileBytesMin: SEGMENT_BYTES / MIN_LOG_FILE_SIZE_DIVISOR,
     partitions: 256,
     hashSeed: HASH_SEED,
     memoryBytesMax: 0,

@@ -1,5 +1,5 @@
 import { RECORD_HEADER_BYTES, RecordKind, writeRecordHeader } from '../../src/model/record.js';
-import { VersionTable } from '../../src/storage/index/partition-digests.js';
+import { PartitionDigests } from '../../src/storage/index/partition-digests.js';
 
 /**
  * Nanoseconds of the processor that the audit's tables cost per version that comes or goes: an overwrite does both.
@@ -17,7 +17,7 @@ for (let record = 0; record < RECORDS; record++) {
   writeRecordHeader(view, record * RECORD_HEADER_BYTES, RecordKind.value, 140, 16, record * 7 + 1, 1 + (record % 3), 0);
 }
 
-const table = new VersionTable();
+const table = new PartitionDigests();
 table.reset(PARTITIONS);
 
 function round(): void {

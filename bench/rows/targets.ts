@@ -18,6 +18,13 @@ type TargetName =
   | 'serialThreeNodes'
   | 'serialScript'
   | 'serialBytes'
+  | 'smallCollection'
+  | 'largeCollection'
+  | 'largeSortedSet'
+  | 'queue'
+  | 'collectionBytes'
+  | 'delivery'
+  | 'returnPause'
   | 'churnFlat'
   | 'churnBack'
   | 'churnResidentBack'
@@ -55,6 +62,13 @@ export const TARGETS: Readonly<Record<TargetName, Targets>> = {
   serialThreeNodes: { target: atMost(2.5, 'ratio') },
   serialScript: { target: atMost(6, 'ratio') },
   serialBytes: { target: atMost(32, 'excess') },
+  smallCollection: { target: atMost(2, 'ratio') },
+  largeCollection: { target: atMost(3, 'ratio') },
+  largeSortedSet: { target: atMost(5, 'ratio') },
+  queue: { target: atLeast(0.3) },
+  collectionBytes: { target: atMost(1.5, 'ratio') },
+  delivery: { target: atMost(3, 'ratio') },
+  returnPause: { target: atMost(1000, 'figure') },
   churnFlat: { target: atMost(1.1, 'ratio') },
   // Two segments of the log; a process also keeps its compiled code and a larger heap.
   churnBack: { target: atMost(32, 'excess') },

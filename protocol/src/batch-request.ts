@@ -24,7 +24,7 @@ export function writeGetManyRequest(
   for (const key of keys) {
     const item = out.reserve(2);
     // Append before reading `out.view`, which is replaced when the buffer grows.
-    const keyBytes = appendWithinLimit(out, at, key, STORED_KEY_BYTES_MAX, 'key-too-large');
+    const keyBytes = appendBytesOrThrowIfTooLong(out, at, key, STORED_KEY_BYTES_MAX, 'key-too-large');
     out.view.setUint16(item, keyBytes, true);
   }
   finishFrame(out, at, header);
@@ -45,8 +45,8 @@ export function writeSetManyRequest(
   const at = beginBatchRequest(out, consistency, entries.length, ttlMs, expiresAtMs);
   for (const [key, value] of entries) {
     const item = out.reserve(8);
-    const keyBytes = appendWithinLimit(out, at, key, KEY_BYTES_HARD_MAX, 'key-too-large');
-    const valueBytes = appendWithinLimit(out, at, value, VALUE_BYTES_HARD_MAX, 'value-too-large');
+    const keyBytes = appendBytesOrThrowIfTooLong(out, at, key, KEY_BYTES_HARD_MAX, 'key-too-large');
+    const valueBytes = appendBytesOrThrowIfTooLong(out, at, value, VALUE_BYTES_HARD_MAX, 'value-too-large');
     out.view.setUint32(item, keyBytes, true);
     out.view.setUint32(item + 4, valueBytes, true);
   }
@@ -71,7 +71,7 @@ function beginBatchRequest(
   return at;
 }
 
-function appendWithinLimit(
+function appendBytesOrThrowIfTooLong(
   out: OutgoingBuffer,
   at: number,
   source: WireBytes,

@@ -20,7 +20,7 @@ export const COUNTER_LIST_HEADER_BYTES = 4;
 const NAME_OFFSET = 4;
 
 /** Option bit of a counterAdd: the amount is subtracted. */
-const COUNTER_SUBTRACTS = 1;
+const SUBTRACT_OPTION_BIT = 1;
 
 /** The largest amount that an add may carry: 2^63, whose negation still fits an i64. */
 const AMOUNT_MAX: bigint = 2n ** 63n;
@@ -38,7 +38,7 @@ export function encodeCounterAdd(consistency: number, name: Uint8Array, amount: 
   }
   const body = new Uint8Array(NAME_OFFSET + name.length + COUNTER_AMOUNT_BYTES);
   const view = new DataView(body.buffer);
-  view.setUint32(0, consistency | ((amount < 0n ? COUNTER_SUBTRACTS : 0) << 8) | (name.length << 16), true);
+  view.setUint32(0, consistency | ((amount < 0n ? SUBTRACT_OPTION_BIT : 0) << 8) | (name.length << 16), true);
   body.set(name, NAME_OFFSET);
   view.setBigUint64(NAME_OFFSET + name.length, magnitude, true);
   return body;
@@ -74,7 +74,7 @@ export function decodeCounterAdd(view: DataView, body: number, end: number): Cou
   }
   const amountLow = view.getUint32(amountAt, true);
   const amountHigh = view.getUint32(amountAt + 4, true);
-  if ((options & ~COUNTER_SUBTRACTS) !== 0) throw new ProtocolError('bad-request', body + 1, `options ${options}`);
+  if ((options & ~SUBTRACT_OPTION_BIT) !== 0) throw new ProtocolError('bad-request', body + 1, `options ${options}`);
   if (amountHigh > 0x80000000 || (amountHigh === 0x80000000 && amountLow !== 0)) {
     throw new ProtocolError('bad-request', amountAt, 'amount beyond 2^63');
   }

@@ -47,7 +47,7 @@ const DATE_FORMATS: readonly RegExp[] = [
 ].map((form) => new RegExp(`^${form}$`));
 
 /** Longest text that is parsed as a time. The limit bounds the work of the regular expressions. */
-const TIME_LENGTH_MAX = 128;
+const TIMESTAMP_TEXT_LENGTH_MAX = 128;
 const EXAMPLE_TIMESTAMP = '2027-01-31T12:00:00Z';
 
 /**
@@ -56,14 +56,14 @@ const EXAMPLE_TIMESTAMP = '2027-01-31T12:00:00Z';
  * 13 as milliseconds. A fraction of a millisecond is rounded up, so that no value expires early.
  */
 export function parseExpiresAtMs(text: string): number | string {
-  const spaced = text.length > TIME_LENGTH_MAX ? '' : text.trim().replaceAll(/\s+/g, ' ').toLowerCase();
+  const spaced = text.length > TIMESTAMP_TEXT_LENGTH_MAX ? '' : text.trim().replaceAll(/\s+/g, ' ').toLowerCase();
   const unix = /^(\d{10})(?:(\d{3})|\.(\d+))?$/.exec(spaced);
   if (unix !== null) return Number(unix[1]) * 1000 + fractionToMs(unix[2] ?? unix[3]);
   const parts: DateParts | undefined = DATE_FORMATS.map((form) => form.exec(spaced)?.groups).find(Boolean);
   if (parts === undefined) return `is no time with its zone, such as ${EXAMPLE_TIMESTAMP}`;
   if (parts.zone === undefined)
     return `needs a time of day with its zone, such as ${EXAMPLE_TIMESTAMP} or 2027-01-31 13:00+01`;
-  const ms = startOfDayMs(parts) + timeOfDay(parts) - utcOffsetMs(parts);
+  const ms = startOfDayMs(parts) + msSinceMidnight(parts) - utcOffsetMs(parts);
   return ms <= EXPIRES_AT_MS_MAX ? ms : 'is not in the calendar';
 }
 
@@ -78,7 +78,7 @@ function startOfDayMs({ year, month = '', day }: DateParts): number {
 }
 
 /** Milliseconds since midnight; NaN for an invalid time. 24:00 is the end of the day. */
-function timeOfDay({ hour, minute, second = '0', fraction, half }: DateParts): number {
+function msSinceMidnight({ hour, minute, second = '0', fraction, half }: DateParts): number {
   if (half !== undefined && !(Number(hour) >= 1 && Number(hour) <= 12)) return Number.NaN;
   const hours = half === undefined ? Number(hour) : (Number(hour) % 12) + (half === 'p' ? 12 : 0);
   const ms = ((hours * 60 + Number(minute)) * 60 + Number(second)) * 1000 + fractionToMs(fraction);

@@ -3,7 +3,7 @@ import { FRAME_HEADER_BYTES, FRAME_LENGTH_OVERHEAD, PROTOCOL_VERSION } from './f
 import { spareBuffers } from './spare-buffers.js';
 
 /** Lamport counters stay below 2^53, so their high word stays below 2^21. */
-const COUNTER_HIGH_LIMIT = 2 ** 21;
+const LAMPORT_COUNTER_HIGH_WORD_LIMIT = 2 ** 21;
 /** The reader keeps its buffer for partial frames up to this size, and releases a larger one after its frame. */
 const RETAINED_BUFFER_BYTES_MAX = 4096;
 const INITIAL_BUFFER_BYTES = 256;
@@ -106,7 +106,7 @@ export class FrameReader {
       if (at >= ahead && this.#onAhead !== undefined) ahead = this.#onAhead(bytes, view, at, end);
       const length = view.getUint32(at, true) + 4;
       if (!this.#isValidHeader(view, at, length)) {
-        if (this.#validateOrSkip(view, at, FRAME_HEADER_BYTES)) {
+        if (this.#validateHeaderOrSkipOversized(view, at, FRAME_HEADER_BYTES)) {
           at = this.#skipOversizedBytes(at, end);
           continue;
         }
@@ -117,18 +117,18 @@ export class FrameReader {
       at = next;
     }
     if (at < end && !this.#stopped) {
-      this.#validateOrSkip(view, at, end - at);
+      this.#validateHeaderOrSkipOversized(view, at, end - at);
       this.#bufferPartialFrame(bytes, at, end, end - at < 4 ? 0 : view.getUint32(at, true) + 4);
     }
   }
 
-  /** Fast check of a complete header; `#validateOrSkip` handles the failures. */
+  /** Fast check of a complete header; `#validateHeaderOrSkipOversized` handles the failures. */
   #isValidHeader(view: DataView, at: number, length: number): boolean {
     return (
       length >= FRAME_HEADER_BYTES &&
       length <= this.#maxFrameBytes &&
       view.getUint8(at + 4) === PROTOCOL_VERSION &&
-      view.getUint32(at + 20, true) < COUNTER_HIGH_LIMIT
+      view.getUint32(at + 20, true) < LAMPORT_COUNTER_HIGH_WORD_LIMIT
     );
   }
 
@@ -136,7 +136,7 @@ export class FrameReader {
    * Validates the received part of a frame header, and throws if it is invalid. Returns true if the header is complete
    * and announces an oversized frame, which the reader then skips.
    */
-  #validateOrSkip(view: DataView, at: number, available: number): boolean {
+  #validateHeaderOrSkipOversized(view: DataView, at: number, available: number): boolean {
     if (available < 4) return false;
     const length = view.getUint32(at, true) + 4;
     if (length < FRAME_HEADER_BYTES) {
@@ -151,7 +151,7 @@ export class FrameReader {
       this.#fail('unsupported-version', at + 4, `frame of protocol version ${version}, this is ${PROTOCOL_VERSION}`);
     }
     if (available < FRAME_HEADER_BYTES) return false;
-    if (view.getUint32(at + 20, true) >= COUNTER_HIGH_LIMIT) {
+    if (view.getUint32(at + 20, true) >= LAMPORT_COUNTER_HIGH_WORD_LIMIT) {
       this.#fail('bad-request', at + 16, 'Lamport counter of 2^53 or more');
     }
     if (!tooLarge) return false;
@@ -197,18 +197,18 @@ export class FrameReader {
       }
       return at - held;
     }
-    return this.#appendToPartial(bytes, at, end);
+    return this.#continuePartialFrame(bytes, at, end);
   }
 
   /**
    * Appends `bytes[at, end)` to the buffered partial frame and delivers it once complete. Returns the offset of the
    * first byte that was not consumed.
    */
-  #appendToPartial(bytes: Uint8Array, at: number, end: number): number {
+  #continuePartialFrame(bytes: Uint8Array, at: number, end: number): number {
     let from = at;
     if (this.#partialBytes < FRAME_HEADER_BYTES) {
       from = this.#fillPartialFrame(bytes, from, end, FRAME_HEADER_BYTES);
-      if (this.#validateOrSkip(this.#partialView, 0, this.#partialBytes)) {
+      if (this.#validateHeaderOrSkipOversized(this.#partialView, 0, this.#partialBytes)) {
         this.#skipBytes -= this.#partialBytes;
         this.#partialBytes = 0;
         return this.#skipOversizedBytes(from, end);

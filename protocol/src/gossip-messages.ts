@@ -51,7 +51,7 @@ export function memberBytes(member: WireMember): number {
 
 /** The body of `gossipPing`, `gossipExchange`, their replies and the reply to `introduce`: u16 count, members. */
 export function encodeMembers(members: readonly WireMember[]): Uint8Array {
-  return finishWithMembers(new BodyWriter(), members);
+  return appendMembersAndFinish(new BodyWriter(), members);
 }
 
 /** Decodes a list of gossip member records. Throws ProtocolError if it is malformed. */
@@ -61,7 +61,7 @@ export function decodeMembers(bytes: Uint8Array, view: DataView, start: number, 
 
 /** Encodes a `gossipRelay` request, which asks a peer to ping the node with UUID `target` on the sender's behalf. */
 export function encodeRelay(target: string, members: readonly WireMember[]): Uint8Array {
-  return finishWithMembers(new BodyWriter().uuid(target), members);
+  return appendMembersAndFinish(new BodyWriter().uuid(target), members);
 }
 
 /** Decodes a `gossipRelay` request, which asks this node to ping `target` on the sender's behalf. */
@@ -77,7 +77,7 @@ export function decodeRelay(
 
 /** Encodes the reply to `gossipRelay` (an indirect ping): whether the target answered, then member records. */
 export function encodeRelayed(reached: boolean, members: readonly WireMember[]): Uint8Array {
-  return finishWithMembers(new BodyWriter().flag(reached).zeros(1), members);
+  return appendMembersAndFinish(new BodyWriter().flag(reached).zeros(1), members);
 }
 
 /** Decodes the reply to `gossipRelay` (an indirect ping): whether the target answered, then member records. */
@@ -95,7 +95,7 @@ export function decodeRelayed(
 
 /** Encodes an `introduce` request: the sender's own gossip record, and whether it wants the member list in reply. */
 export function encodeIntroduction(self: WireMember, wantsMembers: boolean): Uint8Array {
-  return finishWithMembers(new BodyWriter().flag(wantsMembers).zeros(1), [self]);
+  return appendMembersAndFinish(new BodyWriter().flag(wantsMembers).zeros(1), [self]);
 }
 
 export function decodeIntroduction(
@@ -112,7 +112,7 @@ export function decodeIntroduction(
   return { self: members[0], wantsMembers };
 }
 
-function finishWithMembers(body: BodyWriter, members: readonly WireMember[]): Uint8Array {
+function appendMembersAndFinish(body: BodyWriter, members: readonly WireMember[]): Uint8Array {
   body.u16(members.length);
   for (const member of members) writeMember(body, member);
   return body.finish();

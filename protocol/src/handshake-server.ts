@@ -147,8 +147,8 @@ export class ServerHandshake {
           }
           const refused =
             result.role === Role.node
-              ? this.#refuseNode(result, out)
-              : this.#refuseClient(result.role, Opcode.proof, out);
+              ? this.#refuseIfNodeNotAdmitted(result, out)
+              : this.#refuseIfClientNotAdmitted(result.role, Opcode.proof, out);
           if (refused !== undefined) return refused;
           appendHandshakeFrame(out, Opcode.ready, new Uint8Array(0));
           return { kind: 'done', result };
@@ -173,7 +173,7 @@ export class ServerHandshake {
     const { identity, clusterId, nodeNumber, generation, bootNonce, features, random } = this.#options;
     const { keyAgreement = naclAgreement } = this.#options;
     const hello = decodeHello(helloBody);
-    const refusal = this.#refuseHello(hello, out);
+    const refusal = this.#refuseIfHelloUnacceptable(hello, out);
     if (refusal !== undefined) return refusal;
     const version = Math.min(hello.versionMax, this.#supportedVersions().max);
     const common = (hello.features & (features ?? FEATURES_KNOWN)) >>> 0;
@@ -191,7 +191,7 @@ export class ServerHandshake {
         'public key of low order',
       );
     }
-    const { secret, doubt } = this.#secretFor(hello);
+    const { secret, doubt } = this.#secretOrDecoyFor(hello);
     const welcome = encodeWelcome({
       version,
       nodeNumber: nodeNumber ?? 0,
@@ -222,7 +222,7 @@ export class ServerHandshake {
    * Refuses a peer for its protocol version or cluster id, or because no more clients are admitted. These checks
    * precede authentication, as they reveal nothing secret. Returns undefined if the peer passes.
    */
-  #refuseHello(hello: Hello, out: OutgoingBuffer): ServerHandshakeStep | undefined {
+  #refuseIfHelloUnacceptable(hello: Hello, out: OutgoingBuffer): ServerHandshakeStep | undefined {
     const { min, max } = this.#supportedVersions();
     if (hello.versionMax < min || hello.versionMin > max) {
       const ranges = `this node speaks protocol versions ${min} to ${max}, the peer ${hello.versionMin} to ${hello.versionMax}`;
@@ -244,7 +244,7 @@ export class ServerHandshake {
       return failHandshake(out, Opcode.hello, 'wrong-cluster', `Not this cluster: ${ids}. Check the seeds.`, ids);
     }
     // Before the costly key agreement, because surplus clients dial again and again.
-    return this.#refuseClient(hello.role, Opcode.hello, out);
+    return this.#refuseIfClientNotAdmitted(hello.role, Opcode.hello, out);
   }
 
   /**
@@ -256,7 +256,7 @@ export class ServerHandshake {
     return hello.role !== Role.node && isDiskless && areNamesakes(clusterId, hello.clusterId);
   }
 
-  #refuseClient(role: Role, opcode: Opcode, out: OutgoingBuffer): ServerHandshakeStep | undefined {
+  #refuseIfClientNotAdmitted(role: Role, opcode: Opcode, out: OutgoingBuffer): ServerHandshakeStep | undefined {
     const refusal = role === Role.client ? this.#options.refusesClients?.() : undefined;
     return refusal === undefined ? undefined : failHandshake(out, opcode, 'overloaded', refusal, refusal);
   }
@@ -265,7 +265,7 @@ export class ServerHandshake {
    * Refuses a dialing node that is this process itself or a duplicate of another node; undefined if it is admitted. A
    * refusal can make the dialing node shut down, so it is sent only after mutual authentication.
    */
-  #refuseNode(peer: ServerHandshakeResult, out: OutgoingBuffer): ServerHandshakeStep | undefined {
+  #refuseIfNodeNotAdmitted(peer: ServerHandshakeResult, out: OutgoingBuffer): ServerHandshakeStep | undefined {
     const { identity, bootNonce, refuses } = this.#options;
     if (peer.identity === formatUuid(identity)) {
       const isSelf = bootNonce !== undefined && peer.bootNonce === hex(bootNonce);
@@ -280,7 +280,7 @@ export class ServerHandshake {
    * Looks up the secret of the peer's access key. An unknown key id gets a random secret, so that an attacker cannot
    * distinguish it from a wrong secret by the replies or their timing.
    */
-  #secretFor(hello: Hello): { readonly secret: Uint8Array; readonly doubt: string | undefined } {
+  #secretOrDecoyFor(hello: Hello): { readonly secret: Uint8Array; readonly doubt: string | undefined } {
     const known = this.#options.keys(hello.role, hello.keyId);
     if (known !== undefined && known.length === SECRET_BYTES) return { secret: known, doubt: undefined };
     const secret = new Uint8Array(SECRET_BYTES);

@@ -86,14 +86,14 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
     else if (!isMajority(owners, takesWrites)) unwritable++;
   }
   const lost = copiesLost(topology);
-  const problems = [...limitMessages(nodes, 'reached'), ...unreachableNodeMessages(topology, nodes)];
+  const problems = [...resourceLimitMessages(nodes, 'reached'), ...unreachableNodeMessages(topology, nodes)];
   // A member that is leaving owns nothing, and may still hold the only copy of a write. A joining one holds none.
   const isAnyDown = topology.nodes.some(({ number, standing }) => standing !== 'joining' && !serves(number));
   const isDegraded = isAnyDown || underReplicated + lost + problems.length > 0;
   const level = unavailable + unwritable > 0 ? 'critical' : isDegraded ? 'degraded' : 'ok';
   const warnings = [
-    ...limitMessages(nodes, 'near'),
-    ...blockedPurgeWarnings(nodes),
+    ...resourceLimitMessages(nodes, 'near'),
+    ...blockedTombstonePurgeWarnings(nodes),
     ...blockedUpgradeWarnings(topology, nodes),
   ];
   return { level, underReplicated, unavailable, unwritable, copiesLost: lost, problems, warnings };
@@ -120,7 +120,7 @@ function isMajority(owners: readonly number[], isCounted: (node: number) => bool
 }
 
 /** One message for each resource limit that some nodes report in `state`. It quotes the usage of the fullest node. */
-function limitMessages(nodes: ReadonlyMap<number, NodeHealth>, state: LimitReport['state']): string[] {
+function resourceLimitMessages(nodes: ReadonlyMap<number, NodeHealth>, state: LimitReport['state']): string[] {
   const found = [...nodes].flatMap(([node, { limits }]) =>
     limits.filter((limit) => limit.state === state).map((limit) => ({ node, limit })),
   );
@@ -141,7 +141,7 @@ function unreachableNodeMessages(topology: WireTopology, nodes: ReadonlyMap<numb
 }
 
 /** A warning about the nodes that cannot purge, with a forecast for the one that runs out of memory first. */
-function blockedPurgeWarnings(nodes: ReadonlyMap<number, NodeHealth>): string[] {
+function blockedTombstonePurgeWarnings(nodes: ReadonlyMap<number, NodeHealth>): string[] {
   const blocks = [...nodes].flatMap(([node, { purgeBlock }]) => (purgeBlock ? [{ node, ...purgeBlock }] : []));
   if (blocks.length === 0) return [];
   const never = Number.MAX_SAFE_INTEGER;

@@ -32,6 +32,19 @@ export { BodyWriter } from './body-writer.js';
 export { briefBytes, briefCopy, byteText, copyBytes, ownCopy, textBytes, viewOf } from './bytes.js';
 export * from './change-request.js';
 export * from './cluster-id.js';
+export {
+  COMMANDS_REPLY_FIXED_BYTES,
+  CollectionType,
+  type CollectionTypeName,
+  type CommandsReply,
+  type CommandWords,
+  collectionTypeName,
+  decodeCommandsReply,
+  decodeMessage,
+  encodeCommands,
+  encodeMessage,
+  type Message,
+} from './commands.js';
 export * from './counter-entries.js';
 export * from './counter-messages.js';
 export * from './durations.js';
@@ -144,6 +157,7 @@ export {
 export * from './released.js';
 export * from './reply.js';
 export * from './request-expiry.js';
+export { decodeResp, type RespValue } from './resp.js';
 export * from './scan.js';
 export * from './serial-add.js';
 export {

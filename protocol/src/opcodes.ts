@@ -54,6 +54,13 @@ export const Opcode = {
   serialPrepare: 0x43,
   serialAccept: 0x44,
   change: 0x45,
+  query: 0x46,
+  execute: 0x47,
+  pageFetch: 0x48,
+  pagePush: 0x49,
+  interest: 0x4a,
+  message: 0x4b,
+  publish: 0x4c,
   counterAdd: 0x50,
   counterGet: 0x51,
   counterEntries: 0x52,
@@ -86,6 +93,8 @@ export const Flag = {
   forwarded: 8,
   /** In a reply: the body ends with the value's expiry time, a u64. Set only if the request asked for the expiry. */
   expires: 16,
+  /** In the reply to a get between nodes: the key holds a collection, and the value is its type and size. */
+  collection: 32,
 } as const;
 
 /** How many replicas an operation waits for. */
@@ -145,6 +154,8 @@ export const Feature = {
   expiresAt: 65536,
   /** The peer supports Paxos writes that report which earlier operations were answered (`RequestOption.answered`). */
   answered: 131072,
+  /** The peer supports collections and messages: the operations `query`, `execute` and `publish`. */
+  collections: 262144,
 } as const;
 /** The nine feature bits of the first release, which refuses requests from peers that do not announce them. */
 const FIRST_RELEASE_FEATURES = 511;
@@ -159,7 +170,8 @@ export const FEATURES_KNOWN: number =
   Feature.diskless |
   Feature.promises |
   Feature.expiresAt |
-  Feature.answered;
+  Feature.answered |
+  Feature.collections;
 
 /** Index of the feature bit with which a node offers cluster format version 2. The next bits offer versions 3 to 9. */
 const FIRST_FORMAT_VERSION_BIT = 24;
@@ -179,6 +191,7 @@ export function formatOfFeatures(features: number): number {
 /** The feature bit that a peer must support to be sent this opcode; 0 if every release supports it. Hot path. */
 export function featureOf(opcode: number): number {
   if (opcode === Opcode.change) return Feature.change;
+  if (opcode >= Opcode.query && opcode <= Opcode.publish) return Feature.collections;
   if (opcode === Opcode.watch || opcode === Opcode.logNames) return Feature.watch;
   return opcode === Opcode.counterScan ? Feature.counterScan : 0;
 }

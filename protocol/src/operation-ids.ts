@@ -60,7 +60,7 @@ export const APPLIED_OPERATION_BYTES = 28;
 
 const STAMP_OFFSET = OPERATION_ID_BYTES;
 const STAMP_NODE_OFFSET = STAMP_OFFSET + 8;
-const VERDICT_OFFSET = STAMP_NODE_OFFSET + 2;
+const OUTCOME_OFFSET = STAMP_NODE_OFFSET + 2;
 
 /**
  * The recorded outcome of a Paxos operation. `applied`: its first attempt took effect. `repeated`: a retry took effect.
@@ -112,7 +112,7 @@ export function operationAt(operations: AppliedOperations, index: number): Appli
   return {
     id: readOperationId(view, at),
     stamp: { counter: readCounter(view, at + STAMP_OFFSET), node: view.getUint16(at + STAMP_NODE_OFFSET, true) },
-    verdict: view.getUint8(at + VERDICT_OFFSET),
+    verdict: view.getUint8(at + OUTCOME_OFFSET),
   };
 }
 
@@ -145,7 +145,7 @@ export function highestAwaited(operations: AppliedOperations, count: number): nu
   const view = viewOf(operations);
   let highest = 0;
   for (let at = 0; at < count * APPLIED_OPERATION_BYTES; at += APPLIED_OPERATION_BYTES) {
-    if (view.getUint8(at + VERDICT_OFFSET) !== SerialVerdict.applied)
+    if (view.getUint8(at + OUTCOME_OFFSET) !== SerialVerdict.applied)
       highest = Math.max(highest, readCounter(view, at));
   }
   return highest;

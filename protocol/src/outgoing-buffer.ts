@@ -5,15 +5,15 @@ import { spareBuffers } from './spare-buffers.js';
 /** Initial size of an output buffer. It fits a handshake, and ten thousand idle connections take only 10 MB. */
 export const OUTGOING_START_BYTES = 1024;
 /** Output buffers up to this size never shrink. It fits the replies to a full pipeline, 64 × 1 KiB. */
-const OUTGOING_STEADY_BYTES = 65_536;
+const NEVER_SHRUNK_BUFFER_BYTES_MAX = 65_536;
 /** An output buffer above this size is returned to the shared buffer pool right after it is flushed. */
-const OUTGOING_KEEP_BYTES_MAX = 1_048_576;
+const BUFFER_KEPT_AFTER_FLUSH_BYTES_MAX = 1_048_576;
 /** A grown buffer is released after this many consecutive flushes that used less than a quarter of it. */
 const SMALL_FLUSHES_BEFORE_SHRINK = 16;
 /** Strings up to this length are encoded by a JavaScript loop, which is faster than a native call (about 50 ns). */
 const SHORT_TEXT_LENGTH_MAX = 14;
 /** For strings above this length the exact UTF-8 size is computed; shorter ones reserve three bytes per character. */
-const EXACT_SIZING_TEXT_LENGTH = 1024;
+const EXACT_UTF8_SIZING_THRESHOLD = 1024;
 
 /** What `flushTo` needs of a connection; see the transport port's `Connection.write`. */
 export interface ByteSink {
@@ -79,7 +79,7 @@ export class OutgoingBuffer {
       if (index === length) return length;
       this.end = at;
     }
-    const maxBytes = length > EXACT_SIZING_TEXT_LENGTH ? Buffer.byteLength(text) : length * 3;
+    const maxBytes = length > EXACT_UTF8_SIZING_THRESHOLD ? Buffer.byteLength(text) : length * 3;
     this.reserve(maxBytes);
     this.#bufferForText ??= Buffer.from(this.bytes.buffer);
     const written = this.#bufferForText.write(text, at, maxBytes, 'utf8');
@@ -94,7 +94,10 @@ export class OutgoingBuffer {
 
   /** Switches to a fresh buffer, for when the connection still refers to the current one. */
   replace(): void {
-    this.bytes = spareBuffers.take(Math.min(this.bytes.length, OUTGOING_STEADY_BYTES), OUTGOING_STEADY_BYTES);
+    this.bytes = spareBuffers.take(
+      Math.min(this.bytes.length, NEVER_SHRUNK_BUFFER_BYTES_MAX),
+      NEVER_SHRUNK_BUFFER_BYTES_MAX,
+    );
     this.view = new DataView(this.bytes.buffer);
     this.#bufferForText = undefined;
     this.#smallFlushesInARow = 0;
@@ -104,9 +107,12 @@ export class OutgoingBuffer {
   /** Discards the content, and releases a large buffer that is no longer needed. */
   clearAndShrink(): void {
     const capacity = this.bytes.length;
-    if (capacity > OUTGOING_STEADY_BYTES) {
-      if (this.end > capacity / 4 && capacity <= OUTGOING_KEEP_BYTES_MAX) this.#smallFlushesInARow = 0;
-      else if (capacity > OUTGOING_KEEP_BYTES_MAX || ++this.#smallFlushesInARow > SMALL_FLUSHES_BEFORE_SHRINK) {
+    if (capacity > NEVER_SHRUNK_BUFFER_BYTES_MAX) {
+      if (this.end > capacity / 4 && capacity <= BUFFER_KEPT_AFTER_FLUSH_BYTES_MAX) this.#smallFlushesInARow = 0;
+      else if (
+        capacity > BUFFER_KEPT_AFTER_FLUSH_BYTES_MAX ||
+        ++this.#smallFlushesInARow > SMALL_FLUSHES_BEFORE_SHRINK
+      ) {
         const { bytes } = this;
         this.replace();
         spareBuffers.give(bytes);
@@ -135,7 +141,7 @@ export function flushTo(out: OutgoingBuffer, connection: ByteSink): boolean {
   if (out.end === 0) return true;
   const { bytes, end } = out;
   const taken =
-    end < OUTGOING_STEADY_BYTES ? connection.write(bytes, 0, end) : writeLargeBuffer(bytes, end, connection);
+    end < NEVER_SHRUNK_BUFFER_BYTES_MAX ? connection.write(bytes, 0, end) : writeLargeBuffer(bytes, end, connection);
   if (taken) out.clearAndShrink();
   else out.replace();
   return taken;

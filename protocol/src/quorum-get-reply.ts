@@ -47,7 +47,7 @@ export function writeQuorumGetReply(
   writeStamp(out.view, body + 4, reply.stamp.counter, reply.stamp.node);
   out.view.setUint32(body + 4 + STAMP_BYTES, valueBytes, true);
   if (reply.value !== undefined) out.append(reply.value);
-  for (const response of reply.responses) writeResponse(out, response);
+  for (const response of reply.responses) writeReplicaResponse(out, response);
   if (reply.expiresAtMs !== 0) {
     // `reserve` may replace `out.view`, so it comes first.
     const expiryAt = out.reserve(DEADLINE_BYTES);
@@ -58,7 +58,7 @@ export function writeQuorumGetReply(
   writeFrameHeader(out.view, at, bodyBytes, Opcode.quorumGet, flags, correlation, 0, counter, epoch);
 }
 
-function writeResponse(out: OutgoingBuffer, response: QuorumGetResponse): void {
+function writeReplicaResponse(out: OutgoingBuffer, response: QuorumGetResponse): void {
   const at = out.reserve(4);
   out.view.setUint16(at, response.node, true);
   switch (response.kind) {
@@ -94,13 +94,13 @@ export function decodeQuorumGetReply(bytes: Uint8Array, view: DataView, frame: n
   if (absent === 1 && valueBytes > 0) reader.fail('an absent winner with a value');
   const winner = reader.bytes(valueBytes, 'winner');
   const responses: QuorumGetResponse[] = [];
-  for (let index = 0; index < count; index++) responses.push(readResponse(reader));
+  for (let index = 0; index < count; index++) responses.push(readReplicaResponse(reader));
   const expiresAtMs = (frameFlags(view, frame) & Flag.expires) === 0 ? 0 : reader.u64('deadline');
   reader.finish();
   return { agreed: agreed === 1, stamp, value: absent === 1 ? undefined : winner, expiresAtMs, responses };
 }
 
-function readResponse(reader: BodyReader): QuorumGetResponse {
+function readReplicaResponse(reader: BodyReader): QuorumGetResponse {
   const node = reader.u16('node number');
   const kind = reader.u8('kind of a response');
   reader.zeros(1);

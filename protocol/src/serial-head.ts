@@ -27,20 +27,26 @@ export const SerialContent = { never: 0, value: 1, tombstone: 2 } as const;
 const IS_VOTE_FLAG = 1;
 const HAS_PROMISE_FLAG = 2;
 const HAS_STAMP_FLAG = 4;
-const HAS_FORGOTTEN_FLAG = 8;
+const HAS_DROPPED_ID_BOUND_FLAG = 8;
 const HAS_EXPIRY_FLAG = 16;
-const FORGOTTEN_IS_BALLOT_FLAG = 32;
-const HAS_BASE_FLAG = 64;
-const HAS_RETRIES_FLAG = 128;
+const DROPPED_ID_BOUND_EQUALS_BALLOT_FLAG = 32;
+const HAS_BASE_VERSION_FLAG = 64;
+const HAS_DROPPED_RETRY_BOUND_FLAG = 128;
 const CONTENT_KIND_MASK = 0xf00;
 /**
  * Flag of an encoded Paxos state: it uses cluster format 2, which allows the flags for base, retries and next ballot.
  */
 const FORMAT_2_FLAG = 0x1000;
 const PROMISES_NEXT_BALLOT_FLAG = 0x2000;
-const UNKNOWN_FLAGS_MASK = 0xc000;
+/** Flag of an encoded Paxos state: its value is the root of a collection's tree. It needs cluster format 3. */
+const HAS_COLLECTION_ROOT_FLAG = 0x4000;
+const UNKNOWN_FLAGS_MASK = 0x8000;
+/**
+ * Sizes in a collection's encoded tree root: each child page's name, and the fixed part (child count, type and size).
+ */
+const [PAGE_NAME_BYTES, COLLECTION_ROOT_FIXED_BYTES] = [12, 9];
 
-const COUNTER_BYTES = 8;
+const LAMPORT_COUNTER_BYTES = 8;
 
 /**
  * Value of `SerialHead.baseContent` when the state has no base version. Only a key's first Paxos proposal, made without
@@ -61,6 +67,7 @@ export class SerialHead {
   promisedGeneration = 0;
   isVote = false;
   content: number = SerialContent.never;
+  hasRoot = false;
   stampCounter = 0;
   stampNode = 0;
   expiresAtMs = 0;
@@ -89,6 +96,7 @@ export class SerialHead {
     this.isVote = (flags & IS_VOTE_FLAG) !== 0;
     this.isCompact = (flags & FORMAT_2_FLAG) !== 0;
     this.content = (flags & CONTENT_KIND_MASK) >> 8;
+    this.hasRoot = (flags & HAS_COLLECTION_ROOT_FLAG) !== 0;
     this.operations = word >>> 16;
     let at = start + SERIAL_FIXED_BYTES + ((flags & HAS_PROMISE_FLAG) === 0 ? 0 : BALLOT_BYTES);
     const hasStamp = (flags & HAS_STAMP_FLAG) !== 0;
@@ -104,30 +112,38 @@ export class SerialHead {
       this.promisedNode = view.getUint16(start + SERIAL_FIXED_BYTES + 8, true);
       this.promisedGeneration = view.getUint32(start + SERIAL_FIXED_BYTES + 12, true);
     }
-    this.forgotten = (flags & FORGOTTEN_IS_BALLOT_FLAG) === 0 ? 0 : counter;
-    if ((flags & HAS_FORGOTTEN_FLAG) !== 0) {
+    this.forgotten = (flags & DROPPED_ID_BOUND_EQUALS_BALLOT_FLAG) === 0 ? 0 : counter;
+    if ((flags & HAS_DROPPED_ID_BOUND_FLAG) !== 0) {
       this.forgotten = readCounter(view, at);
-      at += COUNTER_BYTES;
+      at += LAMPORT_COUNTER_BYTES;
     }
     this.forgottenRetries = this.forgotten;
-    if ((flags & HAS_RETRIES_FLAG) !== 0) {
+    if ((flags & HAS_DROPPED_RETRY_BOUND_FLAG) !== 0) {
       this.forgottenRetries = readCounter(view, at);
-      at += COUNTER_BYTES;
+      at += LAMPORT_COUNTER_BYTES;
     }
     this.baseContent = NO_BASE;
-    if ((flags & HAS_BASE_FLAG) !== 0) {
+    if ((flags & HAS_BASE_VERSION_FLAG) !== 0) {
       this.baseCounter = readCounter(view, at);
       this.baseNode = view.getUint16(at + 8, true);
       this.baseContent = view.getUint16(at + 10, true);
       at += STAMP_BYTES;
     }
     this.expiresAtMs = (flags & HAS_EXPIRY_FLAG) === 0 ? 0 : readCounter(view, at);
-    return (flags & HAS_EXPIRY_FLAG) === 0 ? at : at + COUNTER_BYTES;
+    return (flags & HAS_EXPIRY_FLAG) === 0 ? at : at + LAMPORT_COUNTER_BYTES;
   }
 
   /** The counter of the proposer's next ballot. In format 2, accepting a proposal implicitly promises this ballot. */
   get nextCounter(): number {
     return Math.max(this.acceptedCounter, this.stampCounter) + 1;
+  }
+
+  /**
+   * Whether the key holds a collection. `hasRoot` alone does not say so: a deleted key may keep a root to store replies
+   * for retries.
+   */
+  get isCollection(): boolean {
+    return this.hasRoot && this.content === SerialContent.value;
   }
 
   /** Whether the promised and the accepted ballot come from the same node, with no restart in between. */
@@ -165,34 +181,35 @@ export class SerialHead {
       writeStamp(view, at, this.stampCounter, this.stampNode);
       at += STAMP_BYTES;
     }
-    if ((flags & HAS_FORGOTTEN_FLAG) !== 0) {
+    if ((flags & HAS_DROPPED_ID_BOUND_FLAG) !== 0) {
       writeCounter(view, at, this.forgotten);
-      at += COUNTER_BYTES;
+      at += LAMPORT_COUNTER_BYTES;
     }
-    if ((flags & HAS_RETRIES_FLAG) !== 0) {
+    if ((flags & HAS_DROPPED_RETRY_BOUND_FLAG) !== 0) {
       writeCounter(view, at, this.forgottenRetries);
-      at += COUNTER_BYTES;
+      at += LAMPORT_COUNTER_BYTES;
     }
-    if ((flags & HAS_BASE_FLAG) !== 0) {
+    if ((flags & HAS_BASE_VERSION_FLAG) !== 0) {
       writeStamp(view, at, this.baseCounter, this.baseNode | (this.baseContent << 16));
       at += STAMP_BYTES;
     }
     if ((flags & HAS_EXPIRY_FLAG) === 0) return at;
     writeCounter(view, at, this.expiresAtMs);
-    return at + COUNTER_BYTES;
+    return at + LAMPORT_COUNTER_BYTES;
   }
 
   get #flags(): number {
     const { acceptedCounter, forgotten } = this;
-    let flags = this.isVote ? IS_VOTE_FLAG : 0;
+    let flags = (this.isVote ? IS_VOTE_FLAG : 0) | (this.hasRoot ? HAS_COLLECTION_ROOT_FLAG : 0);
     if (this.promisesNext) flags |= PROMISES_NEXT_BALLOT_FLAG;
     else if (this.promisedCounter !== acceptedCounter || !this.promisesProposer) flags |= HAS_PROMISE_FLAG;
     if (this.stampCounter !== acceptedCounter || this.stampNode !== this.acceptedNode) flags |= HAS_STAMP_FLAG;
-    if (forgotten !== 0) flags |= forgotten === acceptedCounter ? FORGOTTEN_IS_BALLOT_FLAG : HAS_FORGOTTEN_FLAG;
+    if (forgotten !== 0)
+      flags |= forgotten === acceptedCounter ? DROPPED_ID_BOUND_EQUALS_BALLOT_FLAG : HAS_DROPPED_ID_BOUND_FLAG;
     if (this.expiresAtMs !== 0) flags |= HAS_EXPIRY_FLAG;
     if (!this.isCompact) return flags;
-    if (this.forgottenRetries !== forgotten) flags |= HAS_RETRIES_FLAG;
-    return flags | FORMAT_2_FLAG | (this.baseContent === NO_BASE ? 0 : HAS_BASE_FLAG);
+    if (this.forgottenRetries !== forgotten) flags |= HAS_DROPPED_RETRY_BOUND_FLAG;
+    return flags | FORMAT_2_FLAG | (this.baseContent === NO_BASE ? 0 : HAS_BASE_VERSION_FLAG);
   }
 }
 
@@ -201,10 +218,10 @@ function headerBytesForFlags(flags: number): number {
     SERIAL_FIXED_BYTES +
     ((flags & HAS_PROMISE_FLAG) === 0 ? 0 : BALLOT_BYTES) +
     ((flags & HAS_STAMP_FLAG) === 0 ? 0 : STAMP_BYTES) +
-    ((flags & HAS_FORGOTTEN_FLAG) === 0 ? 0 : COUNTER_BYTES) +
-    ((flags & HAS_RETRIES_FLAG) === 0 ? 0 : COUNTER_BYTES) +
-    ((flags & HAS_BASE_FLAG) === 0 ? 0 : STAMP_BYTES) +
-    ((flags & HAS_EXPIRY_FLAG) === 0 ? 0 : COUNTER_BYTES)
+    ((flags & HAS_DROPPED_ID_BOUND_FLAG) === 0 ? 0 : LAMPORT_COUNTER_BYTES) +
+    ((flags & HAS_DROPPED_RETRY_BOUND_FLAG) === 0 ? 0 : LAMPORT_COUNTER_BYTES) +
+    ((flags & HAS_BASE_VERSION_FLAG) === 0 ? 0 : STAMP_BYTES) +
+    ((flags & HAS_EXPIRY_FLAG) === 0 ? 0 : LAMPORT_COUNTER_BYTES)
   );
 }
 
@@ -212,9 +229,9 @@ function headerBytesForFlags(flags: number): number {
 const OPTIONAL_FIELD_FLAGS: readonly number[] = [
   HAS_PROMISE_FLAG,
   HAS_STAMP_FLAG,
-  HAS_FORGOTTEN_FLAG,
-  HAS_RETRIES_FLAG,
-  HAS_BASE_FLAG,
+  HAS_DROPPED_ID_BOUND_FLAG,
+  HAS_DROPPED_RETRY_BOUND_FLAG,
+  HAS_BASE_VERSION_FLAG,
   HAS_EXPIRY_FLAG,
 ];
 
@@ -230,14 +247,20 @@ export function isSerialState(view: DataView, start: number, end: number, counte
   if (counter === 0 && view.getUint32(start + 4, true) !== 0) return false;
   const valueAt = start + serialValueOffset(view, start);
   const isValue = serialContent(view, start) === SerialContent.value;
-  if (valueAt > end || (!isValue && (valueAt !== end || (flags & HAS_EXPIRY_FLAG) !== 0))) return false;
+  if (valueAt > end || (!isValue && (flags & HAS_EXPIRY_FLAG) !== 0)) return false;
+  if (
+    (flags & HAS_COLLECTION_ROOT_FLAG) === 0
+      ? !isValue && valueAt !== end
+      : !isWellFormedCollectionRoot(view, valueAt, end)
+  )
+    return false;
   // The counter in every field must be below 2^53.
   let at = start + SERIAL_FIXED_BYTES;
   for (let index = 0; index < OPTIONAL_FIELD_FLAGS.length; index++) {
     const field = flags & OPTIONAL_FIELD_FLAGS[index];
     if (field === 0) continue;
     if (view.getUint32(at + 4, true) >>> 21 !== 0) return false;
-    if (field === HAS_BASE_FLAG && view.getUint16(at + 10, true) > SerialContent.tombstone) return false;
+    if (field === HAS_BASE_VERSION_FLAG && view.getUint16(at + 10, true) > SerialContent.tombstone) return false;
     at += headerBytesForFlags(field) - SERIAL_FIXED_BYTES;
   }
   for (; at < valueAt; at += APPLIED_OPERATION_BYTES) {
@@ -247,12 +270,18 @@ export function isSerialState(view: DataView, start: number, end: number, counte
   return true;
 }
 
+function isWellFormedCollectionRoot(view: DataView, start: number, end: number): boolean {
+  const left = end - start - COLLECTION_ROOT_FIXED_BYTES;
+  return left >= 0 && left >= view.getUint16(start, true) * PAGE_NAME_BYTES;
+}
+
 function areValidFlags(flags: number, counter: number): boolean {
   if ((flags & UNKNOWN_FLAGS_MASK) !== 0 || (flags & CONTENT_KIND_MASK) >> 8 > SerialContent.tombstone) return false;
-  if ((flags & HAS_FORGOTTEN_FLAG) !== 0 && (flags & FORGOTTEN_IS_BALLOT_FLAG) !== 0) return false;
+  if ((flags & HAS_DROPPED_ID_BOUND_FLAG) !== 0 && (flags & DROPPED_ID_BOUND_EQUALS_BALLOT_FLAG) !== 0) return false;
   if ((flags & HAS_PROMISE_FLAG) !== 0 && (flags & PROMISES_NEXT_BALLOT_FLAG) !== 0) return false;
-  if ((flags & FORMAT_2_FLAG) === 0 && (flags & (HAS_BASE_FLAG | HAS_RETRIES_FLAG | PROMISES_NEXT_BALLOT_FLAG)) !== 0)
-    return false;
+  const compactOnly =
+    HAS_BASE_VERSION_FLAG | HAS_DROPPED_RETRY_BOUND_FLAG | PROMISES_NEXT_BALLOT_FLAG | HAS_COLLECTION_ROOT_FLAG;
+  if ((flags & FORMAT_2_FLAG) === 0 && (flags & compactOnly) !== 0) return false;
   return counter !== 0 || (flags & (IS_VOTE_FLAG | FORMAT_2_FLAG)) === 0;
 }
 
@@ -275,9 +304,13 @@ export function serialOperations(view: DataView, start: number): number {
 export function serialExpiresAtMs(view: DataView, start: number): number {
   const flags = view.getUint8(start);
   const end = start + headerBytesForFlags(flags);
-  return (flags & HAS_EXPIRY_FLAG) === 0 || end > view.byteLength ? 0 : readCounter(view, end - COUNTER_BYTES);
+  return (flags & HAS_EXPIRY_FLAG) === 0 || end > view.byteLength ? 0 : readCounter(view, end - LAMPORT_COUNTER_BYTES);
 }
 /** Whether the proposal in the encoded Paxos state at `start` counts as this acceptor's vote. Hot path. */
 export function serialIsVote(view: DataView, start: number): boolean {
   return (view.getUint8(start) & IS_VOTE_FLAG) !== 0;
+}
+/** Whether the value of the encoded Paxos state at `start` is the root of a collection's tree. Hot path. */
+export function serialHasRoot(view: DataView, start: number): boolean {
+  return (view.getUint16(start, true) & HAS_COLLECTION_ROOT_FLAG) !== 0;
 }

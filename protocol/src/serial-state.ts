@@ -58,6 +58,11 @@ export interface SerialState {
   /** The most recent operations, remembered to deduplicate retries. */
   readonly operations: AppliedOperations;
   readonly value: Uint8Array;
+  /**
+   * Whether `value` is the root of a collection's tree. A deleted key may keep a root too, to store replies for
+   * retries.
+   */
+  readonly hasRoot?: boolean | undefined;
 }
 
 const NO_BYTES = new Uint8Array(0);
@@ -88,6 +93,7 @@ export function fillSerialHead(head: SerialHead, state: SerialState): SerialHead
   head.promisedGeneration = promised.generation;
   head.isVote = state.isVote;
   head.content = state.content;
+  head.hasRoot = state.hasRoot === true;
   head.stampCounter = stamp.counter;
   head.stampNode = stamp.node;
   head.expiresAtMs = state.expiresAtMs;
@@ -110,6 +116,7 @@ export function serialStateOf(head: SerialHead, operations: AppliedOperations, v
   const stamp = { counter: head.stampCounter, node: head.stampNode };
   const state = { promised, accepted, isVote, content, stamp, expiresAtMs, forgotten, operations, value };
   if (!head.isCompact) return state;
+  if (head.hasRoot) Object.assign(state, { hasRoot: true });
   if (head.baseContent === NO_BASE) return Object.assign(state, { forgottenRetries });
   const base = { content: head.baseContent, stamp: { counter: head.baseCounter, node: head.baseNode } };
   return Object.assign(state, { forgottenRetries, base });

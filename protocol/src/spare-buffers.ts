@@ -1,5 +1,5 @@
 /** The smallest buffer worth pooling. Smaller ones are cheap to get from the allocator's own free lists. */
-const SPARE_BYTES_MIN = 32_768;
+const POOLED_BUFFER_BYTES_MIN = 32_768;
 /** The most bytes that the pool holds: enough for several connections that send megabyte values at the same time. */
 const POOL_BYTES_MAX: number = 16 * 1024 * 1024;
 /** A reused buffer is at most this many times the size asked for, so that a few bytes cannot pin much memory. */
@@ -16,7 +16,7 @@ export class SpareBuffers {
 
   /** Takes the largest pooled buffer of `least` to `most` bytes, not zeroed. If none fits, allocates `least` bytes. */
   take(least: number, most: number): Uint8Array {
-    if (least < SPARE_BYTES_MIN) return new Uint8Array(least);
+    if (least < POOLED_BUFFER_BYTES_MIN) return new Uint8Array(least);
     const limit = Math.min(most, least * OVERSIZE_FACTOR_MAX);
     let best: Uint8Array | undefined;
     // Among buffers of equal size the newest wins, because it may still be in the CPU cache.
@@ -30,7 +30,7 @@ export class SpareBuffers {
 
   /** Returns a buffer that is no longer in use to the pool, and drops the oldest buffers if the pool is full. */
   give(buffer: Uint8Array): void {
-    if (buffer.length < SPARE_BYTES_MIN || buffer.length > POOL_BYTES_MAX) return;
+    if (buffer.length < POOLED_BUFFER_BYTES_MIN || buffer.length > POOL_BYTES_MAX) return;
     this.#pooledBuffers.push(buffer);
     this.#pooledBytes += buffer.length;
     while (this.#pooledBytes > POOL_BYTES_MAX) this.#pooledBytes -= (this.#pooledBuffers.shift() as Uint8Array).length;

@@ -14,7 +14,14 @@ import type { NodeStanding, WireChange, WireFormerOwner, WireNode, WirePending, 
 import { UUID_BYTES } from './uuid.js';
 
 const MEMBERSHIP_STATES: readonly NodeStanding[] = ['member', 'joining', 'departing'];
-const CHANGE_KINDS: readonly WireChange['kind'][] = ['join', 'leave', 'remove', 'weigh', 'move', 'replicate'];
+const RECONFIGURATION_STEP_KINDS: readonly WireChange['kind'][] = [
+  'join',
+  'leave',
+  'remove',
+  'weigh',
+  'move',
+  'replicate',
+];
 
 /**
  * Encodes a topology (PROTOCOL.md, "Topology"). Throws RangeError for one that `decodeTopology` would refuse:
@@ -30,20 +37,20 @@ export function encodeTopology(topology: WireTopology): Uint8Array {
     body.string(node.address).string(node.http).string(node.zone).string(node.host);
   }
   for (const owner of topology.owners) body.u16(owner);
-  writeTopologyTail(body, topology);
+  writeReconfigurationAndSettings(body, topology);
   const bytes = body.finish();
   checkRoundTrip(topology, bytes);
   return bytes;
 }
 
 /** Writes the second half of a topology: pending reconfiguration, settings, removed nodes and former replicas. */
-function writeTopologyTail(body: BodyWriter, topology: WireTopology): void {
+function writeReconfigurationAndSettings(body: BodyWriter, topology: WireTopology): void {
   const { pending, replicationFactor, highestNumber, settings, removed, former } = topology;
   const { replicas, changes, begun, owners } = pending ?? { replicas: 0, changes: [], begun: 0, owners: [] };
   body.u8(replicationFactor).u8(replicas).u16(changes.length).u16(settings.length).u16(removed.length);
   body.u16(highestNumber).zeros(2).u32(former.length).u32(begun);
   for (const change of changes) {
-    body.u8(CHANGE_KINDS.indexOf(change.kind) + 1);
+    body.u8(RECONFIGURATION_STEP_KINDS.indexOf(change.kind) + 1);
     if (change.kind === 'replicate') body.u8(change.replicationFactor).u16(0);
     else body.u8(0).u16(change.node);
     if (change.kind === 'weigh') body.weight(change.weight);
@@ -99,7 +106,7 @@ export function decodeTopology(bytes: Uint8Array, view: DataView, start: number,
   }
   const nodes = readNodes(reader, nodeCount);
   const owners = readReplicas(reader, view, nodes, ['member'], partitions, replicas);
-  const rest = readTopologyTail(reader, view, state, nodes, partitions);
+  const rest = readReconfigurationAndSettings(reader, view, state, nodes, partitions);
   reader.finish();
   return { epoch, clusterId, hashSeed, partitions, replicas, nodes, owners, ...rest };
 }
@@ -164,7 +171,7 @@ function readReplicas(
  * Reads the second half of a topology: pending reconfiguration, settings, removed nodes and former replicas. `state` is
  * 0 without a reconfiguration, 1 while one is in progress, and 2 while it is paused.
  */
-function readTopologyTail(
+function readReconfigurationAndSettings(
   reader: BodyReader,
   view: DataView,
   state: number,
@@ -223,7 +230,7 @@ function readTopologyTail(
 }
 
 function readReconfigurationStep(reader: BodyReader, known: ReadonlyMap<number, WireNode>): WireChange {
-  const kind = CHANGE_KINDS[reader.u8('kind of change') - 1];
+  const kind = RECONFIGURATION_STEP_KINDS[reader.u8('kind of change') - 1];
   const replicationFactor = reader.u8('replication factor');
   const node = reader.u16('node');
   if (kind === undefined) return reader.fail('a change of an unknown kind');

@@ -113,7 +113,7 @@ export function isTakenUp(topology: WireTopology, request: WireRequest): boolean
     case 'weigh': {
       const changed = changes.find((change) => change.kind === 'weigh' && change.node === request.node);
       const weight = changed?.kind === 'weigh' ? changed.weight : nodeOf(topology, request.node)?.weight;
-      return weight !== undefined && hundredths(weight) === hundredths(request.weight);
+      return weight !== undefined && weightInHundredths(weight) === weightInHundredths(request.weight);
     }
     case 'move': {
       const changed = changes.find((change) => change.kind === 'move' && change.node === request.node);
@@ -141,19 +141,19 @@ function nodeOf(topology: WireTopology, number: number): WireNode | undefined {
 }
 
 /** Rounds a node's weight to whole hundredths, the precision with which it is encoded. */
-function hundredths(weight: number): number {
+function weightInHundredths(weight: number): number {
   return Math.round(weight * 100);
 }
 
 /** The setting that records the number of replicas before nodes left. Older nodes pass it on unchanged. */
-const REPLICAS_BEFORE_SETTING = 'copies.before';
+const EARLIER_REPLICA_COUNT_SETTING = 'copies.before';
 
 /**
  * How many replicas each key has lost because nodes left. It is 0 if the cluster never had more, as when it was
  * bootstrapped with fewer nodes than its replication factor.
  */
 export function copiesLost({ settings, replicationFactor, replicas }: WireTopology): number {
-  const before = Number(settings.find(({ name }) => name === REPLICAS_BEFORE_SETTING)?.value ?? 0);
+  const before = Number(settings.find(({ name }) => name === EARLIER_REPLICA_COUNT_SETTING)?.value ?? 0);
   return Math.max(0, Math.min(before, replicationFactor) - replicas);
 }
 
@@ -163,10 +163,12 @@ export function copiesLost({ settings, replicationFactor, replicas }: WireTopolo
  */
 export function withCopiesNoted(before: WireTopology, after: WireTopology): readonly WireSetting[] {
   const most = before.replicas + copiesLost(before);
-  const others = after.settings.filter(({ name }) => name !== REPLICAS_BEFORE_SETTING);
+  const others = after.settings.filter(({ name }) => name !== EARLIER_REPLICA_COUNT_SETTING);
   const isLess = after.replicas < Math.min(most, after.replicationFactor);
   if (!isLess) return others;
-  return [...others, { name: REPLICAS_BEFORE_SETTING, value: String(most) }].sort((a, b) => (a.name < b.name ? -1 : 1));
+  return [...others, { name: EARLIER_REPLICA_COUNT_SETTING, value: String(most) }].sort((a, b) =>
+    a.name < b.name ? -1 : 1,
+  );
 }
 
 /** Name of the setting that holds the cluster's format version. Older nodes preserve it; operators cannot set it. */

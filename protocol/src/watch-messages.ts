@@ -1,5 +1,6 @@
 import { BodyReader } from './body-reader.js';
 import { BodyWriter } from './body-writer.js';
+import { CollectionType, type CollectionTypeName, collectionTypeName } from './commands.js';
 import { writeCounter } from './frame.js';
 import type { OutgoingBuffer } from './outgoing-buffer.js';
 import { Namespace } from './serial-messages.js';
@@ -23,8 +24,10 @@ export interface WatchRequest {
 /** What a key held when it was read for a watch. */
 export interface WatchedVersion {
   readonly key: Uint8Array;
-  /** Undefined if the key has no value. For a counter, its value in decimal digits. */
+  /** Undefined if the key is absent, or holds a collection. For a counter, its value in decimal digits. */
   readonly value: Uint8Array | undefined;
+  /** The type of the collection that the key holds, if it holds one. */
+  readonly collection?: CollectionTypeName | undefined;
   readonly stamp: WireStamp;
   /** Unix milliseconds; 0 if the value never expires. */
   readonly expiresAtMs: number;
@@ -53,10 +56,11 @@ export const WATCH_DUE_BYTES: number = 16 * 1024;
 
 const REPLY_FIXED_BYTES = 12;
 /**
- * Size of a watch reply's entry before its key and value: has-value flag (1), zero (1), key length (2), value length
- * (4), stamp (12) and expiry (8).
+ * Size of a watch reply's entry before its key and value: has-value flag (1), type of a collection (1), key length (2),
+ * value length (4), stamp (12) and expiry (8).
  */
 const VERSION_FIXED_BYTES = 28;
+const VERSION_EXPIRY_OFFSET = 20;
 
 export function encodeWatchRequest({ namespace, prefix, token, isFromNow, waitMs, due }: WatchRequest): Uint8Array {
   const body = new BodyWriter().u8(namespace).flag(isFromNow).u16(prefix.length).u16(token.length).u16(due.length);
@@ -97,14 +101,23 @@ export function writeWatchReplyHead({ bytes, view }: OutgoingBuffer, at: number,
   bytes.set(head.token, at + REPLY_FIXED_BYTES);
 }
 
-export function appendWatchedVersion(out: OutgoingBuffer, { key, value, stamp, expiresAtMs }: WatchedVersion): void {
+export function appendWatchedVersion(out: OutgoingBuffer, version: WatchedVersion): void {
+  const { key, value, collection, stamp, expiresAtMs } = version;
+  const type = collection === undefined ? 0 : CollectionType[collection];
   const at = out.reserve(VERSION_FIXED_BYTES);
-  out.view.setUint32(at, Number(value !== undefined) | (key.length << 16), true);
+  out.view.setUint32(at, Number(value !== undefined) | (type << 8) | (key.length << 16), true);
   out.view.setUint32(at + 4, value?.length ?? 0, true);
   writeStamp(out.view, at + 8, stamp.counter, stamp.node);
-  writeCounter(out.view, at + 20, expiresAtMs);
+  writeCounter(out.view, at + VERSION_EXPIRY_OFFSET, expiresAtMs);
   out.append(key);
   if (value !== undefined) out.append(value);
+}
+
+/** If the encoded version at `at` is a collection, makes it a deletion, for a client without `Feature.collections`. */
+export function hideWatchedCollection(view: DataView, at: number): void {
+  if (view.getUint8(at + 1) === 0) return;
+  view.setUint8(at + 1, 0);
+  writeCounter(view, at + VERSION_EXPIRY_OFFSET, 0);
 }
 
 /**
@@ -120,14 +133,19 @@ export function decodeWatchReply(bytes: Uint8Array, view: DataView, start: numbe
   const versions: WatchedVersion[] = [];
   while (body.at < end) {
     const hasValue = body.flag('has a value');
-    body.zeros(1);
+    const type = body.u8('type of a collection');
+    const collection = collectionTypeName(type);
+    if (type !== 0 && (hasValue || collection === undefined)) body.fail(`a collection of type ${type}`);
     const keyBytes = body.u16('length of a key');
     const valueBytes = body.u32('length of a value');
     if (!hasValue && valueBytes !== 0) body.fail('a deletion with a value');
     const stamp = body.stamp();
     const expiresAtMs = body.u64('deadline');
     const key = body.bytes(keyBytes, 'key');
-    versions.push({ key, value: hasValue ? body.bytes(valueBytes, 'value') : undefined, stamp, expiresAtMs });
+    const value = hasValue ? body.bytes(valueBytes, 'value') : undefined;
+    versions.push(
+      collection === undefined ? { key, value, stamp, expiresAtMs } : { key, value, collection, stamp, expiresAtMs },
+    );
   }
   return { isGap, isListing, nowMs, token, versions };
 }

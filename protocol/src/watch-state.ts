@@ -17,9 +17,9 @@ export type WatchNews =
   | { readonly kind: 'gap' | 'synced'; readonly token: string };
 
 /** The resume token that makes a watch list all existing keys before it reports changes. */
-const FROM_START = 'start';
+const FROM_START_TOKEN = 'start';
 /** The resume token that makes a watch report only future changes. */
-const FROM_NOW = 'now';
+const FROM_NOW_TOKEN = 'now';
 /** Matches the text of a resume token. The limit leaves a margin over the longest valid token, 11,000 characters. */
 const TOKEN_PATTERN = /^[\w-]{1,12000}$/;
 
@@ -31,7 +31,7 @@ const LONG_POLL_MS_MAX = 10_000;
 /** A watch remembers the last reported version of at least this many keys, to drop duplicates from other replicas. */
 const DEDUPLICATED_KEYS_MIN = 4096;
 /** Memory limit for the expiry times that a watch tracks. Each entry counts as 64 bytes plus its key. */
-const EXPIRIES_BYTES_MAX: number = 4 * 1024 * 1024;
+const TRACKED_EXPIRIES_BYTES_MAX: number = 4 * 1024 * 1024;
 const EXPIRY_ENTRY_BYTES = 64;
 /** Shortest interval between two scans for expired keys. */
 const EXPIRY_SCAN_INTERVAL_MS = 200;
@@ -46,6 +46,7 @@ type ReportedVersion = WireStamp & { readonly hasValue: boolean };
 export class WatchState {
   readonly #namespace: number;
   readonly #prefix: Uint8Array;
+  readonly #reportsCollections: boolean;
   #token: Uint8Array;
   #isFromNow: boolean;
   #isListing = false;
@@ -62,16 +63,20 @@ export class WatchState {
   /** The time reported by the last node that answered. */
   #nowMs = 0;
 
-  /** Starts a watch at `from`: an event's resume token, `start` or `now`. Throws MemDbError if `from` is malformed. */
-  constructor(namespace: number, prefix: Uint8Array, from: string = FROM_START) {
-    const given = typeof from === 'string' ? from.trim() || FROM_START : '';
+  /**
+   * Starts a watch at `from`: an event's resume token, `start` or `now`. Throws MemDbError if `from` is malformed. A
+   * written collection is a `put` with `reportsCollections`, and otherwise a `delete`.
+   */
+  constructor(namespace: number, prefix: Uint8Array, from: string = FROM_START_TOKEN, reportsCollections = false) {
+    const given = typeof from === 'string' ? from.trim() || FROM_START_TOKEN : '';
     if (!TOKEN_PATTERN.test(given)) {
       throw new MemDbError('bad-request', "from is the token of an event, 'start' or 'now'; this one is none of them.");
     }
     this.#namespace = namespace;
     this.#prefix = prefix;
-    this.#isFromNow = given === FROM_NOW;
-    this.#token = given === FROM_NOW || given === FROM_START ? NO_BYTES : Buffer.from(given, 'base64url');
+    this.#reportsCollections = reportsCollections;
+    this.#isFromNow = given === FROM_NOW_TOKEN;
+    this.#token = given === FROM_NOW_TOKEN || given === FROM_START_TOKEN ? NO_BYTES : Buffer.from(given, 'base64url');
   }
 
   /**
@@ -79,8 +84,10 @@ export class WatchState {
    * `start`, because a restarted program would not know which of them it had seen.
    */
   get token(): string {
-    if (this.#isFromNow) return FROM_NOW;
-    return this.#isListing || this.#token.length === 0 ? FROM_START : Buffer.from(this.#token).toString('base64url');
+    if (this.#isFromNow) return FROM_NOW_TOKEN;
+    return this.#isListing || this.#token.length === 0
+      ? FROM_START_TOKEN
+      : Buffer.from(this.#token).toString('base64url');
   }
 
   /** Builds the next long-poll request, which the node may hold for up to `waitMsMax` milliseconds. */
@@ -93,7 +100,7 @@ export class WatchState {
   /** Consumes a reply and returns its new events, in order. */
   take(reply: WatchReply): WatchNews[] {
     const isSynced = (this.#isListing || this.#isFromNow || reply.isGap) && !reply.isListing;
-    const before = reply.isGap ? FROM_START : this.token;
+    const before = reply.isGap ? FROM_START_TOKEN : this.token;
     const news: WatchNews[] = [];
     if (reply.isGap) {
       this.#forgetReportedKeys();
@@ -105,7 +112,9 @@ export class WatchState {
     this.#nowMs = reply.nowMs;
     if (this.#reported.size >= DEDUPLICATED_KEYS_MIN)
       [this.#reportedBefore, this.#reported] = [this.#reported, new Map()];
-    for (const version of reply.versions) {
+    for (const sent of reply.versions) {
+      const isHidden = sent.collection !== undefined && !this.#reportsCollections;
+      const version = isHidden ? { ...sent, collection: undefined, expiresAtMs: 0 } : sent;
       const event = this.#eventOf(version, before);
       if (event !== undefined) news.push(event);
     }
@@ -120,8 +129,8 @@ export class WatchState {
   /**
    * Turns a key's version into a put or delete event; undefined if this version or a newer one was already reported.
    */
-  #eventOf({ key, value, stamp, expiresAtMs }: WatchedVersion, token: string): WatchNews | undefined {
-    const hasValue = value !== undefined;
+  #eventOf({ key, value, collection, stamp, expiresAtMs }: WatchedVersion, token: string): WatchNews | undefined {
+    const hasValue = value !== undefined || collection !== undefined;
     const kind = hasValue ? 'put' : 'delete';
     // Counters have no stamps and never expire.
     if (this.#namespace === Namespace.counter) return { kind, key, value, stamp, expiresAtMs, token };
@@ -134,7 +143,7 @@ export class WatchState {
     if (order !== undefined && order <= 0) return undefined;
     this.#reported.set(name, { counter: stamp.counter, node: stamp.node, hasValue });
     const endMs = hasValue ? expiresAtMs : expiryMs <= this.#nowMs ? expiryMs : 0;
-    return { kind, key, value, stamp, expiresAtMs: endMs, token };
+    return { kind, key, value, collection, stamp, expiresAtMs: endMs, token };
   }
 
   /** Records a key's expiry and returns its previous one; 0 for none. */
@@ -142,7 +151,8 @@ export class WatchState {
     const before = this.#expiries.get(name) ?? 0;
     const bytes = EXPIRY_ENTRY_BYTES + name.length;
     if (this.#expiries.delete(name)) this.#expiriesBytes -= bytes;
-    if (expiresAtMs === 0 || this.#expiriesBytes > EXPIRIES_BYTES_MAX || name.length > WATCH_DUE_BYTES) return before;
+    if (expiresAtMs === 0 || this.#expiriesBytes > TRACKED_EXPIRIES_BYTES_MAX || name.length > WATCH_DUE_BYTES)
+      return before;
     this.#expiries.set(name, expiresAtMs);
     this.#expiriesBytes += bytes;
     this.#nextExpiryScanMs = Math.min(

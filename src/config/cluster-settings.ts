@@ -85,7 +85,9 @@ export function canonicalSettingValue(name: string, value: string): string {
   return String(JSON.parse(found.format(parsed)));
 }
 
-/** Parses the settings of a topology. Unknown ones, which a newer release may have set, are ignored. */
+/**
+ * Parses the cluster-wide settings stored in a topology. Unknown ones, which a newer release may have set, are ignored.
+ */
 export function clusterSettings(
   settings: readonly { readonly name: string; readonly value: string }[],
 ): ClusterSettings {

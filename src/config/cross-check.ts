@@ -27,13 +27,13 @@ const PEAK_MEMORY_FACTOR = 1.5;
 const RUNTIME_BYTES_PER_PROCESS = 128 * MiB;
 
 /** A violated constraint between several settings. */
-export interface BrokenRule {
+export interface ViolatedConstraint {
   readonly key: string;
   readonly message: string;
 }
 
 /** Warnings about settings that are valid but risky, one sentence each. */
-export function warningsAbout(config: MemDbConfig, { memoryLimitBytes }: MachineFacts): string[] {
+export function riskySettingWarnings(config: MemDbConfig, { memoryLimitBytes }: MachineFacts): string[] {
   const { node, cluster } = config;
   const warnings = memoryLimitBytes === undefined ? [] : memoryWarnings(config, memoryLimitBytes);
   const [first, ...others] = cluster.seeds.map(formatAddress);
@@ -73,8 +73,8 @@ function memoryWarnings({ node, storage }: MemDbConfig, limitBytes: number): str
 }
 
 /** Checks the rules that involve more than one setting. */
-export function checkCrossSettingRules(config: MemDbConfig, machine: MachineFacts): BrokenRule[] {
-  const broken: BrokenRule[] = [];
+export function checkCrossSettingRules(config: MemDbConfig, machine: MachineFacts): ViolatedConstraint[] {
+  const broken: ViolatedConstraint[] = [];
   const { node, cluster, storage, limits, tls, redis, manager } = config;
 
   const segmentBytesMin = limits.valueBytesMax + limits.keyBytesMax + segmentOverheadBytesMax;
@@ -158,7 +158,7 @@ export function checkCrossSettingRules(config: MemDbConfig, machine: MachineFact
 }
 
 /** Checks the additional rules for a server with several processes. */
-function checkMultiProcessRules({ node, storage, redis }: MemDbConfig): BrokenRule[] {
+function checkMultiProcessRules({ node, storage, redis }: MemDbConfig): ViolatedConstraint[] {
   const { processes, listen, advertise } = node;
   const messages: string[] = [];
   const lastPort = listen.port + processes - 1;

@@ -72,7 +72,7 @@ export function parseKeys(fileName: string, text: string): KeyRing {
     problems.push({ source: fileName, key: 'auth.keys_file', message });
   };
   const keys: SharedKey[] = [];
-  for (const [index, entry] of readEntries(text, report).entries()) {
+  for (const [index, entry] of parseKeyTables(text, report).entries()) {
     const key = readKey(entry, `key ${index + 1}`, report);
     if (key === undefined) continue;
     if (keys.some((other) => other.role === key.role && other.id === key.id)) {
@@ -84,7 +84,7 @@ export function parseKeys(fileName: string, text: string): KeyRing {
   return new KeyRing(keys);
 }
 
-function readEntries(text: string, report: (message: string) => void): readonly unknown[] {
+function parseKeyTables(text: string, report: (message: string) => void): readonly unknown[] {
   let document: Record<string, unknown>;
   try {
     document = parseToml(text);

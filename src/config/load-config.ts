@@ -2,7 +2,7 @@ import { nearest, unwrapText } from '@memdb/protocol';
 import { parse as parseToml, TomlError } from 'smol-toml';
 import type { MemDbConfig } from './config.js';
 import { ConfigError, type ConfigProblem } from './config-error.js';
-import { checkCrossSettingRules, warningsAbout } from './cross-check.js';
+import { checkCrossSettingRules, riskySettingWarnings } from './cross-check.js';
 import { type AnySetting, assembleConfig, type MachineFacts, type Setting, settings } from './schema.js';
 
 /** The sources of values, weakest first: file, environment, flags. The caller has already read them. */
@@ -69,7 +69,11 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
       })),
     );
   }
-  return { config, warnings: [...merge.warnings, ...warningsAbout(config, sources.machine)], origins: merge.origins };
+  return {
+    config,
+    warnings: [...merge.warnings, ...riskySettingWarnings(config, sources.machine)],
+    origins: merge.origins,
+  };
 }
 
 /** Collects values, origins and everything that is wrong, so that all problems are reported at once. */

@@ -23,7 +23,7 @@ export function printConfig(loaded: LoadedConfig): string {
 }
 
 /** The names (`section.key`) of the settings whose values differ between two configurations. */
-export function changedKeys(before: MemDbConfig, after: MemDbConfig): string[] {
+export function changedSettingNames(before: MemDbConfig, after: MemDbConfig): string[] {
   const old = valuesOf(before);
   const now = valuesOf(after);
   return settings.filter((each) => JSON.stringify(old.get(each)) !== JSON.stringify(now.get(each))).map(nameOf);

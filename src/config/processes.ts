@@ -22,7 +22,7 @@ export function minMemoryPerProcess({ eviction, segmentBytes }: MemDbConfig['sto
 }
 
 /** Resolves `node.processes = "auto"`: one process per core, as far as there are enough partitions and memory. */
-export function autoProcesses(cores: number, partitions: number, storage: MemDbConfig['storage']): number {
+export function automaticProcessCount(cores: number, partitions: number, storage: MemDbConfig['storage']): number {
   const byMemory =
     storage.memoryBytesMax === 0 ? AUTO_PROCESSES_MAX : storage.memoryBytesMax / minMemoryPerProcess(storage);
   return Math.max(

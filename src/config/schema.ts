@@ -1,6 +1,6 @@
 import { KEY_BYTES_HARD_MAX, REPLICAS_MAX, STORED_KEY_BYTES_MAX } from '@memdb/protocol';
 import { FORMAT_FIRST, FORMAT_HIGHEST } from '../model/cluster-format.js';
-import { PLACE_NAME, PLACE_NAME_RULE } from '../model/place-name.js';
+import { LOCATION_NAME_PATTERN, LOCATION_NAME_RULE_TEXT } from '../model/place-name.js';
 import type { Address } from './address.js';
 import type {
   Compression,
@@ -11,7 +11,7 @@ import type {
   MemDbConfig,
   PlainConnections,
 } from './config.js';
-import { autoProcesses, MEMORY_BYTES_MAX, MEMORY_BYTES_MIN, PROCESSES_MAX } from './processes.js';
+import { automaticProcessCount, MEMORY_BYTES_MAX, MEMORY_BYTES_MIN, PROCESSES_MAX } from './processes.js';
 import type { SettingKind } from './setting-kind.js';
 import * as kind from './setting-kind.js';
 
@@ -62,8 +62,8 @@ const redis = section('redis');
 const manager = section('manager');
 const log = section('log');
 
-const placeNameOrEmptyPattern = new RegExp(`^$|${PLACE_NAME.source}`);
-const filePathKind = { ...kind.text('empty, or the path of a file', /^[^\0]*$/), none: '' };
+const zoneOrHostNamePattern = new RegExp(`^$|${LOCATION_NAME_PATTERN.source}`);
+const optionalFilePathSetting = { ...kind.text('empty, or the path of a file', /^[^\0]*$/), none: '' };
 
 const nodeSettings = {
   dataDir: node(
@@ -87,13 +87,13 @@ const nodeSettings = {
   ),
   zone: node(
     'zone',
-    kind.text(`empty, or ${PLACE_NAME_RULE}`, placeNameOrEmptyPattern),
+    kind.text(`empty, or ${LOCATION_NAME_RULE_TEXT}`, zoneOrHostNamePattern),
     '',
     'replicas are spread over zones first; after the node has joined, use `memdb move`',
   ),
   host: node(
     'host',
-    kind.text(`empty, or ${PLACE_NAME_RULE}`, placeNameOrEmptyPattern),
+    kind.text(`empty, or ${LOCATION_NAME_RULE_TEXT}`, zoneOrHostNamePattern),
     '',
     'replicas are spread over hosts; empty means the host name; after the node has joined, use `memdb move`',
   ),
@@ -114,7 +114,7 @@ const nodeSettings = {
 const clusterSettings = {
   name: cluster(
     'name',
-    kind.text(PLACE_NAME_RULE, PLACE_NAME),
+    kind.text(LOCATION_NAME_RULE_TEXT, LOCATION_NAME_PATTERN),
     'memdb',
     'a label, by which clients follow a cluster without disks through a restart',
   ),
@@ -213,11 +213,11 @@ const limitsSettings = {
 };
 
 const tlsSettings = {
-  certFile: tls('cert', filePathKind, '', 'certificate chain of this node in PEM; empty: no TLS'),
-  keyFile: tls('key', filePathKind, '', 'its private key in PEM'),
+  certFile: tls('cert', optionalFilePathSetting, '', 'certificate chain of this node in PEM; empty: no TLS'),
+  keyFile: tls('key', optionalFilePathSetting, '', 'its private key in PEM'),
   caFile: tls(
     'ca',
-    filePathKind,
+    optionalFilePathSetting,
     '',
     'authority that signs the certificates of the other nodes, in PEM; empty means those that Node.js trusts',
   ),
@@ -241,10 +241,15 @@ const redisSettings = {
 const managerSettings = {
   listen: manager('listen', kind.address, { host: '127.0.0.1', port: 8080 }, 'REST API and dashboard'),
   grpcListen: manager<Address | null>('grpc_listen', kind.addressOr('off'), null, 'where gRPC clients connect'),
-  tokenFile: manager('token_file', filePathKind, '', 'holds a bearer token that is always accepted; empty: none'),
+  tokenFile: manager(
+    'token_file',
+    optionalFilePathSetting,
+    '',
+    'holds a bearer token that is always accepted; empty: none',
+  ),
   dataTokenFile: manager(
     'data_token_file',
-    filePathKind,
+    optionalFilePathSetting,
     '',
     'holds a bearer token that gives access to data only; empty: none',
   ),
@@ -255,8 +260,8 @@ const managerSettings = {
     [],
     'web pages of other origins that may use the REST API',
   ),
-  certFile: manager('cert_file', filePathKind, '', 'certificate chain in PEM, for HTTPS; empty: plain HTTP'),
-  keyFile: manager('key_file', filePathKind, '', 'its private key in PEM'),
+  certFile: manager('cert_file', optionalFilePathSetting, '', 'certificate chain in PEM, for HTTPS; empty: plain HTTP'),
+  keyFile: manager('key_file', optionalFilePathSetting, '', 'its private key in PEM'),
 };
 
 const logSettings = {
@@ -306,7 +311,9 @@ export function assembleConfig(read: ReadSetting, machine: MachineFacts): MemDbC
       http: node.http ?? undefined,
       host: node.host || machine.hostName,
       processes:
-        node.processes === 'auto' ? autoProcesses(machine.cores?.() ?? 1, cluster.partitions, storage) : node.processes,
+        node.processes === 'auto'
+          ? automaticProcessCount(machine.cores?.() ?? 1, cluster.partitions, storage)
+          : node.processes,
     },
     cluster,
     auth: readAll(authSettings),

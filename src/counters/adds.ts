@@ -7,9 +7,14 @@ import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { WriteQueues, type WriteQueuesOptions } from '../replicas/write-queues.js';
 import type { ReplyError } from '../replies/replies.js';
 import type { Request } from '../replies/request.js';
-import { CLOCK_LEASE_EXHAUSTED, REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
+import { CLOCK_LEASE_EXHAUSTED, ERROR_BY_STORE_ADMISSION_RESULT } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
-import { ADD_TIMEOUT, COUNTER_OVERFLOW_ERROR, NODE_TOTAL_OVERFLOW_ERROR, TOO_MANY_ENTRIES } from './errors.js';
+import {
+  COUNTER_ADD_TIMEOUT_ERROR,
+  COUNTER_OVERFLOW_ERROR,
+  NODE_TOTAL_OVERFLOW_ERROR,
+  TOO_MANY_COUNTER_ENTRIES_ERROR,
+} from './errors.js';
 import { addToEntry, CounterSum } from './sum.js';
 
 export interface CounterAddsOptions extends WriteQueuesOptions {
@@ -27,11 +32,11 @@ export interface CounterAddsOptions extends WriteQueuesOptions {
  */
 export class CounterAdds extends WriteQueues {
   readonly #options: CounterAddsOptions;
-  readonly #entries: CounterEntryList = new CounterEntryList();
-  readonly #sum: CounterSum = new CounterSum();
+  readonly #scratchEntries: CounterEntryList = new CounterEntryList();
+  readonly #scratchSum: CounterSum = new CounterSum();
   /** Whether a counter entry was appended to the log since the last `flush()`. */
-  #appended = false;
-  protected override readonly timeout: ReplyError = ADD_TIMEOUT;
+  #hasAppendedSinceFlush = false;
+  protected override readonly timeout: ReplyError = COUNTER_ADD_TIMEOUT_ERROR;
   protected override readonly timeouts: Counter;
 
   constructor(options: CounterAddsOptions) {
@@ -44,7 +49,7 @@ export class CounterAdds extends WriteQueues {
     this.onEpoch();
   }
 
-  protected override get ownLsn(): number {
+  protected override get localDurableLsn(): number {
     return this.#options.store.syncedLsn;
   }
 
@@ -54,37 +59,41 @@ export class CounterAdds extends WriteQueues {
    * list of entries grows.
    */
   add(request: Request, set: ReplicaSet, amount: CounterAdd): void {
-    const refusal = this.#tryAdd(request, set, amount);
+    const refusal = this.#addOrReturnError(request, set, amount);
     if (refusal === undefined) return;
     this.#options.replies.error(request.target, request.opcode, request.correlation, refusal);
   }
 
-  #tryAdd(request: Request, set: ReplicaSet, { amountHigh, amountLow, subtracts }: CounterAdd): ReplyError | undefined {
+  #addOrReturnError(
+    request: Request,
+    set: ReplicaSet,
+    { amountHigh, amountLow, subtracts }: CounterAdd,
+  ): ReplyError | undefined {
     const { store, lamport, self, sets } = this.#options;
     const { hash, bytes, view, keyStart, keyLength } = request.keyValue;
-    const lane = this.laneOf(set, request.consistency);
+    const lane = this.queueIndexOf(set, request.consistency);
     const unavailable = this.unavailable(lane);
     if (unavailable !== undefined) return unavailable;
     const admission = store.admissionForClient(store.entries.entryRecordBytes(keyLength), RecordKind.counterEntry);
-    if (admission !== 'ok') return REFUSAL_BY_ADMISSION[admission];
-    const entries = this.#entries;
+    if (admission !== 'ok') return ERROR_BY_STORE_ADMISSION_RESULT[admission];
+    const entries = this.#scratchEntries;
     entries.clear();
     store.entries.collectEntries(hash, view, keyStart, keyLength, entries);
-    this.#sum.setToSumOf(entries);
-    this.#sum.addInt64(store.entries.registerHigh, store.entries.registerLow);
+    this.#scratchSum.setToSumOf(entries);
+    this.#scratchSum.addInt64(store.entries.registerHigh, store.entries.registerLow);
     const generation = store.entries.generationOf(partitionOfHash(hash, sets.partitions));
     let index = entries.find(self, generation);
     if (index === -1) {
-      if (entries.count >= COUNTER_ENTRIES_SOFT_MAX) return TOO_MANY_ENTRIES;
+      if (entries.count >= COUNTER_ENTRIES_SOFT_MAX) return TOO_MANY_COUNTER_ENTRIES_ERROR;
       index = entries.count;
       entries.push(self, generation, 0, 0, 0, 0, 0);
     }
     const counter = lamport.next(entries.counter(index));
     if (counter === 0) return CLOCK_LEASE_EXHAUSTED;
-    if (!this.#sum.canAdd(amountHigh, amountLow, subtracts)) return COUNTER_OVERFLOW_ERROR;
+    if (!this.#scratchSum.canAdd(amountHigh, amountLow, subtracts)) return COUNTER_OVERFLOW_ERROR;
     if (!addToEntry(entries, index, counter, amountHigh, amountLow, subtracts)) return NODE_TOTAL_OVERFLOW_ERROR;
     const lsn = store.entries.append(hash, bytes, keyStart, keyLength, entries, index);
-    this.#appended = true;
+    this.#hasAppendedSinceFlush = true;
     this.#streamToReplicas(set, lsn);
     this.queues[lane].push(request, lsn, counter, store.appended);
     return undefined;
@@ -95,8 +104,8 @@ export class CounterAdds extends WriteQueues {
    * then calls `done`; in the other modes it does neither.
    */
   flush(done: () => void): void {
-    if (!this.#appended) return;
-    this.#appended = false;
+    if (!this.#hasAppendedSinceFlush) return;
+    this.#hasAppendedSinceFlush = false;
     const { store } = this.#options;
     // In mode `sync` the commit at the end of the turn syncs anyway, and in mode `none` there is nothing to sync.
     if (store.lastLsn > store.syncedLsn && store.durability === 'interval') store.syncNow(done);
@@ -106,7 +115,7 @@ export class CounterAdds extends WriteQueues {
     const { streams, self, store } = this.#options;
     const { segment, offset, bytes } = store.appended;
     for (const member of set.members) {
-      if (member !== self) streams[member]?.enqueueOwnCounterEntry(segment, offset, bytes, lsn);
+      if (member !== self) streams[member]?.enqueueCounterRecordAfterSync(segment, offset, bytes, lsn);
     }
   }
 }

@@ -21,12 +21,12 @@ export const COUNTER_OUT_OF_RANGE_ERROR: ReplyError = refusal(
   'adds at several nodes at once have pushed the value of the counter out of the 64-bit range; subtract until it is back',
 );
 
-export const TOO_MANY_ENTRIES: ReplyError = refusal(
+export const TOO_MANY_COUNTER_ENTRIES_ERROR: ReplyError = refusal(
   'not-supported',
   'the partition of this counter has moved too often: the counter has as many entries as a counter may have; continue with a counter of another name',
 );
 
-export const ADD_TIMEOUT: ReplyError = {
+export const COUNTER_ADD_TIMEOUT_ERROR: ReplyError = {
   code: 'timeout',
   outcome: 'unknown',
   message: 'not enough replicas answered before the deadline; the add may count: do not repeat it blindly',

@@ -4,14 +4,14 @@ import { CounterEntryList } from '@memdb/protocol';
  * Merges the per-node entries of one PN-counter as reported by several replicas (docs/design/quorum.md#counters). Keeps
  * the newest state of each entry, and tracks which replicas hold that state.
  */
-export class MergedEntries {
+export class MergedCounterEntries {
   readonly list: CounterEntryList = new CounterEntryList();
   /** For each merged entry, the bit mask of the replicas that hold its newest state. */
-  readonly #holders: number[] = [];
+  readonly #upToDateReplicasByEntry: number[] = [];
 
   clear(): void {
     this.list.clear();
-    this.#holders.length = 0;
+    this.#upToDateReplicasByEntry.length = 0;
   }
 
   /**
@@ -24,7 +24,7 @@ export class MergedEntries {
 
   /** Bit mask of the replicas that hold the newest state of every merged entry, and so need no read repair. */
   get holders(): number {
-    return this.#holders.reduce((all, holders) => all & holders, -1);
+    return this.#upToDateReplicasByEntry.reduce((all, holders) => all & holders, -1);
   }
 
   /** Whether `entries` contains every merged entry, in its merged state or a newer one. */
@@ -43,7 +43,8 @@ export class MergedEntries {
    */
   collectEntriesMissingFrom(bit: number, into: CounterEntryList): void {
     into.clear();
-    for (const [index, holders] of this.#holders.entries()) if ((holders & bit) === 0) into.pushFrom(this.list, index);
+    for (const [index, holders] of this.#upToDateReplicasByEntry.entries())
+      if ((holders & bit) === 0) into.pushFrom(this.list, index);
   }
 
   #mergeEntry(entries: CounterEntryList, index: number, bit: number): void {
@@ -51,14 +52,14 @@ export class MergedEntries {
     const at = list.find(entries.node(index), entries.generation(index));
     if (at === -1) {
       list.pushFrom(entries, index);
-      this.#holders.push(bit);
+      this.#upToDateReplicasByEntry.push(bit);
       return;
     }
     const order = Math.sign(entries.counter(index) - list.counter(at));
     assertTotalsMonotonic(entries, index, list, at, order);
-    if (order === 0) this.#holders[at] |= bit;
+    if (order === 0) this.#upToDateReplicasByEntry[at] |= bit;
     if (order <= 0) return;
-    this.#holders[at] = bit;
+    this.#upToDateReplicasByEntry[at] = bit;
     list.set(
       at,
       entries.counter(index),

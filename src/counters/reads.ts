@@ -20,7 +20,7 @@ import { TOO_MANY_READS, TOO_MANY_REPLIES_AWAIT_DISK } from '../replies/read-err
 import type { ReplyContext, Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
 import { COUNTER_OUT_OF_RANGE_ERROR } from './errors.js';
-import { MergedEntries } from './merged-entries.js';
+import { MergedCounterEntries } from './merged-entries.js';
 import { CounterSum } from './sum.js';
 
 export interface CounterReadsOptions extends QuorumReadsOptions {
@@ -30,8 +30,8 @@ export interface CounterReadsOptions extends QuorumReadsOptions {
   /** Called when a peer has restored counter entries that this node once wrote and then lost. */
   readonly onOwnWritesRecovered: () => void;
   /**
-   * Called to finish reading a counter that also has a register (a part managed by Paxos). The callee adds the
-   * register's value to `entries`, the sum of the counter's non-Paxos adds.
+   * Called to finish the read of a counter that has also been incremented through Paxos. The callee reads that part
+   * (the register) and adds it to `entries`, the sum of the counter's other increments.
    */
   readonly onRegister: (replyTo: ReplyContext, name: Uint8Array, hash: number, entries: bigint) => void;
 }
@@ -40,10 +40,13 @@ export interface CounterReadsOptions extends QuorumReadsOptions {
 class CounterRead extends QuorumRead {
   name: Uint8Array = NO_BYTES;
   hash = 0;
-  readonly merged: MergedEntries = new MergedEntries();
+  readonly merged: MergedCounterEntries = new MergedCounterEntries();
   /** Whether any replica reported that the counter has a register, which holds the adds made through Paxos. */
   hasRegister = false;
-  /** This node's own entries of the counter, held back until they are synced to disk. */
+  /**
+   * The counter's entries as read from the local store. They count as this node's answer only once they are synced to
+   * disk.
+   */
   readonly own: CounterEntryList = new CounterEntryList();
 
   override clear(): void {
@@ -67,9 +70,9 @@ class CounterRead extends QuorumRead {
  */
 export class CounterReads extends QuorumReads<CounterRead> {
   readonly #options: CounterReadsOptions;
-  readonly #free: CounterRead[] = [];
-  readonly #entries: CounterEntryList = new CounterEntryList();
-  readonly #sum: CounterSum = new CounterSum();
+  readonly #readObjectPool: CounterRead[] = [];
+  readonly #scratchEntries: CounterEntryList = new CounterEntryList();
+  readonly #scratchSum: CounterSum = new CounterSum();
   readonly #readRepairs: Counter;
 
   constructor(options: CounterReadsOptions) {
@@ -84,19 +87,25 @@ export class CounterReads extends QuorumReads<CounterRead> {
   /** Reads a counter's value from the local store alone. The request's key is the counter's name. */
   readLocal({ target, correlation, deadlineMs, keyValue }: Request): void {
     const { store, replies, held } = this.#options;
-    this.#entries.clear();
-    store.entries.collectEntries(keyValue.hash, keyValue.view, keyValue.keyStart, keyValue.keyLength, this.#entries);
-    this.#sum.setToSumOf(this.#entries);
-    this.#sum.addInt64(store.entries.registerHigh, store.entries.registerLow);
-    if (!this.#sum.isInRange) replies.error(target, Opcode.counterGet, correlation, COUNTER_OUT_OF_RANGE_ERROR);
+    this.#scratchEntries.clear();
+    store.entries.collectEntries(
+      keyValue.hash,
+      keyValue.view,
+      keyValue.keyStart,
+      keyValue.keyLength,
+      this.#scratchEntries,
+    );
+    this.#scratchSum.setToSumOf(this.#scratchEntries);
+    this.#scratchSum.addInt64(store.entries.registerHigh, store.entries.registerLow);
+    if (!this.#scratchSum.isInRange) replies.error(target, Opcode.counterGet, correlation, COUNTER_OUT_OF_RANGE_ERROR);
     else if (store.entries.lastLsn <= store.durableLsn) {
       const at = replies.begin(target, Opcode.counterGet, 0, correlation, COUNTER_VALUE_BYTES);
-      this.#sum.write(target.out.view, at);
+      this.#scratchSum.write(target.out.view, at);
     } else if (held.full) replies.error(target, Opcode.counterGet, correlation, TOO_MANY_REPLIES_AWAIT_DISK);
     else {
       const { lastLsn } = store;
       const at = held.holdReply(lastLsn, deadlineMs, target, Opcode.counterGet, 0, correlation, COUNTER_VALUE_BYTES);
-      this.#sum.write(held.out.view, at);
+      this.#scratchSum.write(held.out.view, at);
     }
   }
 
@@ -107,7 +116,7 @@ export class CounterReads extends QuorumReads<CounterRead> {
       replies.error(target, Opcode.counterGet, correlation, TOO_MANY_READS);
       return;
     }
-    const read = this.#free.pop() ?? new CounterRead();
+    const read = this.#readObjectPool.pop() ?? new CounterRead();
     read.target = target;
     read.opcode = opcode;
     read.correlation = correlation;
@@ -128,27 +137,27 @@ export class CounterReads extends QuorumReads<CounterRead> {
     link.out.bytes.set(name, at + COUNTER_LIST_HEADER_BYTES);
   }
 
-  protected override querySelf(read: CounterRead): void {
+  protected override queryLocalReplica(read: CounterRead): void {
     const { entries, lastLsn, syncedLsn } = this.#options.store;
     read.own.clear();
     entries.collectEntries(read.hash, viewOf(read.name), 0, read.name.length, read.own);
     read.hasRegister ||= entries.hasRegister;
-    if (entries.lastLsn > syncedLsn) this.#awaitSynced(read, lastLsn);
-    else this.onOwnDurable(read);
+    if (entries.lastLsn > syncedLsn) this.#suspendReadUntilSynced(read, lastLsn);
+    else this.onLocalLogDurable(read);
   }
 
   /**
    * Makes the read wait until the log is synced up to `lsn`. Counter entries must be on disk before they are reported,
    * whatever `storage.durability` is.
    */
-  #awaitSynced(read: CounterRead, lsn: number): void {
+  #suspendReadUntilSynced(read: CounterRead, lsn: number): void {
     const { store } = this.#options;
     this.awaitDurable(read, lsn);
     // In the other modes `onDurable` is called after every sync anyway.
     if (store.durability === 'interval') store.whenSynced(() => this.onDurable(store.syncedLsn));
   }
 
-  protected override onOwnDurable(read: CounterRead): void {
+  protected override onLocalLogDurable(read: CounterRead): void {
     if (!read.isRepairing) read.recordReplicaEntries(read.set.selfIndex, read.own);
     else if (read.merged.areAllContainedIn(read.own)) read.holders |= 1 << read.set.selfIndex;
     this.advance(read);
@@ -162,15 +171,15 @@ export class CounterReads extends QuorumReads<CounterRead> {
     start: number,
     end: number,
   ): void {
-    const hasRegister = readCounterEntries(view, start, end, this.#entries);
+    const hasRegister = readCounterEntries(view, start, end, this.#scratchEntries);
     read.hasRegister ||= hasRegister;
     if (read.isRepairing) read.answered |= 1 << at;
-    else read.recordReplicaEntries(at, this.#entries);
+    else read.recordReplicaEntries(at, this.#scratchEntries);
   }
 
   protected override sendRepair(read: CounterRead, link: PeerLink, at: number): void {
     this.#readRepairs.value++;
-    const lacked = this.#entries;
+    const lacked = this.#scratchEntries;
     read.merged.collectEntriesMissingFrom(1 << at, lacked);
     const { name } = read;
     const bodyBytes = counterListBytes(lacked, name.length);
@@ -178,38 +187,39 @@ export class CounterReads extends QuorumReads<CounterRead> {
     writeCounterList(link.out.bytes, link.out.view, body, lacked, name, 0, name.length);
   }
 
-  protected override repairSelf(read: CounterRead): void {
+  protected override repairLocalReplica(read: CounterRead): void {
     this.#readRepairs.value++;
     const { store, turn, onOwnWritesRecovered } = this.#options;
     const { selfIndex } = read.set;
-    read.merged.collectEntriesMissingFrom(1 << selfIndex, this.#entries);
-    if (mergeEntriesIntoStore(store, read.hash, read.name, this.#entries, onOwnWritesRecovered)) {
+    read.merged.collectEntriesMissingFrom(1 << selfIndex, this.#scratchEntries);
+    if (mergeEntriesIntoStore(store, read.hash, read.name, this.#scratchEntries, onOwnWritesRecovered)) {
       turn.wake();
-      this.querySelf(read);
+      this.queryLocalReplica(read);
     } else read.failed |= 1 << selfIndex;
   }
 
   protected override finish(read: CounterRead): void {
     const { target, opcode, correlation, deadlineMs, name, hash, hasRegister } = read;
     const { replies } = this.#options;
-    this.#sum.setToSumOf(read.merged.list);
+    this.#scratchSum.setToSumOf(read.merged.list);
     this.release(read);
     if (target === undefined) return;
     // One replica's register may be undecided, so this needs a serial read, which is linearizable.
     if (hasRegister) {
-      this.#options.onRegister({ target, opcode, correlation, deadlineMs }, name, hash, this.#sum.value);
-    } else if (!this.#sum.isInRange) replies.error(target, Opcode.counterGet, correlation, COUNTER_OUT_OF_RANGE_ERROR);
+      this.#options.onRegister({ target, opcode, correlation, deadlineMs }, name, hash, this.#scratchSum.value);
+    } else if (!this.#scratchSum.isInRange)
+      replies.error(target, Opcode.counterGet, correlation, COUNTER_OUT_OF_RANGE_ERROR);
     else if (target.closed) target.inflight--;
     else {
       const at = replies.begin(target, Opcode.counterGet, 0, correlation, COUNTER_VALUE_BYTES);
-      this.#sum.write(target.out.view, at);
+      this.#scratchSum.write(target.out.view, at);
     }
   }
 
   protected override release(read: CounterRead): void {
     super.release(read);
     read.name = NO_BYTES;
-    this.#free.push(read);
+    this.#readObjectPool.push(read);
   }
 }
 

@@ -6,7 +6,7 @@ import {
   Opcode,
   readCounterMerge,
 } from '@memdb/protocol';
-import { COUNTER_ANSWERS_HELD_MAX } from '../model/limits.js';
+import { COUNTER_REPLIES_AWAITING_SYNC_MAX } from '../model/limits.js';
 import { type Replies, type ReplyTarget, refusal } from '../replies/replies.js';
 import type { Store } from '../storage/store.js';
 import { TOO_MANY_UNSYNCED_REPLIES_ERROR } from './errors.js';
@@ -23,9 +23,9 @@ export class CounterReplica {
   readonly #replies: Replies;
   readonly #hashSeed: number;
   readonly #onOwnWritesRecovered: () => void;
-  readonly #entries: CounterEntryList = new CounterEntryList();
+  readonly #scratchEntries: CounterEntryList = new CounterEntryList();
   /** Number of replies that are waiting for a log sync. */
-  #held = 0;
+  #repliesAwaitingSync = 0;
 
   constructor(store: Store, replies: Replies, hashSeed: number, onOwnWritesRecovered: () => void) {
     this.#store = store;
@@ -48,7 +48,7 @@ export class CounterReplica {
   ): void {
     const { start, length } = decodeCounterName(view, body, end);
     const hash = counterHash(bytes, view, start, length, this.#hashSeed);
-    const entries = this.#entries;
+    const entries = this.#scratchEntries;
     const { entries: own } = this.#store;
     entries.clear();
     own.collectEntries(hash, view, start, length, entries);
@@ -68,10 +68,10 @@ export class CounterReplica {
     body: number,
     end: number,
   ): void {
-    const { start, length } = readCounterMerge(view, body, end, this.#entries);
+    const { start, length } = readCounterMerge(view, body, end, this.#scratchEntries);
     const hash = counterHash(bytes, view, start, length, this.#hashSeed);
     const name = Uint8Array.prototype.slice.call(bytes, start, start + length);
-    if (!mergeEntriesIntoStore(this.#store, hash, name, this.#entries, this.#onOwnWritesRecovered)) {
+    if (!mergeEntriesIntoStore(this.#store, hash, name, this.#scratchEntries, this.#onOwnWritesRecovered)) {
       this.#replies.error(
         target,
         Opcode.counterMerge,
@@ -85,12 +85,12 @@ export class CounterReplica {
 
   #replyOnceSynced(target: ReplyTarget, opcode: number, correlation: number, body: Uint8Array, lsn: number): void {
     if (lsn <= this.#store.syncedLsn) this.#replies.body(target, opcode, 0, correlation, body);
-    else if (this.#held >= COUNTER_ANSWERS_HELD_MAX)
+    else if (this.#repliesAwaitingSync >= COUNTER_REPLIES_AWAITING_SYNC_MAX)
       this.#replies.error(target, opcode, correlation, TOO_MANY_UNSYNCED_REPLIES_ERROR);
     else {
-      this.#held++;
+      this.#repliesAwaitingSync++;
       this.#store.whenSynced(() => {
-        this.#held--;
+        this.#repliesAwaitingSync--;
         this.#replies.body(target, opcode, 0, correlation, body);
       });
     }

@@ -8,7 +8,7 @@ const INT64_HIGH_WORD_LIMIT: number = 2 ** 31;
  * 64-bit range. To avoid bigints, the 32-bit halves are summed separately, which is exact for two million entries.
  *
  * ```ts
- * sum.of(entries);
+ * sum.setToSumOf(entries);
  * if (!sum.canAdd(amountHigh, amountLow, subtracts)) refuse();
  * ```
  */
@@ -25,12 +25,12 @@ export class CounterSum {
       high += entries.addedHigh(index) - entries.subtractedHigh(index);
       low += entries.addedLow(index) - entries.subtractedLow(index);
     }
-    this.#setNormalized(high, low);
+    this.#setHalvesWithCarry(high, low);
   }
 
   /** Adds the signed 64-bit number `high` × 2^32 + `low` to this sum. Used for the Paxos-managed part of a counter. */
   addInt64(high: number, low: number): void {
-    this.#setNormalized(this.high + high, this.low + low);
+    this.#setHalvesWithCarry(this.high + high, this.low + low);
   }
 
   /** The sum as a bigint, even if it exceeds the 64-bit range. Allocates, so it is not for the hot path. */
@@ -59,7 +59,7 @@ export class CounterSum {
     view.setInt32(at + 4, this.high, true);
   }
 
-  #setNormalized(high: number, low: number): void {
+  #setHalvesWithCarry(high: number, low: number): void {
     const carry = Math.floor(low / TWO_32);
     this.high = high + carry;
     this.low = low - carry * TWO_32;

@@ -1,11 +1,25 @@
 import type { Client } from '@memdb/client';
-import { type ChangeReply, type KeyChange, lifetimeUntil, type ScanPlace, type ScanReply } from '@memdb/protocol';
+import {
+  type ChangeReply,
+  type CommandsReply,
+  type CommandWords,
+  type KeyChange,
+  lifetimeUntil,
+  MemDbError,
+  type Message,
+  type ScanPlace,
+  type ScanReply,
+  viewOf,
+} from '@memdb/protocol';
 import type { KeyContent } from '../model/apply-change.js';
+import { FORMAT_COLLECTIONS } from '../model/cluster-format.js';
+import { COLLECTION_VALUE, contentsOffset, readSummary } from '../model/page.js';
 import { SystemTimers } from '../platform/process/system-time.js';
 import { ClusterDatabase } from '../redis/commands/cluster-database.js';
 import { prefixOfDatabase } from '../redis/commands/database-prefix.js';
 import { KeySteps } from '../redis/commands/key-steps.js';
 import type { KeyStep } from '../redis/commands/key-view.js';
+import { readRoot } from '../redis/commands/roots.js';
 
 export interface ClientDatabaseOptions {
   /** Returns the current Unix time in milliseconds. */
@@ -26,9 +40,22 @@ export class ClientDatabase extends ClusterDatabase {
     this.#options = options;
   }
 
+  get hasCollections(): boolean {
+    return (this.#client.topology?.format ?? 0) >= FORMAT_COLLECTIONS;
+  }
+
   async get(key: Uint8Array): Promise<KeyContent> {
-    const { bytes, stamp, expiresAt } = await this.#client.getVersion(key);
-    return { value: bytes, stamp, expiresAtMs: expiresAt?.getTime() ?? 0 };
+    try {
+      const { bytes, stamp, expiresAt } = await this.#client.getVersion(key);
+      return { value: bytes, stamp, expiresAtMs: expiresAt?.getTime() ?? 0 };
+    } catch (error) {
+      if (!(error instanceof MemDbError && error.code === 'wrong-type')) throw error;
+    }
+    const read = await readRoot(this, key);
+    if (read === undefined) return this.get(key);
+    const view = viewOf(read.root);
+    const collection = readSummary(view, contentsOffset(view, 0));
+    return { value: COLLECTION_VALUE, collection, stamp: read.stamp, expiresAtMs: read.expiresAtMs };
   }
 
   has(key: Uint8Array): Promise<boolean> {
@@ -56,8 +83,17 @@ export class ClientDatabase extends ClusterDatabase {
     return this.#steps.run(key, undefined, step);
   }
 
-  pause(): Promise<void> {
-    return new Promise((resolve) => new SystemTimers().endOfTurn(resolve));
+  publish(message: Message): Promise<number> {
+    return this.#client.relayMessage(message);
+  }
+
+  pause(ms?: number): Promise<void> {
+    const timers = new SystemTimers();
+    return new Promise((resolve) => (ms === undefined ? timers.endOfTurn(resolve) : timers.start(ms, resolve)));
+  }
+
+  protected sendCommands(key: Uint8Array, commands: readonly CommandWords[], isWrite: boolean): Promise<CommandsReply> {
+    return this.#client.relayCommands(key, commands, isWrite);
   }
 
   protected get prefix(): Uint8Array | undefined {

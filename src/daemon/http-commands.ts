@@ -1,7 +1,7 @@
 import type { Client } from '@memdb/client';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
 import { byteText, MemDbError } from '@memdb/protocol';
-import { estimateOf, type Keyspace } from '../node/keyspace.js';
+import { type Keyspace, keyEstimateOfDatabase } from '../node/keyspace.js';
 import type { Arguments } from '../redis/commands/arguments.js';
 import {
   type Command,
@@ -14,7 +14,9 @@ import { execute } from '../redis/commands/execute.js';
 import { KeyConcurrencyLimiter } from '../redis/commands/key-window.js';
 import {
   DoubleReply,
+  EncodedReply,
   NULL_ARRAY,
+  plainReply,
   RedisError,
   type Reply,
   Resp3Reply,
@@ -24,6 +26,7 @@ import {
 import { replyValueBytes } from '../redis/commands/reply-size.js';
 import type { Scripts } from '../redis/commands/scripts.js';
 import { COMMANDS, isReadOnlyCommand } from '../redis/commands/table.js';
+import type { ParsedCommandOrScript } from '../redis/commands/transaction.js';
 import { SERVER_INFO } from '../redis/endpoint/connection-state.js';
 import { errorText } from '../redis/endpoint/error-text.js';
 import { TransactionQueue } from '../redis/endpoint/transaction-queue.js';
@@ -61,7 +64,7 @@ export class HttpCommands implements CommandRunner {
     };
     return Promise.all(
       commands.map(async (words) =>
-        toResp2Reply(await catchAsReply(() => run(words, pipeline), isReadOnlyCommand(words[0]))),
+        toResp2Reply(await convertErrorsToReply(() => run(words, pipeline), isReadOnlyCommand(words[0]))),
       ),
     );
   }
@@ -73,15 +76,15 @@ export class HttpCommands implements CommandRunner {
   ): Promise<readonly CommandReply[] | Error> {
     const queue = new TransactionQueue(this.#database, () => 0);
     queue.open();
-    const reply = await catchAsReply(async () => {
+    const reply = await convertErrorsToReply(async () => {
       const queued = commands.map(lookUpCommand);
       for (const [command, given] of queued) queue.add(command, given);
       const steps = queue.steps(this.#makeServerContext(log));
       const keys = new Set(steps.flatMap(({ plans }) => plans.map(({ key }) => byteText(key))));
       const writesSeveral = keys.size > 1 && queued.some(([command]) => mayWrite(command));
-      const replies = (await markPartialWriteUnknown(queue.run(steps), writesSeveral)) as readonly Reply[];
+      const replies = (await withUnknownOutcomeOnPartialWrite(queue.run(steps), writesSeveral)) as readonly Reply[];
       return Promise.all(
-        queued.map(([command], at) => catchAsReply(() => countAgainstReplyLimit(replies[at], command, bound))),
+        queued.map(([command], at) => convertErrorsToReply(() => countAgainstReplyLimit(replies[at], command, bound))),
       );
     });
     return reply instanceof Error ? reply : (reply as readonly Reply[]).map(toResp2Reply);
@@ -91,19 +94,24 @@ export class HttpCommands implements CommandRunner {
     return {
       nowMs: this.#options.nowMs(),
       scripts: this.#options.scripts,
+      hasCollections: this.#database.hasCollections,
       database: this.#database,
+      selected: 0,
+      block: () => {
+        throw new RedisError('ERR requests over HTTP cannot wait for elements; use a pop that does not block');
+      },
       allDatabases: this.#allDatabases,
       onFlush: (command) => log('flush', { command, ...(command === 'FLUSHDB' && { database: 0 }) }),
-      estimateKeys: () => this.#estimateKeys(),
+      estimateKeys: () => this.#estimateKeyCount(),
       // Memory, limits and connections belong to a node, and an HTTP request is not tied to one.
       facts: () => ({ Server: () => SERVER_INFO }),
       settings: () => ({}),
     };
   }
 
-  async #estimateKeys(): Promise<KeyEstimate> {
+  async #estimateKeyCount(): Promise<KeyEstimate> {
     const { keyspace } = (await this.#client.admin.status()) as { readonly keyspace?: Keyspace };
-    if (keyspace !== undefined) return estimateOf(keyspace, 0);
+    if (keyspace !== undefined) return keyEstimateOfDatabase(keyspace, 0);
     const keys = this.#options.keyCount();
     return { keys, versions: keys };
   }
@@ -152,20 +160,28 @@ function run(words: CommandWords, { context, bound, order, window }: Pipeline): 
   switch (command.kind) {
     case 'keys':
     case 'script': {
-      const { plans, join } = command.step(given, context);
-      const keys = plans.map(({ key }) => byteText(key));
-      return order.runAfterCommandsOnKeys(keys, async () => {
+      const runAlone = command.kind === 'keys' ? command.runAlone : undefined;
+      if (runAlone !== undefined) {
+        const writesSeveral = command.name.startsWith('rename');
+        return order.runAfterAllCommands(() =>
+          withUnknownOutcomeOnPartialWrite(runAlone(given, context), writesSeveral).then(admit),
+        );
+      }
+      const { plans, join, mayPublish }: ParsedCommandOrScript = command.step(given, context);
+      const answer = async (): Promise<Reply> => {
         const { database } = context;
         if (plans.length <= 1) return admit(await join(await Promise.all(plans.map((one) => execute(database, one)))));
         // Each value counts against the size limit of the reply as soon as it arrives.
         const parts = window.map(plans, (plan) => execute(database, plan).then(admit));
-        return join(await markPartialWriteUnknown(parts, mayWrite(command)));
-      });
+        return join(await withUnknownOutcomeOnPartialWrite(parts, mayWrite(command)));
+      };
+      const keys = plans.map(({ key }) => byteText(key));
+      return mayPublish === true ? order.runAfterAllCommands(answer) : order.runAfterCommandsOnKeys(keys, answer);
     }
     case 'server': {
       const answer = async (): Promise<Reply> =>
-        admit(await markPartialWriteUnknown(command.run(given, context), mayWrite(command)));
-      return command.isAboutAllKeys ? order.runAfterAllCommands(answer) : answer();
+        admit(await withUnknownOutcomeOnPartialWrite(command.run(given, context), mayWrite(command)));
+      return command.isAboutAllKeys || command.messageOf !== undefined ? order.runAfterAllCommands(answer) : answer();
     }
     case 'session':
       throw new RedisError(`ERR '${command.name}' is about a connection, and requests over HTTP have none`);
@@ -180,7 +196,7 @@ function mayWrite({ kind, flags }: Command): boolean {
  * Awaits `work`. If it writes several keys and fails, some may have been written, so the error is rethrown with outcome
  * "unknown".
  */
-async function markPartialWriteUnknown<Result>(
+async function withUnknownOutcomeOnPartialWrite<Result>(
   work: Result | Promise<Result>,
   writesSeveral: boolean,
 ): Promise<Result> {
@@ -201,7 +217,7 @@ function countAgainstReplyLimit(reply: Reply, command: Command, bound: ReplyBoun
 }
 
 /** The reply of a command, with Redis and MemDB errors turned into error replies. */
-async function catchAsReply(answer: () => Reply | Promise<Reply>, onlyReads = false): Promise<Reply> {
+async function convertErrorsToReply(answer: () => Reply | Promise<Reply>, onlyReads = false): Promise<Reply> {
   try {
     return await answer();
   } catch (error) {
@@ -214,6 +230,7 @@ async function catchAsReply(answer: () => Reply | Promise<Reply>, onlyReads = fa
 /** Converts a reply to the types of RESP2. */
 function toResp2Reply(reply: Reply): CommandReply {
   if (reply === NULL_ARRAY) return null;
+  if (reply instanceof EncodedReply) return toResp2Reply(plainReply(reply));
   if (reply instanceof Status) return { status: reply.text };
   if (reply instanceof VerbatimReply || reply instanceof DoubleReply) return reply.text;
   if (reply instanceof Resp3Reply) return toResp2Reply(reply.value.plain);

@@ -13,7 +13,7 @@ export interface LoadedKeys {
   readonly warnings: readonly string[];
 }
 
-const purposeByRole = {
+const keyPurposeTextByRole = {
   node: 'which nodes need among themselves',
   admin: 'which the manager shows to the nodes',
   client: 'which programs connect with',
@@ -22,16 +22,16 @@ const purposeByRole = {
 /** Reads the keys file, which must hold a key of role `needed`. Throws `ConfigError` with advice. */
 export function loadKeys(path: string, io: CliIo, needed: KeyRole = 'node'): LoadedKeys {
   const keys = readKeys(path, io);
-  if (keys.ring.preferred(needed) === undefined) throw keysConfigError(path, missingRoleText(needed));
+  if (keys.ring.preferred(needed) === undefined) throw keysConfigError(path, missingKeyRoleMessage(needed));
   return keys;
 }
 
 /** The error text for a keys file that has no key of this role. The caller prefixes it with the file's name. */
-export function missingRoleText(role: KeyRole): string {
-  return `holds no key of role "${role}", ${purposeByRole[role]}; append the output of: memdb keygen --role ${role}`;
+export function missingKeyRoleMessage(role: KeyRole): string {
+  return `holds no key of role "${role}", ${keyPurposeTextByRole[role]}; append the output of: memdb keygen --role ${role}`;
 }
 
-/** Like `loadKeys`, but the file may lack any role. */
+/** Reads the keys file without requiring a key of any particular role. Throws `ConfigError`. */
 export function readKeys(path: string, io: CliIo): LoadedKeys {
   const ring = parseKeys(path, readText(path, io));
   const warnings = isReadableByOthers(path)
@@ -46,7 +46,7 @@ function readText(path: string, io: CliIo): string {
     bytes = io.readFile(path);
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
-    throw keysConfigError(path, `${error.message}; ${keysAdvice(path, systemErrorCode(error.cause))}`);
+    throw keysConfigError(path, `${error.message}; ${unreadableKeysFileAdvice(path, systemErrorCode(error.cause))}`);
   }
   const text = asText(bytes);
   if (text === undefined) throw keysConfigError(path, 'is not UTF-8 text');
@@ -57,7 +57,7 @@ function readText(path: string, io: CliIo): string {
  * Advice for a keys file that cannot be read. Suggests creating it only if it is missing, so that following the advice
  * never overwrites keys.
  */
-function keysAdvice(path: string, code: string): string {
+function unreadableKeysFileAdvice(path: string, code: string): string {
   const file = shellWord(path);
   if (code === 'EACCES') return `it must belong to the user that runs the node: chown USER ${file}`;
   if (code !== 'ENOENT') return 'auth.keys_file names the file with the keys of the cluster';

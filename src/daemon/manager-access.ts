@@ -8,13 +8,13 @@ import type { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
 import { CliError, ExitCode } from '../terminal/cli-error.js';
 import type { CliIo } from '../terminal/cli-io.js';
 import { asText } from '../terminal/value-text.js';
-import { loadKeys, missingRoleText, readKeys } from './load-keys.js';
+import { loadKeys, missingKeyRoleMessage, readKeys } from './load-keys.js';
 import { planManagerReload, tryReload } from './reload.js';
 
 /** Minimum length of a configured bearer token, so that it cannot be guessed. */
 const TOKEN_CHARACTERS_MIN = 32;
 
-export interface AccessFilesOptions {
+export interface ManagerCredentialFilesOptions {
   readonly config: MemDbConfig;
   /** Reads the configuration again. Throws `ConfigError`. */
   readonly load: () => LoadedConfig;
@@ -23,15 +23,15 @@ export interface AccessFilesOptions {
 }
 
 /** The keys and configured tokens of a manager. They are read again when one of their files changes, and on SIGHUP. */
-export class AccessFiles {
-  readonly #options: AccessFilesOptions;
+export class ManagerCredentialFiles {
+  readonly #options: ManagerCredentialFilesOptions;
   #config: MemDbConfig;
   #access: ManagerAccess;
   #onChange: (access: ManagerAccess) => void = () => {};
   #unwatch: readonly (() => void)[] = [];
 
   /** Reads the keys file and the token files. Throws if one of them is unusable. */
-  constructor(options: AccessFilesOptions) {
+  constructor(options: ManagerCredentialFilesOptions) {
     const { config, io } = options;
     this.#options = options;
     this.#config = config;
@@ -68,7 +68,8 @@ export class AccessFiles {
       telemetry.setLevel(config.log.level);
       if (applied.length > 0) this.#watchFiles(config);
       this.#warn(warnings);
-      if (ring.preferred('admin') === undefined) this.#warn([`${config.auth.keysFile} ${missingRoleText('admin')}`]);
+      if (ring.preferred('admin') === undefined)
+        this.#warn([`${config.auth.keysFile} ${missingKeyRoleMessage('admin')}`]);
       telemetry.log('info', 'reloaded', { cause, applied: applied.join(', '), keys: ring.describe() });
       return plan;
     });

@@ -1,5 +1,5 @@
 import type { MemDbConfig } from '../config/config.js';
-import { changedKeys } from '../config/print-config.js';
+import { changedSettingNames } from '../config/print-config.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import { messageOf } from '../terminal/cli-error.js';
 
@@ -17,7 +17,7 @@ const reloadableSettingsPattern = /^(limits\..+|log\.level|auth\.keys_file)$/;
  * once and those that need a restart.
  */
 export function planReload(current: MemDbConfig, wanted: MemDbConfig): ReloadPlan {
-  const changed = changedKeys(current, wanted);
+  const changed = changedSettingNames(current, wanted);
   return {
     config: {
       ...current,
@@ -36,7 +36,7 @@ const managerSettingsPattern = /^(manager\..+|log\..+|auth\..+|tls\..+|cluster\.
 
 /** Sorts a manager's changed settings into those that apply at once and those that need a restart. */
 export function planManagerReload(current: MemDbConfig, wanted: MemDbConfig): ReloadPlan {
-  const changed = changedKeys(current, wanted).filter((name) => managerSettingsPattern.test(name));
+  const changed = changedSettingNames(current, wanted).filter((name) => managerSettingsPattern.test(name));
   const { tokenFile, dataTokenFile } = wanted.manager;
   return {
     config: {

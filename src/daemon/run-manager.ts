@@ -6,7 +6,7 @@ import type { TlsCredentials } from '../platform/network/tls-credentials.js';
 import { openParentChannel, type ParentChannel } from '../platform/process/parent-channel.js';
 import { SystemRandom } from '../platform/process/system-random.js';
 import { SystemTimers } from '../platform/process/system-time.js';
-import { systemLua } from '../platform/script-thread.js';
+import { createSystemLuaPort } from '../platform/script-thread.js';
 import { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
 import { ScriptLibrary } from '../redis/lua/script-library.js';
 import { ExitCode } from '../terminal/cli-error.js';
@@ -14,7 +14,7 @@ import type { ProcessContext } from '../terminal/cli-io.js';
 import { describeFailure } from '../terminal/failure.js';
 import { StopRequest } from '../terminal/stop-request.js';
 import { HttpCommands } from './http-commands.js';
-import { AccessFiles } from './manager-access.js';
+import { ManagerCredentialFiles } from './manager-access.js';
 import { isListenFailure, listenError } from './start-error.js';
 import { loadTls, reloadTlsOnFileChange, type TlsFiles } from './tls-files.js';
 
@@ -34,12 +34,12 @@ export async function runManager({ load, withParent, context }: RunManagerOption
     for (const message of warnings) telemetry.log('warn', 'config-warning', { message });
     const files: TlsFiles | undefined = config.manager.tls && { section: 'manager', ...config.manager.tls };
     const credentials = files && loadTls(files, context.io);
-    const accessFiles = new AccessFiles({ config, load, io: context.io, telemetry });
+    const accessFiles = new ManagerCredentialFiles({ config, load, io: context.io, telemetry });
     const manager = await start(config, accessFiles.access, credentials, telemetry, context, parent);
     accessFiles.follow((access) => manager.setAccess(access));
     credentials?.onReplaced((renewed) => manager.setTls(renewed));
     if (files && credentials) reloadTlsOnFileChange(credentials, files, context.io, telemetry);
-    return await untilStopped(manager, telemetry, parent);
+    return await waitUntilManagerStops(manager, telemetry, parent);
   } catch (error) {
     parent?.send({ kind: 'failed', message: describeFailure(error, context).message });
     parent?.close();
@@ -64,7 +64,7 @@ async function start(
     });
   }
   const scripts = new ScriptLibrary({
-    lua: systemLua(),
+    lua: createSystemLuaPort(),
     timers: new SystemTimers(),
     random: new SystemRandom(),
     telemetry,
@@ -105,7 +105,7 @@ function nodesSpeakTls({ tls }: MemDbConfig): boolean {
   return (tls.certFile !== undefined || tls.caFile !== undefined) && tls.plain === 'refused';
 }
 
-async function untilStopped(
+async function waitUntilManagerStops(
   manager: Manager,
   telemetry: JsonTelemetry,
   parent: ParentChannel | undefined,

@@ -14,10 +14,10 @@ import type { HttpHealth } from '../platform/network/http-health.js';
 import type { ListenTcp } from '../platform/network/tcp-listener.js';
 import { isPidOne, OwnProcess, onSignals } from '../platform/process/own-process.js';
 import type { ParentChannel } from '../platform/process/parent-channel.js';
-import { sourceStack } from '../platform/process/source-stack.js';
+import { sourceMappedStackTrace } from '../platform/process/source-stack.js';
 import { SystemKeyAgreement, SystemRandom } from '../platform/process/system-random.js';
 import { SystemClock, SystemTimers } from '../platform/process/system-time.js';
-import { systemLua } from '../platform/script-thread.js';
+import { createSystemLuaPort } from '../platform/script-thread.js';
 import { notifyReady } from '../platform/service-manager.js';
 import { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
 import type { LogLevel } from '../ports/telemetry.js';
@@ -127,6 +127,7 @@ export class ServerProcess {
       telemetry,
       config: this.#config,
       keys: this.#keys,
+      lua: createSystemLuaPort(),
       onFatal: (error) => this.#exitOnFatalError(error),
       onDeparted: (departure) => this.#exitAfterLeavingCluster(departure),
       onClusterSettings: ({ logLevel }) => {
@@ -137,7 +138,6 @@ export class ServerProcess {
         listen: redis.listen,
         transport: transports.redis,
         clientKeys,
-        lua: systemLua(),
         shareScript: supervised?.shareScript,
       },
       part: supervised?.part,
@@ -195,13 +195,13 @@ export class ServerProcess {
     this.#started = true;
     notifyReady();
     if (!isPidOne()) this.#handleStopSignals();
-    this.#watchKeys();
+    this.#watchKeysFile();
     if (this.#tls !== undefined)
       reloadTlsOnFileChange(this.#tls.credentials, this.#tls.files, this.#options.io, this.#telemetry);
     // The disk space reserve is allocated late, so that the log's files get their space first.
-    this.#timers.start(diskReserveDelayMs, () => this.#disk?.keepReserve());
+    this.#timers.start(diskReserveDelayMs, () => this.#disk?.createSpaceReserveFile());
     if (this.#isReloadPending) this.reload('SIGHUP');
-    this.#announceServing();
+    this.#announceOnceServing();
   }
 
   /** Drains requests, syncs the log, and exits with `code`. */
@@ -242,7 +242,7 @@ export class ServerProcess {
       this.#keys.replaceWith(keys.ring);
       this.#telemetry.setLevel(this.#clusterLogLevel ?? config.log.level);
       this.#node.reload(config);
-      this.#watchKeys();
+      this.#watchKeysFile();
       for (const message of keys.warnings) this.#warn('config-warning', message);
       this.#telemetry.log('info', 'reloaded', { cause, applied: applied.join(', '), keys: keys.ring.describe() });
       return plan;
@@ -277,21 +277,21 @@ export class ServerProcess {
     return parent === undefined || supervised !== undefined ? own : 'memdb dev --port';
   }
 
-  #watchKeys(): void {
+  #watchKeysFile(): void {
     this.#unwatchKeys();
     this.#unwatchKeys = watchForChange(this.#config.auth.keysFile, () => this.reload('keys-file'));
   }
 
   /** Polls until the node serves and reports that once. Meanwhile reports what the node waits for. */
-  #announceServing(reasonBefore?: string): void {
+  #announceOnceServing(reasonBefore?: string): void {
     if (this.#stopping) return;
     const reason = this.#node.ready();
     if (reason !== undefined) {
       if (reason !== reasonBefore) {
-        this.#logWaitReason(reason);
+        this.#logWhyNotServingYet(reason);
         this.#options.parent?.send({ kind: 'waiting', reason });
       }
-      this.#timers.start(readyPollMs, () => this.#announceServing(reason));
+      this.#timers.start(readyPollMs, () => this.#announceOnceServing(reason));
       return;
     }
     const { uuid, number } = this.#node;
@@ -303,7 +303,7 @@ export class ServerProcess {
     this.#options.parent?.send({ kind: 'serving', id: uuid, number });
   }
 
-  #logWaitReason(message: string): void {
+  #logWhyNotServingYet(message: string): void {
     const subject = message.replaceAll(/\d+/g, '');
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - (this.#waitingLoggedMs.get(subject) ?? Number.NEGATIVE_INFINITY) < waitReasonLogIntervalMs) return;
@@ -323,7 +323,7 @@ export class ServerProcess {
   #exitOnFatalError(error: Error): void {
     // A MemDbError is not a bug: the other nodes refused this one, and the message says what to do.
     if (error instanceof MemDbError) this.#exit(ExitCode.failed, 'error', 'refused', error.message);
-    this.#telemetry.log('error', 'fatal', { message: error.message, stack: sourceStack(error.stack ?? '') });
+    this.#telemetry.log('error', 'fatal', { message: error.message, stack: sourceMappedStackTrace(error.stack ?? '') });
     this.#telemetry.flush();
     process.exit(ExitCode.fatal);
   }

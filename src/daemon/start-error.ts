@@ -7,25 +7,25 @@ import { shellWord } from '../terminal/text-table.js';
 
 /** Explains why listening on an address failed. `flag` is the option that chooses another address. */
 export function listenError(address: Address, flag: string, error: unknown): CliError {
-  return new CliError('cannot-listen', ExitCode.failed, listenMessage(address, flag, error), error);
+  return new CliError('cannot-listen', ExitCode.failed, listenFailureMessage(address, flag, error), error);
 }
 
 /** Distinguishes a listen failure from disk and log failures, which carry system error codes too. */
 export function isListenFailure(error: unknown): boolean {
-  return listenCodeOf(error) !== '';
+  return findListenErrorCode(error) !== '';
 }
 
 /** The error code of a failed `listen` or `bind` anywhere in the chain of causes; '' if there is none. */
-function listenCodeOf(error: unknown): string {
+function findListenErrorCode(error: unknown): string {
   for (let current: unknown = error; current instanceof Error; current = current.cause) {
     if ('syscall' in current && /^(listen|bind)$/.test(String(current.syscall))) return systemErrorCode(current);
   }
   return '';
 }
 
-function listenMessage(address: Address, flag: string, error: unknown): string {
+function listenFailureMessage(address: Address, flag: string, error: unknown): string {
   const where = formatAddress(address);
-  switch (listenCodeOf(error)) {
+  switch (findListenErrorCode(error)) {
     case 'EADDRINUSE':
       return `${where} is in use by another process: stop that one, or choose another address with ${flag}`;
     case 'EADDRNOTAVAIL':

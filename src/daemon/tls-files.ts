@@ -1,6 +1,6 @@
 import { ConfigError } from '../config/config-error.js';
 import { watchForChange } from '../platform/disk/file-watch.js';
-import { TlsCredentials, TlsTextError, type TlsTexts } from '../platform/network/tls-credentials.js';
+import { TlsCredentials, type TlsPemContents, TlsTextError } from '../platform/network/tls-credentials.js';
 import { SystemTimers } from '../platform/process/system-time.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { Timer } from '../ports/timers.js';
@@ -55,8 +55,8 @@ export function reloadTlsOnFileChange(
   }
 }
 
-function readPemFiles({ certFile, keyFile, caFile }: TlsFiles, io: CliIo): TlsTexts {
-  const read = (part: keyof TlsTexts, path: string): string => {
+function readPemFiles({ certFile, keyFile, caFile }: TlsFiles, io: CliIo): TlsPemContents {
+  const read = (part: keyof TlsPemContents, path: string): string => {
     try {
       return Buffer.from(io.readFile(path)).toString();
     } catch (error) {

@@ -26,7 +26,7 @@ export interface Conflict {
 }
 
 /** A version of a key: its timestamp, its record kind, and the location of its value in a buffer. */
-export interface VersionBytes {
+export interface KeyVersionInBuffer {
   readonly counter: number;
   readonly node: number;
   readonly kind: number;
@@ -55,30 +55,36 @@ interface LoggedConflict {
 export class ConflictLog {
   readonly #turn: Turn;
   /** The conflicts currently in the log, oldest first. */
-  readonly #kept: LoggedConflict[] = [];
+  readonly #loggedConflicts: LoggedConflict[] = [];
   /** Monotonic time of the newest conflict dropped from the log; until one is dropped, the time the log was created. */
-  #forgottenMs: number;
-  #windowMs = 0;
-  #inWindow = 0;
+  #lastDroppedConflictMs: number;
+  #rateWindowStartMs = 0;
+  #conflictsInRateWindow = 0;
 
   constructor(turn: Turn) {
     this.#turn = turn;
-    this.#forgottenMs = turn.nowMs;
+    this.#lastDroppedConflictMs = turn.nowMs;
   }
 
   /** Whether the per-second limit allows recording another conflict. On the hot path if every write conflicts. */
   isWithinRateLimit(): boolean {
     const { nowMs } = this.#turn;
-    if (nowMs - this.#windowMs >= 1000) {
-      this.#windowMs = nowMs;
-      this.#inWindow = 0;
+    if (nowMs - this.#rateWindowStartMs >= 1000) {
+      this.#rateWindowStartMs = nowMs;
+      this.#conflictsInRateWindow = 0;
     }
-    return this.#inWindow < CONFLICTS_PER_SECOND_MAX;
+    return this.#conflictsInRateWindow < CONFLICTS_PER_SECOND_MAX;
   }
 
-  /** Notes a conflict, with copies of the key `bytes[start, +length)` and of both values. */
-  recordConflict(bytes: Uint8Array, start: number, length: number, winner: VersionBytes, loser: VersionBytes): void {
-    this.#inWindow++;
+  /** Records a write conflict, copying the key (`length` bytes at `start`) and the values of both versions. */
+  recordConflict(
+    bytes: Uint8Array,
+    start: number,
+    length: number,
+    winner: KeyVersionInBuffer,
+    loser: KeyVersionInBuffer,
+  ): void {
+    this.#conflictsInRateWindow++;
     const { nowMs, wallMs } = this.#turn;
     const conflict = {
       atMs: wallMs,
@@ -86,26 +92,34 @@ export class ConflictLog {
       winner: copyConflictVersion(winner),
       loser: copyConflictVersion(loser),
     };
-    if (this.#kept.length === CONFLICTS_KEPT) this.#forgetOldest();
-    this.#kept.push({ notedMs: nowMs, conflict });
+    if (this.#loggedConflicts.length === CONFLICTS_KEPT) this.#dropOldestConflict();
+    this.#loggedConflicts.push({ notedMs: nowMs, conflict });
   }
 
   /** Forgets the conflicts that are too old, and returns the others. */
   list(): RememberedConflicts {
     const { nowMs, wallMs } = this.#turn;
     const oldestMs = nowMs - CONFLICT_AGE_MS_MAX;
-    while (this.#kept.length !== 0 && this.#kept[0].notedMs < oldestMs) this.#forgetOldest();
-    const conflicts = this.#kept.map(({ conflict }) => conflict).reverse();
-    return { sinceMs: Math.round(wallMs - (nowMs - Math.max(this.#forgottenMs, oldestMs))), conflicts };
+    while (this.#loggedConflicts.length !== 0 && this.#loggedConflicts[0].notedMs < oldestMs)
+      this.#dropOldestConflict();
+    const conflicts = this.#loggedConflicts.map(({ conflict }) => conflict).reverse();
+    return { sinceMs: Math.round(wallMs - (nowMs - Math.max(this.#lastDroppedConflictMs, oldestMs))), conflicts };
   }
 
-  #forgetOldest(): void {
-    this.#forgottenMs = this.#kept[0].notedMs;
-    this.#kept.shift();
+  #dropOldestConflict(): void {
+    this.#lastDroppedConflictMs = this.#loggedConflicts[0].notedMs;
+    this.#loggedConflicts.shift();
   }
 }
 
-function copyConflictVersion({ counter, node, kind, bytes, valueStart, valueLength }: VersionBytes): ConflictVersion {
+function copyConflictVersion({
+  counter,
+  node,
+  kind,
+  bytes,
+  valueStart,
+  valueLength,
+}: KeyVersionInBuffer): ConflictVersion {
   if (kind === RecordKind.tombstone) return { counter, node, value: undefined, valueBytes: 0 };
   const end = valueStart + Math.min(valueLength, CONFLICT_VALUE_BYTES_MAX);
   return { counter, node, value: Uint8Array.prototype.slice.call(bytes, valueStart, end), valueBytes: valueLength };

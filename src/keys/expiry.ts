@@ -1,8 +1,11 @@
 import { keyHash } from '@memdb/protocol';
-import { EXPIRED_EARLY_DELETE_BYTES, EXPIRY_REMOVED_PER_TICK, EXPIRY_SLOTS_PER_TICK } from '../model/limits.js';
+import {
+  EARLY_DELETION_THRESHOLD_BYTES,
+  EXPIRED_VALUES_DELETED_PER_TICK,
+  EXPIRY_SCAN_SLOTS_PER_TICK,
+} from '../model/limits.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordKeyLength } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
-import type { Segment } from '../storage/log/segment.js';
 import { verifyRecord } from '../storage/log/verify-record.js';
 import type { Store } from '../storage/store.js';
 import type { Remover } from './remover.js';
@@ -29,7 +32,7 @@ export class Expiry {
   }
 
   /** An estimate of the bytes that expired values are about to free. */
-  get freeingBytes(): number {
+  get reclaimableBytes(): number {
     return this.#options.store.expired.bytes(this.#options.isPurgeBlocked());
   }
 
@@ -37,11 +40,10 @@ export class Expiry {
     const { store, turn, remover, hashSeed } = this.#options;
     const isShort = store.isShortOfMemory;
     const isWatched = store.partitionVersions.expiredKeptMs !== 0;
-    const wanted = (segment: Segment, offset: number): boolean =>
-      (isShort && segment.sizeAt(offset) > EXPIRED_EARLY_DELETE_BYTES) ||
-      (isWatched && segment.kindAt(offset) === RecordKind.serial);
-    let left = EXPIRY_REMOVED_PER_TICK;
-    for (const { segment, offset } of store.expired.scanForExpired(EXPIRY_SLOTS_PER_TICK, turn.wallMs, wanted)) {
+    const wanted = (kind: number, bytes: number): boolean =>
+      (isShort && bytes > EARLY_DELETION_THRESHOLD_BYTES) || (isWatched && kind === RecordKind.serial);
+    let left = EXPIRED_VALUES_DELETED_PER_TICK;
+    for (const { segment, offset } of store.expired.scanForExpired(EXPIRY_SCAN_SLOTS_PER_TICK, turn.wallMs, wanted)) {
       verifyRecord(segment, offset);
       const { bytes, view } = segment;
       const hash = keyHash(bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset), hashSeed);

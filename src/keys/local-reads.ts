@@ -1,9 +1,10 @@
 import { copyBytes, Flag, Opcode, STAMP_BYTES, writeStamp } from '@memdb/protocol';
+import { collectionSummaryOfRoot } from '../model/page.js';
 import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { HeldReplies } from '../replies/held-replies.js';
 import { TOO_MANY_REPLIES_AWAIT_DISK } from '../replies/read-errors.js';
-import { type Replies, returnedExpiryMs } from '../replies/replies.js';
+import { expiryToIncludeInReply, type Replies } from '../replies/replies.js';
 import type { Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
 
@@ -37,6 +38,11 @@ export class LocalReads {
       found.kind === RecordKind.tombstone ||
       (found.expiresAtMs !== 0 && found.expiresAtMs <= this.#options.turn.wallMs);
     const answersValue = !absent && opcode === Opcode.get;
+    if (answersValue && found.serial && found.head.hasRoot) {
+      found.verify();
+      this.#replyWithCollectionSummary(request);
+      return;
+    }
     const valueLength = answersValue ? found.valueLength : 0;
     const saturation = valueLength === 0 ? undefined : target.saturation;
     if (saturation !== undefined) {
@@ -45,7 +51,7 @@ export class LocalReads {
     }
     // Verify tombstones too: one may be a value with a flipped bit.
     found.verify();
-    const expiresAtMs = answersValue ? returnedExpiryMs(target, found.expiresAtMs) : 0;
+    const expiresAtMs = answersValue ? expiryToIncludeInReply(target, found.expiresAtMs) : 0;
     const flags = absent ? Flag.absent : expiresAtMs === 0 ? 0 : Flag.expires;
     const bodyBytes = STAMP_BYTES + valueLength + expiryBytes(expiresAtMs);
     const { durable } = found;
@@ -60,5 +66,18 @@ export class LocalReads {
     writeStamp(out.view, at, found.counter, found.node);
     copyBytes(out.bytes, out.view, at + STAMP_BYTES, found.bytes, found.view, found.valueStart, valueLength);
     if (expiresAtMs !== 0) writeExpiry(out.view, at + STAMP_BYTES + valueLength, expiresAtMs);
+  }
+
+  /**
+   * Answers a `get` of the collection (hash, set, sorted set or list) just looked up in `store.found`, once its root
+   * record is durable.
+   */
+  #replyWithCollectionSummary({ target, opcode, correlation }: Request): void {
+    const { store, replies } = this.#options;
+    const { bytes, view, valueStart, counter, node, expiresAtMs, durable } = store.found;
+    const summary = Uint8Array.from(collectionSummaryOfRoot(bytes, view, valueStart));
+    const answer = (): void => replies.collection(target, opcode, correlation, { counter, node, expiresAtMs }, summary);
+    if (durable) answer();
+    else store.whenSynced(answer);
   }
 }

@@ -22,8 +22,11 @@ interface ScanOrderPoint {
   readonly after: Uint8Array;
 }
 
-/** A scan entry of a plain (non-Paxos) key, with its replica's purge watermark, up to which tombstones are erased. */
-interface PlainEntry {
+/**
+ * A scan entry of a key that is not managed by Paxos, together with the timestamp up to which its replica has erased
+ * tombstones.
+ */
+interface NonPaxosScanEntry {
   readonly entry: ScanEntry;
   readonly watermark: WireStamp;
 }
@@ -61,7 +64,7 @@ export function mergePages(
     const { after: key, position } = lowest;
     let newest: ScanEntry = lowest.entry;
     let watermark = NO_STAMP;
-    let plain: PlainEntry | undefined;
+    let plain: NonPaxosScanEntry | undefined;
     let hasValue = false;
     for (const cursor of cursors) {
       if (cursor.isAtEnd || cursor.position !== position || Buffer.compare(cursor.after, key) !== 0) {
@@ -125,16 +128,16 @@ class PageCursor {
     if (reach === ScanReach.end) return { position: TWO_32, after: NO_BYTES };
     if (reach === ScanReach.position) return { position, after: NO_BYTES };
     const { key } = entries[entries.length - 1];
-    return { position: this.#positionOf(key), after: key };
+    return { position: this.#scanPositionOfKey(key), after: key };
   }
 
   #loadCurrentEntry(): void {
     if (this.isAtEnd) return;
     this.after = this.entry.key;
-    this.position = this.#positionOf(this.after);
+    this.position = this.#scanPositionOfKey(this.after);
   }
 
-  #positionOf(key: Uint8Array): number {
+  #scanPositionOfKey(key: Uint8Array): number {
     if (key.buffer !== this.#bytes.buffer) {
       this.#bytes = new Uint8Array(key.buffer);
       this.#view = new DataView(key.buffer);
@@ -163,9 +166,9 @@ function isNewerEntry(entry: ScanEntry, other: ScanEntry): boolean {
 }
 
 /**
- * Whether an entry is newer than a purge watermark (the timestamp up to which tombstones are erased). An ordinary Paxos
- * state always is. A key's first Paxos proposal carries the timestamp of the version that it replaces, so it also
- * counts as newer when the two timestamps are equal.
+ * Whether a scan entry is newer than `watermark`, the timestamp up to which a replica has erased tombstones. Entries
+ * written through Paxos always count as newer, except a key's first proposal: that has the timestamp of the version it
+ * replaces, and counts as newer if this is at or above the watermark.
  */
 function isNewerThanPurgeWatermark({ serial, isOpening, stamp }: ScanEntry, watermark: WireStamp): boolean {
   return serial || (isOpening === true ? !isNewer(watermark, stamp) : isNewer(stamp, watermark));

@@ -7,7 +7,7 @@ import {
   REPLICAS_MAX,
   VersionKind,
 } from '@memdb/protocol';
-import { type Quorum, quorumOfReplies } from '../cluster/epochs/quorum.js';
+import { type Quorum, quorumForReplyCount } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import { RecordKind } from '../model/record.js';
 import { compareVersions } from '../model/version-order.js';
@@ -17,7 +17,7 @@ const NO_BYTES = new Uint8Array(0);
 /**
  * The most replicas that one read can involve: a key's current replicas, plus its new ones during a reconfiguration.
  */
-const MEMBERS_MAX: number = 2 * REPLICAS_MAX;
+const REPLICAS_PER_READ_MAX: number = 2 * REPLICAS_MAX;
 
 /** One replica's answer, kept for `quorumGet` only. */
 interface ReplicaAnswer {
@@ -30,8 +30,8 @@ interface ReplicaAnswer {
   readonly expiresAtMs: number;
 }
 
-/** Bytes that all reads of a node hold in large scratch buffers and in the answers of replicas. */
-export interface ReadMemory {
+/** Memory accounting shared by all quorum reads of a node: the bytes held in large buffers and in replicas' replies. */
+export interface ReadMemoryUsage {
   bytes: number;
 }
 
@@ -40,9 +40,9 @@ class ScratchBuffer {
   bytes: Uint8Array = new Uint8Array(64);
   view: DataView = new DataView(this.bytes.buffer);
   length = 0;
-  readonly #memory: ReadMemory;
+  readonly #memory: ReadMemoryUsage;
 
-  constructor(memory: ReadMemory) {
+  constructor(memory: ReadMemoryUsage) {
     this.#memory = memory;
   }
 
@@ -54,23 +54,23 @@ class ScratchBuffer {
 
   release(): void {
     this.length = 0;
-    if (this.bytes.length > SCRATCH_KEPT_BYTES) this.#reallocate(64);
+    if (this.bytes.length > SCRATCH_BUFFER_RETAINED_BYTES_MAX) this.#reallocate(64);
   }
 
   #reallocate(capacity: number): void {
-    if (this.bytes.length > SCRATCH_KEPT_BYTES) this.#memory.bytes -= this.bytes.length;
-    if (capacity > SCRATCH_KEPT_BYTES) this.#memory.bytes += capacity;
+    if (this.bytes.length > SCRATCH_BUFFER_RETAINED_BYTES_MAX) this.#memory.bytes -= this.bytes.length;
+    if (capacity > SCRATCH_BUFFER_RETAINED_BYTES_MAX) this.#memory.bytes += capacity;
     this.bytes = new Uint8Array(capacity);
     this.view = new DataView(this.bytes.buffer);
   }
 }
 
 /** Size above which a scratch buffer is freed after use, so that up to 65,536 pooled read objects stay small. */
-const SCRATCH_KEPT_BYTES = 4096;
+const SCRATCH_BUFFER_RETAINED_BYTES_MAX = 4096;
 
 /** A version of a key, as a replica reports it. The object is reused. */
 export class ReportedVersion {
-  /** Whether the replica has a value, a tombstone or nothing, as a `VersionKind` (never the shorthand `same`). */
+  /** Whether the replica has a value, a tombstone or nothing for the key, as a `VersionKind` other than `same`. */
   kind: number = VersionKind.never;
   /**
    * The Lamport counter of the version. If the replica holds no version, the counter of its purge watermark, up to
@@ -88,17 +88,17 @@ export class ReportedVersion {
 /** One quorum read of a plain key, with the newest version reported so far. Reused, so that reads do not allocate. */
 export class KeyRead extends QuorumRead {
   hash = 0;
-  /** The next read in the same bucket of the hash table of reads in flight (`HashChains`). */
+  /** The next read in the same bucket of the hash table of reads in flight (`IntrusiveHashTable`). */
   following: KeyRead | undefined;
   counter = 0;
   node = 0;
   kind: number = VersionKind.never;
   /** Bit mask of the replicas that reported having no version of the key. */
-  #absent = 0;
-  readonly #watermarkCounters: Float64Array = new Float64Array(MEMBERS_MAX);
-  readonly #watermarkNodes: Uint16Array = new Uint16Array(MEMBERS_MAX);
+  #replicasWithoutKeyMask = 0;
+  readonly #watermarkCounters: Float64Array = new Float64Array(REPLICAS_PER_READ_MAX);
+  readonly #watermarkNodes: Uint16Array = new Uint16Array(REPLICAS_PER_READ_MAX);
   /** Whether the newest reported version is an expired value that some replica has already erased. */
-  #purged = false;
+  #isNewestVersionPurged = false;
   /** Expiry of the newest version, Unix milliseconds; 0 when it never expires. */
   expiresAtMs = 0;
   /**
@@ -114,9 +114,9 @@ export class KeyRead extends QuorumRead {
   answers: ReplicaAnswer[] | undefined;
   /** Size of the values in `answers`. */
   #answerBytes = 0;
-  readonly #memory: ReadMemory;
+  readonly #memory: ReadMemoryUsage;
 
-  constructor(memory: ReadMemory) {
+  constructor(memory: ReadMemoryUsage) {
     super();
     this.#memory = memory;
     this.key = new ScratchBuffer(memory);
@@ -124,12 +124,12 @@ export class KeyRead extends QuorumRead {
   }
 
   /** True for a `quorumGet`, which queries all replicas because its reply lists each replica's answer. */
-  override get queriesAll(): boolean {
+  override get queriesAllReplicas(): boolean {
     return this.answers !== undefined;
   }
 
   override quorumOf(set: ReplicaSet): Quorum {
-    return this.opcode === Opcode.quorumGet ? quorumOfReplies(set, this.consistency) : super.quorumOf(set);
+    return this.opcode === Opcode.quorumGet ? quorumForReplyCount(set, this.consistency) : super.quorumOf(set);
   }
 
   override clear(): void {
@@ -137,10 +137,10 @@ export class KeyRead extends QuorumRead {
     this.counter = 0;
     this.node = 0;
     this.kind = VersionKind.never;
-    this.#absent = 0;
+    this.#replicasWithoutKeyMask = 0;
     this.expiresAtMs = 0;
-    this.#purged = false;
-    if (this.answers !== undefined) this.#forgetAnswers();
+    this.#isNewestVersionPurged = false;
+    if (this.answers !== undefined) this.#releaseReplicaAnswers();
     if (this.opcode === Opcode.quorumGet) this.answers = [];
     this.value.length = 0;
   }
@@ -154,7 +154,7 @@ export class KeyRead extends QuorumRead {
     const bit = 1 << at;
     this.answered |= bit;
     if (kind === VersionKind.never) {
-      this.#absent |= bit;
+      this.#replicasWithoutKeyMask |= bit;
       this.#watermarkCounters[at] = counter;
       this.#watermarkNodes[at] = node;
     } else {
@@ -168,12 +168,12 @@ export class KeyRead extends QuorumRead {
         this.node = node;
         this.kind = kind;
         this.expiresAtMs = expiresAtMs;
-        this.#purged = false;
+        this.#isNewestVersionPurged = false;
         this.holders = bit;
         this.value.set(bytes, start, length);
       } else if (order === 0) this.holders |= bit;
     }
-    if (this.#absent !== 0) this.#applyPurgeWatermarks();
+    if (this.#replicasWithoutKeyMask !== 0) this.#applyPurgeWatermarks();
     if (this.answers === undefined) return;
     const value = kind === VersionKind.value ? bytes.slice(start, start + length) : undefined;
     this.#answerBytes += length;
@@ -188,7 +188,7 @@ export class KeyRead extends QuorumRead {
     });
   }
 
-  #forgetAnswers(): void {
+  #releaseReplicaAnswers(): void {
     this.#memory.bytes -= this.#answerBytes;
     this.#answerBytes = 0;
     this.answers = undefined;
@@ -202,8 +202,8 @@ export class KeyRead extends QuorumRead {
   #applyPurgeWatermarks(): void {
     let top = 0;
     let topNode = 0;
-    for (let member = 0; 1 << member <= this.#absent; member++) {
-      if ((this.#absent & (1 << member)) === 0) continue;
+    for (let member = 0; 1 << member <= this.#replicasWithoutKeyMask; member++) {
+      if ((this.#replicasWithoutKeyMask & (1 << member)) === 0) continue;
       const counter = this.#watermarkCounters[member];
       const node = this.#watermarkNodes[member];
       if (compareStamps(counter, node, top, topNode) > 0) {
@@ -214,13 +214,13 @@ export class KeyRead extends QuorumRead {
     if (this.kind === VersionKind.never) {
       this.counter = top;
       this.node = topNode;
-      this.holders = this.#absent;
+      this.holders = this.#replicasWithoutKeyMask;
       return;
     }
     const above = compareStamps(top, topNode, this.counter, this.node);
     if (above === 0 && this.expiresAtMs !== 0) {
       // This very version was purged, since it had expired. Replicas that still hold it need no repair.
-      this.#purged = true;
+      this.#isNewestVersionPurged = true;
     } else if (this.kind === VersionKind.value && above >= 0) {
       this.kind = VersionKind.tombstone;
       this.counter = top;
@@ -229,9 +229,9 @@ export class KeyRead extends QuorumRead {
       this.value.length = 0;
       this.holders = 0;
     }
-    for (let member = 0; 1 << member <= this.#absent; member++) {
+    for (let member = 0; 1 << member <= this.#replicasWithoutKeyMask; member++) {
       const bit = 1 << member;
-      if ((this.#absent & bit) === 0) continue;
+      if ((this.#replicasWithoutKeyMask & bit) === 0) continue;
       const order = compareStamps(
         this.#watermarkCounters[member],
         this.#watermarkNodes[member],
@@ -246,7 +246,7 @@ export class KeyRead extends QuorumRead {
   buildQuorumGetReply(wallMs: number): QuorumGetReply {
     const { counter, node, kind, value, expiresAtMs, set } = this;
     const answers = new Map(this.answers?.map((answer) => [answer.node, answer]));
-    const isGone = kind !== VersionKind.value || this.#purged;
+    const isGone = kind !== VersionKind.value || this.#isNewestVersionPurged;
     // The new replicas of a pending reconfiguration count towards the quorum, but are not listed in the reply.
     const replicas = set.members.filter((_, at) => (set.currentMask & (1 << at)) !== 0);
     const responses = replicas.map((replica): QuorumGetResponse => {
@@ -274,7 +274,11 @@ export class KeyRead extends QuorumRead {
 
   /** Whether the newest version is a value at the coordinator's wall clock `wallMs`. */
   hasValue(wallMs: number): boolean {
-    return this.kind === VersionKind.value && !this.#purged && (this.expiresAtMs === 0 || this.expiresAtMs > wallMs);
+    return (
+      this.kind === VersionKind.value &&
+      !this.#isNewestVersionPurged &&
+      (this.expiresAtMs === 0 || this.expiresAtMs > wallMs)
+    );
   }
 
   /** Whether a version with this stamp and `RecordKind` is at least as new as the newest one seen. */
@@ -284,7 +288,7 @@ export class KeyRead extends QuorumRead {
 
   /** Frees large buffers before the object goes back to the pool. */
   release(): void {
-    if (this.answers !== undefined) this.#forgetAnswers();
+    if (this.answers !== undefined) this.#releaseReplicaAnswers();
     this.key.release();
     this.value.release();
   }

@@ -15,10 +15,10 @@ import {
 } from '@memdb/protocol';
 import { HELD_SERIAL } from '@memdb/protocol/internal';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { FORMAT_SERIAL_STREAMS } from '../model/cluster-format.js';
-import { HashChains } from '../model/hash-chains.js';
+import { FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
+import { IntrusiveHashTable } from '../model/hash-chains.js';
 import { KeyValue } from '../model/key-value.js';
-import { READ_HEDGE_MS, READ_VALUES_BYTES_MAX, READS_MAX } from '../model/limits.js';
+import { CONCURRENT_QUORUM_READS_MAX, IN_FLIGHT_READ_VALUE_BYTES_MAX, READ_HEDGE_MS } from '../model/limits.js';
 import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import { isFirm } from '../model/serial-record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -26,7 +26,7 @@ import { QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.j
 import { TOO_MANY_READS } from '../replies/read-errors.js';
 import type { ReplyContext, Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
-import { KeyRead, type ReadMemory, ReportedVersion, recordKindOf } from './read-state.js';
+import { KeyRead, type ReadMemoryUsage, ReportedVersion, recordKindOf } from './read-state.js';
 import { type Replica, readVersionExpiry } from './replica.js';
 
 export interface KeyReadsOptions extends QuorumReadsOptions {
@@ -47,21 +47,21 @@ const IN_FLIGHT_READ_BUCKETS = 2048;
  */
 export class KeyReads extends QuorumReads<KeyRead> {
   readonly #options: KeyReadsOptions;
-  readonly #memory: ReadMemory = { bytes: 0 };
+  readonly #memory: ReadMemoryUsage = { bytes: 0 };
   /** Unanswered reads by the hash of their key. */
-  readonly inFlight: HashChains<KeyRead> = new HashChains(IN_FLIGHT_READ_BUCKETS);
+  readonly inFlight: IntrusiveHashTable<KeyRead> = new IntrusiveHashTable(IN_FLIGHT_READ_BUCKETS);
   /** Finished read objects, for reuse. */
-  readonly #free: KeyRead[] = [];
-  readonly #reported: ReportedVersion = new ReportedVersion();
+  readonly #readObjectPool: KeyRead[] = [];
+  readonly #scratchReportedVersion: ReportedVersion = new ReportedVersion();
   readonly #readRepairs: Counter;
-  readonly #hedges: Counter;
+  readonly #hedgedReadsMetric: Counter;
 
   constructor(options: KeyReadsOptions) {
     super(options);
     this.#options = options;
     const { telemetry } = options;
     this.#readRepairs = telemetry.counter('reads_written_back_total', 'Versions written to stale replicas by a read.');
-    this.#hedges = telemetry.counter(
+    this.#hedgedReadsMetric = telemetry.counter(
       'reads_hedged_total',
       'Quorum reads that queried more replicas because a reply was late.',
     );
@@ -78,11 +78,11 @@ export class KeyReads extends QuorumReads<KeyRead> {
       replies.error(target, opcode, correlation, saturation);
       return;
     }
-    if (this.pending >= READS_MAX || this.#memory.bytes > READ_VALUES_BYTES_MAX) {
+    if (this.pending >= CONCURRENT_QUORUM_READS_MAX || this.#memory.bytes > IN_FLIGHT_READ_VALUE_BYTES_MAX) {
       replies.error(target, opcode, correlation, TOO_MANY_READS);
       return;
     }
-    const read = this.#free.pop() ?? new KeyRead(this.#memory);
+    const read = this.#readObjectPool.pop() ?? new KeyRead(this.#memory);
     read.target = target;
     read.opcode = opcode;
     read.correlation = correlation;
@@ -108,7 +108,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     const has = isReplica && this.#lookupKey(read);
     const { found } = this.#options.store;
     if (has && found.serial) {
-      this.#startFastSerialRead(read);
+      this.#startFastPathPaxosRead(read);
       return;
     }
     // A `quorumGet` shows each answer, so its replicas must not abbreviate theirs to `same`.
@@ -120,17 +120,18 @@ export class KeyReads extends QuorumReads<KeyRead> {
   }
 
   /**
-   * Starts a fast read of a Paxos-managed key: asks the other replicas whether they accepted the same ballot as the
-   * local record in `store.found`. Falls back to a full Paxos read if the local record does not allow that.
+   * Starts a one-round-trip read of a Paxos-managed key: asks the other replicas whether they have accepted the same
+   * ballot as this node, whose record is in `store.found`. Falls back to a full Paxos read if the key or the request
+   * does not qualify.
    */
-  #startFastSerialRead(read: KeyRead): void {
+  #startFastPathPaxosRead(read: KeyRead): void {
     const { sets, store, turn } = this.#options;
     const { head, lsn, expiresAtMs } = store.found;
-    const isSupported = sets.format >= FORMAT_SERIAL_STREAMS && read.opcode !== Opcode.quorumGet;
+    const isSupported = sets.format >= FORMAT_WITH_STREAMED_PROPOSALS && read.opcode !== Opcode.quorumGet;
     const isAlive = expiresAtMs === 0 || expiresAtMs > turn.wallMs;
     const isVoted = head.isVote && isFirm(head) && lsn <= store.syncedLsn;
-    if (!isSupported || read.consistency !== Consistency.quorum || !isVoted || !isAlive) {
-      this.#continueAsSerialRead(read);
+    if (!isSupported || read.consistency !== Consistency.quorum || !isVoted || !isAlive || head.isCollection) {
+      this.#fallBackToPaxosRead(read);
       return;
     }
     read.localCounter = head.acceptedCounter;
@@ -169,7 +170,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   ): void {
     const valueAt = start + VERSION_HEADER_BYTES;
     if (end < valueAt) throw new ProtocolError('bad-request', start, 'version reply is cut');
-    const reported = this.#reported;
+    const reported = this.#scratchReportedVersion;
     reported.kind = view.getUint8(start);
     reported.counter = readCounter(view, start + 4);
     reported.node = view.getUint16(start + 12, true);
@@ -199,13 +200,13 @@ export class KeyReads extends QuorumReads<KeyRead> {
    * Adds this node's own version to the read's answers. If that version is not durable yet, waits and then looks the
    * key up again, since it may have been overwritten meanwhile.
    */
-  protected override querySelf(read: KeyRead): void {
+  protected override queryLocalReplica(read: KeyRead): void {
     const { store } = this.#options;
     const has = this.#lookupKey(read);
     const { found } = store;
-    // If `localKind` is serial, `#startFastSerialRead` has just checked this record.
+    // If `localKind` is serial, `#startFastPathPaxosRead` has just checked this record.
     if (has && found.serial && read.localKind !== RecordKind.serial) {
-      this.#continueAsSerialRead(read);
+      this.#fallBackToPaxosRead(read);
       return;
     }
     if (has) found.verify();
@@ -213,7 +214,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
       this.awaitDurable(read, store.lastLsn);
       return;
     }
-    const reported = this.#reported;
+    const reported = this.#scratchReportedVersion;
     const isValue = has && found.kind === RecordKind.value;
     reported.kind = isValue ? VersionKind.value : has ? VersionKind.tombstone : VersionKind.never;
     reported.counter = found.counter;
@@ -226,15 +227,15 @@ export class KeyReads extends QuorumReads<KeyRead> {
     this.advance(read);
   }
 
-  protected override onOwnDurable(read: KeyRead): void {
+  protected override onLocalLogDurable(read: KeyRead): void {
     if (!read.isRepairing) {
-      this.querySelf(read);
+      this.queryLocalReplica(read);
       return;
     }
     // The wait may have been for an older version. This node is a holder if its present one is new enough, and durable.
     const { found, lastLsn } = this.#options.store;
     const has = this.#lookupKey(read);
-    if (has && found.serial) this.#continueAsSerialRead(read);
+    if (has && found.serial) this.#fallBackToPaxosRead(read);
     // A deletion that was purged meanwhile counts by the purge watermark.
     else if (!read.isAtLeastNewestVersion(found.counter, found.node, has ? found.kind : RecordKind.tombstone)) return;
     else if (has && !found.durable) this.awaitDurable(read, lastLsn);
@@ -252,7 +253,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
   }
 
   protected override onHedged(): void {
-    this.#hedges.value++;
+    this.#hedgedReadsMetric.value++;
   }
 
   /**
@@ -261,7 +262,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
    */
   protected override onRefused(read: KeyRead, at: number, view: DataView, body: number, end: number): void {
     const code = end - body >= 2 ? view.getUint16(body, true) : 0;
-    if (code === ErrorCode['serial-key']) this.#continueAsSerialRead(read);
+    if (code === ErrorCode['serial-key']) this.#fallBackToPaxosRead(read);
     else this.onReplicaFailed(read, at);
   }
 
@@ -269,10 +270,10 @@ export class KeyReads extends QuorumReads<KeyRead> {
     super.release(read);
     this.inFlight.remove(read);
     read.release();
-    this.#free.push(read);
+    this.#readObjectPool.push(read);
   }
 
-  #continueAsSerialRead(read: KeyRead): void {
+  #fallBackToPaxosRead(read: KeyRead): void {
     const { target, opcode, correlation, deadlineMs, hash, key } = read;
     const name = key.bytes.slice(0, key.length);
     this.release(read);
@@ -296,7 +297,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     copyBytes(out.bytes, out.view, keyAt + key.length + expiry, value.bytes, value.view, 0, value.length);
   }
 
-  protected override repairSelf(read: KeyRead): void {
+  protected override repairLocalReplica(read: KeyRead): void {
     this.#readRepairs.value++;
     const { replica, store, turn } = this.#options;
     const { key, value, set } = read;
@@ -311,7 +312,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     version.valueLength = value.length;
     version.expiresAtMs = read.expiresAtMs;
     const stored = replica.store(recordKindOf(read.kind), read.counter, read.node, version);
-    if (stored === 'serial') this.#continueAsSerialRead(read);
+    if (stored === 'serial') this.#fallBackToPaxosRead(read);
     else if (stored === 'full') read.failed |= 1 << set.selfIndex;
     else if (store.lastLsn <= store.durableLsn) read.holders |= 1 << set.selfIndex;
     else {
@@ -326,7 +327,7 @@ export class KeyReads extends QuorumReads<KeyRead> {
     if (target === undefined) return;
     // A serial value expires only through a round.
     if (read.localKind === RecordKind.serial && read.expiresAtMs !== 0 && read.expiresAtMs <= turn.wallMs) {
-      this.#continueAsSerialRead(read);
+      this.#fallBackToPaxosRead(read);
       return;
     }
     if (read.answers !== undefined) {

@@ -13,7 +13,7 @@ import type { Segment } from '../storage/log/segment.js';
 import type { Store } from '../storage/store.js';
 
 /** Deletes expired or evicted values of serial (Paxos-managed) keys, by running Paxos rounds. */
-export interface SerialRemover {
+export interface PaxosValueRemover {
   isResponsibleForDeleting(segment: Segment, offset: number, hash: number): boolean;
   remove(segment: Segment, offset: number, hash: number): boolean;
 }
@@ -25,7 +25,7 @@ export interface RemoverOptions {
   /** The outgoing replication stream to each peer, indexed by member number. */
   readonly streams: readonly (OutgoingStream | undefined)[];
   readonly reachable: (member: number) => boolean;
-  readonly serial: SerialRemover;
+  readonly serial: PaxosValueRemover;
 }
 
 /**
@@ -55,6 +55,14 @@ export class Remover {
     return false;
   }
 
+  /** Whether this node is the one to delete the value in the verified record at `offset`. */
+  isResponsibleFor(segment: Segment, offset: number, hash: number): boolean {
+    const { sets, serial } = this.#options;
+    return segment.kindAt(offset) === RecordKind.serial
+      ? serial.isResponsibleForDeleting(segment, offset, hash)
+      : this.isFirstReachableReplica(partitionOfHash(hash, sets.partitions));
+  }
+
   /**
    * Deletes, on all replicas, the value in the record at `offset`. Skips it if another replica is responsible, or if
    * the key has operations in flight. The caller has verified the record's checksum.
@@ -66,12 +74,9 @@ export class Remover {
     // A client may still wait for a version that is not durable.
     if (segment.lsnAt(offset) > store.durableLsn) return 'skipped';
     if (store.admission(recordBytes(keyLength, 0), RecordKind.tombstone) !== 'ok') return 'no-capacity';
-    if (segment.kindAt(offset) === RecordKind.serial) {
-      return serial.isResponsibleForDeleting(segment, offset, hash) && serial.remove(segment, offset, hash)
-        ? 'removed'
-        : 'skipped';
-    }
-    if (!this.isFirstReachableReplica(partitionOfHash(hash, sets.partitions))) return 'skipped';
+    if (!this.isResponsibleFor(segment, offset, hash)) return 'skipped';
+    if (segment.kindAt(offset) === RecordKind.serial)
+      return serial.remove(segment, offset, hash) ? 'removed' : 'skipped';
     const [counter, node] = [recordCounter(view, offset), recordNode(view, offset)];
     const keyStart = offset + RECORD_HEADER_BYTES;
     const lsn = store.append(

@@ -48,9 +48,9 @@ import type { Store } from '../storage/store.js';
 export class Replica {
   readonly #store: Store;
   readonly #replies: Replies;
-  readonly #held: HeldReplies;
+  readonly #repliesAwaitingDurability: HeldReplies;
   readonly #hashSeed: number;
-  readonly #version: KeyValue = new KeyValue();
+  readonly #scratchVersion: KeyValue = new KeyValue();
   /** Called after a repair has stored a version. `node` is the node that originally wrote that version. */
   onStored: (node: number) => void = () => {};
 
@@ -58,7 +58,7 @@ export class Replica {
     this.#hashSeed = hashSeed;
     this.#store = store;
     this.#replies = replies;
-    this.#held = held;
+    this.#repliesAwaitingDurability = held;
   }
 
   /**
@@ -67,14 +67,14 @@ export class Replica {
    */
   readVersion(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const body = start + FRAME_HEADER_BYTES;
-    const keyLength = checkedKeyLength(view, body, end, true);
+    const keyLength = readAndValidateKeyLength(view, body, end, true);
     const keyStart = body + VERSION_HEADER_BYTES;
     const store = this.#store;
     const hash = keyHash(bytes, view, keyStart, keyLength, this.#hashSeed);
     const has = store.lookup(hash, view, keyStart, keyLength);
     const { found } = store;
     if (found.serial || view.getUint8(body) === HELD_SERIAL) {
-      this.#confirmBallot(target, frameCorrelation(view, start), view, body);
+      this.#answerFastPathPaxosRead(target, frameCorrelation(view, start), view, body);
       return;
     }
     let kind: number = VersionKind.never;
@@ -105,7 +105,7 @@ export class Replica {
     const durable = !has || found.durable;
     const at = durable
       ? this.#replies.begin(target, Opcode.readVersion, 0, correlation, bodyBytes)
-      : this.#held.holdReply(
+      : this.#repliesAwaitingDurability.holdReply(
           store.lastLsn,
           Number.POSITIVE_INFINITY,
           target,
@@ -114,7 +114,7 @@ export class Replica {
           correlation,
           bodyBytes,
         );
-    const out = durable ? target.out : this.#held.out;
+    const out = durable ? target.out : this.#repliesAwaitingDurability.out;
     out.view.setUint32(at, expiry === 0 ? kind : kind | (VERSION_EXPIRES << 8), true);
     writeStamp(out.view, at + 4, found.counter, found.node);
     if (expiry !== 0) writeExpiry(out.view, at + VERSION_HEADER_BYTES, found.expiresAtMs);
@@ -128,7 +128,7 @@ export class Replica {
    * otherwise the error `serial-key`, which forces a full Paxos read. A key's first proposal, made without Prepare, is
    * never confirmed. Hot path.
    */
-  #confirmBallot(target: ReplyTarget, correlation: number, view: DataView, body: number): void {
+  #answerFastPathPaxosRead(target: ReplyTarget, correlation: number, view: DataView, body: number): void {
     const { found, syncedLsn } = this.#store;
     const { head } = found;
     const isVoted = found.serial && view.getUint8(body) === HELD_SERIAL && found.lsn <= syncedLsn && head.isVote;
@@ -149,7 +149,7 @@ export class Replica {
    */
   repair(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const body = start + FRAME_HEADER_BYTES;
-    const keyLength = checkedKeyLength(view, body, end, false);
+    const keyLength = readAndValidateKeyLength(view, body, end, false);
     const kind = view.getUint8(body);
     if (isPaxosRecordKind(kind)) {
       this.#storeHandedOverPaxosState(target, bytes, view, start, end, keyLength);
@@ -176,7 +176,7 @@ export class Replica {
     ) {
       throw new ProtocolError('bad-request', body, `repair with a counter entry of ${keyLength} bytes by node ${node}`);
     }
-    const version = this.#version;
+    const version = this.#scratchVersion;
     version.bytes = bytes;
     version.view = view;
     version.keyStart = keyStart;
@@ -190,7 +190,15 @@ export class Replica {
     else if (this.#store.lastLsn <= this.#store.durableLsn) {
       this.#replies.begin(target, Opcode.repair, 0, correlation, 0);
     } else
-      this.#held.holdReply(this.#store.lastLsn, Number.POSITIVE_INFINITY, target, Opcode.repair, 0, correlation, 0);
+      this.#repliesAwaitingDurability.holdReply(
+        this.#store.lastLsn,
+        Number.POSITIVE_INFINITY,
+        target,
+        Opcode.repair,
+        0,
+        correlation,
+        0,
+      );
   }
 
   /**
@@ -202,7 +210,7 @@ export class Replica {
     const hash = recordHash(kind, bytes, view, keyStart, keyLength, this.#hashSeed);
     if (kind === RecordKind.counterEntry) {
       if (store.admission(recordBytes(keyLength, valueLength), RecordKind.tombstone) !== 'ok') return 'full';
-      if (store.entries.mergeRecord(hash, bytes, view, keyStart, keyLength, counter, node)) this.onStored(node);
+      if (store.entries.mergeEntryRecord(hash, bytes, view, keyStart, keyLength, counter, node)) this.onStored(node);
       return 'stored';
     }
     const has = store.lookup(hash, view, keyStart, keyLength);
@@ -265,7 +273,10 @@ export class Replica {
   }
 }
 
-/** The result of `Replica.store`. `stored` also covers a version that was not newer than the one held. */
+/**
+ * The result of storing a version on a replica: `stored` (also if a newer one was already there), `full` (no space in
+ * the log), or `serial` (refused, since the key is managed by Paxos).
+ */
 export type StoreOutcome = 'stored' | 'full' | 'serial';
 
 const NO_BYTES = new Uint8Array(0);
@@ -285,7 +296,7 @@ export function readVersionExpiry(view: DataView, body: number, at: number, end:
   return expiresAtMs;
 }
 
-function checkedKeyLength(view: DataView, body: number, end: number, exact: boolean): number {
+function readAndValidateKeyLength(view: DataView, body: number, end: number, exact: boolean): number {
   if (end - body < VERSION_HEADER_BYTES) throw new ProtocolError('bad-request', body, 'version frame is cut');
   const keyLength = view.getUint16(body + 2, true);
   const rest = end - body - VERSION_HEADER_BYTES;

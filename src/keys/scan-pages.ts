@@ -7,9 +7,9 @@ import {
   ScanReach,
 } from '@memdb/protocol';
 import {
+  INDEX_RANGES_PER_SCAN_PAGE_MAX,
   SCAN_KEYS_PER_TICK,
   SCAN_PAGE_BYTES,
-  SCAN_PAGE_SLICES,
   SCAN_PAGES_MAX,
   SCAN_SLICE_BYTES,
 } from '../model/limits.js';
@@ -23,20 +23,20 @@ import {
   recordLsnLow,
   recordNode,
 } from '../model/record.js';
-import { isFirm, readSharedSerialHead, recordHasValue, valueExpiresAtMs } from '../model/serial-record.js';
+import { isFirm, readPaxosHeaderIntoScratch, recordHasValue, valueExpiresAtMs } from '../model/serial-record.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
 import type { ScanWindow } from '../storage/index/ordered-scan.js';
 import { NO_WATERMARK, type Watermark } from '../storage/index/watermarks.js';
 
 /** Receives a finished, encoded scan page, and the highest LSN among its records (0 if it has none). */
-export type OnPage = (body: Uint8Array, lsn: number) => void;
+export type OnScanPageBuilt = (body: Uint8Array, lsn: number) => void;
 
 interface PendingPage {
   readonly namespace: number;
   readonly partition: number;
   readonly prefix: Uint8Array;
-  readonly done: OnPage;
+  readonly done: OnScanPageBuilt;
   readonly entries: OutgoingBuffer;
   position: number;
   after: Uint8Array;
@@ -49,9 +49,11 @@ interface PendingPage {
 /**
  * Fixed cost, in keys, charged to the scan budget for each index range visited, so that empty ranges also use it up.
  */
-const INDEX_RANGE_COST_KEYS = 32;
-/** Converts checksummed bytes to scan budget by a right shift: 2 KiB cost as much as visiting one key. */
-const VERIFIED_BYTES_PER_KEY_LOG2 = 11;
+const BUDGET_COST_PER_INDEX_RANGE = 32;
+/**
+ * Log2 of the number of checksummed bytes that use up as much of the scan's work budget as visiting one key (2 KiB).
+ */
+const CHECKSUM_BYTES_PER_BUDGET_UNIT_LOG2 = 11;
 const TWO_32 = 4294967296;
 const NO_BYTES = new Uint8Array(0);
 
@@ -60,30 +62,30 @@ const NO_BYTES = new Uint8Array(0);
  * short slices: all scans of the node share a budget of `SCAN_KEYS_PER_TICK`, so that other operations never wait long.
  */
 export class ScanPages {
-  readonly #window: ScanWindow;
+  readonly #indexScanWindow: ScanWindow;
   readonly #timers: Timers;
   readonly #turn: Turn;
-  readonly #jobs: PendingPage[] = [];
+  readonly #pendingPages: PendingPage[] = [];
   #timer: Timer | undefined;
   /** How many more keys all scans together may visit until the next timer tick refills this budget. */
-  #budget: number = SCAN_KEYS_PER_TICK;
+  #remainingKeyBudget: number = SCAN_KEYS_PER_TICK;
 
   constructor(window: ScanWindow, timers: Timers, turn: Turn) {
-    this.#window = window;
+    this.#indexScanWindow = window;
     this.#timers = timers;
     this.#turn = turn;
   }
 
   /** Whether the limit on concurrent pages is reached. The caller then refuses the request as overloaded. */
   get full(): boolean {
-    return this.#jobs.length >= SCAN_PAGES_MAX;
+    return this.#pendingPages.length >= SCAN_PAGES_MAX;
   }
 
   /** Builds the scan page of keys or counters that begins at `place`. `done` may be called synchronously or later. */
-  buildPage(namespace: number, place: ScanPlace, prefix: Uint8Array, done: OnPage): void {
+  buildPage(namespace: number, place: ScanPlace, prefix: Uint8Array, done: OnScanPageBuilt): void {
     const { partition, position, after } = place;
     const entries = new OutgoingBuffer();
-    this.#jobs.push({
+    this.#pendingPages.push({
       namespace,
       partition,
       prefix,
@@ -96,69 +98,69 @@ export class ScanPages {
       lsn: 0,
       watermark: undefined,
     });
-    if (this.#jobs.length === 1) this.#processPendingPages();
+    if (this.#pendingPages.length === 1) this.#processPendingPages();
   }
 
   stop(): void {
     if (this.#timer !== undefined) this.#timers.stop(this.#timer);
     this.#timer = undefined;
-    this.#jobs.length = 0;
+    this.#pendingPages.length = 0;
   }
 
   /** Works on the pending scan pages round-robin, one slice at a time, until this tick's budget is used up. */
   #processPendingPages(): void {
-    while (this.#budget > 0) {
-      const job = this.#jobs.shift();
+    while (this.#remainingKeyBudget > 0) {
+      const job = this.#pendingPages.shift();
       if (job === undefined) break;
-      if (!this.#scanNextSlice(job)) this.#jobs.push(job);
+      if (!this.#scanNextIndexRange(job)) this.#pendingPages.push(job);
     }
     this.#timer ??= this.#timers.start(0, () => {
       this.#timer = undefined;
-      this.#budget = SCAN_KEYS_PER_TICK;
-      if (this.#jobs.length > 0) this.#processPendingPages();
+      this.#remainingKeyBudget = SCAN_KEYS_PER_TICK;
+      if (this.#pendingPages.length > 0) this.#processPendingPages();
     });
   }
 
   /**
    * Adds the next range of the index to a scan page. Returns true if the page is complete and was passed to `job.done`.
    */
-  #scanNextSlice(job: PendingPage): boolean {
-    const window = this.#window;
+  #scanNextIndexRange(job: PendingPage): boolean {
+    const window = this.#indexScanWindow;
     // A page has one purge watermark, which explains its missing keys. So it ends early if the watermark moves.
     const watermark = job.namespace === Namespace.key ? window.watermarkOf(job.partition) : NO_WATERMARK;
     job.watermark ??= watermark;
     if (!isSameWatermark(watermark, job.watermark)) return this.#finishPage(job, ScanReach.position);
     window.collect(job.partition, job.position, job.after, job.prefix, job.namespace);
-    this.#budget -= INDEX_RANGE_COST_KEYS + window.seen;
+    this.#remainingKeyBudget -= BUDGET_COST_PER_INDEX_RANGE + window.seen;
     const nowMs = this.#turn.wallMs;
     let verifiedBytes = 0;
     for (let place = 0; place < window.count; place++) {
       if (job.entries.end >= SCAN_PAGE_BYTES) return this.#finishPage(job, ScanReach.lastEntry);
       // The rest of a window of large records has to wait.
       if (verifiedBytes >= SCAN_SLICE_BYTES) {
-        this.#budget -= verifiedBytes >>> VERIFIED_BYTES_PER_KEY_LOG2;
+        this.#remainingKeyBudget -= verifiedBytes >>> CHECKSUM_BYTES_PER_BUDGET_UNIT_LOG2;
         job.position = window.positionOf(place - 1);
         job.after = window.keyOf(place - 1);
-        return this.#finishPageIfOutOfSlices(job, ScanReach.lastEntry);
+        return this.#finishPageIfWorkLimitReached(job, ScanReach.lastEntry);
       }
       window.verify(place);
       verifiedBytes += this.#appendRecordToPage(job, place, nowMs);
     }
-    this.#budget -= verifiedBytes >>> VERIFIED_BYTES_PER_KEY_LOG2;
+    this.#remainingKeyBudget -= verifiedBytes >>> CHECKSUM_BYTES_PER_BUDGET_UNIT_LOG2;
     if (window.truncated) return this.#finishPage(job, ScanReach.lastEntry);
     if (window.end === TWO_32) return this.#finishPage(job, ScanReach.end);
     job.position = window.end;
     job.after = NO_BYTES;
-    return this.#finishPageIfOutOfSlices(job, ScanReach.position);
+    return this.#finishPageIfWorkLimitReached(job, ScanReach.position);
   }
 
   /**
-   * Counts a finished slice of work on a scan page. Once the page has used `SCAN_PAGE_SLICES`, completes it and returns
-   * true.
+   * Counts one step of work on a scan page. After `INDEX_RANGES_PER_SCAN_PAGE_MAX` steps, completes the page even if it is not full,
+   * and returns true.
    */
-  #finishPageIfOutOfSlices(job: PendingPage, reach: number): boolean {
+  #finishPageIfWorkLimitReached(job: PendingPage, reach: number): boolean {
     job.slices++;
-    if (job.slices < SCAN_PAGE_SLICES || (reach === ScanReach.lastEntry && job.count === 0)) return false;
+    if (job.slices < INDEX_RANGES_PER_SCAN_PAGE_MAX || (reach === ScanReach.lastEntry && job.count === 0)) return false;
     return this.#finishPage(job, reach);
   }
 
@@ -167,8 +169,8 @@ export class ScanPages {
    * bytes.
    */
   #appendRecordToPage(job: PendingPage, place: number, nowMs: number): number {
-    const segment = this.#window.segmentOf(place);
-    const offset = this.#window.offsetOf(place);
+    const segment = this.#indexScanWindow.segmentOf(place);
+    const offset = this.#indexScanWindow.offsetOf(place);
     const { bytes, view } = segment;
     const expiresAtMs = valueExpiresAtMs(view, offset);
     const isKey = job.namespace === Namespace.key;
@@ -176,10 +178,10 @@ export class ScanPages {
     let counter = recordCounter(view, offset);
     let node = recordNode(view, offset);
     const kindLength = recordKindLength(view, offset);
-    const keyLength = this.#window.keyLengthOf(place);
+    const keyLength = this.#indexScanWindow.keyLengthOf(place);
     const keyStart = offset + RECORD_HEADER_BYTES;
     // Under a mere promise the version is still plain. An accepted state beats all plain ones, and ranks by ballot.
-    const head = kindOf(kindLength) === RecordKind.serial ? readSharedSerialHead(view, offset) : undefined;
+    const head = kindOf(kindLength) === RecordKind.serial ? readPaxosHeaderIntoScratch(view, offset) : undefined;
     const serial = head !== undefined && counter !== 0 && (isFirm(head) || 'opening');
     if (head !== undefined && serial !== true) {
       counter = serial === 'opening' ? head.baseCounter : head.stampCounter;

@@ -15,7 +15,7 @@ import {
   scannedNamespace,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { SCAN_PAGE_BYTES, SCAN_PARTITIONS_MAX, SCAN_REPLY_VERSIONS, SCANS_MAX } from '../model/limits.js';
+import { SCAN_PAGE_BYTES, SCAN_PARTITIONS_MAX, SCANS_MAX, VERSIONS_EXAMINED_PER_SCAN_REPLY } from '../model/limits.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
@@ -46,7 +46,7 @@ class Scan extends QuorumRead {
   partitionsMax = 0;
   /** The pages that replicas have returned for the partition being scanned. */
   pages: ReplicaPage[] = [];
-  /** This node's own page, while it waits for a log sync. */
+  /** The scan page built from the local store, kept here until its records are durable. */
   own: ReplicaPage | undefined;
   /** Whether to also list keys that have a value on one replica and a newer deletion on another. */
   includesUncertain = false;
@@ -89,12 +89,12 @@ class Scan extends QuorumRead {
  */
 export class Scans extends QuorumReads<Scan> {
   readonly #options: ScansOptions;
-  readonly #answered: Counter;
+  readonly #answeredPagesMetric: Counter;
 
   constructor(options: ScansOptions) {
     super(options);
     this.#options = options;
-    this.#answered = options.telemetry.counter('scan_pages_total', 'Pages of scans answered to clients.');
+    this.#answeredPagesMetric = options.telemetry.counter('scan_pages_total', 'Pages of scans answered to clients.');
   }
 
   /** Handles a client's request for the next scan page, with the body `bytes[start, end)`. Throws `ProtocolError`. */
@@ -114,7 +114,7 @@ export class Scans extends QuorumReads<Scan> {
   }
 
   #startScan({ target, opcode, correlation, deadlineMs }: ReplyContext, scan: Scan): void {
-    const error = this.#admissionError(opcode, scan);
+    const error = this.#reasonToRefuseScan(opcode, scan);
     if (error !== undefined) {
       this.#options.replies.error(target, opcode, correlation, error);
       return;
@@ -138,10 +138,10 @@ export class Scans extends QuorumReads<Scan> {
       if (sets.ofPartition(partition).selfIndex !== -1) held++;
     }
     const versionsEach = (1 + keys + tombstones + entries) / Math.max(1, held);
-    return Math.min(SCAN_PARTITIONS_MAX, Math.ceil(SCAN_REPLY_VERSIONS / versionsEach));
+    return Math.min(SCAN_PARTITIONS_MAX, Math.ceil(VERSIONS_EXAMINED_PER_SCAN_REPLY / versionsEach));
   }
 
-  #admissionError(opcode: number, place: ScanPlace): ReplyError | undefined {
+  #reasonToRefuseScan(opcode: number, place: ScanPlace): ReplyError | undefined {
     const { links, sets } = this.#options;
     if (this.pending >= SCANS_MAX) return TOO_MANY_SCANS_ERROR;
     if (place.partition >= sets.partitions) return UNKNOWN_PARTITION_ERROR;
@@ -157,7 +157,7 @@ export class Scans extends QuorumReads<Scan> {
     link.out.bytes.set(body, at);
   }
 
-  protected override querySelf(scan: Scan): void {
+  protected override queryLocalReplica(scan: Scan): void {
     const { pages, store } = this.#options;
     const { id } = scan;
     const { selfIndex } = scan.set;
@@ -172,12 +172,12 @@ export class Scans extends QuorumReads<Scan> {
       // The page must wait until its keys and deletions are durable
       // (docs/design/quorum.md#replies-speak-of-durable-records-only).
       if (lsn > store.durableLsn) this.awaitDurable(scan, lsn);
-      else this.onOwnDurable(scan);
+      else this.onLocalLogDurable(scan);
     };
     pages.buildPage(scan.namespace, scan, scan.prefix, onPage);
   }
 
-  protected override onOwnDurable(scan: Scan): void {
+  protected override onLocalLogDurable(scan: Scan): void {
     if (scan.own === undefined) return;
     scan.recordReplicaPage(scan.set.selfIndex, scan.own);
     this.advance(scan);
@@ -229,7 +229,7 @@ export class Scans extends QuorumReads<Scan> {
    * Bit mask of the replicas worth waiting for. Unreachable ones are left out, since a client can simply retry the
    * page.
    */
-  protected override replicasWorthAwaiting({ queried, set }: Scan): number {
+  protected override replicasThatMayStillAnswer({ queried, set }: Scan): number {
     return queried | this.reachable(set);
   }
 
@@ -245,7 +245,7 @@ export class Scans extends QuorumReads<Scan> {
   #replyWithPage(scan: Scan, next: ScanPlace | undefined): void {
     const { target, opcode, correlation, keys, count } = scan;
     this.release(scan);
-    this.#answered.value++;
+    this.#answeredPagesMetric.value++;
     const body = encodeScanReply(next, count, keys.bytes.subarray(0, keys.end));
     if (target !== undefined) this.#options.replies.body(target, opcode, 0, correlation, body);
   }

@@ -22,11 +22,11 @@ import type { ReplyError } from '../replies/replies.js';
 import { Request } from '../replies/request.js';
 import {
   CLOCK_LEASE_EXHAUSTED,
+  ERROR_BY_STORE_ADMISSION_RESULT,
   KEY_BECAME_SERIAL_ERROR,
   MAX_ENTRIES_REACHED,
   OVERWRITTEN_BY_LATER_WRITE_ERROR,
-  REFUSAL_BY_ADMISSION,
-  RESTAMP_FAILED,
+  RETRY_WITH_NEW_TIMESTAMP_FAILED_ERROR,
   WRITE_TIMEOUT,
 } from '../replies/write-errors.js';
 import type { Admission } from '../storage/log/options.js';
@@ -56,17 +56,17 @@ export interface KeyWritesOptions extends WriteQueuesOptions {
  */
 export class KeyWrites extends WriteQueues {
   readonly #options: KeyWritesOptions;
-  readonly #overtaken: OvertakenWrites;
+  readonly #overwrittenPendingWrites: OvertakenWrites;
   /** The LSN of the latest write in each queue. There is one queue per replica set and consistency level. */
-  #latest: Float64Array = new Float64Array(0);
+  #latestLsnByQueue: Float64Array = new Float64Array(0);
   /**
    * Reusable request object, for rebuilding a queued write that gets a new timestamp or is resubmitted through Paxos.
    */
   readonly #rebuiltRequest: Request = new Request();
-  /** The latest writes that were made without knowing the version they replaced. */
+  /** Log of recent conflicts: writes that replaced a version which their client had not seen. */
   readonly conflicts: ConflictLog;
-  readonly #conflicts: Counter;
-  readonly #restamps: Counter;
+  readonly #conflictsMetric: Counter;
+  readonly #retriesWithNewTimestampMetric: Counter;
   protected override readonly timeouts: Counter;
   protected override readonly timeout: ReplyError = WRITE_TIMEOUT;
 
@@ -74,39 +74,45 @@ export class KeyWrites extends WriteQueues {
     super(options);
     this.#options = options;
     const { telemetry } = options;
-    this.#overtaken = new OvertakenWrites(options.replies, options.self);
-    this.#conflicts = telemetry.counter('conflicts_total', 'Writes made without knowing the version they replaced.');
-    this.#restamps = telemetry.counter('writes_restamped_total', 'Writes stamped again above a newer version.');
+    this.#overwrittenPendingWrites = new OvertakenWrites(options.replies, options.self);
+    this.#conflictsMetric = telemetry.counter(
+      'conflicts_total',
+      'Writes made without knowing the version they replaced.',
+    );
+    this.#retriesWithNewTimestampMetric = telemetry.counter(
+      'writes_restamped_total',
+      'Writes stamped again above a newer version.',
+    );
     this.timeouts = telemetry.counter('writes_timed_out_total', 'Writes whose outcome was unknown at their deadline.');
     this.conflicts = new ConflictLog(options.turn);
     this.onEpoch();
   }
 
-  protected override get ownLsn(): number {
+  protected override get localDurableLsn(): number {
     return this.#options.store.durableLsn;
   }
 
   override onEpoch(): void {
     super.onEpoch();
     // The lanes are new, so assume that each has just had a write.
-    this.#latest = new Float64Array(this.queues.length).fill(this.#options.store.lastLsn);
+    this.#latestLsnByQueue = new Float64Array(this.queues.length).fill(this.#options.store.lastLsn);
   }
 
   override get pending(): number {
-    return super.pending + this.#overtaken.size;
+    return super.pending + this.#overwrittenPendingWrites.size;
   }
 
   override isInFlight(session: object, hash: number): boolean {
-    return super.isInFlight(session, hash) || this.#overtaken.has(session, hash);
+    return super.isInFlight(session, hash) || this.#overwrittenPendingWrites.has(session, hash);
   }
 
   /**
    * A quick check for pending writes to the key: false means that there are none, true that there may be some. Unlike
    * `isInFlight` it does not search the queues. Hot path.
    */
-  mayBeInFlight({ hash, view, keyStart, keyLength }: KeyValue, set: ReplicaSet): boolean {
+  mayHavePendingWriteToKey({ hash, view, keyStart, keyLength }: KeyValue, set: ReplicaSet): boolean {
     const { store } = this.#options;
-    const oldestLsn = this.oldestLsnOf(set);
+    const oldestLsn = this.oldestPendingLsnOf(set);
     if (oldestLsn > store.lastLsn) return false;
     return store.lookup(hash, view, keyStart, keyLength) && store.found.lsn >= oldestLsn;
   }
@@ -138,7 +144,7 @@ export class KeyWrites extends WriteQueues {
    */
   #checkStoreAdmission(inflight: number, valueLength: number, length: number, kind: number): Admission {
     const { store } = this.#options;
-    return WriteLoad.mayUseReserve(inflight, valueLength)
+    return WriteLoad.mayUseReservedLogSpace(inflight, valueLength)
       ? store.admission(length, kind)
       : store.admissionForClient(length, kind);
   }
@@ -154,11 +160,11 @@ export class KeyWrites extends WriteQueues {
     const known = store.lookup(hash, view, keyStart, keyLength);
     if (store.found.serial) {
       // Earlier writes to the key become rounds first, so that the writes of a connection keep their order.
-      if (this.oldestLsnOf(set) < store.found.lsn) this.#resubmitPendingWritesAsSerial(keyValue);
+      if (this.oldestPendingLsnOf(set) < store.found.lsn) this.#resubmitPendingWritesThroughPaxos(keyValue);
       this.#options.onSerial(request, undefined);
       return;
     }
-    const lane = this.laneOf(set, consistency);
+    const lane = this.queueIndexOf(set, consistency);
     const refusal = this.unavailable(lane) ?? this.load.refusal(target.inflight, valueLength);
     if (refusal !== undefined) {
       replies.error(target, opcode, correlation, refusal);
@@ -168,7 +174,7 @@ export class KeyWrites extends WriteQueues {
     const length = RECORD_HEADER_BYTES + keyLength + expiryBytes(expiresAtMs) + valueLength;
     const admission = this.#checkStoreAdmission(target.inflight, valueLength, length, kind);
     if (admission !== 'ok') {
-      replies.error(target, opcode, correlation, REFUSAL_BY_ADMISSION[admission]);
+      replies.error(target, opcode, correlation, ERROR_BY_STORE_ADMISSION_RESULT[admission]);
       return;
     }
     if (kind === RecordKind.value && store.isFull && !(known && store.found.kind === RecordKind.value)) {
@@ -182,14 +188,14 @@ export class KeyWrites extends WriteQueues {
       return;
     }
     if (known && request.token < currentCounter) {
-      this.#conflicts.value++;
+      this.#conflictsMetric.value++;
       if (this.conflicts.isWithinRateLimit()) {
         store.found.verify();
         const winner = { counter, node: self, kind, bytes, valueStart, valueLength };
         this.conflicts.recordConflict(bytes, keyStart, keyLength, winner, store.found);
       }
     }
-    const lsn = store.appendNext(
+    const lsn = store.appendForLookedUpKey(
       kind,
       counter,
       self,
@@ -203,7 +209,7 @@ export class KeyWrites extends WriteQueues {
       expiresAtMs,
     );
     if (set.members.length !== 1) this.#streamToReplicas(set, lsn);
-    this.#latest[lane] = lsn;
+    this.#latestLsnByQueue[lane] = lsn;
     const quorum = this.quorums[lane];
     if (quorum.current === 1 && quorum.next === 0 && lsn <= store.durableLsn) {
       replies.stamp(target, opcode, 0, correlation, counter, self);
@@ -221,17 +227,17 @@ export class KeyWrites extends WriteQueues {
   }
 
   protected override onAcknowledged(lsn: number): void {
-    this.#overtaken.acknowledgeWritesWaitingFor(lsn);
+    this.#overwrittenPendingWrites.acknowledgeWritesWaitingFor(lsn);
   }
 
   override failAll(why: ReplyError): void {
     super.failAll(why);
-    this.#overtaken.failAll(why);
+    this.#overwrittenPendingWrites.failAll(why);
   }
 
   override expire(nowMs: number): void {
     this.load.sweep(this.readLsn, this.#options.store.lastLsn, nowMs);
-    this.#overtaken.failTimedOutWrites(nowMs);
+    this.#overwrittenPendingWrites.failTimedOutWrites(nowMs);
     super.expire(nowMs);
   }
 
@@ -247,12 +253,12 @@ export class KeyWrites extends WriteQueues {
       const queue = this.queues[lane];
       const slot = queue.slotOfLsn(lsn);
       if (slot === -1) continue;
-      const set = this.replicaSetOfLane(lane);
+      const set = this.replicaSetOfQueue(lane);
       const at = set.members.indexOf(member);
       if (at === -1) return;
       if (serial) {
         const request = this.#rebuildRequest(queue, slot);
-        if (request !== undefined) this.#resubmitPendingWritesAsSerial(request.keyValue);
+        if (request !== undefined) this.#resubmitPendingWritesThroughPaxos(request.keyValue);
         return;
       }
       queue.recordRefusal(slot, at, counter);
@@ -275,36 +281,36 @@ export class KeyWrites extends WriteQueues {
     const oldLsn = queue.lsn(slot);
     store.lookup(hash, view, keyStart, keyLength);
     if (store.found.serial) {
-      this.#resubmitPendingWritesAsSerial(keyValue);
+      this.#resubmitPendingWritesThroughPaxos(keyValue);
       return;
     }
-    const later = this.#laterPendingWriteLsn(lane, oldLsn, keyValue);
+    const later = this.#lsnOfLaterPendingWriteToKey(lane, oldLsn, keyValue);
     if (later !== 0) {
       // Writes pipelined on one connection keep their order: the earlier one must not get the higher stamp. It counts
       // as done, and overwritten, once the later one is.
-      this.#overtaken.redirectToLaterWrite(oldLsn, later);
+      this.#overwrittenPendingWrites.redirectToLaterWrite(oldLsn, later);
       const counter = queue.counter(slot);
-      this.#overtaken.add({ lsn: later, hash, target, opcode, correlation, counter, deadlineMs });
+      this.#overwrittenPendingWrites.add({ lsn: later, hash, target, opcode, correlation, counter, deadlineMs });
       queue.markAnswered(slot);
       return;
     }
-    if (this.#hasLaterWeakerConsistencyWrite(lane, oldLsn) && this.#hasWrittenSince(oldLsn, keyValue)) {
+    if (this.#hasLaterWeakerConsistencyWrite(lane, oldLsn) && this.#hasCoordinatedWriteToKeySince(oldLsn, keyValue)) {
       // The later write needed fewer replicas and may be answered already, so this one must not get a stamp above it.
       queue.markAnswered(slot);
       replies.error(target, opcode, correlation, OVERWRITTEN_BY_LATER_WRITE_ERROR);
       return;
     }
-    const set = this.replicaSetOfLane(lane);
+    const set = this.replicaSetOfQueue(lane);
     const mayBeAdopted = queue.mayBeAdopted(slot) || this.#mayBeAdoptedByPaxos(set, queue.refused(slot));
     const length = valueStart + valueLength - keyStart + RECORD_HEADER_BYTES;
     const counter =
       store.admission(length, RecordKind.tombstone) === 'ok' ? lamport.next(queue.supersedingCounter(slot)) : 0;
     queue.markAnswered(slot);
     if (counter === 0) {
-      replies.error(target, opcode, correlation, RESTAMP_FAILED);
+      replies.error(target, opcode, correlation, RETRY_WITH_NEW_TIMESTAMP_FAILED_ERROR);
       return;
     }
-    this.#restamps.value++;
+    this.#retriesWithNewTimestampMetric.value++;
     // The time at which the value expires was fixed once; another stamp does not move it.
     const lsn = store.append(
       opcode === Opcode.delete ? RecordKind.tombstone : RecordKind.value,
@@ -321,14 +327,14 @@ export class KeyWrites extends WriteQueues {
     );
     this.#streamToReplicas(set, lsn);
     queue.push(request, lsn, counter, store.appended);
-    if (mayBeAdopted) queue.noteMayBeAdopted();
-    this.#overtaken.redirectToLaterWrite(oldLsn, lsn);
+    if (mayBeAdopted) queue.markNewestAsAdoptableByPaxos();
+    this.#overwrittenPendingWrites.redirectToLaterWrite(oldLsn, lsn);
   }
 
   /**
-   * Whether the key's first Paxos round could still pick up a refused write under its old timestamp. That takes a
-   * majority that excludes this node and the replicas in `refused`, which all have newer versions. With three or four
-   * replicas no such majority exists.
+   * Whether a write that some replicas refused could still be chosen, under its old timestamp, if the key later comes
+   * under Paxos. That takes a majority without this node and the replicas in the bit mask `refused`, which all have
+   * newer versions. With three or four replicas no such majority exists.
    */
   #mayBeAdoptedByPaxos(set: ReplicaSet, refused: number): boolean {
     const own = set.selfIndex === -1 ? 0 : 1 << set.selfIndex;
@@ -363,27 +369,29 @@ export class KeyWrites extends WriteQueues {
   /**
    * Resubmits all pending writes to a key through Paxos, in order, because the key has become serial (Paxos-managed).
    */
-  #resubmitPendingWritesAsSerial(key: KeyValue): void {
+  #resubmitPendingWritesThroughPaxos(key: KeyValue): void {
     const found = this.queues.flatMap((queue) => {
       const slots = queue.size === 0 ? [] : queue.unansweredSlots().filter((slot) => queue.isWriteTo(key, slot));
       return slots.map((slot) => ({ queue, slot, lsn: queue.lsn(slot) }));
     });
-    for (const { queue, slot, lsn } of found.sort((a, b) => a.lsn - b.lsn)) this.#resubmitAsSerial(queue, slot, lsn);
+    for (const { queue, slot, lsn } of found.sort((a, b) => a.lsn - b.lsn))
+      this.#resubmitWriteThroughPaxos(queue, slot, lsn);
   }
 
   /**
-   * Resubmits a pending write through Paxos, with its timestamp as operation id, so that it is deduplicated if a round
-   * has already picked it up (docs/design/serial-keys.md#a-promise-refuses-plain-writes). If a round may have picked it
-   * up under an earlier timestamp, the write fails with an unknown outcome instead.
+   * Resubmits a pending write through Paxos, because its key is now managed by Paxos. Its timestamp serves as operation
+   * id, so that it is not applied twice if Paxos has already picked it up
+   * (docs/design/serial-keys.md#a-promise-refuses-plain-writes). If Paxos may have picked it up under an earlier
+   * timestamp, the write fails with an unknown outcome instead.
    */
-  #resubmitAsSerial(queue: PendingWrites, slot: number, lsn: number): void {
+  #resubmitWriteThroughPaxos(queue: PendingWrites, slot: number, lsn: number): void {
     const request = this.#rebuildRequest(queue, slot);
     if (request === undefined) return;
     const { target, opcode, correlation } = request;
     const id = operationIdOfStamp({ counter: queue.counter(slot), node: this.#options.self });
     queue.markAnswered(slot);
     // There is no callback when the round ends, so the writes that this one has overtaken fail now.
-    this.#overtaken.failWritesWaitingFor(lsn);
+    this.#overwrittenPendingWrites.failWritesWaitingFor(lsn);
     if (queue.mayBeAdopted(slot)) this.#options.replies.error(target, opcode, correlation, KEY_BECAME_SERIAL_ERROR);
     else this.#options.onSerial(request, id);
   }
@@ -392,7 +400,7 @@ export class KeyWrites extends WriteQueues {
    * LSN of the newest pending write to `key` that was made after `lsn`, at the same or a stronger consistency level; 0
    * if there is none.
    */
-  #laterPendingWriteLsn(lane: number, lsn: number, key: KeyValue): number {
+  #lsnOfLaterPendingWriteToKey(lane: number, lsn: number, key: KeyValue): number {
     let later = 0;
     const end = lane - (lane % QUEUED_CONSISTENCY_LEVELS) + QUEUED_CONSISTENCY_LEVELS;
     for (let at = lane; at < end; at++) later = Math.max(later, this.queues[at].newestWriteLsnAfter(lsn, key));
@@ -401,7 +409,8 @@ export class KeyWrites extends WriteQueues {
 
   /** Whether a write at a weaker consistency level was made to the same replica set after `lsn`. */
   #hasLaterWeakerConsistencyWrite(lane: number, lsn: number): boolean {
-    for (let at = lane - (lane % QUEUED_CONSISTENCY_LEVELS); at < lane; at++) if (this.#latest[at] > lsn) return true;
+    for (let at = lane - (lane % QUEUED_CONSISTENCY_LEVELS); at < lane; at++)
+      if (this.#latestLsnByQueue[at] > lsn) return true;
     return false;
   }
 
@@ -410,7 +419,7 @@ export class KeyWrites extends WriteQueues {
    * node coordinated that one, the log is searched. This is rare: it takes pipelined writes to one key at different
    * consistencies, while another node writes the same key.
    */
-  #hasWrittenSince(lsn: number, { hash, view, keyStart, keyLength }: KeyValue): boolean {
+  #hasCoordinatedWriteToKeySince(lsn: number, { hash, view, keyStart, keyLength }: KeyValue): boolean {
     const { store, self } = this.#options;
     if (!store.lookup(hash, view, keyStart, keyLength) || store.found.lsn <= lsn) return false;
     if (store.found.node === self) return true;

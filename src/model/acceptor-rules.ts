@@ -55,9 +55,9 @@ export function acceptProposal(state: SerialState, proposal: SerialState, waterm
 }
 
 /**
- * Whether the acceptor may `acceptProposal` an opening (a key's first proposal, without Prepare) on the plain version `base`
- * (docs/design/serial-keys.md#openings). It must have promised nothing, and hold no newer version. `state` comes from
- * `stateWithExpiryApplied`, so an expired value counts as a newer deletion.
+ * Whether the acceptor may accept a key's first proposal, made without Prepare, that builds on the plain (non-Paxos)
+ * version `base` (docs/design/serial-keys.md#openings). It must have promised nothing, and hold no newer version.
+ * `state` comes from `stateWithExpiryApplied`, so an expired value counts as a newer deletion.
  */
 export function canAcceptFirstProposal(state: SerialState, base: SerialBase): boolean {
   if (state.promised.counter !== 0) return false;
@@ -107,7 +107,7 @@ export function acceptStateFromRepair(
  * so is the higher promise. The result is not a vote until a real Accept comes: this node's earlier answers did not
  * report the content, and a round under that promise may not have seen the vote.
  */
-export function mergeTransferred(
+export function mergeTransferredPaxosState(
   state: SerialState,
   incoming: SerialState,
   isIncomingNewer: boolean,
@@ -158,14 +158,14 @@ function comparePlainVersions({ stamp, content }: SerialBase, other: SerialBase)
   return compareVersions(
     stamp.counter,
     stamp.node,
-    kindOfContent(content),
+    recordKindOfContent(content),
     counter,
     node,
-    kindOfContent(other.content),
+    recordKindOfContent(other.content),
   );
 }
 
 /** Maps the content type of a Paxos state to a `RecordKind`: `value` for a value, otherwise `tombstone`. */
-export function kindOfContent(content: number): number {
+export function recordKindOfContent(content: number): number {
   return content === SerialContent.value ? RecordKind.value : RecordKind.tombstone;
 }

@@ -1,6 +1,7 @@
 import { briefBytes, type KeyChange, SerialContent, viewOf, type WireStamp } from '@memdb/protocol';
 import { SerialHead } from '@memdb/protocol/internal';
-import { type BigIntAdd, Change, Condition, Effect, Expiry, NUMBER_MAX, NUMBER_MIN } from './change.js';
+import { type BigIntAdd, Change, Condition, Effect, Expiry, NUMBER_MAX, NUMBER_MIN, Returns } from './change.js';
+import { COLLECTION_VALUE, type CollectionSummary } from './page.js';
 import { Span } from './span.js';
 
 /** The content of a key. `value` is undefined if it has none, and `expiresAtMs` is 0 if it never expires. */
@@ -8,6 +9,8 @@ export interface KeyContent {
   readonly value: Uint8Array | undefined;
   readonly expiresAtMs: number;
   readonly stamp: WireStamp;
+  /** The type and size of the key's collection, if it holds one. `value` is then the placeholder `COLLECTION_VALUE`. */
+  readonly collection?: CollectionSummary | undefined;
 }
 
 /** The result of applying a conditional write (a `KeyChange`) to a key. */
@@ -15,15 +18,15 @@ export type ChangeOutcome =
   | { readonly kind: 'applied'; readonly value: Uint8Array | undefined; readonly expiresAtMs: number }
   /** The condition did not hold, or the sum of an add is outside the requested bounds. */
   | { readonly kind: 'unmet' }
-  | { readonly kind: 'no-number' | 'too-long' };
+  | { readonly kind: 'no-number' | 'too-long' | 'wrong-type' };
 
 const CANONICAL_INTEGER_PATTERN = /^(?:0|-?[1-9][0-9]{0,18})$/;
-const DIGITS_MAX = 20;
-const SMALL_DIGITS_MAX = 15;
+const INT64_DECIMAL_LENGTH_MAX = 20;
+const EXACT_DOUBLE_DIGITS_MAX = 15;
 const [MINUS, ZERO] = Buffer.from('-0');
 
 /** Double buffer for the digits of sums, so that an add does not overwrite the previous value. */
-const SUM_DIGITS_BUFFER = new Uint8Array(2 * DIGITS_MAX);
+const SUM_DIGITS_BUFFER = new Uint8Array(2 * INT64_DECIMAL_LENGTH_MAX);
 const SUM_DIGITS_VIEW = viewOf(SUM_DIGITS_BUFFER);
 
 /**
@@ -31,13 +34,14 @@ const SUM_DIGITS_VIEW = viewOf(SUM_DIGITS_BUFFER);
  * nothing unless it returns `applied`. No value becomes longer than `valueBytesMax`. The result of an add is in a
  * shared buffer, and stays valid through one more call. Hot path.
  */
-export function applyChangeTo(
+export function applyChangeInPlace(
   head: SerialHead,
   value: Span,
   change: Change,
   valueBytesMax: number,
 ): ChangeOutcome['kind'] {
   const hasValue = head.content === SerialContent.value;
+  if (head.isCollection && requiresStringValue(change)) return 'wrong-type';
   if (!isConditionMet(change, head, hasValue, value)) return 'unmet';
   const { effect } = change;
   if (effect === Effect.remove || (effect === Effect.keep && !hasValue)) {
@@ -48,12 +52,19 @@ export function applyChangeTo(
   }
   const next = valueAfterChange(change, hasValue, value);
   if (typeof next === 'string') return next;
-  if (next.length > valueBytesMax) return 'too-long';
+  if (next.length > valueBytesMax && !(effect === Effect.keep && head.hasRoot)) return 'too-long';
   value.pointToSame(next);
+  head.hasRoot &&= effect === Effect.keep;
   head.content = SerialContent.value;
   const keeps = change.expiry === Expiry.keep || (change.unlessSet && head.expiresAtMs !== 0);
   if (!keeps) head.expiresAtMs = change.expiresAtMs;
   return 'applied';
+}
+
+/** Whether a conditional write reads the key's value, and so works only on a string, not on a collection. */
+function requiresStringValue({ condition, effect, returns }: Change): boolean {
+  const compares = condition === Condition.value || condition === Condition.otherValue;
+  return compares || effect > Effect.put || returns !== Returns.nothing;
 }
 
 function isConditionMet(change: Change, head: SerialHead, hasValue: boolean, value: Span): boolean {
@@ -75,20 +86,20 @@ function isConditionMet(change: Change, head: SerialHead, hasValue: boolean, val
   }
 }
 
-const NEXT_VALUE_SPAN = new Span();
+const SCRATCH_NEW_VALUE = new Span();
 
 function valueAfterChange(change: Change, hasValue: boolean, value: Span): Span | 'no-number' | 'unmet' {
   const { effect } = change;
   if (effect === Effect.keep) return value;
   if (effect === Effect.put || (effect === Effect.append && !hasValue)) return change.value;
   if (effect === Effect.append) {
-    NEXT_VALUE_SPAN.pointToAll(briefBytes(value.length + change.value.length));
+    SCRATCH_NEW_VALUE.pointToWholeArray(briefBytes(value.length + change.value.length));
     change.value.copyTo(
-      NEXT_VALUE_SPAN.bytes,
-      NEXT_VALUE_SPAN.view,
-      value.copyTo(NEXT_VALUE_SPAN.bytes, NEXT_VALUE_SPAN.view, 0),
+      SCRATCH_NEW_VALUE.bytes,
+      SCRATCH_NEW_VALUE.view,
+      value.copyTo(SCRATCH_NEW_VALUE.bytes, SCRATCH_NEW_VALUE.view, 0),
     );
-    return NEXT_VALUE_SPAN;
+    return SCRATCH_NEW_VALUE;
   }
   const number = hasValue ? parseSmallInteger(value) : 0;
   if (change.wide === undefined && !Number.isNaN(number)) return formatSumAsDigits(number + change.amount, value);
@@ -100,7 +111,7 @@ function valueAfterChange(change: Change, hasValue: boolean, value: Span): Span 
 function parseSmallInteger({ bytes, start, length }: Span): number {
   const end = start + length;
   const first = length > 1 && bytes[start] === MINUS ? start + 1 : start;
-  if (length === 0 || end - first > SMALL_DIGITS_MAX || (bytes[first] === ZERO && length > 1)) return Number.NaN;
+  if (length === 0 || end - first > EXACT_DOUBLE_DIGITS_MAX || (bytes[first] === ZERO && length > 1)) return Number.NaN;
   let number = 0;
   for (let at = first; at < end; at++) {
     const digit = bytes[at] - ZERO;
@@ -111,7 +122,10 @@ function parseSmallInteger({ bytes, start, length }: Span): number {
 }
 
 function formatSumAsDigits(sum: number, before: Span): Span {
-  const end = before.bytes === SUM_DIGITS_BUFFER && before.start < DIGITS_MAX ? 2 * DIGITS_MAX : DIGITS_MAX;
+  const end =
+    before.bytes === SUM_DIGITS_BUFFER && before.start < INT64_DECIMAL_LENGTH_MAX
+      ? 2 * INT64_DECIMAL_LENGTH_MAX
+      : INT64_DECIMAL_LENGTH_MAX;
   let at = end;
   let rest = Math.abs(sum);
   do {
@@ -120,7 +134,7 @@ function formatSumAsDigits(sum: number, before: Span): Span {
     rest = next;
   } while (rest !== 0);
   if (sum < 0) SUM_DIGITS_BUFFER[--at] = MINUS;
-  return NEXT_VALUE_SPAN.point(SUM_DIGITS_BUFFER, SUM_DIGITS_VIEW, at, end - at);
+  return SCRATCH_NEW_VALUE.point(SUM_DIGITS_BUFFER, SUM_DIGITS_VIEW, at, end - at);
 }
 
 function addBigIntWithinBounds(
@@ -131,38 +145,41 @@ function addBigIntWithinBounds(
   const sum = number + amount;
   const isWithin = sum >= least && sum <= most;
   if (!isWithin && !saturates) return 'unmet';
-  return NEXT_VALUE_SPAN.pointToAll(Buffer.from(`${isWithin ? sum : sum < least ? least : most}`));
+  return SCRATCH_NEW_VALUE.pointToWholeArray(Buffer.from(`${isWithin ? sum : sum < least ? least : most}`));
 }
 
 /** Parses a value as a signed 64-bit integer in canonical decimal; undefined otherwise, as for `007` or ` 7`. */
 export function parseInt64(value: Uint8Array): bigint | undefined {
-  if (value.length > DIGITS_MAX) return undefined;
+  if (value.length > INT64_DECIMAL_LENGTH_MAX) return undefined;
   const text = String.fromCharCode(...value);
   if (!CANONICAL_INTEGER_PATTERN.test(text)) return undefined;
   const number = BigInt(text);
   return number >= NUMBER_MIN && number <= NUMBER_MAX ? number : undefined;
 }
 
-const SCRATCH_HEAD = new SerialHead();
+const SCRATCH_PAXOS_HEADER = new SerialHead();
 const SCRATCH_VALUE = new Span();
 const SCRATCH_CHANGE = new Change();
 
 /** Computes the outcome of a conditional write on a private copy of a key, as held by a transaction or a script. */
 export function applyChange(content: KeyContent, change: KeyChange, valueBytesMax: number): ChangeOutcome {
-  SCRATCH_HEAD.content = content.value === undefined ? SerialContent.tombstone : SerialContent.value;
-  SCRATCH_HEAD.expiresAtMs = content.expiresAtMs;
-  SCRATCH_HEAD.stampCounter = content.stamp.counter;
-  SCRATCH_HEAD.stampNode = content.stamp.node;
+  SCRATCH_PAXOS_HEADER.content = content.value === undefined ? SerialContent.tombstone : SerialContent.value;
+  SCRATCH_PAXOS_HEADER.hasRoot = content.collection !== undefined;
+  SCRATCH_PAXOS_HEADER.expiresAtMs = content.expiresAtMs;
+  SCRATCH_PAXOS_HEADER.stampCounter = content.stamp.counter;
+  SCRATCH_PAXOS_HEADER.stampNode = content.stamp.node;
   if (content.value === undefined) SCRATCH_VALUE.clear();
-  else SCRATCH_VALUE.pointToAll(content.value);
-  const kind = applyChangeTo(SCRATCH_HEAD, SCRATCH_VALUE, SCRATCH_CHANGE.load(change), valueBytesMax);
+  else SCRATCH_VALUE.pointToWholeArray(content.value);
+  const kind = applyChangeInPlace(SCRATCH_PAXOS_HEADER, SCRATCH_VALUE, SCRATCH_CHANGE.load(change), valueBytesMax);
   if (kind !== 'applied') return { kind };
+  if (SCRATCH_PAXOS_HEADER.isCollection)
+    return { kind, value: COLLECTION_VALUE, expiresAtMs: SCRATCH_PAXOS_HEADER.expiresAtMs };
   const isWhole = SCRATCH_VALUE.bytes !== SUM_DIGITS_BUFFER;
   const value =
-    SCRATCH_HEAD.content !== SerialContent.value
+    SCRATCH_PAXOS_HEADER.content !== SerialContent.value
       ? undefined
       : isWhole
         ? SCRATCH_VALUE.subarray()
         : SCRATCH_VALUE.copy();
-  return { kind, value, expiresAtMs: SCRATCH_HEAD.expiresAtMs };
+  return { kind, value, expiresAtMs: SCRATCH_PAXOS_HEADER.expiresAtMs };
 }

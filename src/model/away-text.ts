@@ -8,7 +8,7 @@ type NodeSummary = Pick<WireNode, 'number' | 'uuid' | 'address' | 'standing'>;
 /**
  * The input for explaining why a cluster reconfiguration is blocked: which nodes are unreachable, and which it needs.
  */
-export interface ReconfigurationWait {
+export interface BlockedReconfiguration {
   /** The nodes in the current cluster configuration. */
   readonly nodes: readonly NodeSummary[];
   readonly isAway: (node: number) => boolean;
@@ -23,7 +23,7 @@ export interface ReconfigurationWait {
  *
  * @example blockingNodesText({ … }) // 'node 2 (h:1) cannot be reached: bring it back, or, if it is gone for good, …'
  */
-export function blockingNodesText({ nodes, isAway, isAwaited, isPending }: ReconfigurationWait): string | undefined {
+export function blockingNodesText({ nodes, isAway, isAwaited, isPending }: BlockedReconfiguration): string | undefined {
   const lost = lostMajorityText(nodes, isAway);
   if (lost !== undefined) return lost;
   const away = nodes.filter(({ number }) => isAway(number) && isAwaited(number));

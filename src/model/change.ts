@@ -14,7 +14,7 @@ export const Returns = { nothing: 0, before: 1, after: 2, refused: 3 } as const;
 export const NUMBER_MIN: bigint = -(2n ** 63n);
 export const NUMBER_MAX: bigint = 2n ** 63n - 1n;
 /** Numbers of up to 15 digits add exactly as doubles. */
-const SMALL_NUMBER_MAX = 999_999_999_999_999;
+const EXACT_DOUBLE_OPERAND_MAX = 999_999_999_999_999;
 
 /** The operands of an add that needs bigint arithmetic, because its amount is large or its result has bounds. */
 export type BigIntAdd = Omit<KeyChange['effect'] & { readonly kind: 'add' }, 'kind'>;
@@ -22,7 +22,7 @@ export type BigIntAdd = Omit<KeyChange['effect'] & { readonly kind: 'add' }, 'ki
 const CHANGE_HEADER_BYTES = 4;
 const MODIFIER_FLAG_BIT = 16;
 const ADD_OPERANDS_BYTES = 24;
-const TWO_32 = 4294967296;
+const TWO_POW_32 = 4294967296;
 const INT32_SIGN_BIT = 0x80000000;
 const UINT32_ALL_ONES = 0xffffffff;
 
@@ -48,7 +48,7 @@ export class Change {
   expiresAtMs = 0;
   unlessSet = false;
 
-  /** Resets the change and clears its operands. */
+  /** Resets this object to a new conditional write with these codes, and clears its operands. */
   reset(condition: number, effect: number, expiry: number, returns: number): this {
     this.condition = condition;
     this.effect = effect;
@@ -78,16 +78,16 @@ export class Change {
   /** Fills this object from a decoded `KeyChange`. Not for the hot path. */
   load({ condition, effect, expiry, tells }: KeyChange): this {
     this.reset(Condition[condition.kind], Effect[effect.kind], Expiry[expiry.kind], Returns[tells]);
-    if ('value' in condition) this.compared.pointToAll(condition.value);
+    if ('value' in condition) this.compared.pointToWholeArray(condition.value);
     if (condition.kind === 'stamp') {
       this.stampCounter = condition.stamp.counter;
       this.stampNode = condition.stamp.node;
     }
-    if ('value' in effect) this.value.pointToAll(effect.value);
+    if ('value' in effect) this.value.pointToWholeArray(effect.value);
     if (effect.kind === 'add') {
       this.amount = Number(effect.amount);
       const isBounded = effect.saturates || effect.least !== NUMBER_MIN || effect.most !== NUMBER_MAX;
-      if (isBounded || Math.abs(this.amount) > SMALL_NUMBER_MAX) this.wide = effect;
+      if (isBounded || Math.abs(this.amount) > EXACT_DOUBLE_OPERAND_MAX) this.wide = effect;
     }
     if (expiry.kind === 'at') {
       this.expiresAtMs = expiry.ms;
@@ -98,11 +98,11 @@ export class Change {
 
   /** Decodes the change in `bytes[start, end)` into this object, without copying its values. Throws `ProtocolError`. */
   read(bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    if (!this.#readFastPath(bytes, view, start, end)) this.load(decodeKeyChange(bytes.subarray(start, end)));
+    if (!this.#decodeCommonCases(bytes, view, start, end)) this.load(decodeKeyChange(bytes.subarray(start, end)));
   }
 
   /** Decodes the common kinds of change without allocating. Returns false for a rare or malformed one. */
-  #readFastPath(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
+  #decodeCommonCases(bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     let at = start + CHANGE_HEADER_BYTES;
     if (at > end) return false;
     const { condition, effect, expiry, returns } = this.reset(
@@ -127,20 +127,20 @@ export class Change {
       this.expiresAtMs = readCounter(view, at);
       at += 8;
     }
-    if (effect === Effect.add) return at + ADD_OPERANDS_BYTES === end && this.#readSmallAdd(view, at);
+    if (effect === Effect.add) return at + ADD_OPERANDS_BYTES === end && this.#readSmallAddOperands(view, at);
     if (effect >= Effect.put) at += this.value.point(bytes, view, at, end - at).length;
     return at === end;
   }
 
-  #readSmallAdd(view: DataView, at: number): boolean {
-    this.amount = view.getUint32(at, true) + view.getInt32(at + 4, true) * TWO_32;
+  #readSmallAddOperands(view: DataView, at: number): boolean {
+    this.amount = view.getUint32(at, true) + view.getInt32(at + 4, true) * TWO_POW_32;
     const hasNoLeast = view.getUint32(at + 8, true) === 0 && view.getUint32(at + 12, true) === INT32_SIGN_BIT;
     const hasNoMost =
       view.getUint32(at + 16, true) === UINT32_ALL_ONES && view.getUint32(at + 20, true) === INT32_SIGN_BIT - 1;
-    return hasNoLeast && hasNoMost && Math.abs(this.amount) <= SMALL_NUMBER_MAX;
+    return hasNoLeast && hasNoMost && Math.abs(this.amount) <= EXACT_DOUBLE_OPERAND_MAX;
   }
 
-  /** The length of the encoded change. */
+  /** Encoded size of this conditional write, in bytes. */
   get bytes(): number {
     const { condition } = this;
     const compared = condition === Condition.stamp ? STAMP_BYTES : condition >= Condition.value ? 4 : 0;

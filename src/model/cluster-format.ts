@@ -6,9 +6,11 @@
 /** The first version of the cluster's message and log format, used by release 0.1.0. */
 export const FORMAT_FIRST = 1;
 /** The newest version of the cluster's message and log format that this release can read and write. */
-export const FORMAT_HIGHEST = 2;
+export const FORMAT_HIGHEST = 3;
 /**
  * The format version that introduced Paxos proposals on the replication streams, first proposals without Prepare, and
  * purges of deleted keys agreed among replicas.
  */
-export const FORMAT_SERIAL_STREAMS = 2;
+export const FORMAT_WITH_STREAMED_PROPOSALS = 2;
+/** The format version that introduced collections and messages. */
+export const FORMAT_COLLECTIONS = 3;

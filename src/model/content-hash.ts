@@ -7,8 +7,8 @@ const COPY_THEN_HASH_MIN_BYTES = 2048;
 
 /**
  * XXH32 (Yann Collet, xxHash specification 0.1.1) with seed 0 over `view[start, end)`, where `end - start` is a
- * multiple of 4. Returned as a signed 32-bit number. A change within one word always changes the result. Hot path: about 30
- * ns for 132 bytes; words are read through the DataView.
+ * multiple of 4. Returned as a signed 32-bit number. A change within one word always changes the result. Hot path:
+ * about 30 ns for 132 bytes; words are read through the DataView.
  */
 export function contentHash(view: DataView, start: number, end: number): number {
   let at = start;
@@ -40,7 +40,7 @@ export function contentHash(view: DataView, start: number, end: number): number 
  * returns the `contentHash` of all of it. One pass takes half the time of copying and then hashing. The ranges must not
  * overlap. Hot path: once for each write, measured by `bench/micro/storage.ts`.
  */
-export function copyHashed(view: DataView, start: number, source: DataView, from: number, length: number): number {
+export function copyAndHash(view: DataView, start: number, source: DataView, from: number, length: number): number {
   if (length >= COPY_THEN_HASH_MIN_BYTES) return copyThenHash(view, start, source, from, length);
   let a = mixLane((PRIME_1 + PRIME_2) | 0, view.getInt32(start, true));
   let b = mixLane(PRIME_2 | 0, view.getInt32(start + 4, true));

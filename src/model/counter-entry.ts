@@ -11,7 +11,7 @@ import { ENTRY_ID_BYTES, RecordKind } from './record.js';
  *
  * Only the name is hashed, so all entries of a counter are in one partition, and one index lookup finds them all.
  */
-export function writeEntryId(view: DataView, at: number, node: number, generation: number): void {
+export function writeCounterEntryId(view: DataView, at: number, node: number, generation: number): void {
   view.setUint16(at, node, true);
   writeCounter(view, at + 2, generation);
 }

@@ -1,5 +1,5 @@
-/** An item of a `HashChains`. `following` is the next item in its bucket, and only the table sets it. */
-export interface Chained<T> {
+/** An item of a `IntrusiveHashTable`. `following` is the next item in its bucket, and only the table sets it. */
+export interface IntrusiveHashItem<T> {
   readonly hash: number;
   following: T | undefined;
 }
@@ -7,10 +7,10 @@ export interface Chained<T> {
 /**
  * An intrusive hash table for operations in flight: the items themselves form the bucket lists. It is not a `Map`,
  * because a `Map` that resizes leaves its old table to the garbage collector. That table keeps the items and their
- * buffers alive until a major collection, which would then come every few thousand operations. Hot path: `bench -- cas` and
- * `bench -- speed` measure it.
+ * buffers alive until a major collection, which would then come every few thousand operations. Hot path: `bench -- cas`
+ * and `bench -- speed` measure it.
  */
-export class HashChains<T extends Chained<T>> {
+export class IntrusiveHashTable<T extends IntrusiveHashItem<T>> {
   readonly #buckets: (T | undefined)[];
   readonly #mask: number;
   size = 0;

@@ -52,7 +52,7 @@ export class LamportClock {
   }
 
   /** Advances the clock to a client's counter. Returns false, and does nothing, if that is implausibly far ahead. */
-  observeClient(counter: number): boolean {
+  observeClientCounter(counter: number): boolean {
     if (counter <= this.current) return true;
     if (counter >= CLIENT_COUNTER_MAX || counter - this.current > CLIENT_COUNTER_JUMP_MAX) return false;
     this.current = counter;

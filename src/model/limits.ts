@@ -15,7 +15,7 @@ export const STREAM_WINDOW_BYTES: number = 8 * 1024 * 1024;
  * The most log bytes in one replication frame (`streamRun`), which one large record may exceed. Large enough to
  * amortise the overhead per frame, and small enough to interleave with other traffic.
  */
-export const STREAM_RUN_BYTES_MAX: number = 256 * 1024;
+export const REPLICATION_BATCH_BYTES_MAX: number = 256 * 1024;
 
 /**
  * The longest frame that a peer may send, 64.3 MiB: a full replication batch that ends with the largest possible record
@@ -23,13 +23,13 @@ export const STREAM_RUN_BYTES_MAX: number = 256 * 1024;
  * higher ones, and a rejected batch would block replication.
  */
 export const PEER_FRAME_BYTES_MAX: number =
-  maxFrameBytes(STORED_KEY_BYTES_MAX, VALUE_BYTES_HARD_MAX) + STREAM_RUN_BYTES_MAX;
+  maxFrameBytes(STORED_KEY_BYTES_MAX, VALUE_BYTES_HARD_MAX) + REPLICATION_BATCH_BYTES_MAX;
 
 /**
  * The most output queued for one peer before its connection is reset: two replication windows (a reconfiguration
  * resends the first), each exceeded by the longest frame, and 48 MiB for everything else.
  */
-export const PEER_RETAINED_BYTES_MAX: number = 64 * 1024 * 1024 + 2 * PEER_FRAME_BYTES_MAX;
+export const PEER_OUTPUT_QUEUE_BYTES_MAX: number = 64 * 1024 * 1024 + 2 * PEER_FRAME_BYTES_MAX;
 
 /** The longest reply that a peer may send: a forwarded `quorumGet` that returns seven versions of 64 MiB. */
 export const PEER_REPLY_BYTES_MAX: number = maxReplyFrameBytes(VALUE_BYTES_HARD_MAX);
@@ -40,14 +40,14 @@ export const PEER_REPLY_BYTES_MAX: number = maxReplyFrameBytes(VALUE_BYTES_HARD_
 export const STREAM_FRAMES_BEFORE_BATCHING = 4;
 
 /** The most refused records that one replication acknowledgement (`streamAck`) lists: 20 bytes each, so 80 KiB. */
-export const STREAM_REFUSALS_MAX = 4096;
+export const REFUSALS_PER_REPLICATION_ACK_MAX = 4096;
 
 /**
  * The most refusals of one peer's replicated records that may wait for a log sync. It covers a full replication window
  * plus one batch of minimal (28-byte) records; with a lower limit the same batch would be resent and refused forever.
  * 300,000 refusals of 70 bytes take 21 MB.
  */
-export const STREAM_REFUSALS_HELD_MAX: number = Math.ceil((STREAM_WINDOW_BYTES + STREAM_RUN_BYTES_MAX) / 28);
+export const REFUSALS_AWAITING_SYNC_MAX: number = Math.ceil((STREAM_WINDOW_BYTES + REPLICATION_BATCH_BYTES_MAX) / 28);
 
 /**
  * Once this much output is queued for a client, the node stops reading its requests. A full pipeline of small replies
@@ -73,9 +73,9 @@ export const BATCH_REPLY_BYTES_MAX: number = 4 * 1024 * 1024;
 export const BATCH_RESULTS_BYTES_MAX: number = 64 * 1024 * 1024;
 
 /** The most requests whose keys are prefetched together: 64 × 4 cache lines fill half of the processor's L1 cache. */
-export const LOOKAHEAD_FRAMES_MAX = 64;
+export const PREFETCHED_REQUESTS_MAX = 64;
 /** Prefetching does not pay for fewer requests than this. */
-export const LOOKAHEAD_FRAMES_MIN = 4;
+export const PREFETCHED_REQUESTS_MIN = 4;
 /**
  * Keys are prefetched only if the store holds at least this many. Fewer fit in the processor's cache anyway: 20,000
  * records of 140 bytes are 3 MB.
@@ -113,31 +113,31 @@ export const HANDSHAKE_TIMEOUT_MS = 5_000;
 export const SESSIONS_UNAUTHENTICATED_MIN = 1024;
 
 /** Memory limit, across all connections, for replies held back until their record is durable: 64 replies of 1 MiB. */
-export const HELD_REPLY_BYTES_MAX: number = 64 * 1024 * 1024;
+export const REPLY_BYTES_AWAITING_SYNC_MAX: number = 64 * 1024 * 1024;
 
 /** How often requests are checked for passed deadlines, and reads for hedging. */
 export const SWEEP_INTERVAL_MS = 20;
 
 /** Concurrent quorum reads on a node. Pooled read objects keep buffers of 4 KiB at most. */
-export const READS_MAX = 65_536;
+export const CONCURRENT_QUORUM_READS_MAX = 65_536;
 
 /**
  * New quorum reads are refused while those in flight hold more than this many bytes of values (128 values of 1 MiB).
  * The reads in flight may still receive as much again from other replicas.
  */
-export const READ_VALUES_BYTES_MAX: number = 128 * 1024 * 1024;
+export const IN_FLIGHT_READ_VALUE_BYTES_MAX: number = 128 * 1024 * 1024;
 
 /** A quorum read that waits longer than this asks the remaining replicas too. */
 export const READ_HEDGE_MS = 60;
 
 /** Anti-entropy replies that wait for a log sync, for all peers: 64 × a list of 256 KiB = 16 MiB. */
-export const ANTI_ENTROPY_ANSWERS_HELD_MAX = 64;
+export const ANTI_ENTROPY_REPLIES_AWAITING_SYNC_MAX = 64;
 
 /** Concurrent quorum reads of counters. */
 export const COUNTER_READS_MAX = 16_384;
 
 /** The most replies to peers' counter reads that may wait for a log sync: typically 4096 × 3 × 36 bytes = 450 KB. */
-export const COUNTER_ANSWERS_HELD_MAX = 4096;
+export const COUNTER_REPLIES_AWAITING_SYNC_MAX = 4096;
 
 /**
  * Soft limit on the per-node entries of one counter: at this many, no node creates another. It is half of what a frame
@@ -170,22 +170,22 @@ export const ANTI_ENTROPY_BUCKETS_LISTED_MAX = 8;
  * How often anti-entropy rechecks a partition whose differences keep changing (busy keys), before it lists the keys of
  * the differing buckets anyway.
  */
-export const ANTI_ENTROPY_UNSTABLE_CHECKS_MAX = 4;
+export const ANTI_ENTROPY_BUSY_PARTITION_RECHECKS_MAX = 4;
 
 /**
  * The most consecutive compare-and-repair passes on one partition. At 8 buckets a pass, 16 passes cover all 64 hash
  * buckets twice.
  */
-export const ANTI_ENTROPY_CHECKS_MAX = 20;
+export const ANTI_ENTROPY_PASSES_PER_PARTITION_MAX = 20;
 
 /** Digest tables requested from one peer per tick: each may cost a partition scan, 120 µs at a million keys. */
-export const ANTI_ENTROPY_TABLES_PER_TICK = 4;
+export const ANTI_ENTROPY_DIGEST_REQUESTS_PER_TICK = 4;
 
 /**
  * The most versions that one anti-entropy fetch (`auditFetch`) requests. Replies are truncated at 256 KiB, which holds
  * 2,000 records of 128 bytes.
  */
-export const ANTI_ENTROPY_FETCH_MAX = 2048;
+export const ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX = 2048;
 
 /** Timeout of an anti-entropy request. */
 export const ANTI_ENTROPY_TIMEOUT_MS = 5000;
@@ -200,19 +200,19 @@ export const TRANSFER_PAGE_BYTES: number = 256 * 1024;
  * The most replies to partition-transfer requests that a node builds, or holds for a log sync, at once: 16 × 256 KiB =
  * 4 MiB.
  */
-export const TRANSFER_ANSWERS_MAX = 16;
+export const PENDING_TRANSFER_REPLIES_MAX = 16;
 
 /**
  * A listing of a partition's versions for a transfer ends once it has this many. The last index range read may add 4096
  * more, which still fits the 8192 that a frame holds.
  */
-export const TRANSFER_LIST_VERSIONS = 4096;
+export const VERSIONS_PER_TRANSFER_LIST = 4096;
 
 /**
  * The most index ranges read for one reply in a partition transfer. Each takes 0.3 ms in its own event-loop turn, 20 ms
  * in all.
  */
-export const TRANSFER_LIST_SLICES = 64;
+export const INDEX_RANGES_PER_TRANSFER_REPLY_MAX = 64;
 
 /** Partitions that a node receives at once: one waits for its source's disk while another one's page is in flight. */
 export const INCOMING_TRANSFERS_MAX = 4;
@@ -239,13 +239,13 @@ export const TRANSFER_POLLS_MAX = 20;
 export const HANDOVERS_MAX = 4;
 
 /** The most records in flight from a former replica to a current one that lacks them: 64 × 1 MiB at worst. */
-export const HANDOVER_REPAIRS_MAX = 64;
+export const HANDOVER_RECORDS_IN_FLIGHT_MAX = 64;
 
 /**
  * How often a former replica announces which partitions it still stores. The announcement repeats, since nodes that
  * were down or had another cluster configuration miss it.
  */
-export const HOLDINGS_INTERVAL_MS = 500;
+export const ANNOUNCE_HELD_PARTITIONS_INTERVAL_MS = 500;
 
 /** Scans that a node coordinates at once; one more is refused. Each holds 7 pages of 32 KiB at most: 1.4 MiB in all. */
 export const SCANS_MAX = 6;
@@ -275,13 +275,13 @@ export const SCAN_SLICE_BYTES: number = 256 * 1024;
  * The most index ranges read for one scan page. So with a rare prefix a page is returned after about 36 ms, even if
  * empty.
  */
-export const SCAN_PAGE_SLICES = 32;
+export const INDEX_RANGES_PER_SCAN_PAGE_MAX = 32;
 
 /** Partitions covered by one scan reply, so that small partitions do not take a request each. */
 export const SCAN_PARTITIONS_MAX = 64;
 
 /** Approximate number of stored versions examined for one scan reply: about as many as one replica's page can cover. */
-export const SCAN_REPLY_VERSIONS = 8192;
+export const VERSIONS_EXAMINED_PER_SCAN_REPLY = 8192;
 
 /**
  * Timing of purges, which erase tombstones and expired values. Simulations shorten these times. The `…ShortMs` values
@@ -322,9 +322,9 @@ export const PURGE_KEYS_PER_TICK = 16_384;
  * Each tombstone or expiring value written lets purging examine this many more keys. So purging keeps up with any write
  * rate, and at most a quarter of the keys are waiting to be purged.
  */
-export const PURGE_KEYS_PER_PURGEABLE_WRITE = 4;
+export const PURGE_SCAN_KEYS_PER_TOMBSTONE = 4;
 /** Partitions whose purge a node runs at once. */
-export const PURGE_ROUNDS_MAX = 128;
+export const CONCURRENT_PURGES_MAX = 128;
 /**
  * How many times one purge compares the replicas' bucket digests before it gives up. At full load, writes in flight
  * make a quarter of the buckets differ in each comparison.
@@ -368,18 +368,18 @@ export const EVICTION_URGENT_FRACTION = 0.95;
  * How far the key count may exceed `max_entries`, with eviction on, before new keys are refused: a sixteenth of the
  * limit, plus two batches of evictions.
  */
-export function entriesSlack(entriesMax: number): number {
+export function allowedKeyCountOvershoot(entriesMax: number): number {
   return Math.ceil(entriesMax / 16) + 2 * EVICTION_KEYS_PER_STEP_MAX;
 }
 
 /**
  * Index slots scanned for expired values per tick: 100 ns each at worst, 0.4 ms; a million keys take 6 s.
  */
-export const EXPIRY_SLOTS_PER_TICK = 4096;
+export const EXPIRY_SCAN_SLOTS_PER_TICK = 4096;
 /** The most expired values that a node deletes early (before the periodic purge) in one tick: 25,000 a second. */
-export const EXPIRY_REMOVED_PER_TICK = 512;
+export const EXPIRED_VALUES_DELETED_PER_TICK = 512;
 /** An expired record above this size is worth deleting early, to free its memory. A smaller one waits for its purge. */
-export const EXPIRED_EARLY_DELETE_BYTES = 256;
+export const EARLY_DELETION_THRESHOLD_BYTES = 256;
 
 /**
  * Target duration of one background checksum pass (the scrub) over all memory and files. A pass takes longer if the
@@ -428,7 +428,7 @@ export const SLOW_OPERATION_MS = 100;
  * One operation in this many is sampled, unless `log.sample` says otherwise. A sample costs 100 ns, which is negligible
  * when spread over 64 operations.
  */
-export const SAMPLED_EVERY = 64;
+export const DEFAULT_TRACE_ONE_IN_N = 64;
 
 /** Conflicts that a node remembers: 256 × (4 KiB of key + 2 × 256 bytes of value) = 1.2 MiB at most. */
 export const CONFLICTS_KEPT = 256;
@@ -439,20 +439,20 @@ export const CONFLICTS_PER_SECOND_MAX = 32;
 export const CONFLICT_AGE_MS_MAX: number = 24 * 3_600_000;
 
 /** Operations in one Paxos round. Building a full proposal takes 0.2 ms. */
-export const SERIAL_BATCH_MAX = 1024;
+export const OPERATIONS_PER_PAXOS_ROUND_MAX = 1024;
 /** The most operations with a deduplication id in one Paxos round. A key keeps the ids of at most four such rounds. */
-export const SERIAL_BATCH_IDS_MAX = 255;
+export const OPERATION_IDS_PER_PAXOS_ROUND_MAX = 255;
 /**
  * How many operation ids a Paxos-managed key usually keeps to deduplicate retries (63 × 28 bytes = 1.7 KiB). Each
- * queued operation allows `SERIAL_REMEMBERED_PER_WAITING` more. `serial/id-retention.ts` has the whole rule.
+ * queued operation allows `DEDUPLICATION_IDS_PER_QUEUED_OPERATION` more. `serial/id-retention.ts` has the whole rule.
  */
 export const SERIAL_REMEMBERED_IDS = 63;
-export const SERIAL_REMEMBERED_PER_WAITING = 4;
+export const DEDUPLICATION_IDS_PER_QUEUED_OPERATION = 4;
 /**
  * An id in a key's deduplication list counts as old after one to two times this long. A key keeps at most 8 old ids
  * (224 bytes).
  */
-export const SERIAL_REMEMBERED_MS = 30_000;
+export const DEDUPLICATION_ID_RETENTION_MS = 30_000;
 /**
  * For this long after a peer is lost or a retry arrives, keys keep as many operation ids for deduplication as they can.
  * It is five times a client's default timeout.
@@ -462,7 +462,7 @@ export const SERIAL_RETRY_WINDOW_MS = 10_000;
  * How many deduplication ids beyond the usual limit all Paxos rounds of a node may carry per `SWEEP_INTERVAL_MS`: 34
  * MB/s. That is enough for one key with hundreds of writers, which has a few hundred rounds a second.
  */
-export const SERIAL_EXTRA_IDS_PER_SWEEP = 24_000;
+export const EXTRA_DEDUPLICATION_IDS_PER_SWEEP = 24_000;
 /**
  * The most operations queued at a node for one key's Paxos rounds; more are refused. They fill 32 rounds if all have
  * ids.
@@ -470,31 +470,31 @@ export const SERIAL_EXTRA_IDS_PER_SWEEP = 24_000;
 export const SERIAL_WAITING_MAX = 8192;
 /**
  * The most idle objects kept in each of the pools of Paxos operations and round drivers: typically 1 KB each. A pooled
- * operation keeps a buffer of at most `SERIAL_POOLED_BYTES_MAX`.
+ * operation keeps a buffer of at most `POOLED_OPERATION_BUFFER_BYTES_MAX`.
  */
-export const SERIAL_POOLED_MAX = 4096;
-export const SERIAL_POOLED_BYTES_MAX = 2048;
+export const POOLED_PAXOS_OBJECTS_MAX = 4096;
+export const POOLED_OPERATION_BUFFER_BYTES_MAX = 2048;
 /**
  * New serial (Paxos) operations with values are refused while the unanswered ones hold more than this many bytes. The
  * limit applies separately to operations proposed here and to those forwarded to other nodes.
  */
-export const SERIAL_VALUES_BYTES_MAX: number = 128 * 1024 * 1024;
+export const PENDING_PAXOS_VALUE_BYTES_MAX: number = 128 * 1024 * 1024;
 /**
  * The most forwarded Paxos operations that may wait for this node to reach their sender's epoch (cluster
  * configuration). It is half of a connection's limit on requests in flight, so they do not crowd out others.
- * `SERIAL_VALUES_BYTES_MAX` applies too.
+ * `PENDING_PAXOS_VALUE_BYTES_MAX` applies too.
  */
-export const SERIAL_AWAITING_EPOCH_MAX = 4096;
+export const OPERATIONS_AWAITING_EPOCH_MAX = 4096;
 /**
  * Memory limit for operations queued behind an earlier operation of their connection on the same key. Each counts as
  * 500 bytes plus its key and values, so a hundred thousand short ones fit.
  */
-export const ORDER_WAITING_BYTES_MAX: number = 64 * 1024 * 1024;
+export const PER_KEY_ORDERING_QUEUE_BYTES_MAX: number = 64 * 1024 * 1024;
 /**
  * How long a key counts as contended after a Paxos Prepare or a failed round. Meanwhile its operations are routed to
  * its first live replica, so that proposers do not compete.
  */
-export const SERIAL_CONTENDED_MS = 1000;
+export const KEY_CONTENTION_WINDOW_MS = 1000;
 /**
  * How long a key's first Paxos proposal, which needs all replicas, waits at least for the rest once a majority has
  * accepted it: a few syncs of a busy disk.
@@ -520,15 +520,16 @@ export const SERIAL_CATCH_UP_KEYS_PER_TICK = 8;
 export const SERIAL_LAGGING_KEYS_MAX = 1024;
 /**
  * A replica that is behind on a key starts a catch-up Paxos round after this long, times its rank in the preference
- * list. By then a live proposer has finished (`SERIAL_PHASE_TIMEOUT_MS`), and so has the round of a replica of earlier rank.
+ * list. By then a live proposer has finished (`SERIAL_PHASE_TIMEOUT_MS`), and so has the round of a replica of earlier
+ * rank.
  */
-export const SERIAL_LAGGING_AFTER_MS = 1000;
+export const LAGGING_KEY_CATCH_UP_DELAY_MS = 1000;
 
 /**
  * A log file has at least `storage.segment_size` divided by this, 2 MiB by default, however little data there is. Each
  * new file costs a sync: at 70 MB/s a file of 512 KiB is full after 7 ms, which costs a fifth of the throughput.
  */
-export const LOG_FILE_MIN_DIVISOR = 8;
+export const MIN_LOG_FILE_SIZE_DIVISOR = 8;
 
 /** Limits of the change feed. Simulations lower them, so that small tests already hit them. */
 export interface WatchLimits {
@@ -596,3 +597,45 @@ export const WATCH_STEP_REPLY_BYTES: number = 32 * 1024 * 1024;
 export const WATCH_PAUSE_MS = 1;
 export const WATCH_PAUSE_MS_PER_WATCHER = 0.02;
 export const WATCH_PAUSE_MS_PER_REPLY = 0.4;
+
+/**
+ * Target size of a page of a collection's B+tree; a larger node is split. Larger pages would make each write cost more
+ * bytes.
+ */
+export const PAGE_BYTES = 1024;
+/** Longest value stored inline in a B+tree page. A longer one gets its own page, so that it is written only once. */
+export const PAGE_INLINE_VALUE_BYTES_MAX = 256;
+/**
+ * Longest reply, kept to answer retries, that is stored inline in a collection key's value. A longer one gets its own
+ * page.
+ */
+export const INLINE_STORED_REPLY_BYTES_MAX = 32;
+/** How many decoded B+tree pages of collections are cached. */
+export const PAGES_CACHED_MAX = 2048;
+/**
+ * How many periodic sweeps (5 seconds in all) a received collection page is kept while no stored tree refers to it and
+ * its key is not being fetched.
+ */
+export const PAGE_PIN_TIMEOUT_SWEEPS = 250;
+/** Unreferenced collection pages freed per event-loop turn (about 0.5 ms), plus one for each newly stored page. */
+export const PAGES_FREED_PER_TURN = 1024;
+/**
+ * The most collection pages in one `pageFetch` request. `PAGE_FRAME_BYTES` is the approximate size limit of a frame of
+ * pages.
+ */
+export const PAGES_PER_FETCH_MAX = 1024;
+export const PAGE_FRAME_BYTES: number = 1024 * 1024;
+/** Timeout of a request for missing collection pages, after which another replica is tried. */
+export const PAGE_FETCH_TIMEOUT_MS = 2000;
+/**
+ * The most keys whose missing collection pages a node fetches at once; others are fetched when they are next needed.
+ * `PAGE_FETCHES_IN_FLIGHT_MAX` limits the requests in flight.
+ */
+export const KEYS_FETCHING_PAGES_MAX = 4096;
+export const PAGE_FETCHES_IN_FLIGHT_MAX = 16;
+/**
+ * Once a Paxos round has this many bytes of collection pages to write, further write commands wait for the next round.
+ */
+export const PAGE_BYTES_PER_PAXOS_ROUND: number = 1024 * 1024;
+/** The longest reply of a command on a collection. */
+export const COLLECTION_REPLY_BYTES_MAX: number = 32 * 1024 * 1024;

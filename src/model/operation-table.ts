@@ -19,6 +19,8 @@ export type HandlerComponent =
   | 'replica'
   | 'acceptor'
   | 'entries'
+  | 'pages'
+  | 'messages'
   | 'anti-entropy'
   | 'purge'
   | 'log'
@@ -41,10 +43,10 @@ export interface Operation {
   readonly effect: 'reads' | 'writes' | undefined;
 }
 
-type Row = readonly [requiredRole: RequiredRole, part: HandlerComponent, effect?: 'reads' | 'writes'];
+type OperationTableRow = readonly [requiredRole: RequiredRole, part: HandlerComponent, effect?: 'reads' | 'writes'];
 
 /** Every operation of the protocol. A new one needs a line here, and a case in the component that handles it. */
-const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
+const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> = {
   get: ['client', 'keys', 'reads'],
   set: ['client', 'keys', 'writes'],
   delete: ['client', 'keys', 'writes'],
@@ -55,6 +57,9 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
   scan: ['client', 'scans', 'reads'],
   cas: ['client', 'serial', 'writes'],
   change: ['client', 'serial', 'writes'],
+  query: ['client', 'serial', 'reads'],
+  execute: ['client', 'serial', 'writes'],
+  publish: ['client', 'messages'],
   // It may cancel an operation, but is safe to repeat.
   resolve: ['client', 'serial', 'reads'],
   counterAdd: ['client', 'counters', 'writes'],
@@ -84,6 +89,9 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
   repair: ['node', 'replica'],
   serialPrepare: ['node', 'acceptor'],
   serialAccept: ['node', 'acceptor'],
+  pageFetch: ['node', 'pages'],
+  pagePush: ['node', 'pages'],
+  interest: ['node', 'messages'],
   counterEntries: ['node', 'entries'],
   counterMerge: ['node', 'entries'],
   auditRoots: ['node', 'anti-entropy'],
@@ -109,6 +117,7 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, Row>> = {
   gossipExchange: ['node', 'gossip'],
   introduce: ['node', 'gossip'],
 
+  message: ['nobody', 'messages'],
   heartbeat: ['nobody', 'session'],
   streamOpen: ['nobody', 'session'],
   hello: ['nobody', 'session'],
@@ -125,24 +134,24 @@ export const OPERATIONS: readonly Operation[] = Object.entries(OPERATION_ROWS).m
   },
 );
 
-const BY_OPCODE: readonly (Operation | undefined)[] = Array.from({ length: 256 }, (_, opcode) =>
+const OPERATION_BY_OPCODE: readonly (Operation | undefined)[] = Array.from({ length: 256 }, (_, opcode) =>
   OPERATIONS.find((operation) => operation.opcode === opcode),
 );
 
 /** The operation with this opcode; undefined if this release does not know it. Hot path. */
 export function operationOf(opcode: number): Operation | undefined {
-  return BY_OPCODE[opcode];
+  return OPERATION_BY_OPCODE[opcode];
 }
 
 /** The name in logs and metrics of an operation on the data of clients; undefined for all others. */
 export function operationName(opcode: number): string | undefined {
-  const operation = BY_OPCODE[opcode];
+  const operation = OPERATION_BY_OPCODE[opcode];
   return operation?.effect === undefined ? undefined : operation.name;
 }
 
 /** Whether the opcode is a read of client data, and so safe to send again to another node. Hot path. */
 export function isRead(opcode: number): boolean {
-  return BY_OPCODE[opcode]?.effect === 'reads';
+  return OPERATION_BY_OPCODE[opcode]?.effect === 'reads';
 }
 
 const CONSISTENCY_NAMES = Object.fromEntries(Object.entries(Consistency).map(([name, level]) => [level, name]));

@@ -1,10 +1,10 @@
 /** The rule for cluster, zone and host names in words, for error messages of the form "a host must be …". */
-export const PLACE_NAME_RULE = '1 to 63 letters, digits, ".", "_" or "-", the first a letter or digit';
+export const LOCATION_NAME_RULE_TEXT = '1 to 63 letters, digits, ".", "_" or "-", the first a letter or digit';
 /** Matches a valid name of a cluster, zone or host. */
-export const PLACE_NAME: RegExp = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
+export const LOCATION_NAME_PATTERN: RegExp = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
 
 /** A node's location. */
-interface Place {
+interface NodeLocation {
   readonly zone: string;
   readonly host: string;
 }
@@ -14,13 +14,13 @@ interface Place {
  * cluster already uses is always accepted.
  */
 export function zoneOrHostNameError(
-  { nodes }: { readonly nodes: readonly Place[] },
+  { nodes }: { readonly nodes: readonly NodeLocation[] },
   zone: string,
   host: string,
 ): string | undefined {
-  if (zone !== '' && !PLACE_NAME.test(zone) && nodes.every((node) => node.zone !== zone)) {
-    return `a zone must be empty, or ${PLACE_NAME_RULE}`;
+  if (zone !== '' && !LOCATION_NAME_PATTERN.test(zone) && nodes.every((node) => node.zone !== zone)) {
+    return `a zone must be empty, or ${LOCATION_NAME_RULE_TEXT}`;
   }
-  const isHost = PLACE_NAME.test(host) || nodes.some((node) => node.host === host);
-  return isHost ? undefined : `a host must be ${PLACE_NAME_RULE}`;
+  const isHost = LOCATION_NAME_PATTERN.test(host) || nodes.some((node) => node.host === host);
+  return isHost ? undefined : `a host must be ${LOCATION_NAME_RULE_TEXT}`;
 }

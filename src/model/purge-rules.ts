@@ -8,14 +8,14 @@ import {
 } from '@memdb/protocol';
 import { fillSerialHead, highestRemembered, NO_BASE, SerialHead } from '@memdb/protocol/internal';
 import { kindOf, RecordKind, recordCounter, recordKindLength, recordNode } from './record.js';
-import { absentFromMs, NEVER_ABSENT, readSerialHead } from './serial-record.js';
+import { deletedOrExpiredAtMs, NEVER_EXPIRES, readSerialHead } from './serial-record.js';
 
 /**
  * A purge watermark (docs/design/replication.md#purging-deletions) covers a key that is deleted, or expired by the
  * watermark's cutoff, if the stamp is at or below it. For a serial key, the ballot and the operation ids count too.
  */
 
-const SCRATCH_HEAD = new SerialHead();
+const SCRATCH_PAXOS_HEADER = new SerialHead();
 
 /**
  * Whether the record at `view[offset]` is a deletion or an expired value covered by the purge watermark (the bound up
@@ -26,13 +26,13 @@ export function isRecordPurgedBy(watermark: WireFloor, view: DataView, offset: n
   if (kind === RecordKind.serial) {
     return (
       watermark.serial !== undefined &&
-      isHeadPurgedBy(watermark, SCRATCH_HEAD, view, readSerialHead(SCRATCH_HEAD, view, offset))
+      isPaxosHeaderPurgedBy(watermark, SCRATCH_PAXOS_HEADER, view, readSerialHead(SCRATCH_PAXOS_HEADER, view, offset))
     );
   }
   if (compareStamps(recordCounter(view, offset), recordNode(view, offset), watermark.counter, watermark.node) > 0)
     return false;
-  const goneMs = absentFromMs(kind, view, offset);
-  return goneMs !== NEVER_ABSENT && goneMs <= watermark.cutoffMs;
+  const goneMs = deletedOrExpiredAtMs(kind, view, offset);
+  return goneMs !== NEVER_EXPIRES && goneMs <= watermark.cutoffMs;
 }
 
 /**
@@ -42,7 +42,7 @@ export function isRecordPurgedBy(watermark: WireFloor, view: DataView, offset: n
 export function isRecordErasableBy(watermark: WireFloor, view: DataView, offset: number): boolean {
   if (!isRecordPurgedBy(watermark, view, offset)) return false;
   const isSerial = kindOf(recordKindLength(view, offset)) === RecordKind.serial;
-  return !isSerial || SCRATCH_HEAD.promisedCounter < (watermark.serial?.counter ?? 0);
+  return !isSerial || SCRATCH_PAXOS_HEADER.promisedCounter < (watermark.serial?.counter ?? 0);
 }
 
 /**
@@ -51,13 +51,13 @@ export function isRecordErasableBy(watermark: WireFloor, view: DataView, offset:
  */
 export function isStatePurgedBy(watermark: WireFloor, state: SerialState): boolean {
   if (watermark.serial === undefined || state.accepted.counter === 0) return false;
-  return isHeadPurgedBy(watermark, fillSerialHead(SCRATCH_HEAD, state), viewOf(state.operations), 0);
+  return isPaxosHeaderPurgedBy(watermark, fillSerialHead(SCRATCH_PAXOS_HEADER, state), viewOf(state.operations), 0);
 }
 
-function isHeadPurgedBy({ serial, cutoffMs }: WireFloor, head: SerialHead, view: DataView, at: number): boolean {
+function isPaxosHeaderPurgedBy({ serial, cutoffMs }: WireFloor, head: SerialHead, view: DataView, at: number): boolean {
   if (serial === undefined || head.nextCounter > serial.counter) return false;
   if (head.content === SerialContent.value && (head.expiresAtMs === 0 || head.expiresAtMs > cutoffMs)) return false;
-  return highestKnownSequence(head, view, at) <= serial.forgotten;
+  return highestKnownOperationSequence(head, view, at) <= serial.forgotten;
 }
 
 /**
@@ -65,7 +65,7 @@ function isHeadPurgedBy({ serial, cutoffMs }: WireFloor, head: SerialHead, view:
  * dropped; 0 if there is none. The list is stored at `view[at]`. The non-Paxos write on which a key's first proposal
  * builds counts too, since it may still be retried through Paxos.
  */
-export function highestKnownSequence(head: SerialHead, view: DataView, at: number): number {
+export function highestKnownOperationSequence(head: SerialHead, view: DataView, at: number): number {
   const hasBase = head.baseContent !== NO_BASE && head.baseContent !== SerialContent.never;
   const count = Math.min(head.operations, Math.floor((view.byteLength - at) / APPLIED_OPERATION_BYTES));
   const remembered = highestRemembered(view, at, count);

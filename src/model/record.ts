@@ -7,6 +7,7 @@ import {
   Namespace,
   viewOf,
 } from '@memdb/protocol';
+import { isWellFormedPageBody, PAGE_KEY_BYTES } from './page.js';
 
 /**
  * The record: the unit of the log in memory, on disk and on the wire (docs/log-format.md). Little-endian, 4-byte
@@ -43,6 +44,8 @@ export const RecordKind = {
    * name.
    */
   register: 7,
+  /** A B+tree page of a collection (`page.ts`). It has no timestamp, and is indexed separately from keys. */
+  page: 8,
 } as const;
 export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
 
@@ -50,15 +53,15 @@ export type RecordKind = (typeof RecordKind)[keyof typeof RecordKind];
  * The index namespace for the per-node entries of counters. It extends the protocol's `Namespace`, which has values
  * only for keys and for the Paxos-managed part of counters.
  */
-export const ENTRY_NAMESPACE = 2;
+export const COUNTER_ENTRY_NAMESPACE = 2;
 
 /**
- * The namespace of a record's key: a `Namespace`, or `ENTRY_NAMESPACE`. Records in different namespaces are unrelated,
- * even with equal keys and hashes. Hot path.
+ * The namespace of a record's key: a `Namespace`, or `COUNTER_ENTRY_NAMESPACE`. Records in different namespaces are
+ * unrelated, even with equal keys and hashes. Hot path.
  */
 export function namespaceOf(kind: number): number {
   if (kind < RecordKind.counterEntry) return Namespace.key;
-  return kind === RecordKind.register ? Namespace.counter : ENTRY_NAMESPACE;
+  return kind === RecordKind.register ? Namespace.counter : COUNTER_ENTRY_NAMESPACE;
 }
 
 /** The hash of a key, or of the name of a counter, depending on the `Namespace`. */
@@ -84,7 +87,7 @@ export function isVersion(kind: number): boolean {
 
 /**
  * Whether records of this kind are indexed, and exchanged with peers: versions of keys and registers, and entries of
- * counters. All other kinds are local to a node. Hot path.
+ * counters. Pages have their own index, and all other kinds are local to a node. Hot path.
  */
 export function isReplicatedKind(kind: number): boolean {
   return kind >= RecordKind.value && kind !== RecordKind.meta && kind <= RecordKind.register;
@@ -100,9 +103,9 @@ export const RecordFlag = {
 export const EXPIRY_BYTES = 8;
 
 const LENGTH_MASK = 0x0fffffff;
-const TWO_32 = 4294967296;
-const COUNTER_HIGH_BITS = 21;
-const COUNTER_HIGH_MASK: number = 2 ** COUNTER_HIGH_BITS - 1;
+const TWO_POW_32 = 4294967296;
+const LAMPORT_COUNTER_HIGH_WORD_BITS = 21;
+const LAMPORT_COUNTER_HIGH_WORD_MASK: number = 2 ** LAMPORT_COUNTER_HIGH_WORD_BITS - 1;
 
 /** Bytes that a record takes in a segment, from its unpadded length. */
 export function paddedRecordBytes(bytes: number): number {
@@ -143,11 +146,14 @@ export function recordNode(view: DataView, offset: number): number {
   return view.getUint16(offset + 14, true);
 }
 export function recordCounter(view: DataView, offset: number): number {
-  return view.getUint32(offset + 16, true) + (view.getUint32(offset + 20, true) & COUNTER_HIGH_MASK) * TWO_32;
+  return (
+    view.getUint32(offset + 16, true) +
+    (view.getUint32(offset + 20, true) & LAMPORT_COUNTER_HIGH_WORD_MASK) * TWO_POW_32
+  );
 }
 /** Reads a record's `RecordFlag` bits, which share a header word with the upper part of its Lamport counter. */
 export function recordFlags(view: DataView, offset: number): number {
-  return view.getUint32(offset + 20, true) >>> COUNTER_HIGH_BITS;
+  return view.getUint32(offset + 20, true) >>> LAMPORT_COUNTER_HIGH_WORD_BITS;
 }
 
 /**
@@ -155,7 +161,7 @@ export function recordFlags(view: DataView, offset: number): number {
  * (`counter-entry.ts`).
  */
 export const ENTRY_ID_BYTES = 10;
-export const ENTRY_VALUE_BYTES = 16;
+export const COUNTER_ENTRY_VALUE_BYTES = 16;
 
 /**
  * Whether a record is a well-formed counter entry: its key and value have valid lengths, and the node number in its key
@@ -168,7 +174,7 @@ export function isWellFormedCounterEntry(
   node: number,
   valueLength: number,
 ): boolean {
-  if (keyLength <= ENTRY_ID_BYTES || valueLength !== ENTRY_VALUE_BYTES) return false;
+  if (keyLength <= ENTRY_ID_BYTES || valueLength !== COUNTER_ENTRY_VALUE_BYTES) return false;
   // Only the node that an entry belongs to writes it.
   return view.getUint16(keyStart + keyLength - ENTRY_ID_BYTES, true) === node;
 }
@@ -185,6 +191,12 @@ export function isSupportedRecord(view: DataView, offset: number): boolean {
     const body = offset + RECORD_HEADER_BYTES + keyLength;
     if (flags !== 0 || !isSerialState(view, body, end, recordCounter(view, offset))) return false;
     return kind === RecordKind.serial || isRegisterShape(view, body, end);
+  }
+  if (kind === RecordKind.page) {
+    const body = offset + RECORD_HEADER_BYTES + PAGE_KEY_BYTES;
+    return (
+      flags === 0 && keyLength === PAGE_KEY_BYTES && isWellFormedPageBody(view, body, offset + lengthOf(kindLength))
+    );
   }
   if (kind === RecordKind.counterEntry) {
     const keyStart = offset + RECORD_HEADER_BYTES;
@@ -225,11 +237,11 @@ export function expiryAfter(nowMs: number, ttlMs: number): number {
   return Math.min(EXPIRES_AT_MS_MAX, Math.max(1, Math.ceil(nowMs + ttlMs)));
 }
 export function readExpiry(view: DataView, at: number): number {
-  return view.getUint32(at, true) + view.getUint32(at + 4, true) * TWO_32;
+  return view.getUint32(at, true) + view.getUint32(at + 4, true) * TWO_POW_32;
 }
 export function writeExpiry(view: DataView, at: number, expiresAtMs: number): void {
-  const high = Math.floor(expiresAtMs / TWO_32);
-  view.setUint32(at, expiresAtMs - high * TWO_32, true);
+  const high = Math.floor(expiresAtMs / TWO_POW_32);
+  view.setUint32(at, expiresAtMs - high * TWO_POW_32, true);
   view.setUint32(at + 4, high, true);
 }
 
@@ -247,11 +259,11 @@ export function writeRecordHeader(
   node: number,
   flags: number,
 ): void {
-  const high = Math.floor(counter / TWO_32);
+  const high = Math.floor(counter / TWO_POW_32);
   view.setUint32(offset + 8, (kind << 28) | bytes, true);
   view.setUint32(offset + 12, keyLength | (node << 16), true);
-  view.setUint32(offset + 16, counter - high * TWO_32, true);
-  view.setUint32(offset + 20, (high | (flags << COUNTER_HIGH_BITS)) >>> 0, true);
+  view.setUint32(offset + 16, counter - high * TWO_POW_32, true);
+  view.setUint32(offset + 20, (high | (flags << LAMPORT_COUNTER_HIGH_WORD_BITS)) >>> 0, true);
 }
 
 /**

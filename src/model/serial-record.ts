@@ -1,5 +1,12 @@
-import { SERIAL_FIXED_BYTES, SerialContent, serialContent, serialExpiresAtMs } from '@memdb/protocol';
-import { NO_BASE, SerialHead } from '@memdb/protocol/internal';
+import {
+  SERIAL_FIXED_BYTES,
+  SerialContent,
+  serialContent,
+  serialExpiresAtMs,
+  serialValueOffset,
+} from '@memdb/protocol';
+import { NO_BASE, SerialHead, serialHasRoot } from '@memdb/protocol/internal';
+import { contentsOffset, readSummary } from './page.js';
 import {
   isPaxosRecordKind,
   kindOf,
@@ -27,12 +34,12 @@ export function readSerialHead(head: SerialHead, view: DataView, offset: number)
   return head.read(view, serialStateOffset(view, offset), recordCounter(view, offset), recordNode(view, offset));
 }
 
-const SCRATCH_HEAD = new SerialHead();
+const SCRATCH_PAXOS_HEADER = new SerialHead();
 
 /** Decodes the Paxos state of the record at `offset` into a shared object, which the next call overwrites. Hot path. */
-export function readSharedSerialHead(view: DataView, offset: number): SerialHead {
-  readSerialHead(SCRATCH_HEAD, view, offset);
-  return SCRATCH_HEAD;
+export function readPaxosHeaderIntoScratch(view: DataView, offset: number): SerialHead {
+  readSerialHead(SCRATCH_PAXOS_HEADER, view, offset);
+  return SCRATCH_PAXOS_HEADER;
 }
 
 /**
@@ -56,14 +63,30 @@ export function valueExpiresAtMs(view: DataView, offset: number): number {
   return serialExpiresAtMs(view, serialStateOffset(view, offset));
 }
 
-/** Sentinel result of `absentFromMs` for a record that is neither a deletion nor expiring, and so is never purged. */
-export const NEVER_ABSENT = -1;
+/**
+ * Sentinel result of `deletedOrExpiredAtMs` for a record that is neither a deletion nor expiring, and so is never
+ * purged.
+ */
+export const NEVER_EXPIRES = -1;
 
-/** The time from which a record's key has no value: 0 for a deletion, else its expiry, or `NEVER_ABSENT`. Hot path. */
-export function absentFromMs(kind: number, view: DataView, offset: number): number {
-  if (kind === RecordKind.value) return recordExpiresAtMs(view, offset) || NEVER_ABSENT;
+/** The time from which a record's key has no value: 0 for a deletion, else its expiry, or `NEVER_EXPIRES`. Hot path. */
+export function deletedOrExpiredAtMs(kind: number, view: DataView, offset: number): number {
+  if (kind === RecordKind.value) return recordExpiresAtMs(view, offset) || NEVER_EXPIRES;
   if (kind === RecordKind.tombstone) return 0;
-  if (kind !== RecordKind.serial) return NEVER_ABSENT;
+  if (kind !== RecordKind.serial) return NEVER_EXPIRES;
   const body = serialStateOffset(view, offset);
-  return serialContent(view, body) === SerialContent.value ? serialExpiresAtMs(view, body) || NEVER_ABSENT : 0;
+  return serialContent(view, body) === SerialContent.value ? serialExpiresAtMs(view, body) || NEVER_EXPIRES : 0;
+}
+
+/** Offset of the collection's tree root within the log record at `offset`; 0 if the record holds none. Hot path. */
+export function collectionRootOffset(view: DataView, offset: number): number {
+  if (kindOf(recordKindLength(view, offset)) !== RecordKind.serial) return 0;
+  const body = serialStateOffset(view, offset);
+  return serialHasRoot(view, body) ? body + serialValueOffset(view, body) : 0;
+}
+
+/** The bytes of the elements of the collection in the verified record at `offset`; 0 if it has none. */
+export function collectionBytes(view: DataView, offset: number): number {
+  const root = collectionRootOffset(view, offset);
+  return root === 0 ? 0 : readSummary(view, contentsOffset(view, root)).bytes;
 }

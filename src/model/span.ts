@@ -25,7 +25,7 @@ export class Span {
   }
 
   /** Points this span at the whole of `bytes`. Not for the hot path. */
-  pointToAll(bytes: Uint8Array): this {
+  pointToWholeArray(bytes: Uint8Array): this {
     return this.point(bytes, viewOf(bytes), 0, bytes.length);
   }
 

@@ -18,7 +18,7 @@ export class AddressReachabilityCheck {
   readonly #node: NodeState;
   readonly #telemetry: Telemetry;
   /** For each reachable member, the number of consecutive checks in which it had no connection to this node. */
-  #absent: ReadonlyMap<number, number> = new Map();
+  #failedChecksByMember: ReadonlyMap<number, number> = new Map();
 
   constructor(node: NodeState, telemetry: Telemetry) {
     this.#node = node;
@@ -32,8 +32,10 @@ export class AddressReachabilityCheck {
     const absent = (topology?.nodes ?? []).filter(
       ({ number, uuid }) => membership?.reachable(number) === true && !connected.has(uuid),
     );
-    this.#absent = new Map(absent.map(({ number }) => [number, (this.#absent.get(number) ?? 0) + 1]));
-    const [member] = [...this.#absent].find(([, checks]) => checks >= FAILED_CHECKS_BEFORE_WARNING) ?? [];
+    this.#failedChecksByMember = new Map(
+      absent.map(({ number }) => [number, (this.#failedChecksByMember.get(number) ?? 0) + 1]),
+    );
+    const [member] = [...this.#failedChecksByMember].find(([, checks]) => checks >= FAILED_CHECKS_BEFORE_WARNING) ?? [];
     const problem =
       member === undefined
         ? undefined

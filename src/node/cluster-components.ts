@@ -2,13 +2,15 @@ import { frameEpoch, frameOpcode, Opcode, SERIAL_OPERATIONS_MAX, type WireTopolo
 import { nodeOf, votersOf } from '../cluster/epochs/epoch-roles.js';
 import { Epochs } from '../cluster/epochs/epochs.js';
 import { MemberRecords } from '../cluster/gossip/member-records.js';
-import { Membership, type SelfDescription } from '../cluster/gossip/membership.js';
+import { Membership, type OwnProfileFields } from '../cluster/gossip/membership.js';
 import type { MajorityClock } from '../cluster/links/majority-clock.js';
 import type { PeerLinkContext } from '../cluster/links/peer-link.js';
 import { Transfers } from '../cluster/rebalance/transfers.js';
 import { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
+import type { CommandExecutor } from '../collections/executor.js';
 import { clusterSettingError } from '../config/cluster-settings.js';
 import { Replica } from '../keys/replica.js';
+import type { Broker } from '../messages/broker.js';
 import { PURGE_TIMING, WATCH_LIMITS } from '../model/limits.js';
 import type { Operations } from '../server/operations.js';
 import { OperationsForWatches } from '../server/operations-for-watches.js';
@@ -16,7 +18,7 @@ import { ReplicationComponents } from '../server/replication-components.js';
 import { Watches } from '../watch/watches.js';
 import { highestAllowedFormatVersion, type NodeOptions } from './options.js';
 import type { NodeComponents } from './recovery.js';
-import { StorageShare } from './share.js';
+import { ProcessStorageQuota } from './share.js';
 
 /** The components that exist once the node belongs to a cluster. */
 export interface ClusterComponents {
@@ -28,9 +30,11 @@ export interface ClusterComponents {
   readonly reconfigurer: Reconfigurer;
   readonly transfers: Transfers;
   /** Computes this process's share of a multi-process server's storage limits; undefined if the node runs alone. */
-  readonly share: StorageShare | undefined;
-  /** A sentence about this node's progress with joining; undefined once it is a member. */
+  readonly share: ProcessStorageQuota | undefined;
+  /** Returns a status message about this node's progress in joining the cluster; undefined once it is a full member. */
   readonly joining: () => string | undefined;
+  /** Whether `member` is this node itself, or a peer to which it has a link that may carry data. */
+  readonly isLinked: (member: number) => boolean;
 }
 
 export interface ClusterOptions {
@@ -41,9 +45,11 @@ export interface ClusterOptions {
   /** Number of this node in the topology. */
   readonly number: number;
   /** Returns what this node gossips about itself, except for its topology epoch and last LSN. */
-  readonly describe: () => Omit<SelfDescription, 'epoch' | 'logEnd'>;
+  readonly describe: () => Omit<OwnProfileFields, 'epoch' | 'logEnd'>;
   readonly link: PeerLinkContext;
   readonly operations: Operations;
+  readonly broker: Broker;
+  readonly executor: CommandExecutor;
   /** Called when a new topology epoch takes effect, before the cluster components are notified of it. */
   readonly onEpoch: (topology: WireTopology) => void;
   /**
@@ -59,22 +65,27 @@ export function memberNumber(topology: WireTopology | undefined, uuid: string): 
 
 /** Builds and wires the cluster components for `options.topology`, and starts to dial the other members. */
 export function joinCluster(options: ClusterOptions): ClusterComponents {
-  const { ports, components, topology, number: self, link } = options;
+  const { ports, components, topology, number: self, link, broker } = options;
   const { timers, random, telemetry, config, part } = ports;
   const { turn } = link;
   const { store, lamport, replies, held, identity } = components;
   store.entries.loadGenerations(self, identity.generation);
   const replica = new Replica(store, replies, held, topology.hashSeed);
   const records = new MemberRecords(store);
+  let members = topology.nodes;
   const membership = new Membership({
     context: link,
     clock: options.clock,
     // No event fires before `membership.start`, when all the components used here exist.
     events: {
       onLinked: (peer) => epochs.onUp(peer),
-      onUp: (peer) => replication.onUp(peer),
+      onUp: (peer) => {
+        replication.onUp(peer);
+        broker.onUp(peer);
+      },
       onDown: (peer) => {
         replication.onDown(peer);
+        broker.onDown(peer);
         watches.logs.onLost(peer.number);
       },
       onUnlinked: (peer) => transfers.onDown(peer),
@@ -83,6 +94,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
         if (epoch !== epochs.current.epoch) epochs.onPeerEpoch(peer.number, epoch);
         if (transfers.onReply(peer, bytes, view, start, end)) return;
         if (replication.onReply(peer, bytes, view, start, end)) return;
+        if (broker.onReply(peer, bytes, view, start, end)) return;
         if (reconfigurer.onReply(peer, bytes, view, start, end)) return;
         if (frameOpcode(view, start) === Opcode.logNames) watches.logs.onReply(peer, bytes, view, start, end);
         else if (!epochs.onReply(peer, bytes, view, start, end)) membership.onReply(peer, bytes, view, start, end);
@@ -128,6 +140,8 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     eviction: config.storage.eviction === 'reject' ? undefined : store.bounds,
     generation: identity.generation,
     operationsMax: config.limits.serialOperationsMax ?? SERIAL_OPERATIONS_MAX,
+    executor: options.executor,
+    onElements: (key) => broker.onElements(key),
     purgePace: config.limits.purge ?? PURGE_TIMING,
   });
   const watches = new Watches({
@@ -147,6 +161,8 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     onAccepted: () => reconfigurer.onAccepted(),
     onEpoch: (next) => {
       options.onEpoch(next);
+      if (members.some(({ uuid }) => memberNumber(next, uuid) === 0)) broker.onMemberRemoved();
+      members = next.nodes;
       membership.setMembers(next.nodes, () => {
         replication.onEpoch(next);
         watches.onEpoch(next);
@@ -166,7 +182,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
   });
   const share =
     part &&
-    new StorageShare({
+    new ProcessStorageQuota({
       uuid: identity.uuid,
       totals: config.storage,
       store,
@@ -192,7 +208,8 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     const why = blockedReason === undefined ? '' : `; ${blockedReason}`;
     return `the node is joining: it holds ${filled} of its ${partitions} partitions${why}`;
   };
+  const isLinked = (member: number): boolean => member === self || (membership.links[member]?.generation ?? 0) !== 0;
   membership.start(topology.nodes);
-  records.forgetAllBut((uuid) => membership.swim.others.has(uuid));
-  return { epochs, replica, membership, replication, watches, reconfigurer, transfers, share, joining };
+  records.deleteUnknownMembers((uuid) => membership.swim.others.has(uuid));
+  return { epochs, replica, membership, replication, watches, reconfigurer, transfers, share, joining, isLinked };
 }

@@ -11,10 +11,11 @@ export interface Departure {
 }
 
 /**
- * Explains why the new epoch does not list this node. `last` is the previous epoch, if known. A leaving node drops what
- * it has handed over, so one that still holds data was removed before it had finished.
+ * Explains to the operator why this node is missing from the new topology. `last` is the previous topology, if known. A
+ * node that leaves in order erases its data as it hands it over, so one that is not empty was removed before it had
+ * finished.
  */
-export function departureOf(number: number, last: WireTopology | undefined, isEmpty: boolean): Departure {
+export function describeDeparture(number: number, last: WireTopology | undefined, isEmpty: boolean): Departure {
   const standing = last === undefined ? undefined : nodeOf(last, number)?.standing;
   if (standing === 'departing' && isEmpty) {
     return { isOrderly: true, isEmpty, message: 'the node has left the cluster and handed over all it had' };

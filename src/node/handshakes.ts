@@ -15,7 +15,11 @@ import { highestAllowedFormatVersion, type NodeKeys, type NodeOptions } from './
 import type { NodeState } from './status.js';
 
 /** Handshake options for dialing a peer. Throws if there is no key of role `node`. */
-export function dialingHandshake(node: NodeState, identity: Identity, options: NodeOptions): ClientHandshakeOptions {
+export function outgoingHandshakeOptions(
+  node: NodeState,
+  identity: Identity,
+  options: NodeOptions,
+): ClientHandshakeOptions {
   const key = options.keys.preferred('node');
   if (key === undefined) {
     throw new Error('auth.keys_file holds no key of role "node"; make one: memdb keygen --role node');
@@ -38,9 +42,9 @@ const REDIAL_PAUSES_TOTAL_MS_MAX = 2000;
 
 /** Redials the links whose authentication key was removed, one at a time, so that the node keeps its quorum. */
 export function redialWithCurrentKey(links: ReadonlySet<PeerLink>, options: NodeOptions): void {
-  const link = [...links].find(({ state, dialledWith }) => {
-    if (dialledWith === undefined || (state.kind !== 'up' && state.kind !== 'handshaking')) return false;
-    return !isSameSecret(options.keys.secret('node', dialledWith.keyId), dialledWith.secret);
+  const link = [...links].find(({ state, lastHandshakeOptions }) => {
+    if (lastHandshakeOptions === undefined || (state.kind !== 'up' && state.kind !== 'handshaking')) return false;
+    return !isSameSecret(options.keys.secret('node', lastHandshakeOptions.keyId), lastHandshakeOptions.secret);
   });
   if (link === undefined) return;
   link.reset('its key was removed');
@@ -50,13 +54,17 @@ export function redialWithCurrentKey(links: ReadonlySet<PeerLink>, options: Node
 }
 
 /** Handshake options for accepting a connection from a node or client. */
-export function acceptingHandshake(node: NodeState, identity: Identity, options: NodeOptions): ServerHandshakeOptions {
+export function incomingHandshakeOptions(
+  node: NodeState,
+  identity: Identity,
+  options: NodeOptions,
+): ServerHandshakeOptions {
   const { keys } = options;
   return {
-    keys: (role, keyId) => secretOf(keys, role, keyId),
+    keys: (role, keyId) => lookUpAuthSecret(keys, role, keyId),
     isOfOtherRole: (role, keyId) => keys.secret(roleName(role), keyId) === undefined,
     nodeNumber: node.number,
-    refuses: (peer) => peerRefusal(node, peer),
+    refuses: (peer) => reasonToRefusePeer(node, peer),
     ...commonHandshakeOptions(node, identity, options),
   };
 }
@@ -68,7 +76,7 @@ export function acceptingHandshake(node: NodeState, identity: Identity, options:
  * A non-member that lacks the format is refused only when it asks to join. If it could not see the cluster, it might
  * bootstrap another one.
  */
-export function peerRefusal(
+export function reasonToRefusePeer(
   { membership, topology }: NodeState,
   peer: ClientHandshakeResult | ServerHandshakeResult,
 ): string | undefined {
@@ -83,7 +91,7 @@ export function peerRefusal(
  * Looks up the secret of an authentication key; for role `client` it also tries the administrators' keys. CLI commands
  * do not know their key's role and dial as a client first. That is refused, but a valid key should raise no alarm.
  */
-function secretOf(keys: NodeKeys, role: Role, keyId: string): Uint8Array | undefined {
+function lookUpAuthSecret(keys: NodeKeys, role: Role, keyId: string): Uint8Array | undefined {
   return keys.secret(roleName(role), keyId) ?? (role === Role.client ? keys.secret('admin', keyId) : undefined);
 }
 

@@ -14,7 +14,7 @@ export interface Keyspace {
 }
 
 /** The estimated key count of one Redis database, and the cost of scanning it, as the DBSIZE command needs them. */
-export function estimateOf({ databases, versions }: Keyspace, database: number): KeyEstimate {
+export function keyEstimateOfDatabase({ databases, versions }: Keyspace, database: number): KeyEstimate {
   return { keys: databases[database].keys, versions };
 }
 
@@ -22,7 +22,7 @@ export function estimateOf({ databases, versions }: Keyspace, database: number):
  * Estimates the keys of the cluster from those that a node holds, since keys are spread evenly over the partitions.
  * Undefined while the node owns none.
  */
-export function keyspaceOf(
+export function estimateClusterKeyspace(
   { topology, number, store }: { topology: WireTopology | undefined; number: number; store: Store | undefined },
   nowMs: number,
 ): Keyspace | undefined {

@@ -7,8 +7,8 @@ import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 
-/** The current usage of one limit. `LimitWatch` adds the history. */
-export interface LimitReading extends Pick<LimitReport, 'name' | 'unit' | 'used' | 'max' | 'evicts'> {
+/** The current usage of one resource limit (memory, keys, disk or connections), with the texts for warning about it. */
+export interface ResourceLimitUsage extends Pick<LimitReport, 'name' | 'unit' | 'used' | 'max' | 'evicts'> {
   /** How messages name the limit, such as "storage.max_entries (1000)". */
   readonly subject: string;
   readonly remedy: string;
@@ -20,8 +20,8 @@ export interface LimitReading extends Pick<LimitReport, 'name' | 'unit' | 'used'
   readonly leftMin?: number;
 }
 
-/** The parts of a node that have limits. */
-export interface LimitedComponents {
+/** The components of a node whose resource usage is checked against limits. */
+export interface ComponentsWithLimits {
   readonly store: Store;
   readonly evicts: boolean;
   readonly disk: Disk | undefined;
@@ -35,12 +35,12 @@ export interface LimitedComponents {
  * Free disk space below which the node warns. It is generous, since other programs may fill the disk quickly and
  * compaction needs space.
  */
-const DISK_LEFT_BYTES_MIN = 1e9;
+const FREE_DISK_WARNING_BYTES = 1e9;
 const EVICTION_INSUFFICIENT_MESSAGE =
   'eviction frees too little, since counters and deletions that a dead node has not confirmed stay, and serial keys unless storage.eviction = "allkeys-lru"';
 
 /** Reads the current usage of every resource limit that applies to the node. */
-export function readLimits(node: LimitedComponents): LimitReading[] {
+export function readResourceLimitUsage(node: ComponentsWithLimits): ResourceLimitUsage[] {
   const readings = [
     memory(node),
     readEntriesLimit(node),
@@ -61,7 +61,7 @@ export function freeBytesOf(disk: Disk): number | undefined {
   }
 }
 
-function memory({ store, evicts }: LimitedComponents): LimitReading | undefined {
+function memory({ store, evicts }: ComponentsWithLimits): ResourceLimitUsage | undefined {
   const max = store.bounds.memoryBytesMax;
   if (max === 0) return undefined;
   // Garbage is not counted as used, because compaction frees it when memory gets short.
@@ -69,25 +69,25 @@ function memory({ store, evicts }: LimitedComponents): LimitReading | undefined 
   return {
     ...{ name: 'max_memory', unit: 'bytes', used, max, evicts },
     subject: `storage.max_memory (${showBytes(max)})`,
-    remedy: storageRemedy(evicts),
+    remedy: adviceForFullStorage(evicts),
     isFull: store.accountedBytes + averageRecordBytes > max,
     refusal: store.isShortOfMemory && !store.isFull ? 'memory-full' : undefined,
   };
 }
 
-function readEntriesLimit({ store, evicts }: LimitedComponents): LimitReading | undefined {
+function readEntriesLimit({ store, evicts }: ComponentsWithLimits): ResourceLimitUsage | undefined {
   const max = store.bounds.entriesMax;
   if (max === 0) return undefined;
   return {
     ...{ name: 'max_entries', unit: 'keys', used: store.keys, max, evicts },
     subject: `storage.max_entries (${max})`,
-    remedy: storageRemedy(evicts),
+    remedy: adviceForFullStorage(evicts),
     isFull: store.isFull,
     refusal: store.isFull ? 'memory-full' : undefined,
   };
 }
 
-function storageRemedy(evicts: boolean): string {
+function adviceForFullStorage(evicts: boolean): string {
   const raise = 'delete keys, or raise it and restart the node';
   return evicts
     ? `${EVICTION_INSUFFICIENT_MESSAGE}; ${raise}`
@@ -95,7 +95,7 @@ function storageRemedy(evicts: boolean): string {
 }
 
 /** Reads the usage of the log's maximum size, which follows from the fixed number of segments that it can address. */
-function readLogSizeLimit({ store }: LimitedComponents): LimitReading {
+function readLogSizeLimit({ store }: ComponentsWithLimits): ResourceLimitUsage {
   const { accountedBytes: used, unusedBytes } = store;
   return {
     ...{ name: 'log', unit: 'bytes', used, max: used + unusedBytes, evicts: false },
@@ -105,7 +105,7 @@ function readLogSizeLimit({ store }: LimitedComponents): LimitReading {
   };
 }
 
-function disk({ store, disk }: LimitedComponents): LimitReading | undefined {
+function disk({ store, disk }: ComponentsWithLimits): ResourceLimitUsage | undefined {
   const free = disk && freeBytesOf(disk);
   if (free === undefined || free === Number.POSITIVE_INFINITY) return undefined;
   const used = store.stats().logBytesOnDisk;
@@ -115,11 +115,11 @@ function disk({ store, disk }: LimitedComponents): LimitReading | undefined {
     remedy: 'free space on the file system of node.data_dir, or enlarge it',
     isFull: store.isDiskFull,
     refusal: 'storage-full',
-    leftMin: DISK_LEFT_BYTES_MIN,
+    leftMin: FREE_DISK_WARNING_BYTES,
   };
 }
 
-function readContainerMemoryLimit({ process }: LimitedComponents): LimitReading | undefined {
+function readContainerMemoryLimit({ process }: ComponentsWithLimits): ResourceLimitUsage | undefined {
   const memory = process?.containerMemory();
   if (memory === undefined) return undefined;
   return {
@@ -134,7 +134,7 @@ function readContainerMemoryLimit({ process }: LimitedComponents): LimitReading 
  * Reads the usage of the connection limit. It applies to the native and the Redis port separately, so the busier
  * counts.
  */
-function readConnectionLimit({ server, redis, connectionsMax }: LimitedComponents): LimitReading {
+function readConnectionLimit({ server, redis, connectionsMax }: ComponentsWithLimits): ResourceLimitUsage {
   const clients = server.clientSessions.filter(({ role }) => role === Role.client).length;
   const used = Math.max(clients, redis()?.connections ?? 0);
   const max = connectionsMax();

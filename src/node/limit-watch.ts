@@ -2,59 +2,70 @@ import type { LimitReport } from '@memdb/protocol';
 import { showBytes } from '../model/byte-text.js';
 import type { Telemetry } from '../ports/telemetry.js';
 import type { FailureCounts } from '../replies/failure-counts.js';
-import { type LimitedComponents, type LimitReading, readLimits } from './limit-readings.js';
+import { type ComponentsWithLimits, type ResourceLimitUsage, readResourceLimitUsage } from './limit-readings.js';
 
 type LimitState = LimitReport['state'];
 
-/** A limit becomes `near` when this fraction of it is used, and stays so until usage falls below `CLEAR_FRACTION`. */
-const NEAR_FRACTION = 0.8;
-const CLEAR_FRACTION = 0.75;
+/**
+ * A limit becomes `near` when this fraction of it is used, and stays so until usage falls below
+ * `WARNING_CLEARED_FRACTION`.
+ */
+const NEAR_LIMIT_WARNING_FRACTION = 0.8;
+const WARNING_CLEARED_FRACTION = 0.75;
 /**
  * After a refused write a limit stays `reached` for this many checks (one per second), so that its state does not flap.
  */
-const CHECKS_REACHED_AFTER_REFUSAL = 10;
+const REFUSED_WRITE_WINDOW_CHECKS = 10;
 const STATES: readonly LimitState[] = ['ok', 'near', 'reached'];
 const LOG_LEVEL_BY_STATE = { ok: 'info', near: 'warn', reached: 'error' } as const;
 
 /** Reports which limits of a node are near or reached: in its status, its log and its metrics. */
-export class LimitWatch {
-  readonly #node: LimitedComponents;
+export class ResourceLimitMonitor {
+  readonly #node: ComponentsWithLimits;
   readonly #failures: FailureCounts;
   readonly #telemetry: Telemetry;
   /** Each limit's report from the last periodic check, by the limit's name. */
-  readonly #checked: Map<string, LimitReport> = new Map();
+  readonly #lastReportByLimit: Map<string, LimitReport> = new Map();
   /** By error code: how many writes had been refused at each of the last checks, oldest first. */
-  readonly #refused = { 'memory-full': [0], 'storage-full': [0] };
-  #checkedLsn = 0;
+  readonly #refusedWriteTotalsByCode = { 'memory-full': [0], 'storage-full': [0] };
+  #lsnAtLastCheck = 0;
   /** Whether nothing was appended to the log between the last two periodic checks. */
   #isLogIdle = false;
 
-  constructor(node: LimitedComponents, failures: FailureCounts, telemetry: Telemetry) {
+  constructor(node: ComponentsWithLimits, failures: FailureCounts, telemetry: Telemetry) {
     this.#node = node;
     this.#failures = failures;
     this.#telemetry = telemetry;
   }
 
   report(): LimitReport[] {
-    return readLimits(this.#node).map((reading) => {
+    return readResourceLimitUsage(this.#node).map((reading) => {
       const { name, unit, used, max, evicts } = reading;
-      const state = this.#stateOf(reading);
-      return { name, unit, used, max, state, evicts, message: state === 'ok' ? '' : messageOf(reading, state) };
+      const state = this.#computeLimitState(reading);
+      return {
+        name,
+        unit,
+        used,
+        max,
+        state,
+        evicts,
+        message: state === 'ok' ? '' : limitWarningMessage(reading, state),
+      };
     });
   }
 
   /** Logs the limits whose state has changed. Called once a second. */
   check(): void {
     const { lastLsn } = this.#node.store;
-    this.#isLogIdle = lastLsn === this.#checkedLsn;
-    this.#checkedLsn = lastLsn;
-    for (const [code, counts] of Object.entries(this.#refused)) {
-      if (counts.push(this.#failures.total(code)) > CHECKS_REACHED_AFTER_REFUSAL) counts.shift();
+    this.#isLogIdle = lastLsn === this.#lsnAtLastCheck;
+    this.#lsnAtLastCheck = lastLsn;
+    for (const [code, counts] of Object.entries(this.#refusedWriteTotalsByCode)) {
+      if (counts.push(this.#failures.total(code)) > REFUSED_WRITE_WINDOW_CHECKS) counts.shift();
     }
     for (const limit of this.report()) {
       const { name, state, used, max } = limit;
-      const before = this.#checked.get(name);
-      this.#checked.set(name, limit);
+      const before = this.#lastReportByLimit.get(name);
+      this.#lastReportByLimit.set(name, limit);
       if (before === undefined) this.#registerLimitGauges(name);
       if (state === (before?.state ?? 'ok')) continue;
       const message = limit.message || 'usage is below the limit again';
@@ -62,18 +73,19 @@ export class LimitWatch {
     }
   }
 
-  #stateOf({ name, used, max, evicts, isFull, refusal, leftMin = 0 }: LimitReading): LimitState {
-    const before = this.#checked.get(name)?.state ?? 'ok';
-    if (refusal !== undefined && this.#failures.total(refusal) > this.#refused[refusal][0]) return 'reached';
+  #computeLimitState({ name, used, max, evicts, isFull, refusal, leftMin = 0 }: ResourceLimitUsage): LimitState {
+    const before = this.#lastReportByLimit.get(name)?.state ?? 'ok';
+    if (refusal !== undefined && this.#failures.total(refusal) > this.#refusedWriteTotalsByCode[refusal][0])
+      return 'reached';
     // A cache is full whenever writes are ahead of eviction. It is stuck only if the log gets no evictions.
     if (evicts) return isFull && (this.#isLogIdle || before === 'reached') ? 'reached' : 'ok';
     if (isFull) return 'reached';
-    const fraction = before === 'ok' ? NEAR_FRACTION : CLEAR_FRACTION;
-    return used >= max * fraction || max - used < (leftMin * NEAR_FRACTION) / fraction ? 'near' : 'ok';
+    const fraction = before === 'ok' ? NEAR_LIMIT_WARNING_FRACTION : WARNING_CLEARED_FRACTION;
+    return used >= max * fraction || max - used < (leftMin * NEAR_LIMIT_WARNING_FRACTION) / fraction ? 'near' : 'ok';
   }
 
   #registerLimitGauges(name: string): void {
-    const checked = (): LimitReport => this.#checked.get(name) as LimitReport;
+    const checked = (): LimitReport => this.#lastReportByLimit.get(name) as LimitReport;
     const labels = { limit: name };
     const help =
       '0: far from the limit; 1: the limit is near; 2: the node refuses writes or connections because of it.';
@@ -83,7 +95,7 @@ export class LimitWatch {
   }
 }
 
-function messageOf({ subject, remedy, unit, used, max }: LimitReading, state: LimitState): string {
+function limitWarningMessage({ subject, remedy, unit, used, max }: ResourceLimitUsage, state: LimitState): string {
   if (state === 'reached') {
     const refused = { bytes: 'writes', keys: 'writes of new keys', connections: 'new clients' }[unit];
     return `${subject} is reached, and ${refused} are refused: ${remedy}`;

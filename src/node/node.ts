@@ -9,7 +9,12 @@ import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { Reconfigurer } from '../cluster/reconfiguration/reconfigurer.js';
 import { type ClusterSettings, clusterSettings } from '../config/cluster-settings.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { GOODBYE_WAIT_MS, SAMPLED_EVERY, SLOW_OPERATION_MS, TRANSFER_BYTES_PER_SECOND } from '../model/limits.js';
+import {
+  DEFAULT_TRACE_ONE_IN_N,
+  GOODBYE_WAIT_MS,
+  SLOW_OPERATION_MS,
+  TRANSFER_BYTES_PER_SECOND,
+} from '../model/limits.js';
 import { RecordKind } from '../model/record.js';
 import { RELEASE } from '../model/release.js';
 import { formatAddress } from '../ports/address.js';
@@ -17,15 +22,21 @@ import type { HostProcess } from '../ports/host-process.js';
 import type { Timer } from '../ports/timers.js';
 import type { Address } from '../ports/transport.js';
 import { Turn } from '../ports/turn.js';
+import { RedisExecutor } from '../redis/command-executor.js';
 import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
 import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
-import { departureOf } from './departure.js';
-import { acceptingHandshake, dialingHandshake, peerRefusal, redialWithCurrentKey } from './handshakes.js';
-import { type Keyspace, keyspaceOf } from './keyspace.js';
+import { describeDeparture } from './departure.js';
+import {
+  incomingHandshakeOptions,
+  outgoingHandshakeOptions,
+  reasonToRefusePeer,
+  redialWithCurrentKey,
+} from './handshakes.js';
+import { estimateClusterKeyspace, type Keyspace } from './keyspace.js';
 import { ListenFailure } from './listen-failure.js';
 import { highestAllowedFormatVersion, type NodeConfig, type NodeOptions } from './options.js';
 import { type NodeComponents, recoverComponents } from './recovery.js';
@@ -67,25 +78,25 @@ export class Node {
   #phase: Phase = 'new';
   /** The store, the Lamport clock and other local components; undefined until the data directory is recovered. */
   #components: NodeComponents | undefined;
-  #serving: ServingComponents | undefined;
+  #servingComponents: ServingComponents | undefined;
   /** The server for Redis clients; undefined if the Redis endpoint is off. */
   #redis: RedisServer | undefined;
-  #checks: SelfChecks | undefined;
+  #selfChecks: SelfChecks | undefined;
   #bootstrap: Bootstrap | undefined;
   /** Membership, replication and the other cluster components; undefined until the cluster is bootstrapped. */
-  #cluster: ClusterComponents | undefined;
+  #clusterComponents: ClusterComponents | undefined;
   #topology: WireTopology | undefined;
-  #number = 0;
+  #memberNumber = 0;
   #address: Address;
   #drainTimer: Timer | undefined;
   /**
    * Callbacks of all pending `stop` calls. None runs before everything is closed, since any of them may exit the
    * process.
    */
-  #stopping: ((error?: Error) => void)[] | undefined;
-  #hasDeparted = false;
-  /** Callback to run once the newly logged lease (a reserved range of Lamport counters) is synced to disk. */
-  #leaseDone: (() => void) | undefined;
+  #pendingStopCallbacks: ((error?: Error) => void)[] | undefined;
+  #hasLeftCluster = false;
+  /** Callback to run once the Lamport clock's newly reserved range of counters (its lease) has been synced to disk. */
+  #onClockLeaseSynced: (() => void) | undefined;
 
   constructor(options: NodeOptions) {
     this.#options = options;
@@ -106,7 +117,7 @@ export class Node {
 
   /** This node's member number in the topology; 0 before the cluster is bootstrapped. */
   get number(): number {
-    return this.#number;
+    return this.#memberNumber;
   }
 
   get generation(): number {
@@ -130,27 +141,27 @@ export class Node {
   }
 
   get membership(): Membership | undefined {
-    return this.#cluster?.membership;
+    return this.#clusterComponents?.membership;
   }
 
   get epochs(): Epochs | undefined {
-    return this.#cluster?.epochs;
+    return this.#clusterComponents?.epochs;
   }
 
   get reconfigurer(): Reconfigurer | undefined {
-    return this.#cluster?.reconfigurer;
+    return this.#clusterComponents?.reconfigurer;
   }
 
   get replication(): ReplicationComponents | undefined {
-    return this.#cluster?.replication;
+    return this.#clusterComponents?.replication;
   }
 
   get transfers(): Transfers | undefined {
-    return this.#cluster?.transfers;
+    return this.#clusterComponents?.transfers;
   }
 
   get server(): Server | undefined {
-    return this.#serving?.server;
+    return this.#servingComponents?.server;
   }
 
   get redis(): RedisServer | undefined {
@@ -158,11 +169,11 @@ export class Node {
   }
 
   get keyspace(): Keyspace | undefined {
-    return keyspaceOf(this, this.#turn.wallMs);
+    return estimateClusterKeyspace(this, this.#turn.wallMs);
   }
 
   get checks(): SelfChecks | undefined {
-    return this.#checks;
+    return this.#selfChecks;
   }
 
   get process(): HostProcess | undefined {
@@ -184,7 +195,7 @@ export class Node {
    */
   start(done: (error?: Error) => void): void {
     try {
-      this.#recover();
+      this.#recoverFromDataDirectory();
     } catch (error) {
       done(error instanceof Error ? error : new Error(String(error)));
       return;
@@ -222,11 +233,11 @@ export class Node {
   /** Returns the reason why the node is not ready to serve; undefined if it is ready. */
   ready(): string | undefined {
     if (this.#phase !== 'running') return `the node is ${this.#phase}`;
-    if (this.#cluster?.membership.admitted === true) {
-      const joining = this.#cluster.joining();
-      return joining && (this.#checks?.address.problem ?? joining);
+    if (this.#clusterComponents?.membership.admitted === true) {
+      const joining = this.#clusterComponents.joining();
+      return joining && (this.#selfChecks?.address.problem ?? joining);
     }
-    if (this.#cluster !== undefined) return `waiting for ${this.#cluster.membership.waitingFor}`;
+    if (this.#clusterComponents !== undefined) return `waiting for ${this.#clusterComponents.membership.waitingFor}`;
     return this.#bootstrap?.waiting ?? 'waiting for the disk';
   }
 
@@ -252,17 +263,18 @@ export class Node {
       return;
     }
     this.#phase = 'draining';
-    const server = this.#serving?.server;
+    const server = this.#servingComponents?.server;
     server?.stopAccepting();
     this.#redis?.stopAccepting();
-    this.#cluster?.watches.refuseAll(SHUTTING_DOWN);
-    for (const session of server?.clientSessions ?? []) this.#components?.replies.sendGoodbye(session, SHUTTING_DOWN);
+    this.#clusterComponents?.watches.refuseAll(SHUTTING_DOWN_ERROR);
+    for (const session of server?.clientSessions ?? [])
+      this.#components?.replies.sendGoodbye(session, SHUTTING_DOWN_ERROR);
     const { timers, clock } = this.#options;
     const beganMs = clock.monotonicMs();
     const poll = (): void => {
       const tookMs = clock.monotonicMs() - beganMs;
       const isAnswered =
-        ((this.#cluster?.replication.pending ?? 0) === 0 && (this.#redis?.pending ?? 0) === 0) ||
+        ((this.#clusterComponents?.replication.pending ?? 0) === 0 && (this.#redis?.pending ?? 0) === 0) ||
         tookMs > this.#limits.requestTimeoutMs;
       const isAlone = tookMs > GOODBYE_WAIT_MS || (server?.clientSessions ?? []).length === 0;
       if (isAnswered && isAlone) this.stop(done);
@@ -274,49 +286,50 @@ export class Node {
   /** Syncs and closes everything at once. Clients get an unknown outcome for requests that were not yet answered. */
   stop(done: (error?: Error) => void): void {
     if (this.#phase === 'stopped') {
-      if (this.#stopping === undefined) done();
-      else this.#stopping.push(done);
+      if (this.#pendingStopCallbacks === undefined) done();
+      else this.#pendingStopCallbacks.push(done);
       return;
     }
     this.#phase = 'stopped';
     const stopping = [done];
-    this.#stopping = stopping;
+    this.#pendingStopCallbacks = stopping;
     if (this.#drainTimer !== undefined) this.#options.timers.stop(this.#drainTimer);
-    this.#cluster?.replication.saveCursors();
-    this.#endOfTurn();
-    this.#cluster?.replication.stop();
-    this.#cluster?.watches.stop();
-    this.#serving?.snapshots.stop();
-    this.#checks?.stop();
+    this.#clusterComponents?.replication.saveCursors();
+    this.#flushNetworkAndDiskOutput();
+    this.#clusterComponents?.replication.stop();
+    this.#clusterComponents?.watches.stop();
+    this.#servingComponents?.snapshots.stop();
+    this.#selfChecks?.stop();
     this.#bootstrap?.stop();
-    this.#cluster?.share?.stop();
-    this.#cluster?.reconfigurer.stop();
-    this.#cluster?.epochs.stop();
-    this.#cluster?.transfers.stop();
-    this.#cluster?.membership.stop();
-    this.#serving?.server.stop();
+    this.#clusterComponents?.share?.stop();
+    this.#clusterComponents?.reconfigurer.stop();
+    this.#clusterComponents?.epochs.stop();
+    this.#clusterComponents?.transfers.stop();
+    this.#clusterComponents?.membership.stop();
+    this.#servingComponents?.server.stop();
     this.#redis?.stop();
+    this.#servingComponents?.scripts.shutDown();
     const unlock = (error?: Error): void => {
       this.#options.disk?.unlock();
-      this.#stopping = undefined;
+      this.#pendingStopCallbacks = undefined;
       for (const stopped of stopping) stopped(error);
     };
     if (this.#components === undefined) unlock();
     else this.#components.store.close(unlock);
   }
 
-  #recover(): void {
+  #recoverFromDataDirectory(): void {
     this.#components = recoverComponents(this.#options, this.#turn, {
       epoch: () => this.#topology?.epoch ?? 0,
-      number: () => this.#number,
-      readLsn: () => this.#cluster?.replication.readLsn ?? Number.POSITIVE_INFINITY,
+      number: () => this.#memberNumber,
+      readLsn: () => this.#clusterComponents?.replication.readLsn ?? Number.POSITIVE_INFINITY,
       onDurable: (lsn) => this.#onDurable(lsn),
       onLease: (done) => {
-        this.#leaseDone = done;
+        this.#onClockLeaseSynced = done;
         this.#turn.wake();
       },
     });
-    this.#turn.addStage(() => this.#endOfTurn());
+    this.#turn.addStage(() => this.#flushNetworkAndDiskOutput());
   }
 
   #listen(done: (error?: Error) => void): void {
@@ -328,14 +341,14 @@ export class Node {
       turn: this.#turn,
       components: this.#requireRecoveredComponents(),
       bootstrap,
-      handshake: () => acceptingHandshake(this, this.#requireRecoveredComponents().identity, this.#options),
+      handshake: () => incomingHandshakeOptions(this, this.#requireRecoveredComponents().identity, this.#options),
       limits: () => this.#limits,
-      closing: () => (this.#phase === 'running' ? undefined : SHUTTING_DOWN),
-      cluster: () => this.#cluster,
+      closing: () => (this.#phase === 'running' ? undefined : SHUTTING_DOWN_ERROR),
+      cluster: () => this.#clusterComponents,
     });
-    this.#serving = serving;
+    this.#servingComponents = serving;
     registerGauges(this, telemetry);
-    this.#checks = new SelfChecks(this, this.#options, this.#requireRecoveredComponents(), {
+    this.#selfChecks = new SelfChecks(this, this.#options, this.#requireRecoveredComponents(), {
       server: serving.server,
       redis: () => this.#redis,
       connectionsMax: () => this.#limits.connectionsMax,
@@ -358,7 +371,7 @@ export class Node {
     });
   }
 
-  #listenForRedis({ operations }: ServingComponents, done: (error?: Error) => void): void {
+  #listenForRedis(serving: ServingComponents, done: (error?: Error) => void): void {
     const { redis, telemetry } = this.#options;
     if (redis === undefined) {
       done();
@@ -369,7 +382,9 @@ export class Node {
       redis,
       turn: this.#turn,
       components: this.#requireRecoveredComponents(),
-      operations,
+      serving,
+      isFullyLinked: () =>
+        this.#topology?.nodes.every(({ number }) => this.#clusterComponents?.isLinked(number)) === true,
       limits: () => this.#limits,
     });
     this.#redis = server;
@@ -386,7 +401,7 @@ export class Node {
     const self = this;
     return new Bootstrap({
       get self() {
-        return { uuid: self.uuid, ...self.#description() };
+        return { uuid: self.uuid, ...self.#describeThisNode() };
       },
       seeds: cluster.seeds,
       initialMembers: cluster.founders,
@@ -395,7 +410,7 @@ export class Node {
       format: highestAllowedFormatVersion(this.#config),
       store,
       timers,
-      link: this.#linkContext(),
+      link: this.#createPeerLinkContext(),
       onBootstrapped,
       onRemoved: () => this.#shutDownAfterRemoval(undefined),
       onRefused: this.#options.onFatal,
@@ -403,38 +418,40 @@ export class Node {
   }
 
   /** This node's address, zone, host and weight, as configured. */
-  #description(): Omit<NodeRecord, 'uuid'> {
+  #describeThisNode(): Omit<NodeRecord, 'uuid'> {
     const { http, zone, host, weight } = this.#config.node;
     const address = formatAddress(this.#address);
     return { address, http: http === undefined ? '' : formatAddress(http), zone, host, weight };
   }
 
-  #onBootstrapped(topology: WireTopology, { operations }: ServingComponents): void {
-    const { telemetry } = this.#options;
+  #onBootstrapped(topology: WireTopology, { operations, broker, scripts }: ServingComponents): void {
+    const { telemetry, random } = this.#options;
     const components = this.#requireRecoveredComponents();
     const self = topology.nodes.find((node) => node.uuid === this.uuid);
     if (self === undefined) throw new Error(`epoch ${topology.epoch} does not name this node`);
-    this.#number = self.number;
+    this.#memberNumber = self.number;
     this.#applyTopology(topology);
-    this.#closeRefusedPeers();
+    this.#disconnectRejectedPeers();
     components.store.configurePlacement(topology.partitions, topology.hashSeed);
-    this.#cluster = joinCluster({
+    this.#clusterComponents = joinCluster({
       ports: this.#options,
       components,
       clock: this.#clock,
       topology,
       number: self.number,
       describe: () => ({
-        ...this.#description(),
+        ...this.#describeThisNode(),
         release: RELEASE,
         load: operations.metrics.perSecond,
       }),
       operations,
-      link: this.#linkContext(),
+      broker,
+      executor: new RedisExecutor({ scripts, turn: this.#turn, random, telemetry }),
+      link: this.#createPeerLinkContext(),
       onEpoch: (next) => this.#onEpoch(next),
-      onNewRun: () => this.#closeRefusedPeers(),
+      onNewRun: () => this.#disconnectRejectedPeers(),
     });
-    this.#setTransferRate();
+    this.#applyTransferRateLimit();
     telemetry.log('info', 'cluster-ready', {
       epoch: topology.epoch,
       member: self.number,
@@ -446,7 +463,7 @@ export class Node {
   #onEpoch(topology: WireTopology): void {
     const last = this.#topology;
     this.#applyTopology(topology);
-    this.#closeRefusedPeers();
+    this.#disconnectRejectedPeers();
     this.#options.telemetry.log('info', 'epoch', {
       epoch: topology.epoch,
       format: formatOf(topology),
@@ -460,9 +477,9 @@ export class Node {
    * Closes the connections to peers whose handshake would now be refused, as after a peer's restart or a format
    * upgrade.
    */
-  #closeRefusedPeers(): void {
-    for (const link of this.#openLinks) link.resetIfRefused();
-    this.#serving?.server.closeRefusedPeers();
+  #disconnectRejectedPeers(): void {
+    for (const link of this.#openLinks) link.reconnectIfPeerRejected();
+    this.#servingComponents?.server.closeSessionsOfRejectedPeers();
   }
 
   #applyTopology(topology: WireTopology): void {
@@ -472,9 +489,9 @@ export class Node {
     this.#limits = this.#computeEffectiveLimits();
     this.#options.onClusterSettings?.(agreed);
     const { operationLog } = this.#requireRecoveredComponents();
-    operationLog.sampleEvery = agreed.tracedEvery ?? SAMPLED_EVERY;
+    operationLog.sampleEvery = agreed.tracedEvery ?? DEFAULT_TRACE_ONE_IN_N;
     operationLog.slowMs = agreed.slowOperationMs ?? SLOW_OPERATION_MS;
-    this.#setTransferRate();
+    this.#applyTransferRateLimit();
   }
 
   /**
@@ -492,19 +509,19 @@ export class Node {
     };
   }
 
-  #setTransferRate(): void {
+  #applyTransferRateLimit(): void {
     const bytesPerSecond = this.#clusterSettings.transferBytesPerSecond ?? TRANSFER_BYTES_PER_SECOND;
-    const transfers = this.#cluster?.transfers;
+    const transfers = this.#clusterComponents?.transfers;
     if (transfers !== undefined) transfers.bytesPerSecond = bytesPerSecond || Number.MAX_SAFE_INTEGER;
   }
 
   /** Shuts this node down because the cluster no longer lists it. `last` is the previous topology, if known. */
   #shutDownAfterRemoval(last: WireTopology | undefined): void {
     // Until its log is closed the node may learn of later epochs, which do not list it either.
-    if (this.#hasDeparted) return;
-    this.#hasDeparted = true;
-    const departure = departureOf(
-      this.#number,
+    if (this.#hasLeftCluster) return;
+    this.#hasLeftCluster = true;
+    const departure = describeDeparture(
+      this.#memberNumber,
       last,
       this.#requireRecoveredComponents().store.partitionVersions.isEmpty,
     );
@@ -516,27 +533,28 @@ export class Node {
 
   #onDurable(lsn: number): void {
     this.#components?.held.onDurable(lsn);
-    this.#cluster?.replication.onDurable(lsn);
-    this.#cluster?.watches.pages.onDurable();
-    this.#serving?.server.onDurable(lsn);
+    this.#clusterComponents?.replication.onDurable(lsn);
+    this.#clusterComponents?.watches.pages.onDurable();
+    this.#servingComponents?.server.onDurable(lsn);
     this.#turn.wake();
   }
 
   /**
    * Flushes the network and disk output of this event-loop iteration. Peers come first, so that they sync in parallel.
    */
-  #endOfTurn(): void {
-    this.#cluster?.replication.flush();
+  #flushNetworkAndDiskOutput(): void {
+    this.#clusterComponents?.replication.flush();
+    this.#servingComponents?.broker.flush();
     for (const link of this.#openLinks) link.flush();
     this.#components?.store.commit();
-    this.#syncClockLease();
+    this.#syncPendingLamportLease();
     this.#components?.replies.flush();
   }
 
-  #syncClockLease(): void {
-    const done = this.#leaseDone;
+  #syncPendingLamportLease(): void {
+    const done = this.#onClockLeaseSynced;
     if (done === undefined) return;
-    this.#leaseDone = undefined;
+    this.#onClockLeaseSynced = undefined;
     this.#components?.store.syncNow(done);
   }
 
@@ -545,7 +563,7 @@ export class Node {
     return this.#components;
   }
 
-  #linkContext(): PeerLinkContext {
+  #createPeerLinkContext(): PeerLinkContext {
     const { timers, random, transport, telemetry } = this.#options;
     const { lamport, identity } = this.#requireRecoveredComponents();
     return {
@@ -556,11 +574,11 @@ export class Node {
       turn: this.#turn,
       lamport,
       epoch: () => this.#topology?.epoch ?? 0,
-      handshake: () => dialingHandshake(this, identity, this.#options),
-      refusalOf: (peer) => peerRefusal(this, peer),
+      handshake: () => outgoingHandshakeOptions(this, identity, this.#options),
+      refusalOf: (peer) => reasonToRefusePeer(this, peer),
       openLinks: this.#openLinks,
     };
   }
 }
 
-const SHUTTING_DOWN: ReplyError = refusal('shutting-down', 'this node is stopping; ask another one');
+const SHUTTING_DOWN_ERROR: ReplyError = refusal('shutting-down', 'this node is stopping; ask another one');

@@ -56,6 +56,11 @@ export interface NodePorts {
   readonly disk: Disk | undefined;
   readonly transport: Transport;
   readonly telemetry: Telemetry;
+  /**
+   * The Lua interpreter. A node needs it even without a Redis endpoint, since it runs the scripts on collections for
+   * which it is the Paxos proposer.
+   */
+  readonly lua: Lua;
 }
 
 /** Options of the endpoint for Redis clients, such as its address and the authentication keys that it accepts. */
@@ -63,7 +68,6 @@ export interface RedisOptions {
   readonly listen: Address;
   readonly transport: Transport;
   readonly clientKeys: () => readonly { readonly id: string; readonly secret: Uint8Array }[];
-  readonly lua: Lua;
   /** Sends a Lua script that a client has loaded to the server's other processes; resolves once they have it. */
   readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
 }
@@ -91,8 +95,9 @@ export interface NodeOptions extends NodePorts {
   /** Options of the Redis endpoint; undefined turns the endpoint off. */
   readonly redis?: RedisOptions | undefined;
   /**
-   * Which process of a multi-process server this node is; undefined if it runs alone. The configured limits on memory,
-   * entries and connections then apply to the whole server, and a surplus process leaves the cluster.
+   * Which process of a multi-process server this node is; undefined if it runs alone. If set, the configured limits on
+   * memory, entries and connections apply to the whole server, and a process beyond the configured number leaves the
+   * cluster.
    */
   readonly part?: ServerPart | undefined;
   /** The operating-system process, if the node has its own. Only then can the node be killed on request. */

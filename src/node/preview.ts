@@ -4,7 +4,7 @@ import type { Random } from '../ports/random.js';
 import type { NodeState } from './status.js';
 
 /** Estimates what a reconfiguration would move. Throws RangeError with a message when it is refused. */
-export function previewOf(
+export function previewReconfigurationAtNode(
   { topology, store, membership }: Pick<NodeState, 'topology' | 'store' | 'membership'>,
   random: Random,
   request: WireRequest,

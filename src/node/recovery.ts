@@ -1,6 +1,6 @@
 import { readCounter, viewOf, writeCounter } from '@memdb/protocol';
 import { LamportClock } from '../model/lamport-clock.js';
-import { LOG_FILE_MIN_DIVISOR } from '../model/limits.js';
+import { MIN_LOG_FILE_SIZE_DIVISOR } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
 import { FailureCounts } from '../replies/failure-counts.js';
 import { HeldReplies } from '../replies/held-replies.js';
@@ -23,7 +23,7 @@ export interface NodeComponents {
 }
 
 /** Callbacks through which the store, the Lamport clock and the reply writer reach their node. */
-export interface RecoveryWiring {
+export interface RecoveryCallbacks {
   /** Returns the current topology epoch, which every reply carries; 0 before the cluster is bootstrapped. */
   readonly epoch: () => number;
   readonly number: () => number;
@@ -38,7 +38,7 @@ export interface RecoveryWiring {
  * Locks the data directory, increments the restart count, and recovers log and clock. Throws when the directory is in
  * use, or data known to be durable is damaged; the error names the file.
  */
-export function recoverComponents(options: NodeOptions, turn: Turn, wiring: RecoveryWiring): NodeComponents {
+export function recoverComponents(options: NodeOptions, turn: Turn, wiring: RecoveryCallbacks): NodeComponents {
   const { disk, random, telemetry, timers, clock, onFatal } = options;
   const { storage, cluster } = options.config;
   const unsure = disk?.lock();
@@ -50,7 +50,7 @@ export function recoverComponents(options: NodeOptions, turn: Turn, wiring: Reco
     clock,
     telemetry,
     ...storage,
-    fileBytesMin: storage.segmentBytes / LOG_FILE_MIN_DIVISOR,
+    fileBytesMin: storage.segmentBytes / MIN_LOG_FILE_SIZE_DIVISOR,
     compression: storage.compression === 'on',
     partitions: cluster.partitions,
     hashSeed: 0,

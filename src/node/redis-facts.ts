@@ -21,7 +21,11 @@ export function redisInfoSections(sources: RedisInfoSources): InfoSections {
   const { node, server, ports, limits } = sources;
   return {
     Server: () => serverInfoSection(sources),
-    Clients: () => ({ connected_clients: server.connections, maxclients: limits.connectionsMax, blocked_clients: 0 }),
+    Clients: () => ({
+      connected_clients: server.connections,
+      maxclients: limits.connectionsMax,
+      blocked_clients: server.blocked.count,
+    }),
     Memory: () => ({
       ...byteSizeFields('used_memory', node.store?.accountedBytes ?? 0),
       ...(node.process && byteSizeFields('used_memory_rss', node.process.residentBytes())),

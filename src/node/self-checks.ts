@@ -1,8 +1,8 @@
 import type { Timer, Timers } from '../ports/timers.js';
 import { AddressReachabilityCheck } from './address-watch.js';
 import { BlockedPurgeForecast } from './blocked-purge-forecast.js';
-import { type LimitedComponents, readLimits } from './limit-readings.js';
-import { LimitWatch } from './limit-watch.js';
+import { type ComponentsWithLimits, readResourceLimitUsage } from './limit-readings.js';
+import { ResourceLimitMonitor } from './limit-watch.js';
 import type { NodeOptions } from './options.js';
 import type { NodeComponents } from './recovery.js';
 import type { NodeState } from './status.js';
@@ -11,11 +11,11 @@ const CHECK_INTERVAL_MS = 1000;
 
 /** Checks that a node runs on itself once a second, to warn its operator. */
 export class SelfChecks {
-  readonly limits: LimitWatch;
+  readonly limits: ResourceLimitMonitor;
   readonly address: AddressReachabilityCheck;
   readonly purges: BlockedPurgeForecast;
   readonly #node: NodeState;
-  readonly #limited: LimitedComponents;
+  readonly #componentsWithLimits: ComponentsWithLimits;
   readonly #timers: Timers;
   #timer: Timer | undefined;
 
@@ -23,27 +23,27 @@ export class SelfChecks {
     node: NodeState,
     { timers, telemetry, disk, process, config }: NodeOptions,
     { store, failures }: NodeComponents,
-    ports: Pick<LimitedComponents, 'server' | 'redis' | 'connectionsMax'>,
+    ports: Pick<ComponentsWithLimits, 'server' | 'redis' | 'connectionsMax'>,
   ) {
     const evicts = config.storage.eviction !== 'reject';
     this.#node = node;
-    this.#limited = { ...ports, store, evicts, disk, process };
-    this.limits = new LimitWatch(this.#limited, failures, telemetry);
+    this.#componentsWithLimits = { ...ports, store, evicts, disk, process };
+    this.limits = new ResourceLimitMonitor(this.#componentsWithLimits, failures, telemetry);
     this.purges = new BlockedPurgeForecast(telemetry);
     this.address = new AddressReachabilityCheck(node, telemetry);
     this.#timers = timers;
-    this.#check();
+    this.#runChecksAndReschedule();
   }
 
   stop(): void {
     if (this.#timer !== undefined) this.#timers.stop(this.#timer);
   }
 
-  #check(): void {
+  #runChecksAndReschedule(): void {
     this.limits.check();
     const isBlocked = this.#node.replication?.purger.isBlocked === true;
-    this.purges.check(isBlocked, isBlocked ? readLimits(this.#limited) : []);
+    this.purges.check(isBlocked, isBlocked ? readResourceLimitUsage(this.#componentsWithLimits) : []);
     this.address.check();
-    this.#timer = this.#timers.start(CHECK_INTERVAL_MS, () => this.#check());
+    this.#timer = this.#timers.start(CHECK_INTERVAL_MS, () => this.#runChecksAndReschedule());
   }
 }

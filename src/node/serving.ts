@@ -1,6 +1,10 @@
 import type { ServerHandshakeOptions } from '@memdb/protocol';
 import type { Bootstrap } from '../cluster/epochs/bootstrap.js';
+import { votersOf } from '../cluster/epochs/epoch-roles.js';
+import { Broker } from '../messages/broker.js';
 import type { Turn } from '../ports/turn.js';
+import { matchesGlob } from '../redis/commands/glob.js';
+import { ScriptLibrary } from '../redis/lua/script-library.js';
 import { AntiEntropyResponder } from '../replicas/anti-entropy/responder.js';
 import type { ReplyError } from '../replies/replies.js';
 import { AdminRequests } from '../server/admin-requests.js';
@@ -14,7 +18,7 @@ import { Server } from '../server/server.js';
 import { SnapshotSessions } from '../storage/snapshot-sessions.js';
 import { type ClusterComponents, memberNumber } from './cluster-components.js';
 import type { NodeConfig, NodeOptions } from './options.js';
-import { previewOf } from './preview.js';
+import { previewReconfigurationAtNode } from './preview.js';
 import type { NodeComponents } from './recovery.js';
 import { type NodeState, nodeStatus } from './status.js';
 
@@ -36,6 +40,8 @@ export interface ServingComponents {
   readonly server: Server;
   readonly operations: Operations;
   readonly snapshots: SnapshotSessions;
+  readonly broker: Broker;
+  readonly scripts: ScriptLibrary;
 }
 
 /** Builds the server for clients, administrators and other nodes; it does not listen yet. */
@@ -53,7 +59,14 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
   };
   const numberOf = (uuid: string): number => memberNumber(node.topology, uuid);
   const snapshots = new SnapshotSessions(store, timers, random.uint32());
+  const broker = new Broker({ replies, turn, telemetry, matches: matchesGlob, isRestarted: identity.generation > 1 });
+  const scripts = new ScriptLibrary({ ...ports, shareScript: ports.redis?.shareScript });
   const operations = new Operations({
+    broker,
+    hasMajority: () => {
+      const voters = node.topology === undefined ? [] : votersOf(node.topology);
+      return 2 * voters.filter((voter) => cluster()?.isLinked(voter)).length > voters.length;
+    },
     replies,
     turn,
     clock,
@@ -78,7 +91,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
       replies,
       reconfigurer: () => cluster()?.reconfigurer,
       numberOf,
-      preview: (request) => previewOf(node, random, request),
+      preview: (request) => previewReconfigurationAtNode(node, random, request),
     }),
   });
   const peerRequests = new PeerRequests({
@@ -97,6 +110,8 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     replica: () => admitted()?.replica,
     counters: () => cluster()?.replication.counters.replica,
     acceptor: () => admitted()?.replication.serial.acceptor,
+    pulls: () => admitted()?.replication.serial.pulls,
+    broker,
     antiEntropy: new AntiEntropyResponder(store, replies),
     turn,
     purger: () => cluster()?.replication.purger,
@@ -127,5 +142,5 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     peerRequests,
     onPeer: (peer) => cluster()?.membership.onPeer({ ...peer, uuid: peer.identity }),
   });
-  return { server, operations, snapshots };
+  return { server, operations, snapshots, broker, scripts };
 }

@@ -7,14 +7,14 @@ import type { NodeConfig } from './options.js';
 
 const UPDATE_INTERVAL_MS = 1000;
 /**
- * The memory limit normally shrinks by no more than this factor per update, since compaction is slow to free the data
- * that was handed over to other nodes.
+ * When this process's share of the server's memory shrinks, its limit is lowered gradually, by this factor per update,
+ * since compaction is slow to free the data that was handed over to other nodes.
  */
 const MEMORY_LIMIT_DECAY_PER_UPDATE = 0.97;
 /** While the limit is being lowered step by step, it stays at most this factor above the memory in use. */
-const HEADROOM_FACTOR = 1.5;
+const MEMORY_HEADROOM_FACTOR = 1.5;
 
-export interface StorageShareOptions {
+export interface ProcessStorageQuotaOptions {
   readonly uuid: string;
   /** The limits of the whole server. */
   readonly totals: NodeConfig['storage'];
@@ -30,12 +30,12 @@ export interface StorageShareOptions {
  * holds. Equal parts would not work: when one process becomes four, the first holds everything until it has handed
  * over.
  */
-export class StorageShare {
-  readonly #options: StorageShareOptions;
+export class ProcessStorageQuota {
+  readonly #options: ProcessStorageQuotaOptions;
   #timer: Timer | undefined;
-  #memoryBytes = 0;
+  #memoryLimitBytes = 0;
 
-  constructor(options: StorageShareOptions) {
+  constructor(options: ProcessStorageQuotaOptions) {
     this.#options = options;
     this.update();
   }
@@ -45,10 +45,16 @@ export class StorageShare {
    */
   update(): void {
     const { totals, store, timers } = this.#options;
-    const share = this.#partitionFraction();
-    const lagging = Math.min(this.#memoryBytes * MEMORY_LIMIT_DECAY_PER_UPDATE, store.accountedBytes * HEADROOM_FACTOR);
-    this.#memoryBytes = Math.min(MEMORY_BYTES_MAX, Math.max(totals.memoryBytesMax * share, MEMORY_BYTES_MIN, lagging));
-    store.bounds.memoryBytesMax = Math.min(totals.memoryBytesMax, Math.floor(this.#memoryBytes));
+    const share = this.#ownFractionOfServerPartitions();
+    const lagging = Math.min(
+      this.#memoryLimitBytes * MEMORY_LIMIT_DECAY_PER_UPDATE,
+      store.accountedBytes * MEMORY_HEADROOM_FACTOR,
+    );
+    this.#memoryLimitBytes = Math.min(
+      MEMORY_BYTES_MAX,
+      Math.max(totals.memoryBytesMax * share, MEMORY_BYTES_MIN, lagging),
+    );
+    store.bounds.memoryBytesMax = Math.min(totals.memoryBytesMax, Math.floor(this.#memoryLimitBytes));
     store.bounds.entriesMax = Math.ceil(totals.entriesMax * share);
     this.stop();
     this.#timer = timers.start(UPDATE_INTERVAL_MS, () => this.update());
@@ -59,7 +65,7 @@ export class StorageShare {
   }
 
   /** This process's fraction of the server's partitions. Never 0, because a limit of 0 means no limit. */
-  #partitionFraction(): number {
+  #ownFractionOfServerPartitions(): number {
     const { uuid, holdings } = this.#options;
     const topology = this.#options.topology();
     const server = siblingsOf(topology.nodes, uuid);

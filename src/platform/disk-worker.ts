@@ -2,9 +2,9 @@ import { readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { type CompressedPlace, DiskError, type DiskErrorKind } from '../ports/disk.js';
 import { compressImage } from './disk/compressed-image.js';
 import { DeviceReader } from './disk/device-reader.js';
-import { codecFor, expandFilePart } from './disk/expand-file.js';
+import { expandFilePart, requireCodecFor } from './disk/expand-file.js';
 import { createFile } from './disk/file-calls.js';
-import { answerRequests } from './worker-thread.js';
+import { serveRequestsInWorker } from './worker-thread.js';
 
 /** A file operation for the disk worker thread. `path` is absolute; `name` is the path shown in error messages. */
 export type DiskRequest = DiskAction & { readonly name: string; readonly path: string; readonly bytes: number };
@@ -42,7 +42,9 @@ export interface DiskReplyError {
 const zeros = new Uint8Array(1024 * 1024);
 const device = new DeviceReader();
 
-answerRequests(performDiskRequest, ({ content }) => (content === undefined ? [] : [content.buffer as ArrayBuffer]));
+serveRequestsInWorker(performDiskRequest, ({ content }) =>
+  content === undefined ? [] : [content.buffer as ArrayBuffer],
+);
 
 function performDiskRequest(request: DiskRequest): DiskReply {
   const { name, path, bytes } = request;
@@ -56,7 +58,7 @@ function performDiskRequest(request: DiskRequest): DiskReply {
         createFile(path, (descriptor) => writeZeros(descriptor, bytes));
         return { bytes };
       case 'compress': {
-        const image = compressImage(readFilePrefix(request.from, bytes), codecFor(request.from));
+        const image = compressImage(readFilePrefix(request.from, bytes), requireCodecFor(request.from));
         createFile(path, (descriptor) => writeFileSync(descriptor, image));
         return { bytes: image.length };
       }

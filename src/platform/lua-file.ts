@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
-import { withMeter } from './wasm-meter.js';
+import { instrumentWithStepMeter } from './wasm-meter.js';
 
 const require = createRequire(import.meta.url);
-let metered: Uint8Array | undefined;
+let cachedMeteredBinary: Uint8Array | undefined;
 
 /**
  * Reads the Lua 5.1 WebAssembly binary, instrumented to count execution steps. A bundle has it as `lua.wasm`; otherwise
@@ -13,6 +13,6 @@ let metered: Uint8Array | undefined;
 export function readLua(): Uint8Array {
   const beside = fileURLToPath(new URL('./lua.wasm', import.meta.url));
   if (existsSync(beside)) return readFileSync(beside);
-  metered ??= withMeter(readFileSync(require.resolve('wasmoon-lua5.1/dist/liblua5.1.wasm')));
-  return metered;
+  cachedMeteredBinary ??= instrumentWithStepMeter(readFileSync(require.resolve('wasmoon-lua5.1/dist/liblua5.1.wasm')));
+  return cachedMeteredBinary;
 }

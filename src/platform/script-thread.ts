@@ -3,18 +3,18 @@ import { MessageChannel, type MessagePort, receiveMessageOnPort, workerData } fr
 import type { LuaPort, LuaThreadEvents } from '../ports/lua.js';
 import type { Thread } from '../ports/thread.js';
 import { readLua } from './lua-file.js';
-import { answerRequests, startWorkerThread } from './worker-thread.js';
+import { serveRequestsInWorker, startWorkerThread } from './worker-thread.js';
 
 /** Limit of the thread's JavaScript heap; Lua has its own memory. A larger reply ends the thread. */
 const HEAP_MEGABYTES = 128;
 /**
  * After answering a script's query, the main thread blocks up to `NEXT_QUERY_WAIT_MS` for the next one, and repeats
- * this for up to `ANSWERING_MS`. With only one answer per event loop iteration, a script with a thousand commands would
- * time out on a busy node.
+ * this for up to `QUERY_ANSWERING_SLICE_MS`. With only one answer per event loop iteration, a script with a thousand
+ * commands would time out on a busy node.
  */
-const [NEXT_QUERY_WAIT_MS, ANSWERING_MS] = [0.1, 2];
+const [NEXT_QUERY_WAIT_MS, QUERY_ANSWERING_SLICE_MS] = [0.1, 2];
 /** Indexes of the query counter and the answer counter in the shared array `ThreadData.counts`. */
-const [QUERIED, ANSWERED] = [0, 1];
+const [QUERY_COUNT_INDEX, ANSWER_COUNT_INDEX] = [0, 1];
 
 interface ThreadData {
   readonly lua: Uint8Array;
@@ -24,7 +24,7 @@ interface ThreadData {
   readonly counts: Int32Array;
 }
 
-export function systemLua<Request, Reply, Query, Answer>(): LuaPort<Request, Reply, Query, Answer> {
+export function createSystemLuaPort<Request, Reply, Query, Answer>(): LuaPort<Request, Reply, Query, Answer> {
   return { read: readLua, startThread };
 }
 
@@ -45,13 +45,13 @@ function startThread<Request, Reply, Query, Answer>(events: LuaThreadEvents<Repl
   };
   const answer = (first: Query): void => {
     if (hasEnded) return;
-    const untilMs = performance.now() + ANSWERING_MS;
+    const untilMs = performance.now() + QUERY_ANSWERING_SLICE_MS;
     try {
       for (let next: { message: Query } | undefined = { message: first }; next; next = receiveMessageOnPort(port)) {
         port.postMessage(events.onQuery(next.message));
-        const answered = incrementAndNotify(counts, ANSWERED);
+        const answered = incrementAndNotify(counts, ANSWER_COUNT_INDEX);
         if (performance.now() > untilMs) return;
-        Atomics.wait(counts, QUERIED, answered, NEXT_QUERY_WAIT_MS);
+        Atomics.wait(counts, QUERY_COUNT_INDEX, answered, NEXT_QUERY_WAIT_MS);
       }
     } catch (error) {
       end();
@@ -73,11 +73,11 @@ export function serveScriptRequests<Request, Reply, Query, Answer>(
   const { lua, port, counts } = workerData as ThreadData;
   const queryMainThread = (query: Query): Answer => {
     port.postMessage(query);
-    const before = (incrementAndNotify(counts, QUERIED) - 1) | 0;
-    while (Atomics.load(counts, ANSWERED) === before) Atomics.wait(counts, ANSWERED, before);
+    const before = (incrementAndNotify(counts, QUERY_COUNT_INDEX) - 1) | 0;
+    while (Atomics.load(counts, ANSWER_COUNT_INDEX) === before) Atomics.wait(counts, ANSWER_COUNT_INDEX, before);
     return receiveMessageOnPort(port)?.message;
   };
-  answerRequests(begin(lua, queryMainThread));
+  serveRequestsInWorker(begin(lua, queryMainThread));
 }
 
 /** Counts a message, and wakes the thread that waits for it. Returns the new count. */

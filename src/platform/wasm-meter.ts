@@ -1,6 +1,7 @@
 /**
  * Makes a WebAssembly module count its steps. A step is a call of one of its functions or a pass through one of its
- * loops, so no work of any length escapes the count. The format is that of the WebAssembly Core Specification, chapter 5.
+ * loops, so no work of any length escapes the count. The format is that of the WebAssembly Core Specification, chapter
+ * 5.
  */
 import type { Meter } from '../ports/lua.js';
 
@@ -27,7 +28,7 @@ const Op = {
 } as const;
 
 /** Ranges of opcodes, each with the number of integers that follow such an opcode. */
-const OPERANDS: readonly (readonly [first: number, last: number, integers: number])[] = [
+const OPERAND_COUNTS_BY_OPCODE_RANGE: readonly (readonly [first: number, last: number, integers: number])[] = [
   [0x00, 0x01, 0],
   [0x02, 0x04, 1],
   [0x05, 0x05, 0],
@@ -49,8 +50,8 @@ const OPERANDS: readonly (readonly [first: number, last: number, integers: numbe
 const LAST_CONVERSION_OPCODE = 7;
 
 /** Instruments a WebAssembly module to count its steps and export a `Meter`. Throws on an unsupported instruction. */
-export function withMeter(module: Uint8Array): Uint8Array {
-  const sections = sectionsOf(module);
+export function instrumentWithStepMeter(module: Uint8Array): Uint8Array {
+  const sections = parseSections(module);
   const listOf = (id: number): WasmSection => sections.get(id) as WasmSection;
   const counter = encodeLeb128(listOf(Section.global).count);
   const [get, set] = [Op.globalGet, Op.globalSet].map((op) => [op, ...counter]);
@@ -58,7 +59,7 @@ export function withMeter(module: Uint8Array): Uint8Array {
   const step = Uint8Array.from([...get, Op.i64Const, 1, Op.i64Subtract, ...set, ...check]);
   const code = listOf(Section.code);
   const bodies = new WasmReader(code.parts[0]);
-  code.parts = Array.from({ length: code.count }, () => sized(meteredBody(bodies.sized(), step)));
+  code.parts = Array.from({ length: code.count }, () => sized(instrumentFunctionBody(bodies.sized(), step)));
 
   const add = (id: number, entry: Iterable<number>): number => {
     listOf(id).parts.push(Uint8Array.from(entry));
@@ -92,7 +93,7 @@ interface WasmSection {
   parts: Uint8Array[];
 }
 
-function sectionsOf(module: Uint8Array): Map<number, WasmSection> {
+function parseSections(module: Uint8Array): Map<number, WasmSection> {
   const sections = new Map<number, WasmSection>();
   const reader = new WasmReader(module.subarray(HEADER_BYTES));
   while (!reader.isAtEnd) {
@@ -104,7 +105,7 @@ function sectionsOf(module: Uint8Array): Map<number, WasmSection> {
 }
 
 /** Returns a function's bytecode in pieces, with the counting code `step` inserted at its start and in each loop. */
-function meteredBody(body: Uint8Array, step: Uint8Array): Uint8Array[] {
+function instrumentFunctionBody(body: Uint8Array, step: Uint8Array): Uint8Array[] {
   const reader = new WasmReader(body);
   // Each group of local variables has a count and a type.
   reader.skipIntegers(2 * reader.integer());
@@ -118,7 +119,7 @@ function meteredBody(body: Uint8Array, step: Uint8Array): Uint8Array[] {
 }
 
 function skipOperands(reader: WasmReader, op: number): void {
-  const integers = OPERANDS.find(([first, last]) => op >= first && op <= last)?.[2];
+  const integers = OPERAND_COUNTS_BY_OPCODE_RANGE.find(([first, last]) => op >= first && op <= last)?.[2];
   if (integers !== undefined) reader.skipIntegers(integers);
   else if (op === Op.brTable) reader.skipIntegers(reader.integer() + 1);
   else if (op === Op.f32Const || op === Op.f64Const) reader.bytes(op === Op.f32Const ? 4 : 8);
@@ -141,7 +142,7 @@ function sized(parts: readonly Uint8Array[]): Uint8Array {
 class WasmReader {
   readonly #bytes: Uint8Array;
   #at = 0;
-  #takeConsumedBytes = 0;
+  #consumedFrom = 0;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
@@ -181,8 +182,8 @@ class WasmReader {
 
   /** Returns the bytes that were consumed since the previous call of this method. */
   takeConsumedBytes(): Uint8Array {
-    const from = this.#takeConsumedBytes;
-    this.#takeConsumedBytes = this.#at;
+    const from = this.#consumedFrom;
+    this.#consumedFrom = this.#at;
     return this.#bytes.subarray(from, this.#at);
   }
 }

@@ -13,8 +13,8 @@ export interface WorkerThread<Request> extends Thread<Request> {
 }
 
 /**
- * Starts a worker thread whose program calls `answerRequests`. Node.js drops messages that it cannot deserialize. If
- * that happens the thread is failed, since later replies would be matched to the wrong requests.
+ * Starts a worker thread whose program calls `serveRequestsInWorker`. Node.js drops messages that it cannot
+ * deserialize. If that happens the thread is failed, since later replies would be matched to the wrong requests.
  */
 export function startWorkerThread<Request, Reply>(
   program: URL,
@@ -55,7 +55,7 @@ export function startWorkerThread<Request, Reply>(
 }
 
 /** Serves requests inside a worker thread. The buffers that `movedOf` returns are transferred instead of copied. */
-export function answerRequests<Request, Reply>(
+export function serveRequestsInWorker<Request, Reply>(
   answer: (request: Request) => Reply,
   movedOf: (reply: Reply) => ArrayBuffer[] = () => [],
 ): void {

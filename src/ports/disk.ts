@@ -58,8 +58,8 @@ export interface Disk {
   ): void;
   /** Renames a file within its directory; durable when `done` is called. `to` must not exist. */
   rename(from: string, to: string, done: (error?: DiskError) => void): void;
-  /** Opens an existing file for reading and writing. Throws `DiskError` kind `missing`. */
-  open(path: string): DiskFile;
+  /** Opens an existing file for reading and, unless `isReadOnly`, writing. Throws `DiskError` kind `missing`. */
+  open(path: string, isReadOnly?: boolean): DiskFile;
   /** Creates `path` by writing `bytes` zeros. File and name are durable when `done` is called without an error. */
   preallocate(path: string, bytes: number, done: (error?: DiskError) => void): void;
   /** Removes a file; a missing one is no error. Blocks, so use it for small files or at start-up. */
@@ -78,7 +78,7 @@ export interface CompressedPlace {
   readonly file: number;
 }
 
-export const COMPRESSED_START: CompressedPlace = { content: 0, file: 0 };
+export const COMPRESSED_FILE_START: CompressedPlace = { content: 0, file: 0 };
 
 export interface DiskFile {
   readonly path: string;

@@ -9,7 +9,7 @@ export class Turn {
   readonly #timers: Timers;
   readonly #clock: Clock;
   readonly #stages: (() => void)[] = [];
-  #awake = false;
+  #isEndScheduled = false;
   /**
    * True while the end-of-turn callbacks run. Reading the clock then must not schedule them again, or the event loop
    * would never be idle.
@@ -53,14 +53,14 @@ export class Turn {
   }
 
   wake(): void {
-    if (this.#awake) return;
-    this.#awake = true;
-    this.#timers.endOfTurn(this.#end);
+    if (this.#isEndScheduled) return;
+    this.#isEndScheduled = true;
+    this.#timers.endOfTurn(this.#runEndOfTurnCallbacks);
   }
 
-  readonly #end = (): void => {
+  readonly #runEndOfTurnCallbacks = (): void => {
     // Cleared first: a stage that makes work for an earlier stage wakes the turn again.
-    this.#awake = false;
+    this.#isEndScheduled = false;
     this.#nowMs = 0;
     this.#wallMs = 0;
     this.#isEnding = true;

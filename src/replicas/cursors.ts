@@ -12,7 +12,7 @@ const CURSOR_META_PREFIX = 'cursor/';
 /** The persisted replication cursors: for each peer the LSN up to which it has acknowledged everything. */
 export class Cursors {
   readonly #store: Store;
-  readonly #saved = new Map<number, number>();
+  readonly #savedLsnByPeer = new Map<number, number>();
 
   constructor(store: Store) {
     this.#store = store;
@@ -20,18 +20,18 @@ export class Cursors {
       const value = name.startsWith(CURSOR_META_PREFIX) ? store.meta(name) : undefined;
       if (value === undefined) continue;
       const view = new DataView(value.buffer, value.byteOffset, value.byteLength);
-      this.#saved.set(Number(name.slice(CURSOR_META_PREFIX.length)), readCounter(view, 0));
+      this.#savedLsnByPeer.set(Number(name.slice(CURSOR_META_PREFIX.length)), readCounter(view, 0));
     }
   }
 
   /** The saved cursor of a peer; 0 if it has none. */
   savedLsnOf(peer: number): number {
-    return this.#saved.get(peer) ?? 0;
+    return this.#savedLsnByPeer.get(peer) ?? 0;
   }
 
   /** Creates the replication cursor of a new member at `lsn`, since no earlier record is meant for that member. */
   initializeCursor(peer: number, lsn: number): void {
-    if (!this.#saved.has(peer)) this.#persistCursor(peer, lsn);
+    if (!this.#savedLsnByPeer.has(peer)) this.#persistCursor(peer, lsn);
   }
 
   /** Lowers a cursor, so that the records above `lsn` are sent again. */
@@ -48,7 +48,7 @@ export class Cursors {
       if (stream === undefined) continue;
       const cursor = Math.min(stream.cursor, this.#store.syncedLsn);
       // Saving cursors advances the log itself, which must not cause another save.
-      if (cursor <= this.savedLsnOf(peer) + this.#saved.size + 1) continue;
+      if (cursor <= this.savedLsnOf(peer) + this.#savedLsnByPeer.size + 1) continue;
       this.#persistCursor(peer, cursor);
     }
   }
@@ -56,7 +56,7 @@ export class Cursors {
   #persistCursor(peer: number, cursor: number): void {
     const value = new Uint8Array(8);
     writeCounter(new DataView(value.buffer), 0, cursor);
-    this.#saved.set(peer, cursor);
+    this.#savedLsnByPeer.set(peer, cursor);
     this.#store.putMeta(`${CURSOR_META_PREFIX}${peer}`, value);
   }
 }

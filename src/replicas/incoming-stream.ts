@@ -16,7 +16,7 @@ import {
   writeStamp,
   writeStreamAckHeader,
 } from '@memdb/protocol';
-import { STREAM_REFUSALS_HELD_MAX, STREAM_REFUSALS_MAX } from '../model/limits.js';
+import { REFUSALS_AWAITING_SYNC_MAX, REFUSALS_PER_REPLICATION_ACK_MAX } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyTarget } from '../replies/replies.js';
 import type { Traces } from '../replies/traces.js';
@@ -45,25 +45,25 @@ interface RefusedRecord {
 export class IncomingStream {
   readonly #store: Store;
   readonly #replies: Replies;
-  readonly #target: ReplyTarget;
+  readonly #senderConnection: ReplyTarget;
   readonly #turn: Turn;
   /** For each unacknowledged batch of records: the local LSN that must become durable before it is acknowledged. */
-  readonly #ownLsns: number[] = [];
-  readonly #senderLsns: number[] = [];
+  readonly #localLsnsOfUnackedBatches: number[] = [];
+  readonly #senderLsnsOfUnackedBatches: number[] = [];
   /** For each unacknowledged batch of records: whether it must be synced to disk before it is acknowledged. */
-  readonly #needsSync: boolean[] = [];
+  readonly #needsSyncByBatch: boolean[] = [];
   readonly #refusals: RefusedRecord[] = [];
-  /** Traces that the sender has announced for records which have not arrived yet. */
-  #traced: { readonly trace: WireTrace; readonly arrivedMs: number; readonly traces: Traces }[] = [];
+  /** Traces of sampled writes that the sender has announced ahead of their log records, which have not arrived yet. */
+  #tracesAwaitingRecords: { readonly trace: WireTrace; readonly arrivedMs: number; readonly traces: Traces }[] = [];
   #streamId = 0;
   #refusedStreamId = -1;
-  #lastLsn = 0;
+  #lastReceivedSenderLsn = 0;
 
   constructor(store: Store, replies: Replies, target: ReplyTarget, turn: Turn) {
     this.#turn = turn;
     this.#store = store;
     this.#replies = replies;
-    this.#target = target;
+    this.#senderConnection = target;
   }
 
   /** Stores one streamed batch of log records. Throws `ProtocolError` when it is malformed or fails its checksums. */
@@ -73,42 +73,45 @@ export class IncomingStream {
     const streamId = runStreamId(view, body);
     // A run after a refused one must not be acknowledged: the acknowledgement would cover the refused one.
     if (streamId === this.#refusedStreamId) return;
-    if (streamId !== this.#streamId) this.#resetForStream(streamId);
+    if (streamId !== this.#streamId) this.#resetForNewStreamId(streamId);
     if (frameEpoch(view, start) !== epoch) {
       this.#refuseStream(streamId, 'wrong-epoch', `this node is in epoch ${epoch}`);
       return;
     }
-    this.#lastLsn = runLastLsn(view, body);
+    this.#lastReceivedSenderLsn = runLastLsn(view, body);
     const stored = this.#storeRecords(bytes, view, body, end);
-    if (!stored || this.#refusals.length > STREAM_REFUSALS_HELD_MAX) {
+    if (!stored || this.#refusals.length > REFUSALS_AWAITING_SYNC_MAX) {
       this.#refuseStream(streamId, 'overloaded', 'no free space in the log of this node');
       return;
     }
-    this.#ownLsns.push(this.#store.lastLsn);
-    this.#senderLsns.push(this.#lastLsn);
-    const needsSync = this.#store.hasIngestedSerial && this.#store.durability === 'interval';
-    this.#needsSync.push(needsSync);
+    this.#localLsnsOfUnackedBatches.push(this.#store.lastLsn);
+    this.#senderLsnsOfUnackedBatches.push(this.#lastReceivedSenderLsn);
+    const needsSync = this.#store.lastIngestHadPaxosState && this.#store.durability === 'interval';
+    this.#needsSyncByBatch.push(needsSync);
     if (needsSync) this.#store.syncNow(this.#onSynced);
-    if (this.#traced.length !== 0) this.#onTracedArrived();
+    if (this.#tracesAwaitingRecords.length !== 0) this.#logSpansOfArrivedRecords();
     if (this.#store.lastLsn <= this.#store.durableLsn) this.onDurable(this.#store.durableLsn);
   }
 
-  /** Registers a trace for the record whose LSN in the sender's log is `trace.place`. */
+  /**
+   * Attaches a trace to the replicated record whose LSN in the sender's log is `trace.place`, so that this node logs a
+   * span once that record is durable.
+   */
   traceRecord(trace: WireTrace, arrivedMs: number, traces: Traces): void {
-    if (trace.place <= this.#lastLsn) {
+    if (trace.place <= this.#lastReceivedSenderLsn) {
       traces.logSpanWhenDurable(trace, arrivedMs);
       return;
     }
-    if (this.#traced.length === AWAITED_TRACES_MAX) this.#traced.shift();
-    this.#traced.push({ trace, arrivedMs, traces });
+    if (this.#tracesAwaitingRecords.length === AWAITED_TRACES_MAX) this.#tracesAwaitingRecords.shift();
+    this.#tracesAwaitingRecords.push({ trace, arrivedMs, traces });
   }
 
-  #onTracedArrived(): void {
-    const lastLsn = this.#lastLsn;
-    for (const { trace, arrivedMs, traces } of this.#traced) {
+  #logSpansOfArrivedRecords(): void {
+    const lastLsn = this.#lastReceivedSenderLsn;
+    for (const { trace, arrivedMs, traces } of this.#tracesAwaitingRecords) {
       if (trace.place <= lastLsn) traces.logSpanWhenDurable(trace, arrivedMs);
     }
-    this.#traced = this.#traced.filter(({ trace }) => trace.place > lastLsn);
+    this.#tracesAwaitingRecords = this.#tracesAwaitingRecords.filter(({ trace }) => trace.place > lastLsn);
   }
 
   /** Appends the records of a streamed batch to the local store; returns false if the store is full. */
@@ -125,7 +128,7 @@ export class IncomingStream {
           source: 'stream',
           wallMs: this.#turn.wallMs,
         },
-        this.#onRefused,
+        this.#onRecordRefusedAsStale,
       );
     } catch (error) {
       // Corrupted in transit, or in the sender's memory. The connection ends; nothing of the run was stored.
@@ -140,59 +143,63 @@ export class IncomingStream {
   onDurable(lsn: number): void {
     let count = 0;
     const { syncedLsn } = this.#store;
-    while (count < this.#ownLsns.length && this.#ownLsns[count] <= (this.#needsSync[count] ? syncedLsn : lsn)) count++;
+    while (
+      count < this.#localLsnsOfUnackedBatches.length &&
+      this.#localLsnsOfUnackedBatches[count] <= (this.#needsSyncByBatch[count] ? syncedLsn : lsn)
+    )
+      count++;
     if (count === 0) return;
-    const acknowledged = this.#senderLsns[count - 1];
-    this.#ownLsns.splice(0, count);
-    this.#senderLsns.splice(0, count);
-    this.#needsSync.splice(0, count);
-    this.#acknowledge(acknowledged);
+    const acknowledged = this.#senderLsnsOfUnackedBatches[count - 1];
+    this.#localLsnsOfUnackedBatches.splice(0, count);
+    this.#senderLsnsOfUnackedBatches.splice(0, count);
+    this.#needsSyncByBatch.splice(0, count);
+    this.#acknowledgeUpToLsn(acknowledged);
   }
 
   readonly #onSynced = (): void => this.onDurable(this.#store.durableLsn);
 
-  readonly #onRefused = (lsnLow: number, counter: number, node: number, serial: boolean): void => {
+  readonly #onRecordRefusedAsStale = (lsnLow: number, counter: number, node: number, serial: boolean): void => {
     // A record has only the low half of its LSN. The high half follows from the run's last LSN.
-    const high = Math.floor(this.#lastLsn / TWO_32) * TWO_32;
-    const lsn = high + lsnLow > this.#lastLsn ? high + lsnLow - TWO_32 : high + lsnLow;
+    const high = Math.floor(this.#lastReceivedSenderLsn / TWO_32) * TWO_32;
+    const lsn = high + lsnLow > this.#lastReceivedSenderLsn ? high + lsnLow - TWO_32 : high + lsnLow;
     this.#refusals.push({ lsn, counter, node, serial });
   };
 
-  #resetForStream(streamId: number): void {
+  #resetForNewStreamId(streamId: number): void {
     this.#streamId = streamId;
     this.#refusedStreamId = -1;
-    this.#ownLsns.length = 0;
-    this.#senderLsns.length = 0;
-    this.#needsSync.length = 0;
+    this.#localLsnsOfUnackedBatches.length = 0;
+    this.#senderLsnsOfUnackedBatches.length = 0;
+    this.#needsSyncByBatch.length = 0;
     this.#refusals.length = 0;
   }
 
   #refuseStream(streamId: number, code: 'wrong-epoch' | 'overloaded', message: string): void {
-    this.#resetForStream(streamId);
+    this.#resetForNewStreamId(streamId);
     this.#refusedStreamId = streamId;
-    this.#target.inflight++;
-    this.#replies.error(this.#target, Opcode.streamRun, streamId, { code, outcome: 'not-applied', message });
+    this.#senderConnection.inflight++;
+    this.#replies.error(this.#senderConnection, Opcode.streamRun, streamId, { code, outcome: 'not-applied', message });
   }
 
-  #acknowledge(lsn: number): void {
+  #acknowledgeUpToLsn(lsn: number): void {
     let count = 0;
     while (count < this.#refusals.length && this.#refusals[count].lsn <= lsn) count++;
     const refusals = this.#refusals.splice(0, count);
-    if (this.#target.closed) return;
+    if (this.#senderConnection.closed) return;
     let from = 0;
     // Only the last frame acknowledges the LSN, so that the sender knows all refusals by then.
-    for (; count - from > STREAM_REFUSALS_MAX; from += STREAM_REFUSALS_MAX) {
-      this.#sendAck(0, refusals, from, from + STREAM_REFUSALS_MAX);
+    for (; count - from > REFUSALS_PER_REPLICATION_ACK_MAX; from += REFUSALS_PER_REPLICATION_ACK_MAX) {
+      this.#sendAck(0, refusals, from, from + REFUSALS_PER_REPLICATION_ACK_MAX);
     }
     this.#sendAck(lsn, refusals, from, count);
   }
 
   /** Sends one acknowledgement of the stream up to `lsn`, which lists the refused records `refusals[from, to)`. */
   #sendAck(lsn: number, refusals: readonly RefusedRecord[], from: number, to: number): void {
-    this.#target.inflight++;
+    this.#senderConnection.inflight++;
     const bodyBytes = STREAM_ACK_HEADER_BYTES + (to - from) * STREAM_REFUSAL_BYTES;
-    let at = this.#replies.begin(this.#target, Opcode.streamAck, 0, 0, bodyBytes);
-    const { view } = this.#target.out;
+    let at = this.#replies.begin(this.#senderConnection, Opcode.streamAck, 0, 0, bodyBytes);
+    const { view } = this.#senderConnection.out;
     writeStreamAckHeader(view, at, this.#streamId, to - from, lsn);
     at += STREAM_ACK_HEADER_BYTES;
     for (let index = from; index < to; index++) {

@@ -16,7 +16,7 @@ import {
   writeStreamRunHeader,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { STREAM_FRAMES_BEFORE_BATCHING, STREAM_RUN_BYTES_MAX, STREAM_WINDOW_BYTES } from '../model/limits.js';
+import { REPLICATION_BATCH_BYTES_MAX, STREAM_FRAMES_BEFORE_BATCHING, STREAM_WINDOW_BYTES } from '../model/limits.js';
 import { RecordKind, recordChecksum, recordSalt } from '../model/record.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { LogCursor } from '../storage/log/log-cursor.js';
@@ -38,7 +38,7 @@ type StreamState =
 type CatchUpFrameResult = 'more' | 'end' | 'held';
 
 /** Delay before a replication stream restarts after the peer refused it. */
-const REFUSED_RETRY_MS = 100;
+const RETRY_AFTER_REFUSAL_MS = 100;
 
 export interface OutgoingStreamOptions {
   readonly store: Store;
@@ -70,17 +70,20 @@ export class OutgoingStream {
   #link: PeerLink | undefined;
   #state: StreamState = { kind: 'down' };
   #streamId = 0;
-  /** With the next lists, the queue of unsent runs (contiguous ranges of log records): the segment of each run. */
-  readonly #runSegments: Segment[] = [];
-  readonly #runStarts: number[] = [];
-  readonly #runEnds: number[] = [];
-  readonly #runLastLsns: number[] = [];
+  /**
+   * The log segment of each entry in the send queue. The queue is a set of parallel arrays, and each entry is a
+   * contiguous range of log records.
+   */
+  readonly #queuedRangeSegments: Segment[] = [];
+  readonly #queuedRangeStarts: number[] = [];
+  readonly #queuedRangeEnds: number[] = [];
+  readonly #queuedRangeLastLsns: number[] = [];
   /** For each queued run (range of log records), the LSN that must be synced before it is sent; 0 for none. */
   readonly #runSyncLsns: number[] = [];
   #queuedBytes = 0;
   /** The last LSN of each frame that was sent and is not acknowledged yet, oldest first. */
-  readonly #sentLastLsns: number[] = [];
-  readonly #sentBytes: number[] = [];
+  readonly #unackedFrameLastLsns: number[] = [];
+  readonly #unackedFrameSizes: number[] = [];
   #unacknowledgedBytes = 0;
   /** The flow-control window: most bytes that may be sent and still unacknowledged. */
   #windowBytes = STREAM_WINDOW_BYTES;
@@ -106,12 +109,14 @@ export class OutgoingStream {
    * compaction must not move them.
    */
   get readLsn(): number {
-    return this.#runSegments.length === 0 ? Number.POSITIVE_INFINITY : this.#sentLsn + 1;
+    return this.#queuedRangeSegments.length === 0 ? Number.POSITIVE_INFINITY : this.#sentLsn + 1;
   }
 
   /** Whether the peer has acknowledged every record that is meant for it. */
   get idle(): boolean {
-    return this.#state.kind === 'live' && this.#sentLastLsns.length === 0 && this.#runSegments.length === 0;
+    return (
+      this.#state.kind === 'live' && this.#unackedFrameLastLsns.length === 0 && this.#queuedRangeSegments.length === 0
+    );
   }
 
   /**
@@ -127,7 +132,7 @@ export class OutgoingStream {
   open(link: PeerLink): void {
     this.close();
     this.#link = link;
-    this.#restart();
+    this.#restartFromAcknowledgedLsn();
   }
 
   /**
@@ -138,33 +143,33 @@ export class OutgoingStream {
     this.acknowledgedLsn = Math.min(this.acknowledgedLsn, lowestPending - 1);
     if (this.#state.kind === 'down') return;
     if (this.#state.kind === 'refused') this.#options.timers.stop(this.#state.timer);
-    this.#restart();
+    this.#restartFromAcknowledgedLsn();
   }
 
   close(): void {
     if (this.#state.kind === 'refused') this.#options.timers.stop(this.#state.timer);
     this.#link = undefined;
     this.#state = { kind: 'down' };
-    this.#clearQueuedAndUnacknowledged();
+    this.#clearSendQueueAndUnackedFrames();
   }
 
   /** Queues an appended record (`bytes` includes its padding), to be sent at the end of the turn. Hot path. */
   enqueue(segment: Segment, offset: number, bytes: number, lsn: number): void {
     if (this.#state.kind !== 'live') return;
     const end = offset + bytes;
-    const last = this.#runSegments.length - 1;
+    const last = this.#queuedRangeSegments.length - 1;
     this.#queuedBytes += bytes;
-    if (last >= 0 && this.#runEnds[last] === offset && this.#runSegments[last] === segment) {
-      if (end - this.#runStarts[last] <= STREAM_RUN_BYTES_MAX) {
-        this.#runEnds[last] = end;
-        this.#runLastLsns[last] = lsn;
+    if (last >= 0 && this.#queuedRangeEnds[last] === offset && this.#queuedRangeSegments[last] === segment) {
+      if (end - this.#queuedRangeStarts[last] <= REPLICATION_BATCH_BYTES_MAX) {
+        this.#queuedRangeEnds[last] = end;
+        this.#queuedRangeLastLsns[last] = lsn;
         return;
       }
     }
-    this.#runSegments.push(segment);
-    this.#runStarts.push(offset);
-    this.#runEnds.push(end);
-    this.#runLastLsns.push(lsn);
+    this.#queuedRangeSegments.push(segment);
+    this.#queuedRangeStarts.push(offset);
+    this.#queuedRangeEnds.push(end);
+    this.#queuedRangeLastLsns.push(lsn);
     this.#runSyncLsns.push(0);
   }
 
@@ -172,15 +177,15 @@ export class OutgoingStream {
    * Queues a record with this node's share of a counter, which must be synced to disk before it is sent
    * (docs/design/quorum.md#counters). Later records wait behind it, since an acknowledgement covers a prefix.
    */
-  enqueueOwnCounterEntry(segment: Segment, offset: number, bytes: number, lsn: number): void {
+  enqueueCounterRecordAfterSync(segment: Segment, offset: number, bytes: number, lsn: number): void {
     if (this.#state.kind !== 'live') return;
     this.enqueue(segment, offset, bytes, lsn);
     this.#runSyncLsns[this.#runSyncLsns.length - 1] = lsn;
   }
 
   /**
-   * A record that this node coordinated, and lost in a crash, came back from a peer and was appended. The other peers
-   * may lack it too, so the stream catches up from the log.
+   * Called when a write that this node coordinated, and lost in a crash, was fetched back from a peer. Other peers may
+   * lack it too, so the stream switches to catching up from the log.
    */
   onOwnWritesRecovered(): void {
     if (this.#state.kind === 'live') this.#switchToCatchUp();
@@ -188,11 +193,14 @@ export class OutgoingStream {
 
   /** Sends as many pending records as the flow-control window allows. */
   flush(): void {
-    if (this.#state.kind === 'live') this.#flushLive();
-    else if (this.#state.kind === 'catching-up') this.#flushCatchUp(this.#state.cursor);
+    if (this.#state.kind === 'live') this.#sendQueuedRecords();
+    else if (this.#state.kind === 'catching-up') this.#sendCatchUpRecordsFromLog(this.#state.cursor);
   }
 
-  /** Handles a streamAck: every record up to an LSN is durable at the peer, or listed as refused. */
+  /**
+   * Handles the peer's acknowledgement (`streamAck`), which says that every record up to an LSN is durable there,
+   * except those that it lists as refused.
+   */
   onAcknowledged(view: DataView, start: number, end: number): void {
     const body = start + FRAME_HEADER_BYTES;
     if (end - body < STREAM_ACK_HEADER_BYTES) throw new ProtocolError('bad-request', start, 'streamAck is cut');
@@ -211,13 +219,13 @@ export class OutgoingStream {
     const lsn = ackLsn(view, body);
     if (lsn > this.#sentLsn) throw new ProtocolError('bad-request', start, `streamAck of LSN ${lsn}, never sent`);
     let frames = 0;
-    while (frames < this.#sentLastLsns.length && this.#sentLastLsns[frames] <= lsn) {
-      this.#unacknowledgedBytes -= this.#sentBytes[frames];
+    while (frames < this.#unackedFrameLastLsns.length && this.#unackedFrameLastLsns[frames] <= lsn) {
+      this.#unacknowledgedBytes -= this.#unackedFrameSizes[frames];
       frames++;
     }
     if (frames > 0) {
-      this.#sentLastLsns.splice(0, frames);
-      this.#sentBytes.splice(0, frames);
+      this.#unackedFrameLastLsns.splice(0, frames);
+      this.#unackedFrameSizes.splice(0, frames);
       this.#windowBytes = Math.min(this.#windowBytes * 2, STREAM_WINDOW_BYTES);
     }
     if (lsn > this.acknowledgedLsn) this.acknowledgedLsn = lsn;
@@ -231,49 +239,56 @@ export class OutgoingStream {
    */
   onStreamRefused(streamId: number): void {
     if (streamId !== this.#streamId || this.#state.kind === 'down' || this.#state.kind === 'refused') return;
-    this.#clearQueuedAndUnacknowledged();
-    this.#windowBytes = STREAM_RUN_BYTES_MAX;
-    this.#state = { kind: 'refused', timer: this.#options.timers.start(REFUSED_RETRY_MS, () => this.#restart()) };
+    this.#clearSendQueueAndUnackedFrames();
+    this.#windowBytes = REPLICATION_BATCH_BYTES_MAX;
+    this.#state = {
+      kind: 'refused',
+      timer: this.#options.timers.start(RETRY_AFTER_REFUSAL_MS, () => this.#restartFromAcknowledgedLsn()),
+    };
   }
 
-  #restart(): void {
-    this.#clearQueuedAndUnacknowledged();
+  #restartFromAcknowledgedLsn(): void {
+    this.#clearSendQueueAndUnackedFrames();
     this.#streamId = (this.#streamId + 1) >>> 0;
     this.#sentLsn = this.acknowledgedLsn;
     this.#state = { kind: 'catching-up', cursor: this.#options.store.logCursor(this.acknowledgedLsn) };
     this.flush();
   }
 
-  #clearQueuedAndUnacknowledged(): void {
-    this.#dropQueued();
-    this.#sentLastLsns.length = 0;
-    this.#sentBytes.length = 0;
+  #clearSendQueueAndUnackedFrames(): void {
+    this.#clearSendQueue();
+    this.#unackedFrameLastLsns.length = 0;
+    this.#unackedFrameSizes.length = 0;
     this.#unacknowledgedBytes = 0;
   }
 
-  #dropQueued(): void {
-    this.#runSegments.length = 0;
-    this.#runStarts.length = 0;
-    this.#runEnds.length = 0;
-    this.#runLastLsns.length = 0;
+  #clearSendQueue(): void {
+    this.#queuedRangeSegments.length = 0;
+    this.#queuedRangeStarts.length = 0;
+    this.#queuedRangeEnds.length = 0;
+    this.#queuedRangeLastLsns.length = 0;
     this.#runSyncLsns.length = 0;
     this.#queuedBytes = 0;
   }
 
-  #flushLive(): void {
+  #sendQueuedRecords(): void {
     const link = this.#link;
-    if (link === undefined || this.#runSegments.length === 0) return;
+    if (link === undefined || this.#queuedRangeSegments.length === 0) return;
     // While a few frames are in flight, small runs wait for an acknowledgement and are sent together: sending them one
     // by one would not speed up the peer's group commit.
-    if (this.#sentLastLsns.length >= STREAM_FRAMES_BEFORE_BATCHING && this.#queuedBytes < STREAM_RUN_BYTES_MAX) return;
+    if (
+      this.#unackedFrameLastLsns.length >= STREAM_FRAMES_BEFORE_BATCHING &&
+      this.#queuedBytes < REPLICATION_BATCH_BYTES_MAX
+    )
+      return;
     let sent = 0;
     const { syncedLsn } = this.#options.store;
-    while (sent < this.#runSegments.length && this.#unacknowledgedBytes < this.#windowBytes) {
+    while (sent < this.#queuedRangeSegments.length && this.#unacknowledgedBytes < this.#windowBytes) {
       if (this.#runSyncLsns[sent] > syncedLsn) break;
-      const segment = this.#runSegments[sent];
-      const start = this.#runStarts[sent];
-      const bytes = this.#runEnds[sent] - start;
-      const lastLsn = this.#runLastLsns[sent];
+      const segment = this.#queuedRangeSegments[sent];
+      const start = this.#queuedRangeStarts[sent];
+      const bytes = this.#queuedRangeEnds[sent] - start;
+      const lastLsn = this.#queuedRangeLastLsns[sent];
       const at = link.begin(Opcode.streamRun, 0, 0, 0, STREAM_RUN_HEADER_BYTES + bytes);
       writeStreamRunHeader(link.out.view, at, {
         streamId: this.#streamId,
@@ -283,25 +298,25 @@ export class OutgoingStream {
         lastLsn,
       });
       link.out.bytes.set(segment.bytes.subarray(start, start + bytes), at + STREAM_RUN_HEADER_BYTES);
-      this.#noteSent(bytes, lastLsn);
+      this.#trackUnackedFrame(bytes, lastLsn);
       this.#queuedBytes -= bytes;
       sent++;
     }
-    this.#runSegments.splice(0, sent);
-    this.#runStarts.splice(0, sent);
-    this.#runEnds.splice(0, sent);
-    this.#runLastLsns.splice(0, sent);
+    this.#queuedRangeSegments.splice(0, sent);
+    this.#queuedRangeStarts.splice(0, sent);
+    this.#queuedRangeEnds.splice(0, sent);
+    this.#queuedRangeLastLsns.splice(0, sent);
     this.#runSyncLsns.splice(0, sent);
     // A peer that does not keep up is caught up from the log, which keeps the queue bounded.
     if (this.#queuedBytes > STREAM_WINDOW_BYTES) this.#switchToCatchUp();
   }
 
   #switchToCatchUp(): void {
-    this.#dropQueued();
+    this.#clearSendQueue();
     this.#state = { kind: 'catching-up', cursor: this.#options.store.logCursor(this.#sentLsn) };
   }
 
-  #flushCatchUp(cursor: LogCursor): void {
+  #sendCatchUpRecordsFromLog(cursor: LogCursor): void {
     const link = this.#link;
     if (link === undefined) return;
     let found: CatchUpFrameResult = 'more';
@@ -321,7 +336,7 @@ export class OutgoingStream {
     let bytes = 0;
     let lastLsn = 0;
     let found: CatchUpFrameResult = 'more';
-    while (bytes < STREAM_RUN_BYTES_MAX) {
+    while (bytes < REPLICATION_BATCH_BYTES_MAX) {
       if (!cursor.next()) {
         found = 'end';
         break;
@@ -355,14 +370,14 @@ export class OutgoingStream {
         options: RUN_CATCH_UP,
         lastLsn,
       });
-      this.#noteSent(bytes, lastLsn);
+      this.#trackUnackedFrame(bytes, lastLsn);
     }
     return found;
   }
 
-  #noteSent(bytes: number, lastLsn: number): void {
-    this.#sentLastLsns.push(lastLsn);
-    this.#sentBytes.push(bytes);
+  #trackUnackedFrame(bytes: number, lastLsn: number): void {
+    this.#unackedFrameLastLsns.push(lastLsn);
+    this.#unackedFrameSizes.push(bytes);
     this.#unacknowledgedBytes += bytes;
     this.#sentLsn = lastLsn;
   }

@@ -40,9 +40,10 @@ export class NewReplicaStartLsns {
   }
 
   /**
-   * Records where streaming starts for each replica that the topology `next` adds: after `lsn` (the log's end), or just
-   * before the partition's oldest unanswered write in `oldest`, which needs the new replicas too. Drops entries up to
-   * `passed(node)`, which that node's stream has already passed. Called before `next` is logged.
+   * Records the LSN after which writes are streamed to each replica that the topology `next` adds. That is `lsn` (the
+   * log's end), or just before the partition's oldest unanswered write (in `oldest`), since the new replica must
+   * acknowledge that write too. Also drops the entries at or below `passed(node)`, which the stream to that node no
+   * longer needs. Called before `next` is logged.
    */
   beforeEpochIsLogged(
     current: WireTopology,
@@ -57,13 +58,13 @@ export class NewReplicaStartLsns {
     }
     const gained: StreamStartEntry[] = [];
     for (let partition = 0; partition < next.partitions; partition++) {
-      const replicas = replicasIn(current, partition);
+      const replicas = currentAndFutureReplicas(current, partition);
       const since = Math.min(lsn, (oldest.get(partition) ?? Number.POSITIVE_INFINITY) - 1);
-      for (const node of replicasIn(next, partition))
+      for (const node of currentAndFutureReplicas(next, partition))
         if (!replicas.has(node) && node !== self) gained.push({ partition, node, lsn: since });
     }
     for (const entry of gained) this.#setStartLsn(entry);
-    if (gained.length > 0) this.#save();
+    if (gained.length > 0) this.#persistStartLsns();
   }
 
   #setStartLsn({ partition, node, lsn }: StreamStartEntry): void {
@@ -72,7 +73,7 @@ export class NewReplicaStartLsns {
     lsns.set(partition, lsn);
   }
 
-  #save(): void {
+  #persistStartLsns(): void {
     const body = new BodyWriter();
     for (const [node, lsns] of this.#lsns) for (const [partition, lsn] of lsns) body.u32(partition).u16(node).u64(lsn);
     this.#store.putMeta(META_RECORD_NAME, body.finish());
@@ -80,7 +81,7 @@ export class NewReplicaStartLsns {
 }
 
 /** The current and next replicas of a partition. */
-function replicasIn({ owners, replicas, pending }: WireTopology, partition: number): Set<number> {
+function currentAndFutureReplicas({ owners, replicas, pending }: WireTopology, partition: number): Set<number> {
   const nodes = new Set(preferenceListOf(owners, replicas, partition));
   if (pending !== undefined)
     for (const node of preferenceListOf(pending.owners, pending.replicas, partition)) nodes.add(node);

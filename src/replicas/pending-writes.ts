@@ -15,30 +15,33 @@ const INITIAL_CAPACITY = 256;
  * releases all writes before it. Hot path.
  */
 export class PendingWrites {
-  #mask = INITIAL_CAPACITY - 1;
+  #ringIndexMask = INITIAL_CAPACITY - 1;
   #head = 0;
   #size = 0;
   #lsn: Float64Array = new Float64Array(INITIAL_CAPACITY);
-  #counter: Float64Array = new Float64Array(INITIAL_CAPACITY);
+  #lamportCounter: Float64Array = new Float64Array(INITIAL_CAPACITY);
   #deadlineMs: Float64Array = new Float64Array(INITIAL_CAPACITY);
   #correlation: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
   #opcode: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
   /** For each write, a bit mask of the replicas that refused it because they hold a newer version. */
-  #refused: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
+  #refusingReplicasMask: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
   /** For each write, the highest Lamport counter among the newer versions for which replicas refused it. */
   #supersedingCounter: Float64Array = new Float64Array(INITIAL_CAPACITY);
-  /** For each write, 1 if the key's first Paxos round may adopt the write under one of its earlier Lamport stamps. */
-  #mayBeAdopted: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
+  /**
+   * For each write, 1 if it was retried with a newer Lamport timestamp while an earlier attempt may still be on enough
+   * replicas to be picked up by the key's first Paxos round.
+   */
+  #mayBeAdoptedByPaxos: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
   /** For each write, the log segment of its record, which is read again if the write needs a newer Lamport stamp. */
-  #segment: (Segment | undefined)[] = new Array(INITIAL_CAPACITY).fill(undefined);
-  #offset: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
-  #bytes: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
-  #hash: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
-  #target: (ReplyTarget | undefined)[] = new Array(INITIAL_CAPACITY).fill(undefined);
-  readonly #load: WriteLoad;
+  #recordSegment: (Segment | undefined)[] = new Array(INITIAL_CAPACITY).fill(undefined);
+  #recordOffset: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
+  #recordBytes: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
+  #keyHash: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
+  #replyTarget: (ReplyTarget | undefined)[] = new Array(INITIAL_CAPACITY).fill(undefined);
+  readonly #admissionControl: WriteLoad;
 
   constructor(load: WriteLoad = new WriteLoad()) {
-    this.#load = load;
+    this.#admissionControl = load;
   }
 
   get size(): number {
@@ -49,23 +52,23 @@ export class PendingWrites {
    * Queues the write of `request`, which was appended to the log as `record` with Lamport counter `counter`. Hot path.
    */
   push(request: Request, lsn: number, counter: number, record: Appended): void {
-    if (this.#size > this.#mask) this.#grow();
-    const slot = (this.#head + this.#size) & this.#mask;
+    if (this.#size > this.#ringIndexMask) this.#grow();
+    const slot = (this.#head + this.#size) & this.#ringIndexMask;
     this.#lsn[slot] = lsn;
-    this.#counter[slot] = counter;
+    this.#lamportCounter[slot] = counter;
     this.#deadlineMs[slot] = request.deadlineMs;
     this.#correlation[slot] = request.correlation;
     this.#opcode[slot] = request.opcode;
-    this.#refused[slot] = 0;
+    this.#refusingReplicasMask[slot] = 0;
     this.#supersedingCounter[slot] = 0;
-    this.#mayBeAdopted[slot] = 0;
-    this.#segment[slot] = record.segment;
-    this.#offset[slot] = record.offset;
-    this.#bytes[slot] = record.bytes;
-    this.#hash[slot] = request.keyValue.hash;
-    this.#target[slot] = request.target;
+    this.#mayBeAdoptedByPaxos[slot] = 0;
+    this.#recordSegment[slot] = record.segment;
+    this.#recordOffset[slot] = record.offset;
+    this.#recordBytes[slot] = record.bytes;
+    this.#keyHash[slot] = request.keyValue.hash;
+    this.#replyTarget[slot] = request.target;
     this.#size++;
-    this.#load.add(record.bytes);
+    this.#admissionControl.add(record.bytes);
   }
 
   /** Ring-buffer slot of the oldest pending write; valid only while the queue is not empty. */
@@ -74,13 +77,13 @@ export class PendingWrites {
   }
   /** Ring-buffer slot of the write that is `index` places after the oldest. */
   slotAt(index: number): number {
-    return (this.#head + index) & this.#mask;
+    return (this.#head + index) & this.#ringIndexMask;
   }
   lsn(slot: number): number {
     return this.#lsn[slot];
   }
   counter(slot: number): number {
-    return this.#counter[slot];
+    return this.#lamportCounter[slot];
   }
   deadlineMs(slot: number): number {
     return this.#deadlineMs[slot];
@@ -92,40 +95,43 @@ export class PendingWrites {
     return this.#opcode[slot];
   }
   refused(slot: number): number {
-    return this.#refused[slot];
+    return this.#refusingReplicasMask[slot];
   }
   /** Where the reply to the write in this slot goes; undefined if the write was answered already. */
   target(slot: number): ReplyTarget | undefined {
-    return this.#target[slot];
+    return this.#replyTarget[slot];
   }
   segment(slot: number): Segment | undefined {
-    return this.#segment[slot];
+    return this.#recordSegment[slot];
   }
   offset(slot: number): number {
-    return this.#offset[slot];
+    return this.#recordOffset[slot];
   }
   hash(slot: number): number {
-    return this.#hash[slot];
+    return this.#keyHash[slot];
   }
   supersedingCounter(slot: number): number {
     return this.#supersedingCounter[slot];
   }
   mayBeAdopted(slot: number): boolean {
-    return this.#mayBeAdopted[slot] === 1;
+    return this.#mayBeAdoptedByPaxos[slot] === 1;
   }
-  /** Marks the newest write as one that its key's first Paxos round may adopt under an earlier Lamport stamp. */
-  noteMayBeAdopted(): void {
-    this.#mayBeAdopted[this.slotAt(this.#size - 1)] = 1;
+  /**
+   * Flags the write that was queued last: it is a retry, and the key's first Paxos round may still pick up an earlier
+   * attempt of it.
+   */
+  markNewestAsAdoptableByPaxos(): void {
+    this.#mayBeAdoptedByPaxos[this.slotAt(this.#size - 1)] = 1;
   }
   /** Records that a replica refused the write because it holds a newer version with this Lamport counter. */
   recordRefusal(slot: number, memberIndex: number, counter: number): void {
-    this.#refused[slot] |= 1 << memberIndex;
+    this.#refusingReplicasMask[slot] |= 1 << memberIndex;
     if (counter > this.#supersedingCounter[slot]) this.#supersedingCounter[slot] = counter;
   }
   /** The slots of the writes that are not answered, in order. Not hot. */
   unansweredSlots(): number[] {
     return Array.from({ length: this.#size }, (_, index) => this.slotAt(index)).filter(
-      (slot) => this.#target[slot] !== undefined,
+      (slot) => this.#replyTarget[slot] !== undefined,
     );
   }
 
@@ -140,21 +146,21 @@ export class PendingWrites {
     request.correlation = queue.correlation(slot);
     request.deadlineMs = queue.deadlineMs(slot);
     request.keyValue.hash = queue.hash(slot);
-    const record = { segment, offset: queue.offset(slot), bytes: queue.#bytes[slot] };
+    const record = { segment, offset: queue.offset(slot), bytes: queue.#recordBytes[slot] };
     this.push(request, queue.lsn(slot), queue.counter(slot), record);
-    if (queue.mayBeAdopted(slot)) this.noteMayBeAdopted();
+    if (queue.mayBeAdopted(slot)) this.markNewestAsAdoptableByPaxos();
   }
 
-  /** Marks an entry as answered. */
+  /** Marks the write in this slot as answered, and stops counting it for admission control. */
   markAnswered(slot: number): void {
-    if (this.#target[slot] === undefined) return;
-    this.#target[slot] = undefined;
-    this.#load.remove(this.#bytes[slot]);
+    if (this.#replyTarget[slot] === undefined) return;
+    this.#replyTarget[slot] = undefined;
+    this.#admissionControl.remove(this.#recordBytes[slot]);
   }
   pop(): void {
     this.markAnswered(this.#head);
-    this.#segment[this.#head] = undefined;
-    this.#head = (this.#head + 1) & this.#mask;
+    this.#recordSegment[this.#head] = undefined;
+    this.#head = (this.#head + 1) & this.#ringIndexMask;
     this.#size--;
   }
 
@@ -176,21 +182,21 @@ export class PendingWrites {
   isInFlight(session: object, hash: number): boolean {
     for (let index = 0; index < this.#size; index++) {
       const slot = this.slotAt(index);
-      if (this.#hash[slot] === hash && this.#target[slot]?.session === session) return true;
+      if (this.#keyHash[slot] === hash && this.#replyTarget[slot]?.session === session) return true;
     }
     return false;
   }
 
   /** Whether the pending write in `slot` is a write to the given key. */
   isWriteTo({ hash, view, keyStart, keyLength }: KeyValue, slot: number): boolean {
-    const segment = this.#segment[slot];
-    if (this.#hash[slot] !== hash || segment === undefined) return false;
-    const offset = this.#offset[slot];
+    const segment = this.#recordSegment[slot];
+    if (this.#keyHash[slot] !== hash || segment === undefined) return false;
+    const offset = this.#recordOffset[slot];
     if (recordKeyLength(segment.view, offset) !== keyLength) return false;
     return sameBytes(segment.view, offset + RECORD_HEADER_BYTES, view, keyStart, keyLength);
   }
 
-  /** LSN of the newest write to the key after `lsn`; 0 if there is none. */
+  /** LSN of the newest queued write to `key` that was logged after `lsn`; 0 if there is none. */
   newestWriteLsnAfter(lsn: number, key: KeyValue): number {
     for (let index = this.#size - 1; index >= 0; index--) {
       const slot = this.slotAt(index);
@@ -202,32 +208,32 @@ export class PendingWrites {
 
   #grow(): void {
     const size = this.#size;
-    const capacity = (this.#mask + 1) * 2;
+    const capacity = (this.#ringIndexMask + 1) * 2;
     const slots = Array.from({ length: size }, (_, index) => this.slotAt(index));
     const moved = <T extends Float64Array | Uint32Array | Uint8Array>(from: T, to: T): T => {
       for (let index = 0; index < size; index++) to[index] = from[slots[index]];
       return to;
     };
     this.#lsn = moved(this.#lsn, new Float64Array(capacity));
-    this.#counter = moved(this.#counter, new Float64Array(capacity));
+    this.#lamportCounter = moved(this.#lamportCounter, new Float64Array(capacity));
     this.#deadlineMs = moved(this.#deadlineMs, new Float64Array(capacity));
     this.#correlation = moved(this.#correlation, new Uint32Array(capacity));
     this.#opcode = moved(this.#opcode, new Uint8Array(capacity));
-    this.#hash = moved(this.#hash, new Uint32Array(capacity));
-    this.#offset = moved(this.#offset, new Uint32Array(capacity));
-    this.#bytes = moved(this.#bytes, new Uint32Array(capacity));
+    this.#keyHash = moved(this.#keyHash, new Uint32Array(capacity));
+    this.#recordOffset = moved(this.#recordOffset, new Uint32Array(capacity));
+    this.#recordBytes = moved(this.#recordBytes, new Uint32Array(capacity));
     this.#supersedingCounter = moved(this.#supersedingCounter, new Float64Array(capacity));
-    this.#refused = moved(this.#refused, new Uint32Array(capacity));
-    this.#mayBeAdopted = moved(this.#mayBeAdopted, new Uint8Array(capacity));
+    this.#refusingReplicasMask = moved(this.#refusingReplicasMask, new Uint32Array(capacity));
+    this.#mayBeAdoptedByPaxos = moved(this.#mayBeAdoptedByPaxos, new Uint8Array(capacity));
     const targets: (ReplyTarget | undefined)[] = new Array(capacity).fill(undefined);
     const segments: (Segment | undefined)[] = new Array(capacity).fill(undefined);
     for (let index = 0; index < size; index++) {
-      targets[index] = this.#target[slots[index]];
-      segments[index] = this.#segment[slots[index]];
+      targets[index] = this.#replyTarget[slots[index]];
+      segments[index] = this.#recordSegment[slots[index]];
     }
-    this.#target = targets;
-    this.#segment = segments;
+    this.#replyTarget = targets;
+    this.#recordSegment = segments;
     this.#head = 0;
-    this.#mask = capacity - 1;
+    this.#ringIndexMask = capacity - 1;
   }
 }

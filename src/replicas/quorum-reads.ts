@@ -25,19 +25,22 @@ export class QuorumRead extends QuorumRequest {
   partition = 0;
   deadlineMs = 0;
   requestedMs = 0;
-  /** A quorum has answered, and read repair of the replicas that lack the result has begun. */
+  /**
+   * Whether the read is in its second phase: a quorum has answered, and replicas that lack the result are being
+   * repaired.
+   */
   isRepairing = false;
   /** Bit mask of the replicas that durably hold the read's merged result. */
   holders = 0;
   /** Bit mask of the replicas that were sent a read repair. */
-  repairSent = 0;
+  repairSentMask = 0;
   /** The LSN that must be durable locally before this node's own answer counts; 0 if it is not waiting. */
   awaitedLsn = 0;
   /** The error for the client when too few replicas answer. */
   refusal: ReplyError = READ_UNAVAILABLE;
 
   /** Whether all replicas are asked at once, and not just a quorum. */
-  get queriesAll(): boolean {
+  get queriesAllReplicas(): boolean {
     return false;
   }
 
@@ -51,14 +54,14 @@ export class QuorumRead extends QuorumRequest {
 
   override postpone(at: number): void {
     super.postpone(at);
-    this.repairSent &= ~(1 << at);
+    this.repairSentMask &= ~(1 << at);
   }
 
   override clear(): void {
     super.clear();
     this.isRepairing = false;
     this.holders = 0;
-    this.repairSent = 0;
+    this.repairSentMask = 0;
     this.awaitedLsn = 0;
     this.refusal = READ_UNAVAILABLE;
   }
@@ -74,7 +77,7 @@ export class QuorumRead extends QuorumRequest {
  */
 export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R> {
   readonly #options: QuorumReadsOptions;
-  #awaiting: R[] = [];
+  #readsAwaitingDurability: R[] = [];
 
   constructor(options: QuorumReadsOptions) {
     super(options);
@@ -85,9 +88,12 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   protected abstract query(read: R, link: PeerLink): void;
 
   /** Reads the local replica and counts its answer toward the quorum, at once or later. */
-  protected abstract querySelf(read: R): void;
+  protected abstract queryLocalReplica(read: R): void;
 
-  /** Merges what a replica answered: the body is `bytes[start, end)`. Throws `ProtocolError` when it is malformed. */
+  /**
+   * Merges the reply of the replica at index `at` into the read's result. The reply's body is `bytes[start, end)`.
+   * Throws `ProtocolError` when it is malformed.
+   */
   protected abstract merge(read: R, at: number, bytes: Uint8Array, view: DataView, start: number, end: number): void;
 
   /** Answers the client, once a quorum holds the result. */
@@ -97,11 +103,11 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   protected sendRepair(_read: R, _link: PeerLink, _at: number): void {}
 
   /** Applies the read repair to this node's store. */
-  protected repairSelf(_read: R): void {}
+  protected repairLocalReplica(_read: R): void {}
 
   /** Called once the local log is durable up to the LSN that `read` was waiting for. */
-  protected onOwnDurable(read: R): void {
-    this.querySelf(read);
+  protected onLocalLogDurable(read: R): void {
+    this.queryLocalReplica(read);
   }
 
   /** Called when a read was hedged: sent to further replicas because the first ones have not answered. */
@@ -121,7 +127,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
    * Bit mask of the replicas whose answers may still arrive. By default all, since one that is down may be back before
    * the read's deadline.
    */
-  protected replicasWorthAwaiting({ set }: R): number {
+  protected replicasThatMayStillAnswer({ set }: R): number {
     return set.currentMask | set.nextMask;
   }
 
@@ -157,7 +163,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
       if ((alive & (1 << at)) !== 0) this.#queryReplica(read, at);
     }
     // Last, because this answer may complete the read.
-    if (selfIndex !== -1) this.querySelf(read);
+    if (selfIndex !== -1) this.queryLocalReplica(read);
   }
 
   /** Restarts all reads in the new epoch. */
@@ -177,7 +183,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   }
 
   /** Handles a replica's acknowledgement that a read repair is durable. */
-  onRepaired(link: PeerLink, view: DataView, start: number, end: number): void {
+  onReadRepairAcknowledged(link: PeerLink, view: DataView, start: number, end: number): void {
     const read = this.matchReply(link, view, start, end);
     if (read?.isRepairing !== true) return;
     read.holders |= 1 << read.set.members.indexOf(link.number);
@@ -187,12 +193,12 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
 
   /** Called when this node's log is durable up to `lsn`; continues the reads that waited for that. */
   onDurable(lsn: number): void {
-    if (this.#awaiting.length === 0) return;
-    for (const read of this.#awaiting.splice(0)) {
-      if (read.awaitedLsn > lsn) this.#awaiting.push(read);
+    if (this.#readsAwaitingDurability.length === 0) return;
+    for (const read of this.#readsAwaitingDurability.splice(0)) {
+      if (read.awaitedLsn > lsn) this.#readsAwaitingDurability.push(read);
       else if (read.awaitedLsn !== 0) {
         read.awaitedLsn = 0;
-        this.onOwnDurable(read);
+        this.onLocalLogDurable(read);
       }
     }
   }
@@ -201,14 +207,14 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   sweep(nowMs: number): void {
     for (const read of this.all()) {
       if (read.deadlineMs <= nowMs || read.target?.closed === true) this.expire(read);
-      else if (nowMs - read.requestedMs > READ_HEDGE_MS) this.#queryRemaining(read);
+      else if (nowMs - read.requestedMs > READ_HEDGE_MS) this.#contactRemainingReplicas(read);
     }
   }
 
-  /** Calls `onOwnDurable` once this node's log is durable up to `lsn`. */
+  /** Calls `onLocalLogDurable` once this node's log is durable up to `lsn`. */
   protected awaitDurable(read: R, lsn: number): void {
     read.awaitedLsn = lsn;
-    this.#awaiting.push(read);
+    this.#readsAwaitingDurability.push(read);
   }
 
   /** Begins read repair once enough replicas have answered, and finishes once enough hold the result. */
@@ -227,16 +233,16 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
     const { id, set } = read;
     for (let at = 0; at < set.members.length && read.id === id; at++) {
       const bit = 1 << at;
-      if ((replicas & bit) === 0 || ((read.holders | read.repairSent) & bit) !== 0) continue;
+      if ((replicas & bit) === 0 || ((read.holders | read.repairSentMask) & bit) !== 0) continue;
       if (at === set.selfIndex) {
-        read.repairSent |= bit;
-        this.repairSelf(read);
+        read.repairSentMask |= bit;
+        this.repairLocalReplica(read);
         continue;
       }
       const link = this.#options.links[set.members[at]];
       if (link?.isUp !== true) continue;
       read.queried |= bit;
-      read.repairSent |= bit;
+      read.repairSentMask |= bit;
       this.sendRepair(read, link, at);
     }
   }
@@ -245,9 +251,9 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   protected override onReplicaFailed(read: R, at: number): void {
     const { id } = read;
     read.failed |= 1 << at;
-    this.#queryRemaining(read);
+    this.#contactRemainingReplicas(read);
     if (read.id !== id) return;
-    const possible = this.replicasWorthAwaiting(read) & ~(read.failed & ~read.done);
+    const possible = this.replicasThatMayStillAnswer(read) & ~(read.failed & ~read.done);
     if (!read.isQuorum(possible)) this.fail(read, read.refusal);
   }
 
@@ -270,7 +276,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   }
 
   #needsMoreReplicas(read: R): boolean {
-    return read.queriesAll || !read.isQuorum(read.queried);
+    return read.queriesAllReplicas || !read.isQuorum(read.queried);
   }
 
   #queryReplica(read: R, at: number): boolean {
@@ -285,7 +291,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   }
 
   /** Sends the read, or the read repair, to all remaining replicas. */
-  #queryRemaining(read: R): void {
+  #contactRemainingReplicas(read: R): void {
     const { members } = read.set;
     if (read.isRepairing) this.readRepair(read, (1 << members.length) - 1);
     else {

@@ -2,7 +2,7 @@ import { Flag, FRAME_HEADER_BYTES, frameCorrelation, frameEpoch, frameFlags } fr
 import { isQuorum, type Quorum } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { REPAIR_CORRELATION_TAG } from '../cluster/rebalance/outgoing-requests.js';
+import { HANDOVER_CORRELATION_ID_SUFFIX } from '../cluster/rebalance/outgoing-requests.js';
 
 const NO_REPLICAS: ReplicaSet = {
   index: 0,
@@ -49,7 +49,8 @@ export class QuorumRequest {
   }
 
   /**
-   * Whether these replicas are a quorum. During a reconfiguration that takes quorums of both the old and the new set.
+   * Whether the replicas in this bit mask form a quorum. During a reconfiguration that takes quorums of both the old
+   * and the new replica set.
    */
   isQuorum(replicas: number): boolean {
     return isQuorum(this.set, replicas, this.quorum);
@@ -64,7 +65,7 @@ export interface QuorumRequestsOptions {
 }
 
 /** Initial size of the table of in-flight requests, a power of two. The table grows to keep half of its slots free. */
-const SLOTS_MIN = 64;
+const REQUEST_TABLE_SLOTS_MIN = 64;
 
 /**
  * This node's in-flight quorum requests, by correlation id. Ids count up and skip taken slots, so an id is not reused
@@ -76,8 +77,8 @@ const SLOTS_MIN = 64;
  */
 export abstract class QuorumRequests<Q extends QuorumRequest> {
   readonly #options: QuorumRequestsOptions;
-  #slots: (Q | undefined)[] = emptySlots(SLOTS_MIN);
-  #latest = 0;
+  #requestTable: (Q | undefined)[] = createEmptyRequestTable(REQUEST_TABLE_SLOTS_MIN);
+  #lastIssuedId = 0;
   #size = 0;
 
   constructor(options: QuorumRequestsOptions) {
@@ -101,13 +102,13 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
   begin(request: Q): void {
     this.forget(request);
     request.clear();
-    if (this.#size * 2 >= this.#slots.length) this.#grow();
-    const mask = this.#slots.length - 1;
-    let id = this.#latest;
+    if (this.#size * 2 >= this.#requestTable.length) this.#growRequestTable();
+    const mask = this.#requestTable.length - 1;
+    let id = this.#lastIssuedId;
     do id = (id + 1) >>> 0 || 1;
-    while (this.#slots[id & mask] !== undefined || (id & 0xffff) === REPAIR_CORRELATION_TAG);
-    this.#latest = id;
-    this.#slots[id & mask] = request;
+    while (this.#requestTable[id & mask] !== undefined || (id & 0xffff) === HANDOVER_CORRELATION_ID_SUFFIX);
+    this.#lastIssuedId = id;
+    this.#requestTable[id & mask] = request;
     this.#size++;
     request.id = id;
   }
@@ -115,19 +116,19 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
   /** Ends or suspends the request; further answers are ignored. */
   forget(request: Q): void {
     if (request.id === 0) return;
-    this.#slots[request.id & (this.#slots.length - 1)] = undefined;
+    this.#requestTable[request.id & (this.#requestTable.length - 1)] = undefined;
     this.#size--;
     request.id = 0;
   }
 
   find(id: number): Q | undefined {
-    const request = this.#slots[id & (this.#slots.length - 1)];
+    const request = this.#requestTable[id & (this.#requestTable.length - 1)];
     return request?.id === id ? request : undefined;
   }
 
   /** Returns a copy of the list of in-flight requests, so that they may end or restart while the caller iterates. */
   protected all(): Q[] {
-    return this.#size === 0 ? [] : this.#slots.filter((request) => request !== undefined);
+    return this.#size === 0 ? [] : this.#requestTable.filter((request) => request !== undefined);
   }
 
   /** Bit mask of the replicas in the set that are reachable, including this node. */
@@ -167,15 +168,15 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
   }
 
   /** Doubles the request table. Ids that did not collide in the old table cannot collide in the new one. */
-  #grow(): void {
-    const requests = this.#slots;
-    this.#slots = emptySlots(requests.length * 2);
+  #growRequestTable(): void {
+    const requests = this.#requestTable;
+    this.#requestTable = createEmptyRequestTable(requests.length * 2);
     for (const request of requests) {
-      if (request !== undefined) this.#slots[request.id & (this.#slots.length - 1)] = request;
+      if (request !== undefined) this.#requestTable[request.id & (this.#requestTable.length - 1)] = request;
     }
   }
 }
 
-function emptySlots<Q>(length: number): (Q | undefined)[] {
+function createEmptyRequestTable<Q>(length: number): (Q | undefined)[] {
   return Array.from({ length }, () => undefined);
 }

@@ -5,17 +5,21 @@ import { type ReplyError, refusal } from '../replies/replies.js';
  * A write counts as late if it is still unanswered after this many periodic checks: 60 ms, ten times a usual quorum
  * wait.
  */
-const SWEEPS_UNTIL_WRITE_IS_LATE = 3;
+const CHECKS_UNTIL_WRITE_IS_LATE = 3;
 /**
- * Limit on the bytes of unanswered writes while some are late. It is not lower, since replicas may just be far away.
+ * Limit on the total bytes of unanswered writes while some write is overdue. It is still generous, since the cause may
+ * be distant replicas and not overload.
  */
-const PENDING_BYTES_MIN: number = 1024 * 1024;
+const PENDING_BYTES_LIMIT_WHEN_LATE: number = 1024 * 1024;
 /**
- * Limit on the bytes of unanswered writes while none is late. Each log reserves this much for each of two other nodes
- * (`SegmentSupply`).
+ * Limit on the total bytes of unanswered writes while no write is overdue. Every node reserves this much log space for
+ * the writes of each of two peers (`SegmentFilePreallocator`).
  */
-const PENDING_BYTES_MAX: number = 4 * 1024 * 1024;
-/** A write of up to this many bytes counts as short: refusing it would cost about as much as performing it. */
+const PENDING_BYTES_LIMIT: number = 4 * 1024 * 1024;
+/**
+ * Writes of up to this many bytes count as short, and are throttled less, since refusing one costs about as much as
+ * performing it.
+ */
 const SHORT_WRITE_BYTES_MAX = 4096;
 /** The event loop counts as overloaded if the periodic check runs more than this many milliseconds late. */
 const EVENT_LOOP_BUSY_DELAY_MS = 10;
@@ -24,7 +28,7 @@ const LONG_WRITE_LIMIT_BYTES_MIN: number = 256 * 1024;
 /** The adaptive limit on the bytes of unanswered long writes grows by this factor at each check that runs on time. */
 const LONG_WRITE_LIMIT_GROWTH = 1.1;
 
-const OVERLOADED: ReplyError = refusal(
+const TOO_MANY_WRITES_ERROR: ReplyError = refusal(
   'overloaded',
   'this node has more writes in flight than it completes in time; have fewer at once, or try again later',
 );
@@ -37,25 +41,25 @@ const OVERLOADED: ReplyError = refusal(
  * arrived, so long writes delay the short requests of other clients, here and at the replicas.
  */
 export class WriteLoad {
-  #bytes = 0;
+  #pendingBytes = 0;
   /** Total bytes of the unanswered writes that are longer than `SHORT_WRITE_BYTES_MAX`. */
-  #longBytes = 0;
-  #isLate = false;
+  #pendingLongWriteBytes = 0;
+  #hasLateWrite = false;
   /** The log's last LSN at each of the latest periodic checks, oldest first; used to detect late writes. */
-  readonly #lastLsnAtRecentSweeps: number[] = new Array(SWEEPS_UNTIL_WRITE_IS_LATE).fill(-1);
-  #sweptMs: number = Number.POSITIVE_INFINITY;
-  #longBytesMax: number = PENDING_BYTES_MAX;
+  readonly #lastLsnAtRecentChecks: number[] = new Array(CHECKS_UNTIL_WRITE_IS_LATE).fill(-1);
+  #lastCheckMs: number = Number.POSITIVE_INFINITY;
+  #longWriteBytesLimit: number = PENDING_BYTES_LIMIT;
 
   /** Counts the bytes of a write that begins to wait for its replicas. Hot path. */
   add(bytes: number): void {
-    this.#bytes += bytes;
-    if (bytes > SHORT_WRITE_BYTES_MAX) this.#longBytes += bytes;
+    this.#pendingBytes += bytes;
+    if (bytes > SHORT_WRITE_BYTES_MAX) this.#pendingLongWriteBytes += bytes;
   }
 
   /** Stops counting the bytes of a write that no longer waits for its replicas. Hot path. */
   remove(bytes: number): void {
-    this.#bytes -= bytes;
-    if (bytes > SHORT_WRITE_BYTES_MAX) this.#longBytes -= bytes;
+    this.#pendingBytes -= bytes;
+    if (bytes > SHORT_WRITE_BYTES_MAX) this.#pendingLongWriteBytes -= bytes;
   }
 
   /**
@@ -63,26 +67,29 @@ export class WriteLoad {
    * the oldest unanswered write and the log's last LSN.
    */
   sweep(oldestLsn: number, lastLsn: number, nowMs: number): void {
-    this.#isLate = oldestLsn <= this.#lastLsnAtRecentSweeps[0];
-    this.#lastLsnAtRecentSweeps.shift();
-    this.#lastLsnAtRecentSweeps.push(lastLsn);
-    const isBusy = nowMs - this.#sweptMs > SWEEP_INTERVAL_MS + EVENT_LOOP_BUSY_DELAY_MS;
-    this.#sweptMs = nowMs;
-    this.#longBytesMax = isBusy
-      ? Math.max(this.#longBytesMax / 2, LONG_WRITE_LIMIT_BYTES_MIN)
-      : Math.min(this.#longBytesMax * LONG_WRITE_LIMIT_GROWTH, PENDING_BYTES_MAX);
+    this.#hasLateWrite = oldestLsn <= this.#lastLsnAtRecentChecks[0];
+    this.#lastLsnAtRecentChecks.shift();
+    this.#lastLsnAtRecentChecks.push(lastLsn);
+    const isBusy = nowMs - this.#lastCheckMs > SWEEP_INTERVAL_MS + EVENT_LOOP_BUSY_DELAY_MS;
+    this.#lastCheckMs = nowMs;
+    this.#longWriteBytesLimit = isBusy
+      ? Math.max(this.#longWriteBytesLimit / 2, LONG_WRITE_LIMIT_BYTES_MIN)
+      : Math.min(this.#longWriteBytesLimit * LONG_WRITE_LIMIT_GROWTH, PENDING_BYTES_LIMIT);
   }
 
   /**
    * Whether a write may use the log's reserved space: only if it is short and its connection's only request. Hot path.
    */
-  static mayUseReserve(inflight: number, bytes: number): boolean {
+  static mayUseReservedLogSpace(inflight: number, bytes: number): boolean {
     return inflight <= 1 && bytes <= SHORT_WRITE_BYTES_MAX;
   }
 
   /** Whether records of this total size can be added without any of them being refused. */
   canAdmit(bytes: number): boolean {
-    return this.#bytes + bytes < PENDING_BYTES_MIN && this.#longBytes + bytes < this.#longBytesMax;
+    return (
+      this.#pendingBytes + bytes < PENDING_BYTES_LIMIT_WHEN_LATE &&
+      this.#pendingLongWriteBytes + bytes < this.#longWriteBytesLimit
+    );
   }
 
   /**
@@ -90,8 +97,11 @@ export class WriteLoad {
    * request of a connection is admitted, unless it is long and long writes are at their limit. Hot path.
    */
   refusal(inflight: number, bytes: number): ReplyError | undefined {
-    if (bytes > SHORT_WRITE_BYTES_MAX && this.#longBytes >= this.#longBytesMax) return OVERLOADED;
+    if (bytes > SHORT_WRITE_BYTES_MAX && this.#pendingLongWriteBytes >= this.#longWriteBytesLimit)
+      return TOO_MANY_WRITES_ERROR;
     if (inflight <= 1) return undefined;
-    return this.#bytes < (this.#isLate ? PENDING_BYTES_MIN : PENDING_BYTES_MAX) ? undefined : OVERLOADED;
+    return this.#pendingBytes < (this.#hasLateWrite ? PENDING_BYTES_LIMIT_WHEN_LATE : PENDING_BYTES_LIMIT)
+      ? undefined
+      : TOO_MANY_WRITES_ERROR;
   }
 }

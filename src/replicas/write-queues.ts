@@ -35,18 +35,20 @@ export abstract class WriteQueues {
   protected quorums: Quorum[] = [];
   protected load: WriteLoad = new WriteLoad();
   /** For each replica set, a bit mask of its reachable replicas. */
-  #reachable: Uint32Array = new Uint32Array(0);
-  /** For each lane (pair of replica set and consistency level), 1 if enough replicas are reachable for a write. */
-  #available: Uint8Array = new Uint8Array(0);
+  #reachableMaskBySet: Uint32Array = new Uint32Array(0);
+  /**
+   * For each write queue (one per replica set and consistency level), 1 if enough replicas are reachable for a write.
+   */
+  #hasQuorumByQueue: Uint8Array = new Uint8Array(0);
   /** Scratch space for the replicas' acknowledged LSNs, the highest first. */
-  readonly #acknowledged: Float64Array = new Float64Array(REPLICAS_MAX);
+  readonly #sortedAckedLsnsScratch: Float64Array = new Float64Array(REPLICAS_MAX);
 
   constructor(options: WriteQueuesOptions) {
     this.#options = options;
   }
 
-  /** The LSN up to which the local log is durable enough to count toward a write's quorum. */
-  protected abstract get ownLsn(): number;
+  /** The LSN up to which this node's own log counts as an acknowledgement toward a write's quorum. */
+  protected abstract get localDurableLsn(): number;
 
   /** The error for a write that is not acknowledged by its deadline. */
   protected abstract readonly timeout: ReplyError;
@@ -58,18 +60,18 @@ export abstract class WriteQueues {
   /** Called after the write with this LSN was acknowledged to its client. */
   protected onAcknowledged(_lsn: number): void {}
 
-  protected laneOf(set: ReplicaSet, consistency: number): number {
+  protected queueIndexOf(set: ReplicaSet, consistency: number): number {
     return set.index * QUEUED_CONSISTENCY_LEVELS + consistency - 1;
   }
 
-  protected replicaSetOfLane(lane: number): ReplicaSet {
+  protected replicaSetOfQueue(lane: number): ReplicaSet {
     return this.#options.sets.sets[Math.floor(lane / QUEUED_CONSISTENCY_LEVELS)];
   }
 
   /**
-   * Rebuilds the queues for a new epoch. Writes in flight keep their stamps, and need acknowledgements from its
-   * replicas (docs/design/membership.md#epochs). A node that is no longer a replica still completes the writes that it
-   * began.
+   * Rebuilds the write queues after a topology change. Writes in flight keep their timestamps, but now need
+   * acknowledgements from the new topology's replicas (docs/design/membership.md#epochs). A node that is no longer a
+   * replica still completes the writes that it began.
    */
   onEpoch(): void {
     const { sets } = this.#options;
@@ -82,7 +84,7 @@ export abstract class WriteQueues {
     this.queues = this.quorums.map(() => new PendingWrites(this.load));
     for (const { queue, slot, lane } of pending) {
       const set = sets.ofHash(queue.hash(slot));
-      this.queues[this.laneOf(set, (lane % QUEUED_CONSISTENCY_LEVELS) + 1)].copyWriteFrom(queue, slot);
+      this.queues[this.queueIndexOf(set, (lane % QUEUED_CONSISTENCY_LEVELS) + 1)].copyWriteFrom(queue, slot);
     }
     this.onLiveness();
   }
@@ -90,20 +92,20 @@ export abstract class WriteQueues {
   /** Recomputes which quorums are reachable, after a member became reachable or was suspected down. */
   onLiveness(): void {
     const { sets, reachable } = this.#options;
-    this.#reachable = Uint32Array.from(sets.sets, ({ members }) => {
+    this.#reachableMaskBySet = Uint32Array.from(sets.sets, ({ members }) => {
       return members.reduce((bits, member, at) => bits | (reachable(member) ? 1 << at : 0), 0);
     });
-    this.#available = Uint8Array.from(this.quorums, (quorum, lane) => {
-      const set = this.replicaSetOfLane(lane);
-      return isQuorum(set, this.#reachable[set.index], quorum) ? 1 : 0;
+    this.#hasQuorumByQueue = Uint8Array.from(this.quorums, (quorum, lane) => {
+      const set = this.replicaSetOfQueue(lane);
+      return isQuorum(set, this.#reachableMaskBySet[set.index], quorum) ? 1 : 0;
     });
   }
 
   /** Why a write could not be acknowledged now; undefined while enough replicas can be reached. Hot path. */
   protected unavailable(lane: number): ReplyError | undefined {
-    if (this.#available[lane] === 1) return undefined;
-    const set = this.replicaSetOfLane(lane);
-    return unavailable(this.#reachable[set.index], this.quorums[lane], set);
+    if (this.#hasQuorumByQueue[lane] === 1) return undefined;
+    const set = this.replicaSetOfQueue(lane);
+    return unavailable(this.#reachableMaskBySet[set.index], this.quorums[lane], set);
   }
 
   /** Number of writes that are not answered yet. */
@@ -119,7 +121,7 @@ export abstract class WriteQueues {
   }
 
   /** Lowers each partition's entry in `oldest` to the LSN of its oldest unanswered write. */
-  collectOldestLsns(oldest: Map<number, number>): void {
+  collectOldestPendingLsns(oldest: Map<number, number>): void {
     for (const queue of this.queues) {
       for (const slot of queue.unansweredSlots()) {
         const partition = partitionOfHash(queue.hash(slot), this.#options.sets.partitions);
@@ -148,7 +150,7 @@ export abstract class WriteQueues {
   }
 
   /** The lowest LSN of a write that waits for these replicas; infinity when there is none. Hot path. */
-  oldestLsnOf({ index }: ReplicaSet): number {
+  oldestPendingLsnOf({ index }: ReplicaSet): number {
     let lowest = Number.POSITIVE_INFINITY;
     for (let lane = index * QUEUED_CONSISTENCY_LEVELS; lane < (index + 1) * QUEUED_CONSISTENCY_LEVELS; lane++) {
       const queue = this.queues[lane];
@@ -166,9 +168,9 @@ export abstract class WriteQueues {
 
   #answerCommittedWrites(queue: PendingWrites, lane: number): void {
     const { replies, self } = this.#options;
-    const set = this.replicaSetOfLane(lane);
+    const set = this.replicaSetOfQueue(lane);
     const quorum = this.quorums[lane];
-    const commitLsn = this.#commitPoint(set, quorum);
+    const commitLsn = this.#quorumAcknowledgedLsn(set, quorum);
     while (queue.size !== 0) {
       const slot = queue.headSlot;
       const target = queue.target(slot);
@@ -189,16 +191,17 @@ export abstract class WriteQueues {
   }
 
   /**
-   * The LSN up to which a quorum has everything: of the current replicas and, in a reconfiguration, of the next too.
+   * The highest LSN that a quorum of the replicas has acknowledged. During a reconfiguration, a quorum of the future
+   * replicas must have acknowledged it too.
    */
-  #commitPoint(set: ReplicaSet, quorum: Quorum): number {
-    const lsn = this.#commitPointAmong(set, set.currentMask, quorum.current);
-    return quorum.next === 0 ? lsn : Math.min(lsn, this.#commitPointAmong(set, set.nextMask, quorum.next));
+  #quorumAcknowledgedLsn(set: ReplicaSet, quorum: Quorum): number {
+    const lsn = this.#lsnAcknowledgedByAtLeast(set, set.currentMask, quorum.current);
+    return quorum.next === 0 ? lsn : Math.min(lsn, this.#lsnAcknowledgedByAtLeast(set, set.nextMask, quorum.next));
   }
 
   /** The highest LSN that at least `needed` of the replicas in the bit mask `replicas` have acknowledged. */
-  #commitPointAmong(set: ReplicaSet, replicas: number, needed: number): number {
-    const sorted = this.#acknowledged;
+  #lsnAcknowledgedByAtLeast(set: ReplicaSet, replicas: number, needed: number): number {
+    const sorted = this.#sortedAckedLsnsScratch;
     let count = 0;
     for (let at = 0; at < set.members.length; at++) {
       if ((replicas & (1 << at)) === 0) continue;
@@ -220,7 +223,7 @@ export abstract class WriteQueues {
   }
 
   #acknowledgedLsnOf({ members, selfIndex }: ReplicaSet, at: number): number {
-    return at === selfIndex ? this.ownLsn : (this.#options.streams[members[at]]?.acknowledgedLsn ?? 0);
+    return at === selfIndex ? this.localDurableLsn : (this.#options.streams[members[at]]?.acknowledgedLsn ?? 0);
   }
 
   /** Fails all waiting writes. */

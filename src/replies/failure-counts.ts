@@ -9,7 +9,7 @@ const WRITE_ERROR_CODES = ['storage-full', 'memory-full'];
 export class FailureCounts {
   readonly #telemetry: Telemetry;
   readonly #counters: Map<string, Counter> = new Map();
-  readonly #totals: Map<string, number> = new Map();
+  readonly #totalsByErrorCode: Map<string, number> = new Map();
 
   /**
    * Creates the series that alerts use with value 0, since Prometheus sees no increase in a series that begins at 1.
@@ -19,9 +19,9 @@ export class FailureCounts {
     for (const { name, effect } of OPERATIONS) {
       if (effect === undefined) continue;
       const writes = effect === 'writes';
-      this.#counter(name, 'timeout', writes ? 'unknown' : 'not-applied');
+      this.#getOrCreateCounter(name, 'timeout', writes ? 'unknown' : 'not-applied');
       for (const code of writes ? [...COMMON_ERROR_CODES, ...WRITE_ERROR_CODES] : COMMON_ERROR_CODES) {
-        this.#counter(name, code, 'not-applied');
+        this.#getOrCreateCounter(name, code, 'not-applied');
       }
     }
   }
@@ -30,16 +30,16 @@ export class FailureCounts {
   count(opcode: number, { code, outcome }: { readonly code: string; readonly outcome: string }): void {
     const operation = operationName(opcode);
     if (operation === undefined) return;
-    this.#counter(operation, code, outcome).value++;
-    this.#totals.set(code, this.total(code) + 1);
+    this.#getOrCreateCounter(operation, code, outcome).value++;
+    this.#totalsByErrorCode.set(code, this.total(code) + 1);
   }
 
   /** How many operations have failed with this code. */
   total(code: string): number {
-    return this.#totals.get(code) ?? 0;
+    return this.#totalsByErrorCode.get(code) ?? 0;
   }
 
-  #counter(operation: string, code: string, outcome: string): Counter {
+  #getOrCreateCounter(operation: string, code: string, outcome: string): Counter {
     const key = `${operation} ${code} ${outcome}`;
     let counter = this.#counters.get(key);
     if (counter === undefined) {

@@ -18,11 +18,11 @@ import {
   viewOf,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { HashChains } from '../model/hash-chains.js';
-import { SERIAL_VALUES_BYTES_MAX, SWEEP_INTERVAL_MS } from '../model/limits.js';
+import { IntrusiveHashTable } from '../model/hash-chains.js';
+import { PENDING_PAXOS_VALUE_BYTES_MAX, SWEEP_INTERVAL_MS } from '../model/limits.js';
 import { isRead } from '../model/operation-table.js';
 import type { Turn } from '../ports/turn.js';
-import { type Replies, type ReplyError, type ReplyTarget, refusal } from './replies.js';
+import { type Replies, type ReplyError, type ReplyTarget, refusal, WRONG_TYPE } from './replies.js';
 import type { ReplyContext } from './request.js';
 import { SERIAL_TIMEOUT_OUTCOME_UNKNOWN } from './serial-errors.js';
 import type { Traces } from './traces.js';
@@ -48,7 +48,7 @@ export interface ForwardableSerialOperation extends Omit<ReplyContext, 'target'>
  * Callbacks for forwarding serial (Paxos) operations. If a replica is lost, they are retried at another under the same
  * id.
  */
-export interface SerialSender<Operation> {
+export interface PaxosForwardingCallbacks<Operation> {
   /** Encodes the operation as a request body, and appends it to `out`. */
   write(operation: Operation, out: OutgoingBuffer): void;
   /** Called when the client has been answered; `isAnswered` is false if the reply was an error. */
@@ -62,13 +62,13 @@ export interface SerialSender<Operation> {
 export interface ForwardedRequest<Operation> {
   readonly slot: number;
   target: ReplyTarget | undefined;
-  /** Counts the uses of the slot, so that a late reply to an earlier use is recognized. */
+  /** How many times this slot has been used, so that a late reply to an earlier request in it is recognized. */
   use: number;
   opcode: number;
   correlation: number;
   member: number;
   hash: number;
-  /** The next request in the same bucket of `HashChains`. */
+  /** The next request in the same bucket of `IntrusiveHashTable`. */
   following: ForwardedRequest<Operation> | undefined;
   deadlineMs: number;
   replicas: Uint16Array | undefined;
@@ -83,28 +83,30 @@ export interface ForwardedRequest<Operation> {
 }
 
 /** Most requests forwarded at once: a slot number is the low half of the correlation id. */
-const FORWARDED_MAX = 65_536;
+const FORWARDED_REQUESTS_MAX = 65_536;
 /**
  * Number of periodic checks (half a second) after which a replica that owes an answer and has sent nothing counts as
  * silent; clients use the same rule. Checks are counted, not time, so that a pause of this node is not blamed on it.
  */
-const SWEEPS_UNTIL_REPLICA_IS_SILENT: number = 500 / SWEEP_INTERVAL_MS;
+const CHECKS_UNTIL_REPLICA_IS_UNRESPONSIVE: number = 500 / SWEEP_INTERVAL_MS;
 /**
  * A replica with this many bytes of unanswered requests is not considered silent, since a slow link may explain the
  * delay.
  */
-const SLOW_LINK_BYTES: number = 256 * 1024;
+const SLOW_LINK_BACKLOG_BYTES: number = 256 * 1024;
 const NO_REPLICAS = new Uint16Array(0);
 /** Number of buckets in the hash table of forwarded requests; must be a power of two. */
-const IN_FLIGHT_BUCKETS = 2048;
+const IN_FLIGHT_HASH_BUCKETS = 2048;
 /**
- * Longest reply that holds only a Lamport stamp and a number, as for an applied write. A longer reply carries a value.
+ * Size of the longest reply body without a value: a Lamport timestamp and one number, as returned for a write. Only
+ * longer replies are subject to output backpressure.
  */
-const CHANGE_REPLY_BYTES_MAX: number = STAMP_BYTES + 8;
+const REPLY_WITHOUT_VALUE_BYTES_MAX: number = STAMP_BYTES + 8;
 /** Error codes that are the decided result of a Paxos round, and so are definite even if the operation was retried. */
-const DECIDED_ERRORS: ReadonlySet<number> = new Set([
+const DEFINITE_PAXOS_ERROR_CODES: ReadonlySet<number> = new Set([
   ErrorCode['counter-overflow'],
   ErrorCode['no-number'],
+  ErrorCode['wrong-type'],
   ErrorCode.aborted,
 ]);
 
@@ -116,30 +118,33 @@ const DECIDED_ERRORS: ReadonlySet<number> = new Set([
  */
 export class Forwarder<Operation extends ForwardableSerialOperation = ForwardableSerialOperation> {
   /** Callbacks that encode and retry serial (Paxos) operations. Set once, before the first one is forwarded. */
-  sender!: SerialSender<Operation>;
+  sender!: PaxosForwardingCallbacks<Operation>;
   readonly #options: ForwarderOptions;
   readonly #slots: ForwardedRequest<Operation>[] = [];
-  readonly #free: number[] = [];
+  readonly #freeSlotIndexes: number[] = [];
   /** Unanswered requests by the hash of their key. */
-  readonly inFlight: HashChains<ForwardedRequest<Operation>> = new HashChains(IN_FLIGHT_BUCKETS);
+  readonly inFlight: IntrusiveHashTable<ForwardedRequest<Operation>> = new IntrusiveHashTable(IN_FLIGHT_HASH_BUCKETS);
   /** Number of unanswered forwarded requests that are serial (Paxos) operations. */
   serialInFlight = 0;
   /** For each member: when it last sent anything, and for how many periodic checks since then it has owed an answer. */
-  readonly #silences: ({ readonly heardMs: number; readonly sweeps: number } | undefined)[] = [];
-  #order = 0;
+  readonly #silenceByMember: ({ readonly heardMs: number; readonly sweeps: number } | undefined)[] = [];
+  #lastSequenceNumber = 0;
   /** Total bytes of the bodies of the unanswered serial (Paxos) operations that were forwarded. */
-  #serialBytes = 0;
-  readonly #body: OutgoingBuffer = new OutgoingBuffer();
+  #pendingPaxosRequestBytes = 0;
+  readonly #encodingBuffer: OutgoingBuffer = new OutgoingBuffer();
 
   constructor(options: ForwarderOptions) {
     this.#options = options;
   }
 
   get pending(): number {
-    return this.#slots.length - this.#free.length;
+    return this.#slots.length - this.#freeSlotIndexes.length;
   }
 
-  /** Whether every connected node accepts writes with an absolute expiry. Others get the remaining time to live. */
+  /**
+   * Whether every connected node supports writes with an absolute expiry time. Older releases are sent the remaining
+   * time to live instead.
+   */
   get carriesExpiry(): boolean {
     return this.#options.links.every((link) => link?.isUp !== true || (link.features & Feature.expiresAt) !== 0);
   }
@@ -150,37 +155,49 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     const member = this.chooseReplica(replicas);
     const forwarded = member === 0 ? undefined : this.#allocateSlot(replyTo, target, hash, body.end);
     if (forwarded === undefined) {
-      this.#refuse(target, opcode, correlation, false, member === 0 ? NO_REACHABLE_REPLICA : TOO_MANY_FORWARDED);
+      this.#replyWithError(
+        target,
+        opcode,
+        correlation,
+        false,
+        member === 0 ? NO_REACHABLE_REPLICA : TOO_MANY_FORWARDED_REQUESTS_ERROR,
+      );
       return;
     }
     forwarded.replicas = replicas;
     if (isRead(opcode)) forwarded.body = body.bytes.slice(0, body.end);
-    this.#send(forwarded, member, body.bytes, body.view);
+    this.#sendToReplica(forwarded, member, body.bytes, body.view);
   }
 
-  /** Sends a serial operation to `member`; 0 means that no replica is reachable. Hot path. */
-  forwardSerial(operation: Operation, member: number): void {
+  /**
+   * Forwards a serial (Paxos) operation to `member`, or fails it if `member` is 0, which means that no replica is
+   * reachable. Hot path.
+   */
+  forwardPaxosOperation(operation: Operation, member: number): void {
     const { target, opcode, correlation, hash, isWrite, isRepeated } = operation;
-    const body = this.#body;
+    const body = this.#encodingBuffer;
     this.sender.write(operation, body);
     // Reads carry no value, so the limit does not apply to them.
-    const mayGo = target !== undefined && member !== 0 && !(isWrite && this.#serialBytes > SERIAL_VALUES_BYTES_MAX);
+    const mayGo =
+      target !== undefined &&
+      member !== 0 &&
+      !(isWrite && this.#pendingPaxosRequestBytes > PENDING_PAXOS_VALUE_BYTES_MAX);
     const forwarded = mayGo ? this.#allocateSlot(operation, target, hash, body.end) : undefined;
     if (forwarded === undefined) {
       if (target !== undefined)
-        this.#refuse(
+        this.#replyWithError(
           target,
           opcode,
           correlation,
           isWrite && isRepeated,
-          member === 0 ? NO_REACHABLE_REPLICA : TOO_MANY_FORWARDED,
+          member === 0 ? NO_REACHABLE_REPLICA : TOO_MANY_FORWARDED_REQUESTS_ERROR,
         );
       this.sender.onEnded(operation, false);
     } else {
       forwarded.operation = operation;
       this.serialInFlight++;
-      this.#serialBytes += body.end;
-      this.#send(forwarded, member, body.bytes, body.view);
+      this.#pendingPaxosRequestBytes += body.end;
+      this.#sendToReplica(forwarded, member, body.bytes, body.view);
     }
     body.clearAndShrink();
   }
@@ -192,7 +209,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     hash: number,
     bytes: number,
   ): ForwardedRequest<Operation> | undefined {
-    const slot = this.#free.pop() ?? this.#newSlot();
+    const slot = this.#freeSlotIndexes.pop() ?? this.#addRequestSlot();
     if (slot === -1) return undefined;
     const forwarded = this.#slots[slot];
     forwarded.target = target;
@@ -201,7 +218,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     forwarded.correlation = correlation;
     forwarded.deadlineMs = deadlineMs;
     forwarded.bytes = bytes;
-    forwarded.order = ++this.#order;
+    forwarded.order = ++this.#lastSequenceNumber;
     this.inFlight.add(forwarded);
     return forwarded;
   }
@@ -214,33 +231,40 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     if (frameOpcode(view, start) !== forwarded.opcode) return;
     const { target } = forwarded;
     const bodyBytes = end - start - FRAME_HEADER_BYTES;
-    const flags = frameFlags(view, start) & (Flag.absent | Flag.error | Flag.expires);
-    const isRepeated = mayBeApplied(forwarded);
+    const flags = frameFlags(view, start) & (Flag.absent | Flag.error | Flag.expires | Flag.collection);
+    const isRepeated = mayEarlierAttemptBeApplied(forwarded);
     this.#finishRequest(forwarded, (flags & Flag.error) === 0);
     if (target.closed) {
       target.inflight--;
       return;
     }
-    const saturation = (flags & Flag.error) === 0 && bodyBytes > CHANGE_REPLY_BYTES_MAX ? target.saturation : undefined;
+    const isLong = (flags & Flag.error) === 0 && bodyBytes > REPLY_WITHOUT_VALUE_BYTES_MAX;
+    // A client must learn of an applied write.
+    const isApplied = isLong && !isRead(forwarded.opcode) && bytes[start + FRAME_HEADER_BYTES + STAMP_BYTES] === 1;
+    const isWrongType = (flags & Flag.collection) !== 0 && target.readsSummaries !== true;
+    const saturation = isWrongType ? WRONG_TYPE : isLong && !isApplied ? target.saturation : undefined;
     if (saturation !== undefined) {
-      this.#refuse(target, forwarded.opcode, forwarded.correlation, isRepeated, saturation);
+      this.#replyWithError(target, forwarded.opcode, forwarded.correlation, isRepeated, saturation);
       return;
     }
     const at = this.#options.replies.begin(target, forwarded.opcode, flags, forwarded.correlation, bodyBytes);
     const { out } = target;
     copyBytes(out.bytes, out.view, at, bytes, view, start + FRAME_HEADER_BYTES, bodyBytes);
     if (!isRepeated || (flags & Flag.error) === 0) return;
-    if (!DECIDED_ERRORS.has(out.view.getUint16(at, true))) markUnknown(out.view, at);
+    if (!DEFINITE_PAXOS_ERROR_CODES.has(out.view.getUint16(at, true))) markUnknown(out.view, at);
   }
 
-  /** The link to a member went down. Reads and serial operations fail over; plain writes end as `unknown`. */
+  /**
+   * Called when the link to a member goes down. Reads and Paxos operations forwarded to it are retried at another
+   * replica; other writes fail with an unknown outcome.
+   */
   onLost(member: number): void {
     for (const forwarded of this.#unansweredRequestsTo(member)) {
       const { opcode, operation, replicas = NO_REPLICAS } = forwarded;
       const next =
         operation === undefined ? this.chooseReplica(replicas, member) : this.sender.nextReplica(operation, member);
-      if (this.#failOver(forwarded, next)) continue;
-      this.#fail(
+      if (this.#retryAtOtherReplica(forwarded, next)) continue;
+      this.#failRequest(
         forwarded,
         isRead(opcode)
           ? READ_CONNECTION_LOST
@@ -262,22 +286,26 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
       const isSerial = operation !== undefined;
       if (deadlineMs > nowMs) awaited.set(member, (awaited.get(member) ?? 0) + bytes);
       else
-        this.#fail(
+        this.#failRequest(
           forwarded,
-          isRead(opcode) ? TIMEOUT_READ : isSerial ? SERIAL_TIMEOUT_OUTCOME_UNKNOWN : TIMEOUT_WRITE,
+          isRead(opcode)
+            ? FORWARDED_READ_TIMEOUT_ERROR
+            : isSerial
+              ? SERIAL_TIMEOUT_OUTCOME_UNKNOWN
+              : FORWARDED_WRITE_TIMEOUT_ERROR,
         );
     }
     for (const [member, bytes] of awaited) {
       const heardMs = this.#options.links[member]?.heardMs ?? 0;
-      const before = this.#silences[member];
-      const isCounted = before?.heardMs === heardMs && bytes < SLOW_LINK_BYTES;
-      this.#silences[member] = { heardMs, sweeps: isCounted ? before.sweeps + 1 : 0 };
+      const before = this.#silenceByMember[member];
+      const isCounted = before?.heardMs === heardMs && bytes < SLOW_LINK_BACKLOG_BYTES;
+      this.#silenceByMember[member] = { heardMs, sweeps: isCounted ? before.sweeps + 1 : 0 };
       if (this.isResponsive(member)) continue;
       for (const forwarded of this.#unansweredRequestsTo(member)) {
         const { operation, replicas = NO_REPLICAS } = forwarded;
         const next =
           operation === undefined ? this.chooseReplica(replicas, member) : this.sender.nextReplica(operation, member);
-        if (!this.#isSilent(next)) this.#failOver(forwarded, next);
+        if (!this.#hasStoppedAnswering(next)) this.#retryAtOtherReplica(forwarded, next);
       }
     }
   }
@@ -291,23 +319,29 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   /**
    * Retries a read or a serial (Paxos) operation at member `next`. Returns false for a plain write, or if `next` is 0.
    */
-  #failOver(forwarded: ForwardedRequest<Operation>, next: number): boolean {
+  #retryAtOtherReplica(forwarded: ForwardedRequest<Operation>, next: number): boolean {
     const { body, operation } = forwarded;
     if (next === 0) return false;
     if (operation !== undefined) {
       this.#freeSlot(forwarded);
       this.sender.onLost(operation, next);
-    } else if (body !== undefined) this.#send(forwarded, next, body, viewOf(body));
+    } else if (body !== undefined) this.#sendToReplica(forwarded, next, body, viewOf(body));
     return operation !== undefined || body !== undefined;
   }
 
-  #refuse(target: ReplyTarget, opcode: number, correlation: number, isRepeated: boolean, error: ReplyError): void {
+  #replyWithError(
+    target: ReplyTarget,
+    opcode: number,
+    correlation: number,
+    isRepeated: boolean,
+    error: ReplyError,
+  ): void {
     const outcome = isRepeated ? 'unknown' : error.outcome;
     this.#options.replies.error(target, opcode, correlation, { ...error, outcome });
   }
 
-  #newSlot(): number {
-    if (this.#slots.length === FORWARDED_MAX) return -1;
+  #addRequestSlot(): number {
+    if (this.#slots.length === FORWARDED_REQUESTS_MAX) return -1;
     this.#slots.push({
       slot: this.#slots.length,
       target: undefined,
@@ -328,8 +362,8 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   }
 
   /**
-   * Whether a forwarded request of `session` on this hash has to end before a later one may begin at `member`
-   * (`KeyRouter`). Hot path while nothing is in flight.
+   * Whether a new operation of `session` on this key hash, to be run at `member`, must wait for an earlier forwarded
+   * request so that the two keep their order (`KeyRouter`). Hot path while nothing is in flight.
    */
   hasConflictingRequest(session: object, hash: number, isWrite: boolean, isSerial: boolean, member: number): boolean {
     for (let earlier = this.inFlight.first(hash); earlier !== undefined; earlier = earlier.following) {
@@ -340,9 +374,9 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     return false;
   }
 
-  /** Whether the member can be reached, and has not fallen silent. */
+  /** Whether the member is reachable, and has not stopped answering forwarded requests. */
   isResponsive(member: number): boolean {
-    return this.#options.reachable(member) && !this.#isSilent(member);
+    return this.#options.reachable(member) && !this.#hasStoppedAnswering(member);
   }
 
   /** Picks the first responsive replica other than `except`, or else the first reachable one; 0 if there is none. */
@@ -352,19 +386,22 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     return 0;
   }
 
-  #isSilent(member: number): boolean {
-    const silence = this.#silences[member];
+  #hasStoppedAnswering(member: number): boolean {
+    const silence = this.#silenceByMember[member];
     return (
       silence !== undefined &&
-      silence.sweeps >= SWEEPS_UNTIL_REPLICA_IS_SILENT &&
+      silence.sweeps >= CHECKS_UNTIL_REPLICA_IS_UNRESPONSIVE &&
       silence.heardMs === this.#options.links[member]?.heardMs
     );
   }
 
-  #send(forwarded: ForwardedRequest<Operation>, member: number, bytes: Uint8Array, view: DataView): void {
+  #sendToReplica(forwarded: ForwardedRequest<Operation>, member: number, bytes: Uint8Array, view: DataView): void {
     const link = this.#options.links[member];
     if (link?.isUp !== true) {
-      this.#fail(forwarded, mayBeApplied(forwarded) ? SERIAL_TIMEOUT_OUTCOME_UNKNOWN : NO_REACHABLE_REPLICA);
+      this.#failRequest(
+        forwarded,
+        mayEarlierAttemptBeApplied(forwarded) ? SERIAL_TIMEOUT_OUTCOME_UNKNOWN : NO_REACHABLE_REPLICA,
+      );
       return;
     }
     forwarded.use = (forwarded.use + 1) & 0xffff;
@@ -386,7 +423,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     }
   }
 
-  #fail(forwarded: ForwardedRequest<Operation>, error: ReplyError): void {
+  #failRequest(forwarded: ForwardedRequest<Operation>, error: ReplyError): void {
     const { target, opcode, correlation } = forwarded;
     this.#finishRequest(forwarded, false);
     if (target !== undefined) this.#options.replies.error(target, opcode, correlation, error);
@@ -404,16 +441,16 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     forwarded.replicas = undefined;
     if (forwarded.operation !== undefined) {
       this.serialInFlight--;
-      this.#serialBytes -= forwarded.bytes;
+      this.#pendingPaxosRequestBytes -= forwarded.bytes;
     }
     forwarded.body = undefined;
     forwarded.operation = undefined;
-    this.#free.push(forwarded.slot);
+    this.#freeSlotIndexes.push(forwarded.slot);
   }
 }
 
 /** Whether the request was sent to another replica before, so that it may be applied even if this one refuses it. */
-function mayBeApplied({ operation }: ForwardedRequest<ForwardableSerialOperation>): boolean {
+function mayEarlierAttemptBeApplied({ operation }: ForwardedRequest<ForwardableSerialOperation>): boolean {
   return operation?.isWrite === true && operation.isRepeated;
 }
 
@@ -421,7 +458,7 @@ const NO_REACHABLE_REPLICA: ReplyError = refusal(
   'unavailable',
   'no replica of this key can be reached from this node; start one, or ask another node',
 );
-const TOO_MANY_FORWARDED: ReplyError = refusal(
+const TOO_MANY_FORWARDED_REQUESTS_ERROR: ReplyError = refusal(
   'overloaded',
   'too many requests are being forwarded by this node; try again in a moment',
 );
@@ -435,11 +472,11 @@ const WRITE_CONNECTION_LOST: ReplyError = {
   message:
     'the connection to the coordinating replica was lost; the write may have been applied: read the key to find out',
 };
-const TIMEOUT_READ: ReplyError = refusal(
+const FORWARDED_READ_TIMEOUT_ERROR: ReplyError = refusal(
   'timeout',
   'the replica that was asked did not answer before the deadline; try again',
 );
-const TIMEOUT_WRITE: ReplyError = {
+const FORWARDED_WRITE_TIMEOUT_ERROR: ReplyError = {
   code: 'timeout',
   outcome: 'unknown',
   message: 'the coordinating replica did not answer before the deadline; the write may have been applied',

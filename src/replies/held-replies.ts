@@ -1,5 +1,5 @@
 import { copyBytes, Opcode, OutgoingBuffer, STAMP_BYTES } from '@memdb/protocol';
-import { HELD_REPLY_BYTES_MAX } from '../model/limits.js';
+import { REPLY_BYTES_AWAITING_SYNC_MAX } from '../model/limits.js';
 import { type Replies, type ReplyError, type ReplyTarget, refusal } from './replies.js';
 
 /** The queue of held replies is compacted only after this many were released, which amortises the copying. */
@@ -17,7 +17,7 @@ const COMPACT_AFTER_BYTES: number = 1024 * 1024;
 export class HeldReplies {
   readonly #replies: Replies;
   #bodies = new OutgoingBuffer();
-  #released = 0;
+  #releasedReplyCount = 0;
   readonly #lsns: number[] = [];
   /** The destination of each held reply; undefined for a reply that has timed out. */
   readonly #targets: (ReplyTarget | undefined)[] = [];
@@ -27,8 +27,8 @@ export class HeldReplies {
   readonly #opcodes: number[] = [];
   readonly #flags: number[] = [];
   readonly #correlations: number[] = [];
-  readonly #starts: number[] = [];
-  readonly #ends: number[] = [];
+  readonly #bodyStartOffsets: number[] = [];
+  readonly #bodyEndOffsets: number[] = [];
 
   constructor(replies: Replies) {
     this.#replies = replies;
@@ -36,7 +36,7 @@ export class HeldReplies {
 
   /** Whether the buffer is full; the caller then refuses the request as overloaded. */
   get full(): boolean {
-    return this.#bodies.end > HELD_REPLY_BYTES_MAX;
+    return this.#bodies.end > REPLY_BYTES_AWAITING_SYNC_MAX;
   }
 
   /** The buffer into which callers write a held reply's body, at the offset that `begin` returned. */
@@ -65,14 +65,14 @@ export class HeldReplies {
     this.#opcodes.push(opcode);
     this.#flags.push(flags);
     this.#correlations.push(correlation);
-    this.#starts.push(start);
-    this.#ends.push(start + bodyBytes);
+    this.#bodyStartOffsets.push(start);
+    this.#bodyEndOffsets.push(start + bodyBytes);
     return start;
   }
 
   /** Releases the replies that were waiting for an LSN up to `lsn`. */
   onDurable(lsn: number): void {
-    let index = this.#released;
+    let index = this.#releasedReplyCount;
     for (; index < this.#lsns.length && this.#lsns[index] <= lsn; index++) {
       const target = this.#targets[index];
       if (target === undefined) continue;
@@ -80,8 +80,8 @@ export class HeldReplies {
         target.inflight--;
         continue;
       }
-      const start = this.#starts[index];
-      const length = this.#ends[index] - start;
+      const start = this.#bodyStartOffsets[index];
+      const length = this.#bodyEndOffsets[index] - start;
       const opcode = this.#opcodes[index];
       const correlation = this.#correlations[index];
       // Other replies may have filled the connection's output meanwhile.
@@ -93,13 +93,14 @@ export class HeldReplies {
       const at = this.#replies.begin(target, opcode, this.#flags[index], correlation, length);
       copyBytes(target.out.bytes, target.out.view, at, this.#bodies.bytes, this.#bodies.view, start, length);
     }
-    this.#released = index;
+    this.#releasedReplyCount = index;
     if (index === 0) return;
-    if (index === this.#lsns.length) this.#compact(index, this.#bodies.end);
+    if (index === this.#lsns.length) this.#discardReleasedReplies(index, this.#bodies.end);
     else {
-      const bytes = this.#starts[index];
+      const bytes = this.#bodyStartOffsets[index];
       const isLong = index > COMPACT_AFTER_ENTRIES && index > this.#lsns.length / 2;
-      if (isLong || (bytes > COMPACT_AFTER_BYTES && bytes > this.#bodies.end / 2)) this.#compact(index, bytes);
+      if (isLong || (bytes > COMPACT_AFTER_BYTES && bytes > this.#bodies.end / 2))
+        this.#discardReleasedReplies(index, bytes);
     }
   }
 
@@ -107,23 +108,33 @@ export class HeldReplies {
   expire(nowMs: number): void {
     if (this.#nextDeadlineMs > nowMs) return;
     this.#nextDeadlineMs = Number.POSITIVE_INFINITY;
-    for (let index = this.#released; index < this.#lsns.length; index++) {
+    for (let index = this.#releasedReplyCount; index < this.#lsns.length; index++) {
       const target = this.#targets[index];
       const deadlineMs = this.#deadlines[index];
       if (target === undefined) continue;
       if (deadlineMs > nowMs) this.#nextDeadlineMs = Math.min(this.#nextDeadlineMs, deadlineMs);
       else {
         this.#targets[index] = undefined;
-        this.#replies.error(target, this.#opcodes[index], this.#correlations[index], NOT_DURABLE_IN_TIME);
+        this.#replies.error(target, this.#opcodes[index], this.#correlations[index], DURABILITY_TIMEOUT_ERROR);
       }
     }
   }
 
-  /** Drops the first `count` entries and the bodies below `bytes`, so that steady load does not grow the lists. */
-  #compact(count: number, bytes: number): void {
-    this.#released = 0;
+  /**
+   * Removes the first `count` replies, which were already sent, and their `bytes` of bodies, so that the queue does not
+   * grow under steady load.
+   */
+  #discardReleasedReplies(count: number, bytes: number): void {
+    this.#releasedReplyCount = 0;
     const { length } = this.#lsns;
-    const numbers = [this.#deadlines, this.#opcodes, this.#flags, this.#correlations, this.#starts, this.#ends];
+    const numbers = [
+      this.#deadlines,
+      this.#opcodes,
+      this.#flags,
+      this.#correlations,
+      this.#bodyStartOffsets,
+      this.#bodyEndOffsets,
+    ];
     for (const list of [this.#lsns, this.#targets, ...numbers]) {
       list.copyWithin(0, count);
       list.length = length - count;
@@ -132,14 +143,14 @@ export class HeldReplies {
     this.#bodies.bytes.copyWithin(0, bytes, this.#bodies.end);
     this.#bodies.clear();
     this.#bodies.reserve(rest);
-    for (let index = 0; index < this.#starts.length; index++) {
-      this.#starts[index] -= bytes;
-      this.#ends[index] -= bytes;
+    for (let index = 0; index < this.#bodyStartOffsets.length; index++) {
+      this.#bodyStartOffsets[index] -= bytes;
+      this.#bodyEndOffsets[index] -= bytes;
     }
   }
 }
 
-const NOT_DURABLE_IN_TIME: ReplyError = refusal(
+const DURABILITY_TIMEOUT_ERROR: ReplyError = refusal(
   'timeout',
   'the data for this reply did not become durable on this node before the deadline; try again',
 );

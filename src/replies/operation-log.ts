@@ -1,18 +1,18 @@
-import { SAMPLED_EVERY, SLOW_OPERATION_MS } from '../model/limits.js';
+import { DEFAULT_TRACE_ONE_IN_N, SLOW_OPERATION_MS } from '../model/limits.js';
 import type { Clock } from '../ports/clock.js';
 import type { LogFields, Telemetry } from '../ports/telemetry.js';
 
-const SLOW_LOG_PER_SECOND_MAX = 10;
+const SLOW_OPERATION_WARNINGS_PER_SECOND_MAX = 10;
 
 /** Logs sampled operations: slow ones as rate-limited `slow-operation` warnings, the others at level debug. */
 export class OperationLog {
   readonly #clock: Clock;
   readonly #telemetry: Telemetry;
   /** One operation in this many is sampled (`log.sample`). Hot path. */
-  sampleEvery: number = SAMPLED_EVERY;
+  sampleEvery: number = DEFAULT_TRACE_ONE_IN_N;
   /** An operation that takes at least this long is slow (`log.slow`). */
   slowMs: number = SLOW_OPERATION_MS;
-  #windowMs = 0;
+  #rateWindowStartMs = 0;
   #logged = 0;
 
   constructor(clock: Clock, telemetry: Telemetry) {
@@ -31,11 +31,11 @@ export class OperationLog {
       return;
     }
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#windowMs >= 1000) {
-      this.#windowMs = nowMs;
+    if (nowMs - this.#rateWindowStartMs >= 1000) {
+      this.#rateWindowStartMs = nowMs;
       this.#logged = 0;
     }
-    if (this.#logged++ >= SLOW_LOG_PER_SECOND_MAX) return;
+    if (this.#logged++ >= SLOW_OPERATION_WARNINGS_PER_SECOND_MAX) return;
     const message = `an operation of the sample took ${Math.round(tookMs)} ms here`;
     this.#telemetry.log('warn', 'slow-operation', { message, ...fields(), tookMs: Math.round(tookMs) });
   }

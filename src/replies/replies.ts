@@ -12,7 +12,7 @@ import {
   writeStamp,
 } from '@memdb/protocol';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { expiryBytes, writeExpiry } from '../model/record.js';
+import { EXPIRY_BYTES, expiryBytes, writeExpiry } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { FailureCounts } from './failure-counts.js';
 import type { Trace } from './traces.js';
@@ -22,7 +22,7 @@ export interface ReplyTarget {
   readonly out: OutgoingBuffer;
   /** Number of requests that were accepted and are not answered yet. */
   inflight: number;
-  /** The connection is gone, and replies are dropped. */
+  /** Whether the connection has closed; replies are then dropped. */
   closed: boolean;
   /** Whether the target is already queued to be flushed at the end of this event-loop iteration. */
   dirty: boolean;
@@ -34,6 +34,13 @@ export interface ReplyTarget {
   readonly trace?: Trace | undefined;
   /** Whether the client asked for the value's expiry time, which is then appended to the read's reply. */
   readonly returnsExpiry?: boolean;
+  /**
+   * Whether a `get` of a key that holds a collection (hash, set, sorted set or list) is answered with a summary of it.
+   * If not, the reply is the error `wrong-type`.
+   */
+  readonly readsSummaries?: boolean;
+  /** Whether the replies to `watch` and `serialRead` may name the type of a collection. */
+  readonly knowsCollections?: boolean;
   /** Sends the contents of `out`. Called at the end of the turn. */
   flush(): void;
 }
@@ -64,7 +71,7 @@ export class Replies {
   readonly #epoch: () => number;
   readonly #turn: Turn;
   readonly #nodeNumber: () => number;
-  readonly #dirty: ReplyTarget[] = [];
+  readonly #targetsToFlush: ReplyTarget[] = [];
 
   readonly #failures: FailureCounts;
 
@@ -115,13 +122,37 @@ export class Replies {
       this.error(target, opcode, correlation, saturation);
       return;
     }
-    const returnedExpiry = returnedExpiryMs(target, expiresAtMs);
+    const returnedExpiry = expiryToIncludeInReply(target, expiresAtMs);
     const bodyBytes = STAMP_BYTES + length + expiryBytes(returnedExpiry);
     const at = this.begin(target, opcode, returnedExpiry === 0 ? 0 : Flag.expires, correlation, bodyBytes);
     const { out } = target;
     writeStamp(out.view, at, counter, node);
     copyBytes(out.bytes, out.view, at + STAMP_BYTES, bytes, view, 0, length);
     if (returnedExpiry !== 0) writeExpiry(out.view, at + STAMP_BYTES + length, returnedExpiry);
+  }
+
+  /**
+   * Answers a read of a key that holds a collection (hash, set, sorted set or list). A `get` receives the encoded
+   * `summary` if its target accepts summaries, and otherwise the error `wrong-type`.
+   */
+  collection(
+    target: ReplyTarget,
+    opcode: number,
+    correlation: number,
+    { counter, node, expiresAtMs }: Omit<ValueVersion, 'value'>,
+    summary: Uint8Array,
+  ): void {
+    if (opcode === Opcode.contains) this.stamp(target, opcode, 0, correlation, counter, node);
+    else if (opcode !== Opcode.get || target.readsSummaries !== true)
+      this.error(target, opcode, correlation, WRONG_TYPE);
+    else if (target.closed) target.inflight--;
+    else {
+      const flags = Flag.collection | Flag.expires;
+      const at = this.begin(target, opcode, flags, correlation, STAMP_BYTES + summary.length + EXPIRY_BYTES);
+      writeStamp(target.out.view, at, counter, node);
+      target.out.bytes.set(summary, at + STAMP_BYTES);
+      writeExpiry(target.out.view, at + STAMP_BYTES + summary.length, expiresAtMs);
+    }
   }
 
   error(target: ReplyTarget, opcode: number, correlation: number, error: ReplyError): void {
@@ -160,7 +191,7 @@ export class Replies {
   /**
    * Sends the encoded reply to a read-only request, or an `overloaded` error if too much output is already buffered.
    */
-  sendUnlessSaturated(target: ReplyTarget, opcode: number, correlation: number, bytes: Uint8Array): void {
+  sendUnlessOutputFull(target: ReplyTarget, opcode: number, correlation: number, bytes: Uint8Array): void {
     const { saturation } = target;
     if (saturation === undefined) this.body(target, opcode, 0, correlation, bytes);
     else this.error(target, opcode, correlation, saturation);
@@ -177,7 +208,7 @@ export class Replies {
       this.error(target, Opcode.quorumGet, correlation, saturation);
       return;
     }
-    const returnedExpiry = { ...reply, expiresAtMs: returnedExpiryMs(target, reply.expiresAtMs) };
+    const returnedExpiry = { ...reply, expiresAtMs: expiryToIncludeInReply(target, reply.expiresAtMs) };
     writeQuorumGetReply(target.out, correlation, this.#lamport.current, this.#epoch(), returnedExpiry);
     this.#markAnsweredAndScheduleFlush(target);
   }
@@ -186,14 +217,14 @@ export class Replies {
     target.inflight--;
     if (target.dirty) return;
     target.dirty = true;
-    this.#dirty.push(target);
+    this.#targetsToFlush.push(target);
     this.#turn.wake();
   }
 
   /** Sends all buffered replies. Called last in each event-loop iteration. */
   flush(): void {
     // A flush may answer a batch, whose reply makes its own connection dirty: hence a loop over a growing list.
-    const dirty = this.#dirty;
+    const dirty = this.#targetsToFlush;
     for (let index = 0; index < dirty.length; index++) {
       dirty[index].dirty = false;
       dirty[index].flush();
@@ -203,7 +234,7 @@ export class Replies {
 }
 
 /** The expiry time to append to a read's reply; 0 if the value has none, or the client did not ask for it. Hot path. */
-export function returnedExpiryMs(target: ReplyTarget, expiresAtMs: number): number {
+export function expiryToIncludeInReply(target: ReplyTarget, expiresAtMs: number): number {
   return expiresAtMs !== 0 && target.returnsExpiry === true ? expiresAtMs : 0;
 }
 
@@ -211,4 +242,9 @@ export function returnedExpiryMs(target: ReplyTarget, expiresAtMs: number): numb
 export const TARGET_SATURATED: ReplyError = refusal(
   'overloaded',
   'this connection does not read its replies as fast as it asks; read them, or have fewer requests in flight',
+);
+
+export const WRONG_TYPE: ReplyError = refusal(
+  'wrong-type',
+  'the key holds a hash, set, sorted set or list, which has no single value; use the operations of its type',
 );

@@ -1,6 +1,6 @@
 import { type ReplyError, refusal } from './replies.js';
 
-/** Errors of serial operations: refusals, and failures with an unknown outcome. */
+/** Errors of serial (Paxos) operations: refusals, and failures with an unknown outcome. */
 
 /**
  * The error for a plain operation on a key that is serial (managed by Paxos). The coordinator then retries through
@@ -11,17 +11,17 @@ export const KEY_IS_SERIAL_ERROR: ReplyError = refusal(
   'the key takes serial operations only: this replica has promised or accepted in a round on it',
 );
 
-export const TOO_MANY_WAITING_FOR_KEY: ReplyError = refusal(
+export const KEY_QUEUE_FULL_ERROR: ReplyError = refusal(
   'overloaded',
   'too many serial operations wait for this key; try again in a moment, or spread them over more keys',
 );
 
-export const TOO_MANY_BYTES_WAITING: ReplyError = refusal(
+export const TOO_MANY_QUEUED_BYTES_ERROR: ReplyError = refusal(
   'overloaded',
   'serial operations with long values wait at this node; try again in a moment',
 );
 
-export const TOO_MANY_AWAITING_REPLICA: ReplyError = refusal(
+export const TOO_MANY_AWAITING_NEW_REPLICA_ERROR: ReplyError = refusal(
   'overloaded',
   'too many serial operations wait for a node that is about to own their keys; try again in a moment',
 );
@@ -46,8 +46,8 @@ export const OPERATION_FORGOTTEN_ERROR: ReplyError = {
 };
 
 /**
- * The error for a first attempt whose operation id is older than the ids that the key remembers. Nothing was applied,
- * so the client may retry under a new id.
+ * The error for a new Paxos operation whose id is older than the ids that its key keeps for deduplication. Nothing was
+ * applied, so the client may retry under a new id.
  */
 export const STALE_OPERATION_ERROR: ReplyError = refusal(
   'operation-forgotten',
@@ -74,9 +74,14 @@ export const VALUE_TOO_LONG: ReplyError = refusal(
   'the value would become longer than limits.max_value; nothing was appended',
 );
 
-export const RESULT_LOST: ReplyError = {
+export const APPLIED_BUT_RESULT_LOST_ERROR: ReplyError = {
   code: 'operation-forgotten',
   outcome: 'unknown',
   message:
     'the change was applied once, but its answer was lost, and the key no longer has the value to return; read the key to see what it holds now',
 };
+
+export const COLLECTION_UPDATE_TOO_LARGE_ERROR: ReplyError = refusal(
+  'batch-too-large',
+  'this would rewrite more of the collection than fits into a log segment, and nothing was changed; add or remove fewer elements at a time, or raise storage.segment_size',
+);

@@ -23,7 +23,7 @@ export class Trace {
   readonly startedMs: number;
   readonly #clock: Clock;
   readonly #stages: string[] = [];
-  readonly #atMs: number[] = [];
+  readonly #stageElapsedMs: number[] = [];
   /** Whether the traced operation has been answered; stages after that are ignored. */
   isOver = false;
 
@@ -40,7 +40,7 @@ export class Trace {
   markStage(stage: string): void {
     if (this.isOver || this.#stages.length === STAGES_MAX) return;
     this.#stages.push(stage);
-    this.#atMs.push(this.#clock.monotonicMs() - this.startedMs);
+    this.#stageElapsedMs.push(this.#clock.monotonicMs() - this.startedMs);
   }
 
   /**
@@ -48,12 +48,12 @@ export class Trace {
    * durable after 1 ms, and node 3 answered after 2 ms.
    */
   get stages(): string {
-    return this.#stages.map((stage, at) => `${stage} ${Math.round(this.#atMs[at])}`).join(', ');
+    return this.#stages.map((stage, at) => `${stage} ${Math.round(this.#stageElapsedMs[at])}`).join(', ');
   }
 }
 
 /** The fields by which log lines on all nodes name a traced operation. */
-export function traceFields(id: RequestId, { opcode, selector, keyHash }: Trace | WireTrace): LogFields {
+export function traceLogFields(id: RequestId, { opcode, selector, keyHash }: Trace | WireTrace): LogFields {
   return {
     requestId: requestIdOf(id),
     operation: operationName(opcode),
@@ -94,8 +94,8 @@ interface ReplicaSpan {
 export class Traces {
   readonly #options: TracesOptions;
   #sequence = 0;
-  #writes: TracedWrite[] = [];
-  #spans: ReplicaSpan[] = [];
+  #tracedWrites: TracedWrite[] = [];
+  #spansAwaitingDurability: ReplicaSpan[] = [];
 
   constructor(options: TracesOptions) {
     this.#options = options;
@@ -108,7 +108,10 @@ export class Traces {
     return { node: self, start: generation & 0xffff, sequence: this.#sequence };
   }
 
-  /** Notifies a peer that a frame belongs to a traced operation; `place` is the frame's correlation id or LSN. */
+  /**
+   * Notifies a peer that a frame belongs to a traced operation. `about` is the kind of frame (`TraceAbout`), and
+   * `place` is its correlation id or LSN.
+   */
   propagate(member: number, trace: Trace, about: number, place: number): void {
     const link = this.#options.links[member];
     if (link?.isUp !== true) return;
@@ -118,7 +121,7 @@ export class Traces {
   }
 
   /** Notifies a member that a Paxos request sent to it belongs to a traced operation. */
-  traceRound(member: number, trace: Trace): void {
+  tracePaxosRound(member: number, trace: Trace): void {
     this.propagate(member, trace, TraceAbout.round, 0);
   }
 
@@ -131,23 +134,23 @@ export class Traces {
     const others = set.members.filter((member) => member !== self);
     for (const member of others) this.propagate(member, trace, TraceAbout.record, lsn);
     if (trace.isOver) return;
-    if (this.#writes.length === TRACES_MAX) this.#writes.shift();
-    this.#writes.push({ trace, lsn, awaited: new Set([0, ...others]) });
+    if (this.#tracedWrites.length === TRACES_MAX) this.#tracedWrites.shift();
+    this.#tracedWrites.push({ trace, lsn, awaited: new Set([0, ...others]) });
   }
 
   /** Called when a peer has acknowledged this node's log up to `lsn`; records that stage in the traced writes. */
   onAcknowledged(member: number, lsn: number): void {
-    if (this.#writes.length !== 0) this.#markStageOfAcknowledgedWrites(member, lsn, `node ${member}`);
+    if (this.#tracedWrites.length !== 0) this.#recordAckInWriteTraces(member, lsn, `node ${member}`);
   }
 
   /**
    * Called when this node's log is durable up to `lsn`; records that stage in traces, and logs finished replica spans.
    */
   onDurable(lsn: number): void {
-    if (this.#writes.length !== 0) this.#markStageOfAcknowledgedWrites(0, lsn, 'log');
-    if (this.#spans.length === 0) return;
-    for (const span of this.#spans) if (span.lsn <= lsn) this.#logSpan(span);
-    this.#spans = this.#spans.filter((span) => span.lsn > lsn);
+    if (this.#tracedWrites.length !== 0) this.#recordAckInWriteTraces(0, lsn, 'log');
+    if (this.#spansAwaitingDurability.length === 0) return;
+    for (const span of this.#spansAwaitingDurability) if (span.lsn <= lsn) this.#logSpan(span);
+    this.#spansAwaitingDurability = this.#spansAwaitingDurability.filter((span) => span.lsn > lsn);
   }
 
   /** Logs this replica's span of another node's traced operation, once everything now in the local log is durable. */
@@ -155,20 +158,20 @@ export class Traces {
     const { store } = this.#options;
     const span = { remoteTrace, arrivedMs, lsn: store.lastLsn };
     if (span.lsn <= store.durableLsn) this.#logSpan(span);
-    else if (this.#spans.length < TRACES_MAX) this.#spans.push(span);
+    else if (this.#spansAwaitingDurability.length < TRACES_MAX) this.#spansAwaitingDurability.push(span);
   }
 
-  #markStageOfAcknowledgedWrites(member: number, lsn: number, stage: string): void {
-    for (const { trace, lsn: own, awaited } of this.#writes) {
+  #recordAckInWriteTraces(member: number, lsn: number, stage: string): void {
+    for (const { trace, lsn: own, awaited } of this.#tracedWrites) {
       if (own <= lsn && awaited.delete(member)) trace.markStage(stage);
     }
-    this.#writes = this.#writes.filter(({ trace, awaited }) => !trace.isOver && awaited.size !== 0);
+    this.#tracedWrites = this.#tracedWrites.filter(({ trace, awaited }) => !trace.isOver && awaited.size !== 0);
   }
 
   #logSpan({ remoteTrace, arrivedMs }: ReplicaSpan): void {
     const { clock, log } = this.#options;
     const fields = (): LogFields => ({
-      ...traceFields(remoteTrace, remoteTrace),
+      ...traceLogFields(remoteTrace, remoteTrace),
       path: 'replica',
       from: remoteTrace.node,
     });

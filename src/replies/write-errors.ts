@@ -5,7 +5,10 @@ import { type ReplyError, refusal } from './replies.js';
 
 /** Errors of writes: refusals, and failures with an unknown outcome. */
 
-/** The error for an unreachable quorum. `reachable`: the members of the set that can be reached, as bits. */
+/**
+ * Builds the error for an operation that cannot reach a quorum. `reachable` is the bit mask of the reachable replicas
+ * in `set`.
+ */
 export function unavailable(reachable: number, quorum: Quorum, set: ReplicaSet): ReplyError {
   // During a reconfiguration there are two sets of replicas; the error names the one that lacks members.
   const lacksReplicas = bitCount(reachable & set.currentMask) < quorum.current;
@@ -20,7 +23,7 @@ export function unavailable(reachable: number, quorum: Quorum, set: ReplicaSet):
 
 const EVICTION_ADVICE = 'or set storage.eviction: "lru" evicts plain keys, and "allkeys-lru" serial keys too';
 
-export const REFUSAL_BY_ADMISSION: Record<'busy' | 'disk-full' | 'memory-full', ReplyError> = {
+export const ERROR_BY_STORE_ADMISSION_RESULT: Record<'busy' | 'disk-full' | 'memory-full', ReplyError> = {
   busy: refusal('overloaded', 'the next log segment is still being prepared; try again in a moment'),
   'disk-full': refusal(
     'storage-full',
@@ -46,7 +49,7 @@ export const WRITE_TIMEOUT: ReplyError = {
     'not enough replicas answered before the deadline; the write may have been applied: read the key to find out',
 };
 
-export const RESTAMP_FAILED: ReplyError = {
+export const RETRY_WITH_NEW_TIMESTAMP_FAILED_ERROR: ReplyError = {
   code: 'unavailable',
   outcome: 'unknown',
   message: 'a newer version superseded the write and it could not be stamped again; read the key to find out',

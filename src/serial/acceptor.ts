@@ -5,6 +5,7 @@ import {
   decodeSerialRead,
   encodeSerialAnswer,
   FRAME_HEADER_BYTES,
+  FRESH_SERIAL_STATE,
   frameCorrelation,
   frameCounter,
   frameOpcode,
@@ -28,10 +29,11 @@ import {
   promiseBallot,
   stateWithExpiryApplied,
 } from '../model/acceptor-rules.js';
+import { CHILD_COUNT_BYTES, collectionSummaryOfRoot } from '../model/page.js';
 import { nameHash, RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
-import { REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
+import { ERROR_BY_STORE_ADMISSION_RESULT } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
 import type { Ballots } from './ballots.js';
 
@@ -43,7 +45,7 @@ export function isReplyError(answer: SerialAnswer | ReplyError): answer is Reply
 }
 
 /**
- * This node's Paxos acceptor for request frames (docs/design/serial-keys.md#rounds); `SerialIntake` handles the
+ * This node's Paxos acceptor for request frames (docs/design/serial-keys.md#rounds); `IncomingPaxosStates` handles the
  * proposals that arrive as log records. Promises and accepted states are on disk before it answers. A node without a
  * disk gets a new identity at each restart, so it is never queried about promises that it forgot.
  */
@@ -101,7 +103,7 @@ export class SerialAcceptor {
 
   /**
    * Sends a client this node's Paxos state of a key. The request is only for diagnosis, so the cluster's epoch is not
-   * checked. The state is encoded in format version 1, which every client can decode.
+   * checked.
    */
   sendStateToClient(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const correlation = frameCorrelation(view, start);
@@ -110,8 +112,8 @@ export class SerialAcceptor {
       const opcode = Opcode.serialRead;
       if (isReplyError(given)) this.#replies.error(target, opcode, correlation, given);
       else if (given.kind === 'state') {
-        const state = { ...given.state, forgottenRetries: undefined, base: undefined };
-        this.#replies.sendUnlessSaturated(target, opcode, correlation, encodeSerialAnswer({ kind: 'state', state }));
+        const state = stateForClient(given.state, target.knowsCollections === true);
+        this.#replies.sendUnlessOutputFull(target, opcode, correlation, encodeSerialAnswer({ kind: 'state', state }));
       }
     });
   }
@@ -121,7 +123,7 @@ export class SerialAcceptor {
    * need.
    */
   read(namespace: number, hash: number, key: Uint8Array, answer: OnAnswer): void {
-    const held = this.#stateOf(namespace, hash, key);
+    const held = this.#paxosStateOf(namespace, hash, key);
     const isRegister = namespace === Namespace.counter && held.content === SerialContent.value;
     const value = isRegister ? held.value.subarray(0, REGISTER_NUMBER_BYTES) : held.value;
     const state = this.#withExpiryApplied(ownSerialState({ ...held, operations: NO_OPERATIONS, value }));
@@ -129,11 +131,11 @@ export class SerialAcceptor {
   }
 
   prepare(namespace: number, hash: number, key: Uint8Array, ballot: Ballot, answer: OnAnswer): void {
-    const held = this.#stateOf(namespace, hash, key);
+    const held = this.#paxosStateOf(namespace, hash, key);
     const state = ownSerialState(held);
     const watermark = this.#store.serial.watermarkOf(namespace, hash);
     const next = promiseBallot(state, ballot, watermark.serial?.counter);
-    this.#ballots.contend(hash, this.#turn.nowMs);
+    this.#ballots.markContended(hash, this.#turn.nowMs);
     if (next === undefined) this.#refuseBallot(state, watermark.serial?.counter, answer);
     else if (this.#persistState(namespace, hash, key, next, state, answer)) {
       const reported = { kind: 'state', state: this.#withExpiryApplied(next) } as const;
@@ -148,7 +150,7 @@ export class SerialAcceptor {
 
   /** Handles a Paxos Accept request. Keeps no reference to `key` or `proposal`, since their buffers may be reused. */
   accept(namespace: number, hash: number, key: Uint8Array, proposal: SerialState, answer: OnAnswer): void {
-    const state = this.#stateOf(namespace, hash, key);
+    const state = this.#paxosStateOf(namespace, hash, key);
     if (hasAccepted(state, proposal.accepted)) {
       const next = handleDuplicateAccept(state, proposal);
       if (next !== undefined && !this.#persistState(namespace, hash, key, next, state, answer)) return;
@@ -161,7 +163,7 @@ export class SerialAcceptor {
         fillSerialHead(new SerialHead(), state),
       );
       const next = isClosed && namespace === Namespace.key ? undefined : acceptProposal(state, proposal, watermark);
-      if (next === undefined) {
+      if (next === undefined || this.#store.serialIntake.requestPagesIfMissing(hash, key, next, true)) {
         this.#refuseBallot(state, watermark, answer);
         return;
       }
@@ -176,7 +178,7 @@ export class SerialAcceptor {
     this.#whenSynced(() => answer({ kind: 'refused', promised }));
   }
 
-  #stateOf(namespace: number, hash: number, key: Uint8Array): SerialState {
+  #paxosStateOf(namespace: number, hash: number, key: Uint8Array): SerialState {
     return this.#store.serial.peek(namespace, hash, viewOf(key), 0, key.length);
   }
 
@@ -192,7 +194,7 @@ export class SerialAcceptor {
     const store = this.#store;
     // Like a repair, consensus may exceed the memory limit.
     const admission = store.admission(store.serial.stateRecordBytes(key.length, next), RecordKind.tombstone);
-    if (admission !== 'ok') answer(REFUSAL_BY_ADMISSION[admission]);
+    if (admission !== 'ok') answer(ERROR_BY_STORE_ADMISSION_RESULT[admission]);
     else store.serial.appendState(namespace, hash, key, next, held);
     return admission === 'ok';
   }
@@ -207,6 +209,19 @@ export class SerialAcceptor {
   #hashOf(namespace: number, key: Uint8Array): number {
     return nameHash(namespace, key, this.#hashSeed);
   }
+}
+
+/**
+ * A state in format version 1, which every client can decode. A collection has an empty value there, so a client that
+ * knows collections gets a root that has nothing but the summary.
+ */
+function stateForClient(state: SerialState, knowsCollections: boolean): SerialState {
+  const { hasRoot, content, value } = state;
+  const plain = { ...state, forgottenRetries: undefined, base: undefined, hasRoot: false };
+  if (hasRoot !== true) return plain;
+  if (!knowsCollections || content !== SerialContent.value) return { ...plain, value: FRESH_SERIAL_STATE.value };
+  const root = Uint8Array.of(...new Uint8Array(CHILD_COUNT_BYTES), ...collectionSummaryOfRoot(value, viewOf(value), 0));
+  return { ...state, base: undefined, value: root };
 }
 
 /** Throws if a Lamport counter in a frame exceeds the sender's own clock, which means that the frame is corrupted. */

@@ -1,4 +1,5 @@
 import {
+  COMMANDS_REPLY_FIXED_BYTES,
   encodeResolveReply,
   encodeSerialAddReply,
   Flag,
@@ -10,30 +11,36 @@ import {
 } from '@memdb/protocol';
 import { COUNTER_OUT_OF_RANGE_ERROR, COUNTER_OVERFLOW_ERROR } from '../counters/errors.js';
 import { NUMBER_MAX, NUMBER_MIN } from '../model/change.js';
-import type { Replies, ReplyTarget } from '../replies/replies.js';
+import { type Replies, type ReplyTarget, WRONG_TYPE } from '../replies/replies.js';
 import {
+  APPLIED_BUT_RESULT_LOST_ERROR,
+  COLLECTION_UPDATE_TOO_LARGE_ERROR,
   OPERATION_CANCELLED_ERROR,
   OPERATION_FORGOTTEN_ERROR,
   OVERTAKEN_BY_LATER_WRITE_ERROR,
-  RESULT_LOST,
   STALE_OPERATION_ERROR,
   VALUE_NOT_INTEGER_ERROR,
   VALUE_TOO_LONG,
 } from '../replies/serial-errors.js';
+import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../replies/write-errors.js';
 import type { SerialOperation } from './operation.js';
 
 /** Maps each kind of failed result of a serial (Paxos) operation to the error that the client receives. */
 const ERROR_BY_RESULT_KIND = {
   'no-number': VALUE_NOT_INTEGER_ERROR,
   'too-long': VALUE_TOO_LONG,
-  'result-lost': RESULT_LOST,
+  'result-lost': APPLIED_BUT_RESULT_LOST_ERROR,
+  'wrong-type': WRONG_TYPE,
+  'too-many-pages': COLLECTION_UPDATE_TOO_LARGE_ERROR,
+  'too-many-keys': MAX_ENTRIES_REACHED,
+  'memory-full': ERROR_BY_STORE_ADMISSION_RESULT['memory-full'],
   overflow: COUNTER_OVERFLOW_ERROR,
   cancelled: OPERATION_CANCELLED_ERROR,
   overtaken: OVERTAKEN_BY_LATER_WRITE_ERROR,
 } as const;
 
 /** The member numbers of the Paxos acceptors that hold the decided state from which a reply is built. */
-export interface DecidedStateHolders {
+export interface AcceptorsWithDecidedState {
   readonly holders: readonly number[];
 }
 
@@ -42,7 +49,7 @@ export function writeOperationReply(
   replies: Replies,
   target: ReplyTarget,
   operation: SerialOperation,
-  round: DecidedStateHolders,
+  round: AcceptorsWithDecidedState,
 ): void {
   const { opcode, correlation, result, task } = operation;
   const { kind, counter, node } = result;
@@ -56,6 +63,7 @@ export function writeOperationReply(
   else if (kind !== 'applied' && kind !== 'unmet')
     replies.error(target, opcode, correlation, ERROR_BY_RESULT_KIND[kind]);
   else if (opcode === Opcode.change || opcode === Opcode.cas) writeChangeReply(replies, target, operation);
+  else if (task === 'query' || task === 'execute') writeCommandsReply(replies, target, operation);
   else if (task === 'change') replies.stamp(target, opcode, 0, correlation, counter, node);
   else if (task === 'read') writeReadReply(replies, target, operation, round);
   else writeNumberReply(replies, target, operation);
@@ -83,15 +91,34 @@ function writeChangeReply(
   }
 }
 
+function writeCommandsReply(
+  replies: Replies,
+  target: ReplyTarget,
+  { opcode, correlation, result }: SerialOperation,
+): void {
+  const isApplied = result.kind === 'applied';
+  const saturation = opcode === Opcode.query ? target.saturation : undefined;
+  if (target.closed) target.inflight--;
+  else if (saturation !== undefined) replies.error(target, opcode, correlation, saturation);
+  else {
+    const at = replies.begin(target, opcode, 0, correlation, COMMANDS_REPLY_FIXED_BYTES + result.value.length);
+    const { bytes, view } = target.out;
+    writeStamp(view, at, result.counter, result.node);
+    view.setUint32(at + STAMP_BYTES, isApplied ? 1 : 0, true);
+    result.value.copyTo(bytes, view, at + COMMANDS_REPLY_FIXED_BYTES);
+  }
+}
+
 function writeReadReply(
   replies: Replies,
   target: ReplyTarget,
   operation: SerialOperation,
-  round: DecidedStateHolders,
+  round: AcceptorsWithDecidedState,
 ): void {
   const { opcode, correlation, result } = operation;
   const { counter, node, hasValue, expiresAtMs } = result;
-  if (opcode === Opcode.quorumGet) {
+  if (result.isCollection) replies.collection(target, opcode, correlation, result, result.value.subarray());
+  else if (opcode === Opcode.quorumGet) {
     // The acceptors that answered hold the decided state. The others do not matter.
     const responses = round.holders.map((holder) => ({ node: holder, kind: 'same' }) as const);
     const value = hasValue ? result.value.subarray() : undefined;

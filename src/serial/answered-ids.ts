@@ -25,8 +25,8 @@ export class AnsweredIds {
 
   /** Starts tracking an operation that has just got its id, and attaches the current range of answered ids to it. */
   trackOperation(operation: SerialOperation): void {
-    if (this.#size === TRACKED_IDS_MAX) this.#startNewRange();
-    const slot = this.#slotAt(this.#size++);
+    if (this.#size === TRACKED_IDS_MAX) this.#restartAnsweredRange();
+    const slot = this.#ringBufferIndexOf(this.#size++);
     this.#sequences[slot] = operation.sequence;
     this.#isAnswered[slot] = 0;
     operation.answeredAbove = this.#above;
@@ -40,29 +40,29 @@ export class AnsweredIds {
   onOperationEnded(sequence: number, isAnswered: boolean): void {
     if (sequence <= this.#upTo || this.#size === 0) return;
     if (!isAnswered) {
-      this.#startNewRange();
+      this.#restartAnsweredRange();
       return;
     }
     let low = 0;
     for (let high = this.#size - 1; low < high; ) {
       const middle = (low + high) >>> 1;
-      if (this.#sequences[this.#slotAt(middle)] < sequence) low = middle + 1;
+      if (this.#sequences[this.#ringBufferIndexOf(middle)] < sequence) low = middle + 1;
       else high = middle;
     }
-    if (this.#sequences[this.#slotAt(low)] === sequence) this.#isAnswered[this.#slotAt(low)] = 1;
+    if (this.#sequences[this.#ringBufferIndexOf(low)] === sequence) this.#isAnswered[this.#ringBufferIndexOf(low)] = 1;
     for (; this.#size !== 0 && this.#isAnswered[this.#head] === 1; this.#size--) {
       this.#upTo = this.#sequences[this.#head];
-      this.#head = this.#slotAt(1);
+      this.#head = this.#ringBufferIndexOf(1);
     }
   }
 
-  #startNewRange(): void {
-    this.#above = this.#sequences[this.#slotAt(this.#size - 1)];
+  #restartAnsweredRange(): void {
+    this.#above = this.#sequences[this.#ringBufferIndexOf(this.#size - 1)];
     this.#upTo = this.#above;
     this.#size = 0;
   }
 
-  #slotAt(index: number): number {
+  #ringBufferIndexOf(index: number): number {
     return (this.#head + index) & (TRACKED_IDS_MAX - 1);
   }
 }

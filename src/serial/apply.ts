@@ -1,11 +1,14 @@
 import { Opcode, Resolution, SerialContent, SerialVerdict } from '@memdb/protocol';
 import { SerialHead } from '@memdb/protocol/internal';
-import { applyChangeTo } from '../model/apply-change.js';
+import { applyChangeInPlace } from '../model/apply-change.js';
 import { NUMBER_MAX, NUMBER_MIN, Returns } from '../model/change.js';
 import type { LamportClock } from '../model/lamport-clock.js';
+import { latin1Of } from '../model/page.js';
 import { Span } from '../model/span.js';
-import type { SerialDraft } from './draft.js';
+import type { ProposalCommandRunner } from './commands.js';
+import type { ProposalDraft } from './draft.js';
 import type { SerialOperation } from './operation.js';
+import type { ResultKind } from './result.js';
 
 /**
  * The node number and Lamport clock that timestamp new versions. The caller ensures that the clock is ahead of the
@@ -16,8 +19,12 @@ export interface TimestampSource {
   readonly lamport: LamportClock;
 }
 
+export interface ApplyContext extends TimestampSource {
+  readonly commands: ProposalCommandRunner;
+}
+
 /** Deletes the key's value in the draft (the Paxos proposal being built) if it has expired at `wallMs`. Hot path. */
-export function deleteValueIfExpired(draft: SerialDraft, wallMs: number, { self, lamport }: TimestampSource): void {
+export function deleteValueIfExpired(draft: ProposalDraft, wallMs: number, { self, lamport }: TimestampSource): void {
   const { head } = draft;
   if (head.expiresAtMs === 0 || head.expiresAtMs > wallMs) return;
   head.content = SerialContent.tombstone;
@@ -28,19 +35,55 @@ export function deleteValueIfExpired(draft: SerialDraft, wallMs: number, { self,
 
 /**
  * Applies an operation to the draft (the Paxos proposal being built), and sets the operation's result. A duplicate of
- * an earlier operation is not applied again. Hot path.
+ * an earlier operation is not applied again. Returns false if the operation must wait for the next round. Hot path.
  */
-export function applyOperation(draft: SerialDraft, operation: SerialOperation, stamper: TimestampSource): void {
+export function applyOperation(draft: ProposalDraft, operation: SerialOperation, stamper: ApplyContext): boolean {
   const { head } = draft;
   const { result, task } = operation;
-  if (operation.proposed !== undefined && reuseProposedResult(draft, operation)) return;
-  if (operation.isWrite && (operation.sequence !== 0 || operation.isRepeated) && deduplicate(draft, operation)) return;
+  if (operation.proposed !== undefined && reuseProposedResult(draft, operation)) return true;
+  if (operation.isWrite && (operation.sequence !== 0 || operation.isRepeated) && answerIfDuplicate(draft, operation))
+    return true;
   result.set('applied', head.stampCounter, head.stampNode);
   if (task === 'change') change(draft, operation, stamper);
   else if (task === 'read') draft.copyValueToResult(result);
   else if (task === 'add') applyCounterAdd(draft, operation, stamper);
   else if (task === 'sum') result.number = draft.number + operation.amount;
   else if (task === 'resolve') resolveOperationOutcome(draft, operation);
+  else if (task !== 'settle') return applyRedisCommands(draft, operation, stamper);
+  return true;
+}
+
+/**
+ * Runs an operation's Redis commands on the Paxos proposal being built; false if they must wait for the next round. A
+ * write's reply is stored with its operation id, since it could not be recomputed for a retry.
+ */
+function applyRedisCommands(draft: ProposalDraft, operation: SerialOperation, context: ApplyContext): boolean {
+  const { result, isWrite, valueBytesMax } = operation;
+  if (!context.commands.apply(draft, operation)) return false;
+  if (!isWrite) return true;
+  const index =
+    result.kind === 'applied'
+      ? stampAndRememberWrite(draft, operation, context)
+      : rememberFailedRetry(draft, operation);
+  const { bytes, start, length } = result.value;
+  if (index !== -1 && result.hasValue && length <= valueBytesMax)
+    draft.remembered.setReply(index, latin1Of(bytes, start, start + length));
+  return true;
+}
+
+/**
+ * Answers a retry of Redis commands with the reply stored for their first run. If that reply was not kept, the result
+ * is `otherwise`.
+ */
+function setResultFromStoredReply(
+  draft: ProposalDraft,
+  { result }: SerialOperation,
+  index: number,
+  otherwise: ResultKind,
+): void {
+  const reply = draft.storedReplyAt(index);
+  if (reply === undefined) result.kind = otherwise;
+  else result.setValue(new Span().pointToWholeArray(reply), 0);
 }
 
 /**
@@ -48,7 +91,7 @@ export function applyOperation(draft: SerialDraft, operation: SerialOperation, s
  * returns true. Evaluating the operation again would wrongly see the effects of later operations
  * (docs/design/serial-keys.md#a-repeated-round-keeps-the-order).
  */
-function reuseProposedResult({ remembered }: SerialDraft, { proposed, result }: SerialOperation): boolean {
+function reuseProposedResult({ remembered }: ProposalDraft, { proposed, result }: SerialOperation): boolean {
   const earlier = proposed?.find(({ counter, node }) => remembered.hasVersion(counter, node));
   if (earlier !== undefined) result.copyFrom(earlier.result);
   return earlier !== undefined;
@@ -58,7 +101,7 @@ function reuseProposedResult({ remembered }: SerialDraft, { proposed, result }: 
  * Deduplicates a write by its id. Returns false if the write is new and must be applied. Otherwise sets its result (for
  * example the original outcome, or "unknown" if the key may have forgotten the id) and returns true.
  */
-function deduplicate(draft: SerialDraft, operation: SerialOperation): boolean {
+function answerIfDuplicate(draft: ProposalDraft, operation: SerialOperation): boolean {
   const { remembered, head } = draft;
   const { result, sequence } = operation;
   const index = sequence === 0 ? -1 : remembered.find(operation);
@@ -69,10 +112,13 @@ function deduplicate(draft: SerialDraft, operation: SerialOperation): boolean {
       remembered.add(operation, SerialVerdict.cancelled, 0, 0);
       result.set('overtaken', 0, 0);
     } else return false;
-  } else if (remembered.isAppliedAt(index)) setResultOfAppliedRetry(draft, operation, index);
-  else if (remembered.verdictAt(index) === SerialVerdict.cancelled) result.set('cancelled', 0, 0);
-  else if (remembered.hasLaterWriteOfConnection(operation)) result.set('overtaken', 0, 0);
-  else setResultOfFailedRetry(draft, operation);
+  } else if (remembered.isAppliedAt(index)) setResultForRetryOfAppliedWrite(draft, operation, index);
+  else if (remembered.outcomeAt(index) === SerialVerdict.cancelled) result.set('cancelled', 0, 0);
+  else if (operation.task === 'execute') {
+    result.set('unmet', head.stampCounter, head.stampNode);
+    setResultFromStoredReply(draft, operation, index, 'cancelled');
+  } else if (remembered.hasLaterWriteOfConnection(operation)) result.set('overtaken', 0, 0);
+  else setResultForRetryOfFailedWrite(draft, operation);
   return true;
 }
 
@@ -81,13 +127,13 @@ function deduplicate(draft: SerialDraft, operation: SerialOperation): boolean {
  * the key's Paxos history began from that write, or a later write of the same coordinator has overwritten it. Applying
  * it again would reorder it after that later write, which may come from the same connection.
  */
-function isPlainWriteAlreadyApplied({ head, remembered }: SerialDraft, operation: SerialOperation): boolean {
+function isPlainWriteAlreadyApplied({ head, remembered }: ProposalDraft, operation: SerialOperation): boolean {
   const { opcode, sequence, sessionLow, sessionHigh } = operation;
   const isPlain = sequence !== 0 && sessionHigh === 0 && (opcode === Opcode.set || opcode === Opcode.delete);
   // In format 1 serial operations have such ids too.
   if (!isPlain || !head.isCompact) return false;
   const isBase = head.baseContent > SerialContent.never && head.baseNode === sessionLow && head.baseCounter >= sequence;
-  return isBase || remembered.hasLaterPlainWrite(operation);
+  return isBase || remembered.hasLaterNonPaxosWrite(operation);
 }
 
 /**
@@ -109,12 +155,13 @@ function mayBeAppliedAndForgotten({ forgotten, forgottenRetries }: SerialHead, o
  * Sets the result for a retry of a write that was already applied. Old values are not kept, so if the write asks for a
  * value other than the key's current one, the result is `result-lost`.
  */
-function setResultOfAppliedRetry(draft: SerialDraft, operation: SerialOperation, index: number): void {
+function setResultForRetryOfAppliedWrite(draft: ProposalDraft, operation: SerialOperation, index: number): void {
   const { remembered, head } = draft;
   const { result, task, change } = operation;
   if (operation.isElsewhere) remembered.markRetried(index);
   const { counter, node } = result.set('applied', remembered.counterAt(index), remembered.nodeAt(index));
   if (task === 'add') result.number = remembered.numbers[index];
+  else if (task === 'execute') setResultFromStoredReply(draft, operation, index, 'result-lost');
   else if (change.returns === Returns.after && counter === head.stampCounter && node === head.stampNode)
     draft.copyValueToResult(result);
   else if (change.returns === Returns.after || change.returns === Returns.before) result.kind = 'result-lost';
@@ -124,38 +171,38 @@ function setResultOfAppliedRetry(draft: SerialDraft, operation: SerialOperation,
  * Sets the result for a retry of a write that already failed. The reason for the failure is not stored, so it is
  * recomputed by a dry run on the key's current state.
  */
-function setResultOfFailedRetry(draft: SerialDraft, operation: SerialOperation): void {
+function setResultForRetryOfFailedWrite(draft: ProposalDraft, operation: SerialOperation): void {
   const { head } = draft;
   const { result, task, change, valueBytesMax } = operation;
   const [triedHead, triedValue] = [Object.assign(new SerialHead(), head), new Span().pointToSame(draft.value)];
-  const kind = task === 'change' ? applyChangeTo(triedHead, triedValue, change, valueBytesMax) : 'overflow';
+  const kind = task === 'change' ? applyChangeInPlace(triedHead, triedValue, change, valueBytesMax) : 'overflow';
   result.set(kind === 'applied' ? 'cancelled' : kind, head.stampCounter, head.stampNode);
   if (kind === 'unmet' && change.returns !== Returns.nothing) draft.copyValueToResult(result);
 }
 
-function change(draft: SerialDraft, operation: SerialOperation, stamper: TimestampSource): void {
+function change(draft: ProposalDraft, operation: SerialOperation, stamper: TimestampSource): void {
   const { result, change } = operation;
   const { returns } = change;
   if (returns === Returns.before) draft.copyValueToResult(result);
-  result.kind = applyChangeTo(draft.head, draft.value, change, operation.valueBytesMax);
-  if (result.kind === 'applied') recordWrite(draft, operation, stamper);
-  else rememberFailure(draft, operation);
+  result.kind = applyChangeInPlace(draft.head, draft.value, change, operation.valueBytesMax);
+  if (result.kind === 'applied') stampAndRememberWrite(draft, operation, stamper);
+  else rememberFailedRetry(draft, operation);
   if (returns === Returns.after || (returns === Returns.refused && result.kind === 'unmet'))
     draft.copyValueToResult(result);
 }
 
-function applyCounterAdd(draft: SerialDraft, operation: SerialOperation, stamper: TimestampSource): void {
+function applyCounterAdd(draft: ProposalDraft, operation: SerialOperation, stamper: TimestampSource): void {
   const { result } = operation;
   const number = draft.number + operation.amount;
   if (number < NUMBER_MIN || number > NUMBER_MAX) {
     result.kind = 'overflow';
-    rememberFailure(draft, operation);
+    rememberFailedRetry(draft, operation);
     return;
   }
   draft.number = number;
   draft.head.content = SerialContent.value;
   result.number = number;
-  const index = recordWrite(draft, operation, stamper);
+  const index = stampAndRememberWrite(draft, operation, stamper);
   if (index !== -1) draft.remembered.numbers[index] = number;
 }
 
@@ -163,7 +210,11 @@ function applyCounterAdd(draft: SerialDraft, operation: SerialOperation, stamper
  * Gives the version just written a new Lamport timestamp, and adds the operation to the key's deduplication list.
  * Returns its index in that list, or -1 if the operation has no id.
  */
-function recordWrite(draft: SerialDraft, operation: SerialOperation, { self, lamport }: TimestampSource): number {
+function stampAndRememberWrite(
+  draft: ProposalDraft,
+  operation: SerialOperation,
+  { self, lamport }: TimestampSource,
+): number {
   const counter = lamport.next(0);
   draft.setStamp(counter, self);
   operation.result.counter = counter;
@@ -185,18 +236,19 @@ function recordWrite(draft: SerialDraft, operation: SerialOperation, { self, lam
 
 /**
  * Remembers that a retry failed. Otherwise a delayed earlier attempt would be evaluated again, and could be applied
- * (docs/design/serial-keys.md#an-operation-has-its-effect-once). A first attempt needs no record.
+ * (docs/design/serial-keys.md#an-operation-has-its-effect-once). A first attempt needs no record. Returns the index in
+ * the deduplication list, or -1.
  */
-function rememberFailure({ remembered, head }: SerialDraft, operation: SerialOperation): void {
-  if (operation.sequence === 0 || !operation.isElsewhere) return;
-  remembered.add(operation, SerialVerdict.failed, head.stampCounter, head.stampNode);
+function rememberFailedRetry({ remembered, head }: ProposalDraft, operation: SerialOperation): number {
+  if (operation.sequence === 0 || !operation.isElsewhere) return -1;
+  return remembered.add(operation, SerialVerdict.failed, head.stampCounter, head.stampNode);
 }
 
 /**
  * Handles a `resolve` request, which asks whether the operation with a given id was applied. If it was not, its id is
  * recorded as cancelled, so that the answer stays true even if the operation arrives later.
  */
-function resolveOperationOutcome({ remembered, head }: SerialDraft, operation: SerialOperation): void {
+function resolveOperationOutcome({ remembered, head }: ProposalDraft, operation: SerialOperation): void {
   const { result } = operation;
   const index = remembered.find(operation);
   result.set('applied', index === -1 ? 0 : remembered.counterAt(index), index === -1 ? 0 : remembered.nodeAt(index));

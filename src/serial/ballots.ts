@@ -1,6 +1,6 @@
 import { partitionOfHash, SerialContent } from '@memdb/protocol';
 import type { SerialHead } from '@memdb/protocol/internal';
-import { SERIAL_CONTENDED_MS } from '../model/limits.js';
+import { KEY_CONTENTION_WINDOW_MS } from '../model/limits.js';
 
 /** Size of the tables that are indexed by key hash; a power of two. */
 const KEY_HASH_SLOTS = 4096;
@@ -12,24 +12,24 @@ const KEY_HASH_SLOTS = 4096;
  */
 export class Ballots {
   /**
-   * For each partition, the ballot counter below which the latest proposed purge may erase deleted keys. `#closedMs`
-   * has the same purge's cutoff time for expired values, in Unix milliseconds.
+   * For each partition, the ballot counter below which the latest proposed purge may erase deleted keys.
+   * `#purgeCutoffsMs` has the same purge's cutoff time for expired values, in Unix milliseconds.
    */
-  readonly #closedCounters: Float64Array;
-  readonly #closedMs: Float64Array;
+  readonly #purgeBallotBounds: Float64Array;
+  readonly #purgeCutoffsMs: Float64Array;
   /**
    * Log records up to this LSN may hold a Paxos promise that no quorum has given, so a proposer must not skip Prepare
-   * because of them. It applies to all keys; `#doubtedLsns` has the same bound for each slot of key hashes.
+   * because of them. It applies to all keys; `#unconfirmedPromiseLsns` has the same bound for each slot of key hashes.
    */
-  #doubtedLsn: number;
-  readonly #doubtedLsns: Float64Array = new Float64Array(KEY_HASH_SLOTS);
+  #unconfirmedPromiseLsn: number;
+  readonly #unconfirmedPromiseLsns: Float64Array = new Float64Array(KEY_HASH_SLOTS);
   readonly #contendedHashes: Uint32Array = new Uint32Array(KEY_HASH_SLOTS);
   readonly #contendedUntilMs: Float64Array = new Float64Array(KEY_HASH_SLOTS);
 
   constructor(partitions: number, lastLsn: number) {
-    this.#closedCounters = new Float64Array(partitions);
-    this.#closedMs = new Float64Array(partitions);
-    this.#doubtedLsn = lastLsn;
+    this.#purgeBallotBounds = new Float64Array(partitions);
+    this.#purgeCutoffsMs = new Float64Array(partitions);
+    this.#unconfirmedPromiseLsn = lastLsn;
   }
 
   /**
@@ -37,8 +37,8 @@ export class Ballots {
    * those keys along with their Paxos promises (docs/design/serial-keys.md#purging).
    */
   forbidBallotsBelow(partition: number, counter: number, cutoffMs: number): void {
-    this.#closedCounters[partition] = Math.max(this.#closedCounters[partition], counter);
-    this.#closedMs[partition] = Math.max(this.#closedMs[partition], cutoffMs);
+    this.#purgeBallotBounds[partition] = Math.max(this.#purgeBallotBounds[partition], counter);
+    this.#purgeCutoffsMs[partition] = Math.max(this.#purgeCutoffsMs[partition], cutoffMs);
   }
 
   /**
@@ -50,9 +50,10 @@ export class Ballots {
     counter: number,
     { acceptedCounter, content, expiresAtMs }: SerialHead,
   ): boolean {
-    const partition = partitionOfHash(hash, this.#closedCounters.length);
-    if (counter >= this.#closedCounters[partition]) return false;
-    const isAlive = content === SerialContent.value && (expiresAtMs === 0 || expiresAtMs > this.#closedMs[partition]);
+    const partition = partitionOfHash(hash, this.#purgeBallotBounds.length);
+    if (counter >= this.#purgeBallotBounds[partition]) return false;
+    const isAlive =
+      content === SerialContent.value && (expiresAtMs === 0 || expiresAtMs > this.#purgeCutoffsMs[partition]);
     return acceptedCounter === 0 || !isAlive;
   }
 
@@ -60,8 +61,8 @@ export class Ballots {
    * Marks the Paxos promises in all log records up to `lsn` as unusable for skipping Prepare. Called when a new epoch
    * (cluster configuration) begins.
    */
-  doubtAll(lsn: number): void {
-    this.#doubtedLsn = lsn;
+  requirePrepareForAllKeys(lsn: number): void {
+    this.#unconfirmedPromiseLsn = lsn;
   }
 
   /**
@@ -69,7 +70,7 @@ export class Ballots {
    * Called when this node gives up a round on the key, or cannot log its own proposal.
    */
   doubt(hash: number, lsn: number): void {
-    this.#doubtedLsns[hash & (KEY_HASH_SLOTS - 1)] = lsn;
+    this.#unconfirmedPromiseLsns[hash & (KEY_HASH_SLOTS - 1)] = lsn;
   }
 
   /**
@@ -77,13 +78,13 @@ export class Ballots {
    * promised its next ballot. Valid only while no round on the key is in flight.
    */
   isNextBallotPromised(hash: number, lsn: number): boolean {
-    return lsn > this.#doubtedLsn && lsn > this.#doubtedLsns[hash & (KEY_HASH_SLOTS - 1)];
+    return lsn > this.#unconfirmedPromiseLsn && lsn > this.#unconfirmedPromiseLsns[hash & (KEY_HASH_SLOTS - 1)];
   }
 
   /** Marks a key with this hash as contended: several nodes are proposing on it. */
-  contend(hash: number, nowMs: number): void {
+  markContended(hash: number, nowMs: number): void {
     this.#contendedHashes[hash & (KEY_HASH_SLOTS - 1)] = hash;
-    this.#contendedUntilMs[hash & (KEY_HASH_SLOTS - 1)] = nowMs + SERIAL_CONTENDED_MS;
+    this.#contendedUntilMs[hash & (KEY_HASH_SLOTS - 1)] = nowMs + KEY_CONTENTION_WINDOW_MS;
   }
 
   isContended(hash: number, nowMs: number): boolean {

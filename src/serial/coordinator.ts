@@ -12,28 +12,28 @@ import {
 import { type Quorum, quorumOf } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { HashChains } from '../model/hash-chains.js';
-import { SERIAL_POOLED_MAX, SERIAL_VALUES_BYTES_MAX, SERIAL_WAITING_MAX } from '../model/limits.js';
+import { IntrusiveHashTable } from '../model/hash-chains.js';
+import { PENDING_PAXOS_VALUE_BYTES_MAX, POOLED_PAXOS_OBJECTS_MAX, SERIAL_WAITING_MAX } from '../model/limits.js';
 import { RecordKind, recordBytes } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRequests, type QuorumRequestsOptions } from '../replicas/quorum-requests.js';
 import type { Replies, ReplyError } from '../replies/replies.js';
 import {
+  KEY_QUEUE_FULL_ERROR,
   SERIAL_TIMEOUT_NOT_APPLIED,
   SERIAL_TIMEOUT_OUTCOME_UNKNOWN,
-  TOO_MANY_BYTES_WAITING,
-  TOO_MANY_WAITING_FOR_KEY,
+  TOO_MANY_QUEUED_BYTES_ERROR,
 } from '../replies/serial-errors.js';
-import { MAX_ENTRIES_REACHED, REFUSAL_BY_ADMISSION } from '../replies/write-errors.js';
+import { ERROR_BY_STORE_ADMISSION_RESULT, MAX_ENTRIES_REACHED } from '../replies/write-errors.js';
 import { writeOperationReply } from './answer.js';
-import { IdRetention } from './id-retention.js';
+import { OperationIdRetention } from './id-retention.js';
 import { OperationPool, type SerialOperation } from './operation.js';
 import { Proposer } from './proposer.js';
-import { ALREADY_ANSWERED_DEADLINE, RoundDriver, type RoundOptions, type SerialContext } from './round-driver.js';
+import { ALREADY_ANSWERED_SENTINEL, RoundDriver, type RoundOptions, type SerialContext } from './round-driver.js';
 import { StreamedProposals } from './streamed-proposals.js';
 
 /** Buckets in the hash table of keys with operations in flight; a power of two. */
-const KEY_BUCKETS = 4096;
+const IN_FLIGHT_TABLE_BUCKETS = 4096;
 
 export interface SerialCoordinatorOptions extends RoundOptions, QuorumRequestsOptions {
   /** The most operation ids that a key keeps for deduplicating retries. */
@@ -52,16 +52,22 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   readonly streamed: StreamedProposals;
   readonly pool: OperationPool = new OperationPool();
   /** The round drivers of all keys and counters that have operations in flight, by hash. */
-  readonly inFlight: HashChains<RoundDriver> = new HashChains(KEY_BUCKETS);
+  readonly inFlight: IntrusiveHashTable<RoundDriver> = new IntrusiveHashTable(IN_FLIGHT_TABLE_BUCKETS);
   /** Number of operations on this node that are queued for a Paxos round, or are part of a round in flight. */
   pending = 0;
-  readonly #retention: IdRetention;
-  readonly #idle: RoundDriver[] = [];
   /**
-   * Round drivers that begin a Paxos attempt at the end of this event-loop turn. Only the first `#dueCount` are valid.
+   * Forwards a key's operations to the replica from which this node is fetching the key's collection pages; false if
+   * there is none. Set by the router.
    */
-  readonly #due: RoundDriver[] = [];
-  #dueCount = 0;
+  forwardToPageSource: (hash: number, take: () => readonly SerialOperation[]) => boolean = () => false;
+  readonly #retention: OperationIdRetention;
+  readonly #idleDrivers: RoundDriver[] = [];
+  /**
+   * Round drivers that begin a Paxos attempt at the end of this event-loop turn. Only the first `#scheduledCount` are
+   * valid.
+   */
+  readonly #scheduledDrivers: RoundDriver[] = [];
+  #scheduledCount = 0;
   /** The majority quorum of each replica set, indexed by `ReplicaSet.index`. */
   #majorities: Quorum[] = [];
   /** Bytes of the values in the operations in flight. */
@@ -74,7 +80,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   constructor(options: SerialCoordinatorOptions) {
     super(options);
     this.options = options;
-    this.#retention = new IdRetention(options.operationsMax);
+    this.#retention = new OperationIdRetention(options.operationsMax);
     this.proposer = new Proposer(options, this.#retention);
     this.streamed = new StreamedProposals(options);
     const { telemetry } = options;
@@ -89,15 +95,14 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   /** Queues an operation for the next Paxos round of its key, which this node replicates. Hot path. */
   add(operation: SerialOperation): void {
     if (operation.isRepeated) this.expectRetries();
-    let driver = this.driverOf(operation);
-    const refusal =
-      (driver?.size ?? 0) >= SERIAL_WAITING_MAX ? TOO_MANY_WAITING_FOR_KEY : this.#capacityError(operation);
+    let driver = this.roundDriverOf(operation);
+    const refusal = (driver?.size ?? 0) >= SERIAL_WAITING_MAX ? KEY_QUEUE_FULL_ERROR : this.#capacityError(operation);
     if (refusal !== undefined) {
       this.refuse(operation, refusal);
       return;
     }
     if (driver === undefined) {
-      driver = this.#idle.pop() ?? new RoundDriver(this);
+      driver = this.#idleDrivers.pop() ?? new RoundDriver(this);
       driver.start(operation);
       this.inFlight.add(driver);
     }
@@ -106,7 +111,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     const isAlone = driver.set.members.length === 1 && this.options.store.durability === 'none';
     driver.add(operation);
     // Without a disk or a peer to wait for, batching gains nothing.
-    if (isAlone && this.#dueCount === 1) this.#startScheduledAttempts();
+    if (isAlone && this.#scheduledCount === 1) this.#startScheduledAttempts();
   }
 
   /** Replies with an error to an operation that is not queued for any Paxos round, and returns it to the pool. */
@@ -116,16 +121,19 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   }
 
   /**
-   * The error if the operation exceeds a capacity limit. Acceptors store a proposal regardless of the memory limit, so
-   * the coordinator checks before it proposes. A retry passes, since it may be applied already and only need a reply.
+   * The error to return if the operation would exceed a storage limit; otherwise undefined. The proposer checks this
+   * because acceptors store proposals regardless of the memory limit. A retry passes, since it may be applied already
+   * and only need a reply.
    */
   #capacityError(operation: SerialOperation): ReplyError | undefined {
-    if (this.#heldBytes > SERIAL_VALUES_BYTES_MAX && operation.heldBytes !== 0) return TOO_MANY_BYTES_WAITING;
+    if (this.#heldBytes > PENDING_PAXOS_VALUE_BYTES_MAX && operation.heldBytes !== 0)
+      return TOO_MANY_QUEUED_BYTES_ERROR;
     const { namespace, key, hash, writtenBytes, isRepeated } = operation;
-    if (writtenBytes === 0 || isRepeated) return undefined;
+    // Whether commands make their key larger shows only when they have run.
+    if (writtenBytes === 0 || isRepeated || operation.task === 'execute') return undefined;
     const { store } = this.options;
     if (store.admission(recordBytes(key.length, writtenBytes), RecordKind.value) === 'memory-full') {
-      return REFUSAL_BY_ADMISSION['memory-full'];
+      return ERROR_BY_STORE_ADMISSION_RESULT['memory-full'];
     }
     if (namespace !== Namespace.key || !store.isFull) return undefined;
     const has = store.lookup(hash, key.view, key.start, key.length);
@@ -133,7 +141,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   }
 
   /** The `RoundDriver` that runs the Paxos rounds of the operation's key; undefined if the key is idle. Hot path. */
-  driverOf({ namespace, key, hash }: SerialOperation): RoundDriver | undefined {
+  roundDriverOf({ namespace, key, hash }: SerialOperation): RoundDriver | undefined {
     let found = this.inFlight.first(hash);
     while (found !== undefined && !(found.hash === hash && found.namespace === namespace && found.key.equals(key))) {
       found = found.following;
@@ -156,7 +164,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
    * The lowest Lamport counter that a Paxos attempt in flight in the partition may have used for a ballot or a version;
    * undefined if the partition has no operation in flight.
    */
-  oldestCounterInPartition(partition: number): number | undefined {
+  lowestInFlightLamportCounter(partition: number): number | undefined {
     const { partitions } = this.options.sets;
     const drivers = this.inFlight.all().filter(({ hash }) => partitionOfHash(hash, partitions) === partition);
     if (drivers.length === 0) return undefined;
@@ -168,7 +176,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
    */
   flush(): void {
     const { store } = this.options;
-    if (this.#dueCount !== 0) this.#startScheduledAttempts();
+    if (this.#scheduledCount !== 0) this.#startScheduledAttempts();
     // In mode `sync` the commit at the end of the turn syncs anyway.
     if (this.#isAppended && store.durability === 'interval') store.syncNow(this.#onSynced);
     this.#isAppended = false;
@@ -176,8 +184,8 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
 
   #startScheduledAttempts(): void {
     // The list may grow meanwhile.
-    for (let at = 0; at < this.#dueCount; at++) this.#due[at].startScheduledAttempt();
-    this.#dueCount = 0;
+    for (let at = 0; at < this.#scheduledCount; at++) this.#scheduledDrivers[at].startScheduledAttempt();
+    this.#scheduledCount = 0;
   }
 
   readonly #onSynced = (): void => {
@@ -207,7 +215,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
    */
   onEpoch(): void {
     const { sets, store, ballots } = this.options;
-    ballots.doubtAll(store.lastLsn);
+    ballots.requirePrepareForAllKeys(store.lastLsn);
     this.#majorities = sets.sets.map((set) => quorumOf(set, Consistency.quorum));
     this.streamed.onEpoch();
     for (const driver of this.inFlight.all()) driver.onEpoch();
@@ -249,7 +257,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   }
 
   schedule(driver: RoundDriver): void {
-    this.#due[this.#dueCount++] = driver;
+    this.#scheduledDrivers[this.#scheduledCount++] = driver;
     this.options.turn.wake();
   }
 
@@ -281,7 +289,7 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
   fail(operation: SerialOperation, error: ReplyError): void {
     const { target, opcode, correlation, isWrite, isSent, isRepeated } = operation;
     operation.target = undefined;
-    operation.deadlineMs = ALREADY_ANSWERED_DEADLINE;
+    operation.deadlineMs = ALREADY_ANSWERED_SENTINEL;
     if (target === undefined) return;
     // This attempt had no effect, but an earlier one may have had.
     const outcome = isWrite && (isSent || isRepeated) ? 'unknown' : 'not-applied';
@@ -299,8 +307,21 @@ export class SerialCoordinator extends QuorumRequests<RoundDriver> implements Se
     this.pool.release(operation);
   }
 
+  handOver({ hash, waiting }: RoundDriver): boolean {
+    for (let operation = waiting.first; operation !== undefined; operation = operation.next) {
+      // Only this node knows the results that it has proposed, and a serial quorumGet cannot be forwarded.
+      if (operation.isSent || operation.opcode === Opcode.quorumGet) return false;
+    }
+    return this.forwardToPageSource(hash, () => {
+      const operations = waiting.drain();
+      this.pending -= operations.length;
+      for (const { heldBytes } of operations) this.#heldBytes -= heldBytes;
+      return operations;
+    });
+  }
+
   done(driver: RoundDriver): void {
     this.inFlight.remove(driver);
-    if (this.#idle.length < SERIAL_POOLED_MAX) this.#idle.push(driver);
+    if (this.#idleDrivers.length < POOLED_PAXOS_OBJECTS_MAX) this.#idleDrivers.push(driver);
   }
 }

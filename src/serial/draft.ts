@@ -1,21 +1,40 @@
-import { briefCopy, Namespace, REGISTER_NUMBER_BYTES, SerialContent, type SerialState, viewOf } from '@memdb/protocol';
+import {
+  briefCopy,
+  Namespace,
+  OutgoingBuffer,
+  REGISTER_NUMBER_BYTES,
+  SerialContent,
+  type SerialState,
+  viewOf,
+} from '@memdb/protocol';
 import { fillSerialHead, NO_BASE, SerialHead, serialStateOf } from '@memdb/protocol/internal';
+import { type Collection, decodeRoot, encodeRoot } from '../collections/collection.js';
+import type { PageReader } from '../collections/page-reader.js';
+import type { KeyContent } from '../model/apply-change.js';
+import {
+  COLLECTION_VALUE,
+  encodeCollectionSummary,
+  latin1Of,
+  type Page,
+  type PageNameGenerator,
+  writeLatin1,
+} from '../model/page.js';
 import { RecordKind } from '../model/record.js';
 import { readSerialHead } from '../model/serial-record.js';
 import { Span } from '../model/span.js';
 import type { FoundRecord } from '../storage/index/found-record.js';
-import { RememberedOperations } from './remembered-operations.js';
-import { RESULT_COPIED_BYTES_MAX, type SerialResult } from './result.js';
+import { DeduplicationList } from './remembered-operations.js';
+import { PER_RESULT_VALUE_COPY_BYTES_MAX, type SerialResult } from './result.js';
 
 /**
  * The Paxos proposal being built: a key's state while a round applies its operations. One object is reused for all
  * rounds of a node, so each use, from `load…` to `finish`, must be synchronous. The value is not copied: it points into
  * the log, or into the operation that wrote it. Hot path.
  */
-export class SerialDraft {
+export class ProposalDraft {
   readonly head: SerialHead = new SerialHead();
   readonly value: Span = new Span();
-  readonly remembered: RememberedOperations = new RememberedOperations();
+  readonly remembered: DeduplicationList = new DeduplicationList();
   /** For a counter, the value of its register: the sum of the adds that went through Paxos. */
   number = 0n;
   /** Whether the Paxos round being built has written a new version of the key. */
@@ -24,6 +43,26 @@ export class SerialDraft {
   /** One copy of the key's long value, shared by all results of the round that return that value. */
   readonly #sharedValue: Span = new Span();
   #hasSharedValue = false;
+  /** The collection pages that the finished proposal adds to the key's B+tree, children before their parents. */
+  readonly pages: Page[] = [];
+  /**
+   * Whether the key held no collection of its present type at some point of this Paxos round, so that a blocking pop
+   * may be waiting for it.
+   */
+  wasEmpty = false;
+  /**
+   * The key's collection, valid only while `head.isCollection`. `value` is then outdated until `finish` encodes it
+   * again.
+   */
+  #collection: Collection | undefined = undefined;
+  readonly #root: OutgoingBuffer = new OutgoingBuffer();
+  readonly #reader: PageReader;
+  readonly #names: PageNameGenerator;
+
+  constructor(reader: PageReader, names: PageNameGenerator) {
+    this.#reader = reader;
+    this.#names = names;
+  }
 
   /**
    * Initializes the draft from the key's Paxos record in the local log. The caller has verified the record's checksum.
@@ -32,14 +71,14 @@ export class SerialDraft {
     const { bytes, view } = found;
     const at = readSerialHead(this.head, view, found.offset);
     this.value.point(bytes, view, found.valueStart, found.valueLength);
-    this.#loadOperations(namespace, bytes, view, at);
+    this.#loadDeduplicationList(namespace, bytes, view, at);
   }
 
   /** Initializes the draft from the key's Paxos state as reported by a quorum of acceptors. */
   loadState(namespace: number, state: SerialState): void {
     fillSerialHead(this.head, state);
-    this.value.pointToAll(state.value);
-    this.#loadOperations(namespace, state.operations, viewOf(state.operations), 0);
+    this.value.pointToWholeArray(state.value);
+    this.#loadDeduplicationList(namespace, state.operations, viewOf(state.operations), 0);
   }
 
   /**
@@ -51,6 +90,7 @@ export class SerialDraft {
     const { head } = this;
     const isValue = has && found.kind === RecordKind.value && (found.expiresAtMs === 0 || found.expiresAtMs > wallMs);
     head.content = isValue ? SerialContent.value : has ? SerialContent.tombstone : SerialContent.never;
+    head.hasRoot = false;
     head.stampCounter = found.counter;
     head.stampNode = found.node;
     head.expiresAtMs = isValue ? found.expiresAtMs : 0;
@@ -63,19 +103,89 @@ export class SerialDraft {
     head.operations = 0;
     if (isValue) this.value.point(found.bytes, found.view, found.valueStart, found.valueLength);
     else this.value.length = 0;
-    this.#loadOperations(Namespace.key, found.bytes, found.view, 0);
+    this.#loadDeduplicationList(Namespace.key, found.bytes, found.view, 0);
   }
 
-  #loadOperations(namespace: number, bytes: Uint8Array, view: DataView, at: number): void {
+  #loadDeduplicationList(namespace: number, bytes: Uint8Array, view: DataView, at: number): void {
     const { head, remembered, value } = this;
     this.isWritten = false;
     this.#hasSharedValue = false;
     this.#isRegister = namespace === Namespace.counter;
     remembered.load(bytes, view, at, head.operations, this.#isRegister);
     if (!head.isCompact) head.forgottenRetries = remembered.inferHighestDroppedId(head);
+    if (this.pages.length !== 0) this.pages.length = 0;
+    this.wasEmpty = !head.isCollection;
+    if (head.hasRoot) this.#decodeCollectionRoot();
     if (!this.#isRegister) return;
     this.number = value.length === 0 ? 0n : value.view.getBigInt64(value.start, true);
-    remembered.loadAddResults(value);
+    remembered.loadCounterAddResults(value);
+  }
+
+  #decodeCollectionRoot(): void {
+    const { value, remembered } = this;
+    const { collection, replies } = decodeRoot(
+      latin1Of(value.bytes, value.start, value.start + value.length),
+      this.#reader,
+    );
+    this.#collection = collection;
+    // The answer to a read has no operations.
+    if (replies.length === remembered.count) remembered.replies = [...replies];
+  }
+
+  /** The key's collection; undefined if it holds a string, or nothing. */
+  get collection(): Collection | undefined {
+    return this.head.isCollection ? this.#collection : undefined;
+  }
+
+  /** Estimated size of the B+tree pages that this proposal will write for the key's collection. */
+  get unwrittenBytes(): number {
+    return this.collection?.tree.unwrittenBytes ?? 0;
+  }
+
+  /**
+   * The key's current content, as input for Redis commands. A string value is not copied, and is valid only until the
+   * draft changes.
+   */
+  content(): KeyContent {
+    const { head, collection } = this;
+    const isValue = head.content === SerialContent.value;
+    const value = collection !== undefined ? COLLECTION_VALUE : isValue ? this.value.subarray() : undefined;
+    return {
+      value,
+      collection,
+      expiresAtMs: head.expiresAtMs,
+      stamp: { counter: head.stampCounter, node: head.stampNode },
+    };
+  }
+
+  /**
+   * The key's content in the finished proposal, independent of this reused draft. A collection in it stays valid as
+   * long as its pages are stored.
+   */
+  snapshotOfFinishedContent(): KeyContent {
+    if (this.head.hasRoot) this.#decodeCollectionRoot();
+    const content = this.content();
+    return content.collection === undefined && content.value !== undefined
+      ? { ...content, value: this.value.copy() }
+      : content;
+  }
+
+  /** Replaces the key's content by the result of Redis commands. The caller then assigns the new timestamp. */
+  setContent({ value, collection, expiresAtMs }: Omit<KeyContent, 'stamp'>): void {
+    const { head } = this;
+    this.wasEmpty ||= collection?.type !== this.collection?.type;
+    head.content = value === undefined ? SerialContent.tombstone : SerialContent.value;
+    head.expiresAtMs = expiresAtMs;
+    head.hasRoot = collection !== undefined;
+    this.#collection = collection as Collection | undefined;
+    if (value === undefined || head.hasRoot) this.value.length = 0;
+    else this.value.pointToWholeArray(value);
+  }
+
+  /** The stored reply of the operation at `index` of the key's deduplication list; undefined if it was not kept. */
+  storedReplyAt(index: number): Uint8Array | undefined {
+    const reply = this.#reader.value(this.remembered.replies?.[index] ?? '');
+    return reply === '' ? undefined : Buffer.from(reply, 'latin1');
   }
 
   /**
@@ -93,7 +203,7 @@ export class SerialDraft {
    * which the opening was based joins the deduplication list; otherwise a retry could apply that write a second time
    * (docs/design/serial-keys.md#a-promise-refuses-plain-writes).
    */
-  convertOpeningToOrdinaryState(): void {
+  convertFirstProposalToOrdinaryState(): void {
     const { head } = this;
     if (head.baseContent > SerialContent.never) this.remembered.addPlainWrite(head.baseCounter, head.baseNode);
     head.baseContent = NO_BASE;
@@ -104,6 +214,7 @@ export class SerialDraft {
     this.head.stampCounter = counter;
     this.head.stampNode = node;
     this.isWritten = true;
+    this.wasEmpty ||= !this.head.isCollection;
     this.#hasSharedValue = false;
   }
 
@@ -111,9 +222,14 @@ export class SerialDraft {
   copyValueToResult(result: SerialResult): void {
     const { head, value } = this;
     if (head.content !== SerialContent.value) return;
-    const isLong = value.length > RESULT_COPIED_BYTES_MAX;
+    if (this.collection !== undefined) {
+      result.setValue(new Span().pointToWholeArray(encodeCollectionSummary(this.collection)), head.expiresAtMs);
+      result.isCollection = true;
+      return;
+    }
+    const isLong = value.length > PER_RESULT_VALUE_COPY_BYTES_MAX;
     if (isLong && !this.#hasSharedValue)
-      this.#sharedValue.pointToAll(briefCopy(value.bytes, value.start, value.start + value.length));
+      this.#sharedValue.pointToWholeArray(briefCopy(value.bytes, value.start, value.start + value.length));
     this.#hasSharedValue ||= isLong;
     result.setValue(isLong ? this.#sharedValue : value, head.expiresAtMs);
   }
@@ -128,13 +244,38 @@ export class SerialDraft {
     head.isVote = true;
     // The stamp of a key that was never written is one replica's purge watermark, and is not stored.
     if (head.content === SerialContent.never) this.head.stampCounter = this.head.stampNode = 0;
+    if (head.hasRoot || remembered.replies !== undefined) this.#encodeCollectionRoot();
     if (!this.#isRegister || head.content !== SerialContent.value) return;
-    const { view } = this.value.pointToAll(new Uint8Array((1 + remembered.count) * REGISTER_NUMBER_BYTES));
+    const { view } = this.value.pointToWholeArray(new Uint8Array((1 + remembered.count) * REGISTER_NUMBER_BYTES));
     view.setBigInt64(0, this.number, true);
     for (let index = 0; index < remembered.count; index++) {
       view.setBigInt64((index + 1) * REGISTER_NUMBER_BYTES, remembered.numbers[index], true);
     }
   }
+
+  /**
+   * Encodes the key's collection and the replies stored for retries as its value (the "root"). A deleted key keeps a
+   * root as long as it has such replies. A string has no root, so its replies are lost.
+   */
+  #encodeCollectionRoot(): void {
+    const { head, remembered, collection } = this;
+    const kept = remembered.replies?.slice(0, remembered.count) ?? [];
+    const replies = kept.some(({ length }) => length !== 0) ? kept : [];
+    if (collection === undefined && head.content === SerialContent.value) return;
+    head.hasRoot = collection !== undefined || replies.length !== 0;
+    const text = head.hasRoot ? encodeRoot({ collection, replies }, this.#addCollectionPage) : '';
+    const root = this.#root;
+    root.clearAndShrink();
+    root.reserve(text.length);
+    writeLatin1(root.bytes, 0, text);
+    this.value.point(root.bytes, root.view, 0, text.length);
+  }
+
+  readonly #addCollectionPage = (body: string): string => {
+    const name = this.#names.next();
+    this.pages.push({ name, body });
+    return name;
+  };
 
   /** Copies the finished draft into a standalone `SerialState`. Allocates, so it is not for the hot path. */
   toState(): SerialState {

@@ -1,8 +1,8 @@
 import {
-  SERIAL_EXTRA_IDS_PER_SWEEP,
+  DEDUPLICATION_ID_RETENTION_MS,
+  DEDUPLICATION_IDS_PER_QUEUED_OPERATION,
+  EXTRA_DEDUPLICATION_IDS_PER_SWEEP,
   SERIAL_REMEMBERED_IDS,
-  SERIAL_REMEMBERED_MS,
-  SERIAL_REMEMBERED_PER_WAITING,
   SERIAL_RETRY_WINDOW_MS,
 } from '../model/limits.js';
 
@@ -16,7 +16,7 @@ import {
  *   cause more retries, and so keep the lists long for ever.
  * - Old operations, of half a minute to a minute ago, are forgotten down to the last 8.
  */
-export class IdRetention {
+export class OperationIdRetention {
   /**
    * A Lamport counter sampled 30 to 60 seconds ago. Operations whose id and timestamp are below it count as old, and
    * keys may drop them from their deduplication lists.
@@ -30,7 +30,7 @@ export class IdRetention {
    * `sweep()`; 0 while no retries are expected.
    */
   #extraBudget = 0;
-  /** When the Lamport clock was last sampled. That happens every `SERIAL_REMEMBERED_MS`. */
+  /** When the Lamport clock was last sampled. That happens every `DEDUPLICATION_ID_RETENTION_MS`. */
   #sampledMs = 0;
   #sampledCounter = 0;
 
@@ -39,13 +39,19 @@ export class IdRetention {
   }
 
   expectRetries(nowMs: number): void {
-    if (nowMs >= this.#retriesUntilMs) this.#extraBudget = SERIAL_EXTRA_IDS_PER_SWEEP;
+    if (nowMs >= this.#retriesUntilMs) this.#extraBudget = EXTRA_DEDUPLICATION_IDS_PER_SWEEP;
     this.#retriesUntilMs = nowMs + SERIAL_RETRY_WINDOW_MS;
   }
 
-  /** How many ids a key may remember, given `waiting` queued operations and `held` ids remembered now. Hot path. */
+  /**
+   * How many operation ids a key may keep for deduplication, given `waiting` queued operations and `held` ids kept now.
+   * Hot path.
+   */
   maxIdsToKeep(waiting: number, held: number): number {
-    const usual = Math.min(SERIAL_REMEMBERED_IDS + SERIAL_REMEMBERED_PER_WAITING * waiting, this.#operationsMax);
+    const usual = Math.min(
+      SERIAL_REMEMBERED_IDS + DEDUPLICATION_IDS_PER_QUEUED_OPERATION * waiting,
+      this.#operationsMax,
+    );
     if (this.#extraBudget <= 0) return usual;
     this.#extraBudget -= Math.max(0, held - usual);
     return this.#operationsMax;
@@ -56,8 +62,8 @@ export class IdRetention {
    * the current value of the Lamport clock.
    */
   sweep(nowMs: number, counter: number): void {
-    this.#extraBudget = nowMs < this.#retriesUntilMs ? SERIAL_EXTRA_IDS_PER_SWEEP : 0;
-    if (nowMs - this.#sampledMs < SERIAL_REMEMBERED_MS) return;
+    this.#extraBudget = nowMs < this.#retriesUntilMs ? EXTRA_DEDUPLICATION_IDS_PER_SWEEP : 0;
+    if (nowMs - this.#sampledMs < DEDUPLICATION_ID_RETENTION_MS) return;
     this.oldCounter = this.#sampledCounter;
     this.#sampledCounter = counter;
     this.#sampledMs = nowMs;

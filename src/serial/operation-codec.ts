@@ -18,14 +18,14 @@ import {
 import { ANSWERED_BYTES } from '@memdb/protocol/internal';
 import { Condition, Effect, Expiry, isSafeU64, Returns } from '../model/change.js';
 import type { Request } from '../replies/request.js';
-import type { SerialOperation } from './operation.js';
+import type { SerialOperation, SerialOperationKind } from './operation.js';
 
 /**
  * Reads and writes the body of a serial request in place (PROTOCOL.md, "Serial operations"). `SerialRequest` of the
  * protocol package is the decoded form. Hot path.
  */
 
-const EXPIRY_OPTIONS: number = RequestOption.ttl | RequestOption.expiresAt;
+const EXPIRY_OPTION_BITS: number = RequestOption.ttl | RequestOption.expiresAt;
 
 /**
  * Decodes the request body `bytes[start, end)` into `operation`, and sets the expiry fields of `request`. The caller
@@ -41,11 +41,12 @@ export function readOperation(
 ): void {
   const { opcode } = request;
   const isCas = opcode === Opcode.cas;
-  const hasValue = isCas || opcode === Opcode.set || opcode === Opcode.change;
+  const isCommands = opcode === Opcode.query || opcode === Opcode.execute;
+  const hasValue = isCas || opcode === Opcode.set || opcode === Opcode.change || isCommands;
   const at = readKeyAndOperationId(operation, request, bytes, view, start, end);
   const options = bytes[start + 1];
   const isExpiryValid = (options & RequestOption.expiresAt) === 0 || (hasValue && (options & RequestOption.ttl) === 0);
-  if (at !== -1 && isExpiryValid && readValues(operation, opcode, options, bytes, view, at, end)) return;
+  if (at !== -1 && isExpiryValid && readExpectedAndNewValue(operation, opcode, options, bytes, view, at, end)) return;
   decodeSerialRequest(bytes, view, start, end, isCas, hasValue);
   throw new ProtocolError('bad-request', start, 'a serial request is malformed');
 }
@@ -67,14 +68,14 @@ function readKeyAndOperationId(
   const { opcode } = request;
   const options = bytes[start + 1];
   const isRead = opcode === Opcode.get || opcode === Opcode.contains;
-  const task = isRead ? 'read' : opcode === Opcode.resolve ? 'resolve' : 'change';
+  const task = isRead ? 'read' : operationKindOfOpcode(opcode);
   operation.reset(task, (options & RequestOption.counter) === 0 ? Namespace.key : Namespace.counter);
   operation.isRepeated = (options & RequestOption.repeated) !== 0;
   at += operation.key.point(bytes, view, at, view.getUint16(start + 2, true)).length;
   const hasId = (options & RequestOption.operation) !== 0;
-  const hasRange = hasId && task === 'change' && (options & RequestOption.answered) !== 0;
+  const hasRange = hasId && operation.isWrite && (options & RequestOption.answered) !== 0;
   request.returnsExpiry = isRead && (options & RequestOption.deadline) !== 0;
-  if ((options & EXPIRY_OPTIONS) !== 0) {
+  if ((options & EXPIRY_OPTION_BITS) !== 0) {
     if (at + TTL_BYTES > end || !isSafeU64(view, at)) return -1;
     if ((options & RequestOption.ttl) !== 0) request.ttlMs = readCounter(view, at);
     // An expiry of 0 is refused like one that is out of range.
@@ -94,10 +95,17 @@ function readKeyAndOperationId(
   return at + ANSWERED_BYTES;
 }
 
+/** Hot path. */
+function operationKindOfOpcode(opcode: number): SerialOperationKind {
+  if (opcode === Opcode.query) return 'query';
+  if (opcode === Opcode.execute) return 'execute';
+  return opcode === Opcode.resolve ? 'resolve' : 'change';
+}
+
 /**
  * Decodes a request's expected value and new value into the operation's `change`. Returns false if they are malformed.
  */
-function readValues(
+function readExpectedAndNewValue(
   { change }: SerialOperation,
   opcode: number,
   options: number,
@@ -112,6 +120,10 @@ function readValues(
   if (opcode === Opcode.change) {
     change.read(bytes, view, at, end);
     return !deletes;
+  }
+  if (opcode === Opcode.query || opcode === Opcode.execute) {
+    change.value.point(bytes, view, at, end - at);
+    return !deletes && (options & EXPIRY_OPTION_BITS) === 0;
   }
   const effect = deletes ? Effect.remove : Effect.put;
   if (opcode === Opcode.cas) {
@@ -132,9 +144,10 @@ export function writeOperation(operation: SerialOperation, out: OutgoingBuffer):
     out.append(encodeCounterRequestBody(operation));
     return;
   }
-  const isWrite = task === 'change';
+  const { isWrite } = operation;
   const isCas = opcode === Opcode.cas;
-  const expires = isWrite && opcode !== Opcode.change && change.effect === Effect.put && change.expiresAtMs !== 0;
+  const isPut = task === 'change' && opcode !== Opcode.change && change.effect === Effect.put;
+  const expires = isPut && change.expiresAtMs !== 0;
   const hasRange = isWrite && operation.answeredUpTo > operation.answeredAbove;
   const options =
     (expires ? RequestOption.expiresAt : 0) |
@@ -155,7 +168,7 @@ export function writeOperation(operation: SerialOperation, out: OutgoingBuffer):
     writeCounter(view, at, change.expiresAtMs);
     at += TTL_BYTES;
   }
-  if (sequence !== 0) writeId(operation, view, at, hasRange);
+  if (sequence !== 0) writeOperationIdAndAnsweredRange(operation, view, at, hasRange);
   at += idBytes;
   if (opcode === Opcode.change) change.write(bytes, view, at);
   else if (isCas) {
@@ -164,7 +177,12 @@ export function writeOperation(operation: SerialOperation, out: OutgoingBuffer):
   } else change.value.copyTo(bytes, view, at);
 }
 
-function writeId(operation: SerialOperation, view: DataView, at: number, hasRange: boolean): void {
+function writeOperationIdAndAnsweredRange(
+  operation: SerialOperation,
+  view: DataView,
+  at: number,
+  hasRange: boolean,
+): void {
   writeCounter(view, at, operation.sequence);
   view.setInt32(at + 8, operation.sessionLow, true);
   view.setInt32(at + 12, operation.sessionHigh, true);

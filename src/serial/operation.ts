@@ -1,26 +1,27 @@
 import { briefBytes, Namespace, Opcode, REGISTER_NUMBER_BYTES, viewOf } from '@memdb/protocol';
 import { Change, Condition, Effect, Expiry, Returns } from '../model/change.js';
-import { SERIAL_POOLED_BYTES_MAX, SERIAL_POOLED_MAX } from '../model/limits.js';
+import { POOLED_OPERATION_BUFFER_BYTES_MAX, POOLED_PAXOS_OBJECTS_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { ReplyTarget } from '../replies/replies.js';
 import type { ReplyContext } from '../replies/request.js';
-import { type ProposedResult, SerialResult } from './result.js';
+import { type ResultInEarlierProposal, SerialResult, type SlowScriptRun } from './result.js';
 
 /**
  * The kind of a serial operation.
  *
  * - `change` is every write of a key, and `add` adds `amount` to the register of a counter.
+ * - `query` and `execute` run the Redis commands in `change.value`. Those of a `query` only read.
  * - `sum` reads a counter: the value of its register plus `amount`, the sum of its entries.
  * - `resolve` asks whether the operation with this id was applied, and cancels it if not.
  * - `settle` is maintenance by the node itself: it completes an undecided round and deletes an expired value.
  */
-export type SerialTask = 'read' | 'change' | 'add' | 'sum' | 'resolve' | 'settle';
+export type SerialOperationKind = 'read' | 'change' | 'query' | 'execute' | 'add' | 'sum' | 'resolve' | 'settle';
 
 /** The highest connection number that a node embeds in the operation ids it assigns (PROTOCOL.md, "Operation ids"). */
 export const CONNECTION_NUMBER_MAX: number = 2 ** 31 - 1;
 
 /** Length of the longest signed 64-bit number in decimal. */
-const NUMBER_TEXT_BYTES = 20;
+const INT64_DECIMAL_LENGTH_MAX = 20;
 const BUFFER_BYTES_MIN = 128;
 
 /**
@@ -29,7 +30,7 @@ const BUFFER_BYTES_MIN = 128;
  * through `target` exactly once. Hot path.
  */
 export class SerialOperation {
-  task: SerialTask = 'read';
+  task: SerialOperationKind = 'read';
   /** Whether the operation is on a key or on a counter, as a `Namespace` value. */
   namespace: number = Namespace.key;
   readonly key: Span = new Span();
@@ -79,7 +80,8 @@ export class SerialOperation {
    * proposals, which may still be chosen.
    */
   readonly result: SerialResult = new SerialResult();
-  proposed: ProposedResult[] | undefined = undefined;
+  proposed: ResultInEarlierProposal[] | undefined = undefined;
+  slow: SlowScriptRun | undefined = undefined;
   /** The next operation in the same `OperationList`, or in the pool's free list. */
   next: SerialOperation | undefined = undefined;
   #bytes: Uint8Array = new Uint8Array(0);
@@ -88,7 +90,7 @@ export class SerialOperation {
   /**
    * Resets this object to a new operation without an id. The caller then sets `key`, and for a write fills in `change`.
    */
-  reset(task: SerialTask, namespace: number): this {
+  reset(task: SerialOperationKind, namespace: number): this {
     this.task = task;
     this.namespace = namespace;
     this.change.compared.length = 0;
@@ -103,7 +105,7 @@ export class SerialOperation {
   /**
    * Resets this operation to a set or a delete, depending on `opcode`. For a set, the caller then supplies the value.
    */
-  resetToWrite(opcode: number, expiresAtMs: number): this {
+  resetToSetOrDelete(opcode: number, expiresAtMs: number): this {
     const effect = opcode === Opcode.delete ? Effect.remove : Effect.put;
     this.reset('change', Namespace.key).change.reset(Condition.none, effect, Expiry.at, Returns.nothing);
     this.change.expiresAtMs = expiresAtMs;
@@ -120,7 +122,7 @@ export class SerialOperation {
 
   /** Whether the operation may modify its key or counter. */
   get isWrite(): boolean {
-    return this.task === 'change' || this.task === 'add';
+    return this.task === 'change' || this.task === 'execute' || this.task === 'add';
   }
 
   /** Whether the operation's id was chosen by a client rather than by a node. */
@@ -135,9 +137,10 @@ export class SerialOperation {
 
   /** Estimated size of the value that the operation may store, at least 1 byte; 0 if it stores no new value. */
   get writtenBytes(): number {
+    if (this.task === 'execute') return this.change.value.length;
     if (this.task !== 'change') return this.task === 'add' ? REGISTER_NUMBER_BYTES : 0;
     const { effect, value } = this.change;
-    if (effect === Effect.add) return NUMBER_TEXT_BYTES;
+    if (effect === Effect.add) return INT64_DECIMAL_LENGTH_MAX;
     return effect >= Effect.put ? Math.max(1, value.length) : 0;
   }
 
@@ -165,7 +168,7 @@ export class SerialOperation {
     change.pointToSame(other.change);
     const length = other.key.length + other.heldBytes;
     if (length > this.#bytes.length) {
-      const isKept = length <= SERIAL_POOLED_BYTES_MAX;
+      const isKept = length <= POOLED_OPERATION_BUFFER_BYTES_MAX;
       this.#setBuffer(isKept ? new Uint8Array(Math.max(BUFFER_BYTES_MIN, length)) : briefBytes(length));
     }
     this.#copyIntoBuffer(
@@ -179,8 +182,9 @@ export class SerialOperation {
   clear(): void {
     this.target = undefined;
     this.proposed = undefined;
+    this.slow = undefined;
     this.result.clear();
-    if (this.#bytes.length <= SERIAL_POOLED_BYTES_MAX) return;
+    if (this.#bytes.length <= POOLED_OPERATION_BUFFER_BYTES_MAX) return;
     this.#setBuffer(new Uint8Array(0));
     for (const span of [this.key, this.change.compared, this.change.value]) span.clear();
   }
@@ -216,7 +220,7 @@ export class OperationPool {
   /** Returns an answered operation to the pool. Nothing may refer to it any more. */
   release(operation: SerialOperation): void {
     operation.clear();
-    if (this.#size === SERIAL_POOLED_MAX) return;
+    if (this.#size === POOLED_PAXOS_OBJECTS_MAX) return;
     operation.next = this.#first;
     this.#first = operation;
     this.#size++;
@@ -234,6 +238,13 @@ export class OperationList {
     if (this.#last === undefined) this.first = operation;
     else this.#last.next = operation;
     this.#last = operation;
+    this.size++;
+  }
+
+  unshift(operation: SerialOperation): void {
+    operation.next = this.first;
+    this.first = operation;
+    this.#last ??= operation;
     this.size++;
   }
 

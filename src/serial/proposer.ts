@@ -1,17 +1,19 @@
-import { type Ballot, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
+import { type Ballot, CollectionType, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
 import { NO_BASE } from '@memdb/protocol/internal';
-import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
-import { FORMAT_SERIAL_STREAMS } from '../model/cluster-format.js';
+import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import { FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { SERIAL_BATCH_IDS_MAX, SERIAL_BATCH_MAX } from '../model/limits.js';
+import { OPERATION_IDS_PER_PAXOS_ROUND_MAX, OPERATIONS_PER_PAXOS_ROUND_MAX } from '../model/limits.js';
+import { PageNameGenerator } from '../model/page.js';
 import { RECORD_HEADER_BYTES, RecordKind } from '../model/record.js';
 import type { Turn } from '../ports/turn.js';
 import type { OutgoingStream } from '../replicas/outgoing-stream.js';
 import type { Store } from '../storage/store.js';
 import { applyOperation, deleteValueIfExpired } from './apply.js';
 import type { Ballots } from './ballots.js';
-import { SerialDraft } from './draft.js';
-import type { IdRetention } from './id-retention.js';
+import type { ProposalCommandRunner } from './commands.js';
+import { ProposalDraft } from './draft.js';
+import type { OperationIdRetention } from './id-retention.js';
 import type { Round } from './round.js';
 
 export interface ProposerOptions {
@@ -23,6 +25,7 @@ export interface ProposerOptions {
   readonly lamport: LamportClock;
   readonly turn: Turn;
   readonly ballots: Ballots;
+  readonly commands: ProposalCommandRunner;
   /** The outgoing replication stream to each peer, indexed by member number. */
   readonly streams: readonly (OutgoingStream | undefined)[];
 }
@@ -31,7 +34,7 @@ export interface ProposerOptions {
  * The most Lamport timestamps that one Paxos round can use: one per operation, one for deleting an expired or absent
  * value, and two for ballots.
  */
-const STAMPS_PER_ROUND_MAX: number = SERIAL_BATCH_MAX + 3;
+const STAMPS_PER_ROUND_MAX: number = OPERATIONS_PER_PAXOS_ROUND_MAX + 3;
 /**
  * Placeholder that means "choose a new ballot once the proposal is built". The ballot can then equal the new version's
  * timestamp, so the record stores only one of the two.
@@ -39,22 +42,23 @@ const STAMPS_PER_ROUND_MAX: number = SERIAL_BATCH_MAX + 3;
 const BALLOT_TO_BE_CHOSEN = 0;
 
 /**
- * Builds the Paxos proposals of all rounds of this node (docs/design/serial-keys.md#rounds). Each `buildProposal…` moves waiting
- * operations into the round's batch and leaves the proposal in `draft`, which the caller sends at once. It returns
- * false, and changes nothing, if its preconditions do not hold. Hot path.
+ * Builds the Paxos proposals of all rounds of this node (docs/design/serial-keys.md#rounds). Each `buildProposal…`
+ * moves waiting operations into the round's batch and leaves the proposal in `draft`, which the caller sends at once.
+ * It returns false, and changes nothing, if its preconditions do not hold. Hot path.
  */
 export class Proposer {
-  readonly draft: SerialDraft = new SerialDraft();
+  readonly draft: ProposalDraft;
   readonly #options: ProposerOptions;
-  readonly #retention: IdRetention;
+  readonly #retention: OperationIdRetention;
   /**
    * Whether the local acceptor can accept the proposal being built: it has promised no higher ballot, and the store's
    * last lookup was for the proposal's key.
    */
   #canAcceptLocally = false;
 
-  constructor(options: ProposerOptions, retention: IdRetention) {
+  constructor(options: ProposerOptions, retention: OperationIdRetention) {
     this.#options = options;
+    this.draft = new ProposalDraft(options.commands.pages, new PageNameGenerator(options.self, options.generation));
     this.#retention = retention;
   }
 
@@ -72,32 +76,32 @@ export class Proposer {
    * Builds a proposal that skips the Prepare phase: either in the ballot already promised to this node or, if
    * `mayOpen`, as the first Paxos proposal of a key. Returns false if a Prepare is needed.
    */
-  makeWithoutPrepare(round: Round, mayOpen: boolean): boolean {
+  buildProposalWithoutPrepare(round: Round, mayOpen: boolean): boolean {
     const { store, turn } = this.#options;
     const { set, namespace, hash } = round;
     const has = this.#lookupKey(round);
     const { found } = store;
     if (!set.coordinates || !this.hasStamps(found.counter)) return false;
     if (has) found.verify();
-    if (found.serial) return this.#continueOwnBallot(round);
+    if (found.serial) return this.#buildProposalInPromisedBallot(round);
     // This node must be able to store the record, since an opening is only sent on the replication streams.
     const isPossible = mayOpen && this.#supportsStreamedProposals && namespace === Namespace.key && set.nextMask === 0;
     if (!isPossible || store.admission(RECORD_HEADER_BYTES, RecordKind.tombstone) !== 'ok') return false;
     this.draft.loadPlainVersion(has, found, turn.wallMs);
-    this.draft.markIdsForgottenUpTo(store.serial.purgedOperationSequenceOf(hash));
+    this.draft.markIdsForgottenUpTo(store.serial.highestPurgedOperationSequence(hash));
     this.#buildProposal(round, BALLOT_TO_BE_CHOSEN, true);
     return true;
   }
 
-  #continueOwnBallot(round: Round): boolean {
+  #buildProposalInPromisedBallot(round: Round): boolean {
     const { self, store, ballots } = this.#options;
     const { head, lsn } = store.found;
     const isAlone = round.set.members.length === 1 && head.acceptedCounter !== 0 && head.stampNode === self;
-    const isPromised = this.#isOwnProposal() && ballots.isNextBallotPromised(round.hash, lsn);
+    const isPromised = this.#isFoundRecordOwnProposal() && ballots.isNextBallotPromised(round.hash, lsn);
     if (!isAlone && (!isPromised || ballots.isBallotForbiddenByPurge(round.hash, head.promisedCounter, head)))
       return false;
     this.draft.loadRecord(round.namespace, store.found);
-    this.draft.convertOpeningToOrdinaryState();
+    this.draft.convertFirstProposalToOrdinaryState();
     this.#buildProposal(round, isAlone ? BALLOT_TO_BE_CHOSEN : head.promisedCounter, true);
     return true;
   }
@@ -106,7 +110,7 @@ export class Proposer {
    * Whether the record in `store.found` is a proposal that this node made since its last restart, and the key has
    * promised no other ballot since.
    */
-  #isOwnProposal(): boolean {
+  #isFoundRecordOwnProposal(): boolean {
     const { self, generation, store } = this.#options;
     const { head } = store.found;
     const isOwn = head.isVote && head.acceptedNode === self && head.acceptedGeneration === generation;
@@ -118,13 +122,13 @@ export class Proposer {
    * when only a majority accepted the opening, which takes all replicas to decide. Returns false if another proposer
    * has intervened.
    */
-  rebuildOpeningAsOrdinaryProposal(round: Round): boolean {
+  rebuildFirstProposalAsOrdinary(round: Round): boolean {
     const { store } = this.#options;
     const { found } = store;
     if (!this.#lookupKey(round) || !found.serial || found.lsn !== round.lsn || !this.hasStamps(0)) return false;
     found.verify();
     this.draft.loadRecord(round.namespace, found);
-    this.draft.convertOpeningToOrdinaryState();
+    this.draft.convertFirstProposalToOrdinaryState();
     this.#canAcceptLocally = true;
     this.#finishProposal(round, found.head.promisedCounter);
     return true;
@@ -135,13 +139,15 @@ export class Proposer {
    * reported, and `forgotten` the highest operation id that their purges may have erased. The caller has checked that
    * the Lamport clock has enough timestamps reserved.
    */
-  makePrepared(round: Round, ballot: Ballot, base: SerialState, forgotten: number): void {
+  buildProposalAfterPrepare(round: Round, ballot: Ballot, base: SerialState, forgotten: number): void {
     const { draft } = this;
     const { head } = draft;
     const { self, store } = this.#options;
     draft.loadState(round.namespace, base);
+    // The proposer of that state may have been lost before it could wake anybody.
+    draft.wasEmpty = true;
     if (head.acceptedCounter === 0 || head.baseContent !== NO_BASE) draft.markIdsForgottenUpTo(forgotten);
-    draft.convertOpeningToOrdinaryState();
+    draft.convertFirstProposalToOrdinaryState();
     // The node that wrote this version may still need to know whether it became part of the history.
     if (head.content !== SerialContent.never) {
       if (head.acceptedCounter === 0) draft.remembered.addPlainWrite(head.stampCounter, head.stampNode);
@@ -169,13 +175,16 @@ export class Proposer {
     this.#canAcceptLocally = canAcceptLocally;
     if (head.expiresAtMs !== 0) deleteValueIfExpired(draft, options.turn.wallMs, options);
     let ids = 0;
-    while (batch.size < SERIAL_BATCH_MAX && ids < SERIAL_BATCH_IDS_MAX) {
+    while (batch.size < OPERATIONS_PER_PAXOS_ROUND_MAX && ids < OPERATION_IDS_PER_PAXOS_ROUND_MAX) {
       const operation = waiting.shift();
       if (operation === undefined) break;
-      batch.push(operation);
       operation.since ||= since;
       if (isCompact && operation.answeredUpTo !== 0) remembered.dropAnsweredIds(operation);
-      applyOperation(draft, operation, options);
+      if (!applyOperation(draft, operation, options)) {
+        waiting.unshift(operation);
+        break;
+      }
+      batch.push(operation);
       operation.isSent = true;
       if (operation.sequence !== 0) ids++;
     }
@@ -190,6 +199,10 @@ export class Proposer {
       round,
       ballot === BALLOT_TO_BE_CHOSEN ? round.stampCounter || options.lamport.next(0) : ballot,
     );
+    const type = draft.collection?.type;
+    round.wakesWaiters = draft.wasEmpty && (type === CollectionType.list || type === CollectionType.zset);
+    const slow = waiting.first?.slow;
+    if (slow !== undefined) slow.content ??= draft.snapshotOfFinishedContent();
   }
 
   #finishProposal(round: Round, ballot: number): void {
@@ -209,24 +222,34 @@ export class Proposer {
    * Returns its LSN; 0 if this node cannot accept it, or the cluster's format version is too old to stream proposals.
    */
   logAndReplicateProposal({ namespace, hash, key, set }: Round): number {
-    const { self, store, streams } = this.#options;
-    const { head, remembered, value } = this.draft;
+    const { store } = this.#options;
+    const { head, remembered, value, pages } = this.draft;
     const { members } = set;
     if (!this.#canAcceptLocally || !(this.#supportsStreamedProposals || members.length === 1)) return 0;
+    for (let at = 0; at < pages.length; at++) {
+      if (store.appendPage(hash, pages[at]) === 0) return 0;
+      this.#replicateAppendedRecord(set);
+    }
     const operations = remembered.span;
     const bytes = RECORD_HEADER_BYTES + key.length + head.bytes + operations.length + value.length;
     // Like a repair, consensus may exceed the memory limit.
     if (store.admission(bytes, RecordKind.tombstone) !== 'ok') return 0;
-    const lsn = store.appendSerial(namespace, hash, key, head, operations, value);
-    const { appended } = store;
-    for (let at = 0; at < members.length; at++) {
-      if (members[at] !== self) streams[members[at]]?.enqueue(appended.segment, appended.offset, appended.bytes, lsn);
-    }
+    const lsn = store.appendPaxosState(namespace, hash, key, head, operations, value);
+    this.#replicateAppendedRecord(set);
     return lsn;
   }
 
+  #replicateAppendedRecord({ members }: ReplicaSet): void {
+    const { self, store, streams } = this.#options;
+    const { appended, lastLsn } = store;
+    for (let at = 0; at < members.length; at++) {
+      if (members[at] !== self)
+        streams[members[at]]?.enqueue(appended.segment, appended.offset, appended.bytes, lastLsn);
+    }
+  }
+
   get #supportsStreamedProposals(): boolean {
-    return this.#options.sets.format >= FORMAT_SERIAL_STREAMS;
+    return this.#options.sets.format >= FORMAT_WITH_STREAMED_PROPOSALS;
   }
 
   #lookupKey({ namespace, hash, key }: Round): boolean {

@@ -11,21 +11,21 @@ import { isFirmState, outranks } from '../model/acceptor-rules.js';
 import { isStatePurgedBy } from '../model/purge-rules.js';
 
 /** A Paxos acceptor's reply to a read or a Prepare, which carries its state of the key. */
-export type StateAnswer = SerialAnswer & { readonly kind: 'state' };
+export type AcceptorStateReply = SerialAnswer & { readonly kind: 'state' };
 
 /**
  * The state that a linearizable read may return without running a Paxos round, given a quorum's answers
  * (docs/design/serial-keys.md#serial-reads). Undefined if the answers show no decided state, or if the value has
  * expired by this node's clock, since only a round may delete it.
  */
-export function decidedState(answers: readonly StateAnswer[], wallMs: number): SerialState | undefined {
+export function decidedStateOfQuorum(answers: readonly AcceptorStateReply[], wallMs: number): SerialState | undefined {
   const states = answers.map(({ state }) => state);
   const [first] = states;
   // If a quorum has voted for one ballot, its state is decided. Higher promises do not matter.
   const isDecided = states.every((state) => {
     return state.isVote && isFirmState(state) && compareBallots(state.accepted, first.accepted) === 0;
   });
-  const state = isDecided ? first : agreedPlainVersion(states);
+  const state = isDecided ? first : agreedNonPaxosVersion(states);
   return state !== undefined && state.expiresAtMs !== 0 && state.expiresAtMs <= wallMs ? undefined : state;
 }
 
@@ -37,7 +37,7 @@ export function decidedState(answers: readonly StateAnswer[], wallMs: number): S
  * highest stamp of all, proves that every replica held the deletions below it
  * (docs/design/replication.md#purging-deletions).
  */
-function agreedPlainVersion(states: readonly SerialState[]): SerialState | undefined {
+function agreedNonPaxosVersion(states: readonly SerialState[]): SerialState | undefined {
   if (states.some(({ promised }) => promised.counter !== 0)) return undefined;
   const [first, ...others] = states;
   if (others.every(({ content, stamp }) => content === first.content && compareWireStamps(stamp, first.stamp) === 0))
@@ -53,7 +53,7 @@ function agreedPlainVersion(states: readonly SerialState[]): SerialState | undef
  * id that a purge of deleted keys may have erased. A state that any of the acceptors has purged is ignored, since plain
  * (non-Paxos) writes may have followed it.
  */
-export function chooseProposalBase(answers: readonly StateAnswer[]): {
+export function chooseProposalBase(answers: readonly AcceptorStateReply[]): {
   readonly state: SerialState;
   readonly forgotten: number;
 } {

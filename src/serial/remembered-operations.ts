@@ -9,7 +9,8 @@ import {
   writeCounter,
 } from '@memdb/protocol';
 import type { SerialHead } from '@memdb/protocol/internal';
-import { SERIAL_BATCH_IDS_MAX } from '../model/limits.js';
+import type { ReplyKeptForRetry } from '../collections/collection.js';
+import { OPERATION_IDS_PER_PAXOS_ROUND_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { SerialOperation } from './operation.js';
 
@@ -22,26 +23,31 @@ const IDS_DROPPED_PER_OPERATION_MAX = 4;
  * Buffer size, in entries: the longest deduplication list, plus the ids that one Paxos round can add (one per
  * operation, and two for the versions on which the round builds).
  */
-const CAPACITY: number = SERIAL_OPERATIONS_MAX + SERIAL_BATCH_IDS_MAX + 2;
+const CAPACITY: number = SERIAL_OPERATIONS_MAX + OPERATION_IDS_PER_PAXOS_ROUND_MAX + 2;
 
 const ENTRY_BYTES = APPLIED_OPERATION_BYTES;
 const SESSION_LOW_OFFSET = 8;
 const SESSION_HIGH_OFFSET = 12;
 const STAMP_OFFSET = 16;
 const NODE_OFFSET = 24;
-const VERDICT_OFFSET = 26;
+const OUTCOME_OFFSET = 26;
 
 /**
  * A key's deduplication list: the ids and outcomes of its recent operations, oldest first, loaded while a Paxos round
  * edits it (docs/design/serial-keys.md#an-operation-has-its-effect-once). Entries keep their log encoding. One object
  * is reused for all rounds of a node. Hot path.
  */
-export class RememberedOperations {
+export class DeduplicationList {
   count = 0;
   /**
    * Only for a counter: its value after each remembered operation, so that a retried add returns its original result.
    */
   readonly numbers: BigInt64Array = new BigInt64Array(CAPACITY);
+  /**
+   * The stored reply of each operation in the list, for answering retries of Redis commands; empty for other
+   * operations. Undefined if the key stores no replies.
+   */
+  replies: ReplyKeptForRetry[] | undefined = undefined;
   #hasNumbers = false;
   readonly #bytes: Uint8Array = new Uint8Array(CAPACITY * ENTRY_BYTES);
   readonly #view: DataView = viewOf(this.#bytes);
@@ -56,11 +62,12 @@ export class RememberedOperations {
   load(bytes: Uint8Array, view: DataView, start: number, count: number, hasNumbers: boolean): void {
     this.count = count;
     this.#hasNumbers = hasNumbers;
+    this.replies = undefined;
     if (count !== 0) this.#span.point(bytes, view, start, count * ENTRY_BYTES).copyTo(this.#bytes, this.#view, 0);
   }
 
   /** Loads the result of each remembered add into `numbers`, from a counter's stored value. */
-  loadAddResults({ view, start, length }: Span): void {
+  loadCounterAddResults({ view, start, length }: Span): void {
     for (let index = 0; index < this.count; index++) {
       this.numbers[index] = length === 0 ? 0n : view.getBigInt64(start + (index + 1) * REGISTER_NUMBER_BYTES, true);
     }
@@ -82,9 +89,14 @@ export class RememberedOperations {
     return -1;
   }
 
+  setReply(index: number, reply: string): void {
+    this.replies ??= new Array<ReplyKeptForRetry>(this.count).fill('');
+    this.replies[index] = reply;
+  }
+
   /** The outcome (a `SerialVerdict`) of the remembered operation at `index`. */
-  verdictAt(index: number): number {
-    return this.#bytes[index * ENTRY_BYTES + VERDICT_OFFSET];
+  outcomeAt(index: number): number {
+    return this.#bytes[index * ENTRY_BYTES + OUTCOME_OFFSET];
   }
 
   /** The Lamport counter of the version that the remembered operation at `index` wrote or found. */
@@ -98,16 +110,16 @@ export class RememberedOperations {
 
   /** Whether the remembered operation at `index` took effect. */
   isAppliedAt(index: number): boolean {
-    const verdict = this.verdictAt(index);
+    const verdict = this.outcomeAt(index);
     return verdict === SerialVerdict.applied || verdict === SerialVerdict.repeated;
   }
 
   /** Marks the applied operation at `index` as retried, since more attempts of it may still arrive. */
   markRetried(index: number): void {
-    if (this.isAppliedAt(index)) this.#bytes[index * ENTRY_BYTES + VERDICT_OFFSET] = SerialVerdict.repeated;
+    if (this.isAppliedAt(index)) this.#bytes[index * ENTRY_BYTES + OUTCOME_OFFSET] = SerialVerdict.repeated;
   }
 
-  /** Whether a remembered operation wrote or found the version with this stamp. */
+  /** Whether any operation in the deduplication list wrote or read the version with this Lamport timestamp. */
   hasVersion(counter: number, node: number): boolean {
     for (let index = this.count - 1; index >= 0; index--) {
       if (this.counterAt(index) === counter && this.nodeAt(index) === node) return true;
@@ -115,7 +127,10 @@ export class RememberedOperations {
     return false;
   }
 
-  /** Whether a later operation of the same connection was applied; false if the id names no connection. */
+  /**
+   * Whether the list has an applied operation that the same client connection sent after the given one; false if the
+   * operation's id names no connection.
+   */
   hasLaterWriteOfConnection({ sequence, sessionLow, sessionHigh }: SerialOperation): boolean {
     if (sessionHigh <= 0) return false;
     const view = this.#view;
@@ -149,7 +164,7 @@ export class RememberedOperations {
   }
 
   /** Whether the list has an applied plain (non-Paxos) write that the given operation's coordinator made after it. */
-  hasLaterPlainWrite({ sequence, sessionLow }: SerialOperation): boolean {
+  hasLaterNonPaxosWrite({ sequence, sessionLow }: SerialOperation): boolean {
     const view = this.#view;
     for (let index = 0; index < this.count; index++) {
       const at = index * ENTRY_BYTES;
@@ -170,6 +185,7 @@ export class RememberedOperations {
     writeCounter(view, at + STAMP_OFFSET, counter);
     view.setUint32(at + NODE_OFFSET, node | (verdict << 16), true);
     if (this.#hasNumbers) this.numbers[this.count] = 0n;
+    if (this.replies !== undefined) this.replies[this.count] = '';
     return this.count++;
   }
 
@@ -189,7 +205,7 @@ export class RememberedOperations {
         view.getInt32(at + SESSION_LOW_OFFSET, true) === sessionLow &&
         (sessionHigh > 0 ? high > 0 : high === sessionHigh);
       const isAnswered = isOfSender && sequence > answeredAbove && sequence <= answeredUpTo;
-      if (!isAnswered || this.verdictAt(index) !== SerialVerdict.applied) this.#moveEntries(index, kept++, 1);
+      if (!isAnswered || this.outcomeAt(index) !== SerialVerdict.applied) this.#moveEntries(index, kept++, 1);
     }
     this.count = kept;
   }
@@ -215,7 +231,7 @@ export class RememberedOperations {
       const isAskedLate = !head.isCompact || view.getInt32(dropped * ENTRY_BYTES + SESSION_HIGH_OFFSET, true) < 0;
       const left = count - dropped;
       if (left <= most && (top >= old || (isAskedLate && left <= SERIAL_OPERATIONS_MIN))) break;
-      if (this.verdictAt(dropped) !== SerialVerdict.applied) head.forgotten = Math.max(head.forgotten, sequence);
+      if (this.outcomeAt(dropped) !== SerialVerdict.applied) head.forgotten = Math.max(head.forgotten, sequence);
       head.forgottenRetries = Math.max(head.forgottenRetries, top);
     }
     if (dropped === 0) return;
@@ -242,5 +258,6 @@ export class RememberedOperations {
     if (from === to) return;
     this.#bytes.copyWithin(to * ENTRY_BYTES, from * ENTRY_BYTES, (from + count) * ENTRY_BYTES);
     if (this.#hasNumbers) this.numbers.copyWithin(to, from, from + count);
+    this.replies?.copyWithin(to, from, from + count);
   }
 }

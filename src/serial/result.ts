@@ -1,11 +1,14 @@
 import { viewOf } from '@memdb/protocol';
+import type { CommandsOutcome } from '../collections/executor.js';
+import type { KeyContent } from '../model/apply-change.js';
 import { Span } from '../model/span.js';
 
 /**
  * The outcome of an operation in a round.
  *
  * - `applied`: it wrote a version, or read one.
- * - `unmet`, `no-number`, `too-long`, `overflow`: it was evaluated, and had no effect.
+ * - `unmet`, `no-number`, `too-long`, `overflow`, `wrong-type`: it was evaluated, and had no effect.
+ * - `too-many-pages`, `too-many-keys`, `memory-full`: what its commands wrote exceeds a limit, and was discarded.
  * - `result-lost`: it was applied earlier, and the value that it was to return is no longer known.
  * - `cancelled`: a `resolve` cancelled it, or an earlier attempt failed its comparison.
  * - `overtaken`: it was not applied, and never will be, since a later write of its connection was applied first.
@@ -17,6 +20,10 @@ export type ResultKind =
   | 'no-number'
   | 'too-long'
   | 'overflow'
+  | 'wrong-type'
+  | 'too-many-pages'
+  | 'too-many-keys'
+  | 'memory-full'
   | 'result-lost'
   | 'cancelled'
   | 'overtaken'
@@ -26,7 +33,7 @@ export type ResultKind =
  * A value up to this size is copied into each operation's result. The results of one Paxos round share a single copy of
  * a longer value.
  */
-export const RESULT_COPIED_BYTES_MAX = 256;
+export const PER_RESULT_VALUE_COPY_BYTES_MAX = 256;
 
 /** The result of a serial operation, held until its Paxos proposal is decided. The object is reused. Hot path. */
 export class SerialResult {
@@ -40,6 +47,8 @@ export class SerialResult {
   hasValue = false;
   readonly value: Span = new Span();
   expiresAtMs = 0;
+  /** Whether the key holds a collection, so that `value` holds only its type and size. */
+  isCollection = false;
   /** The numeric result: a counter's value or, for a `resolve` request, a `Resolution` code. */
   number = 0n;
   #bytes: Uint8Array | undefined = undefined;
@@ -51,6 +60,7 @@ export class SerialResult {
     this.counter = counter;
     this.node = node;
     this.hasValue = false;
+    this.isCollection = false;
     this.expiresAtMs = 0;
     return this;
   }
@@ -59,11 +69,11 @@ export class SerialResult {
   setValue(value: Span, expiresAtMs: number): void {
     this.hasValue = true;
     this.expiresAtMs = expiresAtMs;
-    if (value.length > RESULT_COPIED_BYTES_MAX) {
+    if (value.length > PER_RESULT_VALUE_COPY_BYTES_MAX) {
       this.value.pointToSame(value);
       return;
     }
-    this.#bytes ??= new Uint8Array(RESULT_COPIED_BYTES_MAX);
+    this.#bytes ??= new Uint8Array(PER_RESULT_VALUE_COPY_BYTES_MAX);
     this.#view ??= viewOf(this.#bytes);
     value.copyTo(this.#bytes, this.#view, 0);
     this.value.point(this.#bytes, this.#view, 0, value.length);
@@ -71,12 +81,13 @@ export class SerialResult {
 
   copyFrom(other: SerialResult): this {
     this.set(other.kind, other.counter, other.node).number = other.number;
+    this.isCollection = other.isCollection;
     if (other.hasValue) this.setValue(other.value, other.expiresAtMs);
     return this;
   }
 
   clear(): void {
-    if (this.value.length > RESULT_COPIED_BYTES_MAX) this.value.clear();
+    if (this.value.length > PER_RESULT_VALUE_COPY_BYTES_MAX) this.value.clear();
   }
 }
 
@@ -84,8 +95,22 @@ export class SerialResult {
  * An operation's result in an earlier Paxos proposal. `counter` and `node` are the timestamp of that proposal's last
  * version: if the version appears in the key's history, the proposal was chosen and the result is valid.
  */
-export interface ProposedResult {
+export interface ResultInEarlierProposal {
   readonly counter: number;
   readonly node: number;
   readonly result: SerialResult;
+}
+
+/**
+ * The state of an operation whose script is too slow to run within a Paxos round. It runs between two rounds, and its
+ * outcome is used only if the key has not changed meanwhile.
+ */
+export interface SlowScriptRun {
+  /**
+   * The key's content that the script runs on; undefined until the current Paxos proposal, which omits the script, is
+   * built.
+   */
+  content: KeyContent | undefined;
+  isStarted: boolean;
+  outcome: CommandsOutcome | undefined;
 }

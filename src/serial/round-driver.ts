@@ -7,6 +7,7 @@ import {
   NO_BALLOT,
   Opcode,
   type SerialAnswer,
+  type SerialState,
 } from '@memdb/protocol';
 import type { Quorum } from '../cluster/epochs/quorum.js';
 import type { ReplicaSet } from '../cluster/epochs/replica-sets.js';
@@ -17,6 +18,7 @@ import {
   SERIAL_PHASE_TIMEOUT_MS_MAX,
   SERIAL_REMEMBERED_IDS,
 } from '../model/limits.js';
+import type { Span } from '../model/span.js';
 import type { Random } from '../ports/random.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { ReplyError } from '../replies/replies.js';
@@ -25,8 +27,9 @@ import { unavailable } from '../replies/write-errors.js';
 import { isReplyError, type OnAnswer, type SerialAcceptor } from './acceptor.js';
 import { applyOperation } from './apply.js';
 import type { SerialOperation } from './operation.js';
+import type { MissingPageFetcher } from './page-pulls.js';
 import type { Proposer, ProposerOptions } from './proposer.js';
-import { chooseProposalBase, decidedState, type StateAnswer } from './quorum-states.js';
+import { type AcceptorStateReply, chooseProposalBase, decidedStateOfQuorum } from './quorum-states.js';
 import { SerialResult } from './result.js';
 import { Round } from './round.js';
 
@@ -35,6 +38,12 @@ export interface RoundOptions extends ProposerOptions {
   readonly random: Random;
   readonly traces: Traces;
   readonly acceptor: SerialAcceptor;
+  readonly pulls: MissingPageFetcher;
+  /**
+   * Called to wake blocking pops when a list or sorted set may have become non-empty. `key` is valid during the call
+   * only.
+   */
+  readonly onElements: (key: Span) => void;
 }
 
 /** The services that the `SerialCoordinator` provides to each `RoundDriver`, which runs the Paxos rounds of one key. */
@@ -67,12 +76,20 @@ export interface SerialContext {
   expire(operation: SerialOperation): void;
   /** Returns an answered operation to the pool. The driver must no longer refer to it. */
   release(operation: SerialOperation): void;
+  /**
+   * Forwards the driver's queued operations to the replica from which this node is fetching the key's collection pages,
+   * so that they need not wait for those. Returns false, and does nothing, if they must stay here.
+   */
+  handOver(driver: RoundDriver): boolean;
   /** Called when the driver's key has no operations left, so that the driver can be reused for another key. */
   done(driver: RoundDriver): void;
 }
 
-/** The phase of the current Paxos attempt on a key. `due` means scheduled to start, and `waiting` means backing off. */
-type Phase = 'idle' | 'due' | 'reading' | 'preparing' | 'accepting' | 'waiting';
+/**
+ * The phase of the current Paxos attempt on a key. `due` means scheduled to start, `waiting` means backing off, and
+ * `running` that a slow script runs.
+ */
+type Phase = 'idle' | 'due' | 'reading' | 'preparing' | 'accepting' | 'waiting' | 'running';
 
 /**
  * Runs the Paxos rounds for the operations on one key or counter. The waiting operations go into one round together
@@ -82,7 +99,7 @@ type Phase = 'idle' | 'due' | 'reading' | 'preparing' | 'accepting' | 'waiting';
  * Invariant: a result is answered only once its proposal is decided, and one proposal is in flight at a time.
  */
 export class RoundDriver extends Round {
-  /** The next driver in the same bucket of the coordinator's hash table (`HashChains`). */
+  /** The next driver in the same bucket of the coordinator's hash table (`IntrusiveHashTable`). */
   following: RoundDriver | undefined = undefined;
   /** How many of this driver's queued and in-flight operations are not writes. */
   reads = 0;
@@ -90,7 +107,9 @@ export class RoundDriver extends Round {
   #phase: Phase = 'idle';
   /** The ballot of the last Prepare that this driver sent. */
   #ballot: Ballot = NO_BALLOT;
-  #answers: StateAnswer[] = [];
+  #answers: AcceptorStateReply[] = [];
+  /** The member number of the acceptor that sent each reply in `#answers`. */
+  #answeringMembers: number[] = [];
   /**
    * Whether the next attempt must begin with Prepare: after a failed attempt, the local record may show a promise that
    * no quorum has given.
@@ -192,8 +211,8 @@ export class RoundDriver extends Round {
     }
     this.answered |= 1 << at;
     this.failed &= ~(1 << at);
-    this.#markTraces(`node ${this.set.members[at]}`);
-    if (answer.kind === 'state') this.#answers.push(answer);
+    this.#recordStageInTraces(`node ${this.set.members[at]}`);
+    if (answer.kind === 'state') this.#answeringMembers[this.#answers.push(answer) - 1] = this.set.members[at];
     if (!this.isQuorum(this.answered)) return;
     if (this.#phase === 'reading') this.#onReadQuorum();
     else if (this.#phase === 'preparing') this.#onPrepareQuorum();
@@ -209,7 +228,7 @@ export class RoundDriver extends Round {
   onAcceptorFailed(at: number): void {
     if (!this.#isAwaitingReplies || (this.answered & (1 << at)) !== 0) return;
     this.failed |= 1 << at;
-    if (!this.isQuorum(this.#answeredOrPendingMask)) this.#retry();
+    if (!this.isQuorum(this.#answeredOrPendingMask)) this.#retryInHigherBallot();
   }
 
   /** Fails operations that are past their deadline, and begins another attempt if acceptors do not answer. */
@@ -227,14 +246,14 @@ export class RoundDriver extends Round {
       this.#scheduleAttemptOrGoIdle();
     } else if (!this.#isAwaitingReplies) return;
     // Too few acceptors remain for a quorum, so waiting cannot help.
-    else if (!this.isQuorum(this.#answeredOrPendingMask)) this.#retry();
+    else if (!this.isQuorum(this.#answeredOrPendingMask)) this.#retryInHigherBallot();
     // Unless a reachable replica was not asked, or has refused, another attempt would only add load to slow disks.
     else if (
       nowMs - this.beganMs > this.#timeoutMs &&
       (context.reachable(this.set) & ~this.#answeredOrPendingMask) !== 0
     ) {
       this.#timeoutMs = Math.min(SERIAL_PHASE_TIMEOUT_MS_MAX, 2 * this.#timeoutMs);
-      this.#retry();
+      this.#retryInHigherBallot();
     }
   }
 
@@ -270,7 +289,13 @@ export class RoundDriver extends Round {
    */
   #scheduleAttemptOrGoIdle(): void {
     const context = this.#context;
-    if (this.waiting.size !== 0) {
+    const { first } = this.waiting;
+    if (first?.slow?.content !== undefined && first.slow.outcome === undefined) {
+      this.#phase = 'running';
+      context.options.commands.startSlowScript(first, first.slow, first.slow.content, this.#onSlowScriptEnded);
+      return;
+    }
+    if (first !== undefined) {
       this.#phase = 'due';
       context.schedule(this);
       return;
@@ -281,6 +306,10 @@ export class RoundDriver extends Round {
     this.#traces = undefined;
     context.done(this);
   }
+
+  readonly #onSlowScriptEnded = (): void => {
+    if (this.#phase === 'running') this.#scheduleAttemptOrGoIdle();
+  };
 
   /** Starts the scheduled attempt: a quorum read if all queued operations are reads, otherwise a Paxos round. */
   startScheduledAttempt(): void {
@@ -293,8 +322,8 @@ export class RoundDriver extends Round {
       if (this.waiting.size === 0) this.#scheduleAttemptOrGoIdle();
       else this.#backOff();
     } else if (this.#attempts === 0 && this.reads === this.size && areAllReads(this.waiting.first))
-      this.#sendRead(alive);
-    else if (!this.#mustPrepare && context.proposer.makeWithoutPrepare(this, this.#attempts === 0)) {
+      this.#sendQuorumRead(alive);
+    else if (!this.#mustPrepare && context.proposer.buildProposalWithoutPrepare(this, this.#attempts === 0)) {
       this.#ballot = NO_BALLOT;
       this.#sendProposal(alive);
     } else this.#sendPrepare(alive);
@@ -302,11 +331,11 @@ export class RoundDriver extends Round {
 
   #enterPhase(phase: Phase): void {
     this.#phase = phase;
-    if (this.#traces !== undefined) this.#markTraces(phase);
+    if (this.#traces !== undefined) this.#recordStageInTraces(phase);
     this.beganMs = this.#context.options.turn.nowMs;
   }
 
-  #sendRead(alive: number): void {
+  #sendQuorumRead(alive: number): void {
     const { namespace, hash } = this;
     const key = this.key.copy();
     // Reads that arrive later wait for the next attempt, since a write may have been acknowledged in between.
@@ -319,26 +348,46 @@ export class RoundDriver extends Round {
 
   #onReadQuorum(): void {
     const context = this.#context;
-    const state = decidedState(this.#answers, context.options.turn.wallMs);
+    const state = decidedStateOfQuorum(this.#answers, context.options.turn.wallMs);
     if (state === undefined) {
-      this.#requeueBatch();
+      this.#requeueBatchedOperations();
       this.#attempts = 1;
       this.#scheduleAttemptOrGoIdle();
       return;
     }
+    if (includesReadOnlyCommands(this.batch.first) && !this.#ensurePagesOrAbortAttempt(state)) return;
     const { draft } = context.proposer;
     draft.loadState(this.namespace, state);
     for (let operation = this.batch.first; operation !== undefined; operation = operation.next) {
       applyOperation(draft, operation, context.options);
     }
-    this.#answerBatch();
+    this.#replyToBatchedOperations();
+  }
+
+  /**
+   * Whether this node has all collection pages of the state that an acceptor reported. If not, starts fetching them and
+   * aborts the Paxos attempt.
+   */
+  #ensurePagesOrAbortAttempt(state: SerialState): boolean {
+    const context = this.#context;
+    const member = this.#answeringMembers[this.#answers.findIndex((answer) => answer.state === state)];
+    if (context.options.pulls.ensurePagesOfState(this.hash, state, member)) return true;
+    this.#abortAttempt();
+    if (context.handOver(this)) {
+      this.reads = 0;
+      this.#scheduleAttemptOrGoIdle();
+    } else {
+      this.#attempts++;
+      this.#backOff();
+    }
+    return false;
   }
 
   #sendPrepare(alive: number): void {
     const { self, generation, lamport, acceptor } = this.#context.options;
     const ballot = { counter: lamport.next(this.#preemptedBy), node: self, generation };
     if (ballot.counter === 0) {
-      this.#retry();
+      this.#retryInHigherBallot();
       return;
     }
     const { namespace, hash } = this;
@@ -356,14 +405,15 @@ export class RoundDriver extends Round {
     const { state, forgotten } = chooseProposalBase(this.#answers);
     // With too few acceptors the proposal could not be decided, and its outcome would be unknown.
     if (!this.isQuorum(alive) || !context.proposer.hasStamps(state.stamp.counter)) {
-      this.#retry();
+      this.#retryInHigherBallot();
       return;
     }
+    if (!this.#ensurePagesOrAbortAttempt(state)) return;
     // If another node drove this busy key before, its clients may now send retries.
     const isBusy = countOperations(state.operations) >= SERIAL_REMEMBERED_IDS;
     if (isBusy && state.accepted.node !== context.options.self) context.expectRetries();
     context.forget(this);
-    context.proposer.makePrepared(this, this.#ballot, state, forgotten);
+    context.proposer.buildProposalAfterPrepare(this, this.#ballot, state, forgotten);
     this.#sendProposal(alive);
   }
 
@@ -382,12 +432,13 @@ export class RoundDriver extends Round {
       this.queried = alive;
       if (this.#traces !== undefined) for (const trace of this.#traces) options.traces.traceWrite(trace, this.set);
       context.onStreamed(this);
-    } else if (this.isOpening) this.#retry();
+    } else if (this.isOpening) this.#retryInHigherBallot();
     else {
       const { namespace, hash } = this;
       const [key, proposal] = [this.key.copy(), proposer.draft.toState()];
       // If the local acceptor cannot store the proposal, its record still promises the ballot that is now used up.
       options.ballots.doubt(hash, options.store.lastLsn);
+      for (const member of this.set.members) options.pulls.push(member, hash, proposer.draft.pages);
       this.#sendToAcceptors(alive, Opcode.serialAccept, encodeSerialAccept({ namespace, key, proposal }), (answer) =>
         options.acceptor.accept(namespace, hash, key, proposal, answer),
       );
@@ -396,8 +447,8 @@ export class RoundDriver extends Round {
 
   override onFirstProposalReachedMajority(): void {
     const context = this.#context;
-    if (context.proposer.rebuildOpeningAsOrdinaryProposal(this)) this.#sendProposal(context.reachable(this.set));
-    else this.#retry();
+    if (context.proposer.rebuildFirstProposalAsOrdinary(this)) this.#sendProposal(context.reachable(this.set));
+    else this.#retryInHigherBallot();
   }
 
   override onDecided(holders: number): void {
@@ -412,10 +463,11 @@ export class RoundDriver extends Round {
     ) {
       this.#timeoutMs /= 2;
     }
-    this.#answerBatch();
+    if (this.wakesWaiters) this.#context.options.onElements(this.key);
+    this.#replyToBatchedOperations();
   }
 
-  #answerBatch(): void {
+  #replyToBatchedOperations(): void {
     const context = this.#context;
     context.forget(this);
     for (let operation = this.batch.shift(); operation !== undefined; operation = this.batch.shift()) {
@@ -435,7 +487,7 @@ export class RoundDriver extends Round {
     for (const [at, member] of members.entries()) {
       if ((alive & (1 << at)) === 0 || at === selfIndex || !context.send(this, member, opcode, body)) continue;
       this.queried |= 1 << at;
-      for (const trace of this.#traces ?? []) context.options.traces.traceRound(member, trace);
+      for (const trace of this.#traces ?? []) context.options.traces.tracePaxosRound(member, trace);
     }
     if (selfIndex === -1) return;
     this.queried |= 1 << selfIndex;
@@ -447,18 +499,18 @@ export class RoundDriver extends Round {
   }
 
   /** Records a stage of the Paxos round in the trace of each operation that is being traced. */
-  #markTraces(stage: string): void {
+  #recordStageInTraces(stage: string): void {
     const traces = this.#traces?.filter(({ isOver }) => !isOver) ?? [];
     for (const trace of traces) trace.markStage(stage);
     this.#traces = traces.length === 0 ? undefined : traces;
   }
 
   /** Retries the operations of a failed attempt in a higher ballot, after a backoff. */
-  #retry(): void {
+  #retryInHigherBallot(): void {
     const { ballots, turn } = this.#context.options;
     this.#abortAttempt();
     this.#attempts++;
-    ballots.contend(this.hash, turn.nowMs);
+    ballots.markContended(this.hash, turn.nowMs);
     if (this.size === 0) this.#scheduleAttemptOrGoIdle();
     else this.#backOff();
   }
@@ -473,17 +525,19 @@ export class RoundDriver extends Round {
         if (earlier.counter !== 0) operation.proposed = [...(operation.proposed ?? []), earlier];
       }
       this.#context.expectRetries();
+      // The proposal may yet be decided, so wake the blocking pops: their next round completes it.
+      if (this.wakesWaiters && this.size !== 0) this.#context.options.onElements(this.key);
     }
-    this.#requeueBatch();
+    this.#requeueBatchedOperations();
   }
 
   /**
    * Ends the current attempt, and puts its operations back at the front of the queue, except those that have timed out.
    */
-  #requeueBatch(): void {
+  #requeueBatchedOperations(): void {
     this.stop();
     for (const operation of [...this.batch.drain(), ...this.waiting.drain()]) {
-      if (operation.deadlineMs === ALREADY_ANSWERED_DEADLINE) this.#releaseOperation(operation);
+      if (operation.deadlineMs === ALREADY_ANSWERED_SENTINEL) this.#releaseOperation(operation);
       else this.waiting.push(operation);
     }
     this.#phase = 'idle';
@@ -511,7 +565,7 @@ export class RoundDriver extends Round {
 /**
  * Sentinel value for `deadlineMs`: the operation was already answered with an error, though its Paxos round continues.
  */
-export const ALREADY_ANSWERED_DEADLINE: number = Number.POSITIVE_INFINITY;
+export const ALREADY_ANSWERED_SENTINEL: number = Number.POSITIVE_INFINITY;
 
 function hasOperationOfSession(
   first: SerialOperation | undefined,
@@ -526,8 +580,15 @@ function hasOperationOfSession(
   return operation !== undefined;
 }
 
+function includesReadOnlyCommands(first: SerialOperation | undefined): boolean {
+  let operation = first;
+  while (operation !== undefined && operation.task !== 'query') operation = operation.next;
+  return operation !== undefined;
+}
+
 function areAllReads(first: SerialOperation | undefined): boolean {
   let operation = first;
-  while (operation?.task === 'read' || operation?.task === 'sum') operation = operation.next;
+  while (operation?.task === 'read' || operation?.task === 'query' || operation?.task === 'sum')
+    operation = operation.next;
   return operation === undefined;
 }

@@ -16,6 +16,8 @@ export abstract class Round extends QuorumRequest {
   /** The Lamport counter of the last version that the current proposal writes; 0 if it writes none. */
   stampCounter = 0;
   isOpening = false;
+  /** Whether the current proposal has a list or sorted set for which a blocking pop may be waiting. */
+  wakesWaiters = false;
 
   /**
    * The LSN of the proposal's log record, if it is sent on the replication streams. `refused` is the bit mask of the

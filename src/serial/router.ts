@@ -1,13 +1,13 @@
 import { Namespace, Opcode, type OperationId } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { FORMAT_SERIAL_STREAMS } from '../model/cluster-format.js';
+import { FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
-import { SERIAL_AWAITING_EPOCH_MAX, SERIAL_VALUES_BYTES_MAX } from '../model/limits.js';
+import { OPERATIONS_AWAITING_EPOCH_MAX, PENDING_PAXOS_VALUE_BYTES_MAX } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
-import type { Forwarder, SerialSender } from '../replies/forwarder.js';
+import type { Forwarder, PaxosForwardingCallbacks } from '../replies/forwarder.js';
 import type { ReplyContext, Request } from '../replies/request.js';
-import { TOO_MANY_AWAITING_REPLICA } from '../replies/serial-errors.js';
+import { TOO_MANY_AWAITING_NEW_REPLICA_ERROR } from '../replies/serial-errors.js';
 import { CLOCK_LEASE_EXHAUSTED } from '../replies/write-errors.js';
 import type { Store } from '../storage/store.js';
 import { AnsweredIds } from './answered-ids.js';
@@ -15,6 +15,7 @@ import type { Ballots } from './ballots.js';
 import type { SerialCoordinator } from './coordinator.js';
 import { CONNECTION_NUMBER_MAX, SerialOperation } from './operation.js';
 import { setOperationId, writeOperation } from './operation-codec.js';
+import type { MissingPageFetcher } from './page-pulls.js';
 
 export interface SerialRouterOptions {
   readonly self: number;
@@ -25,6 +26,7 @@ export interface SerialRouterOptions {
   readonly ballots: Ballots;
   readonly forwarder: Forwarder<SerialOperation>;
   readonly coordinator: SerialCoordinator;
+  readonly pulls: MissingPageFetcher;
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
 }
@@ -43,7 +45,7 @@ interface OperationAwaitingEpoch {
  * Invariant: a forwarded operation is forwarded again only in an epoch that is not older than the sender's. So
  * operations do not circle between nodes that know different replicas.
  */
-export class SerialRouter implements SerialSender<SerialOperation> {
+export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
   readonly #options: SerialRouterOptions;
   readonly #template: SerialOperation = new SerialOperation();
   readonly #answered: AnsweredIds;
@@ -61,6 +63,20 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     this.#options = options;
     this.#answered = new AnsweredIds(options.lamport.current);
     options.forwarder.sender = this;
+    options.coordinator.forwardToPageSource = (hash, take) => {
+      const source = this.#livePageSourceOf(hash);
+      if (source !== 0) for (const operation of take()) this.submit(operation, source, 0);
+      return source !== 0;
+    };
+  }
+
+  /**
+   * The live replica from which this node is fetching the collection pages of the key with this hash; 0 if none. Hot
+   * path.
+   */
+  #livePageSourceOf(hash: number): number {
+    const source = this.#options.pulls.pageSourceOf(hash);
+    return source !== 0 && this.isLiveReplica(source, hash) ? source : 0;
   }
 
   /** Number of forwarded operations that wait for this node to reach a newer epoch (cluster configuration). */
@@ -98,12 +114,12 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     const { self, sets, coordinator } = this.#options;
     if (member === self) coordinator.add(operation);
     else if (operation.target === undefined) coordinator.pool.release(operation);
-    else if (epoch <= sets.epoch) this.#forward(operation, member);
+    else if (epoch <= sets.epoch) this.#forwardToProposer(operation, member);
     else if (
-      this.#awaitingEpoch.length >= SERIAL_AWAITING_EPOCH_MAX ||
-      this.#awaitingEpochBytes > SERIAL_VALUES_BYTES_MAX
+      this.#awaitingEpoch.length >= OPERATIONS_AWAITING_EPOCH_MAX ||
+      this.#awaitingEpochBytes > PENDING_PAXOS_VALUE_BYTES_MAX
     ) {
-      coordinator.refuse(operation, TOO_MANY_AWAITING_REPLICA);
+      coordinator.refuse(operation, TOO_MANY_AWAITING_NEW_REPLICA_ERROR);
     } else {
       // By this node's older epoch, the operation might go back to its sender. It waits for the newer epoch.
       this.#awaitingEpochBytes += operation.heldBytes;
@@ -111,7 +127,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     }
   }
 
-  #forward(operation: SerialOperation, member: number): void {
+  #forwardToProposer(operation: SerialOperation, member: number): void {
     const { self, sets, lamport, forwarder, coordinator } = this.#options;
     if (operation.isWrite && operation.sequence === 0) {
       operation.sequence = lamport.next(0);
@@ -123,11 +139,11 @@ export class SerialRouter implements SerialSender<SerialOperation> {
       operation.sessionHigh = this.#connectionNumberOf(operation.target?.session ?? this);
       this.#answered.trackOperation(operation);
     }
-    if (sets.format < FORMAT_SERIAL_STREAMS) operation.answeredUpTo = 0;
-    forwarder.forwardSerial(operation, member);
+    if (sets.format < FORMAT_WITH_STREAMED_PROPOSALS) operation.answeredUpTo = 0;
+    forwarder.forwardPaxosOperation(operation, member);
   }
 
-  readonly write: SerialSender<SerialOperation>['write'] = writeOperation;
+  readonly write: PaxosForwardingCallbacks<SerialOperation>['write'] = writeOperation;
 
   onEnded(operation: SerialOperation, isAnswered: boolean): void {
     if (this.#isIdAssignedByThisNode(operation))
@@ -137,7 +153,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
 
   nextReplica({ hash }: SerialOperation, lost: number): number {
     const { self, sets, forwarder } = this.#options;
-    return sets.ofHash(hash).coordinates ? self : forwarder.chooseReplica(sets.preferenceOfHash(hash), lost);
+    return sets.ofHash(hash).coordinates ? self : forwarder.chooseReplica(sets.preferenceListOfHash(hash), lost);
   }
 
   onLost(operation: SerialOperation, next: number): void {
@@ -157,7 +173,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     const { bytes, view, hash } = keyValue;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
     const template = this.#template;
-    if (isWrite) template.resetToWrite(opcode, keyValue.expiresAtMs);
+    if (isWrite) template.resetToSetOrDelete(opcode, keyValue.expiresAtMs);
     else template.reset('read', Namespace.key);
     if (opcode === Opcode.set) template.change.value.point(bytes, view, keyValue.valueStart, keyValue.valueLength);
     template.key.point(bytes, view, keyValue.keyStart, keyValue.keyLength);
@@ -168,7 +184,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
   /** Creates a pooled operation for a linearizable read of a key or of a counter. */
   createReadOperation(replyTo: ReplyContext, namespace: number, key: Uint8Array, hash: number): SerialOperation {
     const template = this.#template.reset(namespace === Namespace.key ? 'read' : 'sum', namespace);
-    template.key.pointToAll(key);
+    template.key.pointToWholeArray(key);
     template.hash = hash;
     return this.#options.coordinator.pool.copyOf(template.setReplyContext(replyTo));
   }
@@ -177,14 +193,14 @@ export class SerialRouter implements SerialSender<SerialOperation> {
    * Resubmits a plain (non-Paxos) write through Paxos. `id` is set if the write was already replicated and may have
    * taken effect. Hot path.
    */
-  submitWrite(request: Request, id: OperationId | undefined): void {
+  resubmitWriteThroughPaxos(request: Request, id: OperationId | undefined): void {
     const operation = this.createOperationFromRequest(request);
     if (id !== undefined) {
       setOperationId(operation, id);
       operation.isRepeated = true;
       operation.isElsewhere = true;
       // This node may not know the key's current proposer yet.
-      this.#options.ballots.contend(operation.hash, this.#options.turn.nowMs);
+      this.#options.ballots.markContended(operation.hash, this.#options.turn.nowMs);
     }
     this.submit(operation, this.chooseProposer(operation, false), 0);
   }
@@ -208,18 +224,21 @@ export class SerialRouter implements SerialSender<SerialOperation> {
     const { self, sets, store, turn, ballots, forwarder, coordinator } = this.#options;
     const { hash, key } = operation;
     const set = sets.ofHash(hash);
-    if (!set.coordinates) return forwarder.chooseReplica(sets.preferenceOfHash(hash));
+    if (!set.coordinates) return forwarder.chooseReplica(sets.preferenceListOfHash(hash));
     // A serial quorumGet has no encoding in which it could be forwarded.
-    if (isChosen || set.members.length === 1 || operation.opcode === Opcode.quorumGet) return self;
-    const supportsOpenings = sets.format >= FORMAT_SERIAL_STREAMS;
+    if (set.members.length === 1 || operation.opcode === Opcode.quorumGet) return self;
+    const source = operation.namespace === Namespace.key ? this.#livePageSourceOf(hash) : 0;
+    if (source !== 0 && coordinator.roundDriverOf(operation) === undefined) return source;
+    if (isChosen) return self;
+    const supportsOpenings = sets.format >= FORMAT_WITH_STREAMED_PROPOSALS;
     if (supportsOpenings && ballots.isContended(hash, turn.nowMs)) return this.preferredReplica(hash);
-    if (coordinator.driverOf(operation) !== undefined) return self;
+    if (coordinator.roundDriverOf(operation) !== undefined) return self;
     if (!supportsOpenings) return this.preferredReplica(hash);
     if (!store.lookup(hash, key.view, key.start, key.length, operation.namespace) || !store.found.serial) return self;
     const driver = store.found.head.promisedNode;
     if (driver === self) return self;
     // MemDB's clients send to the preferred replica, so it becomes the proposer again instead of forwarding forever.
-    if (operation.isFromClient && sets.preferenceOfHash(hash)[0] === self) return self;
+    if (operation.isFromClient && sets.preferenceListOfHash(hash)[0] === self) return self;
     return this.isLiveReplica(driver, hash) ? driver : this.preferredReplica(hash);
   }
 
@@ -236,7 +255,7 @@ export class SerialRouter implements SerialSender<SerialOperation> {
    */
   preferredReplica(hash: number): number {
     const { self, sets } = this.#options;
-    return sets.preferenceOfHash(hash).find((member) => this.#isLive(member)) ?? self;
+    return sets.preferenceListOfHash(hash).find((member) => this.#isLive(member)) ?? self;
   }
 
   #isLive(member: number): boolean {

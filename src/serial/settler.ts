@@ -1,9 +1,9 @@
 import { Namespace } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import { Condition, Effect, Expiry, Returns } from '../model/change.js';
-import { SERIAL_CATCH_UP_KEYS_PER_TICK, SERIAL_LAGGING_AFTER_MS } from '../model/limits.js';
+import { LAGGING_KEY_CATCH_UP_DELAY_MS, SERIAL_CATCH_UP_KEYS_PER_TICK } from '../model/limits.js';
 import { RECORD_HEADER_BYTES, recordKeyLength } from '../model/record.js';
-import { readSharedSerialHead } from '../model/serial-record.js';
+import { readPaxosHeaderIntoScratch } from '../model/serial-record.js';
 import type { Turn } from '../ports/turn.js';
 import type { LaggingKey } from '../storage/index/lagging-keys.js';
 import type { Segment } from '../storage/log/segment.js';
@@ -47,14 +47,14 @@ export class SerialMaintenance {
     const { self, store, sets } = this.#options;
     let begun = 0;
     for (const lagging of store.lagging.all()) {
-      const preference = sets.preferenceOfHash(lagging.hash);
+      const preference = sets.preferenceListOfHash(lagging.hash);
       const place = preference.indexOf(self);
-      const waitMs = (place === -1 ? preference.length : place + 1) * SERIAL_LAGGING_AFTER_MS;
+      const waitMs = (place === -1 ? preference.length : place + 1) * LAGGING_KEY_CATCH_UP_DELAY_MS;
       const dueMs = this.#dueMs.get(lagging) ?? nowMs + waitMs;
       this.#dueMs.set(lagging, dueMs);
       if (nowMs < dueMs || begun === SERIAL_CATCH_UP_KEYS_PER_TICK) continue;
-      if (!store.lagging.removeAndCheck(lagging) || !sets.ofHash(lagging.hash).coordinates) continue;
-      this.#template.reset('settle', lagging.namespace).key.pointToAll(lagging.key);
+      if (!store.lagging.removeAndCheckIfStillLagging(lagging) || !sets.ofHash(lagging.hash).coordinates) continue;
+      this.#template.reset('settle', lagging.namespace).key.pointToWholeArray(lagging.key);
       this.#startMaintenanceRound(lagging.hash);
       begun++;
     }
@@ -66,7 +66,7 @@ export class SerialMaintenance {
    */
   isResponsibleForDeleting({ view }: Segment, offset: number, hash: number): boolean {
     const { self, sets, router } = this.#options;
-    const driver = readSharedSerialHead(view, offset).promisedNode;
+    const driver = readPaxosHeaderIntoScratch(view, offset).promisedNode;
     return (
       sets.ofHash(hash).coordinates &&
       (router.isLiveReplica(driver, hash) ? driver : router.preferredReplica(hash)) === self
@@ -79,7 +79,7 @@ export class SerialMaintenance {
    */
   remove({ bytes, view }: Segment, offset: number, hash: number): boolean {
     const { change, key } = this.#template.reset('change', Namespace.key);
-    const { stampCounter, stampNode } = readSharedSerialHead(view, offset);
+    const { stampCounter, stampNode } = readPaxosHeaderIntoScratch(view, offset);
     key.point(bytes, view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset));
     change.reset(Condition.stamp, Effect.remove, Expiry.keep, Returns.nothing);
     change.stampCounter = stampCounter;
@@ -92,7 +92,7 @@ export class SerialMaintenance {
     const template = this.#template;
     template.hash = hash;
     template.deadlineMs = turn.nowMs + MAINTENANCE_ROUND_TIMEOUT_MS;
-    if (coordinator.driverOf(template) !== undefined) return false;
+    if (coordinator.roundDriverOf(template) !== undefined) return false;
     coordinator.add(coordinator.pool.copyOf(template));
     return true;
   }

@@ -35,7 +35,7 @@ interface ReplicaSetProposals {
  */
 export class StreamedProposals {
   readonly #options: StreamedProposalsOptions;
-  #lanes: ReplicaSetProposals[] = [];
+  #proposalsByReplicaSet: ReplicaSetProposals[] = [];
   /**
    * For each member, the LSN of the last proposal that timed out waiting for it. Until the member acknowledges that
    * LSN, proposals that already have a majority do not wait for it.
@@ -53,7 +53,7 @@ export class StreamedProposals {
    * themselves from the old lists.
    */
   onEpoch(): void {
-    this.#lanes = this.#options.sets.sets.map((set) => ({
+    this.#proposalsByReplicaSet = this.#options.sets.sets.map((set) => ({
       set,
       proposed: new RoundList(),
       established: new RoundList(),
@@ -64,7 +64,7 @@ export class StreamedProposals {
   add(round: Round): void {
     const { set, lsn } = round;
     if (set.members.length === 1 && lsn <= this.#options.store.syncedLsn) round.onDecided(1);
-    else this.#lanes[set.index].proposed.push(round);
+    else this.#proposalsByReplicaSet[set.index].proposed.push(round);
   }
 
   /**
@@ -73,7 +73,7 @@ export class StreamedProposals {
    */
   get readLsn(): number {
     let lowest = Number.POSITIVE_INFINITY;
-    for (const { proposed, established } of this.#lanes) {
+    for (const { proposed, established } of this.#proposalsByReplicaSet) {
       for (let round = established.first; round !== undefined; round = round.later)
         lowest = Math.min(lowest, round.lsn);
       lowest = Math.min(lowest, proposed.first?.lsn ?? lowest);
@@ -86,7 +86,7 @@ export class StreamedProposals {
    * the refusal is counted.
    */
   onRefused(member: number, lsn: number, promised: number): void {
-    for (const { set, proposed, established } of this.#lanes) {
+    for (const { set, proposed, established } of this.#proposalsByReplicaSet) {
       const round = findRoundByLsn(proposed, lsn) ?? findRoundByLsn(established, lsn);
       const at = set.members.indexOf(member);
       if (round === undefined || at === -1) continue;
@@ -98,10 +98,10 @@ export class StreamedProposals {
 
   /** Advances the proposals that enough replicas now hold. Called after a sync or a peer's acknowledgement. */
   advanceAcknowledgedProposals(): void {
-    const lanes = this.#lanes;
+    const lanes = this.#proposalsByReplicaSet;
     for (let index = 0; index < lanes.length; index++) {
       const lane = lanes[index];
-      if (lane.established.first !== undefined) this.#advanceProposalsAwaitingAll(lane);
+      if (lane.established.first !== undefined) this.#advanceProposalsAwaitingAllReplicas(lane);
       if (lane.proposed.first !== undefined) this.#advanceProposalsAwaitingMajority(lane);
     }
   }
@@ -109,7 +109,7 @@ export class StreamedProposals {
   #advanceProposalsAwaitingMajority({ set, proposed, established }: ReplicaSetProposals): void {
     for (let round = proposed.first; round !== undefined; ) {
       const { later } = round;
-      const reached = this.#acknowledgedBy(set, round.lsn);
+      const reached = this.#acknowledgingReplicasMask(set, round.lsn);
       if (!round.isQuorum(reached)) return;
       const holders = reached & ~round.refused;
       if (round.isQuorum(holders)) {
@@ -123,9 +123,9 @@ export class StreamedProposals {
     }
   }
 
-  #advanceProposalsAwaitingAll({ set, established }: ReplicaSetProposals): void {
+  #advanceProposalsAwaitingAllReplicas({ set, established }: ReplicaSetProposals): void {
     for (let round = established.first; round !== undefined; round = established.first) {
-      if (this.#acknowledgedBy(set, round.lsn) !== set.currentMask) return;
+      if (this.#acknowledgingReplicasMask(set, round.lsn) !== set.currentMask) return;
       established.remove(round);
       if (round.refused === 0) round.onDecided(set.currentMask);
       else round.onFirstProposalReachedMajority();
@@ -133,7 +133,7 @@ export class StreamedProposals {
   }
 
   /** The replicas that have acknowledged this LSN, as bits. */
-  #acknowledgedBy(set: ReplicaSet, lsn: number): number {
+  #acknowledgingReplicasMask(set: ReplicaSet, lsn: number): number {
     let reached = 0;
     for (let at = 0; at < set.members.length; at++) if (this.#acknowledgedLsnOf(set, at) >= lsn) reached |= 1 << at;
     return reached;
@@ -170,9 +170,9 @@ export class StreamedProposals {
   readonly #onTimer = (): void => {
     const { turn, timers } = this.#options;
     this.#timer = undefined;
-    for (const { set, established } of this.#lanes) {
+    for (const { set, established } of this.#proposalsByReplicaSet) {
       for (let round = established.first; round !== undefined && round.dueMs <= turn.nowMs; round = established.first) {
-        const reached = this.#acknowledgedBy(set, round.lsn);
+        const reached = this.#acknowledgingReplicasMask(set, round.lsn);
         for (const [at, member] of set.members.entries()) {
           if ((reached & (1 << at)) === 0) this.#missedLsns[member] = round.lsn;
         }

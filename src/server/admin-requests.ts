@@ -55,7 +55,12 @@ export class AdminRequests {
     const { replies, process } = this.#options;
     if (process === undefined) replies.error(session, Opcode.metrics, correlation, NO_OWN_PROCESS_ERROR);
     else
-      replies.sendUnlessSaturated(session, Opcode.metrics, correlation, Buffer.from(JSON.stringify(process.metrics())));
+      replies.sendUnlessOutputFull(
+        session,
+        Opcode.metrics,
+        correlation,
+        Buffer.from(JSON.stringify(process.metrics())),
+      );
   }
 
   #sendConflicts(session: Session, correlation: number): void {
@@ -68,7 +73,7 @@ export class AdminRequests {
       loser: version(loser),
     }));
     const text = JSON.stringify({ sinceMs: remembered?.sinceMs, conflicts });
-    this.#options.replies.sendUnlessSaturated(session, Opcode.conflicts, correlation, Buffer.from(text));
+    this.#options.replies.sendUnlessOutputFull(session, Opcode.conflicts, correlation, Buffer.from(text));
   }
 
   #handleKillRequest(

@@ -40,13 +40,13 @@ export class BackupRequests {
         const { session, id, generation, offset, length } = decodeChunkRequest(bytes, view, body, end);
         if (length === 0) {
           if (this.#sessions.unpin(session, id, generation))
-            this.#replies.sendUnlessSaturated(target, opcode, correlation, NO_BYTES);
+            this.#replies.sendUnlessOutputFull(target, opcode, correlation, NO_BYTES);
           else this.#replies.error(target, opcode, correlation, UNKNOWN_SNAPSHOT_ERROR);
           return;
         }
         const chunk = this.#sessions.read(session, id, generation, offset, length);
         if (chunk === undefined) this.#replies.error(target, opcode, correlation, UNKNOWN_SNAPSHOT_ERROR);
-        else this.#replies.sendUnlessSaturated(target, opcode, correlation, chunk);
+        else this.#replies.sendUnlessOutputFull(target, opcode, correlation, chunk);
         return;
       }
       default:

@@ -13,13 +13,13 @@ import { BATCH_REPLY_BYTES_MAX, BATCH_RESULTS_BYTES_MAX } from '../model/limits.
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import type { Request } from '../replies/request.js';
 import type { Operations } from './operations.js';
-import { BATCH_FULL } from './refusals.js';
+import { BATCH_REPLY_FULL_ERROR } from './refusals.js';
 
 /** Kinds of items in a batch reply (PROTOCOL.md, "Batches"). */
 const ITEM_KIND = { value: 0, absent: 1, error: 2 } as const;
 
 /** Bytes of the results that wait for the last item of their batch, summed over all batches of a node. */
-export interface BatchMemory {
+export interface BatchMemoryUsage {
   bytes: number;
 }
 
@@ -39,20 +39,20 @@ export class Batch implements ReplyTarget {
   readonly #opcode: number;
   readonly #correlation: number;
   readonly #results: (Uint8Array | undefined)[];
-  #unanswered: number;
-  readonly #memory: BatchMemory;
+  #unansweredItemCount: number;
+  readonly #sharedBatchMemory: BatchMemoryUsage;
   /** Total bytes of the item results that this batch has collected so far. */
-  #bytes = 0;
+  #collectedResultBytes = 0;
 
-  constructor(replies: Replies, memory: BatchMemory, { target, opcode, correlation }: Request, count: number) {
+  constructor(replies: Replies, memory: BatchMemoryUsage, { target, opcode, correlation }: Request, count: number) {
     this.#replies = replies;
-    this.#memory = memory;
+    this.#sharedBatchMemory = memory;
     this.#target = target;
     this.session = target.session;
     this.#opcode = opcode;
     this.#correlation = correlation;
     this.#results = new Array(count).fill(undefined);
-    this.#unanswered = count;
+    this.#unansweredItemCount = count;
   }
 
   /**
@@ -61,8 +61,10 @@ export class Batch implements ReplyTarget {
    */
   get saturation(): ReplyError | undefined {
     const added = this.out.end;
-    const isFull = this.#bytes + added > BATCH_REPLY_BYTES_MAX || this.#memory.bytes + added > BATCH_RESULTS_BYTES_MAX;
-    return isFull ? BATCH_FULL : this.#target.saturation;
+    const isFull =
+      this.#collectedResultBytes + added > BATCH_REPLY_BYTES_MAX ||
+      this.#sharedBatchMemory.bytes + added > BATCH_RESULTS_BYTES_MAX;
+    return isFull ? BATCH_REPLY_FULL_ERROR : this.#target.saturation;
   }
 
   /**
@@ -93,7 +95,7 @@ export class Batch implements ReplyTarget {
   /** Collects the replies of finished items, and sends the batch's reply once all items are answered. */
   flush(): void {
     this.#collectResults();
-    if (this.#unanswered === 0) this.#sendBatchReply();
+    if (this.#unansweredItemCount === 0) this.#sendBatchReply();
   }
 
   /** Moves the reply frames of finished items from the output buffer into the batch's list of results. */
@@ -105,9 +107,9 @@ export class Batch implements ReplyTarget {
       const flags = frameFlags(view, at);
       const result = this.#encodeItemResult(flags, bytes, body, end);
       this.#results[frameCorrelation(view, at)] = result;
-      this.#bytes += result.length;
-      this.#memory.bytes += result.length;
-      this.#unanswered--;
+      this.#collectedResultBytes += result.length;
+      this.#sharedBatchMemory.bytes += result.length;
+      this.#unansweredItemCount--;
     }
     this.out.clearAndShrink();
   }
@@ -130,12 +132,12 @@ export class Batch implements ReplyTarget {
 
   #sendBatchReply(): void {
     const target = this.#target;
-    this.#memory.bytes -= this.#bytes;
+    this.#sharedBatchMemory.bytes -= this.#collectedResultBytes;
     if (target.closed) {
       target.inflight--;
       return;
     }
-    let at = this.#replies.begin(target, this.#opcode, 0, this.#correlation, 4 + this.#bytes);
+    let at = this.#replies.begin(target, this.#opcode, 0, this.#correlation, 4 + this.#collectedResultBytes);
     target.out.view.setUint32(at, this.#results.length, true);
     at += 4;
     for (const item of this.#results) {

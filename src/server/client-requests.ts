@@ -3,6 +3,7 @@ import {
   Consistency,
   checkKeyRequest,
   decodeCounterAdd,
+  decodeMessage,
   decodeSerialAdd,
   decodeWatchRequest,
   encodeTopology,
@@ -18,6 +19,7 @@ import {
   keyRequestKeyLength,
   keyRequestKeyStart,
   keyRequestOptions,
+  type Message,
   Namespace,
   Opcode,
   ProtocolError,
@@ -35,7 +37,7 @@ import { Request } from '../replies/request.js';
 import { SerialOperation } from '../serial/operation.js';
 import { readOperation, setOperationId } from '../serial/operation-codec.js';
 import type { BackupRequests } from './backup-requests.js';
-import { Batch, type BatchMemory } from './batch.js';
+import { Batch, type BatchMemoryUsage } from './batch.js';
 import type { Operations } from './operations.js';
 import type { ReconfigurationRequests } from './reconfiguration-requests.js';
 import {
@@ -45,6 +47,7 @@ import {
   badTtl,
   batchTooLarge,
   CLIENT_CLOCK_TOO_FAR_AHEAD,
+  commandsFrameTooLarge,
   frameTooLarge,
   isValidTtl,
   NOT_BOOTSTRAPPED,
@@ -73,16 +76,16 @@ export interface ClientRequestsOptions {
 }
 
 /** Size of the fixed fields that begin a batch request's body: consistency, options, number of items. */
-const BATCH_FIXED_BYTES = 4;
+const BATCH_BODY_HEADER_BYTES = 4;
 /** Size of the fixed fields that begin a counterGet request's body: consistency, options, name length. */
-const COUNTER_FIXED_BYTES = 4;
+const COUNTER_BODY_HEADER_BYTES = 4;
 
 /** Decodes the request frames of clients, and those that other nodes forward, and dispatches them. */
 export class ClientRequests {
   readonly #options: ClientRequestsOptions;
   readonly #request: Request = new Request();
-  readonly #operation: SerialOperation = new SerialOperation();
-  readonly #batchMemory: BatchMemory = { bytes: 0 };
+  readonly #reusedSerialOperation: SerialOperation = new SerialOperation();
+  readonly #batchMemory: BatchMemoryUsage = { bytes: 0 };
 
   constructor(options: ClientRequestsOptions) {
     this.#options = options;
@@ -90,8 +93,8 @@ export class ClientRequests {
 
   /** Decodes and dispatches one request frame. Throws `ProtocolError` when it is malformed. Hot path. */
   onRequest(target: ReplyTarget, bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    const request = this.#beginRequest(target, view, start);
-    const refusal = this.#generalRefusal(request) ?? this.#dispatchRequest(request, bytes, view, start, end);
+    const request = this.#initRequestFromHeader(target, view, start);
+    const refusal = this.#reasonToRefuseAnyRequest(request) ?? this.#dispatchRequest(request, bytes, view, start, end);
     if (refusal !== undefined) this.#options.operations.refuse(request, refusal);
   }
 
@@ -99,17 +102,18 @@ export class ClientRequests {
   onTooLarge(target: ReplyTarget, view: DataView, start: number, frameBytes: number): void {
     const opcode = frameOpcode(view, start);
     const hasValue = opcode === Opcode.set || opcode === Opcode.cas || opcode === Opcode.change;
-    const limits = this.#options.limits();
-    this.refuse(target, view, start, hasValue ? requestTooLarge(frameBytes, limits) : frameTooLarge(frameBytes));
+    const hasCommands = opcode === Opcode.query || opcode === Opcode.execute;
+    const errorOf = hasValue ? requestTooLarge : hasCommands ? commandsFrameTooLarge : frameTooLarge;
+    this.refuse(target, view, start, errorOf(frameBytes, this.#options.limits()));
   }
 
   /** Refuses a request frame without reading its body. */
   refuse(target: ReplyTarget, view: DataView, start: number, error: ReplyError): void {
-    this.#options.operations.refuse(this.#beginRequest(target, view, start), error);
+    this.#options.operations.refuse(this.#initRequestFromHeader(target, view, start), error);
   }
 
   /** Fills the reused `Request` object from a frame's header, and counts the request as in flight. */
-  #beginRequest(target: ReplyTarget, view: DataView, start: number): Request {
+  #initRequestFromHeader(target: ReplyTarget, view: DataView, start: number): Request {
     const request = this.#request;
     target.inflight++;
     request.target = target;
@@ -126,11 +130,12 @@ export class ClientRequests {
   }
 
   /** Returns an error if any request must be refused: too many in flight, shutdown, or a client clock far ahead. */
-  #generalRefusal({ target, token }: Request): ReplyError | undefined {
+  #reasonToRefuseAnyRequest({ target, token }: Request): ReplyError | undefined {
     const { inflightMax } = this.#options.limits();
     if (target.inflight > inflightMax) return tooManyInFlight(inflightMax);
     return (
-      this.#options.closing() ?? (this.#options.lamport.observeClient(token) ? undefined : CLIENT_CLOCK_TOO_FAR_AHEAD)
+      this.#options.closing() ??
+      (this.#options.lamport.observeClientCounter(token) ? undefined : CLIENT_CLOCK_TOO_FAR_AHEAD)
     );
   }
 
@@ -151,11 +156,11 @@ export class ClientRequests {
     switch (operation?.part) {
       case 'keys':
         if (end > body && view.getUint8(body) === Consistency.serial && opcode !== Opcode.quorumGet) {
-          return this.#onSerialRequest(request, bytes, view, body, end);
+          return this.#onPaxosKeyRequest(request, bytes, view, body, end);
         }
         return this.#onKeyRequest(request, bytes, view, start, end);
       case 'serial':
-        return this.#onSerialRequest(request, bytes, view, body, end);
+        return this.#onPaxosKeyRequest(request, bytes, view, body, end);
       case 'batches':
         return this.#onBatchRequest(request, bytes, view, body, end);
       case 'counters':
@@ -163,6 +168,10 @@ export class ClientRequests {
       case 'scans':
         this.#options.operations.scan(request, bytes, view, body, end);
         return undefined;
+      case 'messages':
+        return opcode === Opcode.publish
+          ? this.#onPublish(request, decodeMessage(bytes, view, body, end))
+          : unknownOpcode(opcode);
       case 'watches':
         this.#options.operations.watch(request, decodeWatchRequest(bytes, view, body, end));
         return undefined;
@@ -181,7 +190,7 @@ export class ClientRequests {
       case 'self':
         if (opcode === Opcode.ping) replies.body(target, opcode, 0, correlation, bytes.subarray(body, end));
         else if (opcode === Opcode.status)
-          replies.sendUnlessSaturated(target, opcode, correlation, encodeJson(status()));
+          replies.sendUnlessOutputFull(target, opcode, correlation, encodeJson(status()));
         else return this.#sendTopology(request);
         return undefined;
       default:
@@ -222,19 +231,22 @@ export class ClientRequests {
   }
 
   /** Decodes and runs a single-key operation at consistency `serial` (through Paxos). Hot path. */
-  #onSerialRequest(
+  #onPaxosKeyRequest(
     request: Request,
     bytes: Uint8Array,
     view: DataView,
     body: number,
     end: number,
   ): ReplyError | undefined {
-    readOperation(this.#operation, request, bytes, view, body, end);
-    return this.#runSerially(request, this.#operation);
+    readOperation(this.#reusedSerialOperation, request, bytes, view, body, end);
+    return this.#validateAndRunPaxosOperation(request, this.#reusedSerialOperation);
   }
 
-  #runSerially(request: Request, operation: SerialOperation): ReplyError | undefined {
-    const isValid = operation.task === 'read' ? operation.sequence === 0 : this.#isValidOperationId(request, operation);
+  #validateAndRunPaxosOperation(request: Request, operation: SerialOperation): ReplyError | undefined {
+    const isValid =
+      operation.task === 'read' || operation.task === 'query'
+        ? operation.sequence === 0
+        : this.#isValidOperationId(request, operation);
     if (!request.isForwarded && !isValid) return BAD_OPERATION_ID;
     this.#options.operations.runSerially(request, operation);
     return undefined;
@@ -246,7 +258,10 @@ export class ClientRequests {
    */
   #isValidOperationId({ token }: Request, { task, sequence, isFromClient }: SerialOperation): boolean {
     // A resolve may come from another process than the operation did, and no node may have seen that sequence yet.
-    return isFromClient && (sequence <= token || (task === 'resolve' && this.#options.lamport.observeClient(sequence)));
+    return (
+      isFromClient &&
+      (sequence <= token || (task === 'resolve' && this.#options.lamport.observeClientCounter(sequence)))
+    );
   }
 
   #onCounterRequest(
@@ -261,12 +276,12 @@ export class ClientRequests {
     const isAdd = opcode === Opcode.counterAdd;
     if (isAdd && end > body && view.getUint8(body) === Consistency.serial) {
       const { name, amount, id, isRepeated } = decodeSerialAdd(bytes, view, body, end);
-      const operation = this.#operation.reset('add', Namespace.counter);
-      operation.key.pointToAll(name);
+      const operation = this.#reusedSerialOperation.reset('add', Namespace.counter);
+      operation.key.pointToWholeArray(name);
       operation.amount = amount;
       operation.isRepeated = isRepeated;
       if (id !== undefined) setOperationId(operation, id);
-      return this.#runSerially(request, operation);
+      return this.#validateAndRunPaxosOperation(request, operation);
     }
     const add = isAdd ? decodeCounterAdd(view, body, end) : undefined;
     if (add === undefined) checkKeyRequest(view, body - FRAME_HEADER_BYTES, end);
@@ -274,7 +289,7 @@ export class ClientRequests {
     request.consistency = view.getUint8(body);
     keyValue.bytes = bytes;
     keyValue.view = view;
-    keyValue.keyStart = body + COUNTER_FIXED_BYTES;
+    keyValue.keyStart = body + COUNTER_BODY_HEADER_BYTES;
     keyValue.keyLength = view.getUint16(body + 2, true);
     operations.runCounter(request, add);
     return undefined;
@@ -290,7 +305,7 @@ export class ClientRequests {
   ): ReplyError | undefined {
     const { operations, replies } = this.#options;
     const { opcode, keyValue } = request;
-    let at = body + BATCH_FIXED_BYTES;
+    let at = body + BATCH_BODY_HEADER_BYTES;
     if (at > end) throw new ProtocolError('bad-request', body, 'batch is cut');
     const count = view.getUint16(body + 2, true);
     if (count > BATCH_ITEMS_MAX) return batchTooLarge(count);
@@ -310,10 +325,20 @@ export class ClientRequests {
     return undefined;
   }
 
+  #onPublish({ target, opcode, correlation }: Request, message: Message): ReplyError | undefined {
+    const { operations, replies } = this.#options;
+    const receivers = operations.publish(message);
+    if (typeof receivers !== 'number') return receivers;
+    const body = Buffer.alloc(4);
+    body.writeUInt32LE(receivers);
+    replies.body(target, opcode, 0, correlation, body);
+    return undefined;
+  }
+
   #sendTopology({ target, opcode, correlation }: Request): ReplyError | undefined {
     const topology = this.#options.topology();
     if (topology === undefined) return NOT_BOOTSTRAPPED;
-    this.#options.replies.sendUnlessSaturated(target, opcode, correlation, encodeTopology(topology));
+    this.#options.replies.sendUnlessOutputFull(target, opcode, correlation, encodeTopology(topology));
     return undefined;
   }
 }

@@ -1,7 +1,7 @@
 import type { Timers } from '../ports/timers.js';
 
 /** Most handshake hello messages answered per event-loop iteration. Each blocks the loop for 0.3 ms. */
-const HELLOS_PER_TURN = 4;
+const HELLOS_PER_LOOP_ITERATION = 4;
 
 /** A connection whose hello (the first handshake message) has arrived and is not answered yet. */
 export interface PendingHello {
@@ -42,7 +42,7 @@ export class HandshakeQueue {
     let answered = 0;
     for (const waiting of [this.#urgent, this.#others]) {
       for (const hello of waiting) {
-        if (answered === HELLOS_PER_TURN) {
+        if (answered === HELLOS_PER_LOOP_ITERATION) {
           this.#scheduleNextBatch();
           return;
         }

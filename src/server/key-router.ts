@@ -14,9 +14,9 @@ import type { Evictor } from '../keys/evictor.js';
 import type { LocalReads } from '../keys/local-reads.js';
 import type { KeyReads } from '../keys/reads.js';
 import type { KeyWrites } from '../keys/writes.js';
-import { HashChains } from '../model/hash-chains.js';
+import { IntrusiveHashTable } from '../model/hash-chains.js';
 import type { KeyValue } from '../model/key-value.js';
-import { ORDER_WAITING_BYTES_MAX } from '../model/limits.js';
+import { PER_KEY_ORDERING_QUEUE_BYTES_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { Forwarder } from '../replies/forwarder.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
@@ -26,7 +26,12 @@ import type { SerialCoordinator } from '../serial/coordinator.js';
 import type { SerialOperation } from '../serial/operation.js';
 import type { SerialRouter } from '../serial/router.js';
 import type { Store } from '../storage/store.js';
-import { EVICTION_TOO_SLOW, NOT_REPLICA, TIMEOUT_BEHIND_EARLIER_OPERATION, TOO_MANY_QUEUED } from './refusals.js';
+import {
+  EVICTION_TOO_SLOW,
+  NOT_REPLICA,
+  TIMEOUT_BEHIND_EARLIER_OPERATION,
+  TOO_MANY_QUEUED_OPERATIONS_ERROR,
+} from './refusals.js';
 
 export interface KeyRouterOptions {
   readonly self: number;
@@ -64,7 +69,7 @@ interface KeyQueue {
 }
 
 /** Number of buckets in the hash table of per-key queues; must be a power of two. */
-const QUEUE_BUCKETS = 256;
+const KEY_QUEUE_HASH_BUCKETS = 256;
 /** Memory that a waiting operation takes beside its key and values. */
 const WAITING_OPERATION_OVERHEAD_BYTES = 500;
 const SCRATCH_KEY_SPAN = new Span();
@@ -79,10 +84,10 @@ const SCRATCH_KEY_SPAN = new Span();
  */
 export class KeyRouter {
   readonly #options: KeyRouterOptions;
-  readonly #queues: HashChains<KeyQueue> = new HashChains(QUEUE_BUCKETS);
-  #waitingBytes = 0;
+  readonly #queues: IntrusiveHashTable<KeyQueue> = new IntrusiveHashTable(KEY_QUEUE_HASH_BUCKETS);
+  #queuedOperationBytes = 0;
   /** Reused buffer in which a request's body is encoded for forwarding to another node. */
-  readonly #body: OutgoingBuffer = new OutgoingBuffer();
+  readonly #forwardingBuffer: OutgoingBuffer = new OutgoingBuffer();
 
   constructor(options: KeyRouterOptions) {
     this.#options = options;
@@ -101,8 +106,11 @@ export class KeyRouter {
     // The usual case: no earlier operation can conflict.
     const isPlain = request.consistency !== Consistency.serial;
     const isFree =
-      isPlain && set.coordinates && this.#isKeyIdle(request.keyValue.hash) && !this.#mayHaveToWait(request, set);
-    if (isFree) this.#beginPlainOperation(request, set);
+      isPlain &&
+      set.coordinates &&
+      this.#isKeyIdle(request.keyValue.hash) &&
+      !this.#mayWaitForEvictionOrWrite(request, set);
+    if (isFree) this.#beginNonPaxosOperation(request, set);
     else this.#beginOrEnqueueRequest(request);
   }
 
@@ -110,26 +118,38 @@ export class KeyRouter {
    * Whether a plain (non-Paxos) operation may have to wait: a set for eviction, or a quorum read for a write to its
    * key that is in flight. Hot path.
    */
-  #mayHaveToWait(request: Request, set: ReplicaSet): boolean {
+  #mayWaitForEvictionOrWrite(request: Request, set: ReplicaSet): boolean {
     const { opcode, keyValue } = request;
-    if (opcode === Opcode.set) return this.#awaitsEviction(request);
-    return opcode !== Opcode.delete && !isLocalRead(request, set) && this.#options.writes.mayBeInFlight(keyValue, set);
+    if (opcode === Opcode.set) return this.#mustWaitForEviction(request);
+    return (
+      opcode !== Opcode.delete &&
+      !isLocalRead(request, set) &&
+      this.#options.writes.mayHavePendingWriteToKey(keyValue, set)
+    );
   }
 
   /** Whether the request is a set that must wait until eviction has freed memory. Hot path. */
-  #awaitsEviction({ opcode, keyValue }: Request): boolean {
+  #mustWaitForEviction({ opcode, keyValue }: Request): boolean {
     const { evictor } = this.#options;
     const { bytes, view, keyStart, keyLength, valueLength } = keyValue;
     return (
       evictor !== undefined &&
       opcode === Opcode.set &&
-      evictor.mustWriteWait(keyValue.hash, SCRATCH_KEY_SPAN.point(bytes, view, keyStart, keyLength), valueLength)
+      evictor.mustWriteWaitForMemory(
+        keyValue.hash,
+        SCRATCH_KEY_SPAN.point(bytes, view, keyStart, keyLength),
+        valueLength,
+      )
     );
   }
 
   #beginOrEnqueueRequest(request: Request): void {
     const { replies } = this.#options;
-    if (!this.#hasQueue(request.target.session, request.keyValue.hash) && this.#tryBeginRequest(request)) return;
+    if (
+      !this.#hasQueuedOperationsOnKey(request.target.session, request.keyValue.hash) &&
+      this.#tryBeginRequest(request)
+    )
+      return;
     const copy = request.copy();
     const { target, opcode, correlation, deadlineMs, keyValue } = copy;
     const fail = (error: ReplyError): void => replies.error(target, opcode, correlation, error);
@@ -144,7 +164,8 @@ export class KeyRouter {
   }
 
   /**
-   * Runs or queues a serial (Paxos) operation. `template` points into the request's buffer, and is copied. Hot path.
+   * Runs a serial (Paxos) operation, or queues it behind earlier operations of its connection on the key. `template`
+   * refers to the request's buffer, so it is copied first. Hot path.
    */
   runSerially(template: SerialOperation, { target, isForwarded, epoch }: Request): void {
     const { router, coordinator } = this.#options;
@@ -154,10 +175,10 @@ export class KeyRouter {
     if (task === 'add' || task === 'resolve')
       router.submit(operation, router.chooseProposer(operation, isForwarded), epoch);
     else if (
-      this.#hasQueue(target.session, hash) ||
-      !this.#tryBeginSerialOperation(operation, target, isForwarded, epoch)
+      this.#hasQueuedOperationsOnKey(target.session, hash) ||
+      !this.#tryBeginPaxosOperation(operation, target, isForwarded, epoch)
     ) {
-      this.#enqueueSerialOperation(operation, target, isForwarded, epoch, false);
+      this.#enqueuePaxosOperation(operation, target, isForwarded, epoch, false);
     }
   }
 
@@ -165,7 +186,7 @@ export class KeyRouter {
    * Begins a serial (Paxos) operation; returns false if it must wait for an earlier operation of its connection, or
    * for eviction. Hot path.
    */
-  #tryBeginSerialOperation(
+  #tryBeginPaxosOperation(
     operation: SerialOperation,
     { session }: ReplyTarget,
     isForwarded: boolean,
@@ -174,14 +195,14 @@ export class KeyRouter {
     const { self, router, evictor } = this.#options;
     const { key, hash, isWrite } = operation;
     const member = router.chooseProposer(operation, isForwarded);
-    if (!this.#mayBegin(session, hash, isWrite, true, member, isForwarded)) return false;
+    if (!this.#canBeginWithoutReordering(session, hash, isWrite, true, member, isForwarded)) return false;
     const bytes = evictor === undefined || member !== self || operation.isRepeated ? 0 : operation.writtenBytes;
-    if (bytes !== 0 && evictor?.mustWriteWait(hash, key, bytes) === true) return false;
+    if (bytes !== 0 && evictor?.mustWriteWaitForMemory(hash, key, bytes) === true) return false;
     router.submit(operation, member, epoch);
     return true;
   }
 
-  #enqueueSerialOperation(
+  #enqueuePaxosOperation(
     operation: SerialOperation,
     target: ReplyTarget,
     isForwarded: boolean,
@@ -189,20 +210,19 @@ export class KeyRouter {
     isFirst: boolean,
   ): void {
     const { key, hash, deadlineMs, heldBytes } = operation;
-    const begin = (): boolean => this.#tryBeginSerialOperation(operation, target, isForwarded, epoch);
+    const begin = (): boolean => this.#tryBeginPaxosOperation(operation, target, isForwarded, epoch);
     const fail = (error: ReplyError): void => this.#options.coordinator.refuse(operation, error);
     this.#enqueueOperation(hash, { target, deadlineMs, bytes: key.length + heldBytes, begin, fail }, isFirst);
   }
 
   /**
-   * Retries a plain read through Paxos, because its key turned out to be serial (managed by Paxos). Earlier writes of
-   * its connection may be retried likewise at another node, so the read waits for them, at the front of the key's
-   * queue.
+   * Retries a quorum read through Paxos, because its key turned out to be managed by Paxos. If earlier writes of its
+   * connection to the key are still in flight, the read waits for them at the front of the key's queue.
    */
-  retryReadAsSerial(replyTo: ReplyContext, key: Uint8Array, hash: number): void {
+  retryReadThroughPaxos(replyTo: ReplyContext, key: Uint8Array, hash: number): void {
     const operation = this.#options.router.createReadOperation(replyTo, Namespace.key, key, hash);
-    if (!this.#tryBeginSerialOperation(operation, replyTo.target, false, 0))
-      this.#enqueueSerialOperation(operation, replyTo.target, false, 0, true);
+    if (!this.#tryBeginPaxosOperation(operation, replyTo.target, false, 0))
+      this.#enqueuePaxosOperation(operation, replyTo.target, false, 0, true);
   }
 
   /**
@@ -214,34 +234,35 @@ export class KeyRouter {
     const { hash } = keyValue;
     const { session } = request.target;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
-    if (request.precedesWrite && !this.#mayBegin(session, hash, true, false, self, false)) return false;
+    if (request.precedesWrite && !this.#canBeginWithoutReordering(session, hash, true, false, self, false))
+      return false;
     if (consistency !== Consistency.serial || opcode === Opcode.quorumGet) {
       const set = sets.ofHash(hash);
-      const member = set.coordinates ? self : forwarder.chooseReplica(sets.preferenceOfHash(hash));
-      if (this.#mayBegin(session, hash, isWrite, false, member, isForwarded)) {
-        if (set.coordinates && this.#awaitsEviction(request)) return false;
-        this.#beginPlainOperation(request, set);
+      const member = set.coordinates ? self : forwarder.chooseReplica(sets.preferenceListOfHash(hash));
+      if (this.#canBeginWithoutReordering(session, hash, isWrite, false, member, isForwarded)) {
+        if (set.coordinates && this.#mustWaitForEviction(request)) return false;
+        this.#beginNonPaxosOperation(request, set);
         return true;
       }
       // On a key that is known to be serial, it can follow the earlier serial operations on their route.
-      if (!set.coordinates || !this.#isSerialKey(keyValue)) return false;
+      if (!set.coordinates || !this.#isPaxosManagedKey(keyValue)) return false;
     }
     const operation = router.createOperationFromRequest(request);
     const proposer = router.chooseProposer(operation, false);
-    const mayBegin = this.#mayBegin(session, hash, isWrite, true, proposer, isForwarded);
-    const isBegun = mayBegin && !(proposer === self && this.#awaitsEviction(request));
+    const mayBegin = this.#canBeginWithoutReordering(session, hash, isWrite, true, proposer, isForwarded);
+    const isBegun = mayBegin && !(proposer === self && this.#mustWaitForEviction(request));
     if (isBegun) router.submit(operation, proposer, 0);
     else coordinator.pool.release(operation);
     return isBegun;
   }
 
-  #isSerialKey({ hash, view, keyStart, keyLength }: KeyValue): boolean {
+  #isPaxosManagedKey({ hash, view, keyStart, keyLength }: KeyValue): boolean {
     const { store } = this.#options;
     return store.lookup(hash, view, keyStart, keyLength) && store.found.serial;
   }
 
   /** Begins a plain (non-Paxos) read or write here, or forwards it if this node is not a replica. Hot path. */
-  #beginPlainOperation(request: Request, set: ReplicaSet): void {
+  #beginNonPaxosOperation(request: Request, set: ReplicaSet): void {
     const { opcode } = request;
     if (!set.coordinates) this.#forwardToReplica(request);
     else if (opcode === Opcode.set || opcode === Opcode.delete) this.#coordinateWrite(request, set);
@@ -265,9 +286,9 @@ export class KeyRouter {
       return;
     }
     const { hash } = keyValue;
-    const body = this.#body;
-    writeKeyBody(body, request);
-    forwarder.forward(request, sets.preferenceOfHash(hash), hash, body);
+    const body = this.#forwardingBuffer;
+    encodeKeyRequestBody(body, request);
+    forwarder.forward(request, sets.preferenceListOfHash(hash), hash, body);
     body.clearAndShrink();
   }
 
@@ -283,8 +304,8 @@ export class KeyRouter {
   }
 
   /** Whether the connection has operations queued on this key hash, behind which a new one must wait. Hot path. */
-  #hasQueue(session: object, hash: number): boolean {
-    return this.#queues.size !== 0 && this.#queueOf(session, hash) !== undefined;
+  #hasQueuedOperationsOnKey(session: object, hash: number): boolean {
+    return this.#queues.size !== 0 && this.#findKeyQueue(session, hash) !== undefined;
   }
 
   /**
@@ -295,7 +316,7 @@ export class KeyRouter {
    *
    * `isForwarded`: the session belongs to another node, which has already ordered the operations of each client. Hot path.
    */
-  #mayBegin(
+  #canBeginWithoutReordering(
     session: object,
     hash: number,
     isWrite: boolean,
@@ -315,13 +336,13 @@ export class KeyRouter {
 
   /** Queues an operation behind the others of its session on this hash, or with `isFirst` in front of them. */
   #enqueueOperation(hash: number, operation: WaitingOperation, isFirst = false): void {
-    if (this.#waitingBytes > ORDER_WAITING_BYTES_MAX) {
-      operation.fail(TOO_MANY_QUEUED);
+    if (this.#queuedOperationBytes > PER_KEY_ORDERING_QUEUE_BYTES_MAX) {
+      operation.fail(TOO_MANY_QUEUED_OPERATIONS_ERROR);
       return;
     }
-    this.#waitingBytes += operation.bytes + WAITING_OPERATION_OVERHEAD_BYTES;
+    this.#queuedOperationBytes += operation.bytes + WAITING_OPERATION_OVERHEAD_BYTES;
     const { session } = operation.target;
-    const queue = this.#queueOf(session, hash);
+    const queue = this.#findKeyQueue(session, hash);
     if (queue !== undefined) queue.waiting.splice(isFirst ? 0 : queue.waiting.length, 0, operation);
     else this.#queues.add({ session, hash, following: undefined, waiting: [operation] });
   }
@@ -333,7 +354,7 @@ export class KeyRouter {
       let next = queue.waiting.shift();
       while (next?.begin() === true) {
         next.target.trace?.markStage('begun');
-        this.#waitingBytes -= next.bytes + WAITING_OPERATION_OVERHEAD_BYTES;
+        this.#queuedOperationBytes -= next.bytes + WAITING_OPERATION_OVERHEAD_BYTES;
         next = queue.waiting.shift();
       }
       if (next === undefined) this.#queues.remove(queue);
@@ -348,13 +369,13 @@ export class KeyRouter {
       if (due.length === 0) continue;
       queue.waiting = queue.waiting.filter(({ deadlineMs }) => deadlineMs > nowMs);
       for (const { bytes, fail } of due) {
-        this.#waitingBytes -= bytes + WAITING_OPERATION_OVERHEAD_BYTES;
+        this.#queuedOperationBytes -= bytes + WAITING_OPERATION_OVERHEAD_BYTES;
         fail(this.#options.evictor?.hasWaitingWrites === true ? EVICTION_TOO_SLOW : TIMEOUT_BEHIND_EARLIER_OPERATION);
       }
     }
   }
 
-  #queueOf(session: object, hash: number): KeyQueue | undefined {
+  #findKeyQueue(session: object, hash: number): KeyQueue | undefined {
     let queue = this.#queues.first(hash);
     while (queue !== undefined && !(queue.hash === hash && queue.session === session)) queue = queue.following;
     return queue;
@@ -370,7 +391,7 @@ function isLocalRead({ opcode, consistency }: Request, { majority, nextMajority 
 }
 
 /** Writes the body of a get, set, delete, contains or quorumGet as clients send it. */
-function writeKeyBody(out: OutgoingBuffer, request: Request): void {
+function encodeKeyRequestBody(out: OutgoingBuffer, request: Request): void {
   const { consistency, ttlMs, expiresAtMs, returnsExpiry, keyValue } = request;
   const { bytes, view, keyStart, keyLength, valueStart, valueLength } = keyValue;
   const expiry = expiryOption(ttlMs, expiresAtMs);

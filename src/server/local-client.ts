@@ -1,8 +1,10 @@
 import {
   briefCopy,
   type ChangeReply,
+  type CommandsReply,
   Consistency,
   decodeChangeReply,
+  decodeCommandsReply,
   decodeCounterValue,
   decodeErrorBody,
   decodeScanReply,
@@ -28,6 +30,7 @@ import {
   type WatchRequest,
 } from '@memdb/protocol';
 import type { KeyContent } from '../model/apply-change.js';
+import { COLLECTION_VALUE, readSummary } from '../model/page.js';
 import { EXPIRY_BYTES, readExpiry } from '../model/record.js';
 import type { ReplyError, ReplyTarget } from '../replies/replies.js';
 import { Request } from '../replies/request.js';
@@ -68,19 +71,24 @@ const KEY_AND_VALUE_BUFFER = new OutgoingBuffer();
 export class LocalClient implements ReplyTarget {
   readonly out: OutgoingBuffer = new OutgoingBuffer();
   readonly session: LocalSession;
+  readonly readsSummaries = true;
+  readonly knowsCollections = true;
   inflight = 0;
   dirty = false;
   readonly #operations: Operations;
-  readonly #token: () => number;
+  readonly #getSessionToken: () => number;
   readonly #request: Request = new Request();
-  readonly #calls: Map<number, PendingCall> = new Map();
-  #correlation = 0;
+  readonly #pendingCalls: Map<number, PendingCall> = new Map();
+  #nextCorrelationId = 0;
 
-  /** `token` gives the Lamport counter up to which the caller may have seen versions. */
+  /**
+   * Creates an in-process client. `token` returns its session token: the highest Lamport counter that the caller may
+   * have seen.
+   */
   constructor(operations: Operations, session: LocalSession, token: () => number = () => 0) {
     this.#operations = operations;
     this.session = session;
-    this.#token = token;
+    this.#getSessionToken = token;
   }
 
   get closed(): boolean {
@@ -98,8 +106,8 @@ export class LocalClient implements ReplyTarget {
   }
 
   /**
-   * Reads one replica for a read-modify-write, after all earlier operations of the session on the key. If this node
-   * can answer at once, `receiver` is called before the method returns.
+   * Reads a key from one replica as the first step of a read-modify-write, after all earlier operations of the session
+   * on that key. If this node can answer at once, `receiver` is called before the method returns.
    */
   getBeforeWrite(key: Uint8Array, receiver: ResultReceiver<KeyContent>): void {
     const { out } = this;
@@ -117,7 +125,7 @@ export class LocalClient implements ReplyTarget {
 
   contains(key: Uint8Array, consistency: number, receiver: ResultReceiver<boolean>): void {
     this.#operations.run(
-      fillKeyRequest(this.#beginCall(Opcode.contains, isPresent, receiver), consistency, key, NO_BYTES),
+      fillKeyRequest(this.#beginCall(Opcode.contains, decodeIsKeyPresent, receiver), consistency, key, NO_BYTES),
     );
   }
 
@@ -148,9 +156,18 @@ export class LocalClient implements ReplyTarget {
     this.#operations.runSerially(request, SCRATCH_OPERATION);
   }
 
+  /** Runs encoded Redis commands on a key. Unless `isWrite`, they may only read. */
+  execute(key: Uint8Array, commands: Uint8Array, isWrite: boolean, receiver: ResultReceiver<CommandsReply>): void {
+    const call = this.#beginCall(isWrite ? Opcode.execute : Opcode.query, decodeCommandsReply, receiver);
+    const request = fillKeyRequest(call, Consistency.serial, key, NO_BYTES);
+    SCRATCH_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key).change.value.pointToWholeArray(commands);
+    SCRATCH_OPERATION.key.point(KEY_AND_VALUE_BUFFER.bytes, KEY_AND_VALUE_BUFFER.view, 0, key.length);
+    this.#operations.runSerially(request, SCRATCH_OPERATION);
+  }
+
   /** Reads a counter at consistency `quorum`. */
   getCounter(name: Uint8Array, receiver: ResultReceiver<bigint>): void {
-    const request = this.#beginCall(Opcode.counterGet, counterValueOf, receiver);
+    const request = this.#beginCall(Opcode.counterGet, decodeCounterReply, receiver);
     this.#operations.runCounter(fillKeyRequest(request, Consistency.quorum, name, NO_BYTES), undefined);
   }
 
@@ -181,14 +198,14 @@ export class LocalClient implements ReplyTarget {
 
   #beginCall<Result>(opcode: number, decode: ReplyDecoder<Result>, receiver: ResultReceiver<Result>): Request {
     const request = this.#request;
-    const correlation = this.#correlation++ >>> 0;
-    this.#calls.set(correlation, { decode: decode as ReplyDecoder<never>, receiver });
+    const correlation = this.#nextCorrelationId++ >>> 0;
+    this.#pendingCalls.set(correlation, { decode: decode as ReplyDecoder<never>, receiver });
     this.inflight++;
     request.target = this;
     request.opcode = opcode;
     request.correlation = correlation;
     request.deadlineMs = this.#operations.deadlineOf(0);
-    request.token = this.#token();
+    request.token = this.#getSessionToken();
     request.returnsExpiry = false;
     request.precedesWrite = false;
     request.expiresAtMs = 0;
@@ -197,9 +214,9 @@ export class LocalClient implements ReplyTarget {
 
   #deliverReply(bytes: Uint8Array, view: DataView, start: number): void {
     const correlation = frameCorrelation(view, start);
-    const call = this.#calls.get(correlation);
+    const call = this.#pendingCalls.get(correlation);
     if (call === undefined) return;
-    this.#calls.delete(correlation);
+    this.#pendingCalls.delete(correlation);
     const flags = frameFlags(view, start);
     const body = start + FRAME_HEADER_BYTES;
     const end = start + frameBytes(view, start);
@@ -224,14 +241,16 @@ function fillKeyRequest(request: Request, consistency: number, key: Uint8Array, 
 }
 
 const decodeNothing: ReplyDecoder<void> = () => {};
-const isPresent: ReplyDecoder<boolean> = (_bytes, _view, _body, _end, flags) => (flags & Flag.absent) === 0;
-const counterValueOf: ReplyDecoder<bigint> = (_bytes, view, body, end) => decodeCounterValue(view, body, end);
+const decodeIsKeyPresent: ReplyDecoder<boolean> = (_bytes, _view, _body, _end, flags) => (flags & Flag.absent) === 0;
+const decodeCounterReply: ReplyDecoder<bigint> = (_bytes, view, body, end) => decodeCounterValue(view, body, end);
 
 function decodeKeyContent(bytes: Uint8Array, view: DataView, body: number, end: number, flags: number): KeyContent {
   const stamp = { counter: stampCounter(view, body), node: stampNode(view, body) };
   if ((flags & Flag.absent) !== 0) return { value: undefined, expiresAtMs: 0, stamp };
   const expires = (flags & Flag.expires) !== 0;
   const valueEnd = expires ? end - EXPIRY_BYTES : end;
-  const value = briefCopy(bytes, body + STAMP_BYTES, valueEnd);
-  return { value, expiresAtMs: expires ? readExpiry(view, valueEnd) : 0, stamp };
+  const expiresAtMs = expires ? readExpiry(view, valueEnd) : 0;
+  if ((flags & Flag.collection) === 0)
+    return { value: briefCopy(bytes, body + STAMP_BYTES, valueEnd), expiresAtMs, stamp };
+  return { value: COLLECTION_VALUE, collection: readSummary(view, body + STAMP_BYTES), expiresAtMs, stamp };
 }

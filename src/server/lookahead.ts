@@ -1,11 +1,11 @@
 import { FRAME_HEADER_BYTES, frameOpcode, keyHash, Opcode } from '@memdb/protocol';
-import { LOOKAHEAD_FRAMES_MAX, LOOKAHEAD_FRAMES_MIN } from '../model/limits.js';
+import { PREFETCHED_REQUESTS_MAX, PREFETCHED_REQUESTS_MIN } from '../model/limits.js';
 
-/** What `Lookahead` needs in order to prefetch keys into the processor's cache. */
+/** The store's interface for prefetching the keys of pipelined requests into the CPU cache. */
 export interface PrefetchTarget {
   readonly hashSeed: number;
   /** Whether the store is large enough for its lookups to miss the processor's cache. */
-  readonly worthWarming: boolean;
+  readonly isPrefetchWorthwhile: boolean;
   /** Prefetches the first `count` keys of `hashes` into the processor's cache, with their values if `values` is set. */
   warm(hashes: Float64Array, count: number, values: boolean): void;
 }
@@ -20,23 +20,23 @@ const KEY_OFFSET_IN_BODY = 4;
  * only affects speed, and ignores malformed frames. Hot path: `bench -- speed` measures it.
  */
 export class Lookahead {
-  readonly #replication: () => PrefetchTarget | undefined;
-  readonly #hashes: Float64Array = new Float64Array(LOOKAHEAD_FRAMES_MAX);
+  readonly #getPrefetchTarget: () => PrefetchTarget | undefined;
+  readonly #hashes: Float64Array = new Float64Array(PREFETCHED_REQUESTS_MAX);
 
   constructor(replication: () => PrefetchTarget | undefined) {
-    this.#replication = replication;
+    this.#getPrefetchTarget = replication;
   }
 
   /** Prefetches the keys of the frames in `bytes[start, end)`; returns the offset of the first frame not examined. */
   prefetch(bytes: Uint8Array, view: DataView, start: number, end: number): number {
-    const replication = this.#replication();
-    if (replication?.worthWarming !== true) return end;
+    const replication = this.#getPrefetchTarget();
+    if (replication?.isPrefetchWorthwhile !== true) return end;
     const hashes = this.#hashes;
     const { hashSeed } = replication;
     let values = false;
     let count = 0;
     let at = start;
-    while (count < LOOKAHEAD_FRAMES_MAX && end - at >= FRAME_HEADER_BYTES + KEY_OFFSET_IN_BODY) {
+    while (count < PREFETCHED_REQUESTS_MAX && end - at >= FRAME_HEADER_BYTES + KEY_OFFSET_IN_BODY) {
       const next = at + view.getUint32(at, true) + 4;
       if (next > end || next < at + FRAME_HEADER_BYTES) break;
       const opcode = frameOpcode(view, at);
@@ -50,7 +50,7 @@ export class Lookahead {
       }
       at = next;
     }
-    if (count >= LOOKAHEAD_FRAMES_MIN) replication.warm(hashes, count, values);
+    if (count >= PREFETCHED_REQUESTS_MIN) replication.warm(hashes, count, values);
     return at === start ? end : at;
   }
 }

@@ -2,12 +2,12 @@ import { consistencyName, consistencyOfRequest, operationName } from '../model/o
 import type { Clock } from '../ports/clock.js';
 import type { Counter, Histogram, Telemetry } from '../ports/telemetry.js';
 import type { OperationLog } from '../replies/operation-log.js';
-import { type Request, RequestTarget } from '../replies/request.js';
-import { type RequestId, Trace, traceFields } from '../replies/traces.js';
+import { PerRequestReplyTarget, type Request } from '../replies/request.js';
+import { type RequestId, Trace, traceLogFields } from '../replies/traces.js';
 
 /** Slots per opcode in the arrays of metrics, one for each consistency level; a power of two. */
-const CONSISTENCY_SLOTS = 8;
-const METRIC_SLOTS: number = 256 * CONSISTENCY_SLOTS;
+const METRIC_SLOTS_PER_OPCODE = 8;
+const METRIC_SLOTS: number = 256 * METRIC_SLOTS_PER_OPCODE;
 /** Time constant of the moving average of the request rate. */
 const RATE_WINDOW_MS = 5000;
 
@@ -23,35 +23,36 @@ export class OperationMetrics {
   readonly #counters: (Counter | undefined)[] = new Array(METRIC_SLOTS).fill(undefined);
   readonly #histograms: (Histogram | undefined)[] = new Array(METRIC_SLOTS).fill(undefined);
   /** Number of operations since the last one that was sampled for timing and tracing. */
-  #sinceLastSample = 0;
-  #nextId: RequestId | undefined;
-  #ratedCount = 0;
-  #ratedMs: number;
-  #perMs = 0;
+  #operationsSinceLastSample = 0;
+  #forcedNextTraceId: RequestId | undefined;
+  #operationCountAtLastRateUpdate = 0;
+  #lastRateUpdateMs: number;
+  #averageOperationsPerMs = 0;
 
   constructor(clock: Clock, telemetry: Telemetry, log: OperationLog) {
     this.#clock = clock;
     this.#telemetry = telemetry;
     this.#log = log;
-    this.#ratedMs = clock.monotonicMs();
+    this.#lastRateUpdateMs = clock.monotonicMs();
   }
 
   /** Moving average of requests a second, each item of a batch counted. Other nodes see it as this node's load. */
   get perSecond(): number {
-    const elapsedMs = this.#clock.monotonicMs() - this.#ratedMs;
+    const elapsedMs = this.#clock.monotonicMs() - this.#lastRateUpdateMs;
     if (elapsedMs > 0) {
       const count = this.#counters.reduce((sum, counter) => sum + (counter?.value ?? 0), 0);
       const weight = 1 - Math.exp(-elapsedMs / RATE_WINDOW_MS);
-      this.#perMs += weight * ((count - this.#ratedCount) / elapsedMs - this.#perMs);
-      this.#ratedCount = count;
-      this.#ratedMs += elapsedMs;
+      this.#averageOperationsPerMs +=
+        weight * ((count - this.#operationCountAtLastRateUpdate) / elapsedMs - this.#averageOperationsPerMs);
+      this.#operationCountAtLastRateUpdate = count;
+      this.#lastRateUpdateMs += elapsedMs;
     }
-    return Math.round(this.#perMs * 1000);
+    return Math.round(this.#averageOperationsPerMs * 1000);
   }
 
   /** Counts an operation; `level` is its consistency, or 0 if it has none. Hot path. */
   count(opcode: number, level: number): void {
-    const slot = opcode * CONSISTENCY_SLOTS + (level & (CONSISTENCY_SLOTS - 1));
+    const slot = opcode * METRIC_SLOTS_PER_OPCODE + (level & (METRIC_SLOTS_PER_OPCODE - 1));
     const counter = this.#counters[slot];
     if (counter === undefined) this.#registerAndIncrementCounter(opcode, level, slot);
     else counter.value++;
@@ -59,27 +60,27 @@ export class OperationMetrics {
 
   /** Whether the next operation is to be sampled. Hot path. */
   isSampleDue(): boolean {
-    if (++this.#sinceLastSample < this.#log.sampleEvery) return false;
-    this.#sinceLastSample = 0;
+    if (++this.#operationsSinceLastSample < this.#log.sampleEvery) return false;
+    this.#operationsSinceLastSample = 0;
     return true;
   }
 
   /** Forces tracing of the next operation under `id`, the trace id given by the node that forwarded it. */
-  sampleNextAs(id: RequestId): void {
-    this.#sinceLastSample = this.#log.sampleEvery;
-    this.#nextId = id;
+  traceNextOperationAs(id: RequestId): void {
+    this.#operationsSinceLastSample = this.#log.sampleEvery;
+    this.#forcedNextTraceId = id;
   }
 
   /**
-   * Starts to time and trace a request. It keeps the trace id of a forwarding node, or else gets `ownId()`. `path`
-   * labels its route in the log, such as "forwarded".
+   * Starts to time and trace a request. It uses the trace id of the node that forwarded the request, if any, and
+   * otherwise `ownId()`. `path` describes the request's route in the log line, such as "forwarded".
    */
   sample(request: Request, path: string, ownId: () => RequestId): void {
-    const id = this.#nextId ?? ownId();
-    this.#nextId = undefined;
+    const id = this.#forcedNextTraceId ?? ownId();
+    this.#forcedNextTraceId = undefined;
     const { opcode, consistency, keyValue } = request;
     const trace = new Trace(this.#clock, id, opcode, consistency, keyValue.hash);
-    request.target = new RequestTarget(request.target, request.returnsExpiry, trace, () =>
+    request.target = new PerRequestReplyTarget(request.target, request.returnsExpiry, trace, () =>
       this.#finishTrace(trace, path),
     );
   }
@@ -96,15 +97,15 @@ export class OperationMetrics {
     trace.isOver = true;
     const tookMs = this.#clock.monotonicMs() - startedMs;
     const level = consistencyOfRequest(opcode, selector);
-    this.#histogram(opcode, level)?.observe(tookMs / 1000);
-    this.#log.logOperation(() => ({ ...traceFields(id, trace), path, stages: trace.stages }), tookMs);
+    this.#getOrCreateLatencyHistogram(opcode, level)?.observe(tookMs / 1000);
+    this.#log.logOperation(() => ({ ...traceLogFields(id, trace), path, stages: trace.stages }), tookMs);
   }
 
-  #histogram(opcode: number, level: number): Histogram | undefined {
+  #getOrCreateLatencyHistogram(opcode: number, level: number): Histogram | undefined {
     const operation = operationName(opcode);
     const consistency = consistencyName(level);
     if (operation === undefined || consistency === undefined) return undefined;
-    const slot = opcode * CONSISTENCY_SLOTS + level;
+    const slot = opcode * METRIC_SLOTS_PER_OPCODE + level;
     this.#histograms[slot] ??= this.#telemetry.histogram(
       'operation_seconds',
       'From the frame to the reply, of one in 64 (or log.sample) of the operations on keys and counters that this node took from clients.',

@@ -2,6 +2,7 @@ import {
   appendWatchedVersion,
   byteText,
   Consistency,
+  collectionTypeName,
   Namespace,
   type OutgoingBuffer,
   partitionOfHash,
@@ -22,10 +23,10 @@ import type { Operations } from './operations.js';
 import type { ReplicationComponents } from './replication-components.js';
 
 /**
- * Number of scan positions per partition. A watch's initial scan encodes its progress as one number: `partition *
- * POSITIONS + position in the partition`.
+ * Number of scan positions (32-bit hashes) per partition. A watch's initial scan encodes its progress as one number:
+ * the partition times this constant, plus the position within the partition.
  */
-const POSITIONS_PER_PARTITION: number = 2 ** 32;
+const SCAN_POSITIONS_PER_PARTITION: number = 2 ** 32;
 const NO_BYTES = new Uint8Array(0);
 const NO_STAMP = { counter: 0, node: 0 };
 const SESSION_WITHOUT_BACKPRESSURE: LocalSession = { closed: false, saturation: undefined };
@@ -65,14 +66,21 @@ export class OperationsForWatches implements WatchReads {
       const key = textBytes(name.name);
       if (namespace === Namespace.key) {
         client.get(key, Consistency.quorum, {
-          resolve: ({ value, stamp, expiresAtMs }) => end(name, { key, value, stamp, expiresAtMs }),
+          resolve: ({ value, collection, stamp, expiresAtMs }) =>
+            end(
+              name,
+              collection === undefined
+                ? { key, value, stamp, expiresAtMs }
+                : { key, value: undefined, collection: collectionTypeName(collection.type), stamp, expiresAtMs },
+            ),
           reject: () => end(name, undefined),
         });
       } else {
         client.getCounter(key, {
-          resolve: (sum) => end(name, counterVersion(key, textBytes(String(sum)))),
+          resolve: (sum) => end(name, watchedVersionOfCounter(key, textBytes(String(sum)))),
           // A counter outside the 64-bit range has no value until further adds bring it back.
-          reject: ({ code }) => end(name, code === 'counter-overflow' ? counterVersion(key, undefined) : undefined),
+          reject: ({ code }) =>
+            end(name, code === 'counter-overflow' ? watchedVersionOfCounter(key, undefined) : undefined),
         });
       }
     }
@@ -86,9 +94,10 @@ export class OperationsForWatches implements WatchReads {
       for (const key of keys) {
         const hash = nameHash(namespace, key, hashSeed);
         names.push(byteText(key));
-        lsns.push(partitionOfHash(hash, sets.partitions) * POSITIONS_PER_PARTITION + scanPosition(hash) + 1);
+        lsns.push(partitionOfHash(hash, sets.partitions) * SCAN_POSITIONS_PER_PARTITION + scanPosition(hash) + 1);
       }
-      const reachLsn = next === undefined ? LISTING_DONE : next.partition * POSITIONS_PER_PARTITION + next.position;
+      const reachLsn =
+        next === undefined ? LISTING_DONE : next.partition * SCAN_POSITIONS_PER_PARTITION + next.position;
       // Long keys with one hash may fill a whole page without moving the position.
       if (next !== undefined && reachLsn <= after) scan(next);
       else done({ names, lsns, reachLsn });
@@ -98,13 +107,13 @@ export class OperationsForWatches implements WatchReads {
       client.scanCandidates(namespace, place, textBytes(prefix), { resolve, reject: () => done(undefined) });
     };
     scan({
-      partition: Math.floor(after / POSITIONS_PER_PARTITION),
-      position: after % POSITIONS_PER_PARTITION,
+      partition: Math.floor(after / SCAN_POSITIONS_PER_PARTITION),
+      position: after % SCAN_POSITIONS_PER_PARTITION,
       after: NO_BYTES,
     });
   }
 }
 
-function counterVersion(key: Uint8Array, value: Uint8Array | undefined): WatchedVersion {
+function watchedVersionOfCounter(key: Uint8Array, value: Uint8Array | undefined): WatchedVersion {
   return { key, value, stamp: NO_STAMP, expiresAtMs: 0 };
 }

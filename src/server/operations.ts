@@ -5,13 +5,17 @@ import {
   encodeCounterAdd,
   encodeCounterGet,
   keyHash,
+  type Message,
   Namespace,
   Opcode,
   OutgoingBuffer,
   type ScanPlace,
+  VALUE_BYTES_HARD_MAX,
   type WatchRequest,
 } from '@memdb/protocol';
+import type { Broker } from '../messages/broker.js';
 import { Expiry } from '../model/change.js';
+import { FORMAT_COLLECTIONS } from '../model/cluster-format.js';
 import { consistencyOfRequest } from '../model/operation-table.js';
 import { expiryAfter, isValidExpiry } from '../model/record.js';
 import type { Clock } from '../ports/clock.js';
@@ -19,7 +23,7 @@ import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
 import type { OperationLog } from '../replies/operation-log.js';
 import type { Replies, ReplyError } from '../replies/replies.js';
-import { type Request, RequestTarget } from '../replies/request.js';
+import { PerRequestReplyTarget, type Request } from '../replies/request.js';
 import type { SerialOperation } from '../serial/operation.js';
 import type { Watches } from '../watch/watches.js';
 import { OperationMetrics } from './operation-metrics.js';
@@ -27,9 +31,12 @@ import {
   BAD_CONSISTENCY,
   badExpiry,
   badTtl,
+  COLLECTIONS_NOT_ENABLED,
+  commandsTooLarge,
   isValidTtl,
   KEY_EMPTY,
   keyTooLarge,
+  MESSAGES_NEED_MAJORITY,
   NOT_BOOTSTRAPPED,
   NOT_REPLICA,
   type RequestLimits,
@@ -48,10 +55,13 @@ export interface OperationsOptions {
   readonly replication: () => ReplicationComponents | undefined;
   readonly watches: () => Watches | undefined;
   readonly limits: () => RequestLimits;
+  readonly broker: Broker;
+  /** Whether this node is connected to a majority of the cluster's voting members. */
+  readonly hasMajority: () => boolean;
 }
 
 /** The timeout that a client asks for is capped at this multiple of `limits.request_timeout`. */
-const TIMEOUT_MULTIPLE_MAX = 30;
+const CLIENT_TIMEOUT_FACTOR_MAX = 30;
 
 /**
  * The entry point for operations on keys and counters, from MemDB's protocol and from the Redis endpoint alike. It
@@ -61,19 +71,20 @@ const TIMEOUT_MULTIPLE_MAX = 30;
 export class Operations {
   readonly metrics: OperationMetrics;
   readonly #options: OperationsOptions;
-  readonly #refused: Counter;
+  readonly #refusedRequestsMetric: Counter;
 
   constructor(options: OperationsOptions) {
     const { clock, telemetry, operationLog } = options;
     this.#options = options;
     this.metrics = new OperationMetrics(clock, telemetry, operationLog);
-    this.#refused = telemetry.counter('operations_refused_total', 'Requests refused before they began.');
+    this.#refusedRequestsMetric = telemetry.counter('operations_refused_total', 'Requests refused before they began.');
   }
 
   /** The monotonic deadline of a request with this timeout; 0 stands for the default timeout. Hot path. */
   deadlineOf(timeoutMs: number): number {
     const { requestTimeoutMs } = this.#options.limits();
-    const timeout = timeoutMs === 0 ? requestTimeoutMs : Math.min(timeoutMs, requestTimeoutMs * TIMEOUT_MULTIPLE_MAX);
+    const timeout =
+      timeoutMs === 0 ? requestTimeoutMs : Math.min(timeoutMs, requestTimeoutMs * CLIENT_TIMEOUT_FACTOR_MAX);
     return this.#options.turn.nowMs + timeout;
   }
 
@@ -92,6 +103,29 @@ export class Operations {
       : replication.serial.coordinator.pending + replication.forwarder.serialInFlight;
   }
 
+  /**
+   * Whether the cluster's format version supports collections (hashes, sets, sorted sets, lists) and pub/sub messages.
+   * Hot path.
+   */
+  get hasCollections(): boolean {
+    return (this.#options.replication()?.sets.format ?? 0) >= FORMAT_COLLECTIONS;
+  }
+
+  /** Why a message cannot be published, or a channel subscribed to, now; undefined if it can. */
+  get messagesRefusal(): ReplyError | undefined {
+    if (this.#options.replication() === undefined) return NOT_BOOTSTRAPPED;
+    if (!this.hasCollections) return COLLECTIONS_NOT_ENABLED;
+    return this.#options.hasMajority() ? undefined : MESSAGES_NEED_MAJORITY;
+  }
+
+  /** Sends a message to the subscribers of its channel. Returns their number, or why nothing was sent. */
+  publish(message: Message): number | ReplyError {
+    const limits = this.#options.limits();
+    const longest = Math.max(message.channel.length, message.payload.length);
+    if (longest > limits.valueBytesMax) return valueTooLarge(longest, limits);
+    return this.messagesRefusal ?? this.#options.broker.publish(message);
+  }
+
   /** Whether every connected node accepts writes with an absolute expiry. */
   get carriesExpiry(): boolean {
     return this.#options.replication()?.forwarder.carriesExpiry !== false;
@@ -104,17 +138,17 @@ export class Operations {
 
   /** Answers a request with an error before it has begun. */
   refuse({ target, opcode, correlation }: Request, error: ReplyError): void {
-    this.#refused.value++;
+    this.#refusedRequestsMetric.value++;
     this.#options.replies.error(target, opcode, correlation, error);
   }
 
   /** Validates and runs a get, set, delete, contains or quorumGet, alone or as an item of a batch. Hot path. */
   run(request: Request): void {
-    const refusal = this.#runOrReturnRefusal(request);
+    const refusal = this.#runKeyOperationOrReturnError(request);
     if (refusal !== undefined) this.refuse(request, refusal);
   }
 
-  #runOrReturnRefusal(request: Request): ReplyError | undefined {
+  #runKeyOperationOrReturnError(request: Request): ReplyError | undefined {
     const { opcode, consistency, ttlMs, keyValue } = request;
     const { keyLength } = keyValue;
     const limits = this.#options.limits();
@@ -126,14 +160,14 @@ export class Operations {
     const replication = this.#options.replication();
     if (replication === undefined) return NOT_BOOTSTRAPPED;
     const isQuorumGet = opcode === Opcode.quorumGet;
-    if (!isQuorumGet && !isConsistency(consistency)) return BAD_CONSISTENCY;
+    if (!isQuorumGet && !isValidConsistencyLevel(consistency)) return BAD_CONSISTENCY;
     const hash = keyHash(keyValue.bytes, keyValue.view, keyValue.keyStart, keyLength, replication.hashSeed);
     keyValue.hash = hash;
     keyValue.expiresAtMs = ttlMs === 0 ? request.expiresAtMs : expiryAfter(this.#options.turn.beginMs, ttlMs);
     const set = replication.sets.ofHash(hash);
     if (!set.coordinates && request.isForwarded) return NOT_REPLICA;
-    if (request.returnsExpiry) request.target = new RequestTarget(request.target, true);
-    this.#sampleIfDue(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
+    if (request.returnsExpiry) request.target = new PerRequestReplyTarget(request.target, true);
+    this.#traceRequestIfSampled(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     replication.keys.run(request, set);
     return undefined;
   }
@@ -143,11 +177,11 @@ export class Operations {
    * answer goes, and when a written value expires. Hot path.
    */
   runSerially(request: Request, operation: SerialOperation): void {
-    const refusal = this.#runSerially(request, operation);
+    const refusal = this.#runPaxosOperationOrReturnError(request, operation);
     if (refusal !== undefined) this.refuse(request, refusal);
   }
 
-  #runSerially(request: Request, operation: SerialOperation): ReplyError | undefined {
+  #runPaxosOperationOrReturnError(request: Request, operation: SerialOperation): ReplyError | undefined {
     const { opcode, ttlMs, expiresAtMs } = request;
     const { task, namespace, key, change } = operation;
     const limits = this.#options.limits();
@@ -158,10 +192,14 @@ export class Operations {
     if (ttlMs !== 0 && !isValidTtl(ttlMs)) return badTtl(ttlMs);
     if (expiresAtMs !== 0 && !isValidExpiry(expiresAtMs)) return badExpiry(Math.max(0, expiresAtMs));
     const valueLength = Math.max(change.compared.length, change.value.length);
-    if (valueLength > limits.valueBytesMax) return valueTooLarge(valueLength, limits);
+    const hasCommands = task === 'query' || task === 'execute';
+    // The proposer limits each argument of a command.
+    if (hasCommands && valueLength > VALUE_BYTES_HARD_MAX) return commandsTooLarge(valueLength);
+    if (!hasCommands && valueLength > limits.valueBytesMax) return valueTooLarge(valueLength, limits);
     const replication = this.#options.replication();
     if (replication === undefined) return NOT_BOOTSTRAPPED;
     if (namespace !== Namespace.key && task !== 'resolve' && task !== 'add') return UNSUPPORTED_OPTIONS;
+    if (hasCommands && !this.hasCollections) return COLLECTIONS_NOT_ENABLED;
     if (task === 'change' && change.expiry === Expiry.at && (ttlMs !== 0 || expiresAtMs !== 0)) {
       change.expiresAtMs = ttlMs === 0 ? expiresAtMs : expiryAfter(this.#options.turn.beginMs, ttlMs);
     }
@@ -174,19 +212,19 @@ export class Operations {
         : counterHash(bytes, view, start, length, hashSeed);
     request.keyValue.hash = operation.hash;
     request.consistency = Consistency.serial;
-    if (request.returnsExpiry) request.target = new RequestTarget(request.target, true);
-    this.#sampleIfDue(request, 'serial', replication);
+    if (request.returnsExpiry) request.target = new PerRequestReplyTarget(request.target, true);
+    this.#traceRequestIfSampled(request, 'serial', replication);
     replication.keys.runSerially(operation.setReplyContext(request), request);
     return undefined;
   }
 
   /** Adds `amount` to the counter that the request's key names, or reads that counter if `amount` is undefined. */
   runCounter(request: Request, amount: CounterAdd | undefined): void {
-    const refusal = this.#runCounter(request, amount);
+    const refusal = this.#runCounterOperationOrReturnError(request, amount);
     if (refusal !== undefined) this.refuse(request, refusal);
   }
 
-  #runCounter(request: Request, amount: CounterAdd | undefined): ReplyError | undefined {
+  #runCounterOperationOrReturnError(request: Request, amount: CounterAdd | undefined): ReplyError | undefined {
     const { opcode, consistency, keyValue } = request;
     const { bytes, view, keyStart, keyLength } = keyValue;
     const limits = this.#options.limits();
@@ -195,12 +233,12 @@ export class Operations {
     if (amount !== undefined && keyLength > limits.keyBytesMax) return keyTooLarge(keyLength, limits);
     const replication = this.#options.replication();
     if (replication === undefined) return NOT_BOOTSTRAPPED;
-    if (!isConsistency(consistency)) return BAD_CONSISTENCY;
+    if (!isValidConsistencyLevel(consistency)) return BAD_CONSISTENCY;
     const hash = counterHash(bytes, view, keyStart, keyLength, replication.hashSeed);
     keyValue.hash = hash;
     const set = replication.sets.ofHash(hash);
     if (!set.coordinates && request.isForwarded) return NOT_REPLICA;
-    this.#sampleIfDue(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
+    this.#traceRequestIfSampled(request, set.coordinates ? 'coordinated' : 'forwarded', replication);
     const { target } = request;
     if (!set.coordinates) {
       const name = keyValue.copyKey();
@@ -210,7 +248,7 @@ export class Operations {
           ? encodeCounterGet(consistency, name)
           : encodeCounterAdd(consistency, name, signedAmountOf(amount)),
       );
-      replication.forwarder.forward(request, replication.sets.preferenceOfHash(hash), hash, body);
+      replication.forwarder.forward(request, replication.sets.preferenceListOfHash(hash), hash, body);
       return undefined;
     }
     const { adds, reads } = replication.counters;
@@ -249,12 +287,12 @@ export class Operations {
   }
 
   /** Times and traces the operation if it is its turn to be sampled. Hot path. */
-  #sampleIfDue(request: Request, path: string, { traces }: ReplicationComponents): void {
+  #traceRequestIfSampled(request: Request, path: string, { traces }: ReplicationComponents): void {
     if (this.metrics.isSampleDue()) this.metrics.sample(request, path, () => traces.nextId());
   }
 }
 
-function isConsistency(consistency: number): boolean {
+function isValidConsistencyLevel(consistency: number): boolean {
   return consistency >= Consistency.one && consistency <= Consistency.serial;
 }
 

@@ -29,6 +29,7 @@ import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { CounterReplica } from '../counters/replica.js';
 import type { Replica } from '../keys/replica.js';
 import type { ScanPages } from '../keys/scan-pages.js';
+import type { Broker } from '../messages/broker.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { operationOf } from '../model/operation-table.js';
 import type { Clock } from '../ports/clock.js';
@@ -40,6 +41,7 @@ import type { HeldReplies } from '../replies/held-replies.js';
 import { type Replies, refusal } from '../replies/replies.js';
 import type { Traces } from '../replies/traces.js';
 import type { SerialAcceptor } from '../serial/acceptor.js';
+import type { MissingPageFetcher } from '../serial/page-pulls.js';
 import type { Store } from '../storage/store.js';
 import type { LogPages } from '../watch/log-pages.js';
 import type { ClientRequests } from './client-requests.js';
@@ -69,6 +71,8 @@ export interface PeerRequestsOptions {
   readonly replica: () => Replica | undefined;
   readonly counters: () => CounterReplica | undefined;
   readonly acceptor: () => SerialAcceptor | undefined;
+  readonly pulls: () => MissingPageFetcher | undefined;
+  readonly broker: Broker;
   readonly antiEntropy: AntiEntropyResponder;
   readonly scanPages: () => ScanPages | undefined;
   readonly logPages: () => LogPages | undefined;
@@ -81,7 +85,7 @@ export interface PeerRequestsOptions {
 }
 
 const NO_BYTES = new Uint8Array(0);
-const CLOCK_BYTES = 8;
+const PING_CLOCK_READING_BYTES = 8;
 
 /**
  * Dispatches the requests of other nodes. A request about data is refused unless it was made in exactly this node's
@@ -100,7 +104,7 @@ export class PeerRequests {
   onRequest(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const { lamport, replies, store, bootstrap } = this.#options;
     lamport.observe(frameCounter(view, start));
-    if (frameEpoch(view, start) !== this.#options.epoch()) this.#onOtherEpoch(session, frameEpoch(view, start));
+    if (frameEpoch(view, start) !== this.#options.epoch()) this.#onPeerEpochMismatch(session, frameEpoch(view, start));
     const opcode = frameOpcode(view, start);
     const correlation = frameCorrelation(view, start);
     const body = start + FRAME_HEADER_BYTES;
@@ -130,6 +134,17 @@ export class PeerRequests {
         acceptor.onRequest(session, bytes, view, start, end);
         return;
       }
+      // Pages never change, so they are the same in every epoch.
+      case 'pages': {
+        const pulls = this.#options.pulls();
+        if (pulls !== undefined) pulls.onRequest(session, bytes, view, start, end);
+        else if (opcode === Opcode.pageFetch) this.#admitOrRefuseRequest(session, view, start);
+        return;
+      }
+      case 'messages':
+        if (opcode !== Opcode.interest) throw new ProtocolError('bad-request', start, 'a message is no request');
+        this.#options.broker.onPeerSubscriptions(session, correlation, bytes, view, body, end);
+        return;
       case 'scans':
         if ((frameFlags(view, start) & Flag.forwarded) !== 0) this.#sendScanPage(session, bytes, view, start, end);
         else this.#options.clientRequests.onRequest(session, bytes, view, start, end);
@@ -139,21 +154,21 @@ export class PeerRequests {
         if (!this.#admitOrRefuseRequest(session, view, start)) return;
         this.#options
           .logPages()
-          ?.answerChangedKeysQuery(session, request, this.#peerRequestOf(session, view, start).answer);
+          ?.answerChangedKeysQuery(session, request, this.#createPeerRequestFromFrame(session, view, start).answer);
         return;
       }
       case 'gossip':
-        this.#onGossip(session, bytes, view, start, end);
+        this.#onGossipRequest(session, bytes, view, start, end);
         return;
       case 'traces':
-        this.#onTrace(session, decodeTrace(bytes, view, body, end));
+        this.#onTraceAnnouncement(session, decodeTrace(bytes, view, body, end));
         return;
       case 'pressure':
         if (end - body !== PRESSURE_BYTES) throw new ProtocolError('bad-request', body, 'memoryPressure is cut');
         this.#options.onPressure(pressureNode(view, body), pressureKeys(view, body));
         return;
       case 'self':
-        if (opcode === Opcode.topology) this.#onTopology(session, correlation);
+        if (opcode === Opcode.topology) this.#onTopologyRequest(session, correlation);
         else if (opcode === Opcode.ping) {
           session.inflight++;
           replies.body(session, opcode, 0, correlation, this.#pingReplyBody(bytes.subarray(body, end)));
@@ -163,26 +178,26 @@ export class PeerRequests {
         session.inflight++;
         const epochs = this.#options.epochs();
         if (opcode === Opcode.pledge) {
-          bootstrap.onPledgeRequest(this.#peerRequestOf(session, view, start), bytes.slice(body, end));
+          bootstrap.onPledgeRequest(this.#createPeerRequestFromFrame(session, view, start), bytes.slice(body, end));
         } else if (epochs !== undefined && (opcode === Opcode.announceEpoch || this.#options.epoch() !== 0)) {
-          epochs.onRequest(this.#peerRequestOf(session, view, start), bytes, view, body, end);
+          epochs.onRequest(this.#createPeerRequestFromFrame(session, view, start), bytes, view, body, end);
         } else if (opcode === Opcode.announceEpoch) {
-          bootstrap.onAnnounced(this.#peerRequestOf(session, view, start), bytes.slice(body, end));
+          bootstrap.onEpochAnnounced(this.#createPeerRequestFromFrame(session, view, start), bytes.slice(body, end));
         } else this.#refuseWithWrongEpoch(session, view, start);
         return;
       }
       case 'transfers':
-        this.#onTransfer(session, bytes, view, start, end);
+        this.#onPartitionTransferRequest(session, bytes, view, start, end);
         return;
       case 'purge':
-        this.#onPurge(session, bytes, view, start, end);
+        this.#onTombstonePurgeRequest(session, bytes, view, start, end);
         return;
       case 'anti-entropy':
-        this.#onAntiEntropy(session, view, start, end);
+        this.#onAntiEntropyRequest(session, view, start, end);
         return;
       default:
         if (this.#announcedTrace?.session === session && this.#announcedTrace.trace.place === correlation) {
-          this.#options.operations.metrics.sampleNextAs(this.#announcedTrace.trace);
+          this.#options.operations.metrics.traceNextOperationAs(this.#announcedTrace.trace);
           this.#announcedTrace = undefined;
         }
         this.#options.clientRequests.onRequest(session, bytes, view, start, end);
@@ -191,8 +206,8 @@ export class PeerRequests {
 
   /** Builds the reply to a `ping`: an echo of its body, or this node's wall clock if the body is eight zero bytes. */
   #pingReplyBody(body: Uint8Array): Uint8Array {
-    if (body.length !== CLOCK_BYTES || body.some((byte) => byte !== 0)) return body;
-    const clockBytes = new Uint8Array(CLOCK_BYTES);
+    if (body.length !== PING_CLOCK_READING_BYTES || body.some((byte) => byte !== 0)) return body;
+    const clockBytes = new Uint8Array(PING_CLOCK_READING_BYTES);
     writeCounter(viewOf(clockBytes), 0, Math.max(0, Math.floor(this.#options.clock.wallMs())));
     return clockBytes;
   }
@@ -206,7 +221,7 @@ export class PeerRequests {
   /**
    * Handles a peer's notice that it traces an operation, so that this node logs its own part under the same trace id.
    */
-  #onTrace(session: Session, trace: WireTrace): void {
+  #onTraceAnnouncement(session: Session, trace: WireTrace): void {
     const { clock } = this.#options;
     const traces = this.#options.traces();
     if (traces === undefined) return;
@@ -215,11 +230,11 @@ export class PeerRequests {
     else traces.logSpanWhenDurable(trace, clock.monotonicMs());
   }
 
-  #onGossip(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  #onGossipRequest(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     session.inflight++;
     const { state } = session;
     const membership = this.#options.membership();
-    const request = this.#peerRequestOf(session, view, start);
+    const request = this.#createPeerRequestFromFrame(session, view, start);
     if (membership === undefined || state.kind !== 'open') {
       request.refuse('not-founded', 'this node is in no cluster yet');
       return;
@@ -229,7 +244,7 @@ export class PeerRequests {
   }
 
   /** Handles a request from a peer in a different topology epoch, so that whichever node is behind catches up. */
-  #onOtherEpoch(session: Session, epoch: number): void {
+  #onPeerEpochMismatch(session: Session, epoch: number): void {
     const { epochs, numberOf } = this.#options;
     if (session.state.kind === 'open') epochs()?.onPeerEpoch(numberOf(session.state.peer.identity), epoch);
   }
@@ -237,14 +252,14 @@ export class PeerRequests {
   /**
    * Sends a peer the current topology exactly as it was agreed (no updated addresses), since peers log and compare it.
    */
-  #onTopology(session: Session, correlation: number): void {
+  #onTopologyRequest(session: Session, correlation: number): void {
     session.inflight++;
     const epochs = this.#options.epoch() === 0 ? undefined : this.#options.epochs();
     if (epochs === undefined) this.#options.replies.error(session, Opcode.topology, correlation, NOT_BOOTSTRAPPED);
     else this.#options.replies.body(session, Opcode.topology, 0, correlation, encodeTopology(epochs.current));
   }
 
-  #onAntiEntropy(session: Session, view: DataView, start: number, end: number): void {
+  #onAntiEntropyRequest(session: Session, view: DataView, start: number, end: number): void {
     session.inflight++;
     const { antiEntropy, replica, epoch } = this.#options;
     const requestEpoch = frameEpoch(view, start);
@@ -255,35 +270,41 @@ export class PeerRequests {
     }
   }
 
-  #onPurge(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  #onTombstonePurgeRequest(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const purger = this.#options.purger();
     const opcode = frameOpcode(view, start);
     const body = { bytes, view, start: start + FRAME_HEADER_BYTES, end };
     if (opcode !== Opcode.purgeSurvey) {
-      if (frameEpoch(view, start) === this.#options.epoch()) purger?.onNotice(opcode, body);
+      if (frameEpoch(view, start) === this.#options.epoch()) purger?.onPurgeCommitOrRequest(opcode, body);
     } else if (this.#admitOrRefuseRequest(session, view, start))
-      purger?.onSurvey(session, frameCorrelation(view, start), body);
+      purger?.onPurgeDigestRequest(session, frameCorrelation(view, start), body);
   }
 
-  #onTransfer(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  #onPartitionTransferRequest(session: Session, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const { epoch, numberOf } = this.#options;
     const transfers = this.#options.transfers();
     const requestEpoch = frameEpoch(view, start);
     const counts = transfers !== undefined && requestEpoch === epoch();
     if (frameOpcode(view, start) === Opcode.holdings) {
       const member = session.state.kind === 'open' ? numberOf(session.state.peer.identity) : 0;
-      if (counts) transfers.onHoldings(member, bytes, view, start + FRAME_HEADER_BYTES, end);
+      if (counts) transfers.onPendingHandoversReport(member, bytes, view, start + FRAME_HEADER_BYTES, end);
       return;
     }
     session.inflight++;
     if (counts) {
-      transfers.onRequest(this.#peerRequestOf(session, view, start), bytes, view, start + FRAME_HEADER_BYTES, end);
+      transfers.onRequest(
+        this.#createPeerRequestFromFrame(session, view, start),
+        bytes,
+        view,
+        start + FRAME_HEADER_BYTES,
+        end,
+      );
     } else this.#refuseWithWrongEpoch(session, view, start);
   }
 
   #refuseWithWrongEpoch(session: Session, view: DataView, start: number): void {
     const message = `this node is in epoch ${this.#options.epoch()}, the request was made in ${frameEpoch(view, start)}`;
-    this.#peerRequestOf(session, view, start).refuse('wrong-epoch', message);
+    this.#createPeerRequestFromFrame(session, view, start).refuse('wrong-epoch', message);
   }
 
   /**
@@ -298,7 +319,10 @@ export class PeerRequests {
       return false;
     }
     if (!this.#options.held.full) return true;
-    this.#peerRequestOf(session, view, start).refuse('overloaded', 'too many answers wait for the disk of this node');
+    this.#createPeerRequestFromFrame(session, view, start).refuse(
+      'overloaded',
+      'too many answers wait for the disk of this node',
+    );
     return false;
   }
 
@@ -335,7 +359,7 @@ export class PeerRequests {
     pages.buildPage(scannedNamespace(opcode), place, prefix, onPage);
   }
 
-  #peerRequestOf(session: Session, view: DataView, start: number): PeerRequest {
+  #createPeerRequestFromFrame(session: Session, view: DataView, start: number): PeerRequest {
     const { replies } = this.#options;
     const opcode = frameOpcode(view, start);
     const correlation = frameCorrelation(view, start);

@@ -62,7 +62,7 @@ export class ReconfigurationRequests {
       return;
     }
     try {
-      replies.sendUnlessSaturated(
+      replies.sendUnlessOutputFull(
         target,
         opcode,
         correlation,

@@ -71,6 +71,13 @@ export function requestTooLarge(bytes: number, limits: RequestLimits): ReplyErro
     `the request has ${bytes} bytes, and its value, or both values of a cas together, may have ${limit} (limits.max_value)`,
   );
 }
+/** The error for a `query` or `execute` whose frame, `bytes` long, exceeds the size that this node reads. */
+export function commandsFrameTooLarge(bytes: number, limits: RequestLimits): ReplyError {
+  return refusal(
+    'batch-too-large',
+    `the request has ${bytes} bytes, and its elements together may have ${limits.valueBytesMax} (limits.max_value); send fewer or shorter ones at a time`,
+  );
+}
 export function tooManyInFlight(limit: number): ReplyError {
   return refusal('overloaded', `more than ${limit} requests of this connection are unanswered (limits.max_inflight)`);
 }
@@ -81,7 +88,7 @@ export function batchTooLarge(count: number): ReplyError {
   return refusal('batch-too-large', `the batch has ${count} items and the limit is ${BATCH_ITEMS_MAX}; split it`);
 }
 /** The error for a batch item whose value does not fit into the batch's reply. */
-export const BATCH_FULL: ReplyError = refusal(
+export const BATCH_REPLY_FULL_ERROR: ReplyError = refusal(
   'batch-too-large',
   'the values of this batch do not fit into one reply; ask for this key alone',
 );
@@ -100,7 +107,7 @@ export function badExpiry(expiresAtMs: number): ReplyError {
   );
 }
 
-export const TOO_MANY_QUEUED: ReplyError = refusal(
+export const TOO_MANY_QUEUED_OPERATIONS_ERROR: ReplyError = refusal(
   'overloaded',
   'too many operations wait for earlier ones of their connections on the same keys; have fewer in flight at once',
 );
@@ -113,3 +120,17 @@ export const EVICTION_TOO_SLOW: ReplyError = refusal(
   'timeout',
   'eviction did not free enough memory before the deadline; try again, write less at once, or raise storage.max_memory',
 );
+
+export const COLLECTIONS_NOT_ENABLED: ReplyError = refusal(
+  'not-supported',
+  'collections and messages need cluster format 3; upgrade all nodes (memdb nodes), and leave cluster.format at "auto"',
+);
+
+export const MESSAGES_NEED_MAJORITY: ReplyError = refusal(
+  'unavailable',
+  'this node reaches no majority of the cluster, so it would miss subscribers and messages; use another node',
+);
+
+export function commandsTooLarge(bytes: number): ReplyError {
+  return refusal('batch-too-large', `the commands on one key have ${bytes} bytes; send fewer elements at a time`);
+}

@@ -18,7 +18,7 @@ export const AUTH_KEY_REMOVED: ReplyError = refusal(
  * How long a peer node's connection stays open after its authentication key was removed. This lets the peer redial its
  * links one at a time; closing them all at once would cost it its quorum for a moment in every key rotation.
  */
-const PEER_GRACE_MS = 3000;
+const PEER_KEY_REVOCATION_GRACE_MS = 3000;
 
 /** Closes the connections whose authentication key was removed from the keys file, or got a new secret or role. */
 export class RevokedKeySweeper {
@@ -46,7 +46,7 @@ export class RevokedKeySweeper {
       if (isSameSecret(current, secret)) continue;
       const fields = { session: session.id, remote: session.remote, key: keyId, role: roleName(role) };
       this.#telemetry.log('info', 'key-removed', fields);
-      this.#closesAtMs.set(session, nowMs + (role === Role.node ? PEER_GRACE_MS : GOODBYE_WAIT_MS));
+      this.#closesAtMs.set(session, nowMs + (role === Role.node ? PEER_KEY_REVOCATION_GRACE_MS : GOODBYE_WAIT_MS));
       if (role === Role.node) continue;
       // Requests in flight are still answered, so that their outcome is known.
       session.isRefused = true;

@@ -3,6 +3,7 @@ import { Flag, frameCorrelation, frameEpoch, frameFlags, frameOpcode, Opcode, pa
 import { nodeOf } from '../cluster/epochs/epoch-roles.js';
 import { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
+import type { CommandExecutor } from '../collections/executor.js';
 import { CounterAdds } from '../counters/adds.js';
 import { CounterReads } from '../counters/reads.js';
 import { CounterReplica } from '../counters/replica.js';
@@ -19,8 +20,10 @@ import { recordHash } from '../model/counter-entry.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { PREFETCH_STORED_KEYS_MIN, type PurgeTiming, SWEEP_INTERVAL_MS } from '../model/limits.js';
 import { operationOf } from '../model/operation-table.js';
+import { PAGE_NAME_BYTES } from '../model/page.js';
 import { isPaxosRecordKind, RecordKind } from '../model/record.js';
-import { readSharedSerialHead } from '../model/serial-record.js';
+import { readPaxosHeaderIntoScratch } from '../model/serial-record.js';
+import type { Span } from '../model/span.js';
 import type { Clock } from '../ports/clock.js';
 import type { Random } from '../ports/random.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -39,8 +42,10 @@ import { Traces } from '../replies/traces.js';
 import { NODE_REMOVED } from '../replies/write-errors.js';
 import { SerialAcceptor } from '../serial/acceptor.js';
 import { Ballots } from '../serial/ballots.js';
+import { ProposalCommandRunner } from '../serial/commands.js';
 import { SerialCoordinator } from '../serial/coordinator.js';
 import type { SerialOperation } from '../serial/operation.js';
+import { MissingPageFetcher } from '../serial/page-pulls.js';
 import { SerialRouter } from '../serial/router.js';
 import { SerialMaintenance } from '../serial/settler.js';
 import type { LogCursor } from '../storage/log/log-cursor.js';
@@ -68,6 +73,9 @@ export interface ReplicationComponentsOptions {
   /** Most operation ids that a serial (Paxos-managed) key remembers in order to recognize retries. */
   readonly operationsMax: number;
   readonly purgePace: PurgeTiming;
+  readonly executor: CommandExecutor;
+  /** Called when a list or sorted set may have become non-empty, so that blocked clients can be woken. */
+  readonly onElements: (key: Span) => void;
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;
@@ -91,8 +99,9 @@ export class ReplicationComponents {
     readonly acceptor: SerialAcceptor;
     readonly coordinator: SerialCoordinator;
     readonly router: SerialRouter;
+    readonly pulls: MissingPageFetcher;
   };
-  readonly #settler: SerialMaintenance;
+  readonly #serialMaintenance: SerialMaintenance;
   readonly keys: KeyRouter;
   readonly antiEntropy: AntiEntropy;
   readonly purger: Purger;
@@ -104,11 +113,11 @@ export class ReplicationComponents {
   /** The outgoing replication stream to each peer, indexed by member number. */
   readonly streams: (OutgoingStream | undefined)[] = [];
   readonly #options: ReplicationComponentsOptions;
-  readonly #positions: StreamPositions;
+  readonly #streamPositions: StreamPositions;
   #topology: WireTopology;
-  readonly #refusedStreams: Counter;
-  #sweepTimer: Timer | undefined;
-  #cursorTimer: Timer | undefined;
+  readonly #refusedStreamsMetric: Counter;
+  #periodicCheckTimer: Timer | undefined;
+  #cursorSaveTimer: Timer | undefined;
 
   constructor(options: ReplicationComponentsOptions) {
     this.#options = options;
@@ -117,8 +126,8 @@ export class ReplicationComponents {
     this.self = self;
     this.hashSeed = topology.hashSeed;
     this.sets = new ReplicaSets(topology, self);
-    this.#positions = new StreamPositions(store, self);
-    this.#refusedStreams = options.telemetry.counter(
+    this.#streamPositions = new StreamPositions(store, self);
+    this.#refusedStreamsMetric = options.telemetry.counter(
       'streams_refused_total',
       'Streams that a peer refused because it was full; each restarts.',
     );
@@ -131,8 +140,11 @@ export class ReplicationComponents {
     this.traces = traces;
     this.forwarder = forwarder;
     const ballots = new Ballots(sets.partitions, store.lastLsn);
+    const pulls = new MissingPageFetcher({ ...options, sets });
     const shared = {
       ...options,
+      pulls,
+      commands: new ProposalCommandRunner(options.executor, store, pulls),
       sets,
       streams,
       hashSeed,
@@ -145,27 +157,31 @@ export class ReplicationComponents {
     const acceptor = new SerialAcceptor(store, replies, hashSeed, turn, ballots);
     const coordinator = new SerialCoordinator({ ...shared, acceptor });
     const router = new SerialRouter({ ...shared, coordinator });
-    this.serial = { acceptor, coordinator, router };
-    this.#settler = new SerialMaintenance({ ...shared, coordinator, router });
+    this.serial = { acceptor, coordinator, router, pulls };
+    this.#serialMaintenance = new SerialMaintenance({ ...shared, coordinator, router });
 
-    this.writes = new KeyWrites({ ...shared, onSerial: (request, id) => router.submitWrite(request, id) });
+    this.writes = new KeyWrites({
+      ...shared,
+      onSerial: (request, id) => router.resubmitWriteThroughPaxos(request, id),
+    });
     this.reads = new KeyReads({
       ...shared,
-      onSerial: (replyTo, key, hash) => this.keys.retryReadAsSerial(replyTo, key, hash),
+      onSerial: (replyTo, key, hash) => this.keys.retryReadThroughPaxos(replyTo, key, hash),
     });
     const { writes, reads } = this;
     this.purger = new Purger({
       ...shared,
-      pendingLsn: (set) => writes.oldestLsnOf(set),
+      pendingLsn: (set) => writes.oldestPendingLsnOf(set),
       closeBallots: (partition, counter, cutoffMs) => {
         ballots.forbidBallotsBelow(partition, counter, cutoffMs);
-        return coordinator.oldestCounterInPartition(partition) ?? counter;
+        return coordinator.lowestInFlightLamportCounter(partition) ?? counter;
       },
     });
-    const remover = new Remover({ ...shared, serial: this.#settler });
+    const remover = new Remover({ ...shared, serial: this.#serialMaintenance });
     this.#expiry = new Expiry({ ...shared, remover, isPurgeBlocked: () => this.purger.isBlocked });
     const evictor = eviction && new Evictor({ ...shared, remover, expiry: this.#expiry, limits: eviction });
     this.#evictor = evictor;
+    shared.commands.canEvictFor = evictor?.canFreeMemoryFor.bind(evictor);
     const localReads = new LocalReads(options);
     this.keys = new KeyRouter({ ...shared, writes, reads, localReads, coordinator, router, evictor });
     this.counters = {
@@ -180,8 +196,8 @@ export class ReplicationComponents {
     };
     this.scanPages = new ScanPages(store.scanWindow, timers, turn);
     this.scans = new Scans({ ...shared, pages: this.scanPages });
-    this.#sweep();
-    this.#saveCursors();
+    this.#runPeriodicChecks();
+    this.#saveCursorsPeriodically();
   }
 
   /**
@@ -190,16 +206,16 @@ export class ReplicationComponents {
    */
   beforeEpochIsLogged(next: WireTopology, lsn: number): void {
     const oldest = new Map<number, number>();
-    this.writes.collectOldestLsns(oldest);
-    this.counters.adds.collectOldestLsns(oldest);
-    this.#positions.beforeEpochIsLogged(this.#topology, next, lsn, oldest);
+    this.writes.collectOldestPendingLsns(oldest);
+    this.counters.adds.collectOldestPendingLsns(oldest);
+    this.#streamPositions.beforeEpochIsLogged(this.#topology, next, lsn, oldest);
   }
 
   /**
-   * Switches to a new epoch; links to its members exist already. Every quorum operation in flight restarts in it, and
-   * keeps its stamp (docs/design/membership.md#epochs). A node that is not in the epoch stops coordinating: no replica
-   * runs anti-entropy with it any more, so a deletion that is newer than its writes may be purged already
-   * (test/node/departure.sim.test.ts).
+   * Switches all data components to a new topology; the links to its members already exist. Quorum operations in flight
+   * restart with the new replicas, and keep their timestamps (docs/design/membership.md#epochs). If this node is no
+   * longer a member, its pending writes fail, since the replicas may already have purged the tombstones of newer
+   * deletions (test/node/departure.sim.test.ts).
    */
   onEpoch(topology: WireTopology): void {
     this.#topology = topology;
@@ -218,10 +234,11 @@ export class ReplicationComponents {
     }
     if (isMember) this.#createMissingStreams(topology);
     this.writes.onEpoch();
-    this.#positions.onEpoch(topology.epoch, this.streams);
+    this.#streamPositions.onEpoch(topology.epoch, this.streams);
     this.reads.onEpoch();
     this.counters.adds.onEpoch();
     this.counters.reads.onEpoch();
+    this.serial.pulls.onEpoch();
     this.serial.coordinator.onEpoch();
     this.serial.router.onEpoch();
     this.scans.onEpoch();
@@ -248,7 +265,7 @@ export class ReplicationComponents {
   /** Whether this node has a write, a Paxos round or a counter increment in flight in the partition. */
   hasPendingIn(partition: number): boolean {
     const { writes, counters, serial } = this;
-    const hasRound = serial.coordinator.oldestCounterInPartition(partition) !== undefined;
+    const hasRound = serial.coordinator.lowestInFlightLamportCounter(partition) !== undefined;
     return hasRound || writes.hasPendingIn(partition) || counters.adds.hasPendingIn(partition);
   }
 
@@ -256,7 +273,7 @@ export class ReplicationComponents {
    * The LSN after which this node must stream its writes in a partition to the given replica. Used by the simulator.
    */
   owedFrom(replica: number, partition: number): number {
-    return this.#positions.streamStartLsn(replica, partition);
+    return this.#streamPositions.streamStartLsn(replica, partition);
   }
 
   /** Number of client requests that are not answered yet. */
@@ -267,11 +284,11 @@ export class ReplicationComponents {
   }
 
   /** Whether prefetching pays off: the store has so many keys that lookups miss the processor's cache. */
-  get worthWarming(): boolean {
+  get isPrefetchWorthwhile(): boolean {
     return this.#options.store.keys >= PREFETCH_STORED_KEYS_MIN;
   }
 
-  /** Prefetches keys that are about to be looked up: see `Store.warm`. Hot path. */
+  /** Prefetches keys that are about to be looked up into the CPU cache (`Store.prefetchKeys`). Hot path. */
   warm(hashes: Float64Array, count: number, values: boolean): void {
     this.#options.store.prefetchKeys(hashes, count, values);
   }
@@ -290,8 +307,8 @@ export class ReplicationComponents {
 
   stop(): void {
     const { timers } = this.#options;
-    if (this.#sweepTimer !== undefined) timers.stop(this.#sweepTimer);
-    if (this.#cursorTimer !== undefined) timers.stop(this.#cursorTimer);
+    if (this.#periodicCheckTimer !== undefined) timers.stop(this.#periodicCheckTimer);
+    if (this.#cursorSaveTimer !== undefined) timers.stop(this.#cursorSaveTimer);
     this.antiEntropy.stop();
     this.purger.stop();
     this.#evictor?.stop();
@@ -334,20 +351,20 @@ export class ReplicationComponents {
     this.serial.coordinator.streamed.advanceAcknowledgedProposals();
     this.reads.onDurable(lsn);
     this.scans.onDurable(lsn);
-    this.#continueSyncedCounterOperations();
+    this.#resumeCounterOperationsAfterSync();
   }
 
   /**
    * Continues the counter operations whose records are synced. Counters always wait for a sync, whatever
    * `storage.durability` is.
    */
-  #continueSyncedCounterOperations(): void {
+  #resumeCounterOperationsAfterSync(): void {
     this.counters.adds.release();
     this.counters.reads.onDurable(this.#options.store.syncedLsn);
   }
 
   readonly #onCountersSynced = (): void => {
-    this.#continueSyncedCounterOperations();
+    this.#resumeCounterOperationsAfterSync();
     // The streams may now send the entries that they held back.
     this.#options.turn.wake();
   };
@@ -368,14 +385,17 @@ export class ReplicationComponents {
         return true;
       case 'replica':
         if (opcode === Opcode.readVersion) this.reads.onReply(link, bytes, view, start, end);
-        else this.reads.onRepaired(link, view, start, end);
+        else this.reads.onReadRepairAcknowledged(link, view, start, end);
         return true;
       case 'acceptor':
         this.serial.coordinator.onReply(link, bytes, view, start, end);
         return true;
+      case 'pages':
+        this.serial.pulls.onReply(bytes, view, start, end);
+        return true;
       case 'entries':
         if (opcode === Opcode.counterEntries) this.counters.reads.onReply(link, bytes, view, start, end);
-        else this.counters.reads.onRepaired(link, view, start, end);
+        else this.counters.reads.onReadRepairAcknowledged(link, view, start, end);
         return true;
       case 'scans':
         this.scans.onReply(link, bytes, view, start, end);
@@ -403,7 +423,7 @@ export class ReplicationComponents {
       // An acknowledgement from another epoch does not count: those records are sent again.
       if (frameEpoch(view, start) === this.sets.epoch) stream?.onAcknowledged(view, start, end);
     } else if ((frameFlags(view, start) & Flag.error) !== 0) {
-      this.#refusedStreams.value++;
+      this.#refusedStreamsMetric.value++;
       stream?.onStreamRefused(frameCorrelation(view, start));
     }
   }
@@ -414,13 +434,14 @@ export class ReplicationComponents {
   flush(): void {
     this.keys.flush();
     this.serial.coordinator.flush();
+    this.serial.pulls.flush();
     this.counters.adds.flush(this.#onCountersSynced);
     for (const stream of this.streams) stream?.flush();
   }
 
   /** Persists how far each peer has acknowledged its replication stream. Called during a graceful shutdown. */
   saveCursors(): void {
-    this.#positions.saveCursors(this.streams);
+    this.#streamPositions.saveCursors(this.streams);
   }
 
   #createMissingStreams(topology: WireTopology): void {
@@ -430,8 +451,8 @@ export class ReplicationComponents {
       const stream: OutgoingStream = new OutgoingStream(number, {
         store,
         timers,
-        cursor: this.#positions.cursorOf(number),
-        isForPeer: (bytes, view, cursor) => this.#isRecordForPeer(number, bytes, view, cursor),
+        cursor: this.#streamPositions.cursorOf(number),
+        isForPeer: (bytes, view, cursor) => this.#shouldStreamRecordToPeer(number, bytes, view, cursor),
         onRefused: (peer, lsn, held, serial) => {
           this.writes.onRefused(peer, lsn, held, serial);
           if (serial) this.serial.coordinator.streamed.onRefused(peer, lsn, held.counter);
@@ -475,16 +496,21 @@ export class ReplicationComponents {
   }
 
   /** Whether a record in the log is one that this node coordinated for a peer. */
-  #isRecordForPeer(peer: number, bytes: Uint8Array, view: DataView, cursor: LogCursor): boolean {
+  #shouldStreamRecordToPeer(peer: number, bytes: Uint8Array, view: DataView, cursor: LogCursor): boolean {
     const isPlain = cursor.kind === RecordKind.value || cursor.kind === RecordKind.tombstone;
     if (cursor.node !== this.#options.self) return false;
-    if (!isPlain && cursor.kind !== RecordKind.counterEntry && !isProposal(view, cursor)) return false;
-    const hash = recordHash(cursor.kind, bytes, view, cursor.keyStart, cursor.keyLength, this.hashSeed);
+    // A freed page is left out. The peer refuses the old roots that need it, and takes the newest.
+    const isPage = cursor.kind === RecordKind.page && this.#options.store.pages.isLive(cursor.segment, cursor.offset);
+    if (!isPlain && !isPage && cursor.kind !== RecordKind.counterEntry && !isPaxosProposalRecord(view, cursor))
+      return false;
+    const hash = isPage
+      ? view.getUint32(cursor.keyStart + PAGE_NAME_BYTES, true)
+      : recordHash(cursor.kind, bytes, view, cursor.keyStart, cursor.keyLength, this.hashSeed);
     if (!this.sets.ofHash(hash).members.includes(peer)) return false;
-    return cursor.lsn > this.#positions.streamStartLsn(peer, partitionOfHash(hash, this.sets.partitions));
+    return cursor.lsn > this.#streamPositions.streamStartLsn(peer, partitionOfHash(hash, this.sets.partitions));
   }
 
-  readonly #sweep = (): void => {
+  readonly #runPeriodicChecks = (): void => {
     const { turn, timers } = this.#options;
     const { nowMs } = turn;
     this.writes.expire(nowMs);
@@ -498,22 +524,24 @@ export class ReplicationComponents {
     this.scans.sweep(nowMs);
     this.serial.coordinator.sweep(nowMs);
     this.serial.router.sweep(nowMs);
-    this.#settler.tick(nowMs);
+    this.serial.pulls.sweep(nowMs);
+    this.#serialMaintenance.tick(nowMs);
     this.keys.sweep(nowMs);
-    this.#sweepTimer = timers.start(SWEEP_INTERVAL_MS, this.#sweep);
+    this.#periodicCheckTimer = timers.start(SWEEP_INTERVAL_MS, this.#runPeriodicChecks);
   };
 
-  readonly #saveCursors = (): void => {
-    this.#positions.saveCursors(this.streams);
+  readonly #saveCursorsPeriodically = (): void => {
+    this.#streamPositions.saveCursors(this.streams);
     this.#options.turn.wake();
-    this.#cursorTimer = this.#options.timers.start(CURSOR_SAVE_INTERVAL_MS, this.#saveCursors);
+    this.#cursorSaveTimer = this.#options.timers.start(CURSOR_SAVE_INTERVAL_MS, this.#saveCursorsPeriodically);
   };
 }
 
 /**
- * Whether a log record is a Paxos proposal that must be streamed to replicas, not a mere promise or a relayed state.
+ * Whether a log record is a Paxos proposal, which must be streamed to the replicas. Records that only hold a promise,
+ * or a state copied from another node, are not.
  */
-function isProposal(view: DataView, { kind, offset }: LogCursor): boolean {
-  const head = isPaxosRecordKind(kind) ? readSharedSerialHead(view, offset) : undefined;
+function isPaxosProposalRecord(view: DataView, { kind, offset }: LogCursor): boolean {
+  const head = isPaxosRecordKind(kind) ? readPaxosHeaderIntoScratch(view, offset) : undefined;
   return head?.isVote === true && head.promisesNext;
 }

@@ -49,33 +49,39 @@ export class Server {
   readonly #options: ServerOptions;
   readonly #sessions = new Set<Session>();
   /** Connections that have not authenticated yet. */
-  readonly #handshaking = new Set<Session>();
-  readonly #clients = new Set<Session>();
-  readonly #accepted: Counter;
-  readonly #refused: Counter;
-  readonly #unauthenticated: Counter;
+  readonly #unauthenticatedSessions = new Set<Session>();
+  readonly #clientRoleSessions = new Set<Session>();
+  readonly #acceptedConnectionsMetric: Counter;
+  readonly #refusedConnectionsMetric: Counter;
+  readonly #authenticationFailuresMetric: Counter;
   #listener: Listener | undefined;
   #timer: Timer | undefined;
-  #nextId = 1;
+  #nextSessionId = 1;
   readonly #buffers: OutputBufferPool = new OutputBufferPool();
   readonly #handshakes: HandshakeQueue;
-  readonly #removedKeys: RevokedKeySweeper;
+  readonly #revokedKeySweeper: RevokedKeySweeper;
 
   constructor(options: ServerOptions) {
     this.#options = options;
     const { telemetry, timers } = options;
     this.#handshakes = new HandshakeQueue(timers);
-    this.#removedKeys = new RevokedKeySweeper(options.replies, telemetry);
-    this.#accepted = telemetry.counter('connections_accepted_total', 'Connections accepted.');
-    this.#refused = telemetry.counter('connections_refused_total', 'Connections refused at limits.max_connections.');
-    this.#unauthenticated = telemetry.counter('authentication_failures_total', 'Handshakes that did not prove a key.');
+    this.#revokedKeySweeper = new RevokedKeySweeper(options.replies, telemetry);
+    this.#acceptedConnectionsMetric = telemetry.counter('connections_accepted_total', 'Connections accepted.');
+    this.#refusedConnectionsMetric = telemetry.counter(
+      'connections_refused_total',
+      'Connections refused at limits.max_connections.',
+    );
+    this.#authenticationFailuresMetric = telemetry.counter(
+      'authentication_failures_total',
+      'Handshakes that did not prove a key.',
+    );
     telemetry.gauge('connections', 'Open connections.', () => this.#sessions.size);
   }
 
   /** Starts to accept; `ready` gets the bound address, or why the address cannot be used. */
   listen(address: Address, ready: (error: Error | undefined, bound: Address) => void): void {
     this.#listener = this.#options.transport.listen(address, (connection) => this.#accept(connection), ready);
-    this.#sweep();
+    this.#checkSessionsPeriodically();
   }
 
   get sessions(): ReadonlySet<Session> {
@@ -100,8 +106,11 @@ export class Server {
     for (const session of this.#sessions) session.end();
   }
 
-  /** Closes the connections of nodes whose handshake would be refused now. None of their frames is handled any more. */
-  closeRefusedPeers(): void {
+  /**
+   * Closes the incoming connections of peers that would now be rejected in a handshake, such as the old process of a
+   * restarted node. None of their frames is handled any more.
+   */
+  closeSessionsOfRejectedPeers(): void {
     const { refuses } = this.#options.handshake();
     for (const session of this.#sessions) {
       const { state } = session;
@@ -118,10 +127,10 @@ export class Server {
   #accept(connection: Connection): Session {
     const { turn, telemetry, handshake, clientRequests, adminRequests, peerRequests, onPeer, lookahead } =
       this.#options;
-    const session = new Session(this.#nextId++, connection, {
+    const session = new Session(this.#nextSessionId++, connection, {
       turn,
       telemetry,
-      handshake: () => ({ ...handshake(), refusesClients: this.#clientLimitRefusal }),
+      handshake: () => ({ ...handshake(), refusesClients: this.#errorIfClientLimitReached }),
       buffers: this.#buffers,
       handshakes: this.#handshakes,
       maxFrameBytes: (role) => this.#maxFrameBytesForRole(role),
@@ -145,24 +154,24 @@ export class Server {
       onTooLarge: (session, view, start, frameBytes) => clientRequests.onTooLarge(session, view, start, frameBytes),
       onSlowFrame: (session) => peerRequests.onSlowFrame(session),
       onOpen: (session, peer) => {
-        this.#handshaking.delete(session);
-        if (peer.role === Role.client) this.#clients.add(session);
+        this.#unauthenticatedSessions.delete(session);
+        if (peer.role === Role.client) this.#clientRoleSessions.add(session);
         if (peer.role === Role.node) onPeer(peer);
       },
       onClosed: (session) => {
         this.#sessions.delete(session);
-        this.#handshaking.delete(session);
-        this.#clients.delete(session);
+        this.#unauthenticatedSessions.delete(session);
+        this.#clientRoleSessions.delete(session);
       },
-      onAuthenticationFailed: () => this.#unauthenticated.value++,
+      onAuthenticationFailed: () => this.#authenticationFailuresMetric.value++,
     });
     this.#sessions.add(session);
-    this.#handshaking.add(session);
+    this.#unauthenticatedSessions.add(session);
     const handshakingMax = Math.max(this.#options.limits().connectionsMax, SESSIONS_UNAUTHENTICATED_MIN);
-    if (this.#handshaking.size > handshakingMax) {
-      this.#refused.value++;
+    if (this.#unauthenticatedSessions.size > handshakingMax) {
+      this.#refusedConnectionsMetric.value++;
       session.close('warn', 'session-refused', `${handshakingMax} connections have not proved a key yet`);
-    } else this.#accepted.value++;
+    } else this.#acceptedConnectionsMetric.value++;
     return session;
   }
 
@@ -170,10 +179,10 @@ export class Server {
    * Returns the refusal message for a new client once `limits.max_connections` is reached. Nodes and administrators are
    * exempt, so that the cluster keeps working and the limit can be raised.
    */
-  readonly #clientLimitRefusal = (): string | undefined => {
+  readonly #errorIfClientLimitReached = (): string | undefined => {
     const { connectionsMax } = this.#options.limits();
-    if (this.#clients.size < connectionsMax) return undefined;
-    this.#refused.value++;
+    if (this.#clientRoleSessions.size < connectionsMax) return undefined;
+    this.#refusedConnectionsMetric.value++;
     return `This node has ${connectionsMax} connections of clients, as many as limits.max_connections allows.`;
   };
 
@@ -183,11 +192,11 @@ export class Server {
     return maxFrameBytes(keyBytesMax, valueBytesMax);
   }
 
-  readonly #sweep = (): void => {
+  readonly #checkSessionsPeriodically = (): void => {
     const { turn, timers, handshake } = this.#options;
     for (const session of this.#sessions) session.sweep(turn.nowMs);
-    this.#removedKeys.sweep(this.#sessions, handshake(), turn.nowMs);
-    this.#timer = timers.start(SESSION_SWEEP_MS, this.#sweep);
+    this.#revokedKeySweeper.sweep(this.#sessions, handshake(), turn.nowMs);
+    this.#timer = timers.start(SESSION_SWEEP_MS, this.#checkSessionsPeriodically);
   };
 }
 

@@ -1,6 +1,7 @@
 import type { ErrorCodeName, ServerHandshakeOptions, ServerHandshakeResult } from '@memdb/protocol';
 import {
   beginsTls,
+  Feature,
   FrameReader,
   flushTo,
   HANDSHAKE_FRAME_BYTES_MAX,
@@ -32,7 +33,11 @@ import type { HandshakeQueue } from './handshake-queue.js';
 const SKIPPED_FRAME_BYTES_MAX: number = maxFrameBytes(KEY_BYTES_HARD_MAX, VALUE_BYTES_HARD_MAX);
 
 /** Handshake refusals that are not authentication failures. */
-const NON_AUTH_REFUSALS: ReadonlySet<ErrorCodeName> = new Set(['duplicate-node', 'same-node', 'overloaded']);
+const NON_AUTH_HANDSHAKE_ERROR_CODES: ReadonlySet<ErrorCodeName> = new Set([
+  'duplicate-node',
+  'same-node',
+  'overloaded',
+]);
 
 export type SessionState =
   | { readonly kind: 'handshaking'; readonly handshake: ServerHandshake; readonly startedMs: number }
@@ -67,15 +72,15 @@ const IDLE_BUFFERS_MAX = 64;
 
 /** Shares output buffers, so that memory grows with the active connections and not with the open ones. */
 export class OutputBufferPool {
-  readonly #idle: OutgoingBuffer[] = [];
+  readonly #idleBuffers: OutgoingBuffer[] = [];
 
   acquireBuffer(): OutgoingBuffer {
-    return this.#idle.pop() ?? new OutgoingBuffer();
+    return this.#idleBuffers.pop() ?? new OutgoingBuffer();
   }
 
   /** Returns an empty output buffer to the pool. */
   releaseBuffer(buffer: OutgoingBuffer): void {
-    if (this.#idle.length < IDLE_BUFFERS_MAX) this.#idle.push(buffer);
+    if (this.#idleBuffers.length < IDLE_BUFFERS_MAX) this.#idleBuffers.push(buffer);
   }
 }
 
@@ -90,7 +95,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
   inflight = 0;
   closed = false;
   dirty = false;
-  /** Always undefined: a traced operation keeps its trace in a `RequestTarget` that wraps the session. */
+  /** Always undefined: a traced operation keeps its trace in a `PerRequestReplyTarget` that wraps the session. */
   readonly trace: undefined = undefined;
   /** The replication stream that a peer node sends over this connection; undefined for clients. */
   stream: IncomingStream | undefined;
@@ -100,18 +105,21 @@ export class Session implements ConnectionHandler, ReplyTarget {
   isRefused = false;
   #state: SessionState;
   /** The connection's first handshake message, while it waits in the `HandshakeQueue` to be answered. */
-  #hello: Uint8Array | undefined;
+  #queuedHelloFrame: Uint8Array | undefined;
   #hasReceivedHello = false;
   #out: OutgoingBuffer | undefined;
-  #paused = false;
+  #isReadingPaused = false;
   /**
-   * Stall detection: the bytes transferred as of the last periodic check, and for how many checks that count has not
-   * moved.
+   * The connection's byte count at the last periodic check. If it stays the same for too many checks, the connection
+   * has stalled.
    */
-  #progress = 0;
-  #quietSweeps = 0;
-  /** When the partly received frame began to arrive, or its sender last got a keep-alive; 0 between frames. */
-  #partialFrameMs = 0;
+  #bytesAtLastStallCheck = 0;
+  #checksWithoutProgress = 0;
+  /**
+   * While a peer's frame is partly received: when it began to arrive, or when the peer was last sent a keep-alive. 0
+   * between frames.
+   */
+  #keepAliveIntervalStartMs = 0;
   readonly #connection: Connection;
   readonly #context: SessionContext;
   readonly #reader: FrameReader;
@@ -165,6 +173,14 @@ export class Session implements ConnectionHandler, ReplyTarget {
     return this.#out;
   }
 
+  get knowsCollections(): boolean {
+    return (this.features & Feature.collections) !== 0;
+  }
+
+  get readsSummaries(): boolean {
+    return this.role === Role.node;
+  }
+
   get session(): object {
     return this;
   }
@@ -186,25 +202,26 @@ export class Session implements ConnectionHandler, ReplyTarget {
       this.#closeAfterMalformedFrame(view, start, error.message);
       return;
     }
-    if (!this.#reader.midFrame) this.#partialFrameMs = 0;
-    else if (this.role === Role.node) this.#keepAlive();
+    if (!this.#reader.midFrame) this.#keepAliveIntervalStartMs = 0;
+    else if (this.role === Role.node) this.#sendKeepAliveIfDue();
   }
 
   /**
    * Sends periodic keep-alives while a peer's long frame arrives. The peer's pings are stuck behind that frame, so it
    * would otherwise take this node for dead, reconnect, and send the same frame again, for ever.
    */
-  #keepAlive(): void {
+  #sendKeepAliveIfDue(): void {
     const { nowMs } = this.#context.turn;
-    if (this.#partialFrameMs !== 0 && nowMs - this.#partialFrameMs < SLOW_FRAME_KEEPALIVE_MS) return;
-    if (this.#partialFrameMs !== 0) this.#context.onSlowFrame(this);
-    this.#partialFrameMs = nowMs;
+    if (this.#keepAliveIntervalStartMs !== 0 && nowMs - this.#keepAliveIntervalStartMs < SLOW_FRAME_KEEPALIVE_MS)
+      return;
+    if (this.#keepAliveIntervalStartMs !== 0) this.#context.onSlowFrame(this);
+    this.#keepAliveIntervalStartMs = nowMs;
   }
 
   onDrain(): void {
-    if (!this.#paused || this.closed) return;
-    this.#paused = false;
-    this.#quietSweeps = 0;
+    if (!this.#isReadingPaused || this.closed) return;
+    this.#isReadingPaused = false;
+    this.#checksWithoutProgress = 0;
     this.#connection.resume();
   }
 
@@ -219,9 +236,9 @@ export class Session implements ConnectionHandler, ReplyTarget {
     this.#context.buffers.releaseBuffer(this.#out);
     this.#out = undefined;
     if (this.closed) return;
-    if (this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES && !this.#paused) {
-      this.#paused = true;
-      this.#quietSweeps = 0;
+    if (this.#connection.retainedBytes() > SESSION_OUTPUT_PAUSE_BYTES && !this.#isReadingPaused) {
+      this.#isReadingPaused = true;
+      this.#checksWithoutProgress = 0;
       this.#connection.pause();
     }
   }
@@ -234,28 +251,28 @@ export class Session implements ConnectionHandler, ReplyTarget {
     if (this.#state.kind === 'open') this.#reader.setMaxFrameBytes(this.#context.maxFrameBytes(this.role));
     if (this.#state.kind === 'handshaking') {
       // The peer has sent its hello, and waits for this node.
-      if (this.#hello !== undefined) return;
+      if (this.#queuedHelloFrame !== undefined) return;
       if (nowMs - this.#state.startedMs <= HANDSHAKE_TIMEOUT_MS) return;
       this.close('warn', 'session-silent', `no authentication within ${HANDSHAKE_TIMEOUT_MS} ms`);
-    } else if (this.#paused) {
-      if (!this.#isStalledAt(this.#connection.takenBytes())) return;
+    } else if (this.#isReadingPaused) {
+      if (!this.#checkForStall(this.#connection.takenBytes())) return;
       this.close('warn', 'session-stalled', `took no replies for ${SESSION_STALL_MS} ms`);
     } else if (this.#reader.midFrame) {
-      if (!this.#isStalledAt(this.#reader.cutBytes)) return;
+      if (!this.#checkForStall(this.#reader.cutBytes)) return;
       this.close('warn', 'session-stalled', `sent no more of a frame that it had begun for ${SESSION_STALL_MS} ms`);
-    } else this.#quietSweeps = 0;
+    } else this.#checksWithoutProgress = 0;
   }
 
   /**
    * Whether the byte count `progress` has not moved for too long. Counts periodic checks instead of time, so that a
    * pause of this process is not blamed on the peer.
    */
-  #isStalledAt(progress: number): boolean {
-    if (progress !== this.#progress) {
-      this.#progress = progress;
-      this.#quietSweeps = 0;
+  #checkForStall(progress: number): boolean {
+    if (progress !== this.#bytesAtLastStallCheck) {
+      this.#bytesAtLastStallCheck = progress;
+      this.#checksWithoutProgress = 0;
     }
-    return ++this.#quietSweeps * SESSION_SWEEP_MS > SESSION_STALL_MS;
+    return ++this.#checksWithoutProgress * SESSION_SWEEP_MS > SESSION_STALL_MS;
   }
 
   /** Closes the connection at once; the reason goes to the log. */
@@ -292,14 +309,14 @@ export class Session implements ConnectionHandler, ReplyTarget {
         return;
       }
       this.#hasReceivedHello = true;
-      this.#hello = bytes.slice(start, end);
-      this.#context.handshakes.add(this, !handshake.isOfClient(this.#hello));
+      this.#queuedHelloFrame = bytes.slice(start, end);
+      this.#context.handshakes.add(this, !handshake.isOfClient(this.#queuedHelloFrame));
     }
   }
 
   answerHello(): void {
-    const hello = this.#hello;
-    this.#hello = undefined;
+    const hello = this.#queuedHelloFrame;
+    this.#queuedHelloFrame = undefined;
     if (hello === undefined || this.#state.kind !== 'handshaking') return;
     const { handshake } = this.#state;
     this.#state = { kind: 'handshaking', handshake, startedMs: this.#context.turn.nowMs };
@@ -333,7 +350,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
       case 'failed': {
         // A node with a copied directory did prove its key, and a client over the limit may have the right one.
         const isProven = step.isProven === true;
-        if (!isProven && !NON_AUTH_REFUSALS.has(step.code)) this.#context.onAuthenticationFailed();
+        if (!isProven && !NON_AUTH_HANDSHAKE_ERROR_CODES.has(step.code)) this.#context.onAuthenticationFailed();
         this.#markClosed(isProven ? 'debug' : 'warn', 'session-refused', step.reason);
         this.#connection.end();
         return;

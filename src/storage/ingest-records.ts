@@ -3,9 +3,9 @@ import { StorageError } from './log/storage-error.js';
 import type { Store } from './store.js';
 
 /**
- * Stores the records `bytes[start, end)` that this node requested from a peer. Their checksums are salted as if at
+ * Stores the log records `bytes[start, end)` that this node fetched from a peer; their checksums must be those for
  * offset 0 of generation 0. Stores nothing if the log has no space (returns false) or a record does not verify (throws
- * `ProtocolError`). `isJoining` marks them as a partition transfer (`RecordRun.source`).
+ * `ProtocolError`). `isJoining` is true if they are part of a partition transfer to this node.
  */
 export function ingestRecords(
   store: Store,

@@ -1,6 +1,6 @@
 import { keyHash, Namespace, SerialContent } from '@memdb/protocol';
 import { NO_BASE } from '@memdb/protocol/internal';
-import { kindOfContent } from '../model/acceptor-rules.js';
+import { recordKindOfContent } from '../model/acceptor-rules.js';
 import { isRecordPurgedBy } from '../model/purge-rules.js';
 import {
   isPaxosRecordKind,
@@ -12,20 +12,20 @@ import {
   recordKindLength,
   recordNode,
 } from '../model/record.js';
-import { readSharedSerialHead } from '../model/serial-record.js';
+import { readPaxosHeaderIntoScratch } from '../model/serial-record.js';
 import type { KeyDirectory } from './index/key-directory.js';
 import { ANTI_ENTROPY_TABLE_WORDS, bucketOfHash, xorVersionIntoDigest } from './index/partition-digests.js';
 import {
-  PartitionSurvey,
+  type LocalPurgeLimits,
+  PartitionPurgeSurvey,
+  type PurgeSurveyRequest,
   type Survey,
-  type SurveyBounds,
-  type SurveyRequest,
   WATERMARK_RECORD_BYTES,
 } from './index/purge.js';
 import {
   encodeWatermark,
   higherWatermark,
-  isAnyComponentHigher,
+  isWatermarkHigherInAnyField,
   NO_WATERMARK,
   SERIAL_PURGES_META,
   type StoredWatermark,
@@ -40,7 +40,7 @@ import { damagedMemoryError, verifyRecord } from './log/verify-record.js';
  * Identifies a key's newest version in the lists that replicas exchange to find differences. For a counter entry (one
  * node's share of a counter), `hash` covers the entry's id as well as the counter's name.
  */
-export interface ListedVersion {
+export interface VersionListEntry {
   readonly hash: number;
   readonly counter: number;
   readonly node: number;
@@ -50,7 +50,7 @@ export interface ListedVersion {
 /** Receives a requested record, `segment.bytes[offset, offset + bytes)`. Returns false to stop. */
 export type OnRecord = (segment: Segment, offset: number, bytes: number) => boolean;
 
-type OnKey = (hash: number, segment: Segment, offset: number) => void;
+type IndexedKeyCallback = (hash: number, segment: Segment, offset: number) => void;
 
 /** The methods of `Store` needed to log a purge watermark (the stamp up to which tombstones are erased). */
 export interface MetaWriter {
@@ -62,20 +62,20 @@ export interface MetaWriter {
  * What replicas use to find their differences: digest tables, the versions of a bucket, records. Answers reflect the
  * current index, durable or not, so the caller must wait for the log before it sends them.
  *
- * `listBucketVersions` walks one partition at 2 ns a slot: 10 µs with a million keys, 200 µs with 20 million. `digestTableOf` walks it, at
- * 30 ns a key, only while two watermarks differ and the partition has tombstones.
+ * `listBucketVersions` walks one partition at 2 ns a slot: 10 µs with a million keys, 200 µs with 20 million.
+ * `digestTableOf` walks it, at 30 ns a key, only while two watermarks differ and the partition has tombstones.
  */
 export class PartitionVersions {
   readonly #directory: KeyDirectory;
   readonly #metas: MetaWriter;
-  readonly #onBarePromise: OnKey;
+  readonly #onBarePromise: IndexedKeyCallback;
   /** Highest LSN that may be purged. Newer deletions are kept because change-feed watchers may not have seen them. */
   purgeableLsn: number = Number.POSITIVE_INFINITY;
   /** How long an expired value is kept before it is purged, so that change-feed watchers can still see it. */
   expiredKeptMs = 0;
 
   /** `listBucketVersions` calls `onBarePromise` for each key that has a Paxos promise but no accepted proposal. */
-  constructor(directory: KeyDirectory, metas: MetaWriter, onBarePromise: OnKey) {
+  constructor(directory: KeyDirectory, metas: MetaWriter, onBarePromise: IndexedKeyCallback) {
     this.#onBarePromise = onBarePromise;
     this.#directory = directory;
     this.#metas = metas;
@@ -113,7 +113,7 @@ export class PartitionVersions {
   }
 
   /** Number of deleted and expiring keys in the partition: those that may eventually be purged. */
-  purgeableKeysOf(partition: number): number {
+  purgeableKeyCountOf(partition: number): number {
     return this.#directory.versions.purgeableKeys[partition];
   }
 
@@ -159,7 +159,7 @@ export class PartitionVersions {
     const own = watermarks.of(partition);
     if (
       versions.purgeableKeys[partition] === 0 ||
-      !(isAnyComponentHigher(other, own) || versions.hasLateArrival[partition] === 1)
+      !(isWatermarkHigherInAnyField(other, own) || versions.hasLateArrival[partition] === 1)
     )
       return table;
     index.each(partition, (hash, location) => {
@@ -182,10 +182,10 @@ export class PartitionVersions {
     bucket: number,
     limit: number,
     other: Watermark = NO_WATERMARK,
-  ): ListedVersion[] {
+  ): VersionListEntry[] {
     const { index, segments, versions, watermarks } = this.#directory;
     const watermark = higherWatermark(watermarks.of(partition), other);
-    const listed: ListedVersion[] = [];
+    const listed: VersionListEntry[] = [];
     const table = new Int32Array(ANTI_ENTROPY_TABLE_WORDS);
     let last: { readonly segment: Segment; readonly offset: number } | undefined;
     index.each(partition, (hash, location) => {
@@ -198,8 +198,8 @@ export class PartitionVersions {
       const isBare = isPaxosRecordKind(kind) && recordCounter(segment.view, offset) === 0;
       if (isBare || kind === RecordKind.counterEntry) verifyRecord(segment, offset);
       if (isBare) this.#onBarePromise(hash, segment, offset);
-      const isListed = listed.length < limit && !isPurgedState(watermark, segment, offset);
-      if (isListed) listed.push(this.#toListedVersion(hash, segment, offset));
+      const isListed = listed.length < limit && !isPurgedPaxosState(watermark, segment, offset);
+      if (isListed) listed.push(this.#toVersionListEntry(hash, segment, offset));
       last = { segment, offset };
     });
     const at = bucket * 2;
@@ -214,15 +214,15 @@ export class PartitionVersions {
    * Returns this replica's versions of the keys and counter entries in `versions`, in the form that a partition
    * transfer lists them.
    */
-  ownVersionsOf(partition: number, versions: readonly ListedVersion[]): ListedVersion[] {
+  localVersionsOfKeys(partition: number, versions: readonly VersionListEntry[]): VersionListEntry[] {
     const { index, segments, watermarks } = this.#directory;
-    const listed: ListedVersion[] = [];
+    const listed: VersionListEntry[] = [];
     for (const hash of new Set(versions.map((version) => version.hash))) {
-      index.eachOfHash(hash, (location) => {
+      index.forEachKeyWithHash(hash, (location) => {
         const [segment, offset] = [segments.segmentAt(location), segments.offsetAt(location)];
         if (segment.kindAt(offset) === RecordKind.counterEntry) return;
-        if (!isPurgedState(watermarks.of(partition), segment, offset))
-          listed.push(this.#toListedVersion(hash, segment, offset, true));
+        if (!isPurgedPaxosState(watermarks.of(partition), segment, offset))
+          listed.push(this.#toVersionListEntry(hash, segment, offset, true));
       });
     }
     const entries = new Set(versions.filter(isCounterEntry).map(({ hash }) => hash));
@@ -236,7 +236,7 @@ export class PartitionVersions {
   /** Visits every counter entry in the partition by walking its index, at 5 ns a slot. */
   #forEachCounterEntry(
     partition: number,
-    visit: (version: ListedVersion, segment: Segment, offset: number) => void,
+    visit: (version: VersionListEntry, segment: Segment, offset: number) => void,
   ): void {
     const { index, segments, versions } = this.#directory;
     if (versions.entries[partition] === 0) return;
@@ -244,20 +244,20 @@ export class PartitionVersions {
       const segment = segments.segmentAt(location);
       const offset = segments.offsetAt(location);
       if (segment.kindAt(offset) !== RecordKind.counterEntry) return;
-      visit(this.#toListedVersion(hash, segment, offset), segment, offset);
+      visit(this.#toVersionListEntry(hash, segment, offset), segment, offset);
     });
   }
 
-  #toListedVersion(hash: number, segment: Segment, offset: number, isTransfer = false): ListedVersion {
-    return listedVersion(segment, offset, hash, this.#directory.hashSeed, isTransfer);
+  #toVersionListEntry(hash: number, segment: Segment, offset: number, isTransfer = false): VersionListEntry {
+    return versionListEntryOf(segment, offset, hash, this.#directory.hashSeed, isTransfer);
   }
 
   /**
    * Prepares a purge of tombstones: computes the partition's digests, and how far this replica allows the purge
    * watermark to rise.
    */
-  surveyForPurge(request: SurveyRequest, bounds: SurveyBounds): Survey {
-    return new PartitionSurvey(this.#directory, request, bounds);
+  surveyForPurge(request: PurgeSurveyRequest, bounds: LocalPurgeLimits): Survey {
+    return new PartitionPurgeSurvey(this.#directory, request, bounds);
   }
 
   /**
@@ -268,14 +268,14 @@ export class PartitionVersions {
   purge(partition: number, agreed: Watermark, lsn: number): number | undefined {
     const own = this.#directory.watermarks.of(partition);
     const watermark = { ...higherWatermark(own, agreed), lsn: Math.max(own.lsn, Math.min(lsn, this.purgeableLsn)) };
-    return this.#logWatermark(partition, watermark) ? this.#directory.purge(partition, watermark) : undefined;
+    return this.#appendWatermarkToLog(partition, watermark) ? this.#directory.purge(partition, watermark) : undefined;
   }
 
   /**
    * Adopts the part of another replica's purge watermark that applies to serial (Paxos-managed) keys, which is safe on
    * any replica. Erases nothing. Returns false if the log has no space to record the new watermark.
    */
-  adoptSerialWatermark(partition: number, { serial, cutoffMs }: Watermark): boolean {
+  adoptPaxosPurgeWatermark(partition: number, { serial, cutoffMs }: Watermark): boolean {
     return serial === undefined || this.#raiseWatermarkTo(partition, { ...NO_WATERMARK, serial, cutoffMs });
   }
 
@@ -293,15 +293,15 @@ export class PartitionVersions {
   #raiseWatermarkTo(partition: number, other: Watermark): boolean {
     const { watermarks, versions } = this.#directory;
     const own = watermarks.of(partition);
-    if (!isAnyComponentHigher(other, own)) return true;
+    if (!isWatermarkHigherInAnyField(other, own)) return true;
     const watermark = { ...higherWatermark(own, other), lsn: own.lsn };
-    if (!this.#logWatermark(partition, watermark)) return false;
+    if (!this.#appendWatermarkToLog(partition, watermark)) return false;
     watermarks.raise(partition, watermark);
     versions.hasLateArrival[partition] = 1;
     return true;
   }
 
-  #logWatermark(partition: number, watermark: StoredWatermark): boolean {
+  #appendWatermarkToLog(partition: number, watermark: StoredWatermark): boolean {
     const metas = this.#metas;
     if (metas.admission(WATERMARK_RECORD_BYTES, RecordKind.tombstone) !== 'ok') return false;
     const isFirst = watermark.serial !== undefined && this.#directory.metas.lsnOf(SERIAL_PURGES_META) === 0;
@@ -311,16 +311,16 @@ export class PartitionVersions {
   }
 
   /** Calls `onRecord` with the log record of each `wanted` version that is still in the index. */
-  forEachWantedRecord(partition: number, wanted: readonly ListedVersion[], onRecord: OnRecord): void {
+  forEachRecordOfVersions(partition: number, wanted: readonly VersionListEntry[], onRecord: OnRecord): void {
     const { index, segments } = this.#directory;
     const found: { readonly segment: Segment; readonly offset: number }[] = [];
     for (const version of wanted) {
       if (isCounterEntry(version)) continue;
-      index.eachOfHash(version.hash, (location) => {
+      index.forEachKeyWithHash(version.hash, (location) => {
         const segment = segments.segmentAt(location);
         const offset = segments.offsetAt(location);
         const isWanted = (isTransfer: boolean): boolean => {
-          const held = this.#toListedVersion(version.hash, segment, offset, isTransfer);
+          const held = this.#toVersionListEntry(version.hash, segment, offset, isTransfer);
           return held.counter === version.counter && held.node === version.node && !isCounterEntry(held);
         };
         if (isWanted(false) || isWanted(true)) found.push({ segment, offset });
@@ -334,16 +334,16 @@ export class PartitionVersions {
     }
     for (const { segment, offset } of found) {
       verifyRecord(segment, offset);
-      if (!onRecord(segment, offset, segment.sizeAt(offset))) return;
+      if (!onRecord(segment, offset, segment.recordSizeAt(offset))) return;
     }
   }
 }
 
-function isCounterEntry({ kind }: ListedVersion): boolean {
+function isCounterEntry({ kind }: VersionListEntry): boolean {
   return kind === RecordKind.counterEntry;
 }
 
-function versionIdOf({ hash, counter, node }: ListedVersion): string {
+function versionIdOf({ hash, counter, node }: VersionListEntry): string {
   return `${hash} ${counter} ${node}`;
 }
 
@@ -351,7 +351,7 @@ function versionIdOf({ hash, counter, node }: ListedVersion): string {
  * Whether the record is an accepted Paxos state that the purge watermark covers. Such a state counts as absent, so
  * version lists omit it.
  */
-export function isPurgedState(watermark: Watermark, segment: Segment, offset: number): boolean {
+export function isPurgedPaxosState(watermark: Watermark, segment: Segment, offset: number): boolean {
   const { view } = segment;
   const isAccepted = segment.kindAt(offset) === RecordKind.serial && recordCounter(view, offset) !== 0;
   return isAccepted && isRecordPurgedBy(watermark, view, offset);
@@ -362,23 +362,23 @@ export function isPurgedState(watermark: Watermark, segment: Segment, offset: nu
  * In a partition transfer, a key's first Paxos proposal made without Prepare is listed as the plain version that it
  * is based on, because it ranks by that version. The proposal itself is sent along with the promises.
  */
-export function listedVersion(
+export function versionListEntryOf(
   { bytes, view }: Segment,
   offset: number,
   hash: number,
   hashSeed: number,
   isTransfer: boolean,
-): ListedVersion {
+): VersionListEntry {
   const kind = kindOf(recordKindLength(view, offset));
-  const head = isPaxosRecordKind(kind) ? readSharedSerialHead(view, offset) : undefined;
+  const head = isPaxosRecordKind(kind) ? readPaxosHeaderIntoScratch(view, offset) : undefined;
   // A bare promise is local to this acceptor. Other replicas may lack only the plain version under it.
   if (head?.acceptedCounter === 0) {
-    return { hash, counter: head.stampCounter, node: head.stampNode, kind: kindOfContent(head.content) };
+    return { hash, counter: head.stampCounter, node: head.stampNode, kind: recordKindOfContent(head.content) };
   }
   if (isTransfer && head !== undefined && head.baseContent !== NO_BASE) {
     const isVersion = head.baseContent !== SerialContent.never;
     const [counter, node] = isVersion ? [head.baseCounter, head.baseNode] : [0, 0];
-    return { hash, counter, node, kind: kindOfContent(head.baseContent) };
+    return { hash, counter, node, kind: recordKindOfContent(head.baseContent) };
   }
   const isOfCounter = kind === RecordKind.counterEntry;
   const keyStart = offset + RECORD_HEADER_BYTES;

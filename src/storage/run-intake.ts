@@ -16,13 +16,13 @@ import {
   recordSalt,
 } from '../model/record.js';
 import { type KeyDirectory, VersionVerdict } from './index/key-directory.js';
-import type { SerialIntake } from './index/serial-intake.js';
+import type { IncomingPaxosStates } from './index/serial-intake.js';
 import type { ActiveLog } from './log/active-log.js';
 import { BATCH_HEADER_BYTES } from './log/batch-header.js';
 import { segmentPath } from './log/segment-header.js';
 import { StorageError } from './log/storage-error.js';
 
-/** A run: consecutive records that a peer sent, in `bytes[start, end)`. */
+/** A batch of consecutive log records that a peer sent, in `bytes[start, end)`. */
 export interface RecordRun {
   readonly bytes: Uint8Array;
   readonly view: DataView;
@@ -49,11 +49,11 @@ export interface RecordRun {
 const PREFETCH_RECORDS_MAX = 64;
 
 /**
- * Called for each refused record, with its LSN at the sender (low 32 bits) and the stamp that supersedes it. `serial`
- * is true if the reason is that the key is serial here, possibly by a bare promise. For a refused proposal, `counter` is
- * that of the promised ballot.
+ * Called for each record of a peer that is refused, with its LSN at the sender (low 32 bits) and the timestamp that
+ * supersedes it. `serial` is true if the reason is that the key has Paxos state here, even if only a promise. For a
+ * refused Paxos proposal, `counter` is that of the promised ballot.
  */
-export type OnRefused = (senderLsnLow: number, counter: number, node: number, serial: boolean) => void;
+export type RefusedRecordCallback = (senderLsnLow: number, counter: number, node: number, serial: boolean) => void;
 
 /**
  * Appends a peer's runs to the log. Records are verified in the receive buffer, and their checksums are only re-salted,
@@ -63,10 +63,10 @@ export type OnRefused = (senderLsnLow: number, counter: number, node: number, se
  *
  * Hot path: `bench/micro/storage.ts` watches it.
  */
-export class RunIntake {
+export class PeerRecordAppender {
   readonly #directory: KeyDirectory;
   readonly #log: ActiveLog;
-  readonly #serial: SerialIntake;
+  readonly #serial: IncomingPaxosStates;
   readonly #hashes: Float64Array = new Float64Array(PREFETCH_RECORDS_MAX);
   /** Size of the largest record in the batch that was last passed to `verify`. */
   largest = 0;
@@ -75,7 +75,7 @@ export class RunIntake {
   /** Whether the batch last passed to `verify` contains Paxos states. */
   hasSerialStates = false;
 
-  constructor(directory: KeyDirectory, log: ActiveLog, serial: SerialIntake) {
+  constructor(directory: KeyDirectory, log: ActiveLog, serial: IncomingPaxosStates) {
     this.#serial = serial;
     this.#directory = directory;
     this.#log = log;
@@ -107,7 +107,7 @@ export class RunIntake {
       const lsnLow = recordLsnLow(view, at);
       const checksum = (contentHash(view, at + 8, at + size) + recordSalt(generation, at + salted, lsnLow)) | 0;
       if (view.getInt32(at + 4, true) !== checksum) throw damagedRecordsError(at - start, 'a checksum does not match');
-      if (isReplicatedKind(kind)) {
+      if (isReplicatedKind(kind) || kind === RecordKind.page) {
         if (keyLength === 0 || !isSupportedRecord(view, at))
           throw damagedRecordsError(at - start, 'a record is not understood');
         if (kind === RecordKind.counterEntry) this.hasCounterEntries = true;
@@ -126,13 +126,17 @@ export class RunIntake {
   }
 
   /** Appends a peer's records to the log. The caller must have called `verify` and checked that the log has space. */
-  store(run: RecordRun, onRefused: OnRefused): void {
+  store(run: RecordRun, onRefused: RefusedRecordCallback): void {
     const { view, end } = run;
-    this.#directory.resetVerifiedRecord();
+    this.#directory.forgetLastVerifiedRecord();
     let hashed = 0;
     let used = 0;
     for (let at = run.start; at < end; at += paddedRecordBytes(lengthOf(recordKindLength(view, at)))) {
       const kind = kindOf(recordKindLength(view, at));
+      if (kind === RecordKind.page && !this.#directory.pages.pinIfAlreadyStored(view, at)) {
+        const offset = this.#appendRecord(run, at);
+        this.#directory.pages.add(this.#log.active, offset);
+      }
       if (!isReplicatedKind(kind)) continue;
       if (used === hashed) {
         hashed = this.#hashAndPrefetchKeys(run, at);
@@ -140,9 +144,11 @@ export class RunIntake {
       }
       const hash = this.#hashes[used++];
       const isTaken = isPaxosRecordKind(kind)
-        ? this.#handleSerialState(run, at, hash, onRefused)
-        : this.#handleVersion(run, at, hash, onRefused);
-      if (isTaken) this.#appendAndIndexRecord(run, at, hash);
+        ? this.#handlePeerPaxosState(run, at, hash, onRefused)
+        : this.#comparePeerVersionWithLocal(run, at, hash, onRefused);
+      if (!isTaken) continue;
+      const offset = this.#appendRecord(run, at);
+      this.#directory.indexAtFoundSlot(this.#log.active, offset, hash);
     }
   }
 
@@ -150,9 +156,9 @@ export class RunIntake {
    * Handles a Paxos state from a peer. Returns true if the caller must append the record unchanged, and false if it
    * was already stored or refused.
    */
-  #handleSerialState(run: RecordRun, at: number, hash: number, onRefused: OnRefused): boolean {
+  #handlePeerPaxosState(run: RecordRun, at: number, hash: number, onRefused: RefusedRecordCallback): boolean {
     const serial = this.#serial;
-    if (run.source !== 'stream') serial.storePeerState(run, at, hash, run.source === 'transfer');
+    if (run.source !== 'stream') serial.mergePeerPaxosState(run, at, hash, run.source === 'transfer');
     else if (serial.isAcceptedOnFastPath(run.view, at, hash)) return true;
     else if (!serial.handleAccept(run, at, hash, run.wallMs)) {
       onRefused(recordLsnLow(run.view, at), serial.promisedCounter, 0, true);
@@ -164,19 +170,19 @@ export class RunIntake {
    * Compares a peer's plain (non-Paxos) version or counter entry with the local one. Returns true if the peer's is
    * newer, so that the caller must append it. A superseded version is reported to `onRefused`.
    */
-  #handleVersion(run: RecordRun, at: number, hash: number, onRefused: OnRefused): boolean {
+  #comparePeerVersionWithLocal(run: RecordRun, at: number, hash: number, onRefused: RefusedRecordCallback): boolean {
     const directory = this.#directory;
     const { view } = run;
-    const verdict = directory.compareWithIndexed(view, at, hash);
+    const verdict = directory.compareWithIndexedVersion(view, at, hash);
     if (verdict === VersionVerdict.newest) return true;
     directory.verifyComparedRecord();
     // A later state of a counter entry includes the earlier one, so nothing was refused.
     if (verdict === VersionVerdict.duplicate || !isVersion(kindOf(recordKindLength(view, at)))) return false;
     const { heldCounter, heldNode, heldSerial } = directory;
-    if (heldSerial && run.source === 'transfer') this.#serial.storePeerState(run, at, hash, true);
+    if (heldSerial && run.source === 'transfer') this.#serial.mergePeerPaxosState(run, at, hash, true);
     else {
       onRefused(recordLsnLow(view, at), heldCounter, heldNode, heldSerial);
-      if (heldSerial) this.#serial.onPlainRefused(run, at, hash);
+      if (heldSerial) this.#serial.onNonPaxosWriteRefused(run, at, hash);
     }
     return false;
   }
@@ -189,7 +195,7 @@ export class RunIntake {
     let at = start;
     while (at < end && count < PREFETCH_RECORDS_MAX) {
       const kindLength = recordKindLength(view, at);
-      if (isReplicatedKind(kindOf(kindLength))) this.#hashes[count++] = directory.hashAt(run, at);
+      if (isReplicatedKind(kindOf(kindLength))) this.#hashes[count++] = directory.keyHashOfRecordAt(run, at);
       at += paddedRecordBytes(lengthOf(kindLength));
     }
     directory.index.prefetchKeys(this.#hashes, count, false);
@@ -197,10 +203,9 @@ export class RunIntake {
   }
 
   /**
-   * Appends a peer's record to the log with a local LSN and checksum salt, and indexes it. Its key must be the one
-   * last looked up in the index.
+   * Appends a peer's record to the log with a local LSN and checksum salt. Returns its offset in the active segment.
    */
-  #appendAndIndexRecord(run: RecordRun, at: number, hash: number): void {
+  #appendRecord(run: RecordRun, at: number): number {
     const { bytes, view } = run;
     const log = this.#log;
     const size = paddedRecordBytes(lengthOf(recordKindLength(view, at)));
@@ -214,7 +219,7 @@ export class RunIntake {
     const checksum = view.getInt32(at + 4, true) + recordSalt(segment.generation, offset, lsnLow) - theirs;
     own.setInt32(offset + 4, checksum | 0, true);
     log.advancePastRecord(size);
-    this.#directory.indexAtFoundSlot(segment, offset, hash);
+    return offset;
   }
 }
 

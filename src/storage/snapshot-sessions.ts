@@ -17,7 +17,7 @@ interface OpenSnapshot {
 
 /** Delay between attempts to take a snapshot while compaction prevents one. The attempts end after two seconds. */
 const RETRY_MS = 10;
-const TRIES_MAX = 200;
+const SNAPSHOT_ATTEMPTS_MAX = 200;
 
 /**
  * The open snapshots of a node. Chunks are addressed by segment and offset, and can be read in any order and
@@ -30,7 +30,10 @@ export class SnapshotSessions {
   #lastId: number;
   #opening = 0;
 
-  /** `firstId` is random, so that a session id from before a restart does not match a new session. */
+  /**
+   * Creates an empty set of sessions. `firstId` must be random, so that an id from before a restart matches no new
+   * session.
+   */
   constructor(store: Store, timers: Timers, firstId: number) {
     this.#store = store;
     this.#timers = timers;
@@ -52,7 +55,7 @@ export class SnapshotSessions {
     this.#store.syncNow(() => {
       // Compaction is paused only after the sync, because on a full disk the sync waits for compaction to free space.
       this.#store.pauseCompaction();
-      this.#takeSnapshotWithRetries(TRIES_MAX, done);
+      this.#takeSnapshotWithRetries(SNAPSHOT_ATTEMPTS_MAX, done);
     });
   }
 

@@ -1,7 +1,8 @@
 import { copyBytes, Namespace, type SerialState, viewOf } from '@memdb/protocol';
 import type { SerialHead } from '@memdb/protocol/internal';
-import { contentHash, copyHashed } from '../model/content-hash.js';
-import { EVICTION_CEILING_START_FRACTION, entriesSlack } from '../model/limits.js';
+import { contentHash, copyAndHash } from '../model/content-hash.js';
+import { allowedKeyCountOvershoot, EVICTION_CEILING_START_FRACTION, PAGES_FREED_PER_TURN } from '../model/limits.js';
+import { PAGE_KEY_BYTES, PAGE_NAME_BYTES, type Page, writeLatin1 } from '../model/page.js';
 import {
   expiryBytes,
   paddedRecordBytes,
@@ -15,19 +16,22 @@ import {
   writeRecordHeader,
 } from '../model/record.js';
 import type { Span } from '../model/span.js';
+import type { Timer } from '../ports/timers.js';
 import { Compactor } from './compaction/compactor.js';
+import { rebuildPageReferenceCounts } from './index/count-roots.js';
 import { CounterEntries } from './index/counter-entries.js';
 import { EvictionCandidates } from './index/eviction-candidates.js';
 import { ExpiredKeys } from './index/expired-keys.js';
 import { FoundRecord } from './index/found-record.js';
-import type { KeyCensus } from './index/key-census.js';
+import type { DatabaseKeyCounts } from './index/key-census.js';
 import type { KeyDirectory } from './index/key-directory.js';
 import type { LaggingKeys } from './index/lagging-keys.js';
 import { ScanWindow } from './index/ordered-scan.js';
-import { dropMetaName, encodeDroppedLsn, PartitionDrops } from './index/partition-drop.js';
+import type { Pages } from './index/pages.js';
+import { droppedPartitionMetaName, encodeDroppedLsn, PartitionDrops } from './index/partition-drop.js';
 import { decodePlacement, encodePlacement, PLACEMENT_META, type Placement } from './index/placement.js';
 import { rebuildIndex } from './index/rebuild.js';
-import { SerialIntake } from './index/serial-intake.js';
+import { IncomingPaxosStates } from './index/serial-intake.js';
 import { SerialStates } from './index/serial-states.js';
 import { ActiveLog, type LogFiles } from './log/active-log.js';
 import { BufferPool } from './log/buffer-pool.js';
@@ -39,12 +43,12 @@ import { PartitionVersions } from './partition-versions.js';
 import { closeLogFiles, makeLogFiles } from './recovery/make-log-files.js';
 import { openLog } from './recovery/open-log.js';
 import type { RecoveredLog } from './recovery/recovery.js';
-import { type OnRefused, type RecordRun, RunIntake } from './run-intake.js';
+import { PeerRecordAppender, type RecordRun, type RefusedRecordCallback } from './run-intake.js';
 import { Scrub } from './scrub/scrub.js';
 import { storeStats } from './store-stats.js';
 
 export type { Admission, Durability, StoreOptions, StoreStats } from './log/options.js';
-export type { OnRefused } from './run-intake.js';
+export type { RefusedRecordCallback } from './run-intake.js';
 
 const UTF_8 = new TextEncoder();
 const NO_BYTES = new Uint8Array(0);
@@ -69,8 +73,12 @@ export class Store {
   readonly #pool: BufferPool;
   readonly #log: ActiveLog;
   readonly #files: LogFiles | undefined;
-  readonly #intake: RunIntake;
-  readonly #serialIntake: SerialIntake;
+  readonly #intake: PeerRecordAppender;
+  /** Applies the Paxos acceptor rules to the key states that other nodes send. */
+  readonly serialIntake: IncomingPaxosStates;
+  /** The index of the B+tree pages in which collections (hashes, sets, sorted sets, lists) are stored. */
+  readonly pages: Pages;
+  #freeingTimer: Timer | undefined;
   readonly #compactor: Compactor;
   readonly #drops: PartitionDrops;
   readonly #scrub: Scrub;
@@ -86,7 +94,7 @@ export class Store {
    * from another replica.
    */
   get lagging(): LaggingKeys {
-    return this.#serialIntake.lagging;
+    return this.serialIntake.lagging;
   }
   /**
    * Limits on memory and on the number of keys. The node may change a limit at run time, but not from or to 0
@@ -118,18 +126,20 @@ export class Store {
     this.#options = options;
     this.bounds = { memoryBytesMax: options.memoryBytesMax, entriesMax: options.entriesMax };
     this.#directory = recovered.directory;
+    this.pages = recovered.directory.pages;
+    this.#rebuildPageReferenceCounts();
     this.partitionVersions = new PartitionVersions(recovered.directory, this, (...key) =>
-      this.#serialIntake.onPromiseWithoutAccept(...key),
+      this.serialIntake.onPromiseWithoutAccept(...key),
     );
     this.expired = new ExpiredKeys(recovered.directory);
     this.candidates = new EvictionCandidates(recovered.directory, options.eviction === 'allkeys-lru');
-    if (options.eviction !== 'reject') recovered.directory.index.trackUse();
+    if (options.eviction !== 'reject') recovered.directory.index.enableLruTracking();
     this.#pool = pool;
     this.#announcedLsn = recovered.lastLsn;
     this.#committedLsn = recovered.lastLsn;
     const leastBytes = options.disk === undefined ? 0 : options.fileBytesMin;
     const sizes = new SegmentSizes(options.segmentBytes, () => this.#directory.segments.liveBytes, leastBytes);
-    this.#files = this.#makeFiles(recovered, sizes);
+    this.#files = this.#createLogFiles(recovered, sizes);
     this.#log = new ActiveLog({
       ...recovered,
       segments: this.#directory.segments,
@@ -140,8 +150,8 @@ export class Store {
       keysHint: () => this.#directory.keys + this.#directory.tombstones,
     });
     this.serial = new SerialStates(this.#directory, this.append.bind(this));
-    this.#serialIntake = new SerialIntake(this.#directory, this.serial);
-    this.#intake = new RunIntake(this.#directory, this.#log, this.#serialIntake);
+    this.serialIntake = new IncomingPaxosStates(this.#directory, this.serial);
+    this.#intake = new PeerRecordAppender(this.#directory, this.#log, this.serialIntake);
     this.#drops = new PartitionDrops(this.#directory, options.timers);
     this.scanWindow = new ScanWindow(this.#directory);
     this.entries = new CounterEntries(this.#directory, this);
@@ -156,7 +166,7 @@ export class Store {
       sizes,
       bounds: this.bounds,
       accountedBytes: () => this.accountedBytes,
-      onFreed: () => this.#announceCapacity(),
+      onFreed: () => this.#notifyCapacityAvailable(),
     });
     this.#files?.supply.refill();
   }
@@ -206,14 +216,21 @@ export class Store {
     if (kept?.partitions !== placement.partitions || kept.hashSeed !== placement.hashSeed) {
       this.putMeta(PLACEMENT_META, encodePlacement(placement));
     }
-    if (this.#directory.hasPlacement(placement)) return;
+    if (this.#directory.usesPlacement(placement)) return;
     const { isEmpty } = this.#directory;
     // The cursor verifies every record. The rebuild trusts record lengths, and a flipped bit would mislead it.
     const cursor = this.logCursor(0);
     while (!isEmpty && cursor.next());
     this.#compactor.abortCompaction();
     this.#directory.resetForPlacement(placement);
-    if (!isEmpty) rebuildIndex(this.#directory);
+    if (isEmpty) return;
+    rebuildIndex(this.#directory);
+    this.#rebuildPageReferenceCounts();
+  }
+
+  #rebuildPageReferenceCounts(): void {
+    const keys = rebuildPageReferenceCounts(this.#directory);
+    if (keys !== 0) this.#options.telemetry.log('error', 'collections-torn', { keys });
   }
 
   /**
@@ -237,7 +254,7 @@ export class Store {
     // would push the clocks of all nodes ahead for good.
     if (found.counter > this.#directory.highestLamportCounter) found.verify();
     found.durable = found.lsn <= this.durableLsn;
-    if (found.kind === RecordKind.value) index.noteRead();
+    if (found.kind === RecordKind.value) index.markRecentlyRead();
     return true;
   }
 
@@ -246,17 +263,23 @@ export class Store {
     this.#directory.index.prefetchKeys(hashes, count, values);
   }
 
-  /** Whether a record of `bytes` (with header) can be appended now. Tombstones may exceed the memory bound. Hot path. */
+  /**
+   * Whether a record of `bytes` (with header) can be appended now. Tombstones may exceed the memory bound. Hot path.
+   */
   admission(bytes: number, kind: number): Admission {
     const size = paddedRecordBytes(bytes);
-    const max = this.bounds.memoryBytesMax;
     let admission: Admission = this.#closed ? 'busy' : this.#log.admission(size);
-    if (admission === 'ok' && kind !== RecordKind.tombstone) {
-      // The last segment that the table allows is reserved for deletions, since only they can free space then.
-      if ((max > 0 && this.accountedBytes + size > max) || !this.#directory.segments.mayGrow) admission = 'memory-full';
-    }
+    if (admission === 'ok' && kind !== RecordKind.tombstone && this.wouldExceedMemoryLimit(size))
+      admission = 'memory-full';
     if (admission !== 'ok') this.#hasRefusedWrite = true;
     return admission;
+  }
+
+  /** Whether `bytes` more would exceed the memory bound. Hot path. */
+  wouldExceedMemoryLimit(bytes: number): boolean {
+    const max = this.bounds.memoryBytesMax;
+    // The last segment that the table allows is reserved for deletions, since only they can free space then.
+    return (max > 0 && this.accountedBytes + bytes > max) || !this.#directory.segments.canOpenAnotherSegment;
   }
 
   /**
@@ -264,7 +287,7 @@ export class Store {
    * is reserved for records replicated from other nodes. Hot path.
    */
   admissionForClient(bytes: number, kind: number): Admission {
-    return this.#log.isDownToReserve ? 'busy' : this.admission(bytes, kind);
+    return this.#log.hasOnlyReplicationReserveLeft ? 'busy' : this.admission(bytes, kind);
   }
 
   /** Number of keys that have a value (deleted keys do not count). */
@@ -279,12 +302,12 @@ export class Store {
   get isFull(): boolean {
     const { entriesMax } = this.bounds;
     if (entriesMax === 0) return false;
-    return this.keys >= entriesMax + (this.#options.eviction === 'reject' ? 0 : entriesSlack(entriesMax));
+    return this.keys >= entriesMax + (this.#options.eviction === 'reject' ? 0 : allowedKeyCountOvershoot(entriesMax));
   }
 
   /** Bytes that count against the memory limit: the resident memory of the log's segments, plus the index. */
   get accountedBytes(): number {
-    return this.#log.touchedBytes + this.#compactor.outputBytes + this.#directory.index.bytes;
+    return this.#log.touchedBytes + this.#compactor.outputBytes + this.#directory.index.bytes + this.pages.indexBytes;
   }
 
   /**
@@ -365,7 +388,7 @@ export class Store {
    * A faster `append` of a value or tombstone for the key of the last `lookup`. The stamp must be above the one found,
    * and key and value come from one buffer. Hot path: nearly every write.
    */
-  appendNext(
+  appendForLookedUpKey(
     kind: number,
     counter: number,
     node: number,
@@ -403,10 +426,10 @@ export class Store {
     const length = keyLength + valueLength;
     own.setUint32(offset, lsnLow, true);
     writeRecordHeader(own, offset, kind, RECORD_HEADER_BYTES + length, keyLength, counter, node, 0);
-    const content = copyHashed(own, offset + 8, view, keyStart, length);
+    const content = copyAndHash(own, offset + 8, view, keyStart, length);
     own.setInt32(offset + 4, (content + recordSalt(segment.generation, offset, lsnLow)) | 0, true);
     const lsn = log.advancePastRecord(size);
-    this.#directory.indexNextVersion(segment, offset, size, kind, counter, hash);
+    this.#directory.indexNewerVersionOfFoundKey(segment, offset, size, kind, counter, hash);
     const { appended } = this;
     appended.segment = segment;
     appended.offset = offset;
@@ -418,7 +441,14 @@ export class Store {
    * Appends a new Paxos acceptor state for the key that `lookup` was last called with, and returns its LSN. The caller
    * must have checked the Paxos rules, and with `admission` that the log has space. Hot path.
    */
-  appendSerial(namespace: number, hash: number, key: Span, head: SerialHead, operations: Span, value: Span): number {
+  appendPaxosState(
+    namespace: number,
+    hash: number,
+    key: Span,
+    head: SerialHead,
+    operations: Span,
+    value: Span,
+  ): number {
     const log = this.#log;
     const length = RECORD_HEADER_BYTES + key.length + head.bytes + operations.length + value.length;
     const size = paddedRecordBytes(length);
@@ -444,24 +474,61 @@ export class Store {
   }
 
   /**
+   * Appends a B+tree page of the collection whose key has this hash, and returns its LSN; 0 if the log has no space.
+   * The memory limit does not apply, since removing elements writes pages too. Hot path.
+   */
+  appendPage(hash: number, { name, body }: Page): number {
+    const log = this.#log;
+    const length = RECORD_HEADER_BYTES + PAGE_KEY_BYTES + body.length;
+    if (this.admission(length, RecordKind.tombstone) !== 'ok') return 0;
+    const size = paddedRecordBytes(length);
+    const offset = log.reserveRecordSpace(size);
+    const segment = log.active;
+    const { bytes, view } = segment;
+    const lsnLow = (log.lastLsn + 1) >>> 0;
+    const keyAt = offset + RECORD_HEADER_BYTES;
+    view.setUint32(offset + size - 4, 0, true);
+    view.setUint32(offset, lsnLow, true);
+    writeLatin1(bytes, keyAt, name);
+    view.setUint32(keyAt + PAGE_NAME_BYTES, hash, true);
+    writeLatin1(bytes, keyAt + PAGE_KEY_BYTES, body);
+    writeRecordHeader(view, offset, RecordKind.page, length, PAGE_KEY_BYTES, 0, view.getUint16(keyAt, true), 0);
+    const checksum = contentHash(view, offset + 8, offset + size) + recordSalt(segment.generation, offset, lsnLow);
+    view.setInt32(offset + 4, checksum | 0, true);
+    const lsn = log.advancePastRecord(size);
+    this.pages.add(segment, offset);
+    const { appended } = this;
+    appended.segment = segment;
+    appended.offset = offset;
+    appended.bytes = size;
+    return lsn;
+  }
+
+  /** The most bytes of collection pages that one operation may write: as many as fit into one log segment. */
+  get pageBytesPerOperationMax(): number {
+    return this.#options.segmentBytes;
+  }
+
+  /**
    * Stores a batch of records from a peer. Each record is verified and gets a local LSN. `onRefused` is called for each
    * that is superseded here; a duplicate counts as stored. The memory bound does not apply.
    *
    * Stores nothing if there is no space (returns false) or a record does not verify (throws `StorageError` `bad-run`).
    */
-  ingestRun(run: RecordRun, onRefused: OnRefused): boolean {
+  ingestRun(run: RecordRun, onRefused: RefusedRecordCallback): boolean {
     const size = this.#intake.verify(run);
-    if (this.#closed || this.#log.admissionForRun(size, this.#intake.largest) !== 'ok') {
+    if (this.#closed || this.#log.admissionForPeerRecords(size, this.#intake.largest) !== 'ok') {
       this.#hasRefusedWrite = true;
       return false;
     }
-    if (this.#intake.hasCounterEntries) this.entries.checkIncomingRun(run.bytes, run.view, run.start, run.end);
+    if (this.#intake.hasCounterEntries)
+      this.entries.assertIncomingEntriesAreConsistent(run.bytes, run.view, run.start, run.end);
     this.#intake.store(run, onRefused);
     return true;
   }
 
   /** Whether the peer's records last passed to `ingestRun` included the Paxos state of a serial key. */
-  get hasIngestedSerial(): boolean {
+  get lastIngestHadPaxosState(): boolean {
     return this.#intake.hasSerialStates;
   }
 
@@ -470,7 +537,7 @@ export class Store {
    * check for space.
    */
   storeTransferredState(namespace: number, hash: number, key: Uint8Array, state: SerialState): void {
-    this.#serialIntake.storeTransferredState(namespace, hash, key, state);
+    this.serialIntake.storeTransferredState(namespace, hash, key, state);
   }
 
   /**
@@ -499,7 +566,7 @@ export class Store {
   dropPartition(partition: number, done: () => void): void {
     const directory = this.#directory;
     this.entries.startNewGeneration(partition);
-    this.putMeta(dropMetaName(partition), encodeDroppedLsn(this.#log.lastLsn));
+    this.putMeta(droppedPartitionMetaName(partition), encodeDroppedLsn(this.#log.lastLsn));
     directory.dropped[partition] = this.#log.lastLsn;
     directory.watermarks.forget(partition);
     this.#drops.begin(partition, done);
@@ -525,6 +592,7 @@ export class Store {
   /** Writes and syncs the appended records, after any sync in progress. Call at the end of each event-loop turn. */
   commit(): void {
     const { lastLsn } = this.#log;
+    if (this.#freeingTimer === undefined) this.#freeUnreferencedPages();
     this.#compactor.compactAfterAppends(lastLsn - this.#committedLsn);
     this.#committedLsn = lastLsn;
     if (this.#files !== undefined) {
@@ -534,6 +602,11 @@ export class Store {
       this.#options.onDurable(this.#announcedLsn);
     }
   }
+
+  readonly #freeUnreferencedPages = (): void => {
+    const hasMore = !this.#closed && this.pages.free(PAGES_FREED_PER_TURN);
+    this.#freeingTimer = hasMore ? this.#options.timers.start(0, this.#freeUnreferencedPages) : undefined;
+  };
 
   /** The highest Lamport counter of any stamp or ballot that was in the log. */
   highestLamportCounter(): number {
@@ -547,6 +620,11 @@ export class Store {
 
   /** A snapshot of the durable log; undefined while compaction prevents one (see `takeSnapshot`). */
   snapshot(): LogSnapshot | undefined {
+    if (this.syncedLsn < this.#compactor.droppedAtLsn) {
+      // The durable log would have neither the dropped records nor those that replace them.
+      this.syncNow(() => {});
+      return undefined;
+    }
     return takeSnapshot(this.#directory.segments, this.#files !== undefined);
   }
 
@@ -559,7 +637,7 @@ export class Store {
     this.#compactor.resume();
   }
 
-  get census(): KeyCensus {
+  get census(): DatabaseKeyCounts {
     return this.#directory.census;
   }
 
@@ -575,24 +653,24 @@ export class Store {
       done();
       return;
     }
-    this.#log.rollIfOutgrown();
+    this.#log.rollOverIfFileOutgrown();
     closeLogFiles(files, this.#log.active, done);
   }
 
-  #makeFiles(recovered: RecoveredLog, sizes: SegmentSizes): LogFiles | undefined {
+  #createLogFiles(recovered: RecoveredLog, sizes: SegmentSizes): LogFiles | undefined {
     return makeLogFiles(this.#options, recovered, sizes, {
       active: () => this.#log.active,
-      expectsSpare: () => this.#files?.sealed.isReclaiming === true || this.#compactor.isBusy,
+      expectsSpare: () => this.#files?.sealed.isReclaimingFiles === true || this.#compactor.isBusy,
       onFatal: (error) => this.#stopOnFatalError(error),
-      onSpace: () => this.#announceCapacity(),
+      onSpace: () => this.#notifyCapacityAvailable(),
       onReady: () => {
-        this.#log.attachFile();
-        this.#announceCapacity();
+        this.#log.attachPreallocatedFile();
+        this.#notifyCapacityAvailable();
       },
     });
   }
 
-  #announceCapacity(): void {
+  #notifyCapacityAvailable(): void {
     if (!this.#hasRefusedWrite || this.#closed) return;
     this.#hasRefusedWrite = false;
     this.#options.onCapacity();

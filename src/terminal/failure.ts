@@ -31,6 +31,7 @@ const unreachableCodes: ReadonlySet<string> = new Set([
 
 const hintsByErrorCode: Readonly<Record<string, string>> = {
   'wrong-cluster': 'the URL names nodes of different clusters, or this node moved; check the addresses',
+  'wrong-type': 'memdb get KEY shows the first elements of a collection, and memdb explain KEY its replicas',
   timeout: 'the cluster may be slow or cut off; try a longer --timeout',
   'not-founded':
     'start the other nodes; a new cluster needs all founders (the first entries of cluster.seeds). If most nodes are gone for good, memdb salvage saves what is left',

@@ -1,5 +1,6 @@
 import {
   copyBytes,
+  hideWatchedCollection,
   Opcode,
   type OutgoingBuffer,
   type WatchReplyHead,
@@ -45,9 +46,10 @@ export class WatchReplies {
     const bytes = versions.reduce((sum, { start, end }) => sum + end - start, 0);
     let at = this.#writeHead(watcher, false, bytes);
     if (at === undefined || read === undefined) return 0;
-    const { out } = watcher.target;
+    const { out, knowsCollections } = watcher.target;
     for (const { start, end } of versions) {
       copyBytes(out.bytes, out.view, at, read.bytes, read.view, start, end - start);
+      if (knowsCollections !== true) hideWatchedCollection(out.view, at);
       at += end - start;
     }
     return bytes;

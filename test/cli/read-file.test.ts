@@ -43,6 +43,8 @@ function show(line: EntryOrRejection): string {
   const { entry } = line;
   if (entry.kind === 'counter') return `counter ${Buffer.from(entry.name)}=${entry.value}`;
   const expiry = entry.expiresAtMs === undefined ? '' : ` ${(entry.expiresAtMs - NOW_MS) / 1000}s`;
+  if (entry.kind === 'collection')
+    return `${entry.type} ${Buffer.from(entry.key)}=${entry.elements.join(' ')}${expiry}`;
   return `${Buffer.from(entry.key)}=${Buffer.from(entry.value)}${expiry}`;
 }
 
@@ -242,4 +244,35 @@ test('import of a JSON list keeps numbers exactly as written, and detects the ou
 test('import recognizes and refuses compressed files and workbooks', async (t) => {
   await t.throwsAsync(read(t, 'any', gzipSync('key,value\na,1\n')), { message: /gzip -dc file \| memdb import -$/ });
   await t.throwsAsync(read(t, 'any', Buffer.from('PK\x03\x04\xff', 'latin1')), { message: /^file is a workbook/ });
+});
+
+test('a collection is read from JSON, and a malformed one is refused', async (t) => {
+  const lines = [
+    '"type":"zset","elements":[["a",1.5],["b","-inf"]],"ttl":"1m"',
+    '"type":"hash","elementsBase64":[["YQ==",""]]',
+    '"type":"stream","elements":["a"]',
+    '"type":"list","elements":[]',
+    '"type":"list","elements":["a",1]',
+    '"type":"zset","elements":[["a","nan"]]',
+    '"type":"hash","elements":[["a"]]',
+    '"type":"set","elements":["a"],"part":0',
+    '"type":"set","value":"a"',
+  ];
+  t.deepEqual(await read(t, 'json', lines.map((line) => `{"key":"k",${line}}`).join('\n')), [
+    'zset k=a,1.5 b,-inf 60s',
+    'hash k=a,',
+    'line 3: a collection needs a type: has',
+    'line 4: its elements must be a list of',
+    'line 5: its element 2 is not a string',
+    'line 6: its element 1 is not a string ',
+    'line 7: its element 1 is not a pair of',
+    'line 8: part is a whole number from 1 ',
+    'line 9: type, elements, part and more ',
+  ]);
+});
+
+test('CSV with the columns of a collection is refused, with the format that holds one', async (t) => {
+  for (const header of ['key,type,elements', 'key,type,value']) {
+    await t.throwsAsync(read(t, 'csv', `${header}\nk,set,a\n`), { message: /CSV cannot hold hashes.*JSON Lines/ });
+  }
 });

@@ -176,7 +176,7 @@ test('a starting node serves nothing until a majority confirms that its data dir
   t.is(session.get('n1', 'k').value, 'v');
 });
 
-test('under random restarts genuine nodes serve, clones exit without serving, and the cluster is unaffected', (t) => {
+test('under random restarts, original nodes keep serving, and nodes on cloned directories exit without serving', (t) => {
   for (let seed = 1; seed <= 6; seed++) {
     t.deepEqual(simulateStarts({ seed }).broken, [], `npm run sim -- --workload starts --seed ${seed}`);
   }

@@ -37,7 +37,7 @@ function withLog(member: Member, logEnd: number): Member {
   return { ...member, profile: { ...member.profile, logEnd } };
 }
 
-test('admission accepts a restarted node whose log is complete, and a process that is already known', (t) => {
+test('admission accepts a restarted node that lost no log records, and a repeated request of a known process', (t) => {
   t.is(answer({ generation: 4 }), undefined);
   t.is(answer({ generation: 9, logEnd: 2000 }), undefined);
   t.is(answer({ generation: 3, logEnd: 0 }), undefined);

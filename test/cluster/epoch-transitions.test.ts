@@ -148,7 +148,7 @@ test('a node that loses a partition stays listed as its former replica until it 
   );
 });
 
-test('a replaced node hands its partitions to the newcomer, and nothing else moves', (t) => {
+test('the partitions of a replaced node go to its replacement, and no other partition moves', (t) => {
   const before = bootstrapped(5, 3);
   const pending = beginReconfiguration(before, [
     { kind: 'replace', node: 2 },

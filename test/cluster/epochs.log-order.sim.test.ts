@@ -5,7 +5,7 @@ import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
 
 /** Members announce epochs to each other concurrently, and a slow disk takes two of them in one sync. */
-test('an old epoch that is announced again while a newer one is being synced is not restored by a restart', (t) => {
+test('a node restarts in the newest epoch, even if an older one was announced while that one was being synced', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start();

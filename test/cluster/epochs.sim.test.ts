@@ -123,7 +123,7 @@ test('a write in flight across an epoch change is acknowledged under the new epo
   t.deepEqual(stamp, { counter: reply?.counter, node: 1 });
 });
 
-test('a read that runs while the epoch changes is answered under the new one', (t) => {
+test('a read that is in flight during a topology change completes in the new topology epoch', (t) => {
   const { cluster, world, session } = running(5);
   session.set('n2', 'key', 'value');
   world.cut('n1', 'n2');

@@ -1,6 +1,6 @@
 import { encodeTopology, formatOf, MemDbError } from '@memdb/protocol';
 import test, { type ExecutionContext } from 'ava';
-import { withFormat } from '../../src/cluster/epochs/formats.js';
+import { withFormatVersion } from '../../src/cluster/epochs/formats.js';
 import { FORMAT_FIRST, FORMAT_HIGHEST } from '../../src/model/cluster-format.js';
 import { LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
@@ -176,7 +176,7 @@ test('a node exits when its log or a peer shows a newer cluster format version t
 
   const run = running(9, []);
   const { epochs } = run.cluster.node('n2');
-  epochs?.learnDecidedEpoch(encodeTopology(withFormat({ ...epochs.current, epoch: 2 }, FORMAT_HIGHEST + 1)));
+  epochs?.learnDecidedEpoch(encodeTopology(withFormatVersion({ ...epochs.current, epoch: 2 }, FORMAT_HIGHEST + 1)));
   ends(t, run, 'n2', 'unsupported-version');
   run.restart('n2', FORMAT_HIGHEST);
   run.cluster.awaitReady();

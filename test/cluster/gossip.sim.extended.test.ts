@@ -38,7 +38,7 @@ for (const loss of [0, 0.05]) {
       world.loss = loss;
       world.start('new', 'n3');
       return world.runUntil(
-        () => world.allHold('new', 'alive') && world.node('new').swim.liveCount === 101,
+        () => world.allHold('new', 'alive') && world.node('new').swim.liveMemberCount === 101,
         60 * ROUND_MS,
       );
     });
@@ -47,7 +47,7 @@ for (const loss of [0, 0.05]) {
   });
 }
 
-test('one node of 8 at a tenth of its speed gets no live node declared dead in 100 node-hours', (t) => {
+test('no live node is declared dead in 100 node-hours while one of 8 nodes runs at a tenth of its speed', (t) => {
   const world = GossipWorld.formed(1, 8);
   const slow = world.node('n3');
   slow.slowness = 10;

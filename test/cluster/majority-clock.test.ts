@@ -68,7 +68,7 @@ test('values do not expire early when the monotonic clock jumps together with th
   t.is(clock.wallMs(), NOON_MS + CLOCKS_AGREE_MS);
 });
 
-test('the clock readings of silent members are extrapolated', (t) => {
+test('the last clock reading of a member that stopped answering is advanced by the time elapsed since', (t) => {
   const clock = clockOf(0, [-HOUR_MS, -HOUR_MS], {
     requestedMs: NOW_MS - HOUR_MS,
     heardMs: NOW_MS - HOUR_MS,
@@ -92,7 +92,7 @@ test('delayed clock readings from peers do not alter a correct local clock, whet
   }
 });
 
-test('late clock readings do not let a wrong clock shorten a time to live beyond the tolerance', (t) => {
+test('a wrong local clock shortens a time to live by at most the tolerated skew, even if peers answer late', (t) => {
   for (const wrongMs of [-HOUR_MS, HOUR_MS]) {
     for (const takenMs of [0, 4000]) {
       const [over, begin] = errors(lateClockOf(wrongMs, 4000, takenMs, false));

@@ -199,10 +199,10 @@ test('a suspected member that answers this node stays reachable, and placement d
   const run = running(8, 5);
   const { cluster, world, session } = run;
   const { replication } = cluster.node('n1');
-  const before = replication?.sets.preferenceOfHash(1);
+  const before = replication?.sets.preferenceListOfHash(1);
   for (const other of ['n2', 'n3', 'n4']) world.cut('n5', other);
   world.run(world.nowMs + 30_000);
   t.true(cluster.node('n1').membership?.reachable(cluster.node('n5').number));
-  t.deepEqual(replication?.sets.preferenceOfHash(1), before);
+  t.deepEqual(replication?.sets.preferenceListOfHash(1), before);
   t.is(session.set('n1', 'k', 'v').error, undefined);
 });

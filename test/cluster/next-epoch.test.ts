@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import type { NodeRecord } from '../../src/cluster/epochs/bootstrap-messages.js';
 import { composeFirstEpoch } from '../../src/cluster/epochs/first-epoch.js';
 import { beginReconfiguration, refusalOf } from '../../src/cluster/reconfiguration/epoch-transitions.js';
-import { type NextEpochFacts, nextEpoch } from '../../src/cluster/reconfiguration/next-epoch.js';
+import { type NextEpochInputs, nextEpoch } from '../../src/cluster/reconfiguration/next-epoch.js';
 import { previewReconfiguration } from '../../src/cluster/reconfiguration/preview.js';
 import { QUEUED_REQUESTS_MAX, RequestQueue } from '../../src/cluster/reconfiguration/request-queue.js';
 import { viewOf } from '../harness/support/protocol-frames.js';
@@ -29,7 +29,7 @@ function next(topology: WireTopology, requests: readonly WireRequest[], isComple
   return nextEpoch(topology, { requests, isComplete, drained, reachable, isDiskless: false, format: 1 });
 }
 
-const NOTHING_KNOWN: NextEpochFacts = {
+const NOTHING_KNOWN: NextEpochInputs = {
   requests: [],
   isComplete: false,
   drained: new Set(),
@@ -110,7 +110,7 @@ test('a reconfiguration is committed only when all new replicas are complete, an
   );
 });
 
-test('an abort of the pending reconfiguration is applied first, and other queued requests begin after it', (t) => {
+test('a request to abort the pending reconfiguration is applied before any other queued request', (t) => {
   const pending = next(bootstrapped(3), [join(9)]);
   if (pending === undefined) throw new Error('nothing began');
   const aborted = next(pending, [{ kind: 'leave', node: 2 }, { kind: 'abort' }], true);

@@ -95,7 +95,7 @@ function send({ link }: { readonly link: PeerLink }, bytes: number): void {
   link.flush();
 }
 
-test('a link to a slow peer buffers two replication windows of the largest values, and resets far beyond that', (t) => {
+test('a link to a slow peer can buffer two flow-control windows of the largest values, but resets on far more', (t) => {
   const peer = stuck();
   // A new epoch begins while they are in flight, so all are sent again.
   for (let time = 0; time < 2; time++) send(peer, STREAM_WINDOW_BYTES + VALUE_BYTES_HARD_MAX);
@@ -115,7 +115,7 @@ test('once a peer is refused, none of its frames is handled, not even one that h
   const { link, connection } = stuck(
     () => {
       frames++;
-      link.resetIfRefused();
+      link.reconnectIfPeerRejected();
     },
     () => (frames < 2 ? undefined : 'a later start is known'),
   );

@@ -267,7 +267,7 @@ test('a full member table evicts the node that has been gone longest, and never 
   t.false(alone.swim.others.has('m5'));
 });
 
-test('a profile update spreads by rumor if requested, and otherwise with the next message of its node', (t) => {
+test('an update of node details is gossiped as a rumor if requested, or else sent with its next message', (t) => {
   const { swim } = new LoneNode(['n2']);
   const { profile } = swim.self;
   swim.updateProfile({ ...profile, epoch: 3 }, true);

@@ -50,7 +50,7 @@ test('a joining node receives its partitions, and reads find the data there', (t
   for (const name of ['n1', 'n2', 'n3']) reconfiguration.awaitDrained(name);
 });
 
-test('transfer progress counts the bytes received for the pending reconfiguration, and then keeps that count', (t) => {
+test('transfer progress reports the bytes received for a reconfiguration, both while it is pending and after', (t) => {
   const { cluster, session, reconfiguration } = staged(3);
   const { names } = cluster;
   const bytesTaken = (): number => reconfiguration.transfers('n4').progress().bytesTaken;
@@ -105,7 +105,7 @@ test('a transfer resumes where it stopped after the joining node or a source cra
   }
 });
 
-test('replicas that have not entered the pending epoch are not used as sources, and their writes are not lost', (t) => {
+test('partitions are not copied from replicas that are unaware of the reconfiguration, so no write is lost', (t) => {
   const { cluster, session, reconfiguration, world } = staged(8);
   fill(session, 100);
   const late: (() => void)[] = [];

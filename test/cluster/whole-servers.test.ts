@@ -11,7 +11,7 @@ import {
   type ReconfigurationRequest,
   refusalOf,
 } from '../../src/cluster/reconfiguration/epoch-transitions.js';
-import { expandToWholeServers } from '../../src/cluster/reconfiguration/whole-servers.js';
+import { addRequestsForSiblingProcesses } from '../../src/cluster/reconfiguration/whole-servers.js';
 import { testUuid } from '../harness/support/test-keys.js';
 
 const PARTITIONS = 256;
@@ -120,10 +120,10 @@ test('weight, zone and host belong to the server, and a process that joins later
   );
 });
 
-test('all nodes of a server leave when its first one does, and are removed together only if all are down', (t) => {
+test('all processes of a server leave when its first one does, and are removed together only if all are down', (t) => {
   const topology = grown(bootstrapped(3), [3, 1, 1]);
   const meant = (request: ReconfigurationRequest, away: readonly number[]): string =>
-    expandToWholeServers(topology, [request], (node) => !away.includes(node))
+    addRequestsForSiblingProcesses(topology, [request], (node) => !away.includes(node))
       .map((each) => `${each.kind} ${'node' in each ? each.node : ''}`)
       .join();
   t.is(meant({ kind: 'leave', node: 1 }, []), 'leave 1,leave 4,leave 5');
@@ -137,7 +137,7 @@ test('all nodes of a server leave when its first one does, and are removed toget
 
 test('a replacement server gets the partitions of the old one, whatever their numbers of processes', (t) => {
   const before = grown(bootstrapped(5), [3, 1, 1, 1, 1]);
-  const gone = expandToWholeServers(before, [{ kind: 'replace', node: 1 }], () => false);
+  const gone = addRequestsForSiblingProcesses(before, [{ kind: 'replace', node: 1 }], () => false);
   const joins = [1, 2].map((process): ReconfigurationRequest => ({ kind: 'join', record: record(9, process) }));
   const [old, heir] = [0, 9].map((server) => serverOf(testUuid(server)));
   const expected = serversHolding(before).map((row) => row.map((server) => (server === old ? heir : server)).sort());

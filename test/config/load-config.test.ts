@@ -2,7 +2,7 @@ import { REPLICAS_MAX } from '@memdb/protocol';
 import test from 'ava';
 import { ConfigError } from '../../src/config/config-error.js';
 import { type ConfigSources, environmentVariableOf, loadConfig, nameOf } from '../../src/config/load-config.js';
-import { changedKeys, printConfig } from '../../src/config/print-config.js';
+import { changedSettingNames, printConfig } from '../../src/config/print-config.js';
 import { settings } from '../../src/config/schema.js';
 
 const machine = { hostName: 'machine-1' };
@@ -49,7 +49,7 @@ test('the environment wins over the file and flags win over both', (t) => {
   t.is(loaded.origins.get('log.level'), 'memdb.toml');
 });
 
-test('eviction needs a limit, and a memory limit must hold four segments', (t) => {
+test('eviction is refused without a storage limit, or with a memory limit below four log segments', (t) => {
   const { storage } = load('[storage]\neviction = "lru"\nmax_memory = "64MiB"\nmax_entries = 1000\n').config;
   t.deepEqual([storage.eviction, storage.memoryBytesMax, storage.entriesMax], ['lru', 64 * 2 ** 20, 1000]);
   t.is(load('[storage]\neviction = "lru"\nmax_entries = 1\n').config.storage.memoryBytesMax, 0);
@@ -117,7 +117,7 @@ test('every problem is reported at once, with key, value and what is allowed', (
   t.true(found.some((line) => line.includes('storage.sync_interval = 100 must be a time with its unit')));
 });
 
-test('broken TOML names line and column', (t) => {
+test('the error for invalid TOML gives its line and column', (t) => {
   t.regex(problems(() => load('[node]\nlisten = \n'))[0] ?? '', /^memdb\.toml: line 2, column \d+: not valid TOML/);
 });
 
@@ -212,13 +212,13 @@ test('the printed configuration reads back as the same configuration', (t) => {
   const loaded = load(toml);
   const again = load(printConfig(loaded));
   t.deepEqual(again.config, loaded.config);
-  t.deepEqual(changedKeys(loaded.config, again.config), []);
+  t.deepEqual(changedSettingNames(loaded.config, again.config), []);
 });
 
 test('the settings that differ between two configurations are listed by their names in the file', (t) => {
   const before = load('').config;
   const after = load('[log]\nlevel = "debug"\n[limits]\nmax_connections = 5\n[cluster]\nseeds = ["a:1"]\n').config;
-  t.deepEqual(changedKeys(before, after), ['cluster.seeds', 'limits.max_connections', 'log.level']);
+  t.deepEqual(changedSettingNames(before, after), ['cluster.seeds', 'limits.max_connections', 'log.level']);
 });
 
 test('every setting can be given by its environment variable', (t) => {
@@ -239,7 +239,7 @@ test('every setting can be given by its environment variable', (t) => {
   }
 });
 
-test('two addresses of one node cannot be the same', (t) => {
+test('a configuration that gives two listeners of a node the same address is refused', (t) => {
   const same = '[node]\nhttp = "127.0.0.1:7000"\n[redis]\nlisten = "127.0.0.1:7000"\n';
   t.deepEqual(
     problems(() => load(same)),
@@ -249,7 +249,7 @@ test('two addresses of one node cannot be the same', (t) => {
   );
 });
 
-test('compression is accepted with a codec, and refused with install advice without one', (t) => {
+test('enabling compression without an LZ4 package is refused with advice on installing one', (t) => {
   const compressed = '[storage]\ncompression = "on"\n';
   t.true(problems(() => load(compressed))[0]?.includes('npm install lz4-napi'));
   t.is(load(compressed, { machine: { ...machine, codec: () => 'lz4' } }).config.storage.compression, 'on');

@@ -1,7 +1,7 @@
 import { CounterEntryList } from '@memdb/protocol';
 import test from 'ava';
 import fc from 'fast-check';
-import { MergedEntries } from '../../src/counters/merged-entries.js';
+import { MergedCounterEntries } from '../../src/counters/merged-entries.js';
 import { addToEntry, CounterSum } from '../../src/counters/sum.js';
 import { CounterStore, textOf } from '../harness/simulator/checks/counter-store.js';
 
@@ -96,7 +96,7 @@ function toList(states: readonly State[]): CounterEntryList {
   return list;
 }
 
-test('merging is commutative, associative and idempotent, and takes the larger of each sum', (t) => {
+test('merging counter entries is commutative, associative and idempotent, and keeps the larger of each total', (t) => {
   const property = fc.property(
     histories,
     fc.array(fc.array(fc.nat(), { minLength: 4, maxLength: 4 }), { minLength: 1, maxLength: 5 }),
@@ -118,9 +118,9 @@ test('merging is commutative, associative and idempotent, and takes the larger o
           subtracted: known.subtracted > subtracted ? known.subtracted : subtracted,
         });
       }
-      const merged = new MergedEntries();
+      const merged = new MergedCounterEntries();
       for (const [index, replica] of replicas.entries()) merged.add(toList(replica), 1 << index);
-      const again = new MergedEntries();
+      const again = new MergedCounterEntries();
       const shuffled = [...replicas.entries(), ...replicas.entries()];
       for (const [to] of shuffled.entries()) {
         const from = Number(order.next().value) % shuffled.length;
@@ -128,9 +128,9 @@ test('merging is commutative, associative and idempotent, and takes the larger o
       }
       for (const [index, replica] of shuffled) again.add(toList(replica), 1 << index);
       // Associativity: merge two of them separately first.
-      const left = new MergedEntries();
+      const left = new MergedCounterEntries();
       for (const replica of replicas.slice(0, 2)) left.add(toList(replica), 1);
-      const right = new MergedEntries();
+      const right = new MergedCounterEntries();
       for (const replica of replicas.slice(2)) right.add(toList(replica), 1);
       right.add(left.list, 1);
       t.deepEqual(textOf(again.list), textOf(merged.list));

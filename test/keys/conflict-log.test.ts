@@ -1,5 +1,5 @@
 import test from 'ava';
-import { ConflictLog, type VersionBytes } from '../../src/keys/conflict-log.js';
+import { ConflictLog, type KeyVersionInBuffer } from '../../src/keys/conflict-log.js';
 import {
   CONFLICT_AGE_MS_MAX,
   CONFLICT_VALUE_BYTES_MAX,
@@ -9,7 +9,7 @@ import {
 import { RecordKind } from '../../src/model/record.js';
 import type { Turn } from '../../src/ports/turn.js';
 
-function version(counter: number, text: string, kind: number = RecordKind.value): VersionBytes {
+function version(counter: number, text: string, kind: number = RecordKind.value): KeyVersionInBuffer {
   const bytes = new Uint8Array(Buffer.from(`..${text}`));
   return { counter, node: 1, kind, bytes, valueStart: 2, valueLength: text.length };
 }

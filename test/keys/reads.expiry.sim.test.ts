@@ -72,7 +72,7 @@ test('every read can return the expiry of the value, also when it is forwarded',
   t.deepEqual([absent.value, absent.expiresAt], [undefined, undefined]);
 });
 
-test('nodes of the first release answer without an expiry, and are never asked for one', async (t) => {
+test('reads succeed with nodes of the oldest release, which are never asked for the expiry time of a value', async (t) => {
   const all = await connected(['n1', 'n2', 'n3', 'n4']);
   const { db, settle, hangUps } = all;
   for (const key of ['plain', 'serial']) {

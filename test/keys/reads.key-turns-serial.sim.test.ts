@@ -23,7 +23,7 @@ test('a quorumGet gets exactly one reply when its key comes under Paxos while th
   const sets = cluster.node('n1').replication?.sets;
   const order = ['n3', 'n1', 'n2'].map((name) => cluster.node(name).number).join();
   const key = Array.from({ length: 100 }, (_, index) => `key-${index}`).find(
-    (name) => [...(sets?.preferenceOfHash(hashOf(cluster, name)) ?? [])].join() === order,
+    (name) => [...(sets?.preferenceListOfHash(hashOf(cluster, name)) ?? [])].join() === order,
   );
   if (key === undefined) throw new Error('no key is preferred in that order');
   // n1 does not receive the writes of n2.

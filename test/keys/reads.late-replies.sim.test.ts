@@ -62,7 +62,7 @@ function keyThatQueriesFirst(cluster: SimCluster, coordinator: string, asked: st
     const bytes = Buffer.from(`key-${index}`);
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     const hash = keyHash(bytes, view, 0, bytes.length, replication?.hashSeed ?? 0);
-    const preference = replication?.sets.preferenceOfHash(hash) ?? [];
+    const preference = replication?.sets.preferenceListOfHash(hash) ?? [];
     if ([...preference].find((member) => member !== number) === cluster.node(asked).number) return `key-${index}`;
   }
 }

@@ -31,7 +31,7 @@ async function addToAll(db: Client, names: readonly string[], consistency: 'quor
   await Promise.all(names.map((name) => db.counter(name).add(1n, { consistency })));
 }
 
-test('a counter scan lists every plain and serial counter once, and no keys', async (t) => {
+test('a counter scan lists every counter once, whether or not it uses Paxos, and lists no ordinary keys', async (t) => {
   const { world, db, settle, cluster, connect } = running(1);
   t.deepEqual(await settle(all(db.counters())), []);
   const plain = named('plain:', 1500);
@@ -122,7 +122,7 @@ test('a counter scan lists each existing counter exactly once, while new ones ap
   }
 });
 
-test('counters are listed once every node is upgraded, and until then the error says so', async (t) => {
+test('a counter scan fails with advice to upgrade while a node runs an older release, and works afterwards', async (t) => {
   const features = new Map([['n3', FEATURES_KNOWN & ~Feature.counterScan]]);
   const hangUps: string[] = [];
   const { cluster, db, settle, connect } = running(3, {

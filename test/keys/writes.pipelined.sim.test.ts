@@ -8,7 +8,7 @@ import { SimWorld } from '../harness/simulator/world/sim-world.js';
  * A write at `all` is superseded by another node's newer version. It must not be stamped again above a later write of
  * the same connection, which is already acknowledged because it needed only one replica.
  */
-test('a write retried with a higher timestamp does not overwrite a later, weaker write of its connection', (t) => {
+test('a retried write does not overwrite a later write that its connection made at a weaker consistency level', (t) => {
   const world = new SimWorld(1);
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start();

@@ -5,7 +5,7 @@ import { createGrpcTransport } from '@connectrpc/connect-node';
 import { type ManagerOptions, type SharedKey, startManager } from '@memdb/clustermanager';
 import { Health } from '@memdb/clustermanager/parts/grpc/generated/grpc/health/v1/health_pb.js';
 import { ServerReflection } from '@memdb/clustermanager/parts/grpc/generated/grpc/reflection/v1/reflection_pb.js';
-import { KeyValue } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
+import { KeyValue, WatchResponse_Kind } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
 import { DRAIN_RESPONSES_MS } from '@memdb/clustermanager/parts/limits.js';
 import { realWorld } from '@memdb/clustermanager/parts/platform/world.js';
 import test, { type ExecutionContext } from 'ava';
@@ -137,6 +137,19 @@ test('gRPC calls still complete on a channel that carries hundreds of watches wi
   let event = await watches[0].next();
   while (event.value.key.length === 0) event = await watches[0].next();
   t.is(`${Buffer.from(event.value.key)}`, 'many');
+});
+
+test('over gRPC a collection fails Get, and a Watch reports it as a put only if it asks for collections', async (t) => {
+  const { db, url } = await start(t);
+  const prefix = Buffer.from('tags');
+  t.is((await fetch(url, { method: 'POST', headers, body: '["SADD","tags","a"]' })).status, 200);
+  await t.throwsAsync(db.get({ key: prefix }, { headers }), { code: Code.FailedPrecondition });
+  const firstChange = async (collections: boolean): Promise<unknown> => {
+    for await (const event of db.watch({ prefix, collections }, { headers })) if (event.key.length !== 0) return event;
+    return undefined;
+  };
+  t.like(await firstChange(true), { kind: WatchResponse_Kind.PUT, collection: 'set' });
+  t.like(await firstChange(false), { kind: WatchResponse_Kind.DELETE, collection: '' });
 });
 
 test('gRPC reflection is also served as v1alpha', async (t) => {

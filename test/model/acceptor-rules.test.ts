@@ -8,10 +8,10 @@ import {
   outranks,
   promiseBallot,
 } from '../../src/model/acceptor-rules.js';
-import type { SurveyReply } from '../../src/replicas/purge/messages.js';
+import type { PurgeSurveyReply } from '../../src/replicas/purge/messages.js';
 import { PurgeRound } from '../../src/replicas/purge/purge-round.js';
 import { Ballots } from '../../src/serial/ballots.js';
-import { chooseProposalBase, decidedState } from '../../src/serial/quorum-states.js';
+import { chooseProposalBase, decidedStateOfQuorum } from '../../src/serial/quorum-states.js';
 import { ANTI_ENTROPY_TABLE_WORDS } from '../../src/storage/index/partition-digests.js';
 import { NO_WATERMARK } from '../../src/storage/index/watermarks.js';
 
@@ -50,11 +50,11 @@ test('a replica accepts a first proposal without Prepare unless it has a newer v
 
 test("a key's first proposal, accepted by only a majority, is neither returned by reads nor spread by repair", (t) => {
   t.deepEqual(
-    [decidedState(answers(OPENING, OPENING), 1), acceptStateFromRepair(plain(20), OPENING)],
+    [decidedStateOfQuorum(answers(OPENING, OPENING), 1), acceptStateFromRepair(plain(20), OPENING)],
     [undefined, undefined],
   );
   t.like(
-    [decidedState(answers(firm(90), firm(90)), 1), acceptStateFromRepair(plain(20), firm(90))],
+    [decidedStateOfQuorum(answers(firm(90), firm(90)), 1), acceptStateFromRepair(plain(20), firm(90))],
     Array(2).fill({ accepted: ballot(90) }),
   );
 });
@@ -87,9 +87,9 @@ test('once a tombstone purge is proposed, older ballots are refused, except for 
   t.deepEqual(closed, [true, true, false, false]);
 });
 
-test('a purge uses the lowest bound that any replica reports, once their digests and restart counts match', (t) => {
+test('tombstones are purged up to the lowest limit of any replica, once digests and restart counts match', (t) => {
   const table = new Int32Array(ANTI_ENTROPY_TABLE_WORDS);
-  const reply: SurveyReply = {
+  const reply: PurgeSurveyReply = {
     table,
     limit: 80,
     erasable: 1,

@@ -35,7 +35,7 @@ const CHANGES: readonly KeyChange[] = [
   { condition: { kind: 'otherValue', value: text('x') }, effect: add, expiry: { kind: 'keep' }, tells: 'after' },
 ];
 
-test('a change round-trips through its encoding, and a truncated or malformed one is refused', (t) => {
+test('a conditional write round-trips through its encoding, and a truncated or malformed one is refused', (t) => {
   for (const change of CHANGES) {
     const bytes = encodeKeyChange(change);
     t.deepEqual(decodeKeyChange(bytes), change);
@@ -48,7 +48,7 @@ test('a change round-trips through its encoding, and a truncated or malformed on
   }
 });
 
-test('the reply to a change round-trips through its encoding', (t) => {
+test('the reply to a conditional write round-trips through its encoding', (t) => {
   const stamp = { counter: 90, node: 2 };
   const replies: readonly ChangeReply[] = [
     { applied: true, stamp, expiresAtMs: 0, value: undefined },

@@ -1,13 +1,13 @@
 import test from 'ava';
-import { type Chained, HashChains } from '../../src/model/hash-chains.js';
+import { type IntrusiveHashItem, IntrusiveHashTable } from '../../src/model/hash-chains.js';
 
-interface Item extends Chained<Item> {
+interface Item extends IntrusiveHashItem<Item> {
   readonly name: string;
 }
 
 test('items that share a bucket or a hash are still found after any one of them is removed', (t) => {
   for (let gone = 0; gone < 4; gone++) {
-    const table = new HashChains<Item>(4);
+    const table = new IntrusiveHashTable<Item>(4);
     const items = [5, 5, 5 + 2 ** 31, 6].map((hash, at): Item => ({ name: `${at}`, hash, following: undefined }));
     for (const item of items) table.add(item);
     table.remove(items[gone]);

@@ -79,10 +79,10 @@ test('after jumping past its reserved range, the clock issues no timestamp until
 
 test('a client cannot move the clock beyond 2^52 or by more than 2^32 at a time', (t) => {
   const { clock } = leased(1000);
-  t.true(clock.observeClient(1000 + CLIENT_COUNTER_JUMP_MAX));
-  t.false(clock.observeClient(1001 + 2 * CLIENT_COUNTER_JUMP_MAX));
+  t.true(clock.observeClientCounter(1000 + CLIENT_COUNTER_JUMP_MAX));
+  t.false(clock.observeClientCounter(1001 + 2 * CLIENT_COUNTER_JUMP_MAX));
   t.is(clock.current, 1000 + CLIENT_COUNTER_JUMP_MAX);
   const high = leased(CLIENT_COUNTER_MAX - 10).clock;
-  t.false(high.observeClient(CLIENT_COUNTER_MAX));
-  t.true(high.observeClient(CLIENT_COUNTER_MAX - 1));
+  t.false(high.observeClientCounter(CLIENT_COUNTER_MAX));
+  t.true(high.observeClientCounter(CLIENT_COUNTER_MAX - 1));
 });

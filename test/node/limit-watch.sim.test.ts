@@ -105,7 +105,7 @@ test('a full cache that evicts is healthy, and logs no warning', (t) => {
   }
 });
 
-test('a full cache is healthy while its log advances, and unhealthy once eviction has stopped', (t) => {
+test('a full node with eviction on reports its limit as ok while its log grows, and as reached once it is idle', (t) => {
   const { cluster, session, limit, wait } = started({ ...SMALL, eviction: 'lru', entriesMax: 20 });
   const setFull = (value: boolean) =>
     Object.defineProperty(cluster.node('n1').store, 'isFull', { value, configurable: true });
@@ -141,7 +141,7 @@ test('the disk limit stays reached until space is freed, and one full node of th
   t.deepEqual(logged('disk'), ['limit-near', 'limit-reached', 'limit-ok']);
 });
 
-test('the addressable size of the log is reported as a limit, without any setting', (t) => {
+test('the maximum size of the log is reported among the resource limits, even if no limit is configured', (t) => {
   const { cluster, limit, health } = started(SMALL);
   t.true(limit('log').max > 15 * 2 ** 30 && limit('log').used < 10 * MiB);
   // Filling the log would take 16 GiB.

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import test from 'ava';
 import { type BlockCodec, codecsInstalled } from '../../src/platform/disk/block-codec.js';
-import { compressImage, expandImage, isCompressedImage } from '../../src/platform/disk/compressed-image.js';
+import { compressImage, decompressImage, isCompressedImage } from '../../src/platform/disk/compressed-image.js';
 
 const require = createRequire(import.meta.url);
 const codecs = codecsInstalled();
@@ -19,7 +19,7 @@ function noise(bytes: number): Uint8Array {
 const text = new Uint8Array(Buffer.from(require('node:fs').readFileSync(require.resolve('fast-check')) as Buffer));
 
 function expanded(image: Uint8Array, codec: BlockCodec): Uint8Array {
-  const content = expandImage(image, codec);
+  const content = decompressImage(image, codec);
   if (content instanceof Uint8Array) return content;
   throw new Error(`damaged at ${content.damagedAt}`);
 }
@@ -51,10 +51,10 @@ for (const codec of codecs) {
     for (let at = 0; at < image.length; at += at < 60 ? 1 : 97) {
       const damaged = image.slice();
       damaged[at] ^= 1 << (at & 7);
-      t.false(expandImage(damaged, codec) instanceof Uint8Array, `byte ${at}`);
-      t.false(expandImage(image.slice(0, at), codec) instanceof Uint8Array, `cut at ${at}`);
+      t.false(decompressImage(damaged, codec) instanceof Uint8Array, `byte ${at}`);
+      t.false(decompressImage(image.slice(0, at), codec) instanceof Uint8Array, `cut at ${at}`);
     }
-    t.false(expandImage(Buffer.concat([image, new Uint8Array(1)]), codec) instanceof Uint8Array);
+    t.false(decompressImage(Buffer.concat([image, new Uint8Array(1)]), codec) instanceof Uint8Array);
   });
 }
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { isDirectoryUsed } from '../../src/platform/disk/directory-use.js';
 import { FileDisk } from '../../src/platform/disk/file-disk.js';
-import { ownIdentity, parseStartTicks } from '../../src/platform/disk/process-identity.js';
+import { ownIdentity, parseProcessStartTime } from '../../src/platform/disk/process-identity.js';
 import { DiskError } from '../../src/ports/disk.js';
 import { lacksPrograms } from '../harness/support/optional-programs.js';
 
@@ -190,6 +190,6 @@ test('of many processes that take over a stale lock at once, one gets it', async
 test('the start time of a process is parsed whatever its name is', (t) => {
   const fields = Array.from({ length: 40 }, (_, index) => String(index + 3));
   const stat = (state: string): string => `77 (a) b) (c) ${[state, ...fields.slice(1)].join(' ')}`;
-  t.is(parseStartTicks(stat('S')), '22');
-  t.is(parseStartTicks(stat('Z')), undefined);
+  t.is(parseProcessStartTime(stat('S')), '22');
+  t.is(parseProcessStartTime(stat('Z')), undefined);
 });

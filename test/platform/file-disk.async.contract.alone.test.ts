@@ -1,5 +1,5 @@
 import test, { type ExecutionContext } from 'ava';
-import { COMPRESSED_START, type CompressedPlace, type Disk, DiskError } from '../../src/ports/disk.js';
+import { COMPRESSED_FILE_START, type CompressedPlace, type Disk, DiskError } from '../../src/ports/disk.js';
 import { DISTINCT_WORLDS } from './support/contract-world.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -177,7 +177,7 @@ class Calls {
   /** Reads a whole compressed file, part by part. Throws if a part fails. */
   async readCompressed(path: string, length: number): Promise<Uint8Array[]> {
     const parts: Uint8Array[] = [];
-    for (let place = COMPRESSED_START; ; ) {
+    for (let place = COMPRESSED_FILE_START; ; ) {
       const [error, part, next] = await this.ended<[Uint8Array, CompressedPlace]>((done) =>
         this.disk.readCompressedLater(path, place, length, done),
       );

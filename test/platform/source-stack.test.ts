@@ -1,11 +1,11 @@
 import { fileURLToPath } from 'node:url';
 import test from 'ava';
-import { sourceStack } from '../../src/platform/process/source-stack.js';
+import { sourceMappedStackTrace } from '../../src/platform/process/source-stack.js';
 
 const units = new URL('../../src/config/units.js', import.meta.url).href;
 
 test('stack positions in compiled files are mapped to the sources, and the rest is unchanged', (t) => {
-  const stack = sourceStack(
+  const stack = sourceMappedStackTrace(
     ['Error: no', `    at parse (${units}:20:3)`, `    at async ${units}:1:1`, '    at node:internal/main:1:2'].join(
       '\n',
     ),
@@ -19,5 +19,5 @@ test('stack positions in compiled files are mapped to the sources, and the rest 
 
 test('a stack position in a file without a source map is unchanged', (t) => {
   const stack = 'Error: no\n    at x (file:///nowhere/there.js:3:4)';
-  t.is(sourceStack(stack), stack);
+  t.is(sourceMappedStackTrace(stack), stack);
 });

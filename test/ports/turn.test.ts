@@ -3,7 +3,7 @@ import type { Clock } from '../../src/ports/clock.js';
 import type { Timers } from '../../src/ports/timers.js';
 import { Turn } from '../../src/ports/turn.js';
 
-test('reading the clock in an end-of-turn callback neither schedules another turn nor leaves a stale time', (t) => {
+test('reading the cached clock at the end of an event-loop turn schedules no more work and caches no stale time', (t) => {
   const due: (() => void)[] = [];
   let nowMs = 1;
   const timers = { endOfTurn: (end: () => void) => due.push(end) } as unknown as Timers;

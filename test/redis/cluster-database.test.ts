@@ -2,6 +2,7 @@ import test from 'ava';
 import { COMMANDS } from '../../src/redis/commands/table.js';
 import { managerApp } from '../harness/support/manager-app.js';
 import { RealNode } from '../harness/support/real-node.js';
+import { connectionAt } from './support/connection.js';
 import { ENTRY_POINTS, httpEntryPoint, realScripts } from './support/entry-points.js';
 import { nativeClientAt } from './support/node-client.js';
 
@@ -54,6 +55,33 @@ const TABLE: readonly (readonly [lines: string, last: unknown])[] = [
   [`INCREX i EXAT ${FAR}, EXPIRETIME i`, FAR],
   ['INCRBYFLOAT e 1, EVAL return(redis.call("incr",KEYS[1])) 1 e, EXPIRETIME e', FAR],
   ['EVAL_RO return(redis.call("get",KEYS[1])) 1 e', '3'],
+  // Collections. The comparison with Redis has their details.
+  ['HSET hash a 1, HMSET hash b 2, HSETNX hash a 3, HGETALL hash', ['a', '1', 'b', '2']],
+  ['HINCRBY hash a 2, HINCRBYFLOAT hash b 0.1, HMGET hash a b c', ['3', '2.1', null]],
+  ['HGET hash a, HEXISTS hash a, HSTRLEN hash a, HLEN hash, HKEYS hash, HVALS hash', ['3', '2.1']],
+  ['HDEL hash b, HRANDFIELD hash, HSCAN hash 0', ['0', ['a', '3']]],
+  ['EXPIRE hash 60 NX, RENAME hash moved, RENAMENX moved hash, COPY hash copy, TTL copy', MINUTE],
+  ['TYPE copy', '+hash'],
+  ['GET copy', /^-WRONGTYPE/],
+  ['SCAN 0 TYPE hash MATCH c* COUNT 10000', ['0', ['copy']]],
+  ['SADD set 10 9 8, SREM set 8, SCARD set, SMEMBERS set', ['9', '10']],
+  ['SISMEMBER set 9, SMOVE set set 9, SRANDMEMBER set, SSCAN set 0, SMISMEMBER set 8 9', [0, 1]],
+  ['SADD few 9, SUNION set few, SINTER set few, SDIFF set few', ['10']],
+  ['SUNIONSTORE few few, SINTERSTORE few few, SPOP few', '9'],
+  ['SDIFFSTORE set set set, EXISTS set', 0],
+  ['ZADD z 1 a 2 b 3 c, ZINCRBY z 0.5 c, ZSCORE z a, ZMSCORE z c d', ['3.5', null]],
+  ['ZCARD z, ZCOUNT z 1 2, ZRANK z a, ZRANDMEMBER z, ZSCAN z 0, ZREVRANK z a WITHSCORE', [2, '1']],
+  ['ZREVRANGE z 0 0, ZRANGEBYSCORE z 1 2, ZREVRANGEBYSCORE z 2 (1 WITHSCORES', ['b', '2']],
+  ['ZRANGE z [b [c BYLEX', ['b', 'c']],
+  ['ZUNIONSTORE z 2 z z, ZINTERSTORE z 1 z, ZRANGESTORE z z 0 1, ZPOPMAX z', ['b', '4']],
+  ['ZPOPMIN z, ZDIFFSTORE z 1 z, EXISTS z', 0],
+  ['ZADD z 0 a 0 b 0 c, ZLEXCOUNT z - +, ZRANGEBYLEX z - +, ZREVRANGEBYLEX z + (a', ['c', 'b']],
+  ['ZREM z d, ZREMRANGEBYLEX z - [a, ZREMRANGEBYSCORE z 1 2, ZREMRANGEBYRANK z 0 0, ZRANGE z 0 -1', ['c']],
+  ['RPUSH l 2, LPUSH l 1, RPUSHX l 4, LPUSHX l 0, LINSERT l AFTER 2 3, LRANGE l 0 -1', ['0', '1', '2', '3', '4']],
+  ['LPOP l, RPOP l, LSET l 0 5, LLEN l, LINDEX l 0, LPOS l 3, SORT l, SORT_RO l DESC', ['5', '3', '2']],
+  ['LMOVE l l LEFT RIGHT, RPOPLPUSH l l, LREM l 1 2, LTRIM l 1 -1, LMPOP 2 none l LEFT', ['l', ['3']]],
+  ['LPOP l 2', null],
+  ['LMOVE l other LEFT LEFT', /^-CROSSSLOT/],
   // Only a valid database prefix hides a key from database 0.
   ['FLUSHDB, MSET \xffdb\x01a 1 \xffdb\x0fa 1, KEYS *', []],
   ['MSET \xffdb 1 \xffdb\x00a 1 \xffdb\x10a 1, DBSIZE', 3],
@@ -133,6 +161,8 @@ test('over HTTP, a failed script is reported as not applied only if it has writt
     [`${write} redis.call("incr", KEYS[1])`, 'unknown'],
     [`${write} local t = {} t[1] = t return t`, 'unknown'],
     [`error("no") ${write}`, 'not-applied'],
+    ['redis.call("hset", KEYS[1], "a", "b") error("no")', 'unknown'],
+    ['redis.call("hget", KEYS[1], "a") error("no")', 'not-applied'],
   ]) {
     const response = await app.ask('POST', '/', JSON.stringify(['EVAL', source, 1, source]));
     t.is(response.status, 400, source);
@@ -141,11 +171,29 @@ test('over HTTP, a failed script is reported as not applied only if it has writt
   }
 });
 
-test('the table of expected replies covers every key command', (t) => {
+test('the table of expected replies covers every key command that does not block', (t) => {
   const named = TABLE.flatMap(([lines]) => lines.split(', ').map((line) => line.split(' ')[0].toLowerCase()));
   const onKeys = [...COMMANDS.values()].filter((one) => (one.kind === 'server' ? one.isAboutAllKeys : one.keys[0] > 0));
   t.deepEqual(
-    onKeys.map(({ name }) => name).filter((name) => !named.includes(name)),
+    onKeys.filter(({ name, flags }) => !named.includes(name) && !flags.includes('blocking')).map(({ name }) => name),
     [],
   );
+});
+
+test('over HTTP, a blocking pop is refused, and a message reaches a subscriber after the writes before it', async (t) => {
+  const node = await RealNode.start();
+  t.teardown(() => node.stop());
+  const app = managerApp(await nativeClientAt(t, node), { scripts: realScripts(t) });
+  const post = async (path: string, body: unknown) => (await app.ask('POST', path, JSON.stringify(body))).json();
+  t.regex(JSON.stringify(await post('/', ['BLPOP', 'jobs', 0])), /cannot wait for elements/);
+  const subscriber = await connectionAt(t, node);
+  await subscriber.ask('SUBSCRIBE news');
+  const commands = [
+    ['RPUSH', 'jobs', 'job'],
+    ['PUBLISH', 'news', 'pushed'],
+    ['BLPOP', 'jobs', 0],
+  ];
+  t.deepEqual(await post('/multi-exec', commands), [{ result: 1 }, { result: 1 }, { result: ['jobs', 'job'] }]);
+  t.deepEqual(await post('/pipeline', commands.slice(0, 2)), [{ result: 1 }, { result: 1 }]);
+  t.deepEqual(await subscriber.receive(2), new Array(2).fill(['message', 'news', 'pushed']));
 });

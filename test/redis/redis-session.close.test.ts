@@ -45,7 +45,7 @@ test('commands sent before a half-close are all run and answered', async (t) => 
 test('a channel name longer than any key is refused without blocking other subscribers', async (t) => {
   const client = await startNodeClient(t);
   const [refusal] = await client.send([['subscribe', `__keyspace@0__:${'x'.repeat(70_000)}`]]);
-  t.regex(refusal, /^-ERR a prefix has at most/);
+  t.regex(refusal, /^-ERR a channel's name has at most/);
   t.regex((await client.send([['subscribe', '__keyspace@0__:x']]))[0], /^\*3\r\n\$9\r\nsubscribe/);
 });
 

@@ -41,8 +41,9 @@ test.serial('Lua is loaded lazily, and a fast script runs without a worker threa
   const scripts = scriptLibrary({ lua: { read, startThread: () => t.fail() } });
   scripts.add(Buffer.from(RELEASE));
   t.is(reads, 0);
-  t.deepEqual(evaluate(scripts, RELEASE, 'mine', ['mine']), { reply: 1, next: { value: undefined, expiresAtMs: 0 } });
-  t.deepEqual(evaluate(scripts, RELEASE, 'theirs', ['mine']), { reply: 0 });
+  const next = { value: undefined, collection: undefined, expiresAtMs: 0, isAbsolute: false };
+  t.deepEqual(evaluate(scripts, RELEASE, 'mine', ['mine']), { reply: 1, next, messages: [] });
+  t.deepEqual(evaluate(scripts, RELEASE, 'theirs', ['mine']), { reply: 0, messages: [] });
   t.is(reads, 1);
 });
 

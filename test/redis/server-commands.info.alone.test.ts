@@ -141,7 +141,11 @@ test.serial('COMMAND LIST applies its filters', async (t) => {
   const { ask } = await started(t);
   t.deepEqual(await ask('COMMAND LIST FILTERBY PATTERN FLUSH*'), ['flushdb', 'flushall']);
   t.deepEqual(await ask('COMMAND LIST FILTERBY ACLCAT transaction'), ['multi', 'exec', 'discard', 'watch', 'unwatch']);
-  t.deepEqual(await ask('COMMAND LIST FILTERBY ACLCAT hash'), []);
+  t.deepEqual(
+    await ask('COMMAND LIST FILTERBY ACLCAT hash'),
+    ((await ask('COMMAND LIST FILTERBY PATTERN h*')) as string[]).filter((name) => name !== 'hello'),
+  );
+  t.deepEqual(await ask('COMMAND LIST FILTERBY ACLCAT stream'), []);
   t.deepEqual(await ask('COMMAND LIST FILTERBY MODULE json'), []);
   t.is(await ask('COMMAND LIST FILTERBY COLOUR red'), '-ERR syntax error');
 });

@@ -11,11 +11,8 @@ const COMMANDS = Number(process.env.REDIS_COMMANDS ?? 2000);
 const COMMANDS_EACH = 35;
 
 /** Sends commands as a pipeline, or one at a time. */
-async function ask(server: RawRedis, commands: readonly Words[], isPipelined: boolean): Promise<readonly string[]> {
-  if (isPipelined) return server.send(commands);
-  const replies: string[] = [];
-  for (const command of commands) replies.push(...(await server.send([command])));
-  return replies;
+function ask(server: RawRedis, commands: readonly Words[], isPipelined: boolean): Promise<readonly string[]> {
+  return isPipelined ? server.send(commands) : server.sendInTurn(commands);
 }
 
 /** Which of the newer commands a server has. */

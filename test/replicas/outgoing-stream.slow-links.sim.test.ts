@@ -45,7 +45,7 @@ test('a value that takes ten seconds over a slow link arrives at every replica',
   );
 });
 
-test('a client may take ten seconds to send a value, and still detects a lost node', async (t) => {
+test('a client can spend ten seconds uploading a value over a slow link, yet still detects a dead node', async (t) => {
   const { world, cluster } = running();
   const seeds = cluster.names.map((host) => ({ host, port: SIM_PORT }));
   const db = createClient({ ports: world.createPorts('client'), seeds, key: TEST_KEYS.client });
@@ -131,7 +131,7 @@ class Contest {
     this.#cluster = cluster;
     const isPreferred = (name: string): boolean => {
       const { replication } = cluster.node(name);
-      return replication?.sets.preferenceOfHash(this.#hash)[0] === replication?.serial.coordinator.options.self;
+      return replication?.sets.preferenceListOfHash(this.#hash)[0] === replication?.serial.coordinator.options.self;
     };
     this.#driver = cluster.names.find(isPreferred) as string;
     [this.#slow, this.#rival] = cluster.names.filter((name) => name !== this.#driver);

@@ -12,7 +12,7 @@ const nodes = [1, 2].map((index) => ({
   weight: 1,
 }));
 
-test('a new replica is streamed only the writes in flight when it became one, and later writes', (t) => {
+test('replication to a new replica skips the writes that had completed before it became a replica', (t) => {
   const { store } = new StorageWorld(1, { partitions: 2 });
   const first = composeFirstEpoch(new Uint8Array(16), nodes, { partitions: 2, replicationFactor: 1 }, 7);
   const current = { ...first, owners: Uint16Array.of(1, 1) };

@@ -9,7 +9,7 @@ function sweepWhileStuck(load: WriteLoad, times: number): void {
   for (let sweep = 1; sweep <= times; sweep++) load.sweep(1, 100, sweep * SWEEP_INTERVAL_MS);
 }
 
-test('writes are refused when many are pending and the oldest is late, or when very many are pending', (t) => {
+test('admission control refuses writes at a lower backlog when the oldest pending write is overdue', (t) => {
   const load = new WriteLoad();
   load.add(2 * MIB);
   sweepWhileStuck(load, 3);
@@ -43,7 +43,7 @@ test('a long write that is the only request of its connection is refused only be
   t.like(load.refusal(1, 10_000), { code: 'overloaded' });
 });
 
-test('one long value that waits for distant replicas keeps no other client waiting', (t) => {
+test('one large write that waits for distant replicas does not block the writes of other clients', (t) => {
   const load = new WriteLoad();
   load.add(MIB + 100);
   sweepWhileStuck(load, 100);

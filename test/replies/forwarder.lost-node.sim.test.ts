@@ -57,7 +57,7 @@ function keyAt(cluster: SimCluster, isOwned: boolean): string {
   const [first, second] = ['n1', 'n2'].map((name) => cluster.node(name).number);
   for (let index = 0; ; index++) {
     const key = `key-${index}`;
-    const replicas = cluster.node('n1').replication?.sets.preferenceOfHash(hashOf(cluster, key));
+    const replicas = cluster.node('n1').replication?.sets.preferenceListOfHash(hashOf(cluster, key));
     if (replicas?.[0] === second && replicas.includes(first) === isOwned) return key;
   }
 }

@@ -53,7 +53,7 @@ function keyOfOthers(cluster: SimCluster, name: string, except?: string): [strin
   if (replication === undefined) throw new Error(`${name} is not in a cluster`);
   for (let index = 0; ; index++) {
     const key = `key-${index}`;
-    const replicas = [...replication.sets.preferenceOfHash(hashOf(cluster, key))];
+    const replicas = [...replication.sets.preferenceListOfHash(hashOf(cluster, key))];
     if (replicas.includes(number) || key === except) continue;
     return [
       key,

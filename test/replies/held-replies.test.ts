@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { HeldReplies } from '../../src/replies/held-replies.js';
 import { ReplySink, testReplies } from '../harness/support/reply-sink.js';
 
-test('a held reply is sent exactly when its record is durable, intact and in order', (t) => {
+test('replies that wait for a log sync are sent intact and in order, as soon as their records are durable', (t) => {
   fc.assert(
     fc.property(
       fc.array(fc.record({ step: fc.nat(3), bytes: fc.uint8Array({ maxLength: 300 }), durable: fc.nat(4) }), {
@@ -44,7 +44,7 @@ test('a held reply is sent exactly when its record is durable, intact and in ord
   t.pass();
 });
 
-test('a held reply past its deadline is answered once, with a timeout, and the others are sent when due', (t) => {
+test('a reply that waits for a log sync past its deadline becomes one timeout error, and others are unaffected', (t) => {
   const replies = testReplies();
   const held = new HeldReplies(replies);
   const sink = new ReplySink();

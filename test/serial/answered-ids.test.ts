@@ -9,7 +9,7 @@ function begin(ids: AnsweredIds, sequence: number): SerialOperation {
   return operation;
 }
 
-test('the range of answered ids grows when ids are answered in any order', (t) => {
+test('the range of operation ids reported as answered grows even if the answers come out of order', (t) => {
   const ids = new AnsweredIds(10);
   for (const sequence of [11, 13, 14]) begin(ids, sequence);
   ids.onOperationEnded(13, true);

@@ -97,7 +97,7 @@ class Registers {
   }
 }
 
-test('a serial add answers with the new value, whichever node it is sent to, and every read counts it', (t) => {
+test('a linearizable counter add returns the new value at any node, and every later read includes it', (t) => {
   const registers = new Registers(1);
   let value = 0n;
   for (const [index, node] of [...NODES, ...NODES].entries()) {

@@ -1,18 +1,20 @@
 import { Namespace, Opcode, SerialContent } from '@memdb/protocol';
 import { NO_BASE } from '@memdb/protocol/internal';
 import test from 'ava';
+import { PageReader } from '../../src/collections/page-reader.js';
 import { Condition, Effect, Expiry, Returns } from '../../src/model/change.js';
 import type { LamportClock } from '../../src/model/lamport-clock.js';
+import { PageNameGenerator } from '../../src/model/page.js';
 import { RecordKind } from '../../src/model/record.js';
-import { applyOperation } from '../../src/serial/apply.js';
-import { SerialDraft } from '../../src/serial/draft.js';
+import { type ApplyContext, applyOperation } from '../../src/serial/apply.js';
+import { ProposalDraft } from '../../src/serial/draft.js';
 import { SerialOperation } from '../../src/serial/operation.js';
 import type { FoundRecord } from '../../src/storage/index/found-record.js';
 
-const STAMPER = { self: 1, lamport: { next: () => 100 } as unknown as LamportClock };
+const STAMPER = { self: 1, lamport: { next: () => 100 } as unknown as LamportClock } as ApplyContext;
 
 /** An opening on the plain value that node 2 has stamped 50. */
-function opening(): SerialDraft {
+function opening(): ProposalDraft {
   const bytes = Buffer.from('base');
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const found = {
@@ -25,15 +27,15 @@ function opening(): SerialDraft {
     valueStart: 0,
     valueLength: 4,
   };
-  const draft = new SerialDraft();
+  const draft = new ProposalDraft(new PageReader({ read: () => undefined }), new PageNameGenerator(1, 1));
   draft.loadPlainVersion(true, found as unknown as FoundRecord, 1);
   return draft;
 }
 
 /** Whether a plain delete with this stamp deletes the value when it is resubmitted as a serial operation. */
-function deletes(draft: SerialDraft, sequence: number, node: number): boolean {
+function deletes(draft: ProposalDraft, sequence: number, node: number): boolean {
   const id = { sequence, sessionLow: node, sessionHigh: 0, isRepeated: true, isElsewhere: true, opcode: Opcode.delete };
-  applyOperation(draft, Object.assign(new SerialOperation().resetToWrite(Opcode.delete, 0), id), STAMPER);
+  applyOperation(draft, Object.assign(new SerialOperation().resetToSetOrDelete(Opcode.delete, 0), id), STAMPER);
   return draft.head.content !== SerialContent.value;
 }
 
@@ -46,14 +48,14 @@ test('a write resubmitted through Paxos does not overwrite a later write of the 
       [49, 3],
     ].map(([counter, node]) => {
       const draft = opening();
-      if (isFirm) draft.convertOpeningToOrdinaryState();
+      if (isFirm) draft.convertFirstProposalToOrdinaryState();
       return deletes(draft, counter, node);
     });
     t.deepEqual(outcomes, [false, false, true, true]);
   }
 });
 
-test('a plain write picked up by Paxos is deduplicated by id, even if a failed operation saw its version', (t) => {
+test('a non-Paxos write that a Paxos round built on is not reapplied on retry, even after a failed operation', (t) => {
   const draft = opening();
   const failed = Object.assign(new SerialOperation().reset('change', Namespace.key), {
     sequence: 7,
@@ -62,6 +64,6 @@ test('a plain write picked up by Paxos is deduplicated by id, even if a failed o
   });
   failed.change.reset(Condition.absent, Effect.remove, Expiry.keep, Returns.nothing);
   applyOperation(draft, failed, STAMPER);
-  draft.convertOpeningToOrdinaryState();
+  draft.convertFirstProposalToOrdinaryState();
   t.deepEqual([draft.remembered.count, draft.head.baseContent, deletes(draft, 50, 2)], [2, NO_BASE, false]);
 });

@@ -1,7 +1,7 @@
 import { type Client, createClient } from '@memdb/client';
 import { clientOperationId, encodeSerialAdd, Flag, Opcode, OutgoingBuffer, Role } from '@memdb/protocol';
 import test from 'ava';
-import { SERIAL_REMEMBERED_MS } from '../../src/model/limits.js';
+import { DEDUPLICATION_ID_RETENTION_MS } from '../../src/model/limits.js';
 import { BareClient, type BareReply } from '../harness/simulator/actors/bare-client.js';
 import { SIM_PORT, SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -161,7 +161,7 @@ test('when the proposer of a long-held lock crashes, every contender still learn
   const { timers } = world.createPorts('watch');
   const pause = (ms: number): Promise<void> =>
     world.settle(new Promise((done) => timers.start(ms, done)), world.nowMs + 2 * ms);
-  await pause(2 * SERIAL_REMEMBERED_MS + 2000);
+  await pause(2 * DEDUPLICATION_ID_RETENTION_MS + 2000);
   let refused = 0;
   let isOver = false;
   const asking = clients.map(async (client) => {

@@ -1,6 +1,6 @@
 import { clientOperationId, Namespace, Opcode } from '@memdb/protocol';
 import test from 'ava';
-import { SERIAL_VALUES_BYTES_MAX } from '../../src/model/limits.js';
+import { PENDING_PAXOS_VALUE_BYTES_MAX } from '../../src/model/limits.js';
 import { type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
 import { hashOf } from '../harness/simulator/world/sim-anti-entropy.js';
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
@@ -23,13 +23,13 @@ test('pending serial writes with long values stay within their memory budget, wh
   for (const isHere of [true, false]) {
     const { sets } = cluster.node('n1').replication ?? t.fail();
     const keys = Array.from({ length: 100 }, (_, index) => `${isHere}-${index}`).filter((key) => {
-      return (sets.preferenceOfHash(hashOf(cluster, key))[0] === preferred) === isHere;
+      return (sets.preferenceListOfHash(hashOf(cluster, key))[0] === preferred) === isHere;
     });
     const replies: BareReply[] = [];
-    const sent = Math.floor(SERIAL_VALUES_BYTES_MAX / value.length) + 4;
+    const sent = Math.floor(PENDING_PAXOS_VALUE_BYTES_MAX / value.length) + 4;
     // A first write makes the first replica of each key its proposer.
     for (const key of keys.slice(0, sent)) {
-      const first = session.to(cluster.nameOf(sets.preferenceOfHash(hashOf(cluster, key))[0]) ?? t.fail());
+      const first = session.to(cluster.nameOf(sets.preferenceListOfHash(hashOf(cluster, key))[0]) ?? t.fail());
       const request = { namespace: Namespace.key, key: Buffer.from(key), ttlMs: 0, isRepeated: false };
       const id = clientOperationId(++first.counter, 3, 4);
       first.serial(Opcode.set, { ...request, id, expected: undefined, value: request.key }, () => {}, 60_000);

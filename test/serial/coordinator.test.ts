@@ -1,19 +1,19 @@
 import { SERIAL_OPERATIONS_MAX } from '@memdb/protocol';
 import test from 'ava';
 import {
+  DEDUPLICATION_IDS_PER_QUEUED_OPERATION,
   SERIAL_REMEMBERED_IDS,
-  SERIAL_REMEMBERED_PER_WAITING,
   SERIAL_RETRY_WINDOW_MS,
 } from '../../src/model/limits.js';
 import { NODE_REMOVED } from '../../src/replies/write-errors.js';
 import { SerialCoordinator, type SerialCoordinatorOptions } from '../../src/serial/coordinator.js';
-import { IdRetention } from '../../src/serial/id-retention.js';
+import { OperationIdRetention } from '../../src/serial/id-retention.js';
 import { operationOf } from '../harness/support/serial-rounds.js';
 
-const USUAL = SERIAL_REMEMBERED_IDS + SERIAL_REMEMBERED_PER_WAITING;
+const USUAL = SERIAL_REMEMBERED_IDS + DEDUPLICATION_IDS_PER_QUEUED_OPERATION;
 
 test('keys keep more ids for deduplication while retries are expected, within a node-wide budget', (t) => {
-  const memory = new IdRetention(SERIAL_OPERATIONS_MAX);
+  const memory = new OperationIdRetention(SERIAL_OPERATIONS_MAX);
   const remembered = (held: number): number => memory.maxIdsToKeep(1, held);
   t.is(remembered(SERIAL_OPERATIONS_MAX), USUAL, 'nothing is expected');
   memory.expectRetries(0);
@@ -34,7 +34,7 @@ test('a failed serial read reports "not applied", even for an error that gives a
   const coordinator = new SerialCoordinator({
     sets: { sets: [] },
     store: { lastLsn: 0 },
-    ballots: { doubtAll: () => {} },
+    ballots: { requirePrepareForAllKeys: () => {} },
     telemetry: { counter: () => ({ value: 0 }) },
     replies: {
       error: (_target: object, _opcode: number, _correlation: number, { outcome }: { outcome: string }) =>

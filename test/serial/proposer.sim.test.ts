@@ -31,7 +31,7 @@ test('the first write of a key takes one Paxos round at any node, and so does ea
   }
 });
 
-test('serial and plain keys that live for a second are purged while their partition stays busy', async (t) => {
+test('short-lived keys, Paxos-managed or not, are garbage-collected even while their partition stays busy', async (t) => {
   for (const option of [['NX'], []]) {
     const stage = new RedisStage({ nodes: 3, partitions: 1 });
     for (let step = 0; step < 240; step++) {

@@ -9,7 +9,7 @@ import {
 } from '@memdb/protocol';
 import { SerialHead } from '@memdb/protocol/internal';
 import test from 'ava';
-import { RememberedOperations } from '../../src/serial/remembered-operations.js';
+import { DeduplicationList } from '../../src/serial/remembered-operations.js';
 import { operationOf } from '../harness/support/serial-rounds.js';
 
 /** The operation of a client that made the version with this counter. */
@@ -17,14 +17,14 @@ function operation(counter: number, verdict: number = SerialVerdict.applied): Ap
   return { id: clientOperationId(counter - 1, 1, 2), stamp: { counter, node: 1 }, verdict };
 }
 
-function remembering(operations: readonly AppliedOperation[], hasNumbers = false): RememberedOperations {
+function remembering(operations: readonly AppliedOperation[], hasNumbers = false): DeduplicationList {
   const bytes = packOperations(operations);
-  const remembered = new RememberedOperations();
+  const remembered = new DeduplicationList();
   remembered.load(bytes, viewOf(bytes), 0, operations.length, hasNumbers);
   return remembered;
 }
 
-function countersOf({ span }: RememberedOperations): number[] {
+function countersOf({ span }: DeduplicationList): number[] {
   return listOperations(span.copy()).map(({ stamp }) => stamp.counter);
 }
 
@@ -77,7 +77,7 @@ test('in format version 2 a key drops all old node-assigned operation ids, which
   t.deepEqual(left, [8, 0]);
 });
 
-test('the age of a failed or cancelled operation comes from its id, not from the old version it saw', (t) => {
+test('the id of a recent failed or cancelled operation is kept, even if the version that it read is old', (t) => {
   for (const [verdict, counter] of [
     [SerialVerdict.failed, 5],
     [SerialVerdict.cancelled, 0],

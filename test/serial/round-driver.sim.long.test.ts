@@ -217,7 +217,7 @@ test('a retry whose id was dropped from the deduplication list reports "unknown"
   t.is(serial.session.get('n3', 'k').value, 'v69');
 });
 
-test('a write delayed behind 63 others is applied, unless its retry or cancellation may have come first', (t) => {
+test('a write that arrives after the deduplication list overflowed is applied, unless it may be a duplicate', (t) => {
   const serial = new Serial(14, { serialOperationsMax: 63 });
   const write63 = (): void => {
     for (let count = 0; count < 63; count++) serial.ask('n2', Opcode.set, serial.cas(undefined, 'v'));
@@ -237,7 +237,7 @@ test('a write delayed behind 63 others is applied, unless its retry or cancellat
   t.is(serial.session.get('n3', 'k').value, 'v');
 });
 
-test('a write delayed behind 63 others is still applied when its first Paxos round is preempted', (t) => {
+test('a write that arrives after the deduplication list overflowed is applied even if its round is preempted', (t) => {
   const serial = new Serial(16, { serialOperationsMax: 63 });
   const { world, cluster, session, hash } = serial;
   // One of the nodes is the key's proposer.

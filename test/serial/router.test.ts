@@ -1,6 +1,6 @@
 import { Opcode } from '@memdb/protocol';
 import test from 'ava';
-import { SERIAL_VALUES_BYTES_MAX } from '../../src/model/limits.js';
+import { PENDING_PAXOS_VALUE_BYTES_MAX } from '../../src/model/limits.js';
 import type { ReplyError, ReplyTarget } from '../../src/replies/replies.js';
 import type { ReplyContext } from '../../src/replies/request.js';
 import { OperationPool, type SerialOperation } from '../../src/serial/operation.js';
@@ -17,7 +17,7 @@ test('forwarded operations waiting for a newer cluster configuration stay within
   const sets = {
     epoch: 1,
     ofHash: () => ({ coordinates: false, members: [] }),
-    preferenceOfHash: () => Uint16Array.of(2),
+    preferenceListOfHash: () => Uint16Array.of(2),
   };
   const router = new SerialRouter({
     lamport: { current: 0 },
@@ -29,10 +29,10 @@ test('forwarded operations waiting for a newer cluster configuration stay within
       refuse: (_: SerialOperation, error: ReplyError) => refused.push(error),
       expire: (operation: SerialOperation) => expired.push(operation),
     },
-    forwarder: { chooseReplica: () => 2, forwardSerial: ({ opcode }: ReplyContext) => forwarded.push(opcode) },
+    forwarder: { chooseReplica: () => 2, forwardPaxosOperation: ({ opcode }: ReplyContext) => forwarded.push(opcode) },
   } as unknown as SerialRouterOptions);
   const value = new Uint8Array(MiB);
-  const fits = SERIAL_VALUES_BYTES_MAX / MiB + 1;
+  const fits = PENDING_PAXOS_VALUE_BYTES_MAX / MiB + 1;
   const send = (count: number): void => {
     for (let index = 0; index < count; index++) {
       const id = { sequence: index + 1, sessionLow: 1, sessionHigh: 2 ** 31 };

@@ -4,7 +4,7 @@ import test from 'ava';
 import {
   BATCH_REPLY_BYTES_MAX,
   BATCH_RESULTS_BYTES_MAX,
-  READ_VALUES_BYTES_MAX,
+  IN_FLIGHT_READ_VALUE_BYTES_MAX,
   SESSION_OUTPUT_MAX_BYTES,
 } from '../../src/model/limits.js';
 import { type BareClient, type BareReply, LEVEL } from '../harness/simulator/actors/bare-client.js';
@@ -165,7 +165,7 @@ for (const kind of ['get', 'quorumGet'] as const) {
       };
       t.true(world.runUntil(areAnswered, world.nowMs + 30_000));
       t.true(values > 0 && most > 0);
-      t.true(most <= READ_VALUES_BYTES_MAX / VALUE_BYTES + 1, `${most} reads`);
+      t.true(most <= IN_FLIGHT_READ_VALUE_BYTES_MAX / VALUE_BYTES + 1, `${most} reads`);
     }
   });
 }

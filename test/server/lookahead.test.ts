@@ -1,6 +1,6 @@
 import { keyHash, Opcode } from '@memdb/protocol';
 import test from 'ava';
-import { LOOKAHEAD_FRAMES_MAX, LOOKAHEAD_FRAMES_MIN } from '../../src/model/limits.js';
+import { PREFETCHED_REQUESTS_MAX, PREFETCHED_REQUESTS_MIN } from '../../src/model/limits.js';
 import { Lookahead, type PrefetchTarget } from '../../src/server/lookahead.js';
 import { placed, viewOf, written } from '../harness/support/protocol-frames.js';
 import { writeFrame } from '../harness/support/wire.js';
@@ -10,7 +10,7 @@ const SEED = 99;
 /** Records the prefetch calls. */
 class Warmed implements PrefetchTarget {
   readonly hashSeed = SEED;
-  worthWarming = true;
+  isPrefetchWorthwhile = true;
   readonly calls: { hashes: number[]; values: boolean }[] = [];
 
   warm(hashes: Float64Array, count: number, values: boolean): void {
@@ -51,24 +51,24 @@ test('the keys of pipelined requests are prefetched together, and values too if 
 test('lookahead examines a bounded number of requests, and the next call continues after them', (t) => {
   const warmed = new Warmed();
   const lookahead = new Lookahead(() => warmed);
-  const { bytes, view, start, end } = placed(gets(LOOKAHEAD_FRAMES_MAX + LOOKAHEAD_FRAMES_MIN));
+  const { bytes, view, start, end } = placed(gets(PREFETCHED_REQUESTS_MAX + PREFETCHED_REQUESTS_MIN));
   const behind = lookahead.prefetch(bytes, view, start, end);
-  t.is(behind, start + gets(LOOKAHEAD_FRAMES_MAX).length);
+  t.is(behind, start + gets(PREFETCHED_REQUESTS_MAX).length);
   t.is(lookahead.prefetch(bytes, view, behind, end), end);
   t.deepEqual(
     warmed.calls.map(({ hashes }) => hashes.length),
-    [LOOKAHEAD_FRAMES_MAX, LOOKAHEAD_FRAMES_MIN],
+    [PREFETCHED_REQUESTS_MAX, PREFETCHED_REQUESTS_MIN],
   );
 });
 
 test('lookahead prefetches nothing for few requests, a small store or a node without a cluster', (t) => {
   const warmed = new Warmed();
-  const { bytes, view, start, end } = placed(gets(LOOKAHEAD_FRAMES_MIN));
+  const { bytes, view, start, end } = placed(gets(PREFETCHED_REQUESTS_MIN));
   t.is(new Lookahead(() => undefined).prefetch(bytes, view, start, end), end);
-  warmed.worthWarming = false;
+  warmed.isPrefetchWorthwhile = false;
   t.is(new Lookahead(() => warmed).prefetch(bytes, view, start, end), end);
-  warmed.worthWarming = true;
-  const few = placed(gets(LOOKAHEAD_FRAMES_MIN - 1));
+  warmed.isPrefetchWorthwhile = true;
+  const few = placed(gets(PREFETCHED_REQUESTS_MIN - 1));
   new Lookahead(() => warmed).prefetch(few.bytes, few.view, few.start, few.end);
   t.is(warmed.calls.length, 0);
 });

@@ -16,7 +16,7 @@ async function clientOf(
   return client;
 }
 
-test('a client key is refused reconfigurations and admin requests, and can still read and write', async (t) => {
+test('a connection with client credentials can read and write, but cannot reconfigure or make admin requests', async (t) => {
   const node = await RealNode.start();
   t.teardown(() => node.stop());
   const client = await clientOf(t, node, 'client');

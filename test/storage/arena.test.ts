@@ -1,6 +1,6 @@
 import test from 'ava';
 import fc from 'fast-check';
-import { Arena, pageBytes } from '../../src/storage/log/arena.js';
+import { Arena, roundUpToMemoryPages } from '../../src/storage/log/arena.js';
 
 const ARENA_BYTES = 64 * 4096;
 
@@ -24,7 +24,7 @@ test('allocations from an arena never overlap, and the arena is empty again once
       const used: boolean[] = new Array(pages.length).fill(false);
       const inUse: Uint8Array[] = [];
       const pagesOf = (piece: Uint8Array): number[] =>
-        Array.from({ length: pageBytes(piece.length) / 4096 }, (_, at) => piece.byteOffset / 4096 + at);
+        Array.from({ length: roundUpToMemoryPages(piece.length) / 4096 }, (_, at) => piece.byteOffset / 4096 + at);
       const give = (which: number): void => {
         const [piece] = inUse.splice(which % inUse.length, 1);
         if (piece === undefined) return;
@@ -36,7 +36,7 @@ test('allocations from an arena never overlap, and the arena is empty again once
           give(which);
         } else {
           const taken = arena.take(bytes);
-          const needed = pageBytes(bytes) / 4096;
+          const needed = roundUpToMemoryPages(bytes) / 4096;
           const fits = pages.some(
             (_, at) => at + needed <= pages.length && pages.slice(at, at + needed).every((p) => !p),
           );

@@ -33,7 +33,7 @@ test("the pool's spare memory is bounded, and is released under memory pressure"
   t.is(pool.bytes, 0);
 });
 
-test('a segment of the largest size has memory of its own', (t) => {
+test('a segment of the largest size gets its own buffer instead of sharing one', (t) => {
   const pool = new BufferPool();
   const { memory } = pool.take(64 * MIB);
   t.is(memory.buffer.byteLength, 64 * MIB);

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { chooseSegments, mayDropPurged } from '../../src/storage/compaction/choose-segments.js';
+import { chooseSegments, mayDropPurgedTombstones } from '../../src/storage/compaction/choose-segments.js';
 import type { Segment } from '../../src/storage/log/segment.js';
 
 const BYTES = 1_000_000;
@@ -12,7 +12,7 @@ function logOf(...fields: (Partial<Segment> & { purged?: number })[]): Segment[]
       liveBytes,
       keptBytes: liveBytes + purged,
       deadBytes: BYTES - liveBytes,
-      mayHideVersions: purged > 0,
+      mayHoldNeededTombstones: purged > 0,
     };
     return { ...place, ...bytes, ...rest } as Segment;
   });
@@ -32,13 +32,13 @@ test('a mostly live segment is compacted if that lets enough purged tombstones i
   t.deepEqual(chosen(logOf(PURGED, { liveBytes: BYTES, hasLateVersion: true })), [1]);
 });
 
-test('dead records in a compacted segment keep only tombstones written after its compaction from being dropped', (t) => {
+test('an already compacted segment blocks the removal of a tombstone only if the tombstone was written later', (t) => {
   const log = logOf({ ...OLD, cleanLsn: 250 }, PURGED, PURGED);
-  t.deepEqual([mayDropPurged(log, [log[1]]), mayDropPurged(log, [log[1], log[2]])], [true, false]);
+  t.deepEqual([mayDropPurgedTombstones(log, [log[1]]), mayDropPurgedTombstones(log, [log[1], log[2]])], [true, false]);
   t.deepEqual(chosen(log), [1]);
   t.deepEqual(chosen(logOf({ ...OLD, cleanLsn: 350 }, OLD, PURGED, PURGED)), [1]);
 });
 
-test('segments of purged tombstones are not compacted until the previous compaction is durable', (t) => {
+test('compaction does not start to drop purged tombstones until the previous compaction is on disk', (t) => {
   t.deepEqual(chosen(logOf({ liveBytes: BYTES, awaitsFile: true }, PURGED, PURGED)), []);
 });

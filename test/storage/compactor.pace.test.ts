@@ -1,5 +1,5 @@
 import test from 'ava';
-import { LOG_FILE_MIN_DIVISOR } from '../../src/model/limits.js';
+import { MIN_LOG_FILE_SIZE_DIVISOR } from '../../src/model/limits.js';
 import { SMALL_SEGMENT_BYTES, StorageWorld } from '../harness/support/storage-world.js';
 
 const KEYS = 20_000;
@@ -30,7 +30,7 @@ test('a small, often overwritten data set takes less than twice its size once wr
   const segmentBytes = 16 * 1024 * 1024;
   const world = new StorageWorld(2, {
     segmentBytes,
-    fileBytesMin: segmentBytes / LOG_FILE_MIN_DIVISOR,
+    fileBytesMin: segmentBytes / MIN_LOG_FILE_SIZE_DIVISOR,
   });
   const keys = 14_000;
   const value = 'x'.repeat(1000);

@@ -62,7 +62,7 @@ test('after a crash a node keeps adding to the counter entry that it recovers fr
   }
 });
 
-test('an older state of a counter entry is not reported as refused, since the newer one includes it', (t) => {
+test('outdated counter totals from a peer are ignored without an error, since the newer totals include them', (t) => {
   const from = new CounterStore(3, 1);
   const to = new CounterStore(4, 2);
   from.add('hits', 1n);
@@ -113,7 +113,7 @@ test('after dropping a partition a node starts new counter entries instead of re
   t.deepEqual(peer.entries('hits'), whole);
 });
 
-test('a node stops adding to its own counter entry when a peer sends a state of it that the node lacks', (t) => {
+test('a node starts a new counter entry when a peer shows that it has lost updates of its old one', (t) => {
   const first = new CounterStore(9, 1);
   const peer = new CounterStore(10, 2);
   first.add('hits', 10n);

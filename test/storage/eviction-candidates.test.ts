@@ -81,7 +81,7 @@ test('a key stays marked as recently used when the index grows and other keys ar
   );
 });
 
-test('deleted keys are never offered for eviction, and no key is unless key use is tracked', (t) => {
+test('deleted keys are never eviction candidates, and there are no candidates while LRU tracking is off', (t) => {
   const world = tracked();
   world.set('a', 'v', 1);
   world.set('b', 'v', 2);
@@ -176,7 +176,7 @@ test('a tombstone with an old stamp that arrives after a purge is kept until the
   t.false(world.find('old'));
 });
 
-test('the digests compared before a purge differ if only one replica has evicted a value older than the last purge', (t) => {
+test('the check before a tombstone purge detects that only one replica has evicted a very old value', (t) => {
   const [evicted, behind] = [6, 7].map((seed) => {
     const world = new StorageWorld(seed, { partitions: 1 });
     world.set('old', 'v', 10);

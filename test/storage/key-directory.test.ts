@@ -6,7 +6,7 @@ import { NO_WATERMARK } from '../../src/storage/index/watermarks.js';
 import type { Store } from '../../src/storage/store.js';
 import { bytesOf, StorageWorld, viewOf } from '../harness/support/storage-world.js';
 
-test('the index agrees with a Map, whatever hashes the keys have and in whatever order stamps come', (t) => {
+test('the index matches a reference Map despite hash collisions and out-of-order timestamps', (t) => {
   const write = fc.record({
     key: fc.nat(60),
     counter: fc.integer({ min: 1, max: 200 }),
@@ -44,7 +44,7 @@ test('the index agrees with a Map, whatever hashes the keys have and in whatever
   );
 });
 
-test('the fast path appendNext stores exactly the same bytes as append', (t) => {
+test('the fast path appendForLookedUpKey stores exactly the same bytes as append', (t) => {
   const write = fc.record({
     key: fc.nat(12),
     value: fc.option(fc.string({ maxLength: 40 }), { nil: undefined }),
@@ -68,13 +68,25 @@ test('the fast path appendNext stores exactly the same bytes as append', (t) => 
   );
 });
 
-test('appendNext throws for a key that was not looked up last, and for a stamp that is not higher', (t) => {
+test('appendForLookedUpKey throws for a key that was not looked up last, and for a stamp that is not higher', (t) => {
   const world = new StorageWorld(1, { durability: 'none' });
   world.set('a', 'first', 10);
   world.set('b', 'first', 5);
   const bytes = bytesOf('asecond');
   const append = (counter: number): number =>
-    world.store.appendNext(RecordKind.value, counter, 1, world.hashOf('a'), bytes, viewOf(bytes), 0, 1, 1, 6, 0);
+    world.store.appendForLookedUpKey(
+      RecordKind.value,
+      counter,
+      1,
+      world.hashOf('a'),
+      bytes,
+      viewOf(bytes),
+      0,
+      1,
+      1,
+      6,
+      0,
+    );
   world.find('b');
   t.throws(() => append(11), { message: /another key/ });
   world.find('a');
@@ -89,7 +101,7 @@ function contentsOf(store: Store): unknown {
   while (cursor.next()) {
     const { segment, offset, bytes } = cursor;
     records.push(segment.bytes.slice(offset, offset + bytes));
-    live.push(segment.nextLive(offset), segment.liveBytes);
+    live.push(segment.findNextLiveBlock(offset), segment.liveBytes);
   }
   const { partitions } = store.placement;
   const tables = Array.from({ length: partitions }, (_, partition) =>
@@ -98,7 +110,7 @@ function contentsOf(store: Store): unknown {
   return { records, live, tables, stats: store.stats() };
 }
 
-test('tables grow without losing a key', (t) => {
+test('the hash tables of the index grow without losing a key', (t) => {
   const world = new StorageWorld(2, { durability: 'none', partitions: 4, segmentBytes: 4 * 1024 * 1024 });
   const count = 30_000;
   for (let key = 0; key < count; key++) world.set(`key ${key}`, `${key}`, key + 1);
@@ -171,7 +183,7 @@ function slowHash(view: DataView): number {
   return Number(hash ^ (hash >> 16n));
 }
 
-test('prefetching keys, known and unknown, changes nothing', (t) => {
+test('prefetching stored or absent keys into the CPU cache does not change the store', (t) => {
   const world = new StorageWorld(1);
   const hashes = new Float64Array(64);
   for (let round = 0; round < 30; round++) {

@@ -28,7 +28,7 @@ test('a failed sync acknowledges nothing and stops the store', (t) => {
   t.not(world.store.admission(64, RecordKind.value), 'ok');
 });
 
-test('after a failed sync and a restart, records from the page cache are made durable in another file', (t) => {
+test('after a failed sync, recovery rewrites records that may exist only in the page cache to a new file', (t) => {
   for (let seed = 0; seed < 20; seed++) {
     const world = new StorageWorld(seed);
     for (let key = 0; key < 60; key++) world.set(`before ${key}`, 'x'.repeat(500), key + 1);
@@ -138,7 +138,7 @@ test('the store refuses writes as busy until the next segment file is ready, the
   t.is(world.store.admission(64, RecordKind.value), 'ok');
 });
 
-test('old valid records in a reused file are not taken for new ones', (t) => {
+test('recovery does not mistake stale records in a recycled log file for new ones', (t) => {
   const first = new StorageWorld(7);
   first.untilAdmitted();
   for (let key = 0; key < 50; key++) first.set(`key ${key + 10}`, 'old'.repeat(10), key + 1);

@@ -52,7 +52,7 @@ const step = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('churn'), key: fc.nat(0), counter: fc.constant(0) }) },
 );
 
-test('a dropped partition keeps later writes even with lower stamps, through crashes and compaction', (t) => {
+test('writes made after a partition was dropped survive crashes and compaction, even with older timestamps', (t) => {
   fc.assert(
     fc.property(fc.nat(1000), fc.array(step, { minLength: 5, maxLength: 40 }), (seed, steps) => {
       const world = new StorageWorld(seed, { partitions: PARTITIONS });
@@ -119,7 +119,7 @@ test('a dropped partition keeps later writes even with lower stamps, through cra
       world.run(500);
       for (let partition = 0; partition < PARTITIONS; partition++) {
         t.deepEqual(world.store.partitionVersions.rootDigestOf(partition), { first: 0, second: 0 });
-        t.is(world.store.partitionVersions.purgeableKeysOf(partition), 0);
+        t.is(world.store.partitionVersions.purgeableKeyCountOf(partition), 0);
         t.is(world.store.partitionVersions.keyCountOf(partition), 0);
       }
     }),

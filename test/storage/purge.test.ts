@@ -9,7 +9,7 @@ function watermarkAt(counter: number, cutoffMs: number): Watermark {
   return { counter, node: 0, cutoffMs, serial: { counter, forgotten: 0 } };
 }
 
-test('a purged key counts as deleted at the purge watermark, so versions at or below that stamp are superseded', (t) => {
+test('after a tombstone is purged, a late write with a timestamp up to the purge bound is still rejected', (t) => {
   const world = new StorageWorld(1, ONE);
   world.set('other', 'x', 30);
   world.set('gone', 'x', 40);
@@ -27,7 +27,7 @@ test('a purged key counts as deleted at the purge watermark, so versions at or b
   t.is(world.get('gone'), 'written anew');
 });
 
-test('the purge watermark never passes a tombstone that change-feed watchers still need, whatever its stamp', (t) => {
+test('a purge never erases a tombstone that change-feed watchers still need, however old its timestamp', (t) => {
   const world = new StorageWorld(2, ONE);
   world.delete('a', 10);
   world.delete('b', 20);
@@ -151,7 +151,7 @@ test('two replicas have equal digests although one has purged and the other has 
   );
 });
 
-test('a tombstone below the purge watermark still deletes a stored key, but is left out of the digests', (t) => {
+test('a tombstone older than the last purge still deletes its key, but is left out of anti-entropy digests', (t) => {
   const world = new StorageWorld(8, ONE);
   const peer = new StorageWorld(9, ONE);
   for (const each of [world, peer]) {

@@ -62,7 +62,7 @@ function pair(): { sender: StorageWorld; receiver: StorageWorld } {
   return { sender, receiver };
 }
 
-test("a peer's run of records is stored as sent, without the batch headers and meta records of the sender", (t) => {
+test("a peer's log records are stored unchanged, except that its batch headers and metadata are skipped", (t) => {
   const { sender, receiver } = pair();
   sender.set('a', 'first', 1);
   sender.store.putMeta('secret', new Uint8Array(8));
@@ -86,7 +86,7 @@ test("a peer's run of records is stored as sent, without the batch headers and m
   t.is(receiver.store.lastLsn, 4);
 });
 
-test('each refused record is reported with the stamp that supersedes it', (t) => {
+test('an outdated record from a peer is refused, and reported with the newer local timestamp', (t) => {
   const { sender, receiver } = pair();
   receiver.set('a', 'newer', 50, 7);
   sender.set('a', 'older', 10);

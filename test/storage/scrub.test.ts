@@ -151,7 +151,7 @@ test('a bit that flips in a compacted segment before it is written loses no data
   }
 });
 
-test('a file that is gone, or too long, is replaced while the node serves', (t) => {
+test('the scrub rewrites a log file that is missing or too long, while the node keeps serving', (t) => {
   for (const damage of ['gone', 'too long'] as const) {
     const world = filled(3, true);
     const [path] = world.image.paths().filter((name) => name.endsWith('.lz4'));

@@ -7,7 +7,7 @@ const VALUE = 'v'.repeat(200_000);
 const RECORD_BYTES: number = recordBytes(5, VALUE.length);
 
 /** If appends took all slots, none would be left for compaction's output, and nothing could ever be freed. */
-test('a log that ran out of segment slots accepts deletions, and writes again once it can be compacted', (t) => {
+test('a log at its maximum number of segments accepts only deletions until compaction frees a segment', (t) => {
   let readLsn = 0;
   const options = { durability: 'none', segmentBytes: 128 * MIB, readLsn: () => readLsn } as const;
   const world = new StorageWorld(1, options);
@@ -28,7 +28,7 @@ test('a log that ran out of segment slots accepts deletions, and writes again on
   t.is(world.get('key 1'), undefined);
 });
 
-test('a large maximum segment size, which leaves few slots, does not make the log fill up early', (t) => {
+test('a log with a large segment size limit, and so few possible segments, does not fill up early', (t) => {
   for (const segmentBytes of [256 * MIB, 1024 * MIB]) {
     const world = new StorageWorld(2, { durability: 'none', segmentBytes });
     for (let key = 0; key < 300; key++) {

@@ -88,7 +88,7 @@ test("a Paxos state relayed by a peer must satisfy the receiver's promise, and t
   t.deepEqual(readState(to, 'k'), proposalOf({ ...second, counter: 95 }, 'new'));
 });
 
-test('a key is marked as lagging only while a local Paxos promise blocks a newer state from a peer', (t) => {
+test('a key is marked for catch-up only while a local Paxos promise blocks a newer state from a peer', (t) => {
   const [from, to] = [new StorageWorld(14, ONE), new StorageWorld(15, ONE)];
   const { lagging } = to.store;
   keepState(from, 'k', acceptProposal(readState(from, 'k'), proposalOf(first, 'accepted')));
@@ -99,16 +99,16 @@ test('a key is marked as lagging only while a local Paxos promise blocks a newer
   t.deepEqual(others, []);
   t.like(key, { namespace: Namespace.key, hash: to.hashOf('k'), refused: { accepted: first } });
   t.is(Buffer.from(key.key).toString(), 'k');
-  t.true(lagging.removeAndCheck(key));
+  t.true(lagging.removeAndCheckIfStillLagging(key));
   t.is(lagging.size, 0);
   ship(from, to);
   keepState(to, 'k', acceptProposal(readState(to, 'k'), proposalOf(second, 'decided', { ...second, counter: 70 })));
-  t.false(lagging.removeAndCheck([...lagging.all()][0]), 'a round has seen to it');
+  t.false(lagging.removeAndCheckIfStillLagging([...lagging.all()][0]), 'a round has seen to it');
   ship(from, to);
   t.is(lagging.size, 0, 'what is older is no news');
 });
 
-test('refusing a newer non-Paxos write marks a key as lagging only if it has a promise but nothing accepted', (t) => {
+test('refusing a newer non-Paxos write marks a key for catch-up only if it has a promise but nothing accepted', (t) => {
   const [from, to] = [new StorageWorld(16, ONE), new StorageWorld(17, ONE)];
   const { lagging } = to.store;
   from.set('k', 'newer', 900, 2);
@@ -188,7 +188,7 @@ test('compaction and a restart keep the latest state of each serial key, and ant
   t.true(versions.every(({ counter, kind }) => counter >= 2000 && kind === 5));
 });
 
-test('a deleted serial key counts in a metric, takes 64 bytes with its index, and stays purged after a restart', (t) => {
+test('a deleted Paxos key is counted and takes 64 bytes, and once purged it stays gone after a restart', (t) => {
   const world = new StorageWorld(12, ONE);
   const before = world.store.stats().liveBytes;
   world.set('sixteen-byte-key', 'plain', 7);
@@ -222,7 +222,7 @@ test('a purged key is no longer managed by Paxos, even after a restart, and its 
   t.is(world.store.serial.keys, 0);
 });
 
-test('an acceptor that would regress, or accept two values in one ballot, stops the node', (t) => {
+test('the node stops if its acceptor would lower a promise, or accept two values in one ballot', (t) => {
   const world = new StorageWorld(13, ONE);
   keepState(world, 'k', acceptProposal(readState(world, 'k'), proposalOf(second, 'one')));
   t.throws(() => keepState(world, 'k', { ...readState(world, 'k'), promised: first }), {
@@ -266,7 +266,7 @@ test('a deleted Paxos key is purged only once its operations can no longer be re
     keepState(world, 'k', { ...proposalOf({ ...first, counter: 1000 }, undefined), operations });
     t.is(world.purge({ forgettableSequence: top - 1 }), 0, `${count} operations`);
     t.is(world.purge({ forgettableSequence: top }), 1, `${count} operations`);
-    t.is(world.store.serial.purgedOperationSequenceOf(world.hashOf('k')), top);
+    t.is(world.store.serial.highestPurgedOperationSequence(world.hashOf('k')), top);
   }
 });
 

@@ -1,4 +1,5 @@
 import test from 'ava';
+import { dumpSegment } from '../../src/storage/recovery/log-inspect.js';
 import { type SnapshotSession, SnapshotSessions } from '../../src/storage/snapshot-sessions.js';
 import { StorageWorld } from '../harness/support/storage-world.js';
 
@@ -32,4 +33,31 @@ test('a snapshot opens promptly despite heavy overwriting, compaction and a slow
       overwrite(100);
     }
   }
+});
+
+test('a snapshot has a version of each key, although compaction drops segments before their successors are synced', (t) => {
+  const storage = new StorageWorld(1);
+  const keys = Array.from({ length: 200 }, (_, index) => `key ${index}`);
+  const overwrite = (): void => {
+    for (const key of keys) storage.next(key, VALUE);
+    storage.store.commit();
+  };
+  overwrite();
+  storage.settle();
+  storage.image.behaviour.syncMsMax = 400;
+  let snapshots = 0;
+  for (let step = 0; step < 60; step++) {
+    if (step % 20 === 0) overwrite();
+    storage.run(50);
+    const snapshot = storage.store.snapshot();
+    if (snapshot === undefined) continue;
+    const records = snapshot.segments.flatMap(({ segment, bytes }) => [
+      ...dumpSegment(segment.bytes.subarray(0, bytes)),
+    ]);
+    const found = new Set(records.map(({ key }) => `${Buffer.from(key)}`));
+    t.is(keys.filter((key) => !found.has(key)).length, 0, `step ${step}`);
+    snapshot.release();
+    snapshots++;
+  }
+  t.true(snapshots > 10 && storage.metric('compaction_groups_total') > 0);
 });

@@ -137,7 +137,7 @@ test('a batch across a segment rollover becomes durable only when both files are
   t.is(second.segment.durableOffset, second.segment.tail);
 });
 
-test('after a clean stop the same file is continued, and restarts add no files', (t) => {
+test('after a clean stop the log keeps appending to the same file, so restarts add no files', (t) => {
   const world = new StorageWorld(11);
   for (let start = 0; start < 20; start++) {
     world.set(`key ${start}`, 'x', start + 1);

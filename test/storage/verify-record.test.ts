@@ -18,7 +18,7 @@ import { RECORD_HEADER_BYTES, RecordKind, recordCounter, recordKeyLength, record
 import { HeldReplies } from '../../src/replies/held-replies.js';
 import { ANTI_ENTROPY_BUCKETS } from '../../src/storage/index/partition-digests.js';
 import { NO_WATERMARK } from '../../src/storage/index/watermarks.js';
-import type { ListedVersion } from '../../src/storage/partition-versions.js';
+import type { VersionListEntry } from '../../src/storage/partition-versions.js';
 import type { RecordRun } from '../../src/storage/run-intake.js';
 import { CounterStore } from '../harness/simulator/checks/counter-store.js';
 import { flipInMemory, type Place, places, unlessEnded } from '../harness/simulator/faults/flip-bits.js';
@@ -114,7 +114,7 @@ test('a flipped bit never marks a wrong key as lagging, which would start a Paxo
   const store = filled();
   const { partitionVersions, lagging } = store.world.store;
   const buckets = Array.from({ length: PARTITIONS * ANTI_ENTROPY_BUCKETS }, (_, at) => at);
-  const list = (at: number): ListedVersion[] =>
+  const list = (at: number): VersionListEntry[] =>
     partitionVersions.listBucketVersions(Math.floor(at / ANTI_ENTROPY_BUCKETS), at % ANTI_ENTROPY_BUCKETS, 1000);
   const filledOnes = buckets.filter((at) => list(at).length > 0);
   const noted = (): string[] =>
@@ -177,14 +177,15 @@ test('a flipped bit never reaches the version lists of anti-entropy', (t) => {
   const store = filled();
   const { partitionVersions } = store.world.store;
   const buckets = Array.from({ length: PARTITIONS * ANTI_ENTROPY_BUCKETS }, (_, at) => at);
-  const list = (at: number): ListedVersion[] =>
+  const list = (at: number): VersionListEntry[] =>
     partitionVersions.listBucketVersions(Math.floor(at / ANTI_ENTROPY_BUCKETS), at % ANTI_ENTROPY_BUCKETS, 1000);
   const filledOnes = buckets.filter((at) => list(at).length > 0);
   const sound = filledOnes.map(list);
   const versions = sound.flat();
   eachFlip(store, (what) => {
     const found = unlessEnded(() => {
-      for (let partition = 0; partition < PARTITIONS; partition++) partitionVersions.ownVersionsOf(partition, versions);
+      for (let partition = 0; partition < PARTITIONS; partition++)
+        partitionVersions.localVersionsOfKeys(partition, versions);
       return filledOnes.map(list);
     });
     if (found !== 'ended') t.deepEqual(found, sound, what);

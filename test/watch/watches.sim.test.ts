@@ -1,8 +1,9 @@
 import { type Client, createClient, type KeyWatch, type MemDbError, type WatchEvent } from '@memdb/client';
-import { FEATURES_KNOWN, Feature } from '@memdb/protocol';
+import { FEATURES_KNOWN, Feature, textBytes } from '@memdb/protocol';
 import test from 'ava';
 import { withSetting } from '../../src/cluster/reconfiguration/epoch-transitions.js';
 import { WATCH_LIMITS } from '../../src/model/limits.js';
+import { RedisConnection } from '../harness/simulator/actors/redis-connection.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimReconfiguration } from '../harness/simulator/world/sim-reconfiguration.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -67,6 +68,50 @@ test('a watch lists the existing keys with its prefix, then reports each plain o
   const [event] = await settle(take(watch, 1));
   const { stamp, expiresAt } = await settle(db.getVersion(Uint8Array.of(99, 47, 255)));
   t.like(event, { keyBytes: Uint8Array.of(99, 47, 255), bytes: Uint8Array.of(254), stamp, expiresAt });
+});
+
+test('a written collection is a put with its type for a watch that asks for collections, and otherwise a delete', async (t) => {
+  const { db, settle, pass } = running(21, { nodes: 5 });
+  const run = (command: string) =>
+    settle(db.relayCommands(command.split(' ')[1], [command.split(' ').map(textBytes)], true));
+  await run('HSET hash field 1');
+  const [typed, plain] = [db.watch({ collections: true }), db.watch()];
+  const next = async () => (await settle(typed.next())).value;
+  t.like(
+    [await next(), await next(), await next()],
+    [{ kind: 'gap' }, { kind: 'put', collection: 'hash' }, { kind: 'synced' }],
+  );
+  t.deepEqual(said(await settle(untilSynced(plain))), ['gap', 'delete hash', 'synced']);
+  for (const [command, kind, collection] of [
+    ['SADD set a', 'put', 'set'],
+    ['ZADD zset 1 a', 'put', 'zset'],
+    ['RPUSH list a b', 'put', 'list'],
+    ['LPOP list', 'put', 'list'],
+    ['LPOP list', 'delete', undefined],
+    ['PEXPIRE hash 5000', 'put', 'hash'],
+  ] as const) {
+    await run(command);
+    const [event, key] = [await next(), command.split(' ')[1]];
+    const { stamp, expiresAt } = await settle(db.explain(key));
+    t.like(event, { kind, key, collection, value: undefined, stamp, expiresAt }, command);
+    t.like(await settle(take(plain, 1)), [{ kind: 'delete', key, collection: undefined, stamp, expiresAt: undefined }]);
+  }
+  await pass(5000);
+  const expired = await next();
+  t.like(expired, { kind: 'delete', key: 'hash', collection: undefined });
+  t.truthy(expired?.expiresAt);
+});
+
+test('a connection without the feature collections is sent a collection as a deletion, and as a state without its type', async (t) => {
+  const features = new Map([['n1', FEATURES_KNOWN & ~Feature.collections]]);
+  const { db, settle, world } = running(22, { nodes: 1, redis: true, features });
+  const redis = new RedisConnection(world.createPorts('redis'), 'n1');
+  const watch = db.watch({ collections: true, from: 'now' });
+  await settle(watch.next());
+  const commands = [['MULTI'], ['HSET', 'hash', 'field', '1'], ['EXPIRE', 'hash', '100'], ['EXEC']];
+  await settle(new Promise((resolve) => redis.send(commands, (at) => at === 3 && resolve(at))));
+  t.like((await settle(watch.next())).value, { kind: 'delete', key: 'hash', collection: undefined });
+  t.like(await settle(db.explain('hash')), { collection: undefined, isSerial: true });
 });
 
 test('a watch from now lists no existing keys, and counters are reported as numbers', async (t) => {

@@ -1,11 +1,14 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import {
   type ChangeReply,
+  type CommandsReply,
+  type CommandWords,
   decodeCasReply,
   decodeChangeReply,
   isKeyId,
   type KeyChange,
   type MemDbError,
+  type Message,
   Opcode,
   Role,
   type ScanPlace,
@@ -22,6 +25,7 @@ import {
   changeReplyDecoder,
   wireChangeOperation,
 } from './calls/change.js';
+import { publishRequest, runCommands } from './calls/commands.js';
 import { Counter } from './calls/counter.js';
 import { explain, type KeyExplanation } from './calls/explain.js';
 import { KeyScan, SCAN_START } from './calls/key-scan.js';
@@ -29,9 +33,16 @@ import { KeyWatch } from './calls/key-watch.js';
 import { NodeSnapshot } from './calls/node-snapshot.js';
 import type { Settlement } from './calls/serial-operation.js';
 import { expiryOf, secretOf, seedsOf, settingsOf } from './calls/settings.js';
+import type { CollectionEvent, WatchEvent } from './calls/watch-event.js';
 import { type ClientEvents, Connections } from './cluster/connections.js';
 import { Events } from './cluster/events.js';
 import type { TopologyDescription } from './cluster/topology.js';
+import { CollectionCommands } from './collections/collection-commands.js';
+import { Hash } from './collections/hash.js';
+import { List } from './collections/list.js';
+import { readText } from './collections/replies.js';
+import { SetOf } from './collections/set-of.js';
+import { SortedSet } from './collections/sorted-set.js';
 import { Alarm } from './connection/alarm.js';
 import { HandshakeTimeouts } from './connection/handshake-timeouts.js';
 import type { Link, LinkContext } from './connection/link.js';
@@ -282,6 +293,21 @@ export class Client {
     return this.#calls.serial(wireChangeOperation(key, change, expiryOf(options)), options, decodeChangeReply);
   }
 
+  /** For gateways: runs Redis commands on one key in one step. The caller publishes the messages in the reply. */
+  relayCommands(
+    key: Key,
+    commands: readonly CommandWords[],
+    isWrite: boolean,
+    options?: OperationOptions,
+  ): Promise<CommandsReply> {
+    return runCommands(this.#calls, key, commands, isWrite, options);
+  }
+
+  /** For gateways: publishes a message, and returns the number of subscriptions that it was sent to. */
+  relayMessage(message: Message, options?: OperationOptions): Promise<number> {
+    return this.#calls.prepared(publishRequest(message), options);
+  }
+
   /**
    * Finds out whether a serial operation that failed with outcome `unknown` was applied; pass `error.operationId`.
    * `not-applied` is final: a delayed request can no longer take effect. `unknown` means that the key has forgotten the
@@ -406,7 +432,9 @@ export class Client {
    *
    * @example for await (const { kind, key, value, token } of db.watch({ prefix: 'config/', from: saved })) …
    */
-  watch(options: WatchOptions = {}): KeyWatch {
+  watch(options: WatchOptions & { readonly collections: boolean }): KeyWatch<WatchEvent | CollectionEvent>;
+  watch(options?: WatchOptions): KeyWatch;
+  watch(options: WatchOptions = {}): KeyWatch<WatchEvent | CollectionEvent> {
     return new KeyWatch(this.#calls, this.#ports, options);
   }
 
@@ -417,6 +445,42 @@ export class Client {
    */
   counter(name: Key): Counter {
     return new Counter(name, this.#calls);
+  }
+
+  /**
+   * Returns a handle for the hash at `key`, without contacting the cluster.
+   *
+   * @example await db.hash('user:1').set('name', 'Ada');
+   */
+  hash(key: Key): Hash {
+    return new Hash(new CollectionCommands(this.#calls, key), readText);
+  }
+
+  /**
+   * Returns a handle for the set at `key`, without contacting the cluster.
+   *
+   * @example await db.setOf('tags').add(['red', 'green']);
+   */
+  setOf(key: Key): SetOf {
+    return new SetOf(new CollectionCommands(this.#calls, key), readText);
+  }
+
+  /**
+   * Returns a handle for the sorted set at `key`, without contacting the cluster.
+   *
+   * @example const best = await db.sortedSet('scores').range(0, 9, { reverse: true });
+   */
+  sortedSet(key: Key): SortedSet {
+    return new SortedSet(new CollectionCommands(this.#calls, key), readText);
+  }
+
+  /**
+   * Returns a handle for the list at `key`, without contacting the cluster.
+   *
+   * @example const job = await db.list('jobs').popFirst();
+   */
+  list(key: Key): List {
+    return new List(new CollectionCommands(this.#calls, key), readText);
   }
 
   /** Returns a counter's value from a majority of its replicas, regardless of the client's default consistency. */

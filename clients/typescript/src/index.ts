@@ -9,16 +9,30 @@ export type {
   RememberedConflicts,
 } from './calls/admin.js';
 export type { Change, ChangeResult } from './calls/change.js';
+export { type CollectionPreview, type PreviewedElement, previewCollection } from './calls/collection-preview.js';
 export type { Counter } from './calls/counter.js';
 export type { KeyExplanation, OwnerConsensus, OwnerVersion } from './calls/explain.js';
 export type { KeyScan } from './calls/key-scan.js';
 export type { KeyWatch } from './calls/key-watch.js';
 export type { NodeSnapshot, SnapshotSegment } from './calls/node-snapshot.js';
 export type { Settlement } from './calls/serial-operation.js';
-export { type DeleteEvent, jsonOfEvent, type MarkEvent, type PutEvent, type WatchEvent } from './calls/watch-event.js';
+export {
+  type CollectionEvent,
+  type DeleteEvent,
+  jsonOfEvent,
+  type MarkEvent,
+  type PutEvent,
+  type WatchEvent,
+} from './calls/watch-event.js';
 export { Client, type CompareAndSetResult, type CreateClientOptions, createClient } from './client.js';
 export type { ClientEvents, NodeEvent, ResetEvent } from './cluster/connections.js';
 export type { NodeDescription, TopologyDescription } from './cluster/topology.js';
+export type { Collection, CollectionScan, ExpireOptions } from './collections/collection.js';
+export type { Hash } from './collections/hash.js';
+export type { List } from './collections/list.js';
+export type { SetOf } from './collections/set-of.js';
+export type { RankOptions, ScoredMember, ScoreRangeOptions, SortedSet } from './collections/sorted-set.js';
+export type { Values } from './collections/words.js';
 export { connect } from './connect.js';
 export type { Session } from './connection/session.js';
 export type { ClientStatistics } from './dispatch/statistics.js';

@@ -99,6 +99,11 @@ export interface WatchOptions {
   readonly from?: string | null | undefined;
   /** Watches counters instead of keys. Their values arrive as decimal strings. */
   readonly counters?: boolean | undefined;
+  /**
+   * Reports a written hash, set, sorted set or list as a `put` that has `collection` and no `value`. By default it is a
+   * `delete`, so that every `put` has a value.
+   */
+  readonly collections?: boolean | undefined;
   /** The watch fails when no node has answered for this many milliseconds. Default: it retries forever. */
   readonly timeoutMs?: number | undefined;
   /** Ends the watch with the error `aborted`. */

@@ -13,7 +13,12 @@ const SHOWN_EVERY_MS = 300;
 
 /** Follows a key with `/v1/watch`. Only while the page is visible, since all tabs share six connections to a server. */
 export function followKey(name: string, isBase64url: boolean, listener: KeyListener): () => void {
-  const query = new URLSearchParams({ key: name, from: 'now', ...(isBase64url ? { encoding: 'base64url' } : {}) });
+  const query = new URLSearchParams({
+    key: name,
+    from: 'now',
+    collections: 'true',
+    ...(isBase64url ? { encoding: 'base64url' } : {}),
+  });
   let stopper = new AbortController();
   const follow = async ({ signal }: AbortController): Promise<void> => {
     while (!signal.aborted) {

@@ -1,4 +1,4 @@
-import type { KeyWatch, WatchEvent } from '@memdb/client';
+import type { CollectionEvent, KeyWatch, WatchEvent } from '@memdb/client';
 import type { Exchange } from '../platform/exchange.js';
 import { ApiError } from '../requests/problem.js';
 import type { DataContext } from './data-context.js';
@@ -22,9 +22,9 @@ export interface WatchReader {
  */
 export async function* streamWatchBatches(
   context: DataContext,
-  watch: KeyWatch,
+  watch: KeyWatch<WatchEvent | CollectionEvent>,
   { exchange, token }: WatchReader,
-): AsyncGenerator<readonly WatchEvent[], void, undefined> {
+): AsyncGenerator<readonly (WatchEvent | CollectionEvent)[], void, undefined> {
   const { budget, turns, watchChecks } = context;
   let ending: ApiError | undefined;
   const check = (): void => {

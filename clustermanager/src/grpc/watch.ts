@@ -1,7 +1,7 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { timestampFromDate } from '@bufbuild/protobuf/wkt';
 import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect';
-import type { WatchEvent } from '@memdb/client';
+import type { CollectionEvent, WatchEvent } from '@memdb/client';
 import { type DataContext, getDataClient } from '../data/data-context.js';
 import { streamWatchBatches, watchShutdownError } from '../data/watch-feed.js';
 import { callerKey } from './caller.js';
@@ -12,14 +12,14 @@ type Response = MessageInitShape<typeof WatchResponseSchema>;
 
 const KINDS = { put: Kind.PUT, delete: Kind.DELETE, gap: Kind.GAP, synced: Kind.SYNCED } as const;
 
-/** Implements the gRPC `WatchedKeyState` stream. Each event is a separate message, since gRPC clients refuse long messages. */
+/** Implements the gRPC `Watch` stream. Each event is a separate message, since gRPC clients refuse long messages. */
 export async function* watchCall(
   context: DataContext,
-  { prefix, from, counters }: WatchRequest,
+  { prefix, from, counters, collections }: WatchRequest,
   { values, signal }: HandlerContext,
 ): AsyncGenerator<Response, void, undefined> {
   try {
-    const watch = (await getDataClient(context)).watch({ prefix, from, counters, signal });
+    const watch = (await getDataClient(context)).watch({ prefix, from, counters, collections, signal });
     for await (const events of streamWatchBatches(context, watch, values.get(callerKey))) {
       if (events.length === 0) yield { kind: Kind.PROGRESS, token: watch.token };
       for (const event of events) yield responseOf(event);
@@ -32,12 +32,21 @@ export async function* watchCall(
   throw toGrpcError(watchShutdownError());
 }
 
-function responseOf({ kind, keyBytes, bytes, stamp, expiresAt, token }: WatchEvent): Response {
+function responseOf({
+  kind,
+  keyBytes,
+  bytes,
+  collection,
+  stamp,
+  expiresAt,
+  token,
+}: WatchEvent | CollectionEvent): Response {
   return {
     kind: KINDS[kind],
     token,
     ...(keyBytes === undefined ? {} : { key: keyBytes, stamp: { counter: BigInt(stamp.counter), node: stamp.node } }),
     ...(bytes === undefined ? {} : { value: bytes }),
+    ...(collection === undefined ? {} : { collection }),
     ...(expiresAt === undefined ? {} : { expiresAt: timestampFromDate(expiresAt) }),
   };
 }

@@ -66,6 +66,7 @@ const HTTP_STATUS_BY_ERROR_CODE: Readonly<Record<ErrorCodeName, number>> = {
   'clock-ahead': 503,
   'not-replica': 503,
   'storage-failed': 502,
+  'wrong-type': 409,
   'no-number': 409,
   'counter-overflow': 409,
   'serial-key': 409,

@@ -223,6 +223,22 @@ const shownKeyShape = {
   keyBase64: z.string().optional().describe('where it is not UTF-8'),
 };
 
+const collectionTypeSchema = z.enum(['hash', 'set', 'zset', 'list']).optional().describe('where it is a collection');
+
+const previewedCollectionSchema = z.object({
+  size: z.number().int().describe('the number of its elements'),
+  elements: z
+    .array(
+      z.object({
+        field: valueSchema.optional().describe('of a hash'),
+        value: valueSchema,
+        score: z.string().optional().describe('of a sorted set'),
+      }),
+    )
+    .describe('the first ones'),
+  readMore: z.string().describe('the Redis command that reads more of them'),
+});
+
 export const explanationSchema = z
   .object({
     ...shownKeyShape,
@@ -231,6 +247,8 @@ export const explanationSchema = z
     epoch: z.number().int(),
     found: z.boolean(),
     ...valueSchema.shape,
+    collection: collectionTypeSchema,
+    preview: previewedCollectionSchema.optional().describe('of a collection'),
     expiresAt: z.iso.datetime().nullable().optional().describe('of a value; null: it stays'),
     stamp: stampSchema,
     agreed: z.boolean().describe('whether every replica that answered holds this version'),
@@ -244,6 +262,7 @@ export const explanationSchema = z
         holds: z.enum(['newest', 'older', 'nothing', 'no-answer']),
         found: z.boolean().optional(),
         ...valueSchema.shape,
+        collection: collectionTypeSchema,
         stamp: stampSchema.optional(),
         writtenBy: z.number().int().optional().describe('node that coordinated the write'),
         consensus: z

@@ -15,6 +15,8 @@ export interface BackupSegment {
   readonly capacity: number;
   /** SHA-256 of the part of the file that the backup covers, in hexadecimal. */
   readonly checksum: string;
+  /** Set if the file has records of collections. */
+  readonly hasCollections?: true;
 }
 
 /** The manifest entry for one node's log: the node's identity and the segment files that were backed up. */
@@ -39,7 +41,8 @@ export interface SalvageLosses {
 }
 
 export interface BackupManifest {
-  readonly format: 1;
+  /** 2 if a segment has records of collections, so that a program that cannot read them refuses the backup. */
+  readonly format: 1 | 2;
   /** UUID of the cluster. */
   readonly cluster: string;
   readonly epoch: number;
@@ -57,6 +60,11 @@ export const INCOMPLETE_FILE = 'INCOMPLETE';
 
 export function markIncomplete(disk: Disk, nowMs: number): void {
   disk.replace(INCOMPLETE_FILE, Buffer.from(`begun ${new Date(nowMs).toISOString()}\n`));
+}
+
+/** The lowest format that describes these logs. */
+export function manifestFormatOf(nodes: readonly BackupNode[]): BackupManifest['format'] {
+  return nodes.some(({ segments }) => segments.some(({ hasCollections }) => hasCollections)) ? 2 : 1;
 }
 
 /** Writes the manifest, which completes a backup. The caller syncs the directory afterwards. */
@@ -78,7 +86,7 @@ export function readManifest(disk: Disk, directory: string): BackupManifest | un
   const { manifest, checksum } = document;
   if (manifest === undefined || checksum !== manifestChecksum(manifest))
     return damaged(directory, 'its checksum is wrong');
-  if (manifest.format !== 1) {
+  if (manifest.format !== 1 && manifest.format !== 2) {
     const message = `${directory} was written by a later version of memdb (format ${manifest.format}); use that one`;
     throw new CliError('unsupported-format', ExitCode.failed, message);
   }

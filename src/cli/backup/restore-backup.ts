@@ -2,15 +2,23 @@ import type { Client } from '@memdb/client';
 import type { Disk } from '../../ports/disk.js';
 import { type DescribedRecord, describeRecordAt, dumpSegment } from '../../storage/recovery/log-inspect.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { BulkWriter } from '../exchange/bulk-writer.js';
+import { showValue } from '../../terminal/value-text.js';
+import { partsOf } from '../exchange/collection-part.js';
+import type { KeyEntry } from '../exchange/entry.js';
+import { KeyWriter } from '../exchange/key-writer.js';
 import type { BackupManifest, BackupSegment } from './backup-manifest.js';
+import { BackupPages } from './backup-pages.js';
 import { backupVersionOfRecord } from './backup-version.js';
 import { CounterTotals } from './counter-totals.js';
 import { DroppedPartitions } from './dropped-partitions.js';
 import { LogPurges } from './log-purges.js';
 import { HASH_RANGE_END, NewestIndex } from './newest-index.js';
 import { type ExistingKeysPolicy, requireNoCounters, restoreCounters } from './restore-counters.js';
+import { hasAllPages, readElements } from './root-elements.js';
 import { readSegment } from './verify-backup.js';
+
+/** Memory limit of the restore's key index: about 4 million keys of 16 bytes. More keys take several passes. */
+export const INDEX_BYTES_MAX: number = 256 * 1024 * 1024;
 
 export interface RestoreOptions {
   /** The client of the target cluster; undefined for a dry run, which only counts keys. */
@@ -27,6 +35,8 @@ export interface RestoreOptions {
   /** Timeout of each request, in milliseconds. */
   readonly timeoutMs: number;
   readonly onProgress: (restored: number) => void;
+  /** Called for a collection that is left out, because the backup lacks a page of it. If unset, the restore fails. */
+  readonly onTorn?: (key: Uint8Array) => void;
 }
 
 export interface RestoreResult {
@@ -38,6 +48,8 @@ export interface RestoreResult {
   readonly kept: number;
   readonly deleted: number;
   readonly expired: number;
+  /** Number of collections that lack a page. They are not among `keys`. */
+  readonly torn: number;
   /** The number of non-zero counters in the backup, and how many of them were written or left unchanged. */
   readonly counters: number;
   readonly countersWritten: number;
@@ -56,16 +68,17 @@ interface LogFile {
 /**
  * Writes the newest version of every key of a backup into a cluster of any size, as ordinary quorum writes with fresh
  * stamps. Deleted keys and expired values are left out; future expiry times are kept. Counters are set to their value
- * in the backup.
+ * in the backup. A collection appears whole or not at all.
  *
  * After an interruption, a run with `merge` continues without rewriting the keys that exist.
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoreResult> {
   const { client, existing, indexBytesMax, timeoutMs, nowMs } = options;
-  const files = await checkBeforeRestore(options);
+  const pages = new BackupPages(options.disk);
+  const files = await checkBeforeRestore(options, pages);
   const counts = { counters: 0, countersWritten: 0, countersKept: 0 };
-  const result = { keys: 0, written: 0, kept: 0, deleted: 0, expired: 0, passes: 0 };
-  const writer = client && new BulkWriter({ client, keepsExisting: existing === 'merge', timeoutMs, nowMs });
+  const result = { keys: 0, written: 0, kept: 0, deleted: 0, expired: 0, torn: 0, passes: 0 };
+  const writer = client && new KeyWriter({ client, keepsExisting: existing === 'merge', timeoutMs, nowMs });
   let counterLow = 0;
   for (let low = 0; low < HASH_RANGE_END || counterLow < HASH_RANGE_END; result.passes++) {
     const index = new NewestIndex(low, indexBytesMax);
@@ -92,9 +105,15 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
         result.expired++;
         continue;
       }
+      const entries = entriesOfRecord(record, pages, files[file].log);
+      if (entries === undefined) {
+        result.torn++;
+        (options.onTorn ?? throwTorn)(record.key);
+        continue;
+      }
       result.keys++;
       if (writer === undefined) continue;
-      await writer.add(record.key, record.value, record.expiresAtMs);
+      for (const entry of entries) await writer.add(entry);
       options.onProgress(writer.written + writer.kept);
     }
     await restoreCounters(client, totals, existing, timeoutMs, counts);
@@ -105,11 +124,49 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
   return { ...result, ...counts, written: writer?.written ?? 0, kept: writer?.kept ?? 0 };
 }
 
+/** The keys of the collections that a restore would leave out, because the backup lacks a page of them. */
+export async function findTornCollections(
+  disk: Disk,
+  directory: string,
+  manifest: BackupManifest,
+  nowMs: number,
+): Promise<Uint8Array[]> {
+  const keys: Uint8Array[] = [];
+  if (manifest.format === 1) return keys;
+  await restoreBackup({
+    client: undefined,
+    disk,
+    directory,
+    manifest,
+    existing: 'merge',
+    indexBytesMax: INDEX_BYTES_MAX,
+    nowMs: () => nowMs,
+    timeoutMs: 0,
+    onProgress: () => {},
+    onTorn: (key) => keys.push(Uint8Array.from(key)),
+  });
+  return keys;
+}
+
+/** What to write for the newest record of a key; undefined for a collection that lacks a page. */
+function entriesOfRecord(record: DescribedRecord, pages: BackupPages, log: number): Iterable<KeyEntry> | undefined {
+  const { key, value, expiresAtMs, serial } = record;
+  if (serial?.hasRoot !== true) return [{ kind: 'key', key, value, expiresAtMs }];
+  const source = pages.sourceFor(log);
+  if (!hasAllPages(value, source)) return undefined;
+  const { type, elements } = readElements(value, source);
+  return partsOf({ key: Uint8Array.from(key), type, expiresAtMs }, elements);
+}
+
+function throwTorn(key: Uint8Array): never {
+  throw new CliError('backup-damaged', ExitCode.failed, `the backup lacks a page of the collection ${showValue(key)}`);
+}
+
 /**
- * Reads the whole backup before the first write. It verifies every file, collects the meta records and, with
+ * Reads the whole backup before the first write. It verifies every file, collects meta records and pages and, with
  * `refuse`, checks that the cluster has no keys and none of the backup's counters.
  */
-async function checkBeforeRestore(options: RestoreOptions): Promise<LogFile[]> {
+async function checkBeforeRestore(options: RestoreOptions, pages: BackupPages): Promise<LogFile[]> {
   const { client, existing, manifest, indexBytesMax, timeoutMs } = options;
   const refusing = existing === 'refuse' ? client : undefined;
   if (refusing !== undefined) await requireEmptyCluster(refusing, timeoutMs);
@@ -120,9 +177,10 @@ async function checkBeforeRestore(options: RestoreOptions): Promise<LogFile[]> {
   });
   for (let low = 0; low < HASH_RANGE_END; ) {
     const totals = new CounterTotals(low, indexBytesMax);
-    for (const { segment, dropped, purges } of files) {
+    for (const { segment, log, dropped, purges } of files) {
       for (const record of dumpSegment(readSegmentOrThrow(options, segment))) {
-        if (record.kind !== 'meta') totals.add(record);
+        if (record.kind === 'page') pages.add(log, segment, record);
+        else if (record.kind !== 'meta') totals.add(record);
         else {
           dropped.applyMetaRecord(record);
           purges.applyMetaRecord(record);

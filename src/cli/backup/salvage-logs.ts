@@ -27,6 +27,7 @@ import {
   type BackupNode,
   type BackupSegment,
   MANIFEST_FILE,
+  manifestFormatOf,
   markIncomplete,
   nodeDirectory,
   type SalvageLosses,
@@ -78,7 +79,7 @@ export function salvageLogs(options: SalvageOptions): SalvageResult {
   }
   const numbered = nodes.map((node) => ({ ...node, number: nodeNumberOfUuid(topology, node.node) }));
   const manifest: BackupManifest = {
-    format: 1,
+    format: manifestFormatOf(numbered),
     cluster: formatUuid(topology.clusterId),
     epoch: topology.epoch,
     begun: new Date(nowMs).toISOString(),
@@ -134,7 +135,9 @@ class LogSalvager {
       kept.set(content.subarray(0, report.bytes));
       target.replace(file, kept);
       const checksum = segmentChecksum(kept.subarray(0, report.bytes));
-      taken.push({ firstLsn, segment: { file, id, generation, bytes: report.bytes, capacity, checksum } });
+      const { bytes, hasCollections } = report;
+      const segment = { file, id, generation, bytes, capacity, checksum, ...(hasCollections && { hasCollections }) };
+      taken.push({ firstLsn, segment });
       lastLsn = Math.max(lastLsn, report.lastLsn);
       this.bytes += report.bytes;
       this.#options.onProgress(this.bytes);

@@ -43,7 +43,17 @@ export async function downloadSegment(
       throw new CliError('segment-damaged', ExitCode.failed, message);
     }
     const checksum = segmentChecksum(content.subarray(0, bytes));
-    return { segment: { file: path, id, generation, bytes, capacity, checksum }, fresh: bytes - have };
+    const { hasCollections } = report;
+    const segment = {
+      file: path,
+      id,
+      generation,
+      bytes,
+      capacity,
+      checksum,
+      ...(hasCollections && { hasCollections }),
+    };
+    return { segment, fresh: bytes - have };
   } finally {
     file.close();
   }

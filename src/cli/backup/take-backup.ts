@@ -6,6 +6,7 @@ import {
   type BackupManifest,
   type BackupNode,
   type BackupSegment,
+  manifestFormatOf,
   markIncomplete,
   nodeDirectory,
   readManifest,
@@ -78,7 +79,8 @@ export async function takeBackup(options: BackupOptions): Promise<BackupResult> 
     };
     const nodes = await Promise.all(snapshots.map((snapshot) => downloadLog(options, snapshot, before, onTaken)));
     const begun = new Date(nowMs).toISOString();
-    const manifest: BackupManifest = { format: 1, cluster: topology.clusterId, epoch: topology.epoch, begun, nodes };
+    const format = manifestFormatOf(nodes);
+    const manifest: BackupManifest = { format, cluster: topology.clusterId, epoch: topology.epoch, begun, nodes };
     for (const { node } of nodes) disk.syncDirectory(nodeDirectory(node));
     writeManifest(disk, manifest);
     removeUnusedFiles(disk, manifest, before);

@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { ExitCode } from '../../terminal/cli-error.js';
 import type { JsonValue } from '../../terminal/json-value.js';
 import { textTable } from '../../terminal/text-table.js';
-import { bytesField, expiryRow, showValue, valueFields } from '../../terminal/value-text.js';
+import { bytesField, expiryRow, showValue } from '../../terminal/value-text.js';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
 
@@ -16,17 +16,19 @@ export function registerExplain(program: Command, context: CliContext): void {
   addDataOptions(command).action(async (key: string, options: DataOptions) => {
     await withClient(context, options, async (client) => {
       const { bytes, stamp, expiresAt, owners, ...facts } = await client.explain(key, callOptions(options));
-      if (bytes === undefined) context.exitCode = ExitCode.notFound;
+      const found = bytes !== undefined || facts.collection !== undefined;
+      if (!found) context.exitCode = ExitCode.notFound;
       const document = {
         key,
         ...facts,
-        found: bytes !== undefined,
-        ...valueFields(bytes, expiresAt),
+        found,
+        ...bytesField('value', bytes),
+        expiresAt: found ? (expiresAt?.toISOString() ?? null) : undefined,
         stamp: { ...stamp },
         owners: owners.map(replicaDocument),
       };
       const rows = [
-        ['value', bytes === undefined ? '(absent)' : showValue(bytes)],
+        ['value', contentText(bytes, facts.collection) ?? '(absent)'],
         ...expiryRow(expiresAt),
         ['partition', `${facts.partition}, hash ${facts.hash.toString(16).padStart(8, '0')}, epoch ${facts.epoch}`],
         ...owners.map((replica) => [`${replica.place}. node ${replica.node}`, replicaText(replica)]),
@@ -36,13 +38,14 @@ export function registerExplain(program: Command, context: CliContext): void {
   });
 }
 
-function replicaDocument({ node, place, holds, stamp, bytes, error, consensus }: OwnerVersion): JsonValue {
+function replicaDocument({ node, place, holds, stamp, bytes, collection, error, consensus }: OwnerVersion): JsonValue {
   return {
     node,
     place,
     holds,
     stamp: stamp && { ...stamp },
     ...bytesField('value', bytes),
+    collection,
     consensus: consensus && consensusDocument(consensus),
     error: error?.code,
   };
@@ -52,11 +55,15 @@ function consensusDocument({ promised, accepted, isVote }: OwnerConsensus): Json
   return { promised: { ...promised }, accepted: accepted === undefined ? null : { ...accepted }, isVote };
 }
 
-function replicaText({ holds, stamp, bytes, error, consensus }: OwnerVersion): string {
+function contentText(bytes: Uint8Array | undefined, collection: string | undefined): string | undefined {
+  return collection === undefined ? bytes && showValue(bytes) : `(a collection: ${collection})`;
+}
+
+function replicaText({ holds, stamp, bytes, collection, error, consensus }: OwnerVersion): string {
   if (stamp === undefined) return error === undefined ? 'no answer' : `no answer: ${error.message}`;
   const rounds = consensus === undefined ? '' : `; ${consensusText(consensus)}`;
   if (holds === 'nothing') return `nothing${rounds}`;
-  const value = bytes === undefined ? '(deleted)' : showValue(bytes);
+  const value = contentText(bytes, collection) ?? '(deleted)';
   return `${holds}: ${value}, stamped ${stamp.counter} by node ${stamp.node}${rounds}`;
 }
 

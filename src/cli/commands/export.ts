@@ -4,9 +4,11 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { showValue } from '../../terminal/value-text.js';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
-import { withRetries } from '../exchange/attempt.js';
 import type { Entry } from '../exchange/entry.js';
 import { entryToJson } from '../exchange/json-lines.js';
+import { CollectionError } from '../exchange/key-commands.js';
+import type { OpenedCollection } from '../exchange/read-collection.js';
+import { readKey } from '../exchange/read-key.js';
 import { counterValue } from '../exchange/set-counter.js';
 
 interface ExportOptions extends DataOptions {
@@ -23,7 +25,7 @@ const READS_IN_FLIGHT = 32;
 const INITIAL_READS_IN_FLIGHT = 4;
 const IN_FLIGHT_BYTES_MAX: number = 32 * 1024 * 1024;
 
-/** `memdb export > FILE`: prints a line of JSON for each key and counter, in the format of `memdb import`. */
+/** `memdb export > FILE`: prints a line of JSON for each key and counter, or several for a large collection, in the format of `memdb import`. */
 export function registerExport(program: Command, context: CliContext): void {
   const command = program
     .command('export')
@@ -38,24 +40,46 @@ export function registerExport(program: Command, context: CliContext): void {
       report.beginList('entries');
       let count = 0;
       let complete = true;
-      const onUnreadable = (name: Uint8Array, reason: string): void => {
-        report.note(`memdb: counter ${showValue(name)}: ${reason}`);
+      const onUnreadable: OnUnreadable = (kind, name, reason) => {
+        report.note(`memdb: ${kind} ${showValue(name)}: ${reason}`);
         context.exitCode = ExitCode.failed;
         complete = false;
       };
-      for await (const entry of runReadsInOrder(entryReads(client, options, onUnreadable))) {
-        if (entry === undefined) continue;
+      for await (const entry of entriesOf(runReadsInOrder(entryReads(client, options, onUnreadable)), onUnreadable)) {
         const document = entryToJson(entry);
         report.listItem(document, `${JSON.stringify(document)}\n`);
-        if (++count % LINES_BETWEEN_DRAINS === 0) await io.outputDrained();
+        if (++count % LINES_BETWEEN_DRAINS === 0 || entry.kind === 'collection') await io.outputDrained();
       }
       report.endList({ count, complete });
     });
   });
 }
 
-type ReadEntry = () => Promise<Entry | undefined>;
-type OnUnreadable = (name: Uint8Array, reason: string) => void;
+type ReadResult = Entry | OpenedCollection | undefined;
+type ReadEntry = () => Promise<ReadResult>;
+type OnUnreadable = (kind: 'key' | 'counter', name: Uint8Array, reason: string) => void;
+
+/** Yields what was read, and reads the rest of each large collection. */
+async function* entriesOf(
+  results: AsyncIterable<ReadResult>,
+  onUnreadable: OnUnreadable,
+): AsyncGenerator<Entry, void, undefined> {
+  for await (const result of results) {
+    if (result?.kind === 'opened') {
+      try {
+        yield* result.parts;
+      } catch (error) {
+        reportUnreadableKey(result.key, error, onUnreadable);
+      }
+    } else if (result !== undefined) yield result;
+  }
+}
+
+/** Rethrows an error that concerns more than this key. */
+function reportUnreadableKey(key: Uint8Array, error: unknown, onUnreadable: OnUnreadable): undefined {
+  if (!(error instanceof CollectionError)) throw error;
+  onUnreadable('key', key, error.message);
+}
 
 /** Yields one read function per key and counter to export. It returns undefined if its key was deleted meanwhile. */
 async function* entryReads(
@@ -70,10 +94,7 @@ async function* entryReads(
     yield async () => ({ kind: 'counter', name, value: await counterValue(client, name, call.timeoutMs) });
   }
   for await (const key of client.keysBytes({ ...call, prefix })) {
-    yield async () => {
-      const { bytes, expiresAt } = await withRetries(() => client.getVersion(key, { ...call, consistency: 'quorum' }));
-      return bytes && { kind: 'key', key, value: bytes, expiresAtMs: expiresAt?.getTime() };
-    };
+    yield () => readKey(client, key, call.timeoutMs).catch((error) => reportUnreadableKey(key, error, onUnreadable));
   }
   if (options.counter === undefined) yield* counterReads(client, prefix, call.timeoutMs, onUnreadable);
 }
@@ -93,7 +114,7 @@ async function* counterReads(
           return value === 0n ? undefined : { kind: 'counter', name, value };
         } catch (error) {
           if (!(error instanceof MemDbError) || error.code !== 'counter-overflow') throw error;
-          onUnreadable(name, error.message);
+          onUnreadable('counter', name, error.message);
           return undefined;
         }
       };
@@ -110,8 +131,8 @@ async function* counterReads(
  * Runs reads concurrently and yields their results in order. Concurrency is limited so that the values in flight fit
  * into `IN_FLIGHT_BYTES_MAX`, assuming that each is as long as the longest so far.
  */
-async function* runReadsInOrder(work: AsyncIterable<ReadEntry>): AsyncGenerator<Entry | undefined, void, undefined> {
-  const inFlight: Promise<Entry | undefined>[] = [];
+async function* runReadsInOrder(work: AsyncIterable<ReadEntry>): AsyncGenerator<ReadResult, void, undefined> {
+  const inFlight: Promise<ReadResult>[] = [];
   let longest: number | undefined;
   for await (const begin of work) {
     const result = begin();
@@ -121,6 +142,7 @@ async function* runReadsInOrder(work: AsyncIterable<ReadEntry>): AsyncGenerator<
     while (inFlight.length >= readConcurrency(longest)) {
       const entry = await inFlight.shift();
       if (entry?.kind === 'key') longest = Math.max(longest ?? 1, entry.value.length);
+      if (entry?.kind === 'opened') longest = Math.max(longest ?? 1, entry.bytes);
       yield entry;
     }
   }

@@ -28,7 +28,7 @@ export function registerImport(program: Command, context: CliContext): void {
       'read a running server instead: redis://HOST:6379; its password may be given in REDISCLI_AUTH',
     )
     .option('--if-absent', 'keys and counters that have a value stay as they are')
-    .option('--skip-other-types', 'do not exit with 1 because of Redis lists, hashes and other types')
+    .option('--skip-other-types', 'do not exit with 1 because of Redis streams and the types of modules')
     .option('--encoding <name>', 'of a file that is not UTF-8, such as windows-1252');
   addDataOptions(command).action(async (file: string | undefined, options: ImportOptions) => {
     if ((file === undefined) === (options.from === undefined)) {
@@ -90,7 +90,7 @@ function importResultText(
     ...(kept === 0 ? [] : [`${kept} existed and ${kept === 1 ? 'stays as it is' : 'stay as they are'}`]),
     ...(expired === 0 ? [] : [`${expired} had expired`]),
     ...(refused === 0 ? [] : [`${refused} refused`]),
-    ...(types === '' ? [] : [`not read, since MemDB holds strings and counters: ${types}`]),
+    ...(types === '' ? [] : [`not read, since MemDB has no such type: ${types}`]),
   ];
   const stored =
     counters === 0

@@ -1,4 +1,6 @@
+import { collectionTypeName, viewOf } from '@memdb/protocol';
 import type { Command } from 'commander';
+import { CHILD_COUNT_BYTES, contentsOffset, PAGE_NAME_BYTES, readSummary } from '../../model/page.js';
 import { isCompressedImage } from '../../platform/disk/compressed-image.js';
 import { expandFile } from '../../platform/disk/expand-file.js';
 import { DiskError } from '../../ports/disk.js';
@@ -133,11 +135,14 @@ function recordDocument(record: DescribedRecord): JsonValue {
   const { key, value, proven, counter, node, offset, bytes, kind, lsn, expiresAtMs, serial } = record;
   const place = { offset, bytes, kind, lsn };
   if (record.kind === 'batch') return { ...place, proven: proven === undefined ? null : { ...proven } };
+  if (record.kind === 'page')
+    return { ...place, page: pageName(key), children: childNames(value), bodyBytes: value.length };
   return {
     ...place,
     stamp: { counter, node },
     ...bytesField('key', key),
     ...(hasValue(record) && bytesField('value', value)),
+    root: serial?.hasRoot ? { collection: collectionOfRoot(record) ?? null, children: childNames(value) } : undefined,
     expiresAtMs,
     serial: serial && {
       accepted: { ...serial.accepted },
@@ -154,13 +159,42 @@ function recordLine(record: DescribedRecord): string {
     const { proven } = record;
     return `${place} durable before it: ${proven === undefined ? 'unknown' : `segment ${proven.segment}, offset ${proven.offset}`}`;
   }
+  if (record.kind === 'page')
+    return `${place} ${pageName(record.key)} (${record.value.length} bytes, ${childNames(record.value).length} children)`;
   const key = showValue(record.key, 60);
   if (record.kind === 'meta') return `${place} ${key} (${record.value.length} bytes)`;
-  const value = hasValue(record) ? ` = ${showValue(record.value, 60)}` : '';
+  const collection = collectionOfRoot(record);
+  const shown = hasValue(record)
+    ? showValue(record.value, 60)
+    : collection && `(${collection.type}, ${collection.bytes} bytes)`;
+  const value = shown === undefined ? '' : ` = ${shown}`;
   const expires = record.expiresAtMs === undefined ? '' : ` until ${new Date(record.expiresAtMs).toISOString()}`;
   return `${place} ${record.counter}/${record.node} ${key}${value}${expires}`;
 }
 
+/** Whether the record holds a string. */
 function hasValue({ kind, serial }: DescribedRecord): boolean {
-  return serial?.hasValue ?? kind === 'value';
+  return serial === undefined ? kind === 'value' : serial.hasValue && !serial.hasRoot;
+}
+
+/** Undefined for a string, and for the root of a deleted key. */
+function collectionOfRoot({ serial, value }: DescribedRecord): { type: string; bytes: number } | undefined {
+  if (serial?.hasRoot !== true || !serial.hasValue) return undefined;
+  const view = viewOf(value);
+  const { type, bytes } = readSummary(view, contentsOffset(view, 0));
+  return { type: collectionTypeName(type) ?? `type ${type}`, bytes };
+}
+
+/** The name of a page at the start of `bytes`, as "node/restart count/sequence number". */
+function pageName(bytes: Uint8Array): string {
+  const name = Buffer.from(bytes.subarray(0, PAGE_NAME_BYTES));
+  return `${name.readUInt16LE(0)}/${name.readUInt32LE(2)}/${name.readUIntLE(6, 6)}`;
+}
+
+/** The names of the pages that a page or root refers to. */
+function childNames(body: Uint8Array): string[] {
+  const names: string[] = [];
+  const end = contentsOffset(viewOf(body), 0);
+  for (let at = CHILD_COUNT_BYTES; at < end; at += PAGE_NAME_BYTES) names.push(pageName(body.subarray(at)));
+  return names;
 }

@@ -1,7 +1,9 @@
 import type { Client } from '@memdb/client';
 import { type Command, Option } from 'commander';
+import { ExitCode } from '../../terminal/cli-error.js';
+import { showValue } from '../../terminal/value-text.js';
 import { requireManifest } from '../backup/backup-manifest.js';
-import { type RestoreResult, restoreBackup } from '../backup/restore-backup.js';
+import { INDEX_BYTES_MAX, type RestoreResult, restoreBackup } from '../backup/restore-backup.js';
 import type { ExistingKeysPolicy } from '../backup/restore-counters.js';
 import { describeSalvageLosses } from '../backup/salvaged-text.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
@@ -16,8 +18,6 @@ interface RestoreOptions extends DataOptions {
 
 /** Request timeout of a restore. It is longer than the client's default, because bulk writes wait for the disks. */
 const TIMEOUT_MS = 10_000;
-/** Memory limit of the restore's key index: about 4 million keys of 16 bytes. More keys take several passes. */
-const INDEX_BYTES_MAX: number = 256 * 1024 * 1024;
 
 /** `memdb restore --from DIR`: restores the newest version of every key, with ordinary writes. */
 export function registerRestore(program: Command, context: CliContext): void {
@@ -53,6 +53,10 @@ export function registerRestore(program: Command, context: CliContext): void {
         nowMs: () => io.nowMs(),
         timeoutMs: options.timeout ?? TIMEOUT_MS,
         onProgress: (restored) => showProgress(`${restored} keys`),
+        onTorn: (key) => {
+          report.note(`memdb: the collection ${showValue(key)} is left out: the backup lacks a page of it`);
+          context.exitCode = ExitCode.failed;
+        },
       });
       report.result(
         { directory, dryRun, begun: manifest.begun, ...result },
@@ -65,10 +69,11 @@ export function registerRestore(program: Command, context: CliContext): void {
 }
 
 function restoreResultText(directory: string, dryRun: boolean, result: RestoreResult): string {
-  const { keys, written, kept, deleted, expired, counters, countersWritten, countersKept } = result;
+  const { keys, written, kept, deleted, expired, torn, counters, countersWritten, countersKept } = result;
   const left = [
     ...(deleted === 0 ? [] : [`${deleted} deleted keys stay deleted`]),
     ...(expired === 0 ? [] : [`${expired} values have expired`]),
+    ...(torn === 0 ? [] : [`collections left out because they lack a page: ${torn}`]),
     ...(kept === 0 ? [] : [`${kept} keys existed and stay as they are`]),
     ...(countersKept === 0 ? [] : [`${countersKept} counters had a value and stay as they are`]),
   ];

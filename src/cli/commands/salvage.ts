@@ -5,6 +5,8 @@ import { DiskError } from '../../ports/disk.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { shellWord, showBytes } from '../../terminal/text-table.js';
+import { bytesField, showValue } from '../../terminal/value-text.js';
+import { findTornCollections } from '../backup/restore-backup.js';
 import { type SalvageResult, type SalvageSource, salvageLogs } from '../backup/salvage-logs.js';
 import { describeSalvageLosses } from '../backup/salvaged-text.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
@@ -21,7 +23,7 @@ export function registerSalvage(program: Command, context: CliContext): void {
     .description('save what is left of a cluster whose majority is gone for good, for memdb restore into a new one')
     .requiredOption('--from <dir...>', 'data directories of its nodes, or copies of them; the nodes must not run')
     .requiredOption('--to <dir>', 'an empty directory, which is made when there is none')
-    .action(({ from, to }: SalvageCommandOptions) => {
+    .action(async ({ from, to }: SalvageCommandOptions) => {
       const { io, report } = context;
       const showProgress = makeProgressPrinter(context);
       const sources: SalvageSource[] = [];
@@ -35,7 +37,10 @@ export function registerSalvage(program: Command, context: CliContext): void {
         const onProgress = (bytes: number): void => showProgress(`${showBytes(bytes)} saved`);
         const result = salvageLogs({ sources, disk, directory: to, nowMs: io.nowMs(), onProgress });
         for (const place of result.damage) report.note(`memdb: damaged: ${place}`);
-        report.result(salvageResultJson(to, result), salvageResultText(to, result));
+        const torn = await findTornCollections(disk, to, result.manifest, io.nowMs());
+        for (const key of torn) report.note(`memdb: damaged: the collection ${showValue(key)} has lost a page`);
+        const document = { ...salvageResultJson(to, result), torn: torn.map((key) => bytesField('key', key)) };
+        report.result(document, salvageResultText(to, result, torn.length));
       } finally {
         for (const source of sources) source.disk.unlock();
         disk.unlock();
@@ -75,10 +80,11 @@ function salvageResultJson(directory: string, { manifest, bytes, damage }: Salva
   };
 }
 
-function salvageResultText(directory: string, { manifest, bytes }: SalvageResult): string {
+function salvageResultText(directory: string, { manifest, bytes }: SalvageResult, torn: number): string {
   const { nodes, salvaged } = manifest;
   const lines = [`${directory}: ${showBytes(bytes)} of node ${nodes.map(({ number }) => number).join(', ')} saved`];
   if (salvaged !== undefined) lines.push(...describeSalvageLosses(salvaged));
+  if (torn > 0) lines.push(`Collections that have lost a page, and that a restore leaves out: ${torn}`);
   lines.push(
     `Start a new cluster with empty data directories, and fill it: memdb restore --from ${shellWord(directory)}`,
   );

@@ -1,3 +1,11 @@
+import {
+  type Client,
+  type CollectionPreview,
+  MemDbError,
+  previewCollection,
+  type ReadOptions,
+  type Version,
+} from '@memdb/client';
 import { lifetimeFor } from '@memdb/protocol';
 import { type Command, InvalidArgumentError } from 'commander';
 import { parseDurationMs } from '../../config/units.js';
@@ -6,14 +14,23 @@ import type { CliIo } from '../../terminal/cli-io.js';
 import { valueFields } from '../../terminal/value-text.js';
 import { addDataOptions, callOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
+import { collectionFields, collectionText } from './collection-text.js';
 
 /** `memdb get KEY`: prints the raw value. A newline is added only on a terminal and in the shell. */
 export function registerGet(program: Command, context: CliContext): void {
-  const command = program.command('get').description('print the value of a key').argument('<key>');
+  const command = program
+    .command('get')
+    .description('print the value of a key, or the first elements of a collection')
+    .argument('<key>');
   addDataOptions(command, { consistency: true }).action(async (key: string, options: DataOptions) => {
     await withClient(context, options, async (client) => {
       const { io, report } = context;
-      const { bytes: value, expiresAt } = await client.getVersion(key, callOptions(options));
+      const held = await readKey(client, key, callOptions(options));
+      if ('elements' in held) {
+        report.result({ key, found: true, ...collectionFields(held) }, collectionText(held));
+        return;
+      }
+      const { bytes: value, expiresAt } = held;
       if (value === undefined) {
         context.exitCode = ExitCode.notFound;
         if (!report.json) report.note(`memdb: there is no value for ${JSON.stringify(key)}`);
@@ -27,6 +44,17 @@ export function registerGet(program: Command, context: CliContext): void {
       report.note(`memdb: this value expires at ${expiresAt.toISOString()}`);
     });
   });
+}
+
+/** Reads a key's value, or the beginning of its collection. */
+async function readKey(client: Client, key: string, options: ReadOptions): Promise<Version | CollectionPreview> {
+  try {
+    return await client.getVersion(key, options);
+  } catch (error) {
+    if (!(error instanceof MemDbError) || error.code !== 'wrong-type') throw error;
+    // The collection may have gone since, as a queue does with its last element.
+    return (await previewCollection(client, key, options)) ?? readKey(client, key, options);
+  }
 }
 
 /** `memdb contains KEY`: prints true or false; the exit code says the same (0 or 3). */

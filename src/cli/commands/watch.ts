@@ -1,4 +1,4 @@
-import { jsonOfEvent, type MemDbError, type WatchEvent } from '@memdb/client';
+import { type CollectionEvent, jsonOfEvent, type MemDbError, type WatchEvent } from '@memdb/client';
 import type { Command } from 'commander';
 import { StopRequest } from '../../terminal/stop-request.js';
 import { showValue } from '../../terminal/value-text.js';
@@ -9,6 +9,7 @@ interface WatchOptions extends DataOptions {
   readonly prefix?: string;
   readonly from?: string;
   readonly counters?: boolean;
+  readonly collections?: boolean;
 }
 
 /** `memdb watch`: a line for each event, until Ctrl-C. */
@@ -18,12 +19,15 @@ export function registerWatch(program: Command, context: CliContext): void {
     .description('print the existing keys, and then each change, until Ctrl-C; with --json a line of JSON for each')
     .option('--prefix <text>', 'only keys that begin so')
     .option('--from <token>', 'resume after the event with this token; "now" skips the existing keys')
-    .option('--counters', 'counters in the place of keys');
+    .option('--counters', 'counters in the place of keys')
+    .option('--collections', 'with --json: a written collection is a put with its type, and not a delete');
   addDataOptions(command).action(async (options: WatchOptions) => {
     const { report, io } = context;
     await withClient(context, options, async (client) => {
       const { prefix, from, counters, timeout: timeoutMs } = options;
-      const watch = client.watch({ prefix, from, counters, timeoutMs });
+      // A program that reads the JSON may expect a value in every put.
+      const collections = options.collections === true || !report.json;
+      const watch = client.watch({ prefix, from, counters, collections, timeoutMs });
       const first = watch.token;
       const stop = new StopRequest();
       void stop.requested.then(() => watch.return());
@@ -50,10 +54,10 @@ export function registerWatch(program: Command, context: CliContext): void {
   });
 }
 
-function formatWatchEvent({ kind, keyBytes, bytes, expiresAt }: WatchEvent): string {
+function formatWatchEvent({ kind, keyBytes, bytes, collection, expiresAt }: WatchEvent | CollectionEvent): string {
   const shown = [keyBytes, bytes].flatMap((part) =>
     part === undefined ? [] : showValue(part, Number.POSITIVE_INFINITY),
   );
   const end = expiresAt === undefined ? [] : [kind === 'put' ? 'expires' : 'expired', expiresAt.toISOString()];
-  return [kind, ...shown, ...end].join(' ');
+  return [kind, ...shown, ...(collection === undefined ? [] : [`(${collection})`]), ...end].join(' ');
 }

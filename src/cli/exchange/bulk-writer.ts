@@ -33,7 +33,12 @@ const BATCH_ITEMS = 256;
 const BATCH_BYTES: number = 1024 * 1024;
 const BATCHES_IN_FLIGHT = 8;
 /** Errors that concern one item, not the cluster. */
-const ITEM_ERRORS: ReadonlySet<string> = new Set(['bad-request', 'key-empty', 'key-too-large', 'value-too-large']);
+export const ITEM_ERRORS: ReadonlySet<string> = new Set([
+  'bad-request',
+  'key-empty',
+  'key-too-large',
+  'value-too-large',
+]);
 
 /**
  * Writes many keys, a few batches at a time. A write with an unknown outcome is repeated, which is safe as long as no
@@ -79,6 +84,13 @@ export class BulkWriter {
     this.#sendBatch();
     while (this.#inFlight.size >= BATCHES_IN_FLIGHT) await Promise.race(this.#inFlight);
     if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  /** Waits until no write of this key is queued or in flight. */
+  async settle(key: Uint8Array): Promise<void> {
+    const name = latin1(key);
+    if (this.#batch.some((item) => item.name === name)) this.#sendBatch();
+    await this.#batchOfKey.get(name);
   }
 
   /** Sends the last batch and waits for all writes. */

@@ -1,6 +1,7 @@
 import { pipeline } from 'node:stream';
 import { CsvError, type Options, parse } from 'csv-parse';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import { PART_FIELD_NAMES } from './collection-json.js';
 import { type EntryOrRejection, entryFromFields, FIELDS_ADVICE, isFieldName, normalizeFieldName } from './entry.js';
 import { peekText } from './read-text.js';
 
@@ -11,6 +12,7 @@ const ROW_LENGTH_MAX: number = 100 * 1024 * 1024;
 const SEPARATORS: readonly string[] = [',', ';', '\t', '|'];
 const LINE_END = /\r\n?|\n/g;
 const QUOTES_ADVICE = 'a cell that begins with a quote ends with one, and a quote within it is written twice';
+const COLLECTIONS_ADVICE = 'CSV cannot hold hashes, sets, sorted sets and lists, which need JSON Lines';
 
 interface Header {
   readonly separator: string;
@@ -49,7 +51,7 @@ export async function* readCsv(
   const { start, textFrom } = await peekText(text, HEADER_SEARCH_CHARACTERS);
   const header = findHeader(start);
   if (header === undefined) {
-    const message = `${file} has no header, a row with the names key and value: ${FIELDS_ADVICE}`;
+    const message = `${file} has no header, a row with the names key and value: ${FIELDS_ADVICE}. ${COLLECTIONS_ADVICE}`;
     throw new CliError('no-header', ExitCode.failed, message);
   }
   /** Where the next row begins. The parser's own count treats CRLF within a cell as two lines. */
@@ -142,7 +144,8 @@ function parseColumnNames(header: readonly string[], file: string): string[] {
   const twice = header.find((_, index) => names[index] !== '' && names.indexOf(names[index]) !== index);
   if (unknown === undefined && twice === undefined) return names;
   const problem = unknown === undefined ? `two columns "${twice}"` : `a column "${unknown}"`;
-  throw new CliError('bad-header', ExitCode.failed, `${file} has ${problem}: ${FIELDS_ADVICE}. Delete or rename it`);
+  const advice = PART_FIELD_NAMES.includes(normalizeFieldName(unknown ?? '')) ? COLLECTIONS_ADVICE : FIELDS_ADVICE;
+  throw new CliError('bad-header', ExitCode.failed, `${file} has ${problem}: ${advice}. Delete or rename it`);
 }
 
 function entryFromRow(

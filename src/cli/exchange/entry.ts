@@ -1,7 +1,9 @@
 import { bytesOfBase64, isWellFormed, parseDurationMs, parseExpiresAtMs } from '@memdb/protocol';
+import { PART_FIELD_NAMES, partFromFields } from './collection-json.js';
+import type { CollectionPart } from './collection-part.js';
 
-/** One key or counter to import or export. */
-export type Entry =
+/** A key with a string, or a part of a key with a collection. */
+export type KeyEntry =
   | {
       readonly kind: 'key';
       readonly key: Uint8Array;
@@ -11,12 +13,15 @@ export type Entry =
       /** The source gave a time to live, so `expiresAtMs` was counted from the clock of this process. */
       readonly isRelative?: true;
     }
-  | { readonly kind: 'counter'; readonly name: Uint8Array; readonly value: bigint };
+  | CollectionPart;
+
+/** One item to import or export. */
+export type Entry = KeyEntry | { readonly kind: 'counter'; readonly name: Uint8Array; readonly value: bigint };
 
 /** One item read from an import source: an entry or the reason why it is invalid, with its location for messages. */
 export type EntryOrRejection = { readonly place: string } & ({ readonly entry: Entry } | { readonly reason: string });
 
-/** The field names allowed in JSON Lines and in a CSV header, as `normalizeFieldName` normalizes them. */
+/** The field names of strings and counters, in JSON Lines and in a CSV header, as `normalizeFieldName` normalizes them. */
 const FIELD_NAMES: readonly string[] = [
   'key',
   'keybase64',
@@ -46,7 +51,7 @@ export const FIELDS_ADVICE =
 export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: number): Entry | string {
   const broken = [...fields].find(([, text]) => !isWellFormed(text))?.[0];
   if (broken !== undefined) return `its ${broken} has half a character, which is no text: write the bytes as base64`;
-  const unknown = [...fields.keys()].find((name) => !isFieldName(name));
+  const unknown = [...fields.keys()].find((name) => !isFieldName(name) && !PART_FIELD_NAMES.includes(name));
   if (unknown !== undefined) return `there is no field "${unknown}": ${FIELDS_ADVICE}`;
   const named = ['key', 'keybase64', 'counter', 'counterbase64'].filter((name) => fields.has(name));
   if (named.length !== 1) return `it needs one of key, keyBase64 and counter: ${FIELDS_ADVICE}`;
@@ -54,6 +59,13 @@ export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
   const name = bytesOfField(fields, field.replace('base64', ''));
   if (name === undefined) return `${field} is not base64`;
   if (name.length === 0) return `its ${field} is empty`;
+  if (PART_FIELD_NAMES.some((one) => fields.has(one))) {
+    if (field.startsWith('counter') || fields.has('value') || fields.has('valuebase64'))
+      return 'type, elements, part and more belong to a collection, which has a key and no value';
+    const [part, expiry] = [partFromFields(fields), expiryFromFields(fields, nowMs)];
+    if (typeof part === 'string') return part;
+    return typeof expiry === 'string' ? expiry : { kind: 'collection', key: name, ...part, ...expiry };
+  }
   if (fields.has('value') === fields.has('valuebase64')) return 'it needs either value or valueBase64';
   if (field.startsWith('counter')) {
     if (['expiresat', 'ttl', 'ttlms'].some((field) => fields.has(field))) return 'a counter does not expire';
@@ -65,10 +77,18 @@ export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
   }
   const value = bytesOfField(fields, 'value');
   if (value === undefined) return 'valueBase64 is not base64';
+  const expiry = expiryFromFields(fields, nowMs);
+  return typeof expiry === 'string' ? expiry : { kind: 'key', key: name, value, ...expiry };
+}
+
+function expiryFromFields(
+  fields: ReadonlyMap<string, string>,
+  nowMs: number,
+): Pick<KeyEntry, 'expiresAtMs' | 'isRelative'> | string {
   const expiresAtMs = expiryOf(fields, nowMs);
   if (typeof expiresAtMs === 'string') return expiresAtMs;
   const isRelative = expiresAtMs !== undefined && !fields.get('expiresat')?.trim();
-  return { kind: 'key', key: name, value, expiresAtMs, ...(isRelative && { isRelative }) };
+  return { expiresAtMs, ...(isRelative && { isRelative }) };
 }
 
 function bytesOfField(fields: ReadonlyMap<string, string>, name: string): Uint8Array | undefined {

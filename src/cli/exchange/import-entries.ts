@@ -1,6 +1,7 @@
-import { BulkWriter, type BulkWriterOptions } from './bulk-writer.js';
+import type { BulkWriterOptions } from './bulk-writer.js';
 import { CounterWriter } from './counter-writer.js';
 import type { EntryOrRejection } from './entry.js';
+import { KeyWriter } from './key-writer.js';
 
 export interface ImportOptions extends BulkWriterOptions {
   readonly source: AsyncIterable<EntryOrRejection>;
@@ -22,17 +23,21 @@ export interface ImportResult {
  */
 export async function importEntries(options: ImportOptions): Promise<ImportResult> {
   const { source, nowMs, onProgress, onRefused } = options;
-  const keys = new BulkWriter(options);
+  const keys = new KeyWriter(options);
   const counters = new CounterWriter(options);
   let expired = 0;
+  let isExpired = false;
   for await (const line of source) {
     const { place } = line;
     if ('reason' in line) onRefused(place, line.reason);
     else if (line.entry.kind === 'counter') await counters.add(line.entry.name, line.entry.value, place);
     else {
-      const { key, value, expiresAtMs, isRelative } = line.entry;
-      if (expiresAtMs !== undefined && expiresAtMs <= nowMs()) expired++;
-      else await keys.add(key, value, expiresAtMs, place, isRelative);
+      const { entry } = line;
+      const isFirst = entry.kind === 'key' || entry.number === 1;
+      // The first part decides for the whole collection.
+      isExpired = (isFirst || isExpired) && entry.expiresAtMs !== undefined && entry.expiresAtMs <= nowMs();
+      if (!isExpired) await keys.add(entry, place);
+      else if (isFirst) expired++;
     }
     onProgress(keys.written + keys.kept + counters.written + counters.kept);
   }

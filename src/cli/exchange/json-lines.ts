@@ -2,6 +2,7 @@ import { jsonParts, storedText } from '@memdb/protocol';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
 import type { JsonObject } from '../../terminal/json-value.js';
 import { bytesField } from '../../terminal/value-text.js';
+import { partToJson } from './collection-json.js';
 import { type Entry, type EntryOrRejection, entryFromFields, normalizeFieldName } from './entry.js';
 
 /** Maximum line length: enough for the longest value (64 MiB) with every byte written as a six-character escape. */
@@ -10,9 +11,10 @@ const LINE_LENGTH_MAX: number = 400 * 1024 * 1024;
 /** One line of an export, in the format that `readJsonLines` reads. */
 export function entryToJson(entry: Entry): JsonObject {
   if (entry.kind === 'counter') return { ...bytesField('counter', entry.name), value: `${entry.value}` };
-  const { key, value, expiresAtMs } = entry;
+  const { key, expiresAtMs } = entry;
   const expiresAt = expiresAtMs === undefined ? undefined : new Date(expiresAtMs).toISOString();
-  return { ...bytesField('key', key), ...bytesField('value', value), ...(expiresAt && { expiresAt }) };
+  const content = entry.kind === 'key' ? bytesField('value', entry.value) : partToJson(entry);
+  return { ...bytesField('key', key), ...content, ...(expiresAt && { expiresAt }) };
 }
 
 /** Reads the entries of a JSON Lines text. */

@@ -2,7 +2,9 @@ import { TTL_MS_MAX } from '@memdb/protocol';
 import type { Redis } from 'ioredis';
 import { prefixOfDatabase } from '../../redis/commands/database-prefix.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
-import type { EntryOrRejection } from './entry.js';
+import type { EntryOrRejection, KeyEntry } from './entry.js';
+import { CollectionError } from './key-commands.js';
+import { isCollectionType, openCollection, type ReadWithType } from './read-collection.js';
 import { isCommandUnavailable, parseRedisUrl, type RedisAddress, withRedis } from './redis-connection.js';
 
 export interface RedisSourceOptions {
@@ -14,7 +16,7 @@ export interface RedisSourceOptions {
   readonly timeoutMs: number;
   readonly nowMs: () => number;
   readonly pause: (milliseconds: number) => Promise<void>;
-  /** Called for each key that is not a string. MemDB has no lists, hashes and the like. */
+  /** Called for each key of a type that MemDB lacks: a stream, or the type of a module. */
   readonly onOtherType: (type: string) => void;
   readonly onNote: (text: string) => void;
 }
@@ -23,21 +25,24 @@ export interface RedisSourceOptions {
 const SCAN_KEYS = 1000;
 /** Bytes of values fetched at once, unless a single value is larger. */
 const FETCH_BATCH_BYTES: number = 4 * 1024 * 1024;
+/** How many collections are opened concurrently. */
+const COLLECTIONS_IN_FLIGHT = 32;
 /** Longest value that is fetched from Redis. No MemDB cluster accepts a longer one. */
 const VALUE_BYTES_MAX: number = 64 * 1024 * 1024;
 /** The poll interval while a server loads its files. */
 const LOADING_POLL_MS = 200;
 /** The number of hash slots in a Redis Cluster. */
 const SLOTS = 16_384;
+const TYPE_CHANGED = 'its type changed while it was read; import again';
 const CLUSTER_NODES_FIRST_SLOT_FIELD = 8;
 
-/** Reads the strings of a running Redis or Valkey with their expiry. Its database N becomes database N of MemDB. */
+/** Reads the keys of a running Redis or Valkey with their expiry. Its database N becomes database N of MemDB. */
 export async function* readRedis(options: RedisSourceOptions): AsyncGenerator<EntryOrRejection, void, undefined> {
   const { password, timeoutMs } = options;
   const first = { ...(password === undefined ? {} : { password }), ...parseRedisUrl(options.url), timeoutMs };
   const prefix = keyPrefixOfDatabase(first.db);
   for await (const line of withRedis(first, (redis) => readServers(redis, first, options))) {
-    if ('entry' in line && line.entry.kind === 'key') {
+    if ('entry' in line && line.entry.kind !== 'counter') {
       yield { place: line.place, entry: { ...line.entry, key: Buffer.concat([prefix, line.entry.key]) } };
     } else yield line;
   }
@@ -147,7 +152,9 @@ async function* readKeys(
   let group: Buffer[] = [];
   let groupBytes = 0;
   const others = keys.filter((_, index) => lengths[index] instanceof Error);
-  for (const type of await pipelineForKeys(redis, others, 'type')) options.onOtherType(String(type));
+  for (let at = 0; at < others.length; at += COLLECTIONS_IN_FLIGHT) {
+    yield* readCollections(redis, others.slice(at, at + COLLECTIONS_IN_FLIGHT), options);
+  }
   for (const [index, key] of keys.entries()) {
     const length = lengths[index];
     if (length instanceof Error) continue;
@@ -172,34 +179,78 @@ async function* readKeys(
 async function* readValues(
   redis: Redis,
   keys: readonly Buffer[],
-  { nowMs, onOtherType }: RedisSourceOptions,
+  options: RedisSourceOptions,
 ): AsyncGenerator<EntryOrRejection, void, undefined> {
-  const [values, times] = await Promise.all([
+  const [values, lifetimes] = await Promise.all([
     pipelineForKeys(redis, keys, 'getBuffer'),
-    pipelineForKeys(redis, keys, 'pttl'),
+    lifetimesOf(redis, keys, options),
   ]);
-  // The clock is read once, because the reader of the entries may pause between them.
-  const readAtMs = nowMs();
-  const far = keys.filter((_, index) => Number(times[index]) > TTL_MS_MAX);
-  const expiries = await expiriesOf(redis, far);
   for (const [index, key] of keys.entries()) {
-    const value = values[index];
-    const leftMs = Number(times[index]);
+    const [value, lifetime] = [values[index], lifetimes[index]];
     // The key may have changed its type or been deleted meanwhile.
-    if (value instanceof Error) onOtherType(await redis.type(key));
-    else if (value !== null && leftMs !== -2) {
-      const expiresAtMs = leftMs < 0 ? undefined : (expiries.get(key) ?? readAtMs + leftMs);
-      const isRelative = leftMs >= 0 && !expiries.has(key);
-      const entry = {
-        kind: 'key',
-        key,
-        value: value as Buffer,
-        expiresAtMs,
-        ...(isRelative && { isRelative }),
-      } as const;
-      yield { place: describeKey(key), entry };
+    if (value instanceof Error) yield* readCollections(redis, [key], options);
+    else if (value !== null && lifetime !== undefined)
+      yield { place: describeKey(key), entry: { kind: 'key', key, value: value as Buffer, ...lifetime } };
+  }
+}
+
+/** Reads keys that were found to be no strings. */
+async function* readCollections(
+  redis: Redis,
+  keys: readonly Buffer[],
+  options: RedisSourceOptions,
+): AsyncGenerator<EntryOrRejection, void, undefined> {
+  const [types, lifetimes] = await Promise.all([
+    pipelineForKeys(redis, keys, 'type'),
+    lifetimesOf(redis, keys, options),
+  ]);
+  const opening = keys.map(async (key, index) => {
+    const [type, lifetime] = [String(types[index]), lifetimes[index]];
+    if (type === 'none' || lifetime === undefined) return undefined;
+    if (type === 'string') throw new CollectionError(TYPE_CHANGED);
+    if (isCollectionType(type)) return openCollection({ key, type, ...lifetime }, readerOfKey(redis, key));
+    options.onOtherType(type);
+    return undefined;
+  });
+  await Promise.allSettled(opening);
+  for (const [index, key] of keys.entries()) {
+    const place = describeKey(key);
+    try {
+      for await (const entry of (await opening[index])?.parts ?? []) yield { place, entry };
+    } catch (error) {
+      if (!(error instanceof CollectionError)) throw error;
+      yield { place, reason: error.message };
     }
   }
+}
+
+function readerOfKey(redis: Redis, key: Buffer): ReadWithType {
+  return async ([name, ...rest]) => {
+    try {
+      const [reply, type] = await Promise.all([redis.callBuffer(name, key, ...rest.map(String)), redis.type(key)]);
+      return { reply, type };
+    } catch (error) {
+      throw messageOf(error).startsWith('WRONGTYPE') ? new CollectionError(TYPE_CHANGED) : error;
+    }
+  };
+}
+
+/** The expiry of each key; undefined for a key that has gone. */
+async function lifetimesOf(
+  redis: Redis,
+  keys: readonly Buffer[],
+  { nowMs }: RedisSourceOptions,
+): Promise<(Pick<KeyEntry, 'expiresAtMs' | 'isRelative'> | undefined)[]> {
+  const times = (await pipelineForKeys(redis, keys, 'pttl')).map(Number);
+  // The clock is read once, because the reader of the entries may pause between them.
+  const readAtMs = nowMs();
+  const far = keys.filter((_, index) => times[index] > TTL_MS_MAX);
+  const expiries = await expiriesOf(redis, far);
+  return times.map((leftMs, index) => {
+    if (leftMs < 0) return leftMs === -2 ? undefined : { expiresAtMs: undefined };
+    const expiresAtMs = expiries.get(keys[index]);
+    return expiresAtMs === undefined ? { expiresAtMs: readAtMs + leftMs, isRelative: true } : { expiresAtMs };
+  });
 }
 
 /**

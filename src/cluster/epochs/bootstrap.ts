@@ -26,12 +26,12 @@ import {
   decodePledge,
   encodeInitialMember,
   encodePledge,
+  isSamePledge,
   type NodeRecord,
-  samePledge,
 } from './bootstrap-messages.js';
-import { EPOCH_META, readEpoch } from './epoch-roles.js';
+import { decodeEpochTopology, EPOCH_META } from './epoch-roles.js';
 import { composeFirstEpoch } from './first-epoch.js';
-import { commonFormat, formatRefusal, withFormat } from './formats.js';
+import { formatRefusal, highestCommonFormat, withFormatVersion } from './formats.js';
 import type { PlacementSettings } from './place-nodes.js';
 
 export interface BootstrapOptions {
@@ -47,7 +47,7 @@ export interface BootstrapOptions {
   readonly store: Store;
   readonly timers: Timers;
   readonly link: PeerLinkContext;
-  /** Called once, when an epoch that includes this node is durable. */
+  /** Called once, when a cluster topology that lists this node has been synced to its log. */
   readonly onBootstrapped: (topology: WireTopology) => void;
   /** Called if the cluster has removed this node, now or in an earlier run. */
   readonly onRemoved: (topology: WireTopology) => void;
@@ -59,7 +59,10 @@ type BootstrapState =
   | { readonly kind: 'idle' }
   /** A sole initial member first queries the other seeds: it may have lost its disk while the cluster lives on. */
   | { readonly kind: 'inquiring'; readonly unanswered: Set<PeerLink> }
-  /** This node leads the bootstrap. `pledged`: members that agreed, by address. `format`: newest that all support. */
+  /**
+   * This node leads the bootstrap. `pledged` has the members that agreed to form the cluster, by address; `format` is
+   * the newest format version that they all support.
+   */
   | {
       readonly kind: 'leading';
       readonly pledge: BootstrapPledge;
@@ -70,21 +73,24 @@ type BootstrapState =
   | { readonly kind: 'composed' }
   /** An initial member other than the leader, or a node that is waiting to discover a cluster. */
   | { readonly kind: 'following' }
-  /** Requesting to join. `newestEpoch` is the newest epoch seen; `waitReason` is the last reported obstacle, or empty. */
+  /**
+   * This node is asking to join an existing cluster. `newestEpoch` is the newest topology seen; `waitReason` is the
+   * cluster's last explanation of why the join has to wait, or empty.
+   */
   | { readonly kind: 'joining'; readonly newestEpoch: WireTopology; readonly waitReason: string }
   | { readonly kind: 'founded' };
 
-const PLEDGE_META = 'pledge';
+const PLEDGE_META_RECORD_NAME = 'pledge';
 /** Names the meta record with the id of the cluster that this node asked to join. It rules out a later bootstrap. */
-const JOINING_META = 'joining';
+const JOINING_META_RECORD_NAME = 'joining';
 /** Interval at which a node without a cluster repeats its requests. */
-const RETRY_MS = 300;
+const BOOTSTRAP_RETRY_MS = 300;
 /** How often a join request is repeated. The cluster drops a request that is not repeated. */
 const JOIN_RETRY_MS = 1000;
 /** How long a sole initial member waits for the other seeds, which may already be in a cluster. */
 const SEED_QUERY_TIMEOUT_MS = 1500;
 /** Most members that a joining node contacts in addition to the seeds, which may die before it is admitted. */
-const CONTACTS_MAX = 8;
+const JOIN_CONTACTS_MAX = 8;
 
 /**
  * Forms the first epoch exactly once (docs/design/membership.md#bootstrap). The initial members are the first seeds.
@@ -100,7 +106,7 @@ export class Bootstrap {
   readonly #links: PeerLink[] = [];
   #state: BootstrapState = { kind: 'idle' };
   #timer: Timer | undefined;
-  #lastWarning = '';
+  #lastLoggedWarning = '';
 
   constructor(options: BootstrapOptions) {
     this.#options = options;
@@ -121,20 +127,22 @@ export class Bootstrap {
     return `${unformed} the founders ${missing.join(', ')}`;
   }
 
-  /** Resumes with the epoch of an earlier run, bootstraps a cluster, or waits for one. */
+  /** Resumes with the topology saved before a restart. Without one, bootstraps a new cluster or waits to join one. */
   start(): void {
     const { store, seeds, initialMembers, self } = this.#options;
     const known = store.meta(EPOCH_META);
     if (known !== undefined) {
-      const topology = readEpoch(known);
+      const topology = decodeEpochTopology(known);
       if (this.#exitIfFormatUnsupported(topology)) return;
-      if (topology.nodes.some((node) => node.uuid === self.uuid)) this.#finishWithTopology(topology);
+      if (topology.nodes.some((node) => node.uuid === self.uuid)) this.#completeBootstrap(topology);
       else this.#options.onRemoved(topology);
       return;
     }
     const names = seeds.length === 0 ? [self.address] : seeds.slice(0, initialMembers).map(formatAddress);
-    if (names[0] !== self.address || store.meta(JOINING_META) !== undefined) this.#waitForClusterFromSeeds();
-    else if (names.length === 1 && seeds.length > 1 && store.meta(PLEDGE_META) === undefined) this.#querySeeds(names);
+    if (names[0] !== self.address || store.meta(JOINING_META_RECORD_NAME) !== undefined)
+      this.#waitForClusterFromSeeds();
+    else if (names.length === 1 && seeds.length > 1 && store.meta(PLEDGE_META_RECORD_NAME) === undefined)
+      this.#askSeedsForExistingCluster(names);
     else this.#leadBootstrap(names);
   }
 
@@ -152,33 +160,37 @@ export class Bootstrap {
       request.refuse('wrong-cluster', `${self.address} ${refusal}`);
       return;
     }
-    if (store.meta(PLEDGE_META) === undefined) store.putMeta(PLEDGE_META, encodePledge(asked));
+    if (store.meta(PLEDGE_META_RECORD_NAME) === undefined) store.putMeta(PLEDGE_META_RECORD_NAME, encodePledge(asked));
     store.syncNow(() => request.answer(encodeInitialMember(self)));
   }
 
   #reasonToRefusePledge(asked: BootstrapPledge): string | undefined {
     const { store, seeds, initialMembers } = this.#options;
-    if (this.#state.kind === 'founded' || this.#state.kind === 'joining' || store.meta(JOINING_META) !== undefined) {
+    if (
+      this.#state.kind === 'founded' ||
+      this.#state.kind === 'joining' ||
+      store.meta(JOINING_META_RECORD_NAME) !== undefined
+    ) {
       return 'already belongs to a cluster; empty seeds or directories are mixed up';
     }
     const expected = seeds.slice(0, initialMembers).map(formatAddress);
     if (asked.initialMembers.join() !== expected.join()) {
       return `is configured with the founders ${expected.join(', ')}, not ${asked.initialMembers.join(', ')}; make cluster.seeds and cluster.founders the same on all founders`;
     }
-    const made = store.meta(PLEDGE_META);
-    if (made === undefined || samePledge(decodePledge(made), asked)) return undefined;
+    const made = store.meta(PLEDGE_META_RECORD_NAME);
+    if (made === undefined || isSamePledge(decodePledge(made), asked)) return undefined;
     return 'has pledged to another leader or cluster; if that one is gone for good, empty the data directories of all founders';
   }
 
-  /** Handles an epoch that a peer announces before this node is in a cluster. */
-  onAnnounced(request: PeerRequest, body: Uint8Array): void {
-    const refusal = this.#adoptOrJoin(body);
+  /** Handles a topology that a peer announces while this node does not belong to a cluster yet. */
+  onEpochAnnounced(request: PeerRequest, body: Uint8Array): void {
+    const refusal = this.#adoptTopologyOrRequestJoin(body);
     if (refusal === undefined) request.answer(new Uint8Array(0));
     else request.refuse('wrong-cluster', refusal);
   }
 
   /** Asks the other seeds whether a cluster exists. If none reports one before a timeout, bootstraps alone. */
-  #querySeeds(names: readonly string[]): void {
+  #askSeedsForExistingCluster(names: readonly string[]): void {
     const unanswered = new Set<PeerLink>();
     this.#state = { kind: 'inquiring', unanswered };
     this.#contactSeeds();
@@ -189,12 +201,12 @@ export class Bootstrap {
   #leadBootstrap(names: readonly string[]): void {
     const { store, self, link } = this.#options;
     this.#stopTimer();
-    const made = store.meta(PLEDGE_META);
+    const made = store.meta(PLEDGE_META_RECORD_NAME);
     const clusterId = new Uint8Array(16);
     link.random.fill(clusterId);
     if (store.durability === 'none') writeClusterName(clusterId, this.#options.name);
     const pledge = made === undefined ? { leader: self.uuid, clusterId, initialMembers: names } : decodePledge(made);
-    if (made === undefined) store.putMeta(PLEDGE_META, encodePledge(pledge));
+    if (made === undefined) store.putMeta(PLEDGE_META_RECORD_NAME, encodePledge(pledge));
     this.#state = { kind: 'leading', pledge, pledged: new Map([[self.address, self]]), format: this.#options.format };
     store.syncNow(() => {
       if (this.#state.kind !== 'leading') return;
@@ -218,10 +230,10 @@ export class Bootstrap {
   }
 
   #scheduleRetry(): void {
-    const againMs = this.#state.kind === 'joining' ? JOIN_RETRY_MS : RETRY_MS;
+    const againMs = this.#state.kind === 'joining' ? JOIN_RETRY_MS : BOOTSTRAP_RETRY_MS;
     this.#timer = this.#options.timers.start(againMs, () => {
       if (this.#state.kind === 'founded') return;
-      this.#sendRequests();
+      this.#sendRequestsOfCurrentPhase();
       this.#scheduleRetry();
     });
   }
@@ -231,7 +243,7 @@ export class Bootstrap {
   }
 
   /** Sends the connected peers the requests of the current bootstrap phase: for a pledge, the topology, or to join. */
-  #sendRequests(): void {
+  #sendRequestsOfCurrentPhase(): void {
     switch (this.#state.kind) {
       case 'leading':
         this.#requestPledges();
@@ -256,7 +268,7 @@ export class Bootstrap {
     const isKnown = this.#links.some((link) => formatAddress(link.address) === name);
     if (isKnown || name === this.#options.self.address) return;
     const link = new PeerLink(0, () => address, this.#options.link, {
-      onUp: () => this.#sendRequests(),
+      onUp: () => this.#sendRequestsOfCurrentPhase(),
       onDown: () => {},
       onFrame: (from, bytes, view, start, end) => this.#onReply(from, bytes, view, start, end),
     });
@@ -308,9 +320,9 @@ export class Bootstrap {
     }
     if (opcode === Opcode.epochChange && this.#state.kind === 'joining') {
       this.#state = { ...this.#state, waitReason: Buffer.from(bytes.subarray(body, end)).toString() };
-    } else if (opcode === Opcode.pledge) this.#onPledged(link, bytes.slice(body, end));
+    } else if (opcode === Opcode.pledge) this.#onPledgeReceived(link, bytes.slice(body, end));
     else if (opcode === Opcode.topology) {
-      const refusal = this.#adoptOrJoin(bytes.slice(body, end));
+      const refusal = this.#adoptTopologyOrRequestJoin(bytes.slice(body, end));
       if (refusal !== undefined) this.#warnOnce(refusal);
     }
   }
@@ -321,7 +333,7 @@ export class Bootstrap {
     if (this.#state.unanswered.size === 0) this.#leadBootstrap([this.#options.self.address]);
   }
 
-  #onPledged(link: PeerLink, body: Uint8Array): void {
+  #onPledgeReceived(link: PeerLink, body: Uint8Array): void {
     if (this.#state.kind !== 'leading') return;
     const initialMember = decodeInitialMember(body);
     const name = formatAddress(link.address);
@@ -332,7 +344,7 @@ export class Bootstrap {
       return;
     }
     this.#state.pledged.set(name, initialMember);
-    this.#state.format = commonFormat(this.#state.format, [link]);
+    this.#state.format = highestCommonFormat(this.#state.format, [link]);
     if (this.#state.pledged.size === this.#state.pledge.initialMembers.length) this.#createFirstEpoch();
   }
 
@@ -343,31 +355,34 @@ export class Bootstrap {
     const initialMembers = pledge.initialMembers.flatMap((name) => pledged.get(name) ?? []);
     if (initialMembers.length !== pledge.initialMembers.length) throw new Error('epoch 1 composed without all pledges');
     const first = composeFirstEpoch(pledge.clusterId, initialMembers, placing, link.random.uint32());
-    const topology = withFormat(first, format);
+    const topology = withFormatVersion(first, format);
     const encoded = encodeTopology(topology);
     // A member that was asked twice pledges twice: its second answer must not make a second epoch 1.
     this.#state = { kind: 'composed' };
     store.putMeta(EPOCH_META, encoded);
     store.syncNow(() => {
       for (const other of this.#links) other.send(Opcode.announceEpoch, encoded);
-      this.#finishWithTopology(topology);
+      this.#completeBootstrap(topology);
     });
   }
 
-  /** Adopts a peer's topology if it lists this node, else asks to join. Returns an error text for a wrong cluster. */
-  #adoptOrJoin(encoded: Uint8Array): string | undefined {
+  /**
+   * Adopts a topology received from a peer if it lists this node, and otherwise asks to join that cluster. Returns an
+   * error message if this node is already committed to a different cluster.
+   */
+  #adoptTopologyOrRequestJoin(encoded: Uint8Array): string | undefined {
     const state = this.#state;
     if (state.kind === 'founded' || state.kind === 'composed') return undefined;
     const { store, self, onRemoved } = this.#options;
-    const topology = readEpoch(encoded);
-    const made = store.meta(PLEDGE_META);
+    const topology = decodeEpochTopology(encoded);
+    const made = store.meta(PLEDGE_META_RECORD_NAME);
     const pledge = made === undefined ? undefined : decodePledge(made);
     // A leader may abandon its own bootstrap, since only it can compose epoch 1. A pledge to another leader is binding.
     const isBound = pledge !== undefined && pledge.leader !== self.uuid;
     if (isBound && Buffer.compare(pledge.clusterId, topology.clusterId) !== 0) {
       return `${self.address} has pledged to another cluster than the one its seeds are in`;
     }
-    const wanted = store.meta(JOINING_META);
+    const wanted = store.meta(JOINING_META_RECORD_NAME);
     if (wanted !== undefined && Buffer.compare(wanted, topology.clusterId) !== 0) {
       return `${self.address} asked another cluster to join than the one its seeds are in; empty its data directory to start over`;
     }
@@ -377,7 +392,7 @@ export class Bootstrap {
       onRemoved(topology);
     } else if (topology.nodes.some((node) => node.uuid === self.uuid)) {
       store.putMeta(EPOCH_META, encoded);
-      store.syncNow(() => this.#finishWithTopology(topology));
+      store.syncNow(() => this.#completeBootstrap(topology));
     } else this.#startJoining(topology);
     return undefined;
   }
@@ -399,28 +414,28 @@ export class Bootstrap {
     }
     this.#stopTimer();
     this.#state = { kind: 'joining', newestEpoch: topology, waitReason: '' };
-    store.putMeta(JOINING_META, topology.clusterId);
+    store.putMeta(JOINING_META_RECORD_NAME, topology.clusterId);
     store.syncNow(() => {
       if (this.#state.kind !== 'joining') return;
       link.telemetry.log('info', 'joining', { epoch: topology.epoch, members: topology.nodes.length });
-      for (const { address } of topology.nodes.slice(0, CONTACTS_MAX)) this.#connectToPeer(parseAddress(address));
-      this.#sendRequests();
+      for (const { address } of topology.nodes.slice(0, JOIN_CONTACTS_MAX)) this.#connectToPeer(parseAddress(address));
+      this.#sendRequestsOfCurrentPhase();
       this.#scheduleRetry();
     });
   }
 
-  #finishWithTopology(topology: WireTopology): void {
+  #completeBootstrap(topology: WireTopology): void {
     if (this.#state.kind === 'founded') return;
     this.#state = { kind: 'founded' };
     // The links are closed later, so that the announcements in their buffers are sent first.
-    this.#timer = this.#options.timers.start(RETRY_MS, () => this.stop());
+    this.#timer = this.#options.timers.start(BOOTSTRAP_RETRY_MS, () => this.stop());
     this.#options.onBootstrapped(topology);
   }
 
   /** Logs a problem, unless it is the one logged last. */
   #warnOnce(message: string): void {
-    if (this.#lastWarning === message) return;
-    this.#lastWarning = message;
+    if (this.#lastLoggedWarning === message) return;
+    this.#lastLoggedWarning = message;
     this.#options.link.telemetry.log('warn', 'founding-waits', { message });
   }
 }

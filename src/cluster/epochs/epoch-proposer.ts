@@ -1,12 +1,15 @@
 import { type Ballot, type EpochAccepted, type EpochAnswer, encodeTopology, type WireTopology } from '@memdb/protocol';
 import type { Random } from '../../ports/random.js';
 import type { Timer, Timers } from '../../ports/timers.js';
-import { readEpoch, votersOf } from './epoch-roles.js';
+import { decodeEpochTopology, votersOf } from './epoch-roles.js';
 import { beginRound, onAccepted, onPromise, onRefused, propose, type Round } from './paxos.js';
 
 /** Timeout of one Paxos attempt (prepare and accept) to decide the next epoch. */
 const ATTEMPT_TIMEOUT_MS = 1500;
-/** Backoff step between Paxos attempts: the wait is this × the attempts so far, jittered to separate proposers. */
+/**
+ * Base delay between Paxos attempts. It is multiplied by the number of attempts so far, and jittered to separate
+ * competing proposers.
+ */
 const BACKOFF_STEP_MS = 100;
 const BACKOFF_STEPS_MAX = 8;
 
@@ -47,23 +50,23 @@ export class EpochProposer {
   readonly #options: EpochProposerOptions;
   #state: ProposerState = { kind: 'idle' };
   /** The highest ballot counter used or seen. */
-  #counter = 0;
+  #highestBallotCounter = 0;
   /** Number of the current attempt, used to ignore answers to earlier ones. */
-  #attempt = 0;
-  #tries = 0;
+  #currentAttemptId = 0;
+  #attemptsForProposal = 0;
 
   constructor(options: EpochProposerOptions) {
     this.#options = options;
   }
 
-  /** The epoch that is being proposed; 0 while none is. */
+  /** Number of the topology epoch that this node is proposing; 0 if it is not proposing. */
   get proposing(): number {
     return this.#state.kind === 'idle' ? 0 : this.#state.wanted.epoch;
   }
 
   /** Whether the Paxos attempt with this number is still in progress. Replies to any other attempt are stale. */
   isCurrentAttempt(attempt: number): boolean {
-    return this.#state.kind === 'trying' && attempt === this.#attempt;
+    return this.#state.kind === 'trying' && attempt === this.#currentAttemptId;
   }
 
   /**
@@ -72,11 +75,11 @@ export class EpochProposer {
    */
   propose(current: WireTopology, compose: TopologyBuilder): void {
     if (this.#state.kind !== 'idle') return;
-    this.#tries = 0;
-    this.#startAttempt({ epoch: current.epoch + 1, compose, voters: votersOf(current) });
+    this.#attemptsForProposal = 0;
+    this.#startPaxosAttempt({ epoch: current.epoch + 1, compose, voters: votersOf(current) });
   }
 
-  /** Stops proposing if the proposed epoch, or a later one, has come into force. */
+  /** Called when `epoch` takes effect. Abandons a proposal for that epoch or an earlier one. */
   onEpoch(epoch: number): void {
     if (this.#state.kind !== 'idle' && this.#state.wanted.epoch <= epoch) this.stop();
   }
@@ -88,51 +91,52 @@ export class EpochProposer {
 
   /** Records another proposer's ballot, so that this node's next ballot is higher. */
   observeBallot(ballot: Ballot): void {
-    this.#counter = Math.max(this.#counter, ballot.counter);
+    this.#highestBallotCounter = Math.max(this.#highestBallotCounter, ballot.counter);
   }
 
   /** Handles a voter's reply to a Paxos prepare. Ignores it unless `attempt` is the current attempt. */
   onPromise(voter: number, attempt: number, answer: EpochAnswer, accepted: EpochAccepted | undefined): void {
     const state = this.#state;
     if (state.kind !== 'trying' || !this.isCurrentAttempt(attempt)) return;
-    if (answer.isRefused) this.#onRoundUpdated(state, onRefused(state.round, answer.promised));
-    else this.#onRoundUpdated(state, onPromise(state.round, voter, accepted));
+    if (answer.isRefused) this.#advancePaxosRound(state, onRefused(state.round, answer.promised));
+    else this.#advancePaxosRound(state, onPromise(state.round, voter, accepted));
   }
 
   /** Handles a voter's reply to a Paxos accept. Ignores it unless `attempt` is the current attempt. */
   onAcceptance(voter: number, attempt: number, answer: EpochAnswer): void {
     const state = this.#state;
     if (state.kind !== 'trying' || !this.isCurrentAttempt(attempt)) return;
-    if (answer.isRefused) this.#onRoundUpdated(state, onRefused(state.round, answer.promised));
-    else this.#onRoundUpdated(state, onAccepted(state.round, voter));
+    if (answer.isRefused) this.#advancePaxosRound(state, onRefused(state.round, answer.promised));
+    else this.#advancePaxosRound(state, onAccepted(state.round, voter));
   }
 
-  #startAttempt(wanted: Proposal): void {
+  #startPaxosAttempt(wanted: Proposal): void {
     const { self, generation, timers, sendPrepare } = this.#options;
-    this.#attempt = (this.#attempt + 1) >>> 0;
-    this.#tries++;
-    this.#counter++;
-    const ballot = { counter: this.#counter, node: self, generation };
+    this.#currentAttemptId = (this.#currentAttemptId + 1) >>> 0;
+    this.#attemptsForProposal++;
+    this.#highestBallotCounter++;
+    const ballot = { counter: this.#highestBallotCounter, node: self, generation };
     const round: Round<Uint8Array> = beginRound(ballot, wanted.voters);
     const timer = timers.start(ATTEMPT_TIMEOUT_MS, () => this.#retryAfterBackoff(wanted));
     this.#state = { kind: 'trying', wanted, round, timer };
-    const attempt = this.#attempt;
+    const attempt = this.#currentAttemptId;
     // This node's own answer may come synchronously and end the attempt.
     for (const voter of wanted.voters) {
-      if (this.#attempt === attempt && this.#state.kind === 'trying') sendPrepare(voter, attempt, wanted.epoch, ballot);
+      if (this.#currentAttemptId === attempt && this.#state.kind === 'trying')
+        sendPrepare(voter, attempt, wanted.epoch, ballot);
     }
   }
 
   #retryAfterBackoff(wanted: Proposal): void {
     const { timers, random } = this.#options;
     if (this.#state.kind !== 'idle') timers.stop(this.#state.timer);
-    const longestMs = BACKOFF_STEP_MS * Math.min(this.#tries, BACKOFF_STEPS_MAX);
+    const longestMs = BACKOFF_STEP_MS * Math.min(this.#attemptsForProposal, BACKOFF_STEPS_MAX);
     const pauseMs = longestMs * (0.5 + random.uint32() / 2 ** 33);
-    this.#state = { kind: 'pausing', wanted, timer: timers.start(pauseMs, () => this.#startAttempt(wanted)) };
+    this.#state = { kind: 'pausing', wanted, timer: timers.start(pauseMs, () => this.#startPaxosAttempt(wanted)) };
   }
 
   /** Continues the Paxos round after a reply: sends accepts once prepared, backs off if outbid, reports a decision. */
-  #onRoundUpdated(state: ProposerState & { readonly kind: 'trying' }, round: Round<Uint8Array>): void {
+  #advancePaxosRound(state: ProposerState & { readonly kind: 'trying' }, round: Round<Uint8Array>): void {
     const { wanted } = state;
     switch (round.kind) {
       case 'preparing':
@@ -148,9 +152,9 @@ export class EpochProposer {
         }
         const proposed = propose(round, value);
         this.#state = { ...state, round: proposed };
-        const attempt = this.#attempt;
+        const attempt = this.#currentAttemptId;
         for (const voter of wanted.voters) {
-          if (this.#attempt !== attempt || this.#state.kind !== 'trying') return;
+          if (this.#currentAttemptId !== attempt || this.#state.kind !== 'trying') return;
           this.#options.sendAccept(voter, attempt, wanted.epoch, round.ballot, value);
         }
         return;
@@ -161,7 +165,7 @@ export class EpochProposer {
         return;
       case 'decided': {
         this.stop();
-        const { epoch } = readEpoch(round.value);
+        const { epoch } = decodeEpochTopology(round.value);
         if (epoch !== wanted.epoch) throw new Error(`epoch ${epoch} was decided where ${wanted.epoch} was proposed`);
         this.#options.onDecided(round.value);
         return;

@@ -1,10 +1,12 @@
 import { decodeTopology, serversOf, viewOf, type WireNode, type WireTopology } from '@memdb/protocol';
 
-/** Name of the meta record that holds the epoch in force. */
+/** Name of the metadata record in the log that holds the current topology. */
 export const EPOCH_META = 'epoch';
 
-/** Decodes an epoch as it is logged and sent. Throws `ProtocolError` when it is malformed. */
-export function readEpoch(encoded: Uint8Array): WireTopology {
+/**
+ * Decodes the topology of an epoch from its stored or transmitted form. Throws `ProtocolError` when it is malformed.
+ */
+export function decodeEpochTopology(encoded: Uint8Array): WireTopology {
   return decodeTopology(encoded, viewOf(encoded), 0, encoded.length);
 }
 
@@ -18,12 +20,14 @@ export function nodeOf(topology: WireTopology, number: number): WireNode | undef
   return topology.nodes.find((node) => node.number === number);
 }
 
-/** A partition's preference list. */
+/**
+ * The node numbers of a partition's replicas, in order of preference. `owners` has `replicas` entries per partition.
+ */
 export function preferenceListOf(owners: Uint16Array, replicas: number, partition: number): Uint16Array {
   return owners.subarray(partition * replicas, (partition + 1) * replicas);
 }
 
 /** Whether two preference lists name the same nodes, in whatever order. */
-export function isSameSet(one: Uint16Array, other: Uint16Array): boolean {
+export function hasSameReplicas(one: Uint16Array, other: Uint16Array): boolean {
   return one.length === other.length && one.every((node) => other.includes(node));
 }

@@ -11,15 +11,15 @@ import {
 } from '@memdb/protocol';
 import { RecordKind, recordBytes } from '../../model/record.js';
 import type { Store } from '../../storage/store.js';
-import { readEpoch } from './epoch-roles.js';
-import { type AcceptorState, accept, FRESH_ACCEPTOR, prepare } from './paxos.js';
+import { decodeEpochTopology } from './epoch-roles.js';
+import { type AcceptorState, accept, INITIAL_ACCEPTOR_STATE, prepare } from './paxos.js';
 
 const VOTE_META_NAME = 'epoch-vote';
 /** Size of a stored vote before its value: u32 epoch, promised ballot, accepted ballot (zeros if none). */
-const HEADER_BYTES: number = 4 + 16 + 16;
+const VOTE_HEADER_BYTES: number = 4 + 16 + 16;
 
 /** Called with the voter's answer once it is durable. Never called if the log has no space for the vote. */
-export type OnVote = (answer: EpochAnswer, accepted: EpochAccepted | undefined) => void;
+export type OnVoteDurable = (answer: EpochAnswer, accepted: EpochAccepted | undefined) => void;
 
 /**
  * This node's Paxos acceptor for the next epoch. Its state is logged before it is reported to any other node.
@@ -30,7 +30,7 @@ export class EpochVote {
   readonly #store: Store;
   /** The epoch that is being decided; `#state` holds the promise and the accepted value for it. */
   #epoch = 0;
-  #state: AcceptorState<Uint8Array> = FRESH_ACCEPTOR;
+  #state: AcceptorState<Uint8Array> = INITIAL_ACCEPTOR_STATE;
 
   constructor(store: Store) {
     this.#store = store;
@@ -43,24 +43,27 @@ export class EpochVote {
     return epoch === this.#epoch ? this.#state.accepted?.value : undefined;
   }
 
-  /** Handles a prepare. `current` is this node's current epoch, in which it is a voter. */
-  onPrepare(current: WireTopology, { epoch, ballot }: EpochProposal, done: OnVote): void {
-    this.#switchToEpoch(current, epoch);
+  /**
+   * Handles a Paxos prepare for the next epoch, and calls `done` with the promise or refusal. `current` is the current
+   * topology, in which this node is a voter.
+   */
+  onPrepare(current: WireTopology, { epoch, ballot }: EpochProposal, done: OnVoteDurable): void {
+    this.#resetVoteIfNewEpoch(current, epoch);
     const promised = prepare(this.#state, ballot);
     if (promised === undefined) {
       done({ isRefused: true, promised: this.#state.promised }, undefined);
       return;
     }
-    this.#persist(promised, () => done({ isRefused: false, promised: ballot }, promised.accepted));
+    this.#persistAcceptorState(promised, () => done({ isRefused: false, promised: ballot }, promised.accepted));
   }
 
-  /** Handles an accept. Throws when the value is not a valid next epoch. */
-  onAccept(current: WireTopology, { epoch, ballot }: EpochProposal, value: Uint8Array, done: OnVote): void {
-    const topology = readEpoch(value);
+  /** Handles a Paxos accept for the next epoch. Throws when the proposed value is not a valid next topology. */
+  onAccept(current: WireTopology, { epoch, ballot }: EpochProposal, value: Uint8Array, done: OnVoteDurable): void {
+    const topology = decodeEpochTopology(value);
     if (topology.epoch !== epoch || Buffer.compare(topology.clusterId, current.clusterId) !== 0) {
       throw new Error(`epoch ${topology.epoch} of another cluster was proposed as epoch ${epoch}`);
     }
-    this.#switchToEpoch(current, epoch);
+    this.#resetVoteIfNewEpoch(current, epoch);
     const { accepted } = this.#state;
     const isSameBallot = accepted !== undefined && compareBallots(accepted.ballot, ballot) === 0;
     if (isSameBallot && Buffer.compare(accepted.value, value) !== 0) throw new Error('one ballot proposes two epochs');
@@ -69,22 +72,24 @@ export class EpochVote {
       done({ isRefused: true, promised: this.#state.promised }, undefined);
       return;
     }
-    this.#persist(next, () => done({ isRefused: false, promised: ballot }, undefined));
+    this.#persistAcceptorState(next, () => done({ isRefused: false, promised: ballot }, undefined));
   }
 
-  #switchToEpoch(current: WireTopology, epoch: number): void {
+  #resetVoteIfNewEpoch(current: WireTopology, epoch: number): void {
     if (epoch !== current.epoch + 1) throw new Error(`epoch ${epoch} is voted on in epoch ${current.epoch}`);
     if (epoch === this.#epoch) return;
     this.#epoch = epoch;
-    this.#state = FRESH_ACCEPTOR;
+    this.#state = INITIAL_ACCEPTOR_STATE;
   }
 
-  #persist(state: AcceptorState<Uint8Array>, done: () => void): void {
+  #persistAcceptorState(state: AcceptorState<Uint8Array>, done: () => void): void {
     if (compareBallots(state.promised, this.#state.promised) < 0) throw new Error('the promised ballot would decrease');
     const value = state.accepted?.value ?? new Uint8Array(0);
     if (
-      this.#store.admission(recordBytes(VOTE_META_NAME.length, HEADER_BYTES + value.length), RecordKind.tombstone) !==
-      'ok'
+      this.#store.admission(
+        recordBytes(VOTE_META_NAME.length, VOTE_HEADER_BYTES + value.length),
+        RecordKind.tombstone,
+      ) !== 'ok'
     )
       return;
     this.#state = state;
@@ -101,7 +106,7 @@ export class EpochVote {
     this.#epoch = reader.u32('epoch');
     const promised = reader.ballot();
     const ballot = reader.ballot();
-    const value = reader.bytes(bytes.length - HEADER_BYTES, 'value');
+    const value = reader.bytes(bytes.length - VOTE_HEADER_BYTES, 'value');
     this.#state = { promised, accepted: ballot.counter === 0 ? undefined : { ballot, value } };
   }
 }

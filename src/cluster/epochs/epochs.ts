@@ -29,12 +29,12 @@ import type { Store } from '../../storage/store.js';
 import type { PeerLink } from '../links/peer-link.js';
 import type { PeerRequest } from '../links/peer-request.js';
 import { EpochProposer, type TopologyBuilder } from './epoch-proposer.js';
-import { EPOCH_META, nodeOf, readEpoch, votersOf } from './epoch-roles.js';
+import { decodeEpochTopology, EPOCH_META, nodeOf, votersOf } from './epoch-roles.js';
 import { EpochVote } from './epoch-vote.js';
 import { formatRefusal } from './formats.js';
 
 /** Rate limit per peer on sending or requesting the topology, which every frame of another epoch would trigger. */
-const RESEND_INTERVAL_MS = 200;
+const TOPOLOGY_RESEND_INTERVAL_MS = 200;
 
 export interface EpochsOptions {
   readonly self: number;
@@ -45,7 +45,7 @@ export interface EpochsOptions {
   readonly random: Random;
   readonly turn: Turn;
   readonly telemetry: Telemetry;
-  /** The epoch in force when the node starts; already durable. */
+  /** The current topology when the node starts; it is already durable. */
   readonly topology: WireTopology;
   /** Connections to the other members, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
@@ -53,11 +53,16 @@ export interface EpochsOptions {
   readonly format: number;
   /** Called when a decided epoch needs a newer format version than this node supports. The process must exit. */
   readonly onRefused: (error: MemDbError) => void;
-  /** Whether the node may switch to this topology now. If it must drop stale data first, `onPrepared` follows later. */
+  /**
+   * Whether the node may switch to this topology now. If it must erase stale data first, returns false and calls
+   * `onPrepared` when that is done.
+   */
   readonly isPrepared: (topology: WireTopology, onPrepared: () => void) => boolean;
   /** Called just before an epoch is logged, to append records that must precede it. `lsn` is the end of the log. */
   readonly onLogging: (topology: WireTopology, lsn: number) => void;
-  /** Called when this node has accepted a value for the next epoch, which may or may not get decided. */
+  /**
+   * Called when this node, as a Paxos acceptor, has accepted a proposed next topology, which may or may not be chosen.
+   */
   readonly onAccepted: () => void;
   /** Called when an epoch is durable and has come into force. */
   readonly onEpoch: (topology: WireTopology) => void;
@@ -66,7 +71,7 @@ export interface EpochsOptions {
 /** In clusters up to this size, every node that enters an epoch announces it to all others. */
 const BROADCAST_NODES_MAX = 32;
 
-interface Announcement {
+interface SentEpochAnnouncement {
   readonly epoch: number;
   readonly atMs: number;
 }
@@ -79,34 +84,37 @@ interface Announcement {
  */
 export class Epochs {
   readonly #options: EpochsOptions;
-  readonly #vote: EpochVote;
+  readonly #paxosAcceptor: EpochVote;
   readonly #proposer: EpochProposer;
-  readonly #entered: Counter;
+  readonly #epochsEnteredMetric: Counter;
   #current: WireTopology;
-  #encoded: Uint8Array;
+  #encodedCurrentTopology: Uint8Array;
   /** The newest epoch in the log: in force, or waiting for its sync. */
   #logged: { readonly epoch: number; readonly encoded: Uint8Array };
   /** The last epoch that was decided with this node as the proposer. */
-  #decided = 0;
+  #lastEpochDecidedHere = 0;
   /** For each member, the epoch that this node last sent to it and when; used to limit the rate of resends. */
-  readonly #announced: Map<number, Announcement> = new Map();
-  readonly #requestedMs: Map<number, number> = new Map();
+  readonly #lastAnnouncementByMember: Map<number, SentEpochAnnouncement> = new Map();
+  readonly #topologyRequestedMsByMember: Map<number, number> = new Map();
 
   constructor(options: EpochsOptions) {
     this.#options = options;
     const { self, links } = options;
     this.#current = options.topology;
-    this.#encoded = encodeTopology(options.topology);
-    this.#logged = { epoch: options.topology.epoch, encoded: this.#encoded };
-    this.#vote = new EpochVote(options.store);
-    this.#entered = options.telemetry.counter('epochs_entered_total', 'Epochs that came into force on this node.');
+    this.#encodedCurrentTopology = encodeTopology(options.topology);
+    this.#logged = { epoch: options.topology.epoch, encoded: this.#encodedCurrentTopology };
+    this.#paxosAcceptor = new EpochVote(options.store);
+    this.#epochsEnteredMetric = options.telemetry.counter(
+      'epochs_entered_total',
+      'Epochs that came into force on this node.',
+    );
     this.#proposer = new EpochProposer({
       ...options,
       sendPrepare: (voter, attempt, epoch, ballot) => {
         const proposal = { epoch, ballot };
         if (voter !== self) links[voter]?.send(Opcode.epochPrepare, encodeEpochPrepare(proposal), attempt);
         else if (epoch === this.#current.epoch + 1) {
-          this.#vote.onPrepare(this.#current, proposal, (answer, accepted) =>
+          this.#paxosAcceptor.onPrepare(this.#current, proposal, (answer, accepted) =>
             this.#proposer.onPromise(voter, attempt, answer, accepted),
           );
         }
@@ -115,13 +123,13 @@ export class Epochs {
         const proposal = { epoch, ballot };
         if (voter !== self) links[voter]?.send(Opcode.epochAccept, encodeEpochAccept(proposal, value), attempt);
         else if (epoch === this.#current.epoch + 1) {
-          this.#vote.onAccept(this.#current, proposal, value, (answer) =>
+          this.#paxosAcceptor.onAccept(this.#current, proposal, value, (answer) =>
             this.#proposer.onAcceptance(voter, attempt, answer),
           );
         }
       },
       onDecided: (encoded) => {
-        this.#decided = this.#current.epoch + 1;
+        this.#lastEpochDecidedHere = this.#current.epoch + 1;
         this.learnDecidedEpoch(encoded);
       },
     });
@@ -142,8 +150,8 @@ export class Epochs {
   }
 
   /**
-   * Proposes the next epoch; another node's value may be decided instead. `compose` computes the value again once a
-   * majority has promised.
+   * Proposes `next` as the next topology through Paxos; another node's proposal may win instead. `compose` recomputes
+   * the proposal once a majority has promised.
    */
   propose(next: WireTopology, compose: TopologyBuilder = () => next): void {
     if (next.epoch !== this.#current.epoch + 1) {
@@ -154,16 +162,16 @@ export class Epochs {
 
   /** Whether this node has accepted a value for the next epoch and knows of no decision. */
   get hasUndecidedValue(): boolean {
-    return this.#vote.acceptedValueFor(this.#current.epoch + 1) !== undefined;
+    return this.#paxosAcceptor.acceptedValueFor(this.#current.epoch + 1) !== undefined;
   }
 
   /**
    * Re-proposes the next-epoch value that this node accepted as a Paxos voter, in case its proposer died before
    * announcing the decision. Otherwise the cluster would stay in the old epoch until the next reconfiguration.
    */
-  proposeAccepted(): void {
-    const value = this.#vote.acceptedValueFor(this.#current.epoch + 1);
-    if (value !== undefined) this.propose(readEpoch(value));
+  reproposeAcceptedValue(): void {
+    const value = this.#paxosAcceptor.acceptedValueFor(this.#current.epoch + 1);
+    if (value !== undefined) this.propose(decodeEpochTopology(value));
   }
 
   stop(): void {
@@ -176,7 +184,7 @@ export class Epochs {
    */
   learnDecidedEpoch(encoded: Uint8Array): void {
     const { store, isPrepared, onLogging, telemetry } = this.#options;
-    const topology = readEpoch(encoded);
+    const topology = decodeEpochTopology(encoded);
     // An older epoch must not be logged after a newer one, because a restart uses the last record.
     if (topology.epoch < this.#logged.epoch) return;
     if (topology.epoch === this.#logged.epoch) {
@@ -204,15 +212,18 @@ export class Epochs {
     store.syncNow(() => this.#activateEpoch(topology, encoded));
   }
 
-  /** Handles the epoch number in a member's frame. The side that is behind gets the newer epoch. */
+  /**
+   * Compares the epoch number in a member's frame with this node's, and fetches or sends the newer topology if they
+   * differ.
+   */
   onPeerEpoch(member: number, epoch: number): void {
     if (epoch > this.#current.epoch) this.#requestEpoch(member);
     else if (epoch < this.#current.epoch) this.#sendEpochTo(member, false);
   }
 
   onUp(link: PeerLink): void {
-    this.#announced.delete(link.number);
-    this.#requestedMs.delete(link.number);
+    this.#lastAnnouncementByMember.delete(link.number);
+    this.#topologyRequestedMsByMember.delete(link.number);
   }
 
   /** Handles a peer's epochPrepare, epochAccept or announceEpoch. Throws `ProtocolError` when it is malformed. */
@@ -229,14 +240,16 @@ export class Epochs {
     if (proposal.epoch !== this.#current.epoch + 1 || !this.isVoter) {
       request.refuse('wrong-epoch', `epoch ${proposal.epoch} is not voted on here`);
     } else if (accept === undefined) {
-      this.#vote.onPrepare(this.#current, proposal, (vote, accepted) =>
+      this.#paxosAcceptor.onPrepare(this.#current, proposal, (vote, accepted) =>
         request.answer(encodeEpochPromise(vote, accepted)),
       );
     } else {
       if (!this.#isValidNextEpoch(accept.value)) {
         throw new ProtocolError('bad-request', start, `the value proposed for epoch ${accept.epoch} is invalid`);
       }
-      this.#vote.onAccept(this.#current, accept, accept.value, (vote) => request.answer(encodeEpochAcceptance(vote)));
+      this.#paxosAcceptor.onAccept(this.#current, accept, accept.value, (vote) =>
+        request.answer(encodeEpochAcceptance(vote)),
+      );
       this.#options.onAccepted();
     }
   }
@@ -279,9 +292,11 @@ export class Epochs {
     this.#proposer.onPromise(link.number, attempt, promise, promise.accepted);
   }
 
-  /** Whether a value can be this cluster's next epoch. Both proposer and acceptor check it. */
+  /**
+   * Whether an encoded topology has this cluster's id and the next epoch number. Both proposer and acceptor check it.
+   */
   #isValidNextEpoch(value: Uint8Array): boolean {
-    const { epoch, clusterId } = readEpoch(value);
+    const { epoch, clusterId } = decodeEpochTopology(value);
     return epoch === this.#current.epoch + 1 && Buffer.from(clusterId).equals(this.#current.clusterId);
   }
 
@@ -290,42 +305,47 @@ export class Epochs {
     // Checked again, because peers kept sending data of the old epoch while this one was being synced.
     if (!this.#options.isPrepared(topology, () => this.#activateEpoch(topology, encoded))) return;
     this.#current = topology;
-    this.#encoded = encoded;
-    this.#entered.value++;
+    this.#encodedCurrentTopology = encoded;
+    this.#epochsEnteredMetric.value++;
     this.#proposer.onEpoch(topology.epoch);
     // A node that is not in the new epoch stops at once. It announces first, since no other node may know the epoch.
     const stays = nodeOf(topology, this.#options.self) !== undefined;
-    if (!stays) this.#announceToAll(topology);
+    if (!stays) this.#announceEpochToAllMembers(topology);
     this.#options.onEpoch(topology);
-    if (stays) this.#announceToAll(topology);
+    if (stays) this.#announceEpochToAllMembers(topology);
     this.#options.turn.wake();
   }
 
   /**
-   * In a small cluster every node announces the epoch to all others, which costs n² × 2 KB. In a large one, where an
-   * epoch has 100 KB, only the proposer does. A node that it misses learns the number by gossip and fetches the epoch.
+   * Sends a new topology to all members. In a small cluster every node does so, which costs n² × 2 KB. In a large one,
+   * where a topology has 100 KB, only its proposer does; a node that misses it learns the epoch number by gossip and
+   * fetches it.
    */
-  #announceToAll({ epoch, nodes }: WireTopology): void {
-    if (nodes.length > BROADCAST_NODES_MAX && this.#decided !== epoch) return;
+  #announceEpochToAllMembers({ epoch, nodes }: WireTopology): void {
+    if (nodes.length > BROADCAST_NODES_MAX && this.#lastEpochDecidedHere !== epoch) return;
     for (const link of this.#options.links) if (link !== undefined) this.#sendEpochTo(link.number, true);
   }
 
-  /** Sends a member the current epoch, unless it was just sent. */
+  /** Sends a member the current topology. Unless `isNew`, does nothing if that member was sent it a moment ago. */
   #sendEpochTo(member: number, isNew: boolean): void {
     const { turn, links } = this.#options;
-    const announcement = this.#announced.get(member);
+    const announcement = this.#lastAnnouncementByMember.get(member);
     const epoch = this.#current.epoch;
-    if (!isNew && announcement?.epoch === epoch && turn.nowMs - announcement.atMs < RESEND_INTERVAL_MS) return;
-    this.#announced.set(member, { epoch, atMs: turn.nowMs });
-    links[member]?.send(Opcode.announceEpoch, this.#encoded);
+    if (!isNew && announcement?.epoch === epoch && turn.nowMs - announcement.atMs < TOPOLOGY_RESEND_INTERVAL_MS) return;
+    this.#lastAnnouncementByMember.set(member, { epoch, atMs: turn.nowMs });
+    links[member]?.send(Opcode.announceEpoch, this.#encodedCurrentTopology);
   }
 
   /** Requests a member's current epoch. */
   #requestEpoch(member: number): void {
     const { turn, links } = this.#options;
     const { nowMs } = turn;
-    if (nowMs - (this.#requestedMs.get(member) ?? Number.NEGATIVE_INFINITY) < RESEND_INTERVAL_MS) return;
-    this.#requestedMs.set(member, nowMs);
+    if (
+      nowMs - (this.#topologyRequestedMsByMember.get(member) ?? Number.NEGATIVE_INFINITY) <
+      TOPOLOGY_RESEND_INTERVAL_MS
+    )
+      return;
+    this.#topologyRequestedMsByMember.set(member, nowMs);
     if (links[member]?.isUp === true) links[member].send(Opcode.topology);
     else {
       // This node may not know that member yet. Any other node that is ahead can send the epoch too.

@@ -9,12 +9,12 @@ import type { PeerLink } from '../links/peer-link.js';
  * The highest format version that this node and all the linked peers support. A disconnected peer counts as supporting
  * only the oldest version, whatever it reported before: it may have been stopped for a downgrade.
  */
-export function commonFormat(offered: number, links: readonly (PeerLink | undefined)[]): number {
+export function highestCommonFormat(offered: number, links: readonly (PeerLink | undefined)[]): number {
   return links.reduce((lowest, link) => Math.min(lowest, formatOfFeatures(link?.features ?? 0)), offered);
 }
 
 /** Copies the topology with its format version set. The oldest version is stored as no setting, as in release 0.1.0. */
-export function withFormat(topology: WireTopology, format: number): WireTopology {
+export function withFormatVersion(topology: WireTopology, format: number): WireTopology {
   const settings = topology.settings.filter(({ name }) => name !== FORMAT_SETTING);
   if (format > FORMAT_FIRST) settings.push({ name: FORMAT_SETTING, value: String(format) });
   return { ...topology, settings: settings.sort((a, b) => (a.name < b.name ? -1 : 1)) };

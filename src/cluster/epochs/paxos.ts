@@ -18,15 +18,21 @@ export interface AcceptorState<V> {
   readonly accepted: Accepted<V> | undefined;
 }
 
-export const FRESH_ACCEPTOR: AcceptorState<never> = { promised: NO_BALLOT, accepted: undefined };
+export const INITIAL_ACCEPTOR_STATE: AcceptorState<never> = { promised: NO_BALLOT, accepted: undefined };
 
-/** The state after promising `ballot`; undefined if a higher one was promised. The answer carries `accepted`. */
+/**
+ * Paxos phase 1 at an acceptor: returns its state after promising `ballot`, or undefined if it has promised a higher
+ * one.
+ */
 export function prepare<V>(state: AcceptorState<V>, ballot: Ballot): AcceptorState<V> | undefined {
   if (compareBallots(ballot, state.promised) < 0) return undefined;
   return { promised: ballot, accepted: state.accepted };
 }
 
-/** The state after accepting a value; undefined if a higher ballot was promised. */
+/**
+ * Paxos phase 2 at an acceptor: returns its state after accepting `value`, or undefined if it has promised a higher
+ * ballot.
+ */
 export function accept<V>(state: AcceptorState<V>, ballot: Ballot, value: V): AcceptorState<V> | undefined {
   if (compareBallots(ballot, state.promised) < 0) return undefined;
   return { promised: ballot, accepted: { ballot, value } };
@@ -65,12 +71,15 @@ export function beginRound<V>(ballot: Ballot, voters: readonly number[]): Round<
   return { kind: 'preparing', ballot, voters, promises: [], highest: undefined };
 }
 
-/** A voter promised the ballot of this round, and had accepted `accepted` before. */
+/**
+ * Returns the round's state after a voter's promise. `accepted` is the value that the voter had accepted earlier, if
+ * any.
+ */
 export function onPromise<V>(round: Round<V>, voter: number, accepted: Accepted<V> | undefined): Round<V> {
   if (round.kind !== 'preparing' || round.promises.includes(voter)) return round;
   const { ballot, voters } = round;
   const promises = [...round.promises, voter];
-  const highest = withHigherBallot(round.highest, accepted);
+  const highest = acceptedWithHigherBallot(round.highest, accepted);
   if (isMajority(voters, promises)) return { kind: 'prepared', ballot, voters, highest };
   return { ...round, promises, highest };
 }
@@ -81,7 +90,7 @@ export function propose<V>(round: Round<V>, value: V): Round<V> {
   return { kind: 'accepting', ballot: round.ballot, voters: round.voters, value, acceptances: [] };
 }
 
-/** A voter durably accepted the value of this round. */
+/** Returns the round's state after a voter has durably accepted its value; `decided` once a majority has. */
 export function onAccepted<V>(round: Round<V>, voter: number): Round<V> {
   if (round.kind !== 'accepting' || round.acceptances.includes(voter)) return round;
   const acceptances = [...round.acceptances, voter];
@@ -89,13 +98,16 @@ export function onAccepted<V>(round: Round<V>, voter: number): Round<V> {
   return { kind: 'decided', ballot: round.ballot, value: round.value };
 }
 
-/** A voter refused the ballot of this round, because it promised the ballot `by`. */
+/** Returns the round's state after a voter has rejected its ballot in favour of the ballot `by`. */
 export function onRefused<V>(round: Round<V>, by: Ballot): Round<V> {
   if (round.kind === 'decided' || compareBallots(by, round.ballot) <= 0) return round;
   return { kind: 'outbid', ballot: round.ballot, by };
 }
 
-function withHigherBallot<V>(one: Accepted<V> | undefined, other: Accepted<V> | undefined): Accepted<V> | undefined {
+function acceptedWithHigherBallot<V>(
+  one: Accepted<V> | undefined,
+  other: Accepted<V> | undefined,
+): Accepted<V> | undefined {
   if (one === undefined || other === undefined) return one ?? other;
   return compareBallots(other.ballot, one.ballot) > 0 ? other : one;
 }

@@ -46,14 +46,15 @@ export function placeNodes(
   }
   const owners = new Uint16Array(placement.owners.length);
   for (const [index, server] of servers.entries()) {
-    for (const { node, held } of divideSlots(slots[index], server)) for (const { at } of held) owners[at] = node;
+    for (const { node, held } of divideReplicasAmongProcesses(slots[index], server))
+      for (const { at } of held) owners[at] = node;
   }
   return { replicas, owners };
 }
 
 const NO_REPLICAS: Uint16Array = new Uint16Array(0);
 
-/** One entry of the table of replicas. */
+/** One replica of one partition: an entry of the placement table that is to be assigned to a node. */
 interface ReplicaSlot {
   readonly at: number;
   /** Position in the preference list. The first replica has more work than the others. */
@@ -62,39 +63,44 @@ interface ReplicaSlot {
   readonly holders: Uint16Array;
 }
 
-interface NodeSlotShare {
+interface ReplicaSlotsOfNode {
   readonly node: number;
   readonly held: ReplicaSlot[];
-  /** How many replicas the node should hold. */
+  /** How many of its server's partition replicas the node should hold. */
   readonly quota: number;
 }
 
 /** Divides a server's partition replicas evenly among its nodes (processes), moving as few as possible. */
-function divideSlots(slots: readonly ReplicaSlot[], server: readonly WireNode[]): NodeSlotShare[] {
+function divideReplicasAmongProcesses(
+  slots: readonly ReplicaSlot[],
+  server: readonly WireNode[],
+): ReplicaSlotsOfNode[] {
   const kept = server.map(({ number }) => ({ node: number, held: [] as ReplicaSlot[] }));
   const free: ReplicaSlot[] = [];
   for (const slot of slots) (kept.find(({ node }) => slot.holders.includes(node))?.held ?? free).push(slot);
   const shares = kept
     .sort((a, b) => b.held.length - a.held.length)
-    .map((share, index): NodeSlotShare => ({ ...share, quota: Math.ceil((slots.length - index) / server.length) }));
+    .map(
+      (share, index): ReplicaSlotsOfNode => ({ ...share, quota: Math.ceil((slots.length - index) / server.length) }),
+    );
   for (const { held, quota } of shares) {
-    while (held.length > quota) free.push(...held.splice(lastSlotOfMostFrequentRank(held), 1));
+    while (held.length > quota) free.push(...held.splice(lastSlotAtCommonestListPosition(held), 1));
   }
   for (const slot of free.sort((a, b) => a.rank - b.rank)) {
     const open = shares.filter(({ held, quota }) => held.length < quota);
-    const counts = open.length === 1 ? [0] : open.map(({ held }) => countsByRank(held)[slot.rank] ?? 0);
+    const counts = open.length === 1 ? [0] : open.map(({ held }) => countSlotsByListPosition(held)[slot.rank] ?? 0);
     open[counts.indexOf(Math.min(...counts))].held.push(slot);
   }
   return shares;
 }
 
-function lastSlotOfMostFrequentRank(slots: readonly ReplicaSlot[]): number {
-  const counts = Array.from(countsByRank(slots), (count = 0) => count);
+function lastSlotAtCommonestListPosition(slots: readonly ReplicaSlot[]): number {
+  const counts = Array.from(countSlotsByListPosition(slots), (count = 0) => count);
   const commonest = counts.indexOf(Math.max(...counts));
   return slots.findLastIndex(({ rank }) => rank === commonest);
 }
 
-function countsByRank(slots: readonly ReplicaSlot[]): (number | undefined)[] {
+function countSlotsByListPosition(slots: readonly ReplicaSlot[]): (number | undefined)[] {
   const counts: (number | undefined)[] = [];
   for (const { rank } of slots) counts[rank] = (counts[rank] ?? 0) + 1;
   return counts;

@@ -7,7 +7,9 @@ export interface Quorum {
   readonly next: number;
 }
 
-/** The quorum of a consistency level. For `one`, any current replica is enough. */
+/**
+ * The number of replies that a consistency level requires from a replica set. For `one`, any current replica is enough.
+ */
 export function quorumOf(set: ReplicaSet, level: number): Quorum {
   switch (level) {
     case Consistency.one:
@@ -23,9 +25,9 @@ export function quorumOf(set: ReplicaSet, level: number): Quorum {
  * The quorum of a `quorumGet` that asks for `replies` answers: 0 means a majority, 255 all. A read that asks for at
  * least a majority also waits for a majority of the next replicas, so its guarantee holds during a reconfiguration.
  */
-export function quorumOfReplies(set: ReplicaSet, replies: number): Quorum {
+export function quorumForReplyCount(set: ReplicaSet, replies: number): Quorum {
   if (replies === 0) return quorumOf(set, Consistency.quorum);
-  if (replies === REPLIES_ALL) return quorumOf(set, Consistency.all);
+  if (replies === WAIT_FOR_ALL_REPLIES) return quorumOf(set, Consistency.all);
   const current = Math.min(replies, bitCount(set.currentMask));
   return { current, next: current >= set.majority ? set.nextMajority : 0 };
 }
@@ -35,7 +37,7 @@ export function isQuorum(set: ReplicaSet, members: number, quorum: Quorum): bool
   return bitCount(members & set.currentMask) >= quorum.current && bitCount(members & set.nextMask) >= quorum.next;
 }
 
-const REPLIES_ALL = 255;
+const WAIT_FOR_ALL_REPLIES = 255;
 const SINGLE_REPLICA_QUORUM: Quorum = { current: 1, next: 0 };
 
 /** How many bits are set. Sets of replicas are kept as bits. */

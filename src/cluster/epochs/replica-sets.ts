@@ -9,7 +9,7 @@ import { preferenceListOf } from './epoch-roles.js';
  */
 export interface ReplicaSet {
   readonly index: number;
-  /** Node numbers, ascending. */
+  /** Numbers of the nodes in this replica set, ascending. */
   readonly members: readonly number[];
   /** Position of this node in `members`; -1 if it is not a replica. */
   readonly selfIndex: number;
@@ -34,7 +34,7 @@ export class ReplicaSets {
   partitions = 0;
   replicationFactor = 0;
   sets: readonly ReplicaSet[] = [];
-  #setOfPartition: Uint16Array = new Uint16Array(0);
+  #setIndexByPartition: Uint16Array = new Uint16Array(0);
   #preferenceLists: Uint16Array = new Uint16Array(0);
   readonly #self: number;
 
@@ -51,7 +51,7 @@ export class ReplicaSets {
     this.partitions = partitions;
     this.replicationFactor = replicas;
     this.#preferenceLists = owners;
-    this.#setOfPartition = new Uint16Array(partitions);
+    this.#setIndexByPartition = new Uint16Array(partitions);
     const sets: ReplicaSet[] = [];
     const known = new Map<string, number>();
     for (let partition = 0; partition < partitions; partition++) {
@@ -63,24 +63,24 @@ export class ReplicaSets {
       if (index === undefined) {
         index = sets.length;
         known.set(name, index);
-        sets.push(replicaSet(index, now, then, this.#self));
+        sets.push(buildReplicaSet(index, now, then, this.#self));
       }
-      this.#setOfPartition[partition] = index;
+      this.#setIndexByPartition[partition] = index;
     }
     this.sets = sets;
   }
 
-  /** The replicas of a key hash. Hot path. */
+  /** The replica set of the partition that a key hash belongs to. Hot path. */
   ofHash(hash: number): ReplicaSet {
-    return this.sets[this.#setOfPartition[partitionOfHash(hash, this.partitions)]];
+    return this.sets[this.#setIndexByPartition[partitionOfHash(hash, this.partitions)]];
   }
 
   ofPartition(partition: number): ReplicaSet {
-    return this.sets[this.#setOfPartition[partition]];
+    return this.sets[this.#setIndexByPartition[partition]];
   }
 
   /** The preference list of a key hash: its current replicas, in the order in which they are tried. */
-  preferenceOfHash(hash: number): Uint16Array {
+  preferenceListOfHash(hash: number): Uint16Array {
     return this.preference(partitionOfHash(hash, this.partitions));
   }
 
@@ -89,7 +89,7 @@ export class ReplicaSets {
   }
 }
 
-function replicaSet(index: number, now: readonly number[], then: readonly number[], self: number): ReplicaSet {
+function buildReplicaSet(index: number, now: readonly number[], then: readonly number[], self: number): ReplicaSet {
   const isMoving = now.length !== then.length || now.some((replica, at) => replica !== then[at]);
   const members = sortedAscending(new Set([...now, ...then]));
   const bitsOf = (nodes: readonly number[]): number =>

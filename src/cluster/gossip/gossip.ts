@@ -26,7 +26,7 @@ export interface GossipOptions {
   readonly self: Member;
   readonly random: Random;
   readonly telemetry: Telemetry;
-  /** Whether a member must be remembered however long it has been dead. */
+  /** Whether a member must stay in the member list however long it has been dead, as nodes in the topology must. */
   readonly isKept: (uuid: string) => boolean;
   /** An open link to a member. If there is none, the message is dropped like a lost datagram. */
   readonly linkTo: (uuid: string) => PeerLink | undefined;
@@ -35,8 +35,8 @@ export interface GossipOptions {
   readonly onSuperseded: (by: Member) => void;
 }
 
-const OPCODES = { ping: Opcode.gossipPing, relay: Opcode.gossipRelay, exchange: Opcode.gossipExchange };
-type SwimRequest = SwimMessage & { readonly kind: keyof typeof OPCODES };
+const OPCODE_BY_MESSAGE_KIND = { ping: Opcode.gossipPing, relay: Opcode.gossipRelay, exchange: Opcode.gossipExchange };
+type SwimRequest = SwimMessage & { readonly kind: keyof typeof OPCODE_BY_MESSAGE_KIND };
 
 /** Metric names for the counters of `Swim`. */
 const COUNTER_METRICS: Readonly<Record<keyof SwimCounts, readonly [name: string, help: string]>> = {
@@ -61,7 +61,7 @@ export class Gossip {
   /** The request that the running `onRequest` call is answering. */
   #currentRequest: PeerRequest | undefined;
   /** Unanswered requests for an indirect probe (SWIM ping-req), keyed by the requester's UUID and sequence number. */
-  readonly #relays: Map<string, PeerRequest> = new Map();
+  readonly #pendingIndirectProbeRequests: Map<string, PeerRequest> = new Map();
   readonly #counters: (readonly [name: keyof SwimCounts, counter: Counter])[];
   readonly #sentBytes: Counter;
   readonly #sentMessages: Counter;
@@ -89,28 +89,28 @@ export class Gossip {
     }
   }
 
-  /** Called every `TICK_MS`, or later when this node cannot keep up. */
+  /** Runs gossip's probes and timeouts. Called every `TICK_MS`, or later when this node is overloaded. */
   tick(monotonicMs: number, wallMs: number): void {
     if (!this.isActive) return;
     this.swim.tick(monotonicMs, wallMs);
-    this.#performActions();
+    this.#performSwimActions();
     for (const [name, counter] of this.#counters) counter.value = this.swim.counts[name];
   }
 
   /** Merges members learned outside gossip: from the log, or from the reply to an `introduce` request. */
   merge(members: readonly Member[]): void {
     this.swim.merge(members);
-    this.#performActions();
+    this.#performSwimActions();
   }
 
   /** Notes that bytes of any kind arrived from a member, which counts as a sign of life. */
   onTraffic(uuid: string): void {
     if (!this.isActive) return;
     this.swim.heard(uuid);
-    this.#performActions();
+    this.#performSwimActions();
   }
 
-  /** Sends a member this node's own entry and the current rumors, if the link is up. */
+  /** Sends a peer this node's own gossip entry and the membership updates that are being spread, if the link is up. */
   sendOwnEntryAndRumors(link: PeerLink): void {
     if (this.isActive && link.peer !== undefined) {
       this.#sendRequestOnLink(link, { kind: 'ping', sequence: 0, members: this.swim.entriesFor(link.peer.identity) });
@@ -119,7 +119,7 @@ export class Gossip {
 
   exchangeWith(uuid: string): void {
     this.swim.exchangeWith(uuid);
-    this.#performActions();
+    this.#performSwimActions();
   }
 
   /** Announces on these links that this node is stopping, so that no member has to suspect it. */
@@ -135,9 +135,9 @@ export class Gossip {
 
   /** Handles a member's gossip request. Throws `ProtocolError` when it is malformed. */
   onRequest(from: string, request: PeerRequest, bytes: Uint8Array, view: DataView, start: number, end: number): void {
-    this.#countReceived(end - start + FRAME_HEADER_BYTES);
-    const message = readRequest(request, bytes, view, start, end);
-    if (message.kind !== 'relay') checkSender(from, message.members, start);
+    this.#countReceivedMessage(end - start + FRAME_HEADER_BYTES);
+    const message = decodeGossipRequest(request, bytes, view, start, end);
+    if (message.kind !== 'relay') assertSenderIsFirstMember(from, message.members, start);
     if (!this.isActive) {
       request.refuse('not-founded', 'this node waits to be admitted to its cluster');
       return;
@@ -145,15 +145,15 @@ export class Gossip {
     if (message.kind === 'relay') {
       const name = `${from} ${request.correlation}`;
       // An earlier run of that node used the same sequence number a moment ago: each run counts from 1.
-      if (this.#relays.has(name)) {
+      if (this.#pendingIndirectProbeRequests.has(name)) {
         request.answer(encodeRelayed(false, []));
         return;
       }
-      this.#relays.set(name, request);
+      this.#pendingIndirectProbeRequests.set(name, request);
     }
     this.#currentRequest = request;
     this.swim.receive(from, message);
-    this.#performActions();
+    this.#performSwimActions();
     this.#currentRequest = undefined;
   }
 
@@ -161,7 +161,7 @@ export class Gossip {
   onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
     const opcode = frameOpcode(view, start);
     if (opcode !== Opcode.gossipPing && opcode !== Opcode.gossipExchange && opcode !== Opcode.gossipRelay) return false;
-    this.#countReceived(end - start);
+    this.#countReceivedMessage(end - start);
     const from = link.peer?.identity;
     if ((frameFlags(view, start) & Flag.error) !== 0 || from === undefined || !this.isActive) return true;
     const sequence = frameCorrelation(view, start);
@@ -171,34 +171,34 @@ export class Gossip {
       this.swim.receive(from, { kind: 'relayed', sequence, reached, members });
     } else {
       const members = decodeMembers(bytes, view, body, end);
-      checkSender(from, members, body);
+      assertSenderIsFirstMember(from, members, body);
       if (opcode === Opcode.gossipPing) this.swim.receive(from, { kind: 'ack', sequence, members });
       else this.swim.receive(from, { kind: 'exchanged', members });
     }
-    this.#performActions();
+    this.#performSwimActions();
     return true;
   }
 
-  #performActions(): void {
+  #performSwimActions(): void {
     for (const action of this.swim.takeActions()) {
       if (action.kind === 'changed') this.#options.onChanged(action.member, action.before);
       else if (action.kind === 'superseded') this.#options.onSuperseded(action.by);
-      else this.#send(action.to, action.message);
+      else this.#sendSwimMessage(action.to, action.message);
     }
   }
 
-  #send(to: string, message: SwimMessage): void {
+  #sendSwimMessage(to: string, message: SwimMessage): void {
     if (!this.isActive) return;
     switch (message.kind) {
       case 'ack':
       case 'exchanged':
-        this.#answer(this.#currentRequest, encodeMembers(message.members));
+        this.#sendGossipReply(this.#currentRequest, encodeMembers(message.members));
         return;
       case 'relayed': {
         const name = `${to} ${message.sequence}`;
-        const request = this.#relays.get(name);
-        this.#relays.delete(name);
-        this.#answer(request, encodeRelayed(message.reached, message.members));
+        const request = this.#pendingIndirectProbeRequests.get(name);
+        this.#pendingIndirectProbeRequests.delete(name);
+        this.#sendGossipReply(request, encodeRelayed(message.reached, message.members));
         return;
       }
       case 'ping':
@@ -211,24 +211,24 @@ export class Gossip {
     }
   }
 
-  #answer(request: PeerRequest | undefined, body: Uint8Array): void {
-    this.#countSent(body);
+  #sendGossipReply(request: PeerRequest | undefined, body: Uint8Array): void {
+    this.#countSentMessage(body);
     request?.answer(body);
   }
 
   #sendRequestOnLink(link: PeerLink, message: SwimRequest): void {
     const { kind, members } = message;
     const body = kind === 'relay' ? encodeRelay(message.target, members) : encodeMembers(members);
-    this.#countSent(body);
-    link.send(OPCODES[kind], body, kind === 'exchange' ? 0 : message.sequence);
+    this.#countSentMessage(body);
+    link.send(OPCODE_BY_MESSAGE_KIND[kind], body, kind === 'exchange' ? 0 : message.sequence);
   }
 
-  #countReceived(bytes: number): void {
+  #countReceivedMessage(bytes: number): void {
     this.#receivedMessages.value++;
     this.#receivedBytes.value += bytes;
   }
 
-  #countSent(body: Uint8Array): void {
+  #countSentMessage(body: Uint8Array): void {
     this.#sentMessages.value++;
     this.#sentBytes.value += FRAME_HEADER_BYTES + body.length;
   }
@@ -238,7 +238,7 @@ export class Gossip {
   }
 }
 
-function readRequest(
+function decodeGossipRequest(
   { opcode, correlation: sequence }: PeerRequest,
   bytes: Uint8Array,
   view: DataView,
@@ -251,7 +251,7 @@ function readRequest(
 }
 
 /** Throws unless the message's first member, its sender, is the node that authenticated the connection. */
-function checkSender(from: string, members: readonly Member[], at: number): void {
+function assertSenderIsFirstMember(from: string, members: readonly Member[], at: number): void {
   if (members[0]?.uuid === from) return;
   throw new ProtocolError('bad-request', at, `${from} speaks for ${members[0]?.uuid ?? 'no member'}`);
 }

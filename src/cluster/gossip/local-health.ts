@@ -9,7 +9,7 @@ const HEALTH_SCORE_MAX = 8;
 export class LocalHealth {
   score = 0;
 
-  /** Factor for probe timeouts and the length of a round. */
+  /** Factor by which SWIM's probe timeouts and probe interval are stretched; 1 while this node is healthy. */
   get multiplier(): number {
     return this.score + 1;
   }

@@ -1,7 +1,7 @@
 import type { ClientHandshakeResult, MemDbError } from '@memdb/protocol';
 import { formatAddress, parseAddress } from '../../ports/address.js';
 import type { Address } from '../../ports/transport.js';
-import { LinkWatch } from '../links/link-watch.js';
+import { UnresponsiveLinkDetector } from '../links/link-watch.js';
 import { compareRuns, type Member } from '../links/member.js';
 import { PeerLink, type PeerLinkContext, type PeerLinkEvents } from '../links/peer-link.js';
 
@@ -9,7 +9,7 @@ import { PeerLink, type PeerLinkContext, type PeerLinkEvents } from '../links/pe
 export interface TopologyMember {
   readonly number: number;
   readonly uuid: string;
-  /** Its "host:port" as recorded in the epoch. */
+  /** The member's "host:port" as recorded in the topology. */
   readonly address: string;
 }
 
@@ -17,7 +17,7 @@ export interface MemberLinksOptions {
   readonly context: PeerLinkContext;
   /** Number of this node. */
   readonly self: number;
-  /** Gossip's entry for a node. */
+  /** Returns a node's entry in the gossip member list, if it has one. */
   readonly memberOf: (uuid: string) => Member | undefined;
   /** `onUp` and `onDown` are called when a link starts and stops being usable for data. */
   readonly events: PeerLinkEvents;
@@ -37,14 +37,14 @@ export class MemberLinks {
   /** Connections to the other members, indexed by member number; undefined for this node and unused numbers. */
   readonly links: (PeerLink | undefined)[] = [];
   readonly #options: MemberLinksOptions;
-  readonly #watch: LinkWatch = new LinkWatch();
+  readonly #silenceDetector: UnresponsiveLinkDetector = new UnresponsiveLinkDetector();
   readonly #members: Map<number, TopologyMember> = new Map();
-  readonly #numbers: Map<string, number> = new Map();
+  readonly #memberNumberByUuid: Map<string, number> = new Map();
   readonly #reachable: boolean[] = [];
   /** Maps a restarted member's UUID to the address from its handshake, which is dialed until gossip catches up. */
-  readonly #hints: Map<string, string> = new Map();
+  readonly #handshakeAddressByUuid: Map<string, string> = new Map();
   /** Dial attempts per member since it was last reached or its address changed. */
-  readonly #dials: Map<number, number> = new Map();
+  readonly #dialAttemptsByMember: Map<number, number> = new Map();
 
   constructor(options: MemberLinksOptions) {
     this.#options = options;
@@ -58,7 +58,7 @@ export class MemberLinks {
 
   /** Number of the member with that UUID; 0 for a non-member. */
   numberOf(uuid: string): number {
-    return this.#numbers.get(uuid) ?? 0;
+    return this.#memberNumberByUuid.get(uuid) ?? 0;
   }
 
   /** Whether the links to all members are usable. */
@@ -71,18 +71,18 @@ export class MemberLinks {
     return this.#reachable[number] === true;
   }
 
-  /** Whether a member answers at that address. */
+  /** Whether this node has an open link to a member at the given "host:port". */
   isAddressConnected(address: string): boolean {
     return this.links.some((link) => link?.isUp === true && formatAddress(link.address) === address);
   }
 
-  /** Sets the members and dials the new ones. `closeRemoved` must be called afterwards. */
+  /** Sets the members and dials the new ones. `closeLinksToRemovedMembers` must be called afterwards. */
   setMembers(members: readonly TopologyMember[]): void {
     this.#members.clear();
-    this.#numbers.clear();
+    this.#memberNumberByUuid.clear();
     for (const member of members) {
       this.#members.set(member.number, member);
-      this.#numbers.set(member.uuid, member.number);
+      this.#memberNumberByUuid.set(member.uuid, member.number);
     }
     for (const { number } of members) {
       if (number !== this.#options.self && this.links[number] === undefined) this.#createLink(number);
@@ -90,7 +90,7 @@ export class MemberLinks {
   }
 
   /** Closes the links to nodes that are no longer members. */
-  closeRemoved(): void {
+  closeLinksToRemovedMembers(): void {
     for (const [number, link] of this.links.entries()) {
       if (link === undefined || this.#members.has(number)) continue;
       link.close();
@@ -103,9 +103,12 @@ export class MemberLinks {
     for (const link of this.links) link?.end();
   }
 
-  /** Notes an address that a member gave in its handshake and gossip does not know yet. */
+  /**
+   * Records a new address that a member gave in its handshake, before gossip has spread it, and redials the member
+   * there.
+   */
   onAddressHint(uuid: string, address: string): void {
-    this.#hints.set(uuid, address);
+    this.#handshakeAddressByUuid.set(uuid, address);
     this.#redialNow(this.numberOf(uuid));
   }
 
@@ -114,7 +117,7 @@ export class MemberLinks {
     const { uuid, claim, profile } = member;
     const number = this.numberOf(uuid);
     const isOtherRun = before === undefined || compareRuns(member, before) !== 0;
-    if (isOtherRun) this.#hints.delete(uuid);
+    if (isOtherRun) this.#handshakeAddressByUuid.delete(uuid);
     const link = this.links[number];
     if (isOtherRun || profile.address !== before.profile.address) this.#redialNow(number);
     else if (claim !== before.claim) {
@@ -122,11 +125,14 @@ export class MemberLinks {
       // Another member reports it as not answering, so check now.
       else if (link?.isUp === true) link.ping();
     }
-    this.updateUsability(number);
+    this.enableLinkIfPeerAdmitted(number);
   }
 
-  /** Marks a member's link as usable for data once the process at its other end is the one that gossip knows. */
-  updateUsability(number: number): void {
+  /**
+   * Lets a member's link carry data once the peer's restart count and boot nonce match its gossip entry, which shows
+   * that the cluster has admitted that process.
+   */
+  enableLinkIfPeerAdmitted(number: number): void {
     const link = this.links[number];
     const peer = link?.peer;
     const held = peer === undefined ? undefined : this.#options.memberOf(peer.identity);
@@ -134,28 +140,28 @@ export class MemberLinks {
     if (link.generation !== 0 || compareRuns(held, peer) !== 0) return;
     link.generation = peer.generation;
     this.#options.events.onUp(link, peer);
-    this.#setReachable(number, !this.#watch.isSilent(link));
+    this.#setReachable(number, !this.#silenceDetector.isSilent(link));
   }
 
-  /** Called every `TICK_MS`. */
+  /** Pings idle links, and marks the members that do not answer as unreachable. Called every `TICK_MS`. */
   tick(nowMs: number): void {
-    this.#watch.tick(nowMs, this.links, (link) => this.#onSilence(link, nowMs));
+    this.#silenceDetector.tick(nowMs, this.links, (link) => this.#onLinkResponsivenessChanged(link, nowMs));
   }
 
   #createLink(number: number): void {
     const { context, events, onLinked, onRefused, onLost } = this.#options;
-    const link = new PeerLink(number, () => this.#nextAddress(number), context, {
+    const link = new PeerLink(number, () => this.#nextAddressToDial(number), context, {
       onUp: (link, peer) => {
         if (this.numberOf(peer.identity) !== number) {
           link.reset(`another node (${peer.identity}) answers at ${formatAddress(link.address)}`);
           return;
         }
-        this.#dials.delete(number);
+        this.#dialAttemptsByMember.delete(number);
         onLinked(link);
-        this.updateUsability(number);
+        this.enableLinkIfPeerAdmitted(number);
       },
       onDown: (link, reason) => {
-        this.#watch.forget(link);
+        this.#silenceDetector.forget(link);
         if (link.generation !== 0) {
           link.generation = 0;
           events.onDown(link, reason);
@@ -171,26 +177,26 @@ export class MemberLinks {
   }
 
   /** A member's address to dial next, rotating through those from its last handshake, from gossip and the topology. */
-  #nextAddress(number: number): Address {
+  #nextAddressToDial(number: number): Address {
     const member = this.#members.get(number);
     if (member === undefined) throw new Error(`there is no member ${number} to dial`);
     const heard = this.#options.memberOf(member.uuid)?.profile.address;
-    const hint = this.#hints.get(member.uuid);
+    const hint = this.#handshakeAddressByUuid.get(member.uuid);
     const candidates = [...new Set([hint, heard, member.address].filter((address) => address !== undefined))];
-    const attempt = this.#dials.get(number) ?? 0;
-    this.#dials.set(number, attempt + 1);
+    const attempt = this.#dialAttemptsByMember.get(number) ?? 0;
+    this.#dialAttemptsByMember.set(number, attempt + 1);
     return parseAddress(candidates[attempt % candidates.length]);
   }
 
   #redialNow(number: number): void {
-    this.#dials.delete(number);
+    this.#dialAttemptsByMember.delete(number);
     this.links[number]?.redialNow();
   }
 
-  #onSilence(link: PeerLink, nowMs: number): void {
+  #onLinkResponsivenessChanged(link: PeerLink, nowMs: number): void {
     const { telemetry } = this.#options.context;
     if (link.generation === 0) return;
-    const isSilent = this.#watch.isSilent(link);
+    const isSilent = this.#silenceDetector.isSilent(link);
     if (isSilent) {
       telemetry.log('warn', 'member-silent', { member: link.number, silentMs: Math.round(nowMs - link.heardMs) });
     } else telemetry.log('info', 'member-answers-again', { member: link.number });

@@ -41,7 +41,7 @@ export interface MemberView {
 }
 
 /** Builds a member's entry for the `status` reply. `nameOf` names the node that suspected it, for the explanation. */
-export function viewOfMember(
+export function buildMemberView(
   member: Member,
   number: number,
   reachable: boolean,

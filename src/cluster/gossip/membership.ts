@@ -4,8 +4,8 @@ import { formatAddress, parseAddress } from '../../ports/address.js';
 import type { Timer } from '../../ports/timers.js';
 import type { Address } from '../../ports/transport.js';
 import { AdmissionClient } from '../links/admission-client.js';
-import { AdmissionServer, type NodeRun } from '../links/admission-server.js';
-import { ClockWatch } from '../links/clock-watch.js';
+import { AdmissionServer, type NodeProcessIdentity } from '../links/admission-server.js';
+import { ClockSkewMonitor } from '../links/clock-watch.js';
 import { Contacts } from '../links/contacts.js';
 import type { MajorityClock } from '../links/majority-clock.js';
 import { compareRuns, type Member, type Profile } from '../links/member.js';
@@ -14,14 +14,14 @@ import type { PeerRequest } from '../links/peer-request.js';
 import { TICK_MS } from '../links/timing.js';
 import { Gossip } from './gossip.js';
 import { MemberLinks, type TopologyMember } from './member-links.js';
-import { type MemberView, viewOfMember } from './member-view.js';
+import { buildMemberView, type MemberView } from './member-view.js';
 import type { Swim } from './swim.js';
 
 /** Interval between attempts to contact a seed, in rotation, while a member is unreachable. */
 const SEED_RETRY_INTERVAL_MS = 1000;
 
-/** The fields of this node's profile that come from outside gossip. */
-export type SelfDescription = Omit<Profile, 'version' | 'health'>;
+/** The details that this node gossips about itself, except the version and health score, which gossip maintains. */
+export type OwnProfileFields = Omit<Profile, 'version' | 'health'>;
 
 export interface MembershipOptions {
   readonly context: PeerLinkContext;
@@ -33,15 +33,18 @@ export interface MembershipOptions {
     /** Called when any authenticated link goes down, after `onDown` if the link was carrying data. */
     onUnlinked(link: PeerLink): void;
   };
-  readonly self: NodeRun & { readonly number: number };
-  readonly describe: () => SelfDescription;
+  readonly self: NodeProcessIdentity & { readonly number: number };
+  readonly describe: () => OwnProfileFields;
   /** Seed addresses, contacted while a member is unreachable at its last known address. */
   readonly seeds: readonly Address[];
   /** Member entries saved before the restart. */
   readonly known: readonly Member[];
   /** UUIDs of the nodes that vote on the next epoch. */
   readonly voters: () => readonly string[];
-  /** Called when a member's entry has changed. The caller saves it and checks its epoch. */
+  /**
+   * Called when a member's gossip entry has changed, so that it can be persisted and checked for a newer topology
+   * epoch.
+   */
   readonly onMemberUpdated: (member: Member, number: number) => void;
   /**
    * Called when gossip learns that a node has started or restarted, so that connections to its old process are closed.
@@ -49,9 +52,11 @@ export interface MembershipOptions {
   readonly onNewRun: () => void;
   /** A peer became reachable or unreachable. */
   readonly onLiveness: (number: number, reachable: boolean) => void;
-  /** This node is admitted, and may answer requests from now on. */
+  /** Called when a majority of the voters has accepted this newly started node, so that it may serve requests. */
   readonly onAdmitted: () => void;
-  /** This node must stop, because its directory is a copy or another process has taken its place. */
+  /**
+   * Called when this node must stop, because its data directory is a stale copy or another process has its identity.
+   */
   readonly onRefused: (error: MemDbError) => void;
 }
 
@@ -71,17 +76,17 @@ export class Membership {
   readonly #gossip: Gossip;
   readonly #admissionClient: AdmissionClient;
   readonly #admissionServer: AdmissionServer;
-  readonly #contacts: Contacts;
-  readonly #members: MemberLinks;
-  readonly #clocks: ClockWatch;
+  readonly #temporaryLinks: Contacts;
+  readonly #memberLinks: MemberLinks;
+  readonly #clockWatch: ClockSkewMonitor;
   /** Addresses that turned out to lead to this process itself. */
   readonly #ownAddresses: Set<string> = new Set();
-  /** Seeds that were tried. */
+  /** Addresses of the seed nodes that have been dialed at least once. */
   readonly #triedSeeds: Set<string> = new Set();
-  #lastDescription: SelfDescription;
+  #lastGossipedProfile: OwnProfileFields;
   #lastTickMs = 0;
-  #nextSeed = 0;
-  #seedMs = 0;
+  #nextSeedIndex = 0;
+  #lastSeedDialMs = 0;
   #timer: Timer | undefined;
 
   constructor(options: MembershipOptions) {
@@ -89,19 +94,19 @@ export class Membership {
     const { self, context, voters, describe } = options;
     const { random, telemetry } = context;
     const { uuid, generation, bootNonce } = self;
-    this.#lastDescription = describe();
+    this.#lastGossipedProfile = describe();
     this.#gossip = new Gossip({
       self: {
         uuid,
         generation,
         bootNonce,
         claim: { incarnation: 0, state: 'alive', by: '', sinceMs: context.turn.wallMs },
-        profile: { ...this.#lastDescription, version: 0, health: 0 },
+        profile: { ...this.#lastGossipedProfile, version: 0, health: 0 },
       },
       random,
       telemetry,
-      isKept: (member) => this.#members.numberOf(member) !== 0,
-      linkTo: (member) => this.#gossipLink(member),
+      isKept: (member) => this.#memberLinks.numberOf(member) !== 0,
+      linkTo: (member) => this.#linkForGossipWith(member),
       onChanged: (member, before) => this.#onMemberChanged(member, before),
       onSuperseded: (by) => this.#onSupersededByNewerProcess(by),
     });
@@ -111,25 +116,25 @@ export class Membership {
       isAdmitted: () => this.admitted,
       memberOf: (member) => this.swim.others.get(member),
       members: () => this.swim.others.values(),
-      linkTo: (member) => this.links[this.#members.numberOf(member)] ?? this.#contacts.linkTo(member),
+      linkTo: (member) => this.links[this.#memberLinks.numberOf(member)] ?? this.#temporaryLinks.linkTo(member),
     });
     this.#admissionClient = new AdmissionClient({
       self: () => this.swim.self,
       voters,
       onMemberList: (members) => this.#gossip.merge(members),
-      onAdmitted: () => this.#onAdmitted(),
+      onAdmitted: () => this.#onAdmittedToCluster(),
       onRefused: (error) => options.onRefused(error),
     });
     const onRefused = (link: PeerLink, error: MemDbError, peer: ClientHandshakeResult | undefined): void =>
       this.#onHandshakeRefused(link, error, peer?.identity);
-    this.#members = new MemberLinks({
+    this.#memberLinks = new MemberLinks({
       context,
       self: self.number,
       memberOf: (member) => this.swim.others.get(member),
       events: options.events,
       onLinked: (link) => {
         options.events.onLinked(link);
-        this.#onLinked(link);
+        this.#onPeerHandshakeDone(link);
       },
       onLost: (link, member) => {
         this.#admissionClient.onDown(link);
@@ -139,16 +144,16 @@ export class Membership {
       onRefused,
       onLiveness: options.onLiveness,
     });
-    this.links = this.#members.links;
-    this.#clocks = new ClockWatch({
+    this.links = this.#memberLinks.links;
+    this.#clockWatch = new ClockSkewMonitor({
       self: uuid,
       clock: options.clock,
       context,
       links: this.links,
       reachable: (member) => this.reachable(member),
     });
-    this.#contacts = new Contacts(context, {
-      onUp: (link) => this.#onLinked(link),
+    this.#temporaryLinks = new Contacts(context, {
+      onUp: (link) => this.#onPeerHandshakeDone(link),
       onDown: (link) => this.#admissionClient.onDown(link),
       onRefused,
       onFrame: (link, bytes, view, start, end) => this.onReply(link, bytes, view, start, end),
@@ -160,7 +165,7 @@ export class Membership {
     return this.#admissionClient.waitingFor;
   }
 
-  /** Starts gossip's timer and dials the members of an epoch. */
+  /** Starts gossiping, and dials the given members of the topology. */
   start(members: readonly TopologyMember[]): void {
     this.setMembers(members);
     this.#gossip.merge(this.#options.known);
@@ -174,9 +179,9 @@ export class Membership {
    * (test/replicas/quorum-reads.sim.test.ts).
    */
   setMembers(members: readonly TopologyMember[], onReached: () => void = () => {}): void {
-    this.#members.setMembers(members);
+    this.#memberLinks.setMembers(members);
     onReached();
-    this.#members.closeRemoved();
+    this.#memberLinks.closeLinksToRemovedMembers();
     this.#admissionClient.admitIfMajority();
   }
 
@@ -184,18 +189,18 @@ export class Membership {
   stop(): void {
     if (this.#timer !== undefined) this.#options.context.timers.stop(this.#timer);
     this.#gossip.leave(this.links.filter((link) => link !== undefined));
-    this.#members.stop();
-    this.#contacts.stop();
+    this.#memberLinks.stop();
+    this.#temporaryLinks.stop();
   }
 
   /** Whether a request sent to this member now is likely to be answered. Always true for this node. Hot path. */
   reachable(number: number): boolean {
-    return this.#members.reachable(number);
+    return this.#memberLinks.reachable(number);
   }
 
   /** The current "host:port" of a member, which may differ from the one in the epoch. */
   addressOf({ uuid, address }: Pick<TopologyMember, 'uuid' | 'address'>): string {
-    return this.#entryOf(uuid)?.profile.address || address;
+    return this.#gossipEntryOf(uuid)?.profile.address || address;
   }
 
   /** The topology with current addresses, for clients to dial. It must not be logged or compared with the epoch. */
@@ -206,35 +211,45 @@ export class Membership {
   /** All nodes that are known, this one included: members of the topology first, in the order of their numbers. */
   view(): MemberView[] {
     const nameOf = (uuid: string): string => {
-      const number = this.#members.numberOf(uuid);
+      const number = this.#memberLinks.numberOf(uuid);
       return number === 0 ? uuid : `node ${number}`;
     };
-    const members = [...this.#members.members].map((place): MemberView => {
+    const members = [...this.#memberLinks.members].map((place): MemberView => {
       const { uuid, number, address } = place;
-      const member = this.#entryOf(uuid);
-      if (member !== undefined) return viewOfMember(member, number, this.reachable(number), nameOf);
+      const member = this.#gossipEntryOf(uuid);
+      if (member !== undefined) return buildMemberView(member, number, this.reachable(number), nameOf);
       return { ...UNKNOWN_MEMBER_VIEW, uuid, number, address, reachable: this.reachable(number) };
     });
-    const others = [...this.swim.others.values()].filter(({ uuid }) => this.#members.numberOf(uuid) === 0);
-    return [...members, ...others.map((member) => viewOfMember(member, 0, false, nameOf))];
+    const others = [...this.swim.others.values()].filter(({ uuid }) => this.#memberLinks.numberOf(uuid) === 0);
+    return [...members, ...others.map((member) => buildMemberView(member, 0, false, nameOf))];
   }
 
-  /** The message with which an authenticated node is refused; undefined if it is accepted. */
-  refusalOf(start: NodeRun): string | undefined {
+  /** An error message if a connecting peer runs on a stale or cloned data directory; undefined if it is accepted. */
+  refusalOf(start: NodeProcessIdentity): string | undefined {
     return this.#admissionServer.refusalOf(start);
   }
 
   /** Called when a peer has connected to this node. If it restarted at a new address, that address is dialed next. */
-  onPeer(start: NodeRun & { readonly advertisedAddress: string }): void {
+  onPeer(start: NodeProcessIdentity & { readonly advertisedAddress: string }): void {
     const { uuid, generation, advertisedAddress } = start;
-    if (this.#members.numberOf(uuid) === 0 || advertisedAddress === '') return;
+    if (this.#memberLinks.numberOf(uuid) === 0 || advertisedAddress === '') return;
     const held = this.swim.others.get(uuid);
     if (held !== undefined && (generation <= held.generation || held.profile.address === advertisedAddress)) return;
-    this.#members.onAddressHint(uuid, advertisedAddress);
+    this.#memberLinks.onAddressHint(uuid, advertisedAddress);
   }
 
-  /** Handles a gossip or `introduce` request. Throws `ProtocolError` when it is malformed. */
-  onRequest(from: NodeRun, request: PeerRequest, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  /**
+   * Handles a peer's gossip message, or its request for admission after a start (`introduce`). Throws `ProtocolError`
+   * when it is malformed.
+   */
+  onRequest(
+    from: NodeProcessIdentity,
+    request: PeerRequest,
+    bytes: Uint8Array,
+    view: DataView,
+    start: number,
+    end: number,
+  ): void {
     if (request.opcode !== Opcode.introduce) {
       this.#gossip.onRequest(from.uuid, request, bytes, view, start, end);
       return;
@@ -256,7 +271,7 @@ export class Membership {
     switch (frameOpcode(view, start)) {
       case Opcode.ping:
         // The ping is sent before `introduce`, so this node has a member's clock before that member's vote to admit it.
-        this.#clocks.onAnswer(link, view, start, end);
+        this.#clockWatch.onAnswer(link, view, start, end);
         return true;
       case Opcode.introduce:
         this.#admissionClient.onReply(link, this.#options.context.turn.nowMs, bytes, view, start, end);
@@ -266,15 +281,15 @@ export class Membership {
     }
   }
 
-  #entryOf(uuid: string): Member | undefined {
+  #gossipEntryOf(uuid: string): Member | undefined {
     return uuid === this.#options.self.uuid ? this.swim.self : this.swim.others.get(uuid);
   }
 
   /** Called when a link to any node comes up: pings the peer, asks it to admit this node, and starts to gossip. */
-  #onLinked(link: PeerLink): void {
+  #onPeerHandshakeDone(link: PeerLink): void {
     const { turn } = this.#options.context;
     link.ping();
-    this.#clocks.updateClock();
+    this.#clockWatch.updateClock();
     this.#admissionClient.requestAdmission(link, turn.nowMs);
     this.#gossip.sendOwnEntryAndRumors(link);
     const uuid = link.peer?.identity;
@@ -282,38 +297,38 @@ export class Membership {
   }
 
   /** An open link for gossip with a node: its member link, or a temporary one if it is not in the topology. */
-  #gossipLink(uuid: string): PeerLink | undefined {
-    const number = this.#members.numberOf(uuid);
+  #linkForGossipWith(uuid: string): PeerLink | undefined {
+    const number = this.#memberLinks.numberOf(uuid);
     const link = number === 0 ? this.#temporaryLinkTo(uuid) : this.links[number];
     return link?.isUp === true && link.peer?.identity === uuid ? link : undefined;
   }
 
   #temporaryLinkTo(uuid: string): PeerLink | undefined {
     const { turn } = this.#options.context;
-    const open = this.#contacts.linkTo(uuid);
+    const open = this.#temporaryLinks.linkTo(uuid);
     const address = open === undefined ? this.swim.others.get(uuid)?.profile.address : formatAddress(open.address);
     // A node that used to have this node's address cannot be there now.
     if (address === undefined || address === '' || this.#isOwnAddress(address)) return undefined;
-    return this.#contacts.dial(parseAddress(address), turn.nowMs);
+    return this.#temporaryLinks.dial(parseAddress(address), turn.nowMs);
   }
 
   #isOwnAddress(address: string): boolean {
-    return address === this.#lastDescription.address || this.#ownAddresses.has(address);
+    return address === this.#lastGossipedProfile.address || this.#ownAddresses.has(address);
   }
 
-  #onAdmitted(): void {
+  #onAdmittedToCluster(): void {
     this.admitted = true;
     this.#gossip.isActive = true;
     this.#options.context.telemetry.log('info', 'admitted', { node: this.#options.self.uuid });
     this.#options.onAdmitted();
     for (const link of this.links) if (link?.isUp === true) this.#gossip.sendOwnEntryAndRumors(link);
-    for (const { number } of this.#members.members) this.#members.updateUsability(number);
+    for (const { number } of this.#memberLinks.members) this.#memberLinks.enableLinkIfPeerAdmitted(number);
   }
 
   #onMemberChanged(member: Member, before: Member | undefined): void {
     const { telemetry } = this.#options.context;
     const { uuid, claim, profile } = member;
-    const number = this.#members.numberOf(uuid);
+    const number = this.#memberLinks.numberOf(uuid);
     const isOtherRun = before === undefined || compareRuns(member, before) !== 0;
     if (isOtherRun || claim.state !== before.claim.state) {
       const level = claim.state === 'suspect' || claim.state === 'dead' ? 'warn' : 'info';
@@ -324,7 +339,7 @@ export class Membership {
     }
     if (isOtherRun) this.#options.onNewRun();
     this.#options.onMemberUpdated(member, number);
-    this.#members.onChanged(member, before);
+    this.#memberLinks.onChanged(member, before);
   }
 
   #onSupersededByNewerProcess(by: Member): void {
@@ -332,7 +347,10 @@ export class Membership {
     this.#options.onRefused(new MemDbError('duplicate-node', message));
   }
 
-  /** Stops this process if an authenticated peer refuses it as a duplicate. Once admitted, it ignores its own clone. */
+  /**
+   * Stops this process if an authenticated peer rejects its handshake as that of a duplicate node. Once this node is
+   * admitted, a rejection by a clone of itself is ignored.
+   */
   #onHandshakeRefused(link: PeerLink, error: MemDbError, peer: string | undefined): void {
     if (error.code === 'same-node') this.#ownAddresses.add(formatAddress(link.address));
     if (error.code !== 'duplicate-node' || peer === undefined) return;
@@ -344,31 +362,31 @@ export class Membership {
    * Contacts seeds to find members that moved while this node was down. Even when no member is missing each seed is
    * tried once, so that a seed that belongs to another cluster is logged as a misconfiguration.
    */
-  #trySeeds(nowMs: number): void {
-    if (nowMs - this.#seedMs < SEED_RETRY_INTERVAL_MS) return;
-    const { areAllLinksUsable } = this.#members;
+  #dialNextSeedIfDue(nowMs: number): void {
+    if (nowMs - this.#lastSeedDialMs < SEED_RETRY_INTERVAL_MS) return;
+    const { areAllLinksUsable } = this.#memberLinks;
     const seeds = this.#options.seeds.filter((seed) => {
       const name = formatAddress(seed);
       return (
-        !this.#members.isAddressConnected(name) &&
+        !this.#memberLinks.isAddressConnected(name) &&
         !this.#isOwnAddress(name) &&
         !(areAllLinksUsable && this.#triedSeeds.has(name))
       );
     });
     if (seeds.length === 0) return;
-    this.#seedMs = nowMs;
-    const seed = seeds[this.#nextSeed++ % seeds.length];
+    this.#lastSeedDialMs = nowMs;
+    const seed = seeds[this.#nextSeedIndex++ % seeds.length];
     this.#triedSeeds.add(formatAddress(seed));
-    this.#contacts.dial(seed, nowMs);
+    this.#temporaryLinks.dial(seed, nowMs);
   }
 
-  #refreshProfile(): void {
-    const previous = this.#lastDescription;
+  #refreshOwnGossipProfile(): void {
+    const previous = this.#lastGossipedProfile;
     const now = this.#options.describe();
-    const names = Object.keys(now) as (keyof SelfDescription)[];
+    const names = Object.keys(now) as (keyof OwnProfileFields)[];
     const changed = names.filter((name) => now[name] !== previous[name]);
     if (changed.length === 0) return;
-    this.#lastDescription = now;
+    this.#lastGossipedProfile = now;
     this.swim.updateProfile(
       now,
       changed.some((name) => name !== 'load' && name !== 'logEnd'),
@@ -378,20 +396,20 @@ export class Membership {
   readonly #tick = (): void => {
     const { turn, timers } = this.#options.context;
     const { nowMs } = turn;
-    this.#refreshProfile();
+    this.#refreshOwnGossipProfile();
     for (const link of this.links) {
       if (link?.isUp !== true) continue;
       if (link.heardMs > this.#lastTickMs && link.peer !== undefined) this.#gossip.onTraffic(link.peer.identity);
       this.#admissionClient.requestAdmission(link, nowMs);
     }
-    for (const link of this.#contacts.links) this.#admissionClient.requestAdmission(link, nowMs);
+    for (const link of this.#temporaryLinks.links) this.#admissionClient.requestAdmission(link, nowMs);
     this.#lastTickMs = nowMs;
-    this.#clocks.tick(nowMs);
+    this.#clockWatch.tick(nowMs);
     this.#gossip.tick(nowMs, turn.wallMs);
-    this.#members.tick(nowMs);
+    this.#memberLinks.tick(nowMs);
     this.#admissionServer.tick(nowMs);
-    this.#contacts.tick(nowMs);
-    this.#trySeeds(nowMs);
+    this.#temporaryLinks.tick(nowMs);
+    this.#dialNextSeedIfDue(nowMs);
     this.#timer = timers.start(TICK_MS, this.#tick);
   };
 }

@@ -8,7 +8,10 @@ export type SwimMessage =
   /** A direct probe. Answered by `ack`. */
   | { readonly kind: 'ping'; readonly sequence: number; readonly members: readonly Member[] }
   | { readonly kind: 'ack'; readonly sequence: number; readonly members: readonly Member[] }
-  /** SWIM's ping-req: asks the receiver to probe `target`. Always answered, so silence hints at a faulty requester. */
+  /**
+   * SWIM's ping-req: asks the receiver to probe `target`. It is always answered, so a missing answer suggests that the
+   * requester itself has network trouble.
+   */
   | {
       readonly kind: 'relay';
       readonly sequence: number;

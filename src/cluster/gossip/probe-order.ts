@@ -6,7 +6,7 @@ import type { Random } from '../../ports/random.js';
  */
 export class ProbeOrder {
   readonly #random: Random;
-  readonly #order: string[] = [];
+  readonly #shuffledMemberUuids: string[] = [];
   /** A member to probe next, ahead of the regular order. */
   #urgent: string | undefined;
   #next = 0;
@@ -16,20 +16,20 @@ export class ProbeOrder {
   }
 
   get size(): number {
-    return this.#order.length;
+    return this.#shuffledMemberUuids.length;
   }
 
   add(uuid: string): void {
-    if (this.#order.includes(uuid)) return;
-    const at = randomBelow(this.#random, this.#order.length + 1);
-    this.#order.splice(at, 0, uuid);
+    if (this.#shuffledMemberUuids.includes(uuid)) return;
+    const at = randomBelow(this.#random, this.#shuffledMemberUuids.length + 1);
+    this.#shuffledMemberUuids.splice(at, 0, uuid);
     if (at < this.#next) this.#next++;
   }
 
   remove(uuid: string): void {
-    const at = this.#order.indexOf(uuid);
+    const at = this.#shuffledMemberUuids.indexOf(uuid);
     if (at === -1) return;
-    this.#order.splice(at, 1);
+    this.#shuffledMemberUuids.splice(at, 1);
     if (at < this.#next) this.#next--;
   }
 
@@ -41,17 +41,17 @@ export class ProbeOrder {
   next(): string | undefined {
     const probeNext = this.#urgent;
     this.#urgent = undefined;
-    if (probeNext !== undefined && this.#order.includes(probeNext)) return probeNext;
-    if (this.#next >= this.#order.length) {
-      shuffle(this.#random, this.#order);
+    if (probeNext !== undefined && this.#shuffledMemberUuids.includes(probeNext)) return probeNext;
+    if (this.#next >= this.#shuffledMemberUuids.length) {
+      shuffle(this.#random, this.#shuffledMemberUuids);
       this.#next = 0;
     }
-    return this.#order[this.#next++];
+    return this.#shuffledMemberUuids[this.#next++];
   }
 
   /** Up to `count` distinct random members for which `fits` is true. */
   pick(count: number, fits: (uuid: string) => boolean): string[] {
-    const candidates = this.#order.filter(fits);
+    const candidates = this.#shuffledMemberUuids.filter(fits);
     shuffle(this.#random, candidates);
     return candidates.slice(0, count);
   }

@@ -23,7 +23,10 @@ interface RelayedProbe {
   readonly untilMs: number;
 }
 
-/** Maximum number of indirect probes that this node runs for others at once. Among 1,000 nodes it gets 3 a round. */
+/**
+ * Maximum number of indirect probes that this node runs for others at once. Even in a cluster of 1,000 nodes, it is
+ * asked for only about 3 per round.
+ */
 const RELAYED_PROBES_MAX = 64;
 
 export interface ProberOptions {
@@ -45,7 +48,7 @@ export interface ProberOptions {
 /** Probes one member each round, directly and then through others (SWIM, sections 3.1 and 4.3). */
 export class Prober {
   readonly #options: ProberOptions;
-  readonly #relayed: Map<number, RelayedProbe> = new Map();
+  readonly #probesForOtherMembers: Map<number, RelayedProbe> = new Map();
   #probe: Probe = { kind: 'none' };
   #roundEndsMs: number;
 
@@ -62,7 +65,7 @@ export class Prober {
 
   tick(nowMs: number): void {
     this.#expireRelayedProbes(nowMs);
-    if (nowMs >= this.#roundEndsMs) this.#nextRound(nowMs);
+    if (nowMs >= this.#roundEndsMs) this.#startNextProbeRound(nowMs);
     else if (this.#probe.kind === 'direct' && nowMs >= this.#probe.relaysAtMs) this.#requestIndirectProbes(this.#probe);
   }
 
@@ -73,9 +76,9 @@ export class Prober {
       this.#options.health.improve();
     }
     if (sequence === undefined) return;
-    const relayed = this.#relayed.get(sequence);
+    const relayed = this.#probesForOtherMembers.get(sequence);
     if (relayed?.target !== from) return;
-    this.#relayed.delete(sequence);
+    this.#probesForOtherMembers.delete(sequence);
     this.#options.answerRelay(relayed.replyTo, relayed.requesterSequence, true);
   }
 
@@ -89,16 +92,21 @@ export class Prober {
 
   /** Probes a target on behalf of another member. */
   probeOnBehalfOf(replyTo: string, requesterSequence: number, target: string, nowMs: number): void {
-    if (this.#relayed.size === RELAYED_PROBES_MAX) {
+    if (this.#probesForOtherMembers.size === RELAYED_PROBES_MAX) {
       this.#options.answerRelay(replyTo, requesterSequence, false);
       return;
     }
     const sequence = this.#options.nextSequence();
-    this.#relayed.set(sequence, { replyTo, requesterSequence, target, untilMs: nowMs + INDIRECT_PROBE_TIMEOUT_MS });
+    this.#probesForOtherMembers.set(sequence, {
+      replyTo,
+      requesterSequence,
+      target,
+      untilMs: nowMs + INDIRECT_PROBE_TIMEOUT_MS,
+    });
     this.#options.ping(target, sequence);
   }
 
-  #nextRound(nowMs: number): void {
+  #startNextProbeRound(nowMs: number): void {
     const { health, next, ping, failed } = this.#options;
     const probe = this.#probe;
     if (probe.kind === 'direct' || probe.kind === 'relayed') {
@@ -125,9 +133,9 @@ export class Prober {
   }
 
   #expireRelayedProbes(nowMs: number): void {
-    for (const [sequence, { replyTo, requesterSequence, untilMs }] of this.#relayed) {
+    for (const [sequence, { replyTo, requesterSequence, untilMs }] of this.#probesForOtherMembers) {
       if (nowMs < untilMs) continue;
-      this.#relayed.delete(sequence);
+      this.#probesForOtherMembers.delete(sequence);
       this.#options.answerRelay(replyTo, requesterSequence, false);
     }
   }

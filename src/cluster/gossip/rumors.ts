@@ -16,7 +16,7 @@ interface Rumor {
 export class Rumors {
   /** The rumors still to spread, keyed by the member's UUID and then by the UUID of the node that suspects it. */
   readonly #rumors: Map<string, Map<string, Rumor>> = new Map();
-  #nextNumber = 0;
+  #nextRumorSequence = 0;
 
   /** Adds a rumor in place of all earlier ones about that member. */
   replace(member: Member): void {
@@ -31,20 +31,23 @@ export class Rumors {
       byAccuser = new Map();
       this.#rumors.set(member.uuid, byAccuser);
     }
-    byAccuser.set(member.claim.by, { member, sentCount: 0, number: this.#nextNumber++ });
+    byAccuser.set(member.claim.by, { member, sentCount: 0, number: this.#nextRumorSequence++ });
   }
 
-  /** Up to `count` rumors for one message. `liveMembers` is the number of live members. */
-  takeForMessage(count: number, liveMembers: number): Member[] {
+  /**
+   * Picks up to `count` member updates to piggyback on one message, the least sent first, and counts them as sent. The
+   * cluster size `liveMembers` determines how often each is sent before it is dropped.
+   */
+  takeRumorsForMessage(count: number, liveMembers: number): Member[] {
     if (this.#rumors.size === 0) return [];
     const limit = retransmitLimit(liveMembers);
     const all = [...this.#rumors.values()].flatMap((byAccuser) => [...byAccuser.values()]);
     const chosen = all.sort((a, b) => a.sentCount - b.sentCount || b.number - a.number).slice(0, count);
-    for (const rumor of chosen) if (++rumor.sentCount >= limit) this.#forget(rumor.member);
+    for (const rumor of chosen) if (++rumor.sentCount >= limit) this.#removeRumor(rumor.member);
     return chosen.map(({ member }) => member);
   }
 
-  #forget({ uuid, claim }: Member): void {
+  #removeRumor({ uuid, claim }: Member): void {
     const byAccuser = this.#rumors.get(uuid);
     byAccuser?.delete(claim.by);
     if (byAccuser?.size === 0) this.#rumors.delete(uuid);

@@ -1,5 +1,5 @@
 import type { Member } from '../links/member.js';
-import { SUSPICION_CONFIRMATIONS, suspicionMs } from '../links/timing.js';
+import { CONFIRMATIONS_FOR_SHORTEST_SUSPICION, suspicionTimeoutRangeMs } from '../links/timing.js';
 
 interface Suspicion {
   readonly generation: number;
@@ -22,7 +22,10 @@ interface Suspicion {
 export class Suspicions {
   readonly #byMember: Map<string, Suspicion> = new Map();
 
-  /** Records that the node `suspect.claim.by` suspects this member. True if that is news and should be gossiped on. */
+  /**
+   * Records that a node (`suspect.claim.by`) suspects the member `suspect` of being dead. Returns true if this is a new
+   * suspicion or a new confirmation, which should be gossiped further.
+   */
   recordSuspicion(suspect: Member, liveMembers: number, nowMs: number): boolean {
     const { uuid, generation, bootNonce, claim } = suspect;
     const known = this.#byMember.get(uuid);
@@ -32,7 +35,7 @@ export class Suspicions {
       known.bootNonce !== bootNonce ||
       known.incarnation !== claim.incarnation
     ) {
-      const { min, max } = suspicionMs(liveMembers, suspect.profile.health);
+      const { min, max } = suspicionTimeoutRangeMs(liveMembers, suspect.profile.health);
       this.#byMember.set(uuid, {
         generation,
         bootNonce,
@@ -41,7 +44,7 @@ export class Suspicions {
         minMs: min,
         maxMs: max,
         // Neither the suspect nor the first accuser can confirm.
-        confirmationsNeeded: Math.max(0, Math.min(SUSPICION_CONFIRMATIONS, liveMembers - 2)),
+        confirmationsNeeded: Math.max(0, Math.min(CONFIRMATIONS_FOR_SHORTEST_SUSPICION, liveMembers - 2)),
         accusers: new Set([claim.by]),
         heardMs: Number.NEGATIVE_INFINITY,
       });
@@ -66,12 +69,13 @@ export class Suspicions {
   /** UUIDs of the members that did not refute their suspicion in time. */
   timedOutSuspects(nowMs: number): string[] {
     const timedOutSuspects: string[] = [];
-    for (const [uuid, suspicion] of this.#byMember) if (nowMs >= timeoutAtMs(suspicion)) timedOutSuspects.push(uuid);
+    for (const [uuid, suspicion] of this.#byMember)
+      if (nowMs >= suspicionDeadlineMs(suspicion)) timedOutSuspects.push(uuid);
     return timedOutSuspects;
   }
 }
 
-function timeoutAtMs({ startedMs, minMs, maxMs, confirmationsNeeded, accusers, heardMs }: Suspicion): number {
+function suspicionDeadlineMs({ startedMs, minMs, maxMs, confirmationsNeeded, accusers, heardMs }: Suspicion): number {
   const confirmed = confirmationsNeeded === 0 ? 1 : Math.log(accusers.size) / Math.log(confirmationsNeeded + 1);
   const sharedMs = startedMs + Math.max(minMs, maxMs - (maxMs - minMs) * confirmed);
   return Math.min(startedMs + maxMs, Math.max(sharedMs, heardMs + minMs));

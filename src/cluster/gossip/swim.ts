@@ -2,11 +2,11 @@ import { MEMBERS_MAX, RUMORS_PER_MESSAGE_MAX } from '../../model/limits.js';
 import type { Random } from '../../ports/random.js';
 import { compareRuns, isAliveOrSuspect, type Member, mergeMembers, type Profile } from '../links/member.js';
 import {
+  CONCURRENT_PROBES,
+  CONFIRMATIONS_FOR_SHORTEST_SUSPICION,
   CONTACT_DEAD_INTERVAL_MS,
   FORGET_DEAD_AFTER_MS,
-  PROBES_AT_ONCE,
   ROUND_MS,
-  SUSPICION_CONFIRMATIONS,
   stateExchangeIntervalMs,
   TICK_MS,
 } from '../links/timing.js';
@@ -22,12 +22,12 @@ export interface SwimOptions {
   /** This node's own gossip entry at startup. */
   readonly self: Member;
   readonly random: Random;
-  /** Whether a member must be remembered however long it has been dead. */
+  /** Whether a member must stay in the member list however long it has been dead, as nodes in the topology must. */
   readonly isKept: (uuid: string) => boolean;
 }
 
 /** Average number of members that, on hearing that a node is suspected, probe it next to confirm the suspicion. */
-const CONFIRMING_PROBERS = 2 * SUSPICION_CONFIRMATIONS;
+const CONFIRMING_PROBERS = 2 * CONFIRMATIONS_FOR_SHORTEST_SUSPICION;
 
 /** Event counts since the start, for metrics. */
 export interface SwimCounts {
@@ -64,27 +64,27 @@ export class Swim {
   readonly #options: SwimOptions;
   readonly #clock: PauseAwareClock = new PauseAwareClock(TICK_MS);
   readonly #others: Map<string, Member> = new Map();
-  readonly #order: ProbeOrder;
+  readonly #probeOrder: ProbeOrder;
   readonly #probers: readonly Prober[];
   readonly #suspicions: Suspicions = new Suspicions();
   readonly #rumors: Rumors = new Rumors();
   #self: Member;
   #wallMs = 0;
   #sequence = 0;
-  #exchangeAtMs: number;
-  #contactDeadAtMs = CONTACT_DEAD_INTERVAL_MS;
-  #actions: SwimAction[] = [];
+  #nextStateExchangeMs: number;
+  #nextDeadMemberContactMs = CONTACT_DEAD_INTERVAL_MS;
+  #pendingActions: SwimAction[] = [];
 
   constructor(options: SwimOptions) {
     const { self, random } = options;
     this.#options = options;
     this.#self = self;
-    this.#order = new ProbeOrder(random);
-    this.#exchangeAtMs = randomBelow(random, stateExchangeIntervalMs(1));
+    this.#probeOrder = new ProbeOrder(random);
+    this.#nextStateExchangeMs = randomBelow(random, stateExchangeIntervalMs(1));
     // Nodes that start together do not probe together.
     const firstRoundMs = randomBelow(random, ROUND_MS);
-    this.#probers = Array.from({ length: PROBES_AT_ONCE }, (_, index) =>
-      this.#makeProber(firstRoundMs + (index * ROUND_MS) / PROBES_AT_ONCE),
+    this.#probers = Array.from({ length: CONCURRENT_PROBES }, (_, index) =>
+      this.#makeProber(firstRoundMs + (index * ROUND_MS) / CONCURRENT_PROBES),
     );
   }
 
@@ -103,8 +103,8 @@ export class Swim {
   }
 
   /** Number of alive or suspected members, this node included. */
-  get liveCount(): number {
-    return this.#order.size + 1;
+  get liveMemberCount(): number {
+    return this.#probeOrder.size + 1;
   }
 
   /** The members whose answer to a probe is outstanding. */
@@ -113,29 +113,32 @@ export class Swim {
   }
 
   takeActions(): SwimAction[] {
-    return this.#actions.splice(0);
+    return this.#pendingActions.splice(0);
   }
 
-  /** Called every `TICK_MS`. A late call worsens this node's health, which lengthens its timeouts. */
+  /**
+   * Advances SWIM's probes, suspicion timeouts and periodic state exchanges. Called every `TICK_MS`; a late call
+   * worsens this node's health score, which lengthens its timeouts.
+   */
   tick(monotonicMs: number, wallMs: number): void {
     this.#wallMs = wallMs;
     if (this.#clock.tick(monotonicMs) > 0) this.health.worsen();
     const { nowMs } = this.#clock;
     for (const prober of this.#probers) prober.tick(nowMs);
     for (const uuid of this.#suspicions.timedOutSuspects(nowMs)) this.#declareDead(uuid);
-    if (nowMs >= this.#exchangeAtMs) {
-      this.#exchangeAtMs = nowMs + stateExchangeIntervalMs(this.liveCount);
-      const [partner] = this.#order.pick(1, (uuid) => this.#isAlive(uuid));
+    if (nowMs >= this.#nextStateExchangeMs) {
+      this.#nextStateExchangeMs = nowMs + stateExchangeIntervalMs(this.liveMemberCount);
+      const [partner] = this.#probeOrder.pick(1, (uuid) => this.#isAlive(uuid));
       if (partner !== undefined) this.exchangeWith(partner);
       this.#forgetLongDeadMembers();
     }
-    if (nowMs >= this.#contactDeadAtMs) {
-      this.#contactDeadAtMs = nowMs + CONTACT_DEAD_INTERVAL_MS;
+    if (nowMs >= this.#nextDeadMemberContactMs) {
+      this.#nextDeadMemberContactMs = nowMs + CONTACT_DEAD_INTERVAL_MS;
       this.#contactDeadMember();
     }
   }
 
-  /** Handles a message. `from` is the UUID that the connection was authenticated with. */
+  /** Handles a gossip message from the node whose authenticated UUID is `from`. */
   receive(from: string, message: SwimMessage): void {
     const isExchange = message.kind === 'exchange' || message.kind === 'exchanged';
     this.merge(isExchange ? message.members.map((member) => this.#downgradeDeadToSuspect(member)) : message.members);
@@ -143,7 +146,7 @@ export class Swim {
     this.#notifyProbersOfSignOfLife(from, message.kind === 'ack' ? message.sequence : undefined);
     switch (message.kind) {
       case 'ping':
-        this.#send(from, { kind: 'ack', sequence: message.sequence, members: this.entriesFor(from) });
+        this.#queueOutgoingMessage(from, { kind: 'ack', sequence: message.sequence, members: this.entriesFor(from) });
         return;
       case 'ack':
         return;
@@ -154,7 +157,7 @@ export class Swim {
         for (const prober of this.#probers) prober.onIndirectProbeResult(message.sequence, message.reached);
         return;
       case 'exchange':
-        this.#send(from, { kind: 'exchanged', members: this.#allEntries() });
+        this.#queueOutgoingMessage(from, { kind: 'exchanged', members: this.#allMemberEntries() });
         return;
       case 'exchanged':
         return;
@@ -169,29 +172,32 @@ export class Swim {
 
   /** Probes a member next, because the connection to it was lost. */
   onConnectionLost(uuid: string): void {
-    this.#order.probeNext(uuid);
+    this.#probeOrder.probeNext(uuid);
   }
 
-  /** Merges member entries from any source. */
+  /** Merges member entries, received by gossip or loaded from the log, into the local member list. */
   merge(members: readonly Member[]): void {
     for (const member of members) {
-      if (member.uuid === this.#self.uuid) this.#mergeSelf(member);
-      else this.#mergeOther(member);
+      if (member.uuid === this.#self.uuid) this.#handleGossipAboutSelf(member);
+      else this.#mergeOtherMemberEntry(member);
     }
   }
 
   /** Starts a full state exchange with a member, in which each side sends its whole member list. */
   exchangeWith(uuid: string): void {
     this.counts.exchanges++;
-    this.#send(uuid, { kind: 'exchange', members: this.#allEntries() });
+    this.#queueOutgoingMessage(uuid, { kind: 'exchange', members: this.#allMemberEntries() });
   }
 
   /** The member entries to piggyback on a message to `uuid`: this node's, the recipient's if not alive, and rumors. */
   entriesFor(uuid: string): Member[] {
-    return this.#messageEntries(this.#others.get(uuid));
+    return this.#entriesToPiggyback(this.#others.get(uuid));
   }
 
-  /** Updates this node's gossiped details. With `spread` peers pass them on; without, only its own messages do. */
+  /**
+   * Updates the details that this node gossips about itself. If `spread` is set, the update is disseminated as a rumor;
+   * otherwise peers learn it only from this node's own messages.
+   */
   updateProfile(profile: Omit<Profile, 'version' | 'health'>, spread: boolean): void {
     const { version, health } = this.#self.profile;
     this.#self = { ...this.#self, profile: { ...profile, health, version: version + 1 } };
@@ -211,23 +217,28 @@ export class Swim {
         this.#sequence = this.#sequence === 0xffffffff ? 1 : this.#sequence + 1;
         return this.#sequence;
       },
-      next: () => this.#order.next(),
-      relays: (count, target) => this.#order.pick(count, (uuid) => uuid !== target && this.#isAlive(uuid)),
+      next: () => this.#probeOrder.next(),
+      relays: (count, target) => this.#probeOrder.pick(count, (uuid) => uuid !== target && this.#isAlive(uuid)),
       ping: (target, sequence) => {
         this.counts.probes++;
-        this.#send(target, { kind: 'ping', sequence, members: this.entriesFor(target) });
+        this.#queueOutgoingMessage(target, { kind: 'ping', sequence, members: this.entriesFor(target) });
       },
       requestRelay: (relay, sequence, target) => {
         this.counts.relaysAsked++;
-        this.#send(relay, {
+        this.#queueOutgoingMessage(relay, {
           kind: 'relay',
           sequence,
           target,
-          members: this.#messageEntries(this.#others.get(target), true),
+          members: this.#entriesToPiggyback(this.#others.get(target), true),
         });
       },
       answerRelay: (replyTo, sequence, reached) =>
-        this.#send(replyTo, { kind: 'relayed', sequence, reached, members: this.#messageEntries() }),
+        this.#queueOutgoingMessage(replyTo, {
+          kind: 'relayed',
+          sequence,
+          reached,
+          members: this.#entriesToPiggyback(),
+        }),
       failed: (target) => this.#suspectMember(target),
     });
   }
@@ -236,9 +247,9 @@ export class Swim {
     for (const prober of this.#probers) prober.onSignOfLife(from, sequence);
   }
 
-  #mergeSelf(heard: Member): void {
+  #handleGossipAboutSelf(heard: Member): void {
     const later = compareRuns(heard, this.#self);
-    if (later > 0) this.#actions.push({ kind: 'superseded', by: heard });
+    if (later > 0) this.#pendingActions.push({ kind: 'superseded', by: heard });
     if (later !== 0 || this.#self.claim.state === 'left') return;
     const { incarnation, state } = heard.claim;
     if (state === 'alive' || incarnation < this.#self.claim.incarnation) return;
@@ -262,22 +273,23 @@ export class Swim {
     this.#rumors.replace(this.#self);
   }
 
-  #mergeOther(heard: Member): void {
+  #mergeOtherMemberEntry(heard: Member): void {
     const held = this.#others.get(heard.uuid);
     if (held === undefined) {
       if (this.#shouldForgetMember(heard)) return;
-      if (this.#others.size >= MEMBERS_MAX && !this.#evictOldestDead()) return;
+      if (this.#others.size >= MEMBERS_MAX && !this.#evictOldestDeadMember()) return;
     }
     const merged = held === undefined ? heard : mergeMembers(held, heard);
-    if (merged !== held) this.#storeEntry(merged, held);
+    if (merged !== held) this.#storeMemberEntry(merged, held);
     // Each accuser counts and is passed on, although the entry keeps only the first one's claim.
     if (
       this.#isSameSuspicion(merged, heard) &&
-      this.#suspicions.recordSuspicion(heard, this.liveCount, this.#clock.nowMs)
+      this.#suspicions.recordSuspicion(heard, this.liveMemberCount, this.#clock.nowMs)
     ) {
       this.#rumors.add({ ...merged, claim: heard.claim });
       // A few members probe the suspect at once, because their confirmations shorten its time to refute.
-      if (randomBelow(this.#options.random, this.liveCount) < CONFIRMING_PROBERS) this.#order.probeNext(heard.uuid);
+      if (randomBelow(this.#options.random, this.liveMemberCount) < CONFIRMING_PROBERS)
+        this.#probeOrder.probeNext(heard.uuid);
     }
   }
 
@@ -291,14 +303,14 @@ export class Swim {
     );
   }
 
-  #storeEntry(member: Member, before: Member | undefined): void {
+  #storeMemberEntry(member: Member, before: Member | undefined): void {
     const { uuid, claim } = member;
     this.#others.set(uuid, member);
-    if (isAliveOrSuspect(member)) this.#order.add(uuid);
-    else this.#order.remove(uuid);
+    if (isAliveOrSuspect(member)) this.#probeOrder.add(uuid);
+    else this.#probeOrder.remove(uuid);
     if (claim.state !== 'suspect') this.#suspicions.end(uuid);
-    if (claim.state !== 'suspect' && needsRumor(member, before)) this.#rumors.replace(member);
-    this.#actions.push({ kind: 'changed', member, before });
+    if (claim.state !== 'suspect' && isChangeWorthGossiping(member, before)) this.#rumors.replace(member);
+    this.#pendingActions.push({ kind: 'changed', member, before });
   }
 
   /** Suspects a member, in its known incarnation, after a failed probe. */
@@ -309,7 +321,7 @@ export class Swim {
     if (held.claim.state === 'alive') this.counts.suspicions++;
     const { incarnation } = held.claim;
     const claim = { incarnation, state: 'suspect', by: this.#self.uuid, sinceMs: this.#wallMs } as const;
-    this.#mergeOther({ ...held, claim });
+    this.#mergeOtherMemberEntry({ ...held, claim });
   }
 
   #declareDead(uuid: string): void {
@@ -319,25 +331,25 @@ export class Swim {
     this.counts.deaths++;
     const { incarnation } = held.claim;
     const claim = { incarnation, state: 'dead', by: this.#self.uuid, sinceMs: this.#wallMs } as const;
-    this.#storeEntry({ ...held, claim }, held);
+    this.#storeMemberEntry({ ...held, claim }, held);
   }
 
-  #send(to: string, message: SwimMessage): void {
-    this.#actions.push({ kind: 'send', to, message });
+  #queueOutgoingMessage(to: string, message: SwimMessage): void {
+    this.#pendingActions.push({ kind: 'send', to, message });
   }
 
   /**
    * Builds the member entries to piggyback on a gossip message: this node's own, then `about`, then rumors. Unless
    * `always` is set, `about` is included only if it is not alive, so that a suspect learns at once what to refute.
    */
-  #messageEntries(about?: Member, always = false): Member[] {
+  #entriesToPiggyback(about?: Member, always = false): Member[] {
     const news = [this.self];
     if (about !== undefined && (always || about.claim.state !== 'alive')) news.push(about);
-    news.push(...this.#rumors.takeForMessage(RUMORS_PER_MESSAGE_MAX, this.liveCount));
+    news.push(...this.#rumors.takeRumorsForMessage(RUMORS_PER_MESSAGE_MAX, this.liveMemberCount));
     return news;
   }
 
-  #allEntries(): Member[] {
+  #allMemberEntries(): Member[] {
     return [this.self, ...this.#others.values()];
   }
 
@@ -364,7 +376,7 @@ export class Swim {
   }
 
   /** Forgets the member that has been gone longest. False if there is none that may be forgotten. */
-  #evictOldestDead(): boolean {
+  #evictOldestDeadMember(): boolean {
     let gone: Member | undefined;
     for (const member of this.#others.values()) {
       if (isAliveOrSuspect(member) || this.#options.isKept(member.uuid)) continue;
@@ -376,13 +388,13 @@ export class Swim {
 
   #deleteMember(uuid: string): void {
     this.#others.delete(uuid);
-    this.#order.remove(uuid);
+    this.#probeOrder.remove(uuid);
     this.#suspicions.end(uuid);
   }
 }
 
 /** Whether a change to a member's entry must be gossiped on. Load and health are not: they change constantly. */
-function needsRumor(member: Member, before: Member | undefined): boolean {
+function isChangeWorthGossiping(member: Member, before: Member | undefined): boolean {
   if (before === undefined || compareRuns(member, before) !== 0 || member.claim !== before.claim) return true;
   const a = member.profile;
   const b = before.profile;

@@ -12,10 +12,10 @@ import type { Member } from './member.js';
 import type { PeerLink } from './peer-link.js';
 
 /** An admission request that a member has not answered is sent again after this time. */
-const REQUEST_TIMEOUT_MS = 1500;
-/** A member that answered that it is not ready is asked again after this time. */
-const RETRY_MS = 300;
-/** How many members are asked for their member list. With several, one stale list does no harm. */
+const ADMISSION_REQUEST_TIMEOUT_MS = 1500;
+/** Delay before an admission request is repeated to a member that answered that it is not ready. */
+const ADMISSION_RETRY_MS = 300;
+/** How many members a starting node asks for their member list, so that one outdated list does no harm. */
 const MEMBER_LISTS_WANTED = 3;
 
 export interface AdmissionClientOptions {
@@ -41,10 +41,10 @@ export interface AdmissionClientOptions {
 export class AdmissionClient {
   admitted = false;
   readonly #options: AdmissionClientOptions;
-  readonly #acceptedBy: Set<string> = new Set();
+  readonly #acceptingPeerUuids: Set<string> = new Set();
   /** When a member that has not accepted this node may be asked again. */
   readonly #retryAtMs: WeakMap<PeerLink, number> = new WeakMap();
-  #lists = 0;
+  #memberListsReceived = 0;
 
   constructor(options: AdmissionClientOptions) {
     this.#options = options;
@@ -64,12 +64,15 @@ export class AdmissionClient {
     this.#options.onAdmitted();
   }
 
-  /** Sends the peer an `introduce` request, unless it has accepted this node or was asked recently. */
+  /** Asks a peer to admit this starting node (an `introduce` request), unless it already has or was asked recently. */
   requestAdmission(link: PeerLink, nowMs: number): void {
-    if (link.peer === undefined || this.#acceptedBy.has(link.peer.identity)) return;
+    if (link.peer === undefined || this.#acceptingPeerUuids.has(link.peer.identity)) return;
     if (nowMs < (this.#retryAtMs.get(link) ?? 0)) return;
-    this.#retryAtMs.set(link, nowMs + REQUEST_TIMEOUT_MS);
-    link.send(Opcode.introduce, encodeIntroduction(this.#options.self(), this.#lists < MEMBER_LISTS_WANTED));
+    this.#retryAtMs.set(link, nowMs + ADMISSION_REQUEST_TIMEOUT_MS);
+    link.send(
+      Opcode.introduce,
+      encodeIntroduction(this.#options.self(), this.#memberListsReceived < MEMBER_LISTS_WANTED),
+    );
   }
 
   /** Clears the retry delay, so that the request is sent as soon as the link reconnects. */
@@ -77,7 +80,7 @@ export class AdmissionClient {
     this.#retryAtMs.delete(link);
   }
 
-  /** Handles a member's reply to `introduce`. Throws `ProtocolError` when it is malformed. */
+  /** Handles a member's reply to this node's admission request. Throws `ProtocolError` when it is malformed. */
   onReply(link: PeerLink, nowMs: number, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const body = start + FRAME_HEADER_BYTES;
     const uuid = link.peer?.identity;
@@ -85,19 +88,19 @@ export class AdmissionClient {
     if ((frameFlags(view, start) & Flag.error) !== 0) {
       const { code, message } = decodeErrorBody(bytes, view, body, end);
       if (code === 'duplicate-node') this.#options.onRefused(new MemDbError(code, message));
-      else this.#retryAtMs.set(link, nowMs + RETRY_MS);
+      else this.#retryAtMs.set(link, nowMs + ADMISSION_RETRY_MS);
       return;
     }
     const members = decodeMembers(bytes, view, body, end);
-    if (members.length > 0) this.#lists++;
-    this.#acceptedBy.add(uuid);
+    if (members.length > 0) this.#memberListsReceived++;
+    this.#acceptingPeerUuids.add(uuid);
     this.#options.onMemberList(members);
     this.admitIfMajority();
   }
 
   #countAcceptingVoters(): number {
     const self = this.#options.self().uuid;
-    return this.#options.voters().filter((uuid) => uuid === self || this.#acceptedBy.has(uuid)).length;
+    return this.#options.voters().filter((uuid) => uuid === self || this.#acceptingPeerUuids.has(uuid)).length;
   }
 }
 

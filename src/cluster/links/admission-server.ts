@@ -1,26 +1,32 @@
-import { isAliveOrSuspect, type Member, type RunId } from './member.js';
+import { isAliveOrSuspect, type Member, type ProcessLifetimeId } from './member.js';
 import type { PeerLink } from './peer-link.js';
 
-/** Time that a possibly conflicting process (`ConflictingProcess`) has to answer a ping. */
+/**
+ * When another process may still have a starting node's UUID or address, how long it gets to answer a ping before it is
+ * presumed dead.
+ */
 const CONFLICT_PING_TIMEOUT_MS = 1000;
-/** How long a node that is not yet admitted itself waits before refusing a starting peer that claims its address. */
-const OWN_ADMISSION_WAIT_MS = 5000;
+/**
+ * If a starting peer claims this node's address while this node is itself awaiting admission, the peer is refused only
+ * after this delay, since this node may be the misconfigured one.
+ */
+const WAIT_BEFORE_ADDRESS_REFUSAL_MS = 5000;
 /** Most admission requests that wait at once. Further ones are decided immediately, from what is known. */
 const PENDING_ADMISSIONS_MAX = 64;
 
 /** Identifies one process lifetime of a node by UUID, restart count and boot nonce, as sent in a handshake. */
-export interface NodeRun extends RunId {
+export interface NodeProcessIdentity extends ProcessLifetimeId {
   readonly uuid: string;
 }
 
 export interface AdmissionServerOptions {
-  /** This node. */
+  /** Returns this node's own gossip entry. */
   readonly self: () => Member;
-  /** Whether this node itself is admitted. */
+  /** Whether a majority of the voters has accepted this node since its own start. */
   readonly isAdmitted: () => boolean;
-  /** Gossip's entry for a node, if there is one. */
+  /** Returns a node's entry in the gossip member list, if it has one. */
   readonly memberOf: (uuid: string) => Member | undefined;
-  /** All members that are known. */
+  /** Returns the gossip entries of all other known members. */
   readonly members: () => Iterable<Member>;
   /** The link to a node, whatever its state. */
   readonly linkTo: (uuid: string) => PeerLink | undefined;
@@ -50,14 +56,14 @@ interface PendingAdmission {
  */
 export class AdmissionServer {
   readonly #options: AdmissionServerOptions;
-  #waiting: PendingAdmission[] = [];
+  #pendingAdmissions: PendingAdmission[] = [];
 
   constructor(options: AdmissionServerOptions) {
     this.#options = options;
   }
 
   /** An error message if a peer's restart count and boot nonce reveal a stale or cloned data directory. */
-  refusalOf({ uuid, generation, bootNonce }: NodeRun): string | undefined {
+  refusalOf({ uuid, generation, bootNonce }: NodeProcessIdentity): string | undefined {
     const held = this.#options.memberOf(uuid);
     if (held === undefined || generation > held.generation) return undefined;
     if (generation < held.generation) {
@@ -71,11 +77,11 @@ export class AdmissionServer {
   onAdmissionRequest(self: Member, nowMs: number, decide: (refusal: string | undefined) => void): void {
     const refusal = this.refusalOf(self) ?? this.#refusalForTruncatedLog(self);
     const taken = refusal ?? this.#refusalForAddressConflict(self);
-    const isFull = this.#waiting.length >= PENDING_ADMISSIONS_MAX;
+    const isFull = this.#pendingAdmissions.length >= PENDING_ADMISSIONS_MAX;
     if (taken !== undefined) {
       // This node is not admitted yet, so it may be the one with the wrong address. Then it ends and the other stays.
       if (refusal !== undefined || this.#options.isAdmitted() || isFull) decide(taken);
-      else this.#waiting.push({ self, rivals: [], untilMs: nowMs + OWN_ADMISSION_WAIT_MS, decide });
+      else this.#pendingAdmissions.push({ self, rivals: [], untilMs: nowMs + WAIT_BEFORE_ADDRESS_REFUSAL_MS, decide });
       return;
     }
     const rivals = this.#findConflictingProcesses(self);
@@ -84,19 +90,19 @@ export class AdmissionServer {
       return;
     }
     pingConflictingProcesses(rivals);
-    this.#waiting.push({ self, rivals, untilMs: nowMs + CONFLICT_PING_TIMEOUT_MS, decide });
+    this.#pendingAdmissions.push({ self, rivals, untilMs: nowMs + CONFLICT_PING_TIMEOUT_MS, decide });
   }
 
   /** Decides the admission requests whose possibly conflicting processes have answered, disconnected or timed out. */
   tick(nowMs: number): void {
-    this.#waiting = this.#waiting.filter(({ self, rivals, untilMs, decide }) => {
+    this.#pendingAdmissions = this.#pendingAdmissions.filter(({ self, rivals, untilMs, decide }) => {
       const taken = this.#refusalForAddressConflict(self);
       if (taken !== undefined) {
         if (!this.#options.isAdmitted() && nowMs < untilMs) return true;
         decide(taken);
         return false;
       }
-      const possible = rivals.filter(({ uuid, link }) => mayReachOtherProcess(uuid, link, self));
+      const possible = rivals.filter(({ uuid, link }) => mayLinkLeadToConflictingProcess(uuid, link, self));
       const alive = possible.find(
         ({ link, pingNumber }) => link.isUp && pingNumber !== 0 && link.lastAnsweredPing >= pingNumber,
       );
@@ -123,7 +129,7 @@ export class AdmissionServer {
     const rivals: ConflictingProcess[] = [];
     const add = (uuid: string, refusal: string): void => {
       const link = this.#options.linkTo(uuid);
-      if (link !== undefined && mayReachOtherProcess(uuid, link, self))
+      if (link !== undefined && mayLinkLeadToConflictingProcess(uuid, link, self))
         rivals.push({ uuid, link, refusal, pingNumber: 0 });
     };
     const { uuid, profile } = self;
@@ -159,7 +165,7 @@ const DUPLICATE_NODE_ADVICE =
   'Stop the other process if it is the wrong one and start this one again; or empty the data directory of this node: it joins as a new one.';
 
 /** Whether the link may lead to a process of node `uuid` other than `self`, the process that asks for admission. */
-function mayReachOtherProcess(uuid: string, { state }: PeerLink, self: Member): boolean {
+function mayLinkLeadToConflictingProcess(uuid: string, { state }: PeerLink, self: Member): boolean {
   switch (state.kind) {
     case 'up':
       return state.peer.identity === uuid && state.peer.bootNonce !== self.bootNonce;

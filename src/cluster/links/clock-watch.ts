@@ -8,7 +8,7 @@ const PROCESS_PAUSE_THRESHOLD_MS: number = 3 * TICK_MS;
 const CLOCK_SKEW_WARNING =
   'The clock of this machine differs from those of most members. Values expire by theirs; see that all machines keep time (NTP).';
 
-export interface ClockWatchOptions {
+export interface ClockSkewMonitorOptions {
   /** UUID of this node. */
   readonly self: string;
   readonly clock: MajorityClock;
@@ -19,14 +19,14 @@ export interface ClockWatchOptions {
 }
 
 /** Feeds the members' clock readings to `MajorityClock`, and warns while this machine's clock differs from them. */
-export class ClockWatch {
-  readonly #options: ClockWatchOptions;
-  #isWrong = false;
+export class ClockSkewMonitor {
+  readonly #options: ClockSkewMonitorOptions;
+  #isLocalClockSkewed = false;
   #lastTickMs = 0;
   /** Whether this process was paused before the last tick. Expiry then waits for fresh clock readings from members. */
-  #hasPaused = false;
+  #wasProcessPaused = false;
 
-  constructor(options: ClockWatchOptions) {
+  constructor(options: ClockSkewMonitorOptions) {
     this.#options = options;
     const help = 'How far this clock is ahead of most members; 0 within two seconds.';
     options.context.telemetry.gauge('clock_ahead_seconds', help, () => options.clock.aheadMs / 1000);
@@ -42,14 +42,14 @@ export class ClockWatch {
       end,
       this.#options.clock.monotonicMs(),
     );
-    if (!wasRecent || this.#hasPaused) this.updateClock();
+    if (!wasRecent || this.#wasProcessPaused) this.updateClock();
   }
 
   /** Updates the majority clock every `TICK_MS`, except after a process pause, when the peers' readings are stale. */
   tick(nowMs: number): void {
-    this.#hasPaused = nowMs - this.#lastTickMs > PROCESS_PAUSE_THRESHOLD_MS;
+    this.#wasProcessPaused = nowMs - this.#lastTickMs > PROCESS_PAUSE_THRESHOLD_MS;
     this.#lastTickMs = nowMs;
-    if (!this.#hasPaused) this.updateClock();
+    if (!this.#wasProcessPaused) this.updateClock();
   }
 
   updateClock(): void {
@@ -64,8 +64,8 @@ export class ClockWatch {
     }
     clock.update([...clocks.values()], context.turn.nowMs);
     const { aheadMs } = clock;
-    if ((aheadMs !== 0) === this.#isWrong) return;
-    this.#isWrong = aheadMs !== 0;
+    if ((aheadMs !== 0) === this.#isLocalClockSkewed) return;
+    this.#isLocalClockSkewed = aheadMs !== 0;
     if (aheadMs === 0) context.telemetry.log('info', 'clock-right', {});
     else context.telemetry.log('warn', 'clock-wrong', { aheadMs: Math.round(aheadMs), message: CLOCK_SKEW_WARNING });
   }

@@ -4,8 +4,8 @@ import { TICK_MS } from './timing.js';
 /** A link is pinged after this long without incoming bytes. */
 const PING_AFTER_IDLE_MS = 300;
 /**
- * A peer counts as unreachable, and is tried last, when a ping is unanswered for this long. That is 1.1 to 1.5 s after
- * its last bytes: much sooner than SWIM's verdict, so that requests do not keep waiting for a dead peer.
+ * A peer counts as unreachable, and is tried last, when a ping is unanswered for this long: 1.1 to 1.5 s after its last
+ * traffic. That is much sooner than SWIM declares it dead, so requests do not keep waiting for it.
  */
 const UNREACHABLE_AFTER_MS = 800;
 /**
@@ -22,44 +22,47 @@ const PINGS_PER_TICK_MAX = 50;
 const PROCESS_PAUSE_THRESHOLD_MS = 3 * TICK_MS;
 
 /** Detects links that are connected but unresponsive. A closed connection is noticed at once, without this. */
-export class LinkWatch {
-  readonly #silent: Set<PeerLink> = new Set();
-  #lastMs = 0;
-  #nextLink = 0;
+export class UnresponsiveLinkDetector {
+  readonly #unresponsiveLinks: Set<PeerLink> = new Set();
+  #lastTickMs = 0;
+  #nextLinkIndexToPing = 0;
 
   isSilent(link: PeerLink): boolean {
-    return this.#silent.has(link);
+    return this.#unresponsiveLinks.has(link);
   }
 
   forget(link: PeerLink): void {
-    this.#silent.delete(link);
+    this.#unresponsiveLinks.delete(link);
   }
 
-  /** Called every `TICK_MS` or later; `onChanged` is called for links that fell silent, or answer again. */
+  /**
+   * Pings idle links and resets dead ones. Calls `onChanged` for each link that has stopped or resumed answering.
+   * Called every `TICK_MS` or later.
+   */
   tick(nowMs: number, links: readonly (PeerLink | undefined)[], onChanged: (link: PeerLink) => void): void {
-    const isLate = this.#lastMs !== 0 && nowMs - this.#lastMs > PROCESS_PAUSE_THRESHOLD_MS;
-    this.#lastMs = nowMs;
+    const isLate = this.#lastTickMs !== 0 && nowMs - this.#lastTickMs > PROCESS_PAUSE_THRESHOLD_MS;
+    this.#lastTickMs = nowMs;
     for (const link of links) {
       if (link?.isUp !== true) continue;
-      if (isLate && link.pingedMs !== 0) link.pingedMs = nowMs;
-      const unansweredMs = link.pingedMs === 0 ? 0 : nowMs - link.pingedMs;
+      if (isLate && link.unansweredPingSinceMs !== 0) link.unansweredPingSinceMs = nowMs;
+      const unansweredMs = link.unansweredPingSinceMs === 0 ? 0 : nowMs - link.unansweredPingSinceMs;
       const isSilent = unansweredMs >= UNREACHABLE_AFTER_MS;
-      if (isSilent !== this.#silent.has(link)) {
-        if (isSilent) this.#silent.add(link);
-        else this.#silent.delete(link);
+      if (isSilent !== this.#unresponsiveLinks.has(link)) {
+        if (isSilent) this.#unresponsiveLinks.add(link);
+        else this.#unresponsiveLinks.delete(link);
         onChanged(link);
       }
       if (unansweredMs >= RECONNECT_AFTER_MS) link.reset(`silent for ${Math.round(nowMs - link.heardMs)} ms`);
     }
-    this.#pingQuietLinks(nowMs, links);
+    this.#pingIdleLinks(nowMs, links);
   }
 
-  #pingQuietLinks(nowMs: number, links: readonly (PeerLink | undefined)[]): void {
+  #pingIdleLinks(nowMs: number, links: readonly (PeerLink | undefined)[]): void {
     let pinged = 0;
     for (let step = 0; step < links.length && pinged < PINGS_PER_TICK_MAX; step++) {
-      this.#nextLink = (this.#nextLink + 1) % links.length;
-      const link = links[this.#nextLink];
-      if (link?.isUp !== true || link.pingedMs !== 0) continue;
+      this.#nextLinkIndexToPing = (this.#nextLinkIndexToPing + 1) % links.length;
+      const link = links[this.#nextLinkIndexToPing];
+      if (link?.isUp !== true || link.unansweredPingSinceMs !== 0) continue;
       if (nowMs - link.heardMs < PING_AFTER_IDLE_MS && !link.isClockPollDue(nowMs)) continue;
       link.ping();
       pinged++;

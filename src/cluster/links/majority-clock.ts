@@ -7,7 +7,7 @@ export interface ReportedClock {
   /** Local monotonic time at which the reading was requested. The member read its clock between this and `heardMs`. */
   readonly requestedMs: number;
   readonly heardMs: number;
-  /** True while the member answers, so that the reading is only a moment old. */
+  /** True while the member is reachable, which means that this clock reading is fresh. */
   readonly isRecent: boolean;
 }
 
@@ -32,10 +32,16 @@ const ROUND_TRIP_MS_MAX = 5000;
  */
 export class MajorityClock {
   readonly #own: Clock;
-  /** Bounds, in Unix milliseconds, that keep the time used to expire values close to the majority's clock. */
-  #expiryCorrection: Correction = NO_CORRECTION;
-  /** Bounds that keep the start of a new time to live close to the majority's clock, as offsets from monotonic time. */
-  #ttlStartCorrection: Correction = NO_CORRECTION;
+  /**
+   * Range, in Unix milliseconds, to which the local clock is clamped when checking expiry, so that it stays close to
+   * the clocks of most members.
+   */
+  #expiryCorrection: ClockCorrectionBounds = NO_CORRECTION;
+  /**
+   * Range to which the local clock is clamped when a time to live starts, so that it stays close to the clocks of most
+   * members. Stored as offsets from monotonic time.
+   */
+  #ttlStartCorrection: ClockCorrectionBounds = NO_CORRECTION;
 
   constructor(own: Clock) {
     this.#own = own;
@@ -46,7 +52,9 @@ export class MajorityClock {
     return applyCorrection(this.#expiryCorrection, this.#own.wallMs());
   }
 
-  /** The start, in Unix milliseconds, of a time to live that begins now. */
+  /**
+   * The current time in Unix milliseconds, corrected by the cluster's clocks, from which a new time to live is counted.
+   */
   beginMs(): number {
     const nowMs = this.#own.monotonicMs();
     return nowMs + applyCorrection(this.#ttlStartCorrection, this.#own.wallMs() - nowMs);
@@ -93,21 +101,24 @@ export class MajorityClock {
   }
 }
 
-/** A local time from `fromMs` to `toMs` is used as it is. `belowMs` replaces an earlier one, `aboveMs` a later one. */
-interface Correction {
+/**
+ * Bounds for correcting the local clock. A time between `fromMs` and `toMs` is used unchanged; an earlier one is
+ * replaced by `belowMs`, a later one by `aboveMs`.
+ */
+interface ClockCorrectionBounds {
   readonly fromMs: number;
   readonly toMs: number;
   readonly belowMs: number;
   readonly aboveMs: number;
 }
 
-const NO_CORRECTION: Correction = {
+const NO_CORRECTION: ClockCorrectionBounds = {
   fromMs: Number.NEGATIVE_INFINITY,
   toMs: Number.POSITIVE_INFINITY,
   belowMs: 0,
   aboveMs: 0,
 };
 
-function applyCorrection({ fromMs, toMs, belowMs, aboveMs }: Correction, ms: number): number {
+function applyCorrection({ fromMs, toMs, belowMs, aboveMs }: ClockCorrectionBounds, ms: number): number {
   return ms < fromMs ? belowMs : ms > toMs ? aboveMs : ms;
 }

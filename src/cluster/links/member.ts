@@ -28,7 +28,7 @@ export interface Profile {
   readonly zone: string;
   /** Name of the machine that the member runs on. */
   readonly host: string;
-  /** Share of the data relative to others. */
+  /** The member's share of the data, relative to the weights of the other members. */
   readonly weight: number;
   /** The MemDB release that the member runs. */
   readonly release: string;
@@ -39,14 +39,14 @@ export interface Profile {
   /** The member's `LocalHealth` score, 0 (healthy) to 8. A slow member gets more time to refute a suspicion. */
   readonly health: number;
   /**
-   * LSN up to which its log is synced. If the node restarts with a shorter log, its directory is a copy and has lost
-   * acknowledged records (docs/design/membership.md#copied-directories).
+   * LSN up to which the member's log is synced. If it restarts with a shorter log, its data directory is a stale copy
+   * that has lost acknowledged records (docs/design/membership.md#copied-directories).
    */
   readonly logEnd: number;
 }
 
 /** Identifies one run of a node: the lifetime of one process, from start to exit. */
-export interface RunId {
+export interface ProcessLifetimeId {
   /** How many times the node has been started with its data directory. */
   readonly generation: number;
   /** 16 random hexadecimal digits chosen at process start. Distinguishes two processes with the same restart count. */
@@ -54,15 +54,15 @@ export interface RunId {
 }
 
 /** An entry in gossip's member list: a node's identity and restart count, its liveness state and its details. */
-export interface Member extends RunId {
+export interface Member extends ProcessLifetimeId {
   readonly uuid: string;
   readonly claim: LivenessClaim;
   readonly profile: Profile;
 }
 
 /** Orders two processes of one node by restart count, then by boot nonce. Positive when `a` is the later one. */
-export function compareRuns(a: RunId, b: RunId): number {
-  return a.generation - b.generation || compareTexts(a.bootNonce, b.bootNonce);
+export function compareRuns(a: ProcessLifetimeId, b: ProcessLifetimeId): number {
+  return a.generation - b.generation || compareStrings(a.bootNonce, b.bootNonce);
 }
 
 /**
@@ -72,9 +72,9 @@ export function compareRuns(a: RunId, b: RunId): number {
 export function compareClaims(a: LivenessClaim, b: LivenessClaim): number {
   return (
     a.incarnation - b.incarnation ||
-    rankOf(a.state) - rankOf(b.state) ||
+    precedenceOfState(a.state) - precedenceOfState(b.state) ||
     b.sinceMs - a.sinceMs ||
-    compareTexts(b.by, a.by)
+    compareStrings(b.by, a.by)
   );
 }
 
@@ -96,11 +96,11 @@ export function isAliveOrSuspect({ claim }: Member): boolean {
   return claim.state === 'alive' || claim.state === 'suspect';
 }
 
-function rankOf(state: MemberState): number {
+function precedenceOfState(state: MemberState): number {
   return MEMBER_STATES.indexOf(state);
 }
 
-function compareTexts(a: string, b: string): number {
+function compareStrings(a: string, b: string): number {
   if (a === b) return 0;
   return a > b ? 1 : -1;
 }

@@ -15,7 +15,7 @@ import {
   writeFrameHeader,
 } from '@memdb/protocol';
 import type { LamportClock } from '../../model/lamport-clock.js';
-import { PEER_REPLY_BYTES_MAX, PEER_RETAINED_BYTES_MAX } from '../../model/limits.js';
+import { PEER_OUTPUT_QUEUE_BYTES_MAX, PEER_REPLY_BYTES_MAX } from '../../model/limits.js';
 import { formatAddress } from '../../ports/address.js';
 import type { Random } from '../../ports/random.js';
 import type { Telemetry } from '../../ports/telemetry.js';
@@ -62,9 +62,9 @@ export interface PeerLinkContext {
 const REDIAL_MS_MIN = 50;
 const REDIAL_MS_MAX = 1000;
 /** A dial or handshake that takes longer is given up. */
-const ESTABLISH_TIMEOUT_MS = 3000;
+const CONNECT_AND_HANDSHAKE_TIMEOUT_MS = 3000;
 /** The peer is pinged for its clock at this interval, even when the link is busy. */
-const CLOCK_POLL_MS = 1000;
+const PEER_CLOCK_POLL_INTERVAL_MS = 1000;
 /** Body size of a `ping` between nodes. The request has zeros, and the answer has the peer's clock. */
 const PING_BYTES = 8;
 const NO_BODY: Uint8Array = new Uint8Array(0);
@@ -78,31 +78,31 @@ export class PeerLink implements ConnectionHandler {
   lastAnsweredPing = 0;
   /** The last reading of the peer's clock; kept while the link is down. */
   clock: ReportedClock | undefined;
-  #pings = 0;
+  #lastPingNumber = 0;
   /** The outstanding ping whose answer will be the next clock reading. */
-  #clockPing: { readonly ping: number; readonly atMs: number } | undefined;
+  #pendingClockReadingPing: { readonly ping: number; readonly atMs: number } | undefined;
   /** Monotonic milliseconds of the first ping since bytes last arrived; 0 if there was none. */
-  pingedMs = 0;
+  unansweredPingSinceMs = 0;
   /** Member number of the peer; 0 for a link to a mere address, such as a seed. */
   readonly number: number;
   /**
-   * The restart count of the member at the other end while the link is usable for data, and otherwise 0. While it is
-   * not 0, all replies on this link come from one process, and the member's earlier ones are fenced for good: none of
-   * their frames is handled any more, on any connection (docs/design/membership.md#fencing-earlier-processes).
+   * The peer's restart count while the link may carry data; otherwise 0. While it is set, all replies come from that
+   * one process, and frames from the peer's earlier processes are rejected on every connection
+   * (docs/design/membership.md#fencing-earlier-processes).
    */
   generation = 0;
   /** The options that this node used in the last handshake. */
-  dialledWith: ClientHandshakeOptions | undefined;
+  lastHandshakeOptions: ClientHandshakeOptions | undefined;
   #state: LinkState = { kind: 'closed' };
   readonly #resolveAddress: () => Address;
   #address: Address | undefined;
-  #lastFailure = '';
+  #lastLoggedFailure = '';
   #connection: Connection | undefined;
   #reader: FrameReader | undefined;
   #handshake: ClientHandshake | undefined;
-  #establishTimer: Timer | undefined;
-  #redialMs = REDIAL_MS_MIN;
-  #correlation = 0;
+  #connectTimeoutTimer: Timer | undefined;
+  #redialBackoffMs = REDIAL_MS_MIN;
+  #lastCorrelationId = 0;
   readonly #context: PeerLinkContext;
   readonly #events: PeerLinkEvents;
 
@@ -126,7 +126,7 @@ export class PeerLink implements ConnectionHandler {
     return this.#state.kind === 'up' ? this.#state.peer.features : 0;
   }
 
-  /** Where the peer was dialed last. */
+  /** The address at which the peer was last dialed. */
   get address(): Address {
     this.#address ??= this.#resolveAddress();
     return this.#address;
@@ -148,33 +148,33 @@ export class PeerLink implements ConnectionHandler {
   redialNow(): void {
     if (this.#state.kind !== 'waiting') return;
     this.#context.timers.stop(this.#state.timer);
-    this.#redialMs = REDIAL_MS_MIN;
+    this.#redialBackoffMs = REDIAL_MS_MIN;
     this.#dial();
   }
 
   /** Ends the link for good, at once. */
   close(): void {
-    this.#end(() => this.#connection?.destroy());
+    this.#closePermanently(() => this.#connection?.destroy());
   }
 
   /** Ends the link for good, after sending the buffered frames. */
   end(): void {
     this.flush();
-    this.#end(() => this.#connection?.end());
+    this.#closePermanently(() => this.#connection?.end());
   }
 
-  #end(closeConnection: () => void): void {
+  #closePermanently(closeConnection: () => void): void {
     const previous = this.#state;
     this.#state = { kind: 'closed' };
     this.#context.openLinks.delete(this);
     if (previous.kind === 'waiting') this.#context.timers.stop(previous.timer);
-    this.#stopEstablishTimer();
+    this.#stopConnectTimeoutTimer();
     closeConnection();
     if (previous.kind === 'up') this.#events.onDown(this, 'closed by this node');
   }
 
   /** Drops the connection if this node would now refuse the peer, for example because a newer process replaced it. */
-  resetIfRefused(): void {
+  reconnectIfPeerRejected(): void {
     const refusal = this.peer && this.#context.refusalOf(this.peer);
     if (refusal !== undefined) this.reset(refusal);
   }
@@ -189,8 +189,8 @@ export class PeerLink implements ConnectionHandler {
 
   /** A correlation id for a request whose reply is matched by the caller. */
   nextCorrelation(): number {
-    this.#correlation = (this.#correlation + 1) >>> 0;
-    return this.#correlation;
+    this.#lastCorrelationId = (this.#lastCorrelationId + 1) >>> 0;
+    return this.#lastCorrelationId;
   }
 
   /**
@@ -225,30 +225,35 @@ export class PeerLink implements ConnectionHandler {
   /** Whether the next reading of the peer's clock is due. */
   isClockPollDue(nowMs: number): boolean {
     return (
-      this.#clockPing === undefined && nowMs - (this.clock?.requestedMs ?? Number.NEGATIVE_INFINITY) > CLOCK_POLL_MS
+      this.#pendingClockReadingPing === undefined &&
+      nowMs - (this.clock?.requestedMs ?? Number.NEGATIVE_INFINITY) > PEER_CLOCK_POLL_INTERVAL_MS
     );
   }
 
   /**
-   * Sends a ping and returns its number; `lastAnsweredPing` reaches that number when the answer comes. Only that proves that
-   * the peer is alive now, since other bytes may arrive after its process has died. Only while the link is up.
+   * Sends a ping and returns its sequence number, which `lastAnsweredPing` reaches when the reply arrives. Only a reply
+   * proves that the peer is still alive, since other bytes may arrive after it has died. Call only while the link is
+   * up.
    */
   ping(): number {
     const { nowMs } = this.#context.turn;
-    const ping = ++this.#pings;
+    const ping = ++this.#lastPingNumber;
     const at = this.begin(Opcode.ping, 0, ping, 0, PING_BYTES);
     writeCounter(this.out.view, at, 0);
-    if (this.pingedMs === 0) this.pingedMs = nowMs;
-    this.#clockPing ??= { ping, atMs: nowMs };
+    if (this.unansweredPingSinceMs === 0) this.unansweredPingSinceMs = nowMs;
+    this.#pendingClockReadingPing ??= { ping, atMs: nowMs };
     return ping;
   }
 
-  /** Handles a ping's reply, received at `heardMs`, and stores the peer's clock from it (0 from older releases). */
+  /**
+   * Handles the reply to a ping, received at monotonic time `heardMs`, and stores the peer's wall-clock time from it (0
+   * if the peer's release does not report it).
+   */
   onPingReply(ping: number, view: DataView, start: number, end: number, heardMs: number): void {
     this.lastAnsweredPing = Math.max(this.lastAnsweredPing, ping);
-    const asked = this.#clockPing;
+    const asked = this.#pendingClockReadingPing;
     if (asked?.ping !== ping) return;
-    this.#clockPing = undefined;
+    this.#pendingClockReadingPing = undefined;
     const wallMs = end - start === PING_BYTES ? readCounter(view, start) : 0;
     this.clock = { wallMs, requestedMs: asked.atMs, heardMs, isRecent: true };
   }
@@ -261,7 +266,7 @@ export class PeerLink implements ConnectionHandler {
       return;
     }
     flushTo(this.out, this.#connection);
-    if (this.#connection.retainedBytes() > PEER_RETAINED_BYTES_MAX) this.reset('the peer stopped reading');
+    if (this.#connection.retainedBytes() > PEER_OUTPUT_QUEUE_BYTES_MAX) this.reset('the peer stopped reading');
   }
 
   /** Bytes written to the connection that the kernel has not accepted yet. */
@@ -272,8 +277,8 @@ export class PeerLink implements ConnectionHandler {
   onOpen(): void {
     if (this.#state.kind !== 'dialing') return;
     this.#state = { kind: 'handshaking' };
-    this.dialledWith = this.#context.handshake();
-    this.#handshake = new ClientHandshake(this.dialledWith);
+    this.lastHandshakeOptions = this.#context.handshake();
+    this.#handshake = new ClientHandshake(this.lastHandshakeOptions);
     this.#reader = new FrameReader({
       maxFrameBytes: HANDSHAKE_FRAME_BYTES_MAX,
       onFrame: (bytes, view, start, end) => this.#onFrame(bytes, view, start, end),
@@ -284,7 +289,7 @@ export class PeerLink implements ConnectionHandler {
 
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     this.heardMs = this.#context.turn.nowMs;
-    this.pingedMs = 0;
+    this.unansweredPingSinceMs = 0;
     try {
       this.#reader?.push(bytes, view, start, end);
     } catch (error) {
@@ -294,8 +299,8 @@ export class PeerLink implements ConnectionHandler {
   }
 
   onClose(error?: Error): void {
-    this.#stopEstablishTimer();
-    this.#clockPing = undefined;
+    this.#stopConnectTimeoutTimer();
+    this.#pendingClockReadingPing = undefined;
     if (this.clock !== undefined) this.clock = { ...this.clock, isRecent: false };
     this.#connection = undefined;
     this.#reader = undefined;
@@ -304,17 +309,19 @@ export class PeerLink implements ConnectionHandler {
     if (previous.kind === 'closed') return;
     const refused = previous.kind === 'dialing' ? tlsFailure(formatAddress(this.address), error) : undefined;
     if (refused !== undefined) this.#logFailureOnce(refused);
-    const waitMs = this.#redialMs * (0.5 + this.#context.random.uint32() / 2 ** 33);
-    this.#redialMs = Math.min(this.#redialMs * 2, REDIAL_MS_MAX);
+    const waitMs = this.#redialBackoffMs * (0.5 + this.#context.random.uint32() / 2 ** 33);
+    this.#redialBackoffMs = Math.min(this.#redialBackoffMs * 2, REDIAL_MS_MAX);
     this.#state = { kind: 'waiting', timer: this.#context.timers.start(waitMs, () => this.#dial()) };
     if (previous.kind === 'up') this.#events.onDown(this, error?.message ?? 'connection closed');
   }
 
   #dial(): void {
     this.#state = { kind: 'dialing' };
-    this.pingedMs = 0;
+    this.unansweredPingSinceMs = 0;
     this.#address = this.#resolveAddress();
-    this.#establishTimer = this.#context.timers.start(ESTABLISH_TIMEOUT_MS, () => this.#connection?.destroy());
+    this.#connectTimeoutTimer = this.#context.timers.start(CONNECT_AND_HANDSHAKE_TIMEOUT_MS, () =>
+      this.#connection?.destroy(),
+    );
     this.#connection = this.#context.transport.connect(this.#address, this);
   }
 
@@ -338,9 +345,9 @@ export class PeerLink implements ConnectionHandler {
       this.#failHandshake(new MemDbError('duplicate-node', refusal));
       return;
     }
-    this.#stopEstablishTimer();
-    this.#redialMs = REDIAL_MS_MIN;
-    this.#lastFailure = '';
+    this.#stopConnectTimeoutTimer();
+    this.#redialBackoffMs = REDIAL_MS_MIN;
+    this.#lastLoggedFailure = '';
     this.#handshake = undefined;
     this.#reader?.setMaxFrameBytes(PEER_REPLY_BYTES_MAX);
     this.#context.lamport.observe(frameCounter(view, start));
@@ -350,15 +357,15 @@ export class PeerLink implements ConnectionHandler {
 
   #failHandshake(error: MemDbError): void {
     this.#logFailureOnce(error);
-    this.#redialMs = REDIAL_MS_MAX;
+    this.#redialBackoffMs = REDIAL_MS_MAX;
     this.#reader?.stop();
     this.#connection?.destroy();
   }
 
   /** Logs a handshake failure, unless it is the one logged last: the link keeps dialing. */
   #logFailureOnce({ message, code }: MemDbError): void {
-    if (this.#lastFailure === message) return;
-    this.#lastFailure = message;
+    if (this.#lastLoggedFailure === message) return;
+    this.#lastLoggedFailure = message;
     const address = formatAddress(this.address);
     const level = code === 'same-node' ? 'debug' : 'error';
     this.#context.telemetry.log(level, 'peer-handshake-failed', { peer: this.number, address, code, message });
@@ -368,8 +375,8 @@ export class PeerLink implements ConnectionHandler {
     if (this.#connection !== undefined) flushTo(this.out, this.#connection);
   }
 
-  #stopEstablishTimer(): void {
-    if (this.#establishTimer !== undefined) this.#context.timers.stop(this.#establishTimer);
-    this.#establishTimer = undefined;
+  #stopConnectTimeoutTimer(): void {
+    if (this.#connectTimeoutTimer !== undefined) this.#context.timers.stop(this.#connectTimeoutTimer);
+    this.#connectTimeoutTimer = undefined;
   }
 }

@@ -5,10 +5,10 @@ export const TICK_MS = 200;
 export const ROUND_MS = 1000;
 
 /**
- * Concurrent probes, evenly spread over the round. Among 100 nodes, a failure goes undetected for more than three
- * rounds in 1 of 20 cases with one probe, and in 1 of 400 with two.
+ * Number of SWIM probes that a node runs concurrently, evenly spread over each round. Among 100 nodes, a failure goes
+ * undetected for more than three rounds in 1 of 20 cases with one probe, and in 1 of 400 with two.
  */
-export const PROBES_AT_ONCE = 2;
+export const CONCURRENT_PROBES = 2;
 
 /** Timeout of a direct probe. Indirect probes then have the rest of the round. */
 export const DIRECT_PROBE_TIMEOUT_MS = 400;
@@ -21,13 +21,14 @@ export const INDIRECT_PROBES = 3;
 
 /**
  * Minimum suspicion timeout in SWIM rounds, reached when other members confirm the suspicion. It lets a node at a tenth
- * of its speed refute in time. `suspicionMs` adds one round per tenfold cluster size, since rumors then travel longer.
+ * of its speed refute in time. `suspicionTimeoutRangeMs` adds one round per tenfold cluster size, since rumors then
+ * travel longer.
  */
 const SUSPICION_ROUNDS = 4.5;
 /** The suspicion timeout is this many times longer while no other member confirms it (Lifeguard, LHA-Suspicion). */
 const UNCONFIRMED_SUSPICION_FACTOR = 6;
 /** How many other members must confirm a suspicion for its timeout to shrink to the minimum. */
-export const SUSPICION_CONFIRMATIONS = 3;
+export const CONFIRMATIONS_FOR_SHORTEST_SUSPICION = 3;
 
 /** A rumor is retransmitted this many times for each doubling of the cluster size. */
 const RETRANSMIT_MULTIPLIER = 3;
@@ -45,7 +46,10 @@ export const FORGET_DEAD_AFTER_MS: number = 24 * 3600 * 1000;
  * Minimum and maximum suspicion timeout: the time in which a suspected member must refute, or be declared dead.
  * `liveMembers` is the number of live members. The suspect's last reported `healthScore` raises the minimum up to fivefold.
  */
-export function suspicionMs(liveMembers: number, healthScore: number): { readonly min: number; readonly max: number } {
+export function suspicionTimeoutRangeMs(
+  liveMembers: number,
+  healthScore: number,
+): { readonly min: number; readonly max: number } {
   const min = (SUSPICION_ROUNDS + Math.log10(liveMembers)) * ROUND_MS;
   return { min: min * (1 + healthScore / 2), max: min * UNCONFIRMED_SUSPICION_FACTOR };
 }

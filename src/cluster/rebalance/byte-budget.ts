@@ -4,8 +4,8 @@ const BURST_SECONDS = 0.25;
 /** A token bucket for transferred bytes. An answer may overdraw it, and the next request then waits. */
 export class ByteBudget {
   bytesPerSecond: number;
-  #left = 0;
-  #filledMs = 0;
+  #availableBytes = 0;
+  #lastRefillMs = 0;
 
   constructor(bytesPerSecond: number) {
     this.bytesPerSecond = bytesPerSecond;
@@ -13,14 +13,14 @@ export class ByteBudget {
 
   /** Whether another request may be sent now. */
   allows(nowMs: number): boolean {
-    const passedMs = Math.max(0, nowMs - this.#filledMs);
-    this.#filledMs = nowMs;
+    const passedMs = Math.max(0, nowMs - this.#lastRefillMs);
+    this.#lastRefillMs = nowMs;
     const saved = this.bytesPerSecond * BURST_SECONDS;
-    this.#left = Math.min(saved, this.#left + (passedMs / 1000) * this.bytesPerSecond);
-    return this.#left > 0;
+    this.#availableBytes = Math.min(saved, this.#availableBytes + (passedMs / 1000) * this.bytesPerSecond);
+    return this.#availableBytes > 0;
   }
 
   spend(bytes: number): void {
-    this.#left -= bytes;
+    this.#availableBytes -= bytes;
   }
 }

@@ -9,7 +9,7 @@ import {
   VERSION_HEADER_BYTES,
   writeStamp,
 } from '@memdb/protocol';
-import { HANDOVER_REPAIRS_MAX, TRANSFER_WAIT_MS } from '../../model/limits.js';
+import { HANDOVER_RECORDS_IN_FLIGHT_MAX, TRANSFER_WAIT_MS } from '../../model/limits.js';
 import {
   kindOf,
   lengthOf,
@@ -35,7 +35,10 @@ export interface HandoverOptions {
   readonly isPending: (partition: number) => boolean;
 }
 
-/** The next phase in handing a partition to one replica: await its acks, compare digests, list versions, send them. */
+/**
+ * The next phase in handing a partition over to one replica: wait until it has acknowledged this node's writes
+ * (`stream`), compare digests, list its key versions, and send those that it lacks.
+ */
 type HandoverPhase =
   | { readonly kind: 'stream' }
   | { readonly kind: 'compare' }
@@ -56,12 +59,15 @@ export class Handover {
   /** The partition's replicas that are not yet known to hold all of this node's data for it. */
   readonly #replicas: number[];
   #step: HandoverPhase = { kind: 'stream' };
-  /** LSN that each replica must acknowledge: the log's end once this node's writes to the partition ended; 0 before. */
+  /**
+   * The LSN up to which each replica must acknowledge this node's log. It is set to the log's end once this node has no
+   * more writes to the partition in flight, and is 0 until then.
+   */
   #streamTargetLsn = 0;
-  #inFlight = 0;
-  #failed = false;
+  #requestsInFlight = 0;
+  #hasRequestFailed = false;
   /** Backoff after a failure: the handover sends no request before this monotonic time. */
-  #dueMs = 0;
+  #backoffUntilMs = 0;
 
   constructor(partition: number, replicas: readonly number[], options: HandoverOptions) {
     this.partition = partition;
@@ -74,7 +80,7 @@ export class Handover {
   }
 
   get isAwaitingReply(): boolean {
-    return this.#inFlight > 0;
+    return this.#requestsInFlight > 0;
   }
 
   /** Continues the handover until it is done, or has to wait for a reply or for a backoff to end. */
@@ -84,34 +90,34 @@ export class Handover {
       if (isPending(this.partition)) return;
       this.#streamTargetLsn = store.lastLsn;
     }
-    while (!this.isDone && !this.isAwaitingReply && nowMs >= this.#dueMs)
-      this.#runPhaseWithReplica(this.#replicas[0], nowMs);
+    while (!this.isDone && !this.isAwaitingReply && nowMs >= this.#backoffUntilMs)
+      this.#runNextHandoverPhase(this.#replicas[0], nowMs);
   }
 
-  #runPhaseWithReplica(replica: number, nowMs: number): void {
+  #runNextHandoverPhase(replica: number, nowMs: number): void {
     const { store, cursorOf } = this.#options;
     const { partition } = this;
     const watermark = store.partitionVersions.watermarkOf(partition);
     switch (this.#step.kind) {
       case 'stream':
         if (cursorOf(replica) >= this.#streamTargetLsn) this.#step = { kind: 'compare' };
-        else this.#failed = true;
+        else this.#hasRequestFailed = true;
         break;
       case 'compare':
         this.#request(replica, Opcode.auditTable, encodeAuditTableRequest(partition, watermark), nowMs, (answer) =>
-          this.#onDigestTable(answer),
+          this.#onReplicaBucketDigests(answer),
         );
         break;
       case 'list': {
         const [bucket, ...buckets] = this.#step.buckets;
-        if (bucket === undefined) this.#onReplicaComplete();
+        if (bucket === undefined) this.#finishHandoverToReplica();
         else {
           this.#request(
             replica,
             Opcode.auditList,
             encodeAuditListRequest(partition, watermark, bucket),
             nowMs,
-            (answer) => this.#onVersionList(answer, bucket, buckets),
+            (answer) => this.#onReplicaKeyVersions(answer, bucket, buckets),
           );
         }
         break;
@@ -123,18 +129,18 @@ export class Handover {
   }
 
   #moveToNextReplicaIfFailed(nowMs: number): void {
-    if (this.#failed && this.#inFlight === 0) this.#moveToNextReplica(nowMs);
+    if (this.#hasRequestFailed && this.#requestsInFlight === 0) this.#moveToNextReplica(nowMs);
   }
 
   #request(replica: number, opcode: number, body: Uint8Array, nowMs: number, done: (answer: PeerAnswer) => void): void {
     const isSent = this.#options.requests.request(replica, opcode, body, nowMs, (answer) => {
-      this.#inFlight--;
-      if (answer === undefined) this.#failed = true;
+      this.#requestsInFlight--;
+      if (answer === undefined) this.#hasRequestFailed = true;
       else done(answer);
       this.#moveToNextReplicaIfFailed(nowMs);
     });
-    if (isSent) this.#inFlight++;
-    else this.#failed = true;
+    if (isSent) this.#requestsInFlight++;
+    else this.#hasRequestFailed = true;
   }
 
   /** After a failure, moves the current replica to the end of the queue, and backs off before trying the next. */
@@ -142,11 +148,11 @@ export class Handover {
     const replica = this.#replicas.shift();
     if (replica !== undefined) this.#replicas.push(replica);
     this.#step = { kind: 'stream' };
-    this.#failed = false;
-    this.#dueMs = nowMs + TRANSFER_WAIT_MS;
+    this.#hasRequestFailed = false;
+    this.#backoffUntilMs = nowMs + TRANSFER_WAIT_MS;
   }
 
-  #onDigestTable({ view, start, end }: PeerAnswer): void {
+  #onReplicaBucketDigests({ view, start, end }: PeerAnswer): void {
     const theirs = decodeAuditTable(view, start, end, ANTI_ENTROPY_TABLE_WORDS);
     const own = this.#options.store.partitionVersions.digestTableOf(this.partition, theirs.floor);
     const buckets: number[] = [];
@@ -156,7 +162,7 @@ export class Handover {
     this.#step = { kind: 'list', buckets };
   }
 
-  #onVersionList({ view, start, end }: PeerAnswer, bucket: number, buckets: readonly number[]): void {
+  #onReplicaKeyVersions({ view, start, end }: PeerAnswer, bucket: number, buckets: readonly number[]): void {
     const { partitionVersions } = this.#options.store;
     const theirs = decodeAuditList(view, start, end);
     const own = partitionVersions.listBucketVersions(this.partition, bucket, Number.POSITIVE_INFINITY, theirs.floor);
@@ -164,18 +170,21 @@ export class Handover {
     this.#step = lacking.length === 0 ? { kind: 'list', buckets } : { kind: 'send', lacking, buckets };
   }
 
-  /** Sends the first batch of missing versions. The replica answers each once it, or a newer one, is durable there. */
+  /**
+   * Sends a replica the next batch of key versions that it lacks. It acknowledges each once it durably holds that
+   * version or a newer one.
+   */
   #sendMissingVersions(
     replica: number,
     lacking: readonly AuditVersion[],
     buckets: readonly number[],
     nowMs: number,
   ): void {
-    const rest = lacking.slice(HANDOVER_REPAIRS_MAX);
+    const rest = lacking.slice(HANDOVER_RECORDS_IN_FLIGHT_MAX);
     this.#step = rest.length === 0 ? { kind: 'list', buckets } : { kind: 'send', lacking: rest, buckets };
-    this.#options.store.partitionVersions.forEachWantedRecord(
+    this.#options.store.partitionVersions.forEachRecordOfVersions(
       this.partition,
-      lacking.slice(0, HANDOVER_REPAIRS_MAX),
+      lacking.slice(0, HANDOVER_RECORDS_IN_FLIGHT_MAX),
       (segment, offset) => {
         this.#request(replica, Opcode.repair, encodeRepairRequest(segment, offset), nowMs, () => {});
         return true;
@@ -183,13 +192,16 @@ export class Handover {
     );
   }
 
-  #onReplicaComplete(): void {
+  #finishHandoverToReplica(): void {
     this.#replicas.shift();
     this.#step = { kind: 'stream' };
   }
 }
 
-/** The body of a `repair` request. A record already stores key, expiry and value in the required order. */
+/**
+ * Encodes a log record as the body of a `repair` request. Key, expiry and value are copied as one block, since the
+ * record has them in the same order.
+ */
 function encodeRepairRequest({ bytes, view }: Segment, offset: number): Uint8Array {
   const kindLength = recordKindLength(view, offset);
   const rest = bytes.subarray(offset + RECORD_HEADER_BYTES, offset + lengthOf(kindLength));

@@ -10,7 +10,7 @@ import {
 import { ANTI_ENTROPY_TIMEOUT_MS } from '../../model/limits.js';
 import type { PeerLink } from '../links/peer-link.js';
 
-/** The body of an answer: `bytes[start, end)`. Valid within the call. */
+/** The body of a peer's reply, at `bytes[start, end)`. Valid only during the callback that receives it. */
 export interface PeerAnswer {
   readonly bytes: Uint8Array;
   readonly view: DataView;
@@ -18,7 +18,10 @@ export interface PeerAnswer {
   readonly end: number;
 }
 
-/** `answer` is undefined after a refusal, a timeout, or an epoch mismatch. Throwing `ProtocolError` resets the link. */
+/**
+ * Callback for a peer's reply. `answer` is undefined after an error reply, a timeout, or an epoch mismatch. Throwing
+ * `ProtocolError` from it resets the link.
+ */
 export type OnPeerAnswer = (answer: PeerAnswer | undefined) => void;
 
 interface OutgoingRequest {
@@ -27,8 +30,11 @@ interface OutgoingRequest {
   readonly dueMs: number;
 }
 
-/** Low 16 bits of a handover's `repair` correlation ids, reserved so that they never clash with quorum reads'. */
-export const REPAIR_CORRELATION_TAG = 0xffff;
+/**
+ * The low 16 bits of every correlation id that a partition handover uses for `repair` requests. Quorum reads also send
+ * `repair` requests, and skip such ids, so that the replies are not confused.
+ */
+export const HANDOVER_CORRELATION_ID_SUFFIX = 0xffff;
 
 /**
  * In-flight requests to peers, for partition transfers and purges. Each gets an answer or a failure exactly once,
@@ -41,7 +47,7 @@ export class OutgoingRequests {
   readonly #epoch: () => number;
   /** The requests that await a reply, keyed by member number, opcode and correlation id. */
   readonly #requests: Map<string, OutgoingRequest> = new Map();
-  #repairs = 0;
+  #repairRequestCount = 0;
 
   constructor(links: readonly (PeerLink | undefined)[], epoch: () => number) {
     this.#links = links;
@@ -58,7 +64,9 @@ export class OutgoingRequests {
     const link = this.#links[member];
     if (link?.isUp !== true) return false;
     const correlation =
-      opcode === Opcode.repair ? ((this.#repairs++ << 16) | REPAIR_CORRELATION_TAG) >>> 0 : link.nextCorrelation();
+      opcode === Opcode.repair
+        ? ((this.#repairRequestCount++ << 16) | HANDOVER_CORRELATION_ID_SUFFIX) >>> 0
+        : link.nextCorrelation();
     link.send(opcode, body, correlation);
     this.#requests.set(requestKey(member, opcode, correlation), {
       member,
@@ -87,12 +95,12 @@ export class OutgoingRequests {
   }
 
   onDown(member: number): void {
-    this.#failWhere((request) => request.member === member);
+    this.#failMatchingRequests((request) => request.member === member);
   }
 
   /** Fails the requests that have timed out. */
   expire(nowMs: number): void {
-    this.#failWhere((request) => request.dueMs <= nowMs);
+    this.#failMatchingRequests((request) => request.dueMs <= nowMs);
   }
 
   /** Drops all requests without a callback. Called for a new epoch and when the node stops. */
@@ -100,7 +108,7 @@ export class OutgoingRequests {
     this.#requests.clear();
   }
 
-  #failWhere(applies: (request: OutgoingRequest) => boolean): void {
+  #failMatchingRequests(applies: (request: OutgoingRequest) => boolean): void {
     for (const [name, request] of [...this.#requests]) {
       if (applies(request) && this.#requests.delete(name)) request.done(undefined);
     }

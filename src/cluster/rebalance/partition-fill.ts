@@ -13,7 +13,7 @@ import {
   type WireFloor,
 } from '@memdb/protocol';
 import {
-  ANTI_ENTROPY_FETCH_MAX,
+  ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX,
   TRANSFER_PAGE_BYTES,
   TRANSFER_POLLS_MAX,
   TRANSFER_WAIT_MS,
@@ -26,7 +26,7 @@ import type { Store } from '../../storage/store.js';
 import type { OutgoingRequests, PeerAnswer } from './outgoing-requests.js';
 import type { PartitionCopyPlan } from './transfer-plan.js';
 
-export interface FillOptions {
+export interface PartitionCopyTaskOptions {
   readonly store: Store;
   readonly requests: OutgoingRequests;
   /** Called with each batch of records that was stored. */
@@ -54,33 +54,39 @@ type CopyPhase =
  * Invariant: for each replica in `verified`, this node has all that the replica held and had promised when it entered the
  * pending epoch.
  */
-export class PartitionFill {
+export class PartitionCopyTask {
   readonly plan: PartitionCopyPlan;
   readonly verified: Set<number> = new Set();
   /** Backoff: no request for this partition is sent before this monotonic time. */
   dueMs = 0;
-  readonly #options: FillOptions;
-  readonly #failedMs: Map<number, number> = new Map();
+  readonly #options: PartitionCopyTaskOptions;
+  readonly #lastFailureMsBySource: Map<number, number> = new Map();
   /** Cursor of the next page of records in the initial bulk copy; undefined once no more pages are needed. */
-  #nextPage: TransferPlace | undefined;
-  #source = 0;
+  #bulkCopyCursor: TransferPlace | undefined;
+  #sourceReplica = 0;
   #step: CopyPhase = { kind: 'compare' };
   /** The source replica's purge watermark (up to which it has erased tombstones), as sent with its digests. */
   #sourceWatermark: WireFloor = NO_WATERMARK;
   #isAwaitingReply = false;
-  #polls = 0;
-  /** LSN of the partition's last local drop, as of this epoch's first request. Replies are ignored after a new drop. */
+  #pollsForMissingVersions = 0;
+  /**
+   * LSN at which this node last erased the partition, as of the first request in this epoch. If the partition is erased
+   * again, replies are ignored.
+   */
   #droppedLsn: number | undefined;
 
-  /** If `isEmpty`, this node has no keys of the partition yet, and starts with a bulk copy of all its records. */
-  constructor(plan: PartitionCopyPlan, isEmpty: boolean, options: FillOptions) {
+  /**
+   * Creates the task that copies one partition. If this node has no keys of it yet (`isEmpty`), the task begins with a
+   * bulk copy of all its records.
+   */
+  constructor(plan: PartitionCopyPlan, isEmpty: boolean, options: PartitionCopyTaskOptions) {
     this.plan = plan;
     this.#options = options;
-    if (isEmpty) this.#nextPage = startCursorOf(plan);
+    if (isEmpty) this.#bulkCopyCursor = cursorAtPartitionStart(plan);
   }
 
   /** Whether this node has the data of enough current replicas (itself included) to overlap every write majority. */
-  get hasEnoughSources(): boolean {
+  get hasCopiedEnoughReplicas(): boolean {
     const own = this.plan.isReplica ? 1 : 0;
     return this.verified.size + own >= this.plan.needed;
   }
@@ -98,56 +104,59 @@ export class PartitionFill {
 
   /** Sends the next request to a replica that the partition is copied from. False if none can be asked now. */
   advance(nowMs: number, reachable: (member: number) => boolean): boolean {
-    if (this.#source === 0 || !reachable(this.#source)) {
-      this.#source = this.#chooseSource(nowMs, reachable);
+    if (this.#sourceReplica === 0 || !reachable(this.#sourceReplica)) {
+      this.#sourceReplica = this.#chooseSourceReplica(nowMs, reachable);
       this.#restartAtDigestComparison();
     }
-    if (this.#source === 0) return false;
-    this.#runStep(this.#step, nowMs);
+    if (this.#sourceReplica === 0) return false;
+    this.#runCopyPhase(this.#step, nowMs);
     return true;
   }
 
-  #chooseSource(nowMs: number, reachable: (member: number) => boolean): number {
+  #chooseSourceReplica(nowMs: number, reachable: (member: number) => boolean): number {
     const { sources, partition } = this.plan;
     for (let offset = 0; offset < sources.length; offset++) {
       // Different partitions begin with different replicas.
       const source = sources[(partition + offset) % sources.length];
-      const failedMs = this.#failedMs.get(source) ?? Number.NEGATIVE_INFINITY;
+      const failedMs = this.#lastFailureMsBySource.get(source) ?? Number.NEGATIVE_INFINITY;
       if (!this.verified.has(source) && reachable(source) && nowMs - failedMs >= TRANSFER_WAIT_MS) return source;
     }
     return 0;
   }
 
-  #runStep(step: CopyPhase, nowMs: number): void {
+  #runCopyPhase(step: CopyPhase, nowMs: number): void {
     const { store } = this.#options;
     const { partition } = this.plan;
     const watermark = store.partitionVersions.watermarkOf(partition);
     switch (step.kind) {
       case 'compare':
-        this.#send(Opcode.auditTable, encodeAuditTableRequest(partition, watermark), nowMs, (answer) =>
-          this.#onDigestTable(answer, nowMs),
+        this.#sendRequestToSource(Opcode.auditTable, encodeAuditTableRequest(partition, watermark), nowMs, (answer) =>
+          this.#onSourceBucketDigests(answer, nowMs),
         );
         return;
       case 'page':
-        if (this.#nextPage === undefined) this.#restartAtDigestComparison();
+        if (this.#bulkCopyCursor === undefined) this.#restartAtDigestComparison();
         else {
-          this.#send(Opcode.transferPage, encodeTransferPageRequest(this.#nextPage), nowMs, (answer) =>
-            this.#onPage(answer, nowMs),
+          this.#sendRequestToSource(
+            Opcode.transferPage,
+            encodeTransferPageRequest(this.#bulkCopyCursor),
+            nowMs,
+            (answer) => this.#onBulkCopyPage(answer, nowMs),
           );
         }
         return;
       case 'list': {
         const { low, high, position } = step;
         const request = { partition, floor: watermark, position, bucketsLow: low, bucketsHigh: high };
-        this.#send(Opcode.transferList, encodeTransferListRequest(request), nowMs, (answer) =>
-          this.#onVersionList(answer, low, high),
+        this.#sendRequestToSource(Opcode.transferList, encodeTransferListRequest(request), nowMs, (answer) =>
+          this.#onSourceKeyVersions(answer, low, high),
         );
         return;
       }
       case 'fetch': {
-        const wanted = firstBatchOf(step.lacking);
-        this.#send(Opcode.auditFetch, encodeAuditFetch(partition, wanted), nowMs, (answer) =>
-          this.#onFetched(answer, step.lacking, wanted, step.then, nowMs),
+        const wanted = firstBatchOfVersionsToFetch(step.lacking);
+        this.#sendRequestToSource(Opcode.auditFetch, encodeAuditFetch(partition, wanted), nowMs, (answer) =>
+          this.#onMissingRecordsFetched(answer, step.lacking, wanted, step.then, nowMs),
         );
         return;
       }
@@ -155,9 +164,9 @@ export class PartitionFill {
         // An older release cannot send promises alone, but its whole records have them too.
         const request = {
           ...step.place,
-          isPromises: this.#options.requests.hasFeature(this.#source, Feature.promises),
+          isPromises: this.#options.requests.hasFeature(this.#sourceReplica, Feature.promises),
         };
-        this.#send(Opcode.transferPage, encodeTransferPageRequest(request), nowMs, (answer) =>
+        this.#sendRequestToSource(Opcode.transferPage, encodeTransferPageRequest(request), nowMs, (answer) =>
           this.#onPaxosPromisesPage(answer, nowMs),
         );
         return;
@@ -166,14 +175,14 @@ export class PartitionFill {
         const lacking = this.#filterMissingVersions(step.lacking);
         if (lacking.length === 0) this.#continueWith(step.then);
         // The source may have replaced it by a version that never arrives here, so compare again.
-        else if (++this.#polls > TRANSFER_POLLS_MAX) this.#restartAtDigestComparison();
+        else if (++this.#pollsForMissingVersions > TRANSFER_POLLS_MAX) this.#restartAtDigestComparison();
         else this.dueMs = nowMs + TRANSFER_WAIT_MS;
       }
     }
   }
 
-  #send(opcode: number, body: Uint8Array, nowMs: number, done: (answer: PeerAnswer) => void): void {
-    const source = this.#source;
+  #sendRequestToSource(opcode: number, body: Uint8Array, nowMs: number, done: (answer: PeerAnswer) => void): void {
+    const source = this.#sourceReplica;
     const droppedLsn = (): number => this.#options.store.droppedLsn(this.plan.partition);
     this.#droppedLsn ??= droppedLsn();
     this.#isAwaitingReply = this.#options.requests.request(source, opcode, body, nowMs, (answer) => {
@@ -188,41 +197,41 @@ export class PartitionFill {
 
   /** After a failed request, stops copying from this source replica for a while, so that another is tried. */
   #backOffFromSource(source: number, nowMs: number): void {
-    this.#failedMs.set(source, nowMs);
-    this.#source = 0;
+    this.#lastFailureMsBySource.set(source, nowMs);
+    this.#sourceReplica = 0;
     this.dueMs = nowMs + TRANSFER_WAIT_MS / 4;
   }
 
   #restartAtDigestComparison(): void {
     this.#step = { kind: 'compare' };
-    this.#polls = 0;
+    this.#pollsForMissingVersions = 0;
   }
 
-  #onDigestTable({ view, start, end }: PeerAnswer, nowMs: number): void {
+  #onSourceBucketDigests({ view, start, end }: PeerAnswer, nowMs: number): void {
     const { partitionVersions } = this.#options.store;
     const { partition } = this.plan;
     const theirs = decodeAuditTable(view, start, end, ANTI_ENTROPY_TABLE_WORDS);
     this.#sourceWatermark = theirs.floor;
     // Adopt the watermark first. Otherwise a serial state that this source has purged, and another source has sent,
     // would block a later plain version.
-    if (!partitionVersions.adoptSerialWatermark(partition, theirs.floor)) {
+    if (!partitionVersions.adoptPaxosPurgeWatermark(partition, theirs.floor)) {
       this.dueMs = nowMs + TRANSFER_WAIT_MS;
       return;
     }
     const buckets = differingBuckets([partitionVersions.digestTableOf(partition, theirs.floor), theirs.table]);
     if (hasNoBucket(buckets)) this.#continueWith(undefined);
-    else if (this.#nextPage !== undefined) this.#step = { kind: 'page' };
+    else if (this.#bulkCopyCursor !== undefined) this.#step = { kind: 'page' };
     else this.#step = { kind: 'list', ...buckets, position: 0 };
   }
 
-  #onPage({ bytes, view, start, end }: PeerAnswer, nowMs: number): void {
+  #onBulkCopyPage({ bytes, view, start, end }: PeerAnswer, nowMs: number): void {
     const page = decodeTransferPage(bytes, view, start, end);
-    if (!this.#ingest(bytes, view, page.recordsStart, end, nowMs)) return;
-    this.#nextPage = page.next;
+    if (!this.#storeReceivedRecords(bytes, view, page.recordsStart, end, nowMs)) return;
+    this.#bulkCopyCursor = page.next;
     if (page.next === undefined) this.#restartAtDigestComparison();
   }
 
-  #onVersionList({ bytes, view, start, end }: PeerAnswer, low: number, high: number): void {
+  #onSourceKeyVersions({ bytes, view, start, end }: PeerAnswer, low: number, high: number): void {
     const { versions, next } = decodeTransferList(bytes, view, start, end);
     const then: CopyPhase | undefined = next === undefined ? undefined : { kind: 'list', low, high, position: next };
     const lacking = this.#filterMissingVersions(versions);
@@ -230,14 +239,14 @@ export class PartitionFill {
     else this.#step = { kind: 'fetch', lacking, then };
   }
 
-  #onFetched(
+  #onMissingRecordsFetched(
     { bytes, view, start, end }: PeerAnswer,
     lacking: readonly TransferVersion[],
     wanted: readonly TransferVersion[],
     then: CopyPhase | undefined,
     nowMs: number,
   ): void {
-    if (!this.#ingest(bytes, view, start, end, nowMs)) return;
+    if (!this.#storeRecordsAndCheckComplete(bytes, view, start, end, nowMs)) return;
     const rest = [...this.#filterMissingVersions(wanted), ...lacking.slice(wanted.length)];
     const came = end > start;
     if (rest.length === 0) this.#continueWith(then);
@@ -245,30 +254,36 @@ export class PartitionFill {
     else this.#step = { kind: 'wait', lacking: rest, then };
   }
 
-  /** Continues with `then`, the rest of the source's version list; without it, moves on to copying Paxos promises. */
+  /**
+   * Chooses the next copy phase: `then` if the source's list of key versions is unfinished, otherwise copying the
+   * source's Paxos promises.
+   */
   #continueWith(then: CopyPhase | undefined): void {
-    this.#step = then ?? { kind: 'promises', place: startCursorOf(this.plan) };
+    this.#step = then ?? { kind: 'promises', place: cursorAtPartitionStart(this.plan) };
   }
 
   #onPaxosPromisesPage({ bytes, view, start, end }: PeerAnswer, nowMs: number): void {
     const { recordsStart, next } = decodeTransferPage(bytes, view, start, end);
-    if (!this.#ingest(bytes, view, recordsStart, end, nowMs)) return;
-    if (next === undefined) this.#markSourceVerified(nowMs);
+    if (!this.#storeRecordsAndCheckComplete(bytes, view, recordsStart, end, nowMs)) return;
+    if (next === undefined) this.#markSourceFullyCopied(nowMs);
     else this.#step = { kind: 'promises', place: next };
   }
 
-  /** Records that this node has all data of the source replica. A new replica first adopts its tombstone watermark. */
-  #markSourceVerified(nowMs: number): void {
+  /**
+   * Records that this node has copied everything from the current source replica. A new replica first adopts the
+   * source's purge watermark, up to which tombstones are erased.
+   */
+  #markSourceFullyCopied(nowMs: number): void {
     const { isReplica, partition } = this.plan;
     if (isReplica || this.#options.store.partitionVersions.adoptWatermark(partition, this.#sourceWatermark)) {
-      this.verified.add(this.#source);
-      this.#source = 0;
+      this.verified.add(this.#sourceReplica);
+      this.#sourceReplica = 0;
     } else this.dueMs = nowMs + TRANSFER_WAIT_MS;
     this.#restartAtDigestComparison();
   }
 
   /** Stores received records. False when there is no space; the request is then repeated later. */
-  #ingest(bytes: Uint8Array, view: DataView, start: number, end: number, nowMs: number): boolean {
+  #storeReceivedRecords(bytes: Uint8Array, view: DataView, start: number, end: number, nowMs: number): boolean {
     if (!ingestRecords(this.#options.store, bytes, view, start, end, true)) {
       this.dueMs = nowMs + TRANSFER_WAIT_MS;
       return false;
@@ -277,24 +292,36 @@ export class PartitionFill {
     return true;
   }
 
+  /**
+   * Stores received records. Returns false if there is no space, or if a collection (hash, set, sorted set or list) was
+   * skipped because its pages have to be fetched first. The request is then repeated later.
+   */
+  #storeRecordsAndCheckComplete(bytes: Uint8Array, view: DataView, start: number, end: number, nowMs: number): boolean {
+    const { serialIntake } = this.#options.store;
+    const before = serialIntake.statesWithoutPages;
+    if (!this.#storeReceivedRecords(bytes, view, start, end, nowMs)) return false;
+    if (serialIntake.statesWithoutPages !== before) this.dueMs = nowMs + TRANSFER_WAIT_MS / 4;
+    return serialIntake.statesWithoutPages === before;
+  }
+
   /** Selects the key versions that this node still needs: it holds neither them nor anything that supersedes them. */
   #filterMissingVersions(versions: readonly TransferVersion[]): TransferVersion[] {
     const { partitionVersions } = this.#options.store;
     const { partition } = this.plan;
-    const own = partitionVersions.ownVersionsOf(partition, versions);
+    const own = partitionVersions.localVersionsOfKeys(partition, versions);
     return missingVersions(own, versions, partitionVersions.watermarkOf(partition));
   }
 }
 
-function startCursorOf({ partition }: PartitionCopyPlan): TransferPlace {
+function cursorAtPartitionStart({ partition }: PartitionCopyPlan): TransferPlace {
   return { partition, position: 0, after: new Uint8Array(0) };
 }
 
-/** As many of the missing versions as fit into one answer. */
-function firstBatchOf(lacking: readonly TransferVersion[]): readonly TransferVersion[] {
+/** The leading part of the list of missing key versions whose records fit into one fetch reply. */
+function firstBatchOfVersionsToFetch(lacking: readonly TransferVersion[]): readonly TransferVersion[] {
   let bytes = 0;
   let count = 0;
-  while (count < lacking.length && count < ANTI_ENTROPY_FETCH_MAX && bytes < TRANSFER_PAGE_BYTES)
+  while (count < lacking.length && count < ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX && bytes < TRANSFER_PAGE_BYTES)
     bytes += lacking[count++].bytes;
   return lacking.slice(0, count);
 }

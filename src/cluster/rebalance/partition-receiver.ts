@@ -15,7 +15,7 @@ import type { Store } from '../../storage/store.js';
 import { ByteBudget } from './byte-budget.js';
 import { CopiedPartitionsLedger } from './fill-ledger.js';
 import type { OutgoingRequests } from './outgoing-requests.js';
-import { PartitionFill } from './partition-fill.js';
+import { PartitionCopyTask } from './partition-fill.js';
 import { type PartitionCopyPlan, planPartitionCopies } from './transfer-plan.js';
 
 export interface PartitionReceiverOptions {
@@ -41,39 +41,42 @@ export class PartitionReceiver {
   readonly budget: ByteBudget = new ByteBudget(TRANSFER_BYTES_PER_SECOND);
   readonly #options: PartitionReceiverOptions;
   readonly #ledger: CopiedPartitionsLedger;
-  readonly #bytes: Counter;
+  readonly #receivedBytesMetric: Counter;
   /** Total bytes received by transfers at the time when the pending reconfiguration, or the last one, began. */
-  #bytesBefore = 0;
-  readonly #filled: Counter;
+  #receivedBytesAtReconfigurationStart = 0;
+  readonly #copiedPartitionsMetric: Counter;
   #topology: WireTopology;
   /** The epoch that began the pending reconfiguration; 0 if none is pending. */
-  #begun = 0;
+  #reconfigurationStartEpoch = 0;
   /** The copy task of each partition that this node must receive or verify for the pending reconfiguration. */
-  #fills: Map<number, PartitionFill> = new Map();
+  #copyTasksByPartition: Map<number, PartitionCopyTask> = new Map();
   /** Partitions that are completely and durably copied for the pending reconfiguration. */
-  #full: Set<number> = new Set();
-  readonly #active: Set<PartitionFill> = new Set();
-  #waiting: PartitionFill[] = [];
-  #isWriting = false;
+  #fullyCopiedPartitions: Set<number> = new Set();
+  readonly #activeCopyTasks: Set<PartitionCopyTask> = new Set();
+  #queuedCopyTasks: PartitionCopyTask[] = [];
+  #isLedgerWriteInFlight = false;
 
   constructor(options: PartitionReceiverOptions, topology: WireTopology) {
     this.#options = options;
     this.#topology = topology;
     this.#ledger = new CopiedPartitionsLedger(options.store);
     const { telemetry } = options;
-    this.#bytes = telemetry.counter(
+    this.#receivedBytesMetric = telemetry.counter(
       'transfer_bytes_total',
       'Bytes of records received from replicas of moving partitions.',
     );
-    this.#filled = telemetry.counter('transfer_partitions_total', 'Partitions that were filled, or found to be full.');
+    this.#copiedPartitionsMetric = telemetry.counter(
+      'transfer_partitions_total',
+      'Partitions that were filled, or found to be full.',
+    );
     telemetry.gauge('transfer_partitions', 'Partitions to fill or verify for the pending reconfiguration.', () => {
-      return this.#fills.size;
+      return this.#copyTasksByPartition.size;
     });
     telemetry.gauge(
       'transfer_partitions_missing',
       'Partitions of the pending reconfiguration that are not full yet.',
       () => {
-        return this.#fills.size - this.#full.size;
+        return this.#copyTasksByPartition.size - this.#fullyCopiedPartitions.size;
       },
     );
     this.#planPartitionCopies(topology);
@@ -81,67 +84,80 @@ export class PartitionReceiver {
 
   /** The epoch that began the pending reconfiguration; 0 if none is pending. */
   get begun(): number {
-    return this.#begun;
+    return this.#reconfigurationStartEpoch;
   }
 
   get partitions(): number {
-    return this.#fills.size;
+    return this.#copyTasksByPartition.size;
   }
 
   get filled(): number {
-    return this.#full.size;
+    return this.#fullyCopiedPartitions.size;
   }
 
   isFull(partition: number): boolean {
-    return this.#full.has(partition);
+    return this.#fullyCopiedPartitions.has(partition);
   }
 
   /** Bytes received for the pending reconfiguration, or for the last one. */
   get bytesTaken(): number {
-    return this.#bytes.value - this.#bytesBefore;
+    return this.#receivedBytesMetric.value - this.#receivedBytesAtReconfigurationStart;
   }
 
   onEpoch(topology: WireTopology): void {
     this.#topology = topology;
-    if ((topology.pending?.begun ?? 0) !== this.#begun) {
+    if ((topology.pending?.begun ?? 0) !== this.#reconfigurationStartEpoch) {
       this.#planPartitionCopies(topology);
-      for (const { plan } of this.#fills.values()) this.#assertNoPurgeWatermark(plan);
-    } else for (const fill of this.#fills.values()) fill.onEpoch();
+      for (const { plan } of this.#copyTasksByPartition.values()) this.#assertNoPurgeWatermark(plan);
+    } else for (const fill of this.#copyTasksByPartition.values()) fill.onEpoch();
   }
 
   /** Starts copying queued partitions, sends the requests that are due, and logs the partitions that are complete. */
   step(nowMs: number): void {
     if (this.#topology.pending === undefined || this.#topology.pending.isPaused) return;
-    while (this.#active.size < INCOMING_TRANSFERS_MAX) {
-      const fill = this.#waiting.shift();
+    while (this.#activeCopyTasks.size < INCOMING_TRANSFERS_MAX) {
+      const fill = this.#queuedCopyTasks.shift();
       if (fill === undefined) break;
-      this.#active.add(fill);
+      this.#activeCopyTasks.add(fill);
     }
-    for (const fill of [...this.#active]) this.#advancePartitionCopy(fill, nowMs);
+    for (const fill of [...this.#activeCopyTasks]) this.#advancePartitionCopy(fill, nowMs);
     this.#logCompletedPartitions();
   }
 
   #planPartitionCopies(topology: WireTopology): void {
     const { self, store, requests } = this.#options;
     const { partitionVersions } = store;
-    this.#begun = topology.pending?.begun ?? 0;
-    if (this.#begun !== 0) this.#bytesBefore = this.#bytes.value;
+    this.#reconfigurationStartEpoch = topology.pending?.begun ?? 0;
+    if (this.#reconfigurationStartEpoch !== 0)
+      this.#receivedBytesAtReconfigurationStart = this.#receivedBytesMetric.value;
     const options = {
       store,
       requests,
       onRecordsStored: (view: DataView, start: number, end: number) => this.#onRecordsStored(view, start, end),
     };
-    this.#fills = new Map(
+    this.#copyTasksByPartition = new Map(
       planPartitionCopies(topology, self).map((plan) => {
-        return [plan.partition, new PartitionFill(plan, partitionVersions.keyCountOf(plan.partition) === 0, options)];
+        return [
+          plan.partition,
+          new PartitionCopyTask(plan, partitionVersions.keyCountOf(plan.partition) === 0, options),
+        ];
       }),
     );
-    this.#full = new Set(this.#ledger.read(this.#begun).filter((partition) => this.#fills.has(partition)));
-    this.#active.clear();
-    this.#waiting = [...this.#fills.values()].filter(({ plan }) => !this.#full.has(plan.partition));
+    this.#fullyCopiedPartitions = new Set(
+      this.#ledger
+        .read(this.#reconfigurationStartEpoch)
+        .filter((partition) => this.#copyTasksByPartition.has(partition)),
+    );
+    this.#activeCopyTasks.clear();
+    this.#queuedCopyTasks = [...this.#copyTasksByPartition.values()].filter(
+      ({ plan }) => !this.#fullyCopiedPartitions.has(plan.partition),
+    );
   }
 
-  /** Asserts that a newly gained partition has no purge watermark (docs/design/replication.md#purging-deletions). */
+  /**
+   * Asserts that a partition that is new to this node has no purge watermark (up to which tombstones are erased) before
+   * it is copied (docs/design/replication.md#purging-deletions).
+   */
   #assertNoPurgeWatermark({ partition, isReplica }: PartitionCopyPlan): void {
     const { store, self } = this.#options;
     const isFormer = this.#topology.former.some((entry) => entry.partition === partition && entry.node === self);
@@ -149,43 +165,43 @@ export class PartitionReceiver {
     assert(isReplica || isFormer || counter === 0, `partition ${partition} has a purge watermark before it is filled`);
   }
 
-  #advancePartitionCopy(fill: PartitionFill, nowMs: number): void {
+  #advancePartitionCopy(fill: PartitionCopyTask, nowMs: number): void {
     const { reachable, store } = this.#options;
-    if (fill.hasEnoughSources || fill.isAwaitingReply || fill.dueMs > nowMs) return;
+    if (fill.hasCopiedEnoughReplicas || fill.isAwaitingReply || fill.dueMs > nowMs) return;
     if (!this.budget.allows(nowMs)) return;
     // Like repairs, transfers may exceed the memory limit, because they only restore acknowledged writes.
     if (store.admission(recordBytes(0, 0), RecordKind.tombstone) !== 'ok') return;
     if (fill.advance(nowMs, reachable)) return;
     // No source is available, so another partition takes this slot.
-    this.#active.delete(fill);
-    this.#waiting.push(fill);
+    this.#activeCopyTasks.delete(fill);
+    this.#queuedCopyTasks.push(fill);
   }
 
   /** Logs which partitions are completely copied. They are reported as complete only once that record is synced. */
   #logCompletedPartitions(): void {
     const { lamport, store } = this.#options;
-    const taken = [...this.#active].filter((fill) => fill.hasEnoughSources);
-    if (taken.length === 0 || this.#isWriting) return;
+    const taken = [...this.#activeCopyTasks].filter((fill) => fill.hasCopiedEnoughReplicas);
+    if (taken.length === 0 || this.#isLedgerWriteInFlight) return;
     if (!lamport.canIssueTimestamp) {
       lamport.extendLease();
       return;
     }
     const { partitions } = this.#topology;
     if (store.admission(recordBytes(32, partitions), RecordKind.tombstone) !== 'ok') return;
-    const begun = this.#begun;
+    const begun = this.#reconfigurationStartEpoch;
     const filled = taken.map(({ plan }) => plan.partition);
-    this.#isWriting = true;
-    for (const fill of taken) this.#active.delete(fill);
-    this.#ledger.write(begun, [...this.#full, ...filled], partitions, () => {
-      this.#isWriting = false;
-      if (begun !== this.#begun) return;
-      this.#filled.value += filled.length;
-      for (const partition of filled) this.#full.add(partition);
+    this.#isLedgerWriteInFlight = true;
+    for (const fill of taken) this.#activeCopyTasks.delete(fill);
+    this.#ledger.write(begun, [...this.#fullyCopiedPartitions, ...filled], partitions, () => {
+      this.#isLedgerWriteInFlight = false;
+      if (begun !== this.#reconfigurationStartEpoch) return;
+      this.#copiedPartitionsMetric.value += filled.length;
+      for (const partition of filled) this.#fullyCopiedPartitions.add(partition);
     });
   }
 
   #onRecordsStored(view: DataView, start: number, end: number): void {
-    this.#bytes.value += end - start;
+    this.#receivedBytesMetric.value += end - start;
     this.budget.spend(end - start);
     let isOwn = false;
     for (let at = start; at < end; at += paddedRecordBytes(lengthOf(recordKindLength(view, at)))) {

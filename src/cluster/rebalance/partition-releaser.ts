@@ -4,7 +4,7 @@ import { RecordKind, recordBytes } from '../../model/record.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import { preferenceListOf } from '../epochs/epoch-roles.js';
 import { Handover, type HandoverOptions } from './handover.js';
-import { isReplicaOf, partitionsToDropBefore, partitionsToHandOver } from './transfer-plan.js';
+import { isReplicaOf, partitionsToEraseBeforeEpoch, partitionsToHandOver } from './transfer-plan.js';
 
 export interface PartitionReleaserOptions extends HandoverOptions {
   readonly self: number;
@@ -23,20 +23,25 @@ const DROP_RECORD_BYTES: number = recordBytes(32, 8);
  */
 export class PartitionReleaser {
   readonly #options: PartitionReleaserOptions;
-  readonly #dropped: Counter;
+  readonly #droppedPartitionsMetric: Counter;
   #topology: WireTopology;
   /** The unfinished handovers of partitions that this node no longer replicates, served in round-robin order. */
   readonly #handovers: Set<Handover> = new Set();
   /** Partitions that are being erased from the index. Their drop is already logged. */
-  readonly #dropping: Set<number> = new Set();
-  /** Callback of an epoch that waits for partitions to be erased; called once, when the last erasure has finished. */
-  #onClean: (() => void) | undefined;
+  readonly #partitionsBeingErased: Set<number> = new Set();
+  /**
+   * Callback that lets a waiting topology change proceed; called once, when the last partition being erased is gone.
+   */
+  #onErasuresFinished: (() => void) | undefined;
 
   constructor(options: PartitionReleaserOptions, topology: WireTopology, filling: number) {
     this.#options = options;
     this.#topology = topology;
     const { telemetry } = options;
-    this.#dropped = telemetry.counter('transfer_partitions_dropped_total', 'Partitions that were dropped here.');
+    this.#droppedPartitionsMetric = telemetry.counter(
+      'transfer_partitions_dropped_total',
+      'Partitions that were dropped here.',
+    );
     telemetry.gauge(
       'transfer_partitions_leaving',
       'Partitions that were owned here and are still to be handed over.',
@@ -51,12 +56,15 @@ export class PartitionReleaser {
   get holdings(): number[] {
     const { self } = this.#options;
     const former = this.#topology.former.filter(
-      ({ partition, node }) => node === self && !this.#holdsNothingOfPartition(partition),
+      ({ partition, node }) => node === self && !this.#hasNoDataOfPartition(partition),
     );
     return former.map(({ partition }) => partition);
   }
 
-  /** Restarts the handovers for a new epoch. `filling`: first epoch of the reconfiguration being copied for, or 0. */
+  /**
+   * Restarts the handovers of partitions that this node no longer replicates, after a topology change. `filling` is the
+   * epoch that began the reconfiguration for which this node is copying partitions; 0 if there is none.
+   */
   onEpoch(topology: WireTopology, filling: number): void {
     this.#topology = topology;
     const { owners, replicas } = topology;
@@ -64,7 +72,7 @@ export class PartitionReleaser {
     for (const partition of partitionsToHandOver(topology, this.#options.self)) {
       this.#handovers.add(new Handover(partition, [...preferenceListOf(owners, replicas, partition)], this.#options));
     }
-    this.#dropLeftovers(topology, filling);
+    this.#dropPartitionsOfAbortedTransfers(topology, filling);
   }
 
   /**
@@ -72,9 +80,9 @@ export class PartitionReleaser {
    * serve as a replica. In that case the data is being erased, and `onClean` is called when it is gone.
    */
   prepareForEpoch(next: WireTopology, filling: number, onClean: () => void): boolean {
-    this.#onClean = undefined;
-    if (this.#dropLeftovers(next, filling) && !this.#regainsDroppingPartition(next)) return true;
-    this.#onClean = onClean;
+    this.#onErasuresFinished = undefined;
+    if (this.#dropPartitionsOfAbortedTransfers(next, filling) && !this.#regainsDroppingPartition(next)) return true;
+    this.#onErasuresFinished = onClean;
     return false;
   }
 
@@ -86,51 +94,57 @@ export class PartitionReleaser {
       const { partition, isDone } = handover;
       if (
         !isDone ||
-        !(this.#holdsNothingOfPartition(partition) || (this.#mayDropAnotherPartition && this.#dropPartition(partition)))
+        !(this.#hasNoDataOfPartition(partition) || (this.#mayDropAnotherPartition && this.#dropPartition(partition)))
       )
         this.#handovers.add(handover);
     }
   }
 
-  /** Whether another partition may be erased now: only a few at once, and none while a new epoch waits for them. */
+  /**
+   * Whether this node may start erasing another partition. Only a few are erased at once, and no new erasure starts
+   * while a topology change waits for the running ones.
+   */
   get #mayDropAnotherPartition(): boolean {
-    return this.#dropping.size < HANDOVERS_MAX && this.#onClean === undefined;
+    return this.#partitionsBeingErased.size < HANDOVERS_MAX && this.#onErasuresFinished === undefined;
   }
 
-  /** Whether `next` gives this node a partition that is still being erased from the index. */
+  /** Whether the topology `next` makes this node a replica of a partition that it is still erasing. */
   #regainsDroppingPartition(next: WireTopology): boolean {
-    return [...this.#dropping].some((partition) => isReplicaOf(next, this.#options.self, partition));
+    return [...this.#partitionsBeingErased].some((partition) => isReplicaOf(next, this.#options.self, partition));
   }
 
   /** Starts to erase the partitions that were copied here for aborted reconfigurations. True if there are none. */
-  #dropLeftovers(topology: WireTopology, filling: number): boolean {
-    const leftovers = partitionsToDropBefore(topology, this.#options.self, filling);
-    const held = leftovers.filter((partition) => !this.#holdsNothingOfPartition(partition));
+  #dropPartitionsOfAbortedTransfers(topology: WireTopology, filling: number): boolean {
+    const leftovers = partitionsToEraseBeforeEpoch(topology, this.#options.self, filling);
+    const held = leftovers.filter((partition) => !this.#hasNoDataOfPartition(partition));
     for (const partition of held) this.#dropPartition(partition);
     return held.length === 0;
   }
 
-  #holdsNothingOfPartition(partition: number): boolean {
+  #hasNoDataOfPartition(partition: number): boolean {
     const { partitionVersions } = this.#options.store;
     const { counter, cutoffMs } = partitionVersions.watermarkOf(partition);
     return (
-      partitionVersions.keyCountOf(partition) === 0 && counter === 0 && cutoffMs === 0 && !this.#dropping.has(partition)
+      partitionVersions.keyCountOf(partition) === 0 &&
+      counter === 0 &&
+      cutoffMs === 0 &&
+      !this.#partitionsBeingErased.has(partition)
     );
   }
 
   /** Starts to erase this node's data of a partition. Returns false if the log has no space to record that. */
   #dropPartition(partition: number): boolean {
     const { store } = this.#options;
-    if (this.#dropping.has(partition)) return true;
+    if (this.#partitionsBeingErased.has(partition)) return true;
     if (store.admission(DROP_RECORD_BYTES, RecordKind.tombstone) !== 'ok') return false;
-    this.#dropping.add(partition);
-    this.#dropped.value++;
+    this.#partitionsBeingErased.add(partition);
+    this.#droppedPartitionsMetric.value++;
     store.dropPartition(partition, () => {
       store.syncNow(() => {
-        this.#dropping.delete(partition);
-        if (this.#dropping.size > 0) return;
-        const onClean = this.#onClean;
-        this.#onClean = undefined;
+        this.#partitionsBeingErased.delete(partition);
+        if (this.#partitionsBeingErased.size > 0) return;
+        const onClean = this.#onErasuresFinished;
+        this.#onErasuresFinished = undefined;
         onClean?.();
       });
     });

@@ -1,5 +1,5 @@
 import type { WireTopology } from '@memdb/protocol';
-import { isSameSet, nodeOf, preferenceListOf } from '../epochs/epoch-roles.js';
+import { hasSameReplicas, nodeOf, preferenceListOf } from '../epochs/epoch-roles.js';
 
 /** Where this node, a future replica of a partition whose replica set is changing, must copy that partition from. */
 export interface PartitionCopyPlan {
@@ -24,7 +24,7 @@ export function planPartitionCopies(topology: WireTopology, self: number): Parti
   for (let partition = 0; partition < partitions; partition++) {
     const now = preferenceListOf(owners, replicas, partition);
     const then = preferenceListOf(pending.owners, pending.replicas, partition);
-    if (!then.includes(self) || isSameSet(now, then)) continue;
+    if (!then.includes(self) || hasSameReplicas(now, then)) continue;
     plans.push({
       partition,
       sources: [...now].filter((replica) => replica !== self),
@@ -51,7 +51,7 @@ export function partitionsToHandOver(topology: WireTopology, self: number): numb
  * Partitions that the node still has to hand over are kept, because their tombstones are not purged. A removed node
  * never serves again, and keeps all its data for inspection.
  */
-export function partitionsToDropBefore(topology: WireTopology, self: number, filling: number): number[] {
+export function partitionsToEraseBeforeEpoch(topology: WireTopology, self: number, filling: number): number[] {
   const { pending, owners, replicas, partitions } = topology;
   if (nodeOf(topology, self) === undefined) return [];
   const isFilled = pending !== undefined && pending.begun === filling;

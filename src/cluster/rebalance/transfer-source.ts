@@ -13,10 +13,10 @@ import {
 } from '@memdb/protocol';
 import { recordHash } from '../../model/counter-entry.js';
 import {
-  TRANSFER_ANSWERS_MAX,
-  TRANSFER_LIST_SLICES,
-  TRANSFER_LIST_VERSIONS,
+  INDEX_RANGES_PER_TRANSFER_REPLY_MAX,
+  PENDING_TRANSFER_REPLIES_MAX,
   TRANSFER_PAGE_BYTES,
+  VERSIONS_PER_TRANSFER_LIST,
 } from '../../model/limits.js';
 import {
   kindOf,
@@ -30,9 +30,9 @@ import type { Timer, Timers } from '../../ports/timers.js';
 import type { ScanWindow } from '../../storage/index/ordered-scan.js';
 import { type Buckets, bucketOfHash, hasBucket } from '../../storage/index/partition-digests.js';
 import { NO_WATERMARK, type Watermark } from '../../storage/index/watermarks.js';
-import { appendPromise, appendToRun } from '../../storage/log/moved-record.js';
+import { appendPaxosPromiseForPeer, appendRecordForPeer } from '../../storage/log/moved-record.js';
 import type { Segment } from '../../storage/log/segment.js';
-import { isPurgedState, listedVersion } from '../../storage/partition-versions.js';
+import { isPurgedPaxosState, versionListEntryOf } from '../../storage/partition-versions.js';
 import type { Store } from '../../storage/store.js';
 import { preferenceListOf } from '../epochs/epoch-roles.js';
 import type { PeerRequest } from '../links/peer-request.js';
@@ -71,10 +71,10 @@ const NO_BYTES = new Uint8Array(0);
 export class TransferSource {
   readonly #options: TransferSourceOptions;
   #topology: WireTopology;
-  readonly #jobs: PartitionScanJob[] = [];
+  readonly #scanJobs: PartitionScanJob[] = [];
   #timer: Timer | undefined;
   /** Number of answers that are being built or wait for a sync. */
-  #openAnswers = 0;
+  #repliesInProgress = 0;
 
   constructor(options: TransferSourceOptions, topology: WireTopology) {
     this.#options = options;
@@ -87,7 +87,7 @@ export class TransferSource {
 
   stop(): void {
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
-    this.#jobs.length = 0;
+    this.#scanJobs.length = 0;
   }
 
   /** Handles a transferPage or transferList of the current epoch. Throws `ProtocolError` when it is malformed. */
@@ -101,13 +101,13 @@ export class TransferSource {
     if (place.partition >= this.#topology.partitions) {
       throw new ProtocolError('bad-request', start, `there is no partition ${place.partition}`);
     }
-    if (!this.#isSourceOf(place.partition)) {
+    if (!this.#canServePartitionTransfer(place.partition)) {
       request.refuse('not-replica', `partition ${place.partition} does not move from here`);
-    } else if (this.#openAnswers >= TRANSFER_ANSWERS_MAX) {
+    } else if (this.#repliesInProgress >= PENDING_TRANSFER_REPLIES_MAX) {
       request.refuse('overloaded', 'too many partitions are copied from this node at once');
     } else {
-      this.#openAnswers++;
-      this.#jobs.push({
+      this.#repliesInProgress++;
+      this.#scanJobs.push({
         request,
         epoch: this.#topology.epoch,
         place,
@@ -123,17 +123,17 @@ export class TransferSource {
   }
 
   /** Whether a reconfiguration is pending and this node is a current replica of the partition. */
-  #isSourceOf(partition: number): boolean {
+  #canServePartitionTransfer(partition: number): boolean {
     const { pending, owners, replicas } = this.#topology;
     return pending !== undefined && preferenceListOf(owners, replicas, partition).includes(this.#options.self);
   }
 
   readonly #runNextScanSlice = (): void => {
     this.#timer = undefined;
-    const job = this.#jobs.shift();
+    const job = this.#scanJobs.shift();
     if (job === undefined) return;
-    if (!this.#scanIndexSlice(job)) this.#jobs.push(job);
-    if (this.#jobs.length > 0) this.#timer = this.#options.timers.start(0, this.#runNextScanSlice);
+    if (!this.#scanIndexSlice(job)) this.#scanJobs.push(job);
+    if (this.#scanJobs.length > 0) this.#timer = this.#options.timers.start(0, this.#runNextScanSlice);
   };
 
   /** Scans the next bounded part of the partition's index for a request. True once it is answered or refused. */
@@ -141,24 +141,26 @@ export class TransferSource {
     const { store } = this.#options;
     const { partition, position, after } = job.place;
     const window = store.scanWindow;
-    if (job.epoch !== this.#topology.epoch) return this.#refuse(job, 'wrong-epoch', 'the epoch has changed meanwhile');
+    if (job.epoch !== this.#topology.epoch)
+      return this.#refuseScanJob(job, 'wrong-epoch', 'the epoch has changed meanwhile');
     const isList = job.request.opcode === Opcode.transferList;
     if (job.isPromises && !store.partitionVersions.hasSerial(partition)) return this.#replyWhenSynced(job, undefined);
     window.collect(partition, position, after, NO_BYTES, undefined);
     // Only a page can resume between keys with the same hash; a list cannot.
-    if (isList && window.truncated) return this.#refuse(job, 'unavailable', 'too many keys share a hash: take pages');
-    if (isList) return this.#collectVersions(job, window);
+    if (isList && window.truncated)
+      return this.#refuseScanJob(job, 'unavailable', 'too many keys share a hash: take pages');
+    if (isList) return this.#addKeyVersionsToReply(job, window);
     for (let at = 0; at < window.count; at++) {
       const segment = window.segmentOf(at);
       const offset = window.offsetOf(at);
       window.verify(at);
-      if (job.isPromises) appendPromise(job.records, segment, offset);
-      else appendToRun(job.records, segment, offset, segment.sizeAt(offset));
+      if (job.isPromises) appendPaxosPromiseForPeer(job.records, segment, offset);
+      else appendRecordForPeer(job.records, segment, offset, segment.recordSizeAt(offset));
       const isLast = job.records.end >= TRANSFER_PAGE_BYTES || (window.truncated && at === window.count - 1);
       if (isLast)
         return this.#replyWhenSynced(job, cursorAfterRecord(partition, window.positionOf(at), segment, offset));
     }
-    return this.#advanceTo(job, window.end);
+    return this.#advanceScanCursor(job, window.end);
   }
 
   /**
@@ -166,13 +168,13 @@ export class TransferSource {
    * verified, because the requester would never fetch a record whose damaged timestamp looks old. Yields to the event
    * loop after `TRANSFER_PAGE_BYTES`.
    */
-  #collectVersions(job: PartitionScanJob, window: ScanWindow): boolean {
+  #addKeyVersionsToReply(job: PartitionScanJob, window: ScanWindow): boolean {
     const { versions } = job;
     let read = 0;
     for (let at = 0; at < window.count; at++) {
       // A list cannot resume between keys with the same hash.
       const isPlace = at > 0 && window.positionOf(at) !== window.positionOf(at - 1);
-      if (isPlace && read >= TRANSFER_PAGE_BYTES) return this.#advanceTo(job, window.positionOf(at));
+      if (isPlace && read >= TRANSFER_PAGE_BYTES) return this.#advanceScanCursor(job, window.positionOf(at));
       const segment = window.segmentOf(at);
       const offset = window.offsetOf(at);
       const { bytes, view } = segment;
@@ -181,20 +183,21 @@ export class TransferSource {
       const hash = recordHash(kind, bytes, view, keyStart, recordKeyLength(view, offset), this.#topology.hashSeed);
       if (!hasBucket(job.buckets, bucketOfHash(hash))) continue;
       window.verify(at);
-      if (isPurgedState(job.watermark, segment, offset)) continue;
+      if (isPurgedPaxosState(job.watermark, segment, offset)) continue;
       const size = paddedRecordBytes(lengthOf(recordKindLength(view, offset)));
-      versions.push({ ...listedVersion(segment, offset, hash, this.#topology.hashSeed, true), bytes: size });
+      versions.push({ ...versionListEntryOf(segment, offset, hash, this.#topology.hashSeed, true), bytes: size });
       read += size;
     }
-    return this.#advanceTo(job, window.end);
+    return this.#advanceScanCursor(job, window.end);
   }
 
   /** Moves the scan cursor to `position`. Sends the reply, and returns true, if the scan is done or long enough. */
-  #advanceTo(job: PartitionScanJob, position: number): boolean {
+  #advanceScanCursor(job: PartitionScanJob, position: number): boolean {
     if (position === HASH_SPACE_END) return this.#replyWhenSynced(job, undefined);
     job.place = { partition: job.place.partition, position, after: NO_BYTES };
     job.slices++;
-    const isLong = job.versions.length >= TRANSFER_LIST_VERSIONS || job.slices === TRANSFER_LIST_SLICES;
+    const isLong =
+      job.versions.length >= VERSIONS_PER_TRANSFER_LIST || job.slices === INDEX_RANGES_PER_TRANSFER_REPLY_MAX;
     return isLong && this.#replyWhenSynced(job, job.place);
   }
 
@@ -208,14 +211,14 @@ export class TransferSource {
         ? encodeTransferList({ partition, floor: watermark, next: next?.position, versions })
         : encodeTransferPage(partition, watermark, next, records.bytes.subarray(0, records.end));
     store.whenSynced(() => {
-      this.#openAnswers--;
+      this.#repliesInProgress--;
       request.answer(body);
     });
     return true;
   }
 
-  #refuse({ request }: PartitionScanJob, code: 'unavailable' | 'wrong-epoch', message: string): true {
-    this.#openAnswers--;
+  #refuseScanJob({ request }: PartitionScanJob, code: 'unavailable' | 'wrong-epoch', message: string): true {
+    this.#repliesInProgress--;
     request.refuse(code, message);
     return true;
   }

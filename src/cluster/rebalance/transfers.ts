@@ -8,7 +8,7 @@ import {
   type WireTopology,
 } from '@memdb/protocol';
 import type { LamportClock } from '../../model/lamport-clock.js';
-import { HOLDINGS_INTERVAL_MS, TRANSFER_TICK_MS } from '../../model/limits.js';
+import { ANNOUNCE_HELD_PARTITIONS_INTERVAL_MS, TRANSFER_TICK_MS } from '../../model/limits.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
@@ -22,7 +22,7 @@ import { TransferSource } from './transfer-source.js';
 
 export interface TransfersOptions {
   readonly self: number;
-  /** The epoch in force when the node starts. */
+  /** The current topology when the node starts. */
   readonly topology: WireTopology;
   readonly store: Store;
   readonly lamport: LamportClock;
@@ -54,15 +54,19 @@ export class Transfers {
   readonly #receiver: PartitionReceiver;
   readonly #releaser: PartitionReleaser;
   /**
-   * By former replica: the partitions that it still holds, by its last report in this epoch. Until it has released a
-   * partition it may hold a write that no other node has, so the partition is not purged and epochs keep listing it.
+   * For each node that has lost partitions, those that it last reported as not yet handed over, in this epoch. Such a
+   * partition may hold a write that no other node has, so its tombstones are not purged and the topology keeps listing
+   * that node as a former replica.
    */
-  readonly #reported: Map<number, ReadonlySet<number>> = new Map();
+  readonly #heldPartitionsByFormerReplica: Map<number, ReadonlySet<number>> = new Map();
   #topology: WireTopology;
   #timer: Timer | undefined;
-  #lastReportMs = Number.NEGATIVE_INFINITY;
-  /** The partitions still to hand over, joined by spaces, as last reported to the members in this epoch. */
-  #lastReport: string | undefined;
+  #lastHandoverReportMs = Number.NEGATIVE_INFINITY;
+  /**
+   * The last report sent to the members in this epoch: the numbers of the partitions that this node has yet to hand
+   * over, joined by spaces. Used to detect changes.
+   */
+  #lastHandoverReport: string | undefined;
 
   constructor(options: TransfersOptions) {
     this.#options = options;
@@ -81,7 +85,10 @@ export class Transfers {
     return { partitions, filled, bytesTaken, isDrained: this.isDrained };
   }
 
-  /** Whether this node is ready for the pending reconfiguration to be committed. */
+  /**
+   * Whether this node has copied all the partitions that it needs, so that the pending reconfiguration can be
+   * committed.
+   */
   get isComplete(): boolean {
     return this.#receiver.filled === this.#receiver.partitions;
   }
@@ -104,7 +111,7 @@ export class Transfers {
   /** Whether a former replica has reported in the current epoch that it no longer holds the partition. */
   isReleased({ partition, node }: WireFormerOwner): boolean {
     if (node === this.#options.self) return !this.#releaser.holdings.includes(partition);
-    return this.#reported.get(node)?.has(partition) === false;
+    return this.#heldPartitionsByFormerReplica.get(node)?.has(partition) === false;
   }
 
   /** Sets the rate limit for incoming transfers. */
@@ -112,7 +119,10 @@ export class Transfers {
     this.#receiver.budget.bytesPerSecond = value;
   }
 
-  /** Whether the node may switch to `next` now. If it must erase stale data first, `onPrepared` is called later. */
+  /**
+   * Whether the node may switch to the topology `next` now. If it must erase stale data first, returns false and calls
+   * `onPrepared` when that is done.
+   */
   isPrepared(next: WireTopology, onPrepared: () => void): boolean {
     return this.#releaser.prepareForEpoch(next, this.#receiver.begun, onPrepared);
   }
@@ -120,11 +130,11 @@ export class Transfers {
   onEpoch(topology: WireTopology): void {
     this.#topology = topology;
     this.#requests.dropAllRequests();
-    this.#reported.clear();
+    this.#heldPartitionsByFormerReplica.clear();
     this.#source.onEpoch(topology);
     this.#receiver.onEpoch(topology);
     this.#releaser.onEpoch(topology, this.#receiver.begun);
-    this.#lastReport = undefined;
+    this.#lastHandoverReport = undefined;
     this.#options.turn.wake();
   }
 
@@ -146,9 +156,9 @@ export class Transfers {
   }
 
   /** Handles a member's report, in the current epoch, of the partitions that it still has to hand over. */
-  onHoldings(member: number, bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  onPendingHandoversReport(member: number, bytes: Uint8Array, view: DataView, start: number, end: number): void {
     const held = new Set(decodeHoldings(bytes, view, start, end));
-    this.#reported.set(member, held);
+    this.#heldPartitionsByFormerReplica.set(member, held);
     for (const { partition, node } of this.#topology.former) {
       if (node === member && !held.has(partition)) this.#options.onReleased(partition, member);
     }
@@ -180,9 +190,13 @@ export class Transfers {
     if (!this.#topology.former.some(({ node }) => node === self)) return;
     const { holdings } = this.#releaser;
     const report = holdings.join(' ');
-    if (report === this.#lastReport && nowMs - this.#lastReportMs < HOLDINGS_INTERVAL_MS) return;
-    this.#lastReport = report;
-    this.#lastReportMs = nowMs;
+    if (
+      report === this.#lastHandoverReport &&
+      nowMs - this.#lastHandoverReportMs < ANNOUNCE_HELD_PARTITIONS_INTERVAL_MS
+    )
+      return;
+    this.#lastHandoverReport = report;
+    this.#lastHandoverReportMs = nowMs;
     const body = encodeHoldings(holdings);
     for (const link of links) link?.send(Opcode.holdings, body);
   }

@@ -1,7 +1,7 @@
 import type { WireChange, WireFormerOwner, WireNode, WireRequest, WireTopology } from '@memdb/protocol';
 import { NODES_MAX, REPLICAS_MAX, serverOf, serversOf, siblingsOf, withCopiesNoted } from '@memdb/protocol';
 import type { NodeRecord } from '../epochs/bootstrap-messages.js';
-import { isSameSet, nodeOf, preferenceListOf, votersOf } from '../epochs/epoch-roles.js';
+import { hasSameReplicas, nodeOf, preferenceListOf, votersOf } from '../epochs/epoch-roles.js';
 import { placeNodes } from '../epochs/place-nodes.js';
 
 /** A request that changes partition ownership. It comes from an operator, or from a node about itself. */
@@ -19,7 +19,7 @@ export function refusalOf(topology: WireTopology, request: ReconfigurationReques
         return 'this node was removed from the cluster for good; empty its data directory to join as a new node';
       }
       if (topology.nodes.length >= NODES_MAX) return `a cluster has at most ${NODES_MAX} nodes`;
-      return weightRefusal(weight);
+      return invalidWeightMessage(weight);
     }
     case 'replicate':
       if (request.replicationFactor >= 1 && request.replicationFactor <= REPLICAS_MAX) return undefined;
@@ -37,12 +37,12 @@ export function refusalOf(topology: WireTopology, request: ReconfigurationReques
       if (request.kind === 'leave' || request.kind === 'remove') {
         if (votersOf(topology).every((voter) => voter === node.number)) return 'the last node of a cluster cannot go';
       }
-      return request.kind === 'weigh' ? weightRefusal(request.weight) : undefined;
+      return request.kind === 'weigh' ? invalidWeightMessage(request.weight) : undefined;
     }
   }
 }
 
-function weightRefusal(weight: number): string | undefined {
+function invalidWeightMessage(weight: number): string | undefined {
   return weight >= 0.01 && weight <= WEIGHT_MAX ? undefined : `a weight is 0.01 to ${WEIGHT_MAX}`;
 }
 
@@ -55,21 +55,20 @@ export function withoutReleasedReplicas(
 }
 
 /**
- * The epoch that begins a reconfiguration: pending if data has to move, and otherwise committed at once. All requests
- * become one reconfiguration.
- *
- * Throws RangeError when a request is refused (`refusalOf`), or no node would be left.
+ * Builds the next topology, which begins one reconfiguration for all the requests. It is left pending if data has to
+ * move, and otherwise committed at once. Throws RangeError when a request is refused (`refusalOf`), or no node would be
+ * left.
  */
 export function beginReconfiguration(
   topology: WireTopology,
   requests: readonly ReconfigurationRequest[],
 ): WireTopology {
   if (topology.pending !== undefined) throw new RangeError('a change is pending already');
-  return proposeReconfiguration(topology, [], requests);
+  return buildReconfiguredTopology(topology, [], requests);
 }
 
 /** Builds the next topology from new requests plus `before`, the changes kept from a pending reconfiguration. */
-function proposeReconfiguration(
+function buildReconfiguredTopology(
   topology: WireTopology,
   before: readonly WireChange[],
   requests: readonly ReconfigurationRequest[],
@@ -78,11 +77,11 @@ function proposeReconfiguration(
     const refusal = refusalOf(topology, request);
     if (refusal !== undefined) throw new RangeError(refusal);
   }
-  const joiners = joinersOf(topology, requests);
+  const joiners = joiningNodesFromRequests(topology, requests);
   const going = new Set(requests.flatMap((request) => (request.kind === 'remove' ? [request.node] : [])));
   // A node that was leaving and is now removed no longer hands anything over.
   const kept = before.filter((step) => step.kind !== 'leave' || !going.has(step.node));
-  const steps = [...kept, ...changesFromRequests(requests, joiners)];
+  const steps = [...kept, ...topologyChangesFromRequests(requests, joiners)];
   const begun: WireTopology = {
     ...topology,
     epoch: topology.epoch + 1,
@@ -90,7 +89,7 @@ function proposeReconfiguration(
     highestNumber: topology.highestNumber + joiners.length,
   };
   const replicationFactor = replicationFactorOf(topology, steps);
-  const next = nextNodes(begun, steps);
+  const next = nodesAfterReconfiguration(begun, steps);
   if (next.length === 0) throw new RangeError('no node would be left');
   const replaced = new Map(
     requests
@@ -100,12 +99,12 @@ function proposeReconfiguration(
   const table = placeNodes(next, { partitions: topology.partitions, replicationFactor }, { topology, replaced });
   const pending = { begun: begun.epoch, isPaused: false, changes: steps, ...table };
   const reconfigured = { ...begun, pending };
-  return movesNothing(topology, table) ? applyPendingReconfiguration(reconfigured) : reconfigured;
+  return keepsAllReplicaSets(topology, table) ? applyPendingReconfiguration(reconfigured) : reconfigured;
 }
 
 /**
- * The epoch that replaces the pending reconfiguration by its `kept` part plus the new requests. Joining nodes keep
- * joining. If both lists are empty, the reconfiguration is aborted.
+ * Builds the next topology, in which the pending reconfiguration consists of the changes in `kept` plus the new
+ * requests. Joining nodes keep joining. If both lists are empty, the reconfiguration is aborted.
  */
 export function amendReconfiguration(
   topology: WireTopology,
@@ -115,16 +114,19 @@ export function amendReconfiguration(
   const { pending } = topology;
   if (pending === undefined) throw new RangeError('no change is pending');
   if (kept.length + requests.length === 0) return abortReconfiguration(topology);
-  const next = proposeReconfiguration({ ...topology, pending: undefined }, kept, requests);
+  const next = buildReconfiguredTopology({ ...topology, pending: undefined }, kept, requests);
   return next.pending === undefined ? next : { ...next, pending: { ...next.pending, isPaused: pending.isPaused } };
 }
 
-/** The epoch that commits the pending reconfiguration. The caller has checked that every new replica is complete. */
+/**
+ * Builds the next topology, which commits the pending reconfiguration. The caller has checked that every new replica
+ * has copied its data.
+ */
 export function commitReconfiguration(topology: WireTopology): WireTopology {
   return applyPendingReconfiguration({ ...topology, epoch: topology.epoch + 1 });
 }
 
-/** The epoch that restores the state before the pending reconfiguration. Joining nodes are removed for good. */
+/** Builds the next topology, which undoes the pending reconfiguration. Joining nodes are removed for good. */
 export function abortReconfiguration(topology: WireTopology): WireTopology {
   const joiners = topology.nodes.filter(({ standing }) => standing === 'joining');
   return {
@@ -136,20 +138,20 @@ export function abortReconfiguration(topology: WireTopology): WireTopology {
   };
 }
 
-/** The epoch that pauses or resumes the pending reconfiguration. */
+/** Builds the next topology, in which the pending reconfiguration is paused or resumed. */
 export function pauseReconfiguration(topology: WireTopology, isPaused: boolean): WireTopology {
   const { pending } = topology;
   if (pending === undefined) throw new RangeError('no change is pending');
   return { ...topology, epoch: topology.epoch + 1, pending: { ...pending, isPaused } };
 }
 
-/** The epoch that removes nodes which have left and handed over all their data. */
+/** Builds the next topology, without the given nodes, which have left and handed over all their data. */
 export function removeDepartedNodes(topology: WireTopology, numbers: readonly number[]): WireTopology {
   const gone = topology.nodes.filter(({ number, standing }) => standing === 'departing' && numbers.includes(number));
   return withoutNodes({ ...topology, epoch: topology.epoch + 1 }, gone);
 }
 
-/** The epoch in which a cluster-wide setting has a new value; undefined unsets it. */
+/** Builds the next topology, in which a cluster-wide setting has a new value; undefined unsets it. */
 export function withSetting(topology: WireTopology, name: string, value: string | undefined): WireTopology {
   const others = topology.settings.filter((setting) => setting.name !== name);
   const settings = value === undefined ? others : [...others, { name, value }];
@@ -167,7 +169,7 @@ function applyPendingReconfiguration(topology: WireTopology): WireTopology {
   );
   const nodes = topology.nodes.map((node): WireNode => {
     const standing = left.has(node.number) ? 'departing' : node.standing === 'joining' ? 'member' : node.standing;
-    return { ...reconfiguredNode(topology, node, changes), standing };
+    return { ...nodeWithUpdatedAttributes(topology, node, changes), standing };
   });
   const next: WireTopology = {
     ...topology,
@@ -176,7 +178,7 @@ function applyPendingReconfiguration(topology: WireTopology): WireTopology {
     replicas,
     replicationFactor: replicationFactorOf(topology, changes),
     pending: undefined,
-    former: formerReplicasAfter(topology, owners, replicas),
+    former: formerReplicasAfterCommit(topology, owners, replicas),
   };
   return withoutNodes({ ...next, settings: withCopiesNoted(topology, next) }, removed);
 }
@@ -191,8 +193,11 @@ function withoutNodes(topology: WireTopology, gone: readonly WireNode[]): WireTo
   };
 }
 
-/** The (partition, node) pairs in which the node has lost the partition, once the placement `owners` is committed. */
-function formerReplicasAfter(topology: WireTopology, owners: Uint16Array, replicas: number): WireFormerOwner[] {
+/**
+ * Lists the former replicas that will exist once the placement `owners` is committed: each partition and node such that
+ * the node has lost the partition and may still hold its data.
+ */
+function formerReplicasAfterCommit(topology: WireTopology, owners: Uint16Array, replicas: number): WireFormerOwner[] {
   const owns = (partition: number, node: number): boolean =>
     preferenceListOf(owners, replicas, partition).includes(node);
   const former = topology.former.filter(({ partition, node }) => !owns(partition, node));
@@ -205,7 +210,7 @@ function formerReplicasAfter(topology: WireTopology, owners: Uint16Array, replic
   return former;
 }
 
-function joinersOf(topology: WireTopology, requests: readonly ReconfigurationRequest[]): WireNode[] {
+function joiningNodesFromRequests(topology: WireTopology, requests: readonly ReconfigurationRequest[]): WireNode[] {
   const records = new Map<string, NodeRecord>();
   for (const request of requests) {
     if (request.kind !== 'join' || topology.nodes.some(({ uuid }) => uuid === request.record.uuid)) continue;
@@ -219,7 +224,10 @@ function joinersOf(topology: WireTopology, requests: readonly ReconfigurationReq
   });
 }
 
-function changesFromRequests(requests: readonly ReconfigurationRequest[], joiners: readonly WireNode[]): WireChange[] {
+function topologyChangesFromRequests(
+  requests: readonly ReconfigurationRequest[],
+  joiners: readonly WireNode[],
+): WireChange[] {
   const steps: WireChange[] = joiners.map(({ number }) => ({ kind: 'join', node: number }));
   const going = new Set<number>();
   for (const request of requests) {
@@ -245,15 +253,15 @@ function changesFromRequests(requests: readonly ReconfigurationRequest[], joiner
 }
 
 /** The nodes that own partitions after a reconfiguration, with their new weights, zones and hosts. */
-function nextNodes(topology: WireTopology, steps: readonly WireChange[]): WireNode[] {
+function nodesAfterReconfiguration(topology: WireTopology, steps: readonly WireChange[]): WireNode[] {
   const going = new Set(steps.flatMap((step) => (step.kind === 'leave' || step.kind === 'remove' ? [step.node] : [])));
   return topology.nodes
     .filter(({ number, standing }) => standing !== 'departing' && !going.has(number))
-    .map((node) => reconfiguredNode(topology, node, steps));
+    .map((node) => nodeWithUpdatedAttributes(topology, node, steps));
 }
 
 /** The node with its new weight, zone and host. A change to one node applies to all nodes (processes) of its server. */
-function reconfiguredNode(topology: WireTopology, node: WireNode, steps: readonly WireChange[]): WireNode {
+function nodeWithUpdatedAttributes(topology: WireTopology, node: WireNode, steps: readonly WireChange[]): WireNode {
   let { weight, zone, host } = node;
   const isSibling = (number: number): boolean => serverOf(nodeOf(topology, number)?.uuid ?? '') === serverOf(node.uuid);
   for (const step of steps) {
@@ -272,10 +280,10 @@ export function replicationFactorOf(topology: WireTopology, steps: readonly Wire
 }
 
 /** Whether every partition keeps the same replicas, in whatever order. */
-function movesNothing(topology: WireTopology, next: Pick<WireTopology, 'owners' | 'replicas'>): boolean {
+function keepsAllReplicaSets(topology: WireTopology, next: Pick<WireTopology, 'owners' | 'replicas'>): boolean {
   for (let partition = 0; partition < topology.partitions; partition++) {
     const now = preferenceListOf(topology.owners, topology.replicas, partition);
-    if (!isSameSet(preferenceListOf(next.owners, next.replicas, partition), now)) return false;
+    if (!hasSameReplicas(preferenceListOf(next.owners, next.replicas, partition), now)) return false;
   }
   return true;
 }

@@ -1,6 +1,6 @@
 import { formatOf, isTakenUp, type WireRequest, type WireTopology } from '@memdb/protocol';
 import { nodeOf } from '../epochs/epoch-roles.js';
-import { withFormat } from '../epochs/formats.js';
+import { withFormatVersion } from '../epochs/formats.js';
 import {
   abortReconfiguration,
   amendReconfiguration,
@@ -12,11 +12,11 @@ import {
   removeDepartedNodes,
   withSetting,
 } from './epoch-transitions.js';
-import { newReplicasOf } from './progress-poll.js';
-import { expandToWholeServers } from './whole-servers.js';
+import { replicaNodesAfterReconfiguration } from './progress-poll.js';
+import { addRequestsForSiblingProcesses } from './whole-servers.js';
 
 /** The inputs of `nextEpoch` beside the topology. */
-export interface NextEpochFacts {
+export interface NextEpochInputs {
   /** Queued requests, in order of arrival. */
   readonly requests: readonly WireRequest[];
   /** Whether every future replica has reported, in the current epoch, that it has copied all its partitions. */
@@ -39,10 +39,11 @@ export interface NextEpochFacts {
  * abort, pause, resume or amend the pending reconfiguration; commit it; retire drained nodes; change a setting; begin
  * the next reconfiguration. A pure function: the result is only a proposal until Paxos decides it.
  */
-export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTopology | undefined {
-  if (facts.format > formatOf(topology)) return withFormat({ ...topology, epoch: topology.epoch + 1 }, facts.format);
+export function nextEpoch(topology: WireTopology, facts: NextEpochInputs): WireTopology | undefined {
+  if (facts.format > formatOf(topology))
+    return withFormatVersion({ ...topology, epoch: topology.epoch + 1 }, facts.format);
   const open = facts.requests.filter((request) => !isTakenUp(topology, request));
-  const requests = facts.isDiskless ? [...open, ...implicitReplacements(topology, open, facts)] : open;
+  const requests = facts.isDiskless ? [...open, ...replacementsForRestartedDisklessNodes(topology, open, facts)] : open;
   const isRequested = (kind: WireRequest['kind']): boolean => requests.some((request) => request.kind === kind);
   const { pending } = topology;
   if (pending !== undefined) {
@@ -53,7 +54,7 @@ export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTo
       (step) => step.kind !== 'remove' || !isReachableAgain(topology, step.node, facts),
     );
     if (kept.length < pending.changes.length) return amendReconfiguration(topology, kept, []);
-    const amended = amendForRemovals(topology, requests, facts);
+    const amended = addRemovalsToPendingReconfiguration(topology, requests, facts);
     if (amended !== undefined) return amended;
     if (facts.isComplete && !pending.isPaused) return commitReconfiguration(topology);
   }
@@ -67,15 +68,19 @@ export function nextEpoch(topology: WireTopology, facts: NextEpochFacts): WireTo
   const setting = requests.find((request) => request.kind === 'set');
   if (setting?.kind === 'set') return withSetting(topology, setting.name, setting.value);
   if (pending !== undefined) return undefined;
-  const next = beginFromRequests(topology, withoutUnpairedReplacements(requests.filter(isReconfiguration)), facts);
-  return next === undefined || blockingNodes(topology, next, facts).length > 0 ? undefined : next;
+  const next = beginReconfigurationFromRequests(
+    topology,
+    withoutReplacementsLackingJoin(requests.filter(isReconfiguration)),
+    facts,
+  );
+  return next === undefined || unreachableNewReplicas(topology, next, facts).length > 0 ? undefined : next;
 }
 
 /** For a diskless cluster: generates requests to replace each unreachable node at whose address a new node joins. */
-function implicitReplacements(
+function replacementsForRestartedDisklessNodes(
   topology: WireTopology,
   requests: readonly WireRequest[],
-  facts: NextEpochFacts,
+  facts: NextEpochInputs,
 ): WireRequest[] {
   const addresses = new Set(requests.flatMap((request) => (request.kind === 'join' ? [request.record.address] : [])));
   const gone = topology.nodes.filter(({ number, address }) => addresses.has(address) && !facts.reachable(number));
@@ -86,30 +91,39 @@ function implicitReplacements(
   });
 }
 
-/** Unreachable nodes that `next` would wait for. Joining nodes count as reachable: they have just sent a request. */
-function blockingNodes(topology: WireTopology, next: WireTopology, { reachable }: NextEpochFacts): number[] {
-  return newReplicasOf(next).filter((node) => nodeOf(topology, node) !== undefined && !reachable(node));
+/**
+ * The unreachable nodes that would block the reconfiguration in the topology `next`, because they are among its
+ * replicas. Joining nodes count as reachable: they have just sent a request.
+ */
+function unreachableNewReplicas(topology: WireTopology, next: WireTopology, { reachable }: NextEpochInputs): number[] {
+  return replicaNodesAfterReconfiguration(next).filter(
+    (node) => nodeOf(topology, node) !== undefined && !reachable(node),
+  );
 }
 
 /** Whether a node that is being removed as dead answers again. It then stays, with any data that only it holds. */
-function isReachableAgain(topology: WireTopology, node: number, { reachable }: NextEpochFacts): boolean {
+function isReachableAgain(topology: WireTopology, node: number, { reachable }: NextEpochInputs): boolean {
   return nodeOf(topology, node) !== undefined && reachable(node);
 }
 
 /** Amends the pending reconfiguration to exclude dead replicas that an operator removes, so that it can finish. */
-function amendForRemovals(
+function addRemovalsToPendingReconfiguration(
   topology: WireTopology,
   requests: readonly WireRequest[],
-  { reachable }: NextEpochFacts,
+  { reachable }: NextEpochInputs,
 ): WireTopology | undefined {
-  const replicas = newReplicasOf(topology);
+  const replicas = replicaNodesAfterReconfiguration(topology);
   const removals = requests
     .filter(isReconfiguration)
     .filter((request) => request.kind === 'remove' && replicas.includes(request.node));
   return tryBuildTopology(
     removals.filter((request) => refusalOf(topology, request) === undefined),
     (valid) =>
-      amendReconfiguration(topology, topology.pending?.changes ?? [], expandToWholeServers(topology, valid, reachable)),
+      amendReconfiguration(
+        topology,
+        topology.pending?.changes ?? [],
+        addRequestsForSiblingProcesses(topology, valid, reachable),
+      ),
   );
 }
 
@@ -118,30 +132,30 @@ export function isReconfiguration(request: WireRequest): request is Reconfigurat
 }
 
 /** Leaves out `replace` requests that have no matching `join` yet: both must be part of one reconfiguration. */
-function withoutUnpairedReplacements(requests: readonly ReconfigurationRequest[]): ReconfigurationRequest[] {
+function withoutReplacementsLackingJoin(requests: readonly ReconfigurationRequest[]): ReconfigurationRequest[] {
   let joins = requests.filter(({ kind }) => kind === 'join').length;
   return requests.filter(({ kind }) => kind !== 'replace' || joins-- > 0);
 }
 
 /** Begins one reconfiguration for all requests, leaving out those that conflict with earlier ones. */
-function beginFromRequests(
+function beginReconfigurationFromRequests(
   topology: WireTopology,
   requests: readonly ReconfigurationRequest[],
-  { reachable }: NextEpochFacts,
+  { reachable }: NextEpochInputs,
 ): WireTopology | undefined {
   const valid = requests.filter((request) => refusalOf(topology, request) === undefined);
   const begin = (chosen: readonly ReconfigurationRequest[]): WireTopology =>
-    beginReconfiguration(topology, expandToWholeServers(topology, chosen, reachable));
+    beginReconfiguration(topology, addRequestsForSiblingProcesses(topology, chosen, reachable));
   return (
     tryBuildTopology(valid, begin) ??
     // If both nodes of a two-node cluster ask to leave, only the first may.
-    tryBuildTopology(withoutUnpairedReplacements(compatibleRequests(valid, begin)), begin)
+    tryBuildTopology(withoutReplacementsLackingJoin(selectNonConflictingRequests(valid, begin)), begin)
   );
 }
 
 type TopologyFromRequests = (requests: readonly ReconfigurationRequest[]) => WireTopology;
 
-function compatibleRequests(
+function selectNonConflictingRequests(
   requests: readonly ReconfigurationRequest[],
   compose: TopologyFromRequests,
 ): ReconfigurationRequest[] {

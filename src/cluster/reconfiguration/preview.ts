@@ -7,12 +7,12 @@ import {
   replicationFactorOf,
 } from './epoch-transitions.js';
 import { isReconfiguration } from './next-epoch.js';
-import { expandToWholeServers } from './whole-servers.js';
+import { addRequestsForSiblingProcesses } from './whole-servers.js';
 
 /** Most partitions that a preview lists by number; the rest are only counted. */
 const LISTED_PARTITIONS_MAX = 16;
 
-export interface PreviewFacts {
+export interface PreviewInputs {
   /** Estimated bytes of one replica of a partition. */
   readonly bytesOf: (partition: number) => number;
   readonly reachable: (node: number) => boolean;
@@ -47,17 +47,20 @@ export interface ReconfigurationPreview {
   readonly withoutQuorum: { readonly count: number; readonly partitions: readonly number[] };
 }
 
-/** Throws RangeError with a message for the operator when the reconfiguration is refused. */
+/**
+ * Computes what a reconfiguration request would move, without applying it. Throws RangeError with a message for the
+ * operator when the request is refused.
+ */
 export function previewReconfiguration(
   topology: WireTopology,
   request: WireRequest,
-  facts: PreviewFacts,
+  facts: PreviewInputs,
 ): ReconfigurationPreview {
   const waits = topology.pending !== undefined && isReconfiguration(request);
   const before = waits ? commitReconfiguration(topology) : topology;
   const after = isReconfiguration(request)
     ? topologyAfterRequest(before, request, facts)
-    : topologyForControlRequest(before, request);
+    : unchangedTopologyIfRequestIsValid(before, request);
   const { pending } = after;
   const next = pending ?? after;
   const rows = Array.from({ length: before.partitions }, (_, partition) => ({
@@ -82,32 +85,38 @@ export function previewReconfiguration(
   };
 }
 
-/** The topology with the reconfiguration pending, or committed if nothing has to move. */
+/**
+ * The topology that would result from the request: with the reconfiguration pending, or committed if no data has to
+ * move.
+ */
 function topologyAfterRequest(
   topology: WireTopology,
   request: ReconfigurationRequest,
-  { freshUuid, reachable }: PreviewFacts,
+  { freshUuid, reachable }: PreviewInputs,
 ): WireTopology {
-  const requests = expandToWholeServers(topology, [request], reachable);
+  const requests = addRequestsForSiblingProcesses(topology, [request], reachable);
   if (request.kind !== 'replace') return beginReconfiguration(topology, requests);
   const { address = '', http = '', zone = '', host = '', weight = 1 } = nodeOf(topology, request.node) ?? {};
   const record = { uuid: freshUuid, address, http, zone, host, weight };
   return beginReconfiguration(topology, [...requests, { kind: 'join', record }]);
 }
 
-/** The topology to preview for set, pause, resume or abort: the current one. The last three need a pending change. */
-function topologyForControlRequest(topology: WireTopology, request: WireRequest): WireTopology {
+/**
+ * Returns the topology unchanged, since a set, pause, resume or abort request is previewed as moving no data. Throws
+ * RangeError for a pause, resume or abort if no reconfiguration is pending.
+ */
+function unchangedTopologyIfRequestIsValid(topology: WireTopology, request: WireRequest): WireTopology {
   if (request.kind !== 'set' && topology.pending === undefined) throw new RangeError('no change is pending');
   return topology;
 }
 
-interface PartitionBeforeAndAfter {
+interface PartitionReplicasBeforeAndAfter {
   readonly now: readonly number[];
   readonly next: readonly number[];
   readonly bytes: number;
 }
 
-function previewOfNode({ number, address }: WireNode, rows: readonly PartitionBeforeAndAfter[]): PreviewOfNode {
+function previewOfNode({ number, address }: WireNode, rows: readonly PartitionReplicasBeforeAndAfter[]): PreviewOfNode {
   const taken = rows.filter(({ now, next }) => next.includes(number) && !now.includes(number));
   return {
     node: number,

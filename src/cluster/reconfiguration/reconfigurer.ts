@@ -24,28 +24,28 @@ import type { Timer, Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
 import { votersOf } from '../epochs/epoch-roles.js';
 import type { Epochs } from '../epochs/epochs.js';
-import { commonFormat, formatRefusal } from '../epochs/formats.js';
+import { formatRefusal, highestCommonFormat } from '../epochs/formats.js';
 import type { PeerLink } from '../links/peer-link.js';
 import { refusalOf, withoutReleasedReplicas } from './epoch-transitions.js';
 import { isReconfiguration, nextEpoch } from './next-epoch.js';
-import { departingNodesOf, newReplicasOf, ProgressPoll } from './progress-poll.js';
+import { departingNodesOf, ProgressPoll, replicaNodesAfterReconfiguration } from './progress-poll.js';
 import { isPauseResumeOrAbort, type QueuedRequest, RequestQueue } from './request-queue.js';
-import { awaitsOtherProcessesOfServer, multiProcessJoinRefusal } from './whole-servers.js';
+import { awaitsOtherProcessesOfServer, reasonToRefuseMultiProcessJoin } from './whole-servers.js';
 
 /** Interval of the timer that forwards requests, polls progress and proposes epochs. It does not run while idle. */
-const STEP_MS = 100;
+const RECONFIGURATION_TICK_MS = 100;
 /** Reconfiguration requests are batched for this long, so that nodes that start together join together. */
-const REQUEST_BATCH_MS = 250;
+const REQUEST_BATCHING_WINDOW_MS = 250;
 /** How long a join request waits for those of its server's other processes, before the process joins without them. */
-const SIBLING_JOIN_WAIT_MS = 30_000;
+const WAIT_FOR_SERVER_PROCESSES_MS = 30_000;
 /** Interval at which queued requests are forwarded again to the driver (the voter that proposes epochs). */
 const FORWARD_INTERVAL_MS = 500;
 /**
  * Normally one voter, the driver, proposes epochs. In case it is stuck, each other voter also proposes for a short
  * while, about once in this interval × the number of voters. So a stuck driver costs only seconds, at little traffic.
  */
-const TAKEOVER_INTERVAL_MS = 5000;
-const TAKEOVER_DURATION_MS = 1500;
+const BACKUP_PROPOSER_INTERVAL_MS = 5000;
+const BACKUP_PROPOSER_DURATION_MS = 1500;
 /** When a dead node returns, the removal of other dead nodes waits this long: an operator restarts them one by one. */
 const REMOVAL_GRACE_MS = 10_000;
 /** A voter re-proposes a value that it accepted if no decision arrives within this time. Decisions are sent at once. */
@@ -85,22 +85,27 @@ export interface ReconfigurerOptions {
 export class Reconfigurer {
   readonly #options: ReconfigurerOptions;
   readonly #queue: RequestQueue = new RequestQueue();
-  readonly #poll: ProgressPoll;
+  readonly #progressPoll: ProgressPoll;
   #timer: Timer | undefined;
-  #forwardedMs: number = Number.NEGATIVE_INFINITY;
-  /** Tracked while requests wait: the unreachable nodes, and the last time that one of them returned. */
-  readonly #unreachable: Set<number> = new Set();
-  #returnedMs: number = Number.NEGATIVE_INFINITY;
+  #lastForwardedMs: number = Number.NEGATIVE_INFINITY;
+  /**
+   * The nodes seen unreachable while reconfiguration requests are queued, kept in order to notice when one comes back.
+   */
+  readonly #unreachableNodes: Set<number> = new Set();
+  #lastNodeReturnedMs: number = Number.NEGATIVE_INFINITY;
   /** When this node next proposes epochs itself, in case the voter that normally does so (the driver) is stuck. */
-  #takeoverAtMs: number = Number.POSITIVE_INFINITY;
-  /** When this node accepted a value for the next epoch, or found it in its log. */
-  #acceptedMs: number;
+  #nextBackupProposingMs: number = Number.POSITIVE_INFINITY;
+  /**
+   * When this node last accepted a Paxos proposal for the next epoch, or else when it started. If no decision follows
+   * in time, it re-proposes the value.
+   */
+  #valueAcceptedAtMs: number;
   #stopped = false;
 
   constructor(options: ReconfigurerOptions) {
     this.#options = options;
-    this.#acceptedMs = options.turn.nowMs;
-    this.#poll = new ProgressPoll({
+    this.#valueAcceptedAtMs = options.turn.nowMs;
+    this.#progressPoll = new ProgressPoll({
       self: options.self,
       own: options.progress,
       requestProgress: (node) => options.links[node]?.send(Opcode.transferProgress),
@@ -134,12 +139,14 @@ export class Reconfigurer {
     const { current } = this.#options.epochs;
     if (isTakenUp(current, request)) {
       if (isPauseResumeOrAbort(request))
-        return this.#withdrawQueuedOnAbort(request, isForwarded) ? undefined : this.#noEffectRefusal(request);
+        return this.#dropQueuedRequestsOnAbort(request, isForwarded)
+          ? undefined
+          : this.#errorForIneffectiveRequest(request);
       // The operator asks for the current state, which cancels an older queued request to change it.
       if (!isForwarded) this.#queue.remove(request);
       return undefined;
     }
-    const refusal = this.#refusalOf(request, isForwarded);
+    const refusal = this.#reasonToRefuseRequest(request, isForwarded);
     if (refusal !== undefined) return refusal;
     if (!this.#queue.add(current, request, isForwarded, this.#options.turn.nowMs)) {
       return 'too many reconfiguration requests are queued; try again later';
@@ -153,9 +160,12 @@ export class Reconfigurer {
     return formatRefusal(this.#options.epochs.current, formatOfFeatures(features));
   }
 
-  /** Called when this node accepts a Paxos value for the next epoch, so that it can re-propose it if undecided. */
+  /**
+   * Called when this node accepts a Paxos proposal for the next epoch. Starts the timer that re-proposes the value if
+   * no decision arrives.
+   */
   onAccepted(): void {
-    this.#acceptedMs = this.#options.turn.nowMs;
+    this.#valueAcceptedAtMs = this.#options.turn.nowMs;
     this.#ensureTimerRunning();
   }
 
@@ -167,10 +177,10 @@ export class Reconfigurer {
   /** Called when a new epoch comes into force. */
   onEpoch(): void {
     const { current } = this.#options.epochs;
-    this.#poll.onEpoch(current.epoch);
+    this.#progressPoll.onEpoch(current.epoch);
     this.#dropObsoleteRequests(current, this.#options.turn.nowMs);
-    this.#forwardedMs = Number.NEGATIVE_INFINITY;
-    this.#scheduleBackupProposing();
+    this.#lastForwardedMs = Number.NEGATIVE_INFINITY;
+    this.#scheduleTurnAsBackupProposer();
     this.#ensureTimerRunning();
   }
 
@@ -181,7 +191,7 @@ export class Reconfigurer {
     if (opcode !== Opcode.transferProgress) return false;
     if ((frameFlags(view, start) & Flag.error) === 0) {
       const progress = decodeTransferProgress(bytes, view, start + FRAME_HEADER_BYTES, end);
-      this.#poll.onProgress(link.number, frameEpoch(view, start), progress);
+      this.#progressPoll.onProgress(link.number, frameEpoch(view, start), progress);
     }
     return true;
   }
@@ -192,7 +202,7 @@ export class Reconfigurer {
     this.#timer = undefined;
   }
 
-  #refusalOf(request: WireRequest, isForwarded: boolean): string | undefined {
+  #reasonToRefuseRequest(request: WireRequest, isForwarded: boolean): string | undefined {
     const { epochs, settingRefusal, reachable, addressOf } = this.#options;
     const { current } = epochs;
     if (request.kind === 'set') return settingRefusal(request.name, request.value);
@@ -207,7 +217,7 @@ export class Reconfigurer {
     const { address } = request.record;
     const other = current.nodes.find((node) => addressOf(node) === address && reachable(node.number));
     return other === undefined
-      ? multiProcessJoinRefusal(request.record.uuid, this.#options.links)
+      ? reasonToRefuseMultiProcessJoin(request.record.uuid, this.#options.links)
       : `node ${other.number} answers at ${address} already; give each node its own`;
   }
 
@@ -215,7 +225,7 @@ export class Reconfigurer {
    * Handles an operator's abort while no reconfiguration is pending: drops the queued requests except joins, and
    * returns whether there were any. An abort that another node forwarded is stale, and is ignored.
    */
-  #withdrawQueuedOnAbort({ kind }: WireRequest, isForwarded: boolean): boolean {
+  #dropQueuedRequestsOnAbort({ kind }: WireRequest, isForwarded: boolean): boolean {
     if (kind !== 'abort' || isForwarded) return false;
     const count = this.#queue.dropAllExceptJoins();
     if (count > 0) this.#options.telemetry.log('info', 'changes-withdrawn', { count });
@@ -236,25 +246,26 @@ export class Reconfigurer {
   }
 
   #trackReturningNodes({ nodes }: WireTopology, nowMs: number): void {
-    if (this.#queue.size === 0) this.#unreachable.clear();
+    if (this.#queue.size === 0) this.#unreachableNodes.clear();
     else {
       for (const { number } of nodes) {
-        if (!this.#options.reachable(number)) this.#unreachable.add(number);
-        else if (this.#unreachable.delete(number)) this.#returnedMs = nowMs;
+        if (!this.#options.reachable(number)) this.#unreachableNodes.add(number);
+        else if (this.#unreachableNodes.delete(number)) this.#lastNodeReturnedMs = nowMs;
       }
     }
   }
 
   /** The queued requests that may be proposed now. Removals of dead nodes wait if another dead node just came back. */
   #requestsReadyToPropose(nowMs: number): QueuedRequest[] {
-    const areReturning = nowMs - this.#returnedMs < REMOVAL_GRACE_MS;
+    const areReturning = nowMs - this.#lastNodeReturnedMs < REMOVAL_GRACE_MS;
     return this.#queue.all.filter(({ request }) => !areReturning || !targetsDeadNode(request));
   }
 
   /**
-   * Refuses a pause, resume or abort that would have no effect: the operator may have meant another reconfiguration.
+   * The error message for a pause, resume or abort request that would have no effect. It is refused, not ignored, since
+   * the operator may have meant another reconfiguration.
    */
-  #noEffectRefusal(request: WireRequest): string | undefined {
+  #errorForIneffectiveRequest(request: WireRequest): string | undefined {
     const { pending } = this.#options.epochs.current;
     if (pending === undefined) return 'no change is pending';
     return request.kind === 'pause' ? 'the change is paused already' : 'the change is not paused';
@@ -262,7 +273,7 @@ export class Reconfigurer {
 
   #ensureTimerRunning(): void {
     if (this.#stopped || this.#timer !== undefined) return;
-    this.#timer = this.#options.timers.start(STEP_MS, this.#advanceReconfiguration);
+    this.#timer = this.#options.timers.start(RECONFIGURATION_TICK_MS, this.#advanceReconfiguration);
   }
 
   readonly #advanceReconfiguration = (): void => {
@@ -272,8 +283,8 @@ export class Reconfigurer {
     const { nowMs } = turn;
     this.#dropObsoleteRequests(current, nowMs);
     if (this.#options.isSurplus && this.#queue.size === 0) this.submit({ kind: 'leave', node: self }, false);
-    if (this.#isIdle(current)) {
-      this.#scheduleBackupProposing();
+    if (this.#hasNoReconfigurationWork(current)) {
+      this.#scheduleTurnAsBackupProposer();
       return;
     }
     this.#ensureTimerRunning();
@@ -281,11 +292,11 @@ export class Reconfigurer {
     if (driver !== self) this.#forwardRequestsToProposer(driver, nowMs);
     if (!epochs.isVoter || epochs.proposing !== 0) return;
     if (driver !== self && !this.#isActingAsBackupProposer(nowMs)) return;
-    this.#poll.pollIfDue(current, nowMs);
+    this.#progressPoll.pollIfDue(current, nowMs);
     this.#proposeNextEpoch(nowMs);
   };
 
-  #isIdle(topology: WireTopology): boolean {
+  #hasNoReconfigurationWork(topology: WireTopology): boolean {
     const isMoving = topology.pending !== undefined && !topology.pending.isPaused;
     const isAtRest = !isMoving && departingNodesOf(topology).length === 0 && !this.#options.epochs.hasUndecidedValue;
     return isAtRest && this.#queue.size === 0 && !this.#canUpgradeFormatVersion();
@@ -294,46 +305,46 @@ export class Reconfigurer {
   #canUpgradeFormatVersion(): boolean {
     const { epochs, format } = this.#options;
     const current = formatOf(epochs.current);
-    return format > current && this.#commonFormat() > current;
+    return format > current && this.#highestCommonFormatVersion() > current;
   }
 
   /** The highest format version that every node in the topology supports now, including joining and departing ones. */
-  #commonFormat(): number {
+  #highestCommonFormatVersion(): number {
     const { self, epochs, format, links, reachable } = this.#options;
     const others = epochs.current.nodes.filter(({ number }) => number !== self);
-    return commonFormat(
+    return highestCommonFormat(
       format,
       others.map(({ number }) => (reachable(number) ? links[number] : undefined)),
     );
   }
 
-  /** The reachable voter with the lowest number; 0 if there is none. */
+  /** The node that should propose the next epoch: the reachable voter with the lowest number; 0 if there is none. */
   #preferredProposer(topology: WireTopology): number {
     const { reachable } = this.#options;
     return votersOf(topology).find((voter) => reachable(voter)) ?? 0;
   }
 
   #forwardRequestsToProposer(driver: number, nowMs: number): void {
-    if (driver === 0 || nowMs - this.#forwardedMs < FORWARD_INTERVAL_MS) return;
-    this.#forwardedMs = nowMs;
+    if (driver === 0 || nowMs - this.#lastForwardedMs < FORWARD_INTERVAL_MS) return;
+    this.#lastForwardedMs = nowMs;
     const link = this.#options.links[driver];
     for (const { request } of this.#requestsReadyToPropose(nowMs))
       link?.send(Opcode.epochChange, encodeRequest(request));
   }
 
   #isActingAsBackupProposer(nowMs: number): boolean {
-    if (nowMs < this.#takeoverAtMs) return false;
-    if (nowMs > this.#takeoverAtMs + TAKEOVER_DURATION_MS) {
-      this.#scheduleBackupProposing();
+    if (nowMs < this.#nextBackupProposingMs) return false;
+    if (nowMs > this.#nextBackupProposingMs + BACKUP_PROPOSER_DURATION_MS) {
+      this.#scheduleTurnAsBackupProposer();
       return false;
     }
     return true;
   }
 
-  #scheduleBackupProposing(): void {
+  #scheduleTurnAsBackupProposer(): void {
     const { epochs, random, turn } = this.#options;
-    const everyMs = TAKEOVER_INTERVAL_MS * votersOf(epochs.current).length;
-    this.#takeoverAtMs = turn.nowMs + everyMs * (0.5 + random.uint32() / 2 ** 32);
+    const everyMs = BACKUP_PROPOSER_INTERVAL_MS * votersOf(epochs.current).length;
+    this.#nextBackupProposingMs = turn.nowMs + everyMs * (0.5 + random.uint32() / 2 ** 32);
   }
 
   /** Computes the next epoch from the current requests and progress; undefined if there is nothing to change. */
@@ -345,19 +356,20 @@ export class Reconfigurer {
     const { waiting } = this;
     const due = this.#requestsReadyToPropose(nowMs).filter(
       ({ request, sinceMs }) =>
-        nowMs - sinceMs >= SIBLING_JOIN_WAIT_MS || !awaitsOtherProcessesOfServer(current, request, waiting, reachable),
+        nowMs - sinceMs >= WAIT_FOR_SERVER_PROCESSES_MS ||
+        !awaitsOtherProcessesOfServer(current, request, waiting, reachable),
     );
     const isReady = due.some(
-      ({ request, sinceMs }) => !isReconfiguration(request) || nowMs - sinceMs >= REQUEST_BATCH_MS,
+      ({ request, sinceMs }) => !isReconfiguration(request) || nowMs - sinceMs >= REQUEST_BATCHING_WINDOW_MS,
     );
     return nextEpoch(withoutReleasedReplicas(current, isReleased), {
       // Recent requests go into the same epoch as those that have waited long enough.
       requests: isReady ? due.map(({ request }) => request) : [],
-      isComplete: current.pending !== undefined && this.#poll.isComplete(current),
-      drained: this.#poll.drainedNodes(current),
+      isComplete: current.pending !== undefined && this.#progressPoll.isComplete(current),
+      drained: this.#progressPoll.nodesDoneHandingOver(current),
       reachable,
       isDiskless,
-      format: this.#commonFormat(),
+      format: this.#highestCommonFormatVersion(),
     });
   };
 
@@ -365,14 +377,14 @@ export class Reconfigurer {
     const { epochs, telemetry } = this.#options;
     const next = this.#computeNextTopology();
     if (next === undefined) {
-      if (nowMs - this.#acceptedMs >= REPROPOSE_AFTER_MS) epochs.proposeAccepted();
+      if (nowMs - this.#valueAcceptedAtMs >= REPROPOSE_AFTER_MS) epochs.reproposeAcceptedValue();
       return;
     }
     telemetry.log('info', 'epoch-proposed', {
       epoch: next.epoch,
       members: next.nodes.length,
       pending: next.pending !== undefined,
-      owners: newReplicasOf(next).length,
+      owners: replicaNodesAfterReconfiguration(next).length,
     });
     epochs.propose(next, this.#computeNextTopology);
   }

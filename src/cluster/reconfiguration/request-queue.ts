@@ -14,7 +14,7 @@ const OPERATOR_REQUEST_TTL_MS = 600_000;
 
 export interface QueuedRequest {
   readonly request: WireRequest;
-  /** Arrival and expiry, in monotonic milliseconds. */
+  /** When the request arrived (`sinceMs`) and when it expires (`untilMs`), in monotonic milliseconds. */
   readonly sinceMs: number;
   readonly untilMs: number;
   /** The first epoch of the reconfiguration that was pending when the request arrived; 0 if none was. */
@@ -34,7 +34,7 @@ export class RequestQueue {
   /** Queued requests in arrival order, keyed by what they affect (e.g. one node's weight), so the newest one wins. */
   readonly #requests: Map<string, QueuedRequest> = new Map();
   /** When a reconfiguration was last seen pending. */
-  #pendingMs: number = Number.NEGATIVE_INFINITY;
+  #reconfigurationLastPendingMs: number = Number.NEGATIVE_INFINITY;
 
   get size(): number {
     return this.#requests.size;
@@ -77,14 +77,16 @@ export class RequestQueue {
 
   /** Drops the queued requests that are already applied to the topology, are obsolete, or have expired. */
   dropObsoleteRequests(topology: WireTopology, nowMs: number): void {
-    if (topology.pending !== undefined) this.#pendingMs = nowMs;
+    if (topology.pending !== undefined) this.#reconfigurationLastPendingMs = nowMs;
     for (const [subject, { request, untilMs, begun, format, isFromOperator }] of this.#requests) {
       // The joining node may lack the new format. If it supports it, it repeats its request.
       const isStale = request.kind === 'join' && format !== formatOf(topology);
       const isOver = isPauseResumeOrAbort(request)
         ? begun !== (topology.pending?.begun ?? 0)
-        : isNodeGone(topology, request);
-      const keptUntilMs = isFromOperator ? Math.max(untilMs, this.#pendingMs + OPERATOR_REQUEST_TTL_MS) : untilMs;
+        : targetsRemovedNode(topology, request);
+      const keptUntilMs = isFromOperator
+        ? Math.max(untilMs, this.#reconfigurationLastPendingMs + OPERATOR_REQUEST_TTL_MS)
+        : untilMs;
       if (isOver || isStale || nowMs > keptUntilMs || isTakenUp(topology, request)) this.#requests.delete(subject);
     }
   }
@@ -100,7 +102,7 @@ function isOperatorReconfiguration(request: WireRequest): boolean {
 }
 
 /** Whether the request names a node that is no longer in the topology. */
-function isNodeGone({ nodes }: WireTopology, request: WireRequest): boolean {
+function targetsRemovedNode({ nodes }: WireTopology, request: WireRequest): boolean {
   return 'node' in request && nodes.every(({ number }) => number !== request.node);
 }
 

@@ -9,7 +9,7 @@ import type { ReconfigurationRequest } from './epoch-transitions.js';
  * Adds the requests that are implied for the other nodes of a server. When its first node leaves, all leave. When any
  * of its nodes is removed or replaced and the others are unreachable too, all are removed.
  */
-export function expandToWholeServers(
+export function addRequestsForSiblingProcesses(
   topology: WireTopology,
   requests: readonly ReconfigurationRequest[],
   reachable: (node: number) => boolean,
@@ -47,7 +47,10 @@ export function awaitsOtherProcessesOfServer(
 }
 
 /** An error message if a multi-process server asks to join while a member's release is too old to support those. */
-export function multiProcessJoinRefusal(uuid: string, links: readonly (PeerLink | undefined)[]): string | undefined {
+export function reasonToRefuseMultiProcessJoin(
+  uuid: string,
+  links: readonly (PeerLink | undefined)[],
+): string | undefined {
   if (processesOf(uuid) === 1) return undefined;
   const older = links.find((link) => link?.isUp === true && (link.features & Feature.servers) === 0);
   if (older === undefined) return undefined;

@@ -3,7 +3,7 @@ import { formatAddress } from '../../config/address.js';
 import type { MemDbConfig } from '../../config/config.js';
 import { addressOfProcess } from '../../config/processes.js';
 import type { NodeReport } from '../../platform/process/parent-channel.js';
-import type { HandedSocket } from '../../platform/process/remote-calls.js';
+import type { TransferredSocket } from '../../platform/process/remote-calls.js';
 
 /** The messages between a supervisor and its processes. Only the supervisor reads the configuration. */
 
@@ -41,7 +41,7 @@ export interface ProcessCalls {
   /** Resolves when the process has answered and closed all its Redis connections. */
   finishRedis(nothing: undefined): Promise<void>;
   /** Hands over the connection of a Redis client. */
-  accept(nothing: undefined, socket: HandedSocket): void;
+  accept(nothing: undefined, socket: TransferredSocket): void;
 }
 
 /**

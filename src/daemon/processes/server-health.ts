@@ -10,7 +10,7 @@ const NOT_READY_REASON_BY_PHASE: Partial<Record<SupervisedProcess['phase'], stri
   ended: 'it has ended, and is started again',
 };
 
-export interface WatchedServer {
+export interface ServerHealthSources {
   /** Returns the latest instance of each child process whose node is a cluster member or is joining. */
   readonly processes: () => readonly SupervisedProcess[];
   /**
@@ -25,7 +25,7 @@ export interface WatchedServer {
 }
 
 /** Combines the health and metrics of a server's processes into single `/livez`, `/readyz` and `/metrics` responses. */
-export function serverHealth({ processes, reason, isFresh }: WatchedServer): HealthCallbacks {
+export function serverHealth({ processes, reason, isFresh }: ServerHealthSources): HealthCallbacks {
   const firstReason = async (ask: (each: SupervisedProcess) => Promise<string | undefined>) => {
     const asked = processes();
     const reasons = await Promise.all(asked.map(ask));

@@ -9,7 +9,7 @@ import {
 } from '../../platform/disk/process-directories.js';
 import { TcpListener } from '../../platform/network/tcp-listener.js';
 import { onSignals } from '../../platform/process/own-process.js';
-import type { HandedSocket } from '../../platform/process/remote-calls.js';
+import type { TransferredSocket } from '../../platform/process/remote-calls.js';
 import { SystemRandom } from '../../platform/process/system-random.js';
 import { notifyReady } from '../../platform/service-manager.js';
 import { JsonTelemetry } from '../../platform/telemetry/json-telemetry.js';
@@ -70,13 +70,13 @@ export class Supervisor {
     this.#warnings = loaded.warnings;
     this.#telemetry = new JsonTelemetry({ level: log.level, format: log.format });
     const parts = storage.durability === 'none' ? [] : [1, ...extraProcessNumbers(node.dataDir)];
-    const uuids = parts.map((number) => this.#uuidOf(number));
+    const uuids = parts.map((number) => this.#readNodeUuidOfProcess(number));
     this.#processesWithData = parts.filter((_, at) => uuids[at] !== undefined);
     this.#siblingUuid = uuids.find((uuid) => uuid !== undefined) ?? freshUuid();
     onSignals(['SIGHUP'], () => this.#reload());
     this.#stop = onStopSignals(
-      (cause) => this.#stopAll(cause),
-      () => this.#signalAll('SIGKILL'),
+      (cause) => this.#stopAllProcesses(cause),
+      () => this.#signalAllProcesses('SIGKILL'),
     );
   }
 
@@ -106,13 +106,14 @@ export class Supervisor {
     const configured = Array.from({ length: node.processes }, (_, index) => index + 1);
     // Without a log, a process restarts as a new node. The others could not refill it, nor admit it without the first
     // process, so all restart together.
-    if (storage.durability === 'none') await this.#startGroups([configured]);
+    if (storage.durability === 'none') await this.#startProcessGroups([configured]);
     else {
       // New nodes are created only after the existing ones have shown that the directory is not locked and that the
       // server is still part of the cluster.
-      await this.#startGroups([...new Set([1, ...this.#processesWithData])].map((number) => [number]));
+      await this.#startProcessGroups([...new Set([1, ...this.#processesWithData])].map((number) => [number]));
       const added = configured.filter((number) => !this.#processes.has(number));
-      if (this.#processes.get(1)?.departure === undefined) await this.#startGroups(added.map((number) => [number]));
+      if (this.#processes.get(1)?.departure === undefined)
+        await this.#startProcessGroups(added.map((number) => [number]));
     }
     if (this.#phase !== 'starting') return;
     if (redis.listen !== undefined) await this.#listenRedis(redis.listen);
@@ -126,10 +127,10 @@ export class Supervisor {
    * Starts groups of processes and keeps them running; if one process dies, its whole group restarts. Resolves when all
    * have started.
    */
-  async #startGroups(groups: readonly (readonly number[])[]): Promise<void> {
+  async #startProcessGroups(groups: readonly (readonly number[])[]): Promise<void> {
     if (this.#isStopping()) return;
     const first = groups.map((group) => group.map((number) => this.#launchProcess(number)));
-    this.#supervisions.push(...first.map((group) => this.#keepRunning(group)));
+    this.#supervisions.push(...first.map((group) => this.#restartGroupOnExit(group)));
     const starts = first.flat().map(async (each) => {
       await each.started;
       const { failure, number } = each;
@@ -143,7 +144,7 @@ export class Supervisor {
     await Promise.all(starts);
   }
 
-  async #keepRunning(first: readonly SupervisedProcess[]): Promise<void> {
+  async #restartGroupOnExit(first: readonly SupervisedProcess[]): Promise<void> {
     const pause = new RestartBackoff();
     for (let group = first; ; ) {
       const dead = await this.#waitForGroupExit(group);
@@ -181,7 +182,7 @@ export class Supervisor {
       environment: this.#io.environment,
       assignment: () => this.#assignmentFor(number),
       drain: () => {
-        this.#stopAll('an administrator asked');
+        this.#stopAllProcesses('an administrator asked');
         this.#stop.request();
       },
       shareScript: async (source) => {
@@ -247,17 +248,17 @@ export class Supervisor {
     });
   }
 
-  #stopAll(cause: string): void {
+  #stopAllProcesses(cause: string): void {
     if (this.#isStopping()) return;
     this.#phase = 'stopping';
     if (cause !== 'internal') this.#telemetry.log('info', 'stopping', { message: `${cause}: ending all processes` });
     this.#redis?.close();
     // Processes forward Redis commands to each other, so none may end while another still waits for an answer.
     const finished = this.#runningProcesses().map(({ calls }) => withTimeout(calls.call('finishRedis', undefined)));
-    void Promise.all(finished).then(() => this.#signalAll('SIGTERM'));
+    void Promise.all(finished).then(() => this.#signalAllProcesses('SIGTERM'));
   }
 
-  #signalAll(name: 'SIGTERM' | 'SIGKILL'): void {
+  #signalAllProcesses(name: 'SIGTERM' | 'SIGKILL'): void {
     for (const each of this.#processes.values()) each.signal(name);
   }
 
@@ -288,7 +289,7 @@ export class Supervisor {
    * Passes a Redis client's connection to a child process, round robin. A process that is not serving yet, or is
    * leaving, gets connections only if no other can.
    */
-  #dispatchRedisConnection(socket: HandedSocket): void {
+  #dispatchRedisConnection(socket: TransferredSocket): void {
     const running = this.#runningProcesses();
     const serving = running.filter(({ number, phase }) => phase === 'serving' && number <= this.#config.node.processes);
     const takers = serving.length > 0 ? serving : running;
@@ -310,7 +311,7 @@ export class Supervisor {
     return this.#phase === 'stopping';
   }
 
-  #uuidOf(process: number): string | undefined {
+  #readNodeUuidOfProcess(process: number): string | undefined {
     const directory = processDirectory(this.#config.node.dataDir, process);
     try {
       return readIdentity(this.#io.openDirectory(directory))?.uuid;

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import { COMPRESSED_START, type CompressedPlace } from '../../ports/disk.js';
+import { COMPRESSED_FILE_START, type CompressedPlace } from '../../ports/disk.js';
 import type { BlockCodec } from './block-codec.js';
 
 /** The first half of the magic bytes "MEMDBLZ4" with which a compressed file begins. */
@@ -57,9 +57,9 @@ type DecompressionResult =
  * The content of a compressed file, or where it is damaged. Lengths are verified before memory is allocated, and
  * checksums before blocks are decoded, because LZ4 decodes many damaged blocks without an error.
  */
-export function expandImage(image: Uint8Array, codec: BlockCodec): Uint8Array | { readonly damagedAt: number } {
+export function decompressImage(image: Uint8Array, codec: BlockCodec): Uint8Array | { readonly damagedAt: number } {
   const read = (at: number, bytes: number): Uint8Array => image.subarray(at, at + bytes);
-  const part = expandPart(read, COMPRESSED_START, CONTENT_BYTES_MAX, codec);
+  const part = decompressBlockRange(read, COMPRESSED_FILE_START, CONTENT_BYTES_MAX, codec);
   return 'content' in part ? part.content : part;
 }
 
@@ -67,13 +67,13 @@ export function expandImage(image: Uint8Array, codec: BlockCodec): Uint8Array | 
  * Decompresses about `length` bytes, in whole blocks, starting at `place`. `read` returns bytes of the compressed file,
  * fewer at its end. Bytes after the last block count as damage.
  */
-export function expandPart(
+export function decompressBlockRange(
   read: (at: number, bytes: number) => Uint8Array,
   place: CompressedPlace,
   length: number,
   codec: BlockCodec,
 ): DecompressionResult {
-  const contentBytes = contentBytesOf(read(0, HEADER_BYTES));
+  const contentBytes = readUncompressedSize(read(0, HEADER_BYTES));
   if (typeof contentBytes !== 'number') return contentBytes;
   const blocks = Math.ceil(Math.min(length, contentBytes - place.content) / BLOCK_BYTES);
   const content = new Uint8Array(Math.min(blocks * BLOCK_BYTES, contentBytes - place.content));
@@ -101,7 +101,7 @@ export function expandPart(
 }
 
 /** Verifies a compressed file's header. Returns the uncompressed size, or the offset of the damage. */
-function contentBytesOf(header: Uint8Array): number | { readonly damagedAt: number } {
+function readUncompressedSize(header: Uint8Array): number | { readonly damagedAt: number } {
   if (!isCompressedImage(header)) return { damagedAt: 0 };
   const view = new DataView(header.buffer, header.byteOffset, header.byteLength);
   if (view.getUint32(HEADER_CHECKSUM_OFFSET, true) !== crc32(header.subarray(0, HEADER_CHECKSUM_OFFSET)))

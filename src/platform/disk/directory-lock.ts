@@ -14,13 +14,19 @@ import { DiskError } from '../../ports/disk.js';
 import { blockFor } from '../process/system-time.js';
 import { isDirectoryUsed, isOnLocalFileSystem } from './directory-use.js';
 import { systemErrorCode, toDiskError } from './disk-error.js';
-import { textOrEmpty } from './file-calls.js';
+import { readTextFileOrEmpty } from './file-calls.js';
 import { takeKernelLock } from './kernel-lock.js';
-import { describeLockHolder, LOCK_NAME, type LockHolder, ownLockFileContent, parseHolder } from './lock-holder.js';
+import {
+  describeLockHolder,
+  LOCK_FILE_NAME,
+  type LockHolder,
+  ownLockFileContent,
+  parseLockHolder,
+} from './lock-holder.js';
 import { isFromAnotherBoot, isRunning } from './process-identity.js';
 
 /** Without a kernel lock: how long to wait after writing `LOCK` before checking that no competitor overwrote it. */
-const COMPETITOR_WAIT_MS = 100;
+const LOCK_RACE_WAIT_MS = 100;
 
 /**
  * Keeps a second process out of a data directory. The holder takes two kernel locks (flock): one on the directory,
@@ -35,7 +41,7 @@ export class DirectoryLock {
 
   constructor(directory: string) {
     this.#directory = directory;
-    this.#path = join(directory, LOCK_NAME);
+    this.#path = join(directory, LOCK_FILE_NAME);
   }
 
   /**
@@ -44,17 +50,18 @@ export class DirectoryLock {
    * @returns a warning for the operator if processes in other containers or on other machines would go unnoticed.
    */
   acquire(): string | undefined {
-    if (this.#descriptors.length > 0) throw new DiskError('locked', LOCK_NAME, `${this.#directory} is locked already`);
+    if (this.#descriptors.length > 0)
+      throw new DiskError('locked', LOCK_FILE_NAME, `${this.#directory} is locked already`);
     try {
       this.#takeKernelLockOrThrow(openSync(this.#directory, constants.O_RDONLY));
       for (;;) {
         const file = openSync(this.#path, constants.O_RDWR | constants.O_CREAT, 0o600);
         const unsure = this.#takeKernelLockOrThrow(file);
-        this.#checkFormerHolder(parseHolder(readFileSync(file, 'utf8')), unsure === undefined);
-        const text = writeHolder(file, unsure === undefined);
+        this.#throwIfFormerHolderMayRun(parseLockHolder(readFileSync(file, 'utf8')), unsure === undefined);
+        const text = writeOwnIdentityToLockFile(file, unsure === undefined);
         // Without a kernel lock, the last of several starting processes to write its name wins.
-        if (unsure !== undefined && !isUnchangedAfterWait(this.#path, text))
-          throw this.#directoryInUseError(parseHolder(textOrEmpty(this.#path)));
+        if (unsure !== undefined && !isLockFileUnchangedAfterWait(this.#path, text))
+          throw this.#directoryInUseError(parseLockHolder(readTextFileOrEmpty(this.#path)));
         // The previous holder, on another machine, may have removed the file after it was opened here.
         if (!this.#isCurrentLockFile(file)) continue;
         this.#removeLegacyLockFiles();
@@ -62,7 +69,7 @@ export class DirectoryLock {
       }
     } catch (error) {
       this.#closeDescriptors();
-      throw toDiskError(LOCK_NAME, 'take the lock', error);
+      throw toDiskError(LOCK_FILE_NAME, 'take the lock', error);
     }
   }
 
@@ -75,12 +82,12 @@ export class DirectoryLock {
   #takeKernelLockOrThrow(descriptor: number): string | undefined {
     this.#descriptors.push(descriptor);
     const lock = takeKernelLock(descriptor);
-    if (lock.state === 'taken') throw this.#directoryInUseError(parseHolder(textOrEmpty(this.#path)));
+    if (lock.state === 'taken') throw this.#directoryInUseError(parseLockHolder(readTextFileOrEmpty(this.#path)));
     return lock.state === 'unknown' ? lock.why : undefined;
   }
 
   /** Throws if the process named in `LOCK` may still run. `isCertain`: this process has just got the kernel lock. */
-  #checkFormerHolder(former: LockHolder | undefined, isCertain: boolean): void {
+  #throwIfFormerHolderMayRun(former: LockHolder | undefined, isCertain: boolean): void {
     if (former === undefined || (isCertain && former.kernelLock)) return;
     if (isRunning(former)) throw this.#directoryInUseError(former);
     if (!isCertain) return;
@@ -91,7 +98,7 @@ export class DirectoryLock {
     if (isUsed === undefined) {
       throw new DiskError(
         'locked',
-        LOCK_NAME,
+        LOCK_FILE_NAME,
         `${this.#path} names ${describeLockHolder(former)}, and whether that still runs cannot be determined from here: once it has ended, remove that file and start again`,
       );
     }
@@ -104,7 +111,7 @@ export class DirectoryLock {
   /** Removes the temporary `LOCK.*` files that earlier MemDB versions created while taking the lock. */
   #removeLegacyLockFiles(): void {
     for (const name of readdirSync(this.#directory)) {
-      if (name.startsWith(`${LOCK_NAME}.`)) rmSync(join(this.#directory, name), { force: true });
+      if (name.startsWith(`${LOCK_FILE_NAME}.`)) rmSync(join(this.#directory, name), { force: true });
     }
   }
 
@@ -116,14 +123,14 @@ export class DirectoryLock {
   #directoryInUseError(holder: LockHolder | undefined): DiskError {
     return new DiskError(
       'locked',
-      LOCK_NAME,
+      LOCK_FILE_NAME,
       `the data directory ${this.#directory} is in use by ${describeLockHolder(holder)}: stop that process, or give this node a data directory of its own`,
     );
   }
 }
 
 /** Writes this process's identity into `LOCK`. A full disk is tolerated if the kernel lock is held. */
-function writeHolder(file: number, kernelLock: boolean): string {
+function writeOwnIdentityToLockFile(file: number, kernelLock: boolean): string {
   const text = ownLockFileContent(kernelLock);
   try {
     writeSync(file, text, 0);
@@ -133,7 +140,7 @@ function writeHolder(file: number, kernelLock: boolean): string {
   return text;
 }
 
-function isUnchangedAfterWait(path: string, text: string): boolean {
-  blockFor(COMPETITOR_WAIT_MS);
+function isLockFileUnchangedAfterWait(path: string, text: string): boolean {
+  blockFor(LOCK_RACE_WAIT_MS);
   return readFileSync(path, 'utf8') === text;
 }

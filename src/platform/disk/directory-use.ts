@@ -3,18 +3,18 @@ import { basename } from 'node:path';
 import { blockFor } from '../process/system-time.js';
 import { systemErrorCode } from './disk-error.js';
 import { withFile } from './file-calls.js';
-import { LOCK_NAME } from './lock-holder.js';
-import { ownFiles } from './process-directories.js';
+import { LOCK_FILE_NAME } from './lock-holder.js';
+import { listFilesExceptOtherProcesses } from './process-directories.js';
 
 /** How long to watch for file reads. A running node's disk scrub reads a file at least every four seconds. */
-const WATCH_MS = 10_000;
+const ACCESS_TIME_WATCH_MS = 10_000;
 const POLL_MS = 100;
 
 /**
  * Whether any process, on any machine, uses the files below a directory, judging by their access times. Undefined if
  * the file system records none. Blocks for `watchMs` before it returns false.
  */
-export function isDirectoryUsed(directory: string, watchMs: number = WATCH_MS): boolean | undefined {
+export function isDirectoryUsed(directory: string, watchMs: number = ACCESS_TIME_WATCH_MS): boolean | undefined {
   try {
     return isAnyFileReadWithin(nonEmptyDataFiles(directory), watchMs);
   } catch (error) {
@@ -25,7 +25,9 @@ export function isDirectoryUsed(directory: string, watchMs: number = WATCH_MS): 
 }
 
 function nonEmptyDataFiles(directory: string): string[] {
-  return ownFiles(directory).filter((path) => !basename(path).startsWith(LOCK_NAME) && statSync(path).size > 0);
+  return listFilesExceptOtherProcesses(directory).filter(
+    (path) => !basename(path).startsWith(LOCK_FILE_NAME) && statSync(path).size > 0,
+  );
 }
 
 function isAnyFileReadWithin(files: readonly string[], watchMs: number): boolean | undefined {
@@ -33,11 +35,11 @@ function isAnyFileReadWithin(files: readonly string[], watchMs: number): boolean
   if (first === undefined) return false;
   resetAccessTime(first);
   withFile(first, 'r', (file) => readSync(file, new Uint8Array(1), 0, 1, 0));
-  if (!wasReadSinceReset(first)) return undefined;
+  if (!wasReadSinceAccessTimeReset(first)) return undefined;
   for (const path of files) resetAccessTime(path);
   for (let waitedMs = 0; waitedMs < watchMs; waitedMs += POLL_MS) {
     blockFor(POLL_MS);
-    if (files.some(wasReadSinceReset)) return true;
+    if (files.some(wasReadSinceAccessTimeReset)) return true;
   }
   return false;
 }
@@ -57,6 +59,6 @@ function resetAccessTime(path: string): void {
   utimesSync(path, 0, statSync(path).mtimeMs / 1000);
 }
 
-function wasReadSinceReset(path: string): boolean {
+function wasReadSinceAccessTimeReset(path: string): boolean {
   return statSync(path).atimeMs !== 0;
 }

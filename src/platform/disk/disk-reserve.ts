@@ -2,7 +2,7 @@ import { fstatSync, fsyncSync, ftruncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { withFile } from './file-calls.js';
 
-export const RESERVE_NAME = 'RESERVE';
+export const RESERVE_FILE_NAME = 'RESERVE';
 export const RESERVE_BYTES: number = 4 * 1024 * 1024;
 /** Disk space that a file needs beyond its content: a block and metadata. */
 const FILE_OVERHEAD_BYTES: number = 64 * 1024;
@@ -15,7 +15,7 @@ export class DiskReserve {
   readonly #path: string;
 
   constructor(directory: string) {
-    this.#path = join(directory, RESERVE_NAME);
+    this.#path = join(directory, RESERVE_FILE_NAME);
   }
 
   get isWhole(): boolean {

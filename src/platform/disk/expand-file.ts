@@ -1,13 +1,13 @@
 import { type CompressedPlace, DiskError } from '../../ports/disk.js';
 import { type BlockCodec, loadBlockCodec } from './block-codec.js';
-import { expandImage, expandPart } from './compressed-image.js';
+import { decompressBlockRange, decompressImage } from './compressed-image.js';
 
 /** Advice for the operator when no codec is installed. */
-const CODEC_ADVICE = 'neither of the packages lz4 and lz4-napi is installed: npm install lz4-napi';
+const MISSING_CODEC_ADVICE = 'neither of the packages lz4 and lz4-napi is installed: npm install lz4-napi';
 
 /** The content of a compressed file. Throws `DiskError` kind `no-codec` or `damaged`. */
 export function expandFile(path: string, image: Uint8Array): Uint8Array {
-  const content = expandImage(image, codecFor(path));
+  const content = decompressImage(image, requireCodecFor(path));
   if (content instanceof Uint8Array) return content;
   throw checksumError(path, content.damagedAt);
 }
@@ -21,13 +21,13 @@ export function expandFilePart(
   place: CompressedPlace,
   length: number,
 ): { readonly content: Uint8Array; readonly next: CompressedPlace } {
-  const part = expandPart(read, place, length, codecFor(path));
+  const part = decompressBlockRange(read, place, length, requireCodecFor(path));
   if ('content' in part) return part;
   throw checksumError(path, part.damagedAt);
 }
 
 /** The codec to compress or expand this file with. Throws `no-codec`. */
-export function codecFor(path: string): BlockCodec {
+export function requireCodecFor(path: string): BlockCodec {
   const codec = loadBlockCodec();
   if (codec === undefined) throw missingCodecError(path);
   return codec;
@@ -35,7 +35,7 @@ export function codecFor(path: string): BlockCodec {
 
 /** The error for compressing or expanding this file without a codec. */
 export function missingCodecError(path: string): DiskError {
-  return new DiskError('no-codec', path, `${path} cannot be compressed or expanded: ${CODEC_ADVICE}`);
+  return new DiskError('no-codec', path, `${path} cannot be compressed or expanded: ${MISSING_CODEC_ADVICE}`);
 }
 
 function checksumError(path: string, offset: number): DiskError {

@@ -46,7 +46,7 @@ export function createFile(path: string, write: (descriptor: number) => void): v
 }
 
 /** The text of a file; empty when it cannot be read. */
-export function textOrEmpty(path: string): string {
+export function readTextFileOrEmpty(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {

@@ -20,16 +20,16 @@ import { DiskThread } from '../disk-thread.js';
 import { DirectoryLock } from './directory-lock.js';
 import { DirectorySync } from './directory-sync.js';
 import { systemErrorCode, toDiskError, withDiskErrors } from './disk-error.js';
-import { DiskReserve, RESERVE_BYTES, RESERVE_NAME } from './disk-reserve.js';
+import { DiskReserve, RESERVE_BYTES, RESERVE_FILE_NAME } from './disk-reserve.js';
 import { expandFile } from './expand-file.js';
 import { createFile, FILE_MODE, makeDirectories, TEMPORARY_SUFFIX, withFile } from './file-calls.js';
 import { FileDiskFile } from './file-disk-file.js';
-import { LOCK_NAME } from './lock-holder.js';
-import { ownFiles } from './process-directories.js';
+import { LOCK_FILE_NAME } from './lock-holder.js';
+import { listFilesExceptOtherProcesses } from './process-directories.js';
 
 /** Only the user that runs the node may read its data. */
 const DIRECTORY_MODE = 0o700;
-const RESERVE_RETRY_MS = 60_000;
+const RESERVE_FILE_RETRY_MS = 60_000;
 
 /**
  * A data directory on a local file system. Neither the lock file nor unfinished files show up in `list`.
@@ -157,10 +157,10 @@ export class FileDisk implements Disk {
     });
   }
 
-  open(path: string): DiskFile {
+  open(path: string, isReadOnly = false): DiskFile {
     return new FileDiskFile(
       path,
-      withDiskErrors(path, 'open', () => openSync(this.#absolutePath(path), 'r+')),
+      withDiskErrors(path, 'open', () => openSync(this.#absolutePath(path), isReadOnly ? 'r' : 'r+')),
     );
   }
 
@@ -190,10 +190,10 @@ export class FileDisk implements Disk {
   }
 
   /** Creates the file that reserves disk space for a restart on a full disk. Retries until there is enough space. */
-  keepReserve(): void {
+  createSpaceReserveFile(): void {
     if (this.#reserve.isWhole) return;
-    this.preallocate(RESERVE_NAME, RESERVE_BYTES, (error) => {
-      if (error?.kind === 'full') setTimeout(() => this.keepReserve(), RESERVE_RETRY_MS).unref();
+    this.preallocate(RESERVE_FILE_NAME, RESERVE_BYTES, (error) => {
+      if (error?.kind === 'full') setTimeout(() => this.createSpaceReserveFile(), RESERVE_FILE_RETRY_MS).unref();
     });
   }
 
@@ -209,14 +209,18 @@ export class FileDisk implements Disk {
 
   #removeTemporaryFiles(): void {
     withDiskErrors(this.directory, 'clean up', () => {
-      for (const path of ownFiles(this.directory)) if (path.endsWith(TEMPORARY_SUFFIX)) rmSync(path, { force: true });
+      for (const path of listFilesExceptOtherProcesses(this.directory))
+        if (path.endsWith(TEMPORARY_SUFFIX)) rmSync(path, { force: true });
     });
   }
 }
 
 function isInternalFileName(name: string): boolean {
   return (
-    name === LOCK_NAME || name === RESERVE_NAME || name.startsWith(`${LOCK_NAME}.`) || name.endsWith(TEMPORARY_SUFFIX)
+    name === LOCK_FILE_NAME ||
+    name === RESERVE_FILE_NAME ||
+    name.startsWith(`${LOCK_FILE_NAME}.`) ||
+    name.endsWith(TEMPORARY_SUFFIX)
   );
 }
 

@@ -3,10 +3,10 @@ import { hostname } from 'node:os';
 import { isRunning, ownIdentity, type ProcessIdentity } from './process-identity.js';
 
 /** The name of a data directory's lock file. It is also the prefix of any temporary lock files. */
-export const LOCK_NAME = 'LOCK';
+export const LOCK_FILE_NAME = 'LOCK';
 
 /** The lock file's content is padded to this size, so that one write replaces all earlier content. */
-const FILE_BYTES = 512;
+const LOCK_FILE_BYTES = 512;
 
 /** The identity of the process that holds the directory lock, as stored in the file `LOCK`. */
 export interface LockHolder extends ProcessIdentity {
@@ -19,11 +19,11 @@ export interface LockHolder extends ProcessIdentity {
 /** The content of `LOCK` for this process. Earlier versions expect a `token` that is new for each holder. */
 export function ownLockFileContent(kernelLock: boolean): string {
   const token = randomBytes(8).toString('hex');
-  return JSON.stringify({ ...ownIdentity(), host: hostname(), kernelLock, token }).padEnd(FILE_BYTES);
+  return JSON.stringify({ ...ownIdentity(), host: hostname(), kernelLock, token }).padEnd(LOCK_FILE_BYTES);
 }
 
 /** Parses the content of the lock file. Returns undefined if it is empty or invalid, as after a power cut. */
-export function parseHolder(text: string): LockHolder | undefined {
+export function parseLockHolder(text: string): LockHolder | undefined {
   let value: unknown;
   try {
     value = JSON.parse(text);

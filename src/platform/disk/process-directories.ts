@@ -27,11 +27,11 @@ export function removeProcessDirectory(dataDir: string, process: number): void {
 }
 
 /** Paths of all files below a data directory, except in the `process-N` subdirectories of other processes. */
-export function ownFiles(directory: string): string[] {
+export function listFilesExceptOtherProcesses(directory: string): string[] {
   return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
     const path = join(directory, entry.name);
     if (PROCESS_DIRECTORY_PATTERN.test(entry.name) || entry.name === REMOVED_DIRECTORY_NAME) return [];
-    if (entry.isDirectory()) return ownFiles(path);
+    if (entry.isDirectory()) return listFilesExceptOtherProcesses(path);
     return entry.isFile() ? [path] : [];
   });
 }

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { systemErrorCode } from './disk-error.js';
-import { textOrEmpty } from './file-calls.js';
+import { readTextFileOrEmpty } from './file-calls.js';
 
 /** Distinguishes a process from a later one with the same pid. */
 export interface ProcessIdentity {
@@ -34,20 +34,20 @@ export function isFromAnotherBoot(identity: ProcessIdentity): boolean {
 }
 
 function bootId(): string {
-  return textOrEmpty('/proc/sys/kernel/random/boot_id').trim();
+  return readTextFileOrEmpty('/proc/sys/kernel/random/boot_id').trim();
 }
 
 /** The start time of a process in clock ticks since boot; '' if unknown, undefined if no such process runs. */
 function startTicks(pid: number): string | undefined {
   try {
-    return parseStartTicks(readFileSync(`/proc/${pid}/stat`, 'utf8'));
+    return parseProcessStartTime(readFileSync(`/proc/${pid}/stat`, 'utf8'));
   } catch {
     return processExists(pid) ? '' : undefined;
   }
 }
 
 /** Reads fields 3 (state) and 22 (start) of `/proc/pid/stat`. Field 2, the name, may hold blanks and brackets. */
-export function parseStartTicks(stat: string): string | undefined {
+export function parseProcessStartTime(stat: string): string | undefined {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const state = fields[0];
   return state === 'Z' || state === 'X' ? undefined : fields[19];

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { textOrEmpty } from '../disk/file-calls.js';
+import { readTextFileOrEmpty } from '../disk/file-calls.js';
 
 /** Descriptors reserved for files; at most a quarter of the limit. */
 const FILE_DESCRIPTOR_RESERVE_MAX = 64;
@@ -25,6 +25,6 @@ export function leavesEnoughDescriptors(accepted: Socket, probe: boolean = false
 
 function readOpenFilesLimit(): number {
   // Only Linux has that file.
-  const [, soft] = /^Max open files +(\d+)/m.exec(textOrEmpty('/proc/self/limits')) ?? [];
+  const [, soft] = /^Max open files +(\d+)/m.exec(readTextFileOrEmpty('/proc/self/limits')) ?? [];
   return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft);
 }

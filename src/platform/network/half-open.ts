@@ -6,7 +6,7 @@ import { remoteOf } from './socket-connection.js';
 /** Timeout for a TLS handshake, which normally takes one or two round trips. */
 const HANDSHAKE_TIMEOUT_MS = 5000;
 /** Maximum number of unfinished TLS handshakes. Each takes 75 KiB, so this bounds their memory at 75 MiB. */
-const HALF_OPEN_MAX = 1024;
+const PENDING_HANDSHAKES_MAX = 1024;
 
 interface PendingHandshake {
   readonly socket: Socket;
@@ -47,8 +47,8 @@ export class PendingTlsHandshakes {
       else if (begun) this.#failed(remote, 'closed by the peer, as by one that does not trust the certificate');
     });
     const [oldest] = this.#entries.keys();
-    if (this.#entries.size > HALF_OPEN_MAX && oldest !== undefined) {
-      this.#abortHandshake(oldest, `${HALF_OPEN_MAX} newer connections are at their handshake, too`);
+    if (this.#entries.size > PENDING_HANDSHAKES_MAX && oldest !== undefined) {
+      this.#abortHandshake(oldest, `${PENDING_HANDSHAKES_MAX} newer connections are at their handshake, too`);
     }
   }
 

@@ -3,7 +3,7 @@ import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
 /** Free space before the received bytes. A partial frame is moved there, so that buffers are never concatenated. */
 const HEADROOM_BYTES = 64 * 1024;
 /** Most bytes per read from the kernel; larger reads were no faster. */
-const READ_BYTES = 256 * 1024;
+const SOCKET_READ_BYTES_MAX = 256 * 1024;
 
 /** Constructor options that Node.js's `Socket` supports but its TypeScript types omit. */
 interface SocketOptions extends SocketConstructorOpts {
@@ -21,10 +21,10 @@ export interface ReceiveSink {
  * read overwrites them: no buffer is made per read (12 to 24 % of the CPU time of a node went there).
  *
  * `onread` is public only for outgoing sockets. An accepted socket gets it by moving its handle into a new `Socket`. If
- * this Node.js does not allow that, `adopt` says so and the caller uses `receiveChunks`.
+ * this Node.js does not allow that, `adopt` says so and the caller uses `receiveWithBufferPerRead`.
  */
 export class SharedReceiveBuffer {
-  readonly #bytes: Uint8Array = new Uint8Array(HEADROOM_BYTES + READ_BYTES);
+  readonly #bytes: Uint8Array = new Uint8Array(HEADROOM_BYTES + SOCKET_READ_BYTES_MAX);
   readonly #view: DataView = new DataView(this.#bytes.buffer);
   readonly #window: Uint8Array = this.#bytes.subarray(HEADROOM_BYTES);
 
@@ -60,7 +60,7 @@ export class SharedReceiveBuffer {
 }
 
 /** The fallback for sockets without `onread` (TLS, or a Node.js that hides the handle): a new buffer per read. */
-export function receiveChunks(socket: Socket, sink: ReceiveSink): void {
+export function receiveWithBufferPerRead(socket: Socket, sink: ReceiveSink): void {
   socket.on('data', (chunk: Buffer) => {
     sink.receive(chunk, new DataView(chunk.buffer, chunk.byteOffset, chunk.length), 0, chunk.length);
   });

@@ -53,7 +53,7 @@ export class SocketConnection implements Connection, ReceiveSink {
    * Lets writes go straight to the file descriptor, bypassing the Node.js stream. Only for a connected non-TLS socket.
    */
   allowDirectWrites(): void {
-    if (this.#socket !== undefined) this.#descriptor = handleOf(this.#socket)?.fd ?? -1;
+    if (this.#socket !== undefined) this.#descriptor = nativeHandleOf(this.#socket)?.fd ?? -1;
   }
 
   /** Delivers all further connection events to `handler`. Call in the same event loop iteration as `attach`. */
@@ -78,7 +78,7 @@ export class SocketConnection implements Connection, ReceiveSink {
   write(bytes: Uint8Array, start: number, end: number, onSent?: () => void): boolean {
     const socket = this.#socket;
     if (socket === undefined || this.#ended || end === start) return true;
-    const from = start + this.#writeDirectly(socket, bytes, start, end);
+    const from = start + this.#writeToDescriptor(socket, bytes, start, end);
     if (from === end) return true;
     socket.write(Buffer.from(bytes.buffer, bytes.byteOffset + from, end - from), onSent);
     // A stream that has nothing to write handed it all to the kernel before `write` returned.
@@ -98,7 +98,7 @@ export class SocketConnection implements Connection, ReceiveSink {
   takenBytes(): number {
     const socket = this.#socket;
     if (socket === undefined) return 0;
-    const own = handleOf(socket);
+    const own = nativeHandleOf(socket);
     const handle = own?._parent ?? own;
     if (handle?.bytesWritten === undefined || handle.writeQueueSize === undefined) {
       return this.#directBytes + socket.bytesWritten - socket.writableLength;
@@ -140,7 +140,7 @@ export class SocketConnection implements Connection, ReceiveSink {
    * Writes as much as the kernel takes at once, and returns how much that was. The stream's objects and callbacks for
    * each write are a tenth of the cost of a single request. Hot path.
    */
-  #writeDirectly(socket: Socket, bytes: Uint8Array, start: number, end: number): number {
+  #writeToDescriptor(socket: Socket, bytes: Uint8Array, start: number, end: number): number {
     // Never overtake bytes in the stream. A destroyed socket's descriptor may belong to another file by now.
     if (this.#descriptor < 0 || socket.writableLength > 0 || socket.destroyed) return 0;
     try {
@@ -186,7 +186,7 @@ export class SocketConnection implements Connection, ReceiveSink {
   }
 }
 
-function handleOf(socket: Socket): NativeSocketHandle | null | undefined {
+function nativeHandleOf(socket: Socket): NativeSocketHandle | null | undefined {
   return (socket as unknown as { readonly _handle?: NativeSocketHandle | null })._handle;
 }
 

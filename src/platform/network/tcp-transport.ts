@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import type { Address, Connection, ConnectionHandler, Listener, Transport } from '../../ports/transport.js';
-import { receiveChunks, SharedReceiveBuffer } from './shared-receive.js';
+import { receiveWithBufferPerRead, SharedReceiveBuffer } from './shared-receive.js';
 import { remoteOf, SocketConnection } from './socket-connection.js';
 import { KEEP_ALIVE_DELAY_MS, type ListenTcp, listenTcp } from './tcp-listener.js';
 
@@ -47,7 +47,7 @@ export class TcpTransport implements Transport {
   connect(address: Address, handler: ConnectionHandler): Connection {
     const connection = new SocketConnection(address, this.#lingerMs);
     const socket = this.#shared?.socket(connection) ?? new Socket();
-    if (this.#shared === undefined) receiveChunks(socket, connection);
+    if (this.#shared === undefined) receiveWithBufferPerRead(socket, connection);
     connection.attach(socket);
     connection.deliverTo(handler);
     socket.once('connect', () => {
@@ -70,7 +70,7 @@ export class TcpTransport implements Transport {
     connection.attach(adopted ?? accepted);
     connection.allowDirectWrites();
     if (adopted === undefined) {
-      receiveChunks(accepted, connection);
+      receiveWithBufferPerRead(accepted, connection);
       accepted.resume();
     }
     connection.deliverTo(accept(connection));

@@ -2,7 +2,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 
 /** The PEM contents of the TLS certificate, private key and certificate authority files. */
-export interface TlsTexts {
+export interface TlsPemContents {
   /** This node's certificate, followed by the intermediate certificates. */
   readonly cert: string;
   readonly key: string;
@@ -18,9 +18,9 @@ export interface ServerCredentials {
 
 /** A PEM certificate, key or CA file is invalid. The message says why, but never quotes the file's content. */
 export class TlsTextError extends Error {
-  readonly part: keyof TlsTexts;
+  readonly part: keyof TlsPemContents;
 
-  constructor(part: keyof TlsTexts, message: string, cause?: unknown) {
+  constructor(part: keyof TlsPemContents, message: string, cause?: unknown) {
     super(message, { cause });
     this.name = 'TlsTextError';
     this.part = part;
@@ -36,17 +36,17 @@ interface ParsedCredentials {
 /** Certificate, key and authorities in use. They can be replaced at any time: open connections are unaffected. */
 export class TlsCredentials {
   #current: ParsedCredentials;
-  readonly #followers: ((credentials: ServerCredentials) => void)[] = [];
+  readonly #replacementListeners: ((credentials: ServerCredentials) => void)[] = [];
 
   /** Parses the PEM texts. Throws `TlsTextError` if one is invalid, or if the key does not match the certificate. */
-  constructor(texts: TlsTexts) {
+  constructor(texts: TlsPemContents) {
     this.#current = parseCredentials(texts);
   }
 
   /** Replaces the credentials for new connections. Throws like the constructor, and then changes nothing. */
-  replace(texts: TlsTexts): void {
+  replace(texts: TlsPemContents): void {
     this.#current = parseCredentials(texts);
-    for (const follow of this.#followers) follow(this.#current.server);
+    for (const follow of this.#replacementListeners) follow(this.#current.server);
   }
 
   get server(): ServerCredentials {
@@ -65,11 +65,11 @@ export class TlsCredentials {
 
   /** Registers a callback for each certificate replacement. It cannot be removed, so it suits long-lived servers. */
   onReplaced(follow: (credentials: ServerCredentials) => void): void {
-    this.#followers.push(follow);
+    this.#replacementListeners.push(follow);
   }
 }
 
-function parseCredentials({ cert, key, ca }: TlsTexts): ParsedCredentials {
+function parseCredentials({ cert, key, ca }: TlsPemContents): ParsedCredentials {
   const certificate = readCertificate('cert', cert);
   if (!certificate.checkPrivateKey(readKey(key))) {
     throw new TlsTextError('key', 'is not the private key of the first certificate in the file of certificates');

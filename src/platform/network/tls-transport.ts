@@ -3,7 +3,7 @@ import { connect as connectTls, createServer as createTlsServer } from 'node:tls
 import { formatAddress } from '../../ports/address.js';
 import type { Address, Connection, ConnectionHandler, Listener, Transport } from '../../ports/transport.js';
 import { PendingTlsHandshakes } from './half-open.js';
-import { receiveChunks } from './shared-receive.js';
+import { receiveWithBufferPerRead } from './shared-receive.js';
 import { remoteOf, SocketConnection } from './socket-connection.js';
 import { KEEP_ALIVE_DELAY_MS, type ListenTcp, listenTcp } from './tcp-listener.js';
 import { LINGER_MS, TcpTransport, type TcpTransportOptions } from './tcp-transport.js';
@@ -12,7 +12,7 @@ import type { TlsCredentials } from './tls-credentials.js';
 /** What OpenSSL says when the other side answers with anything but TLS. */
 const PEER_WITHOUT_TLS_ERROR_CODE = 'ERR_SSL_WRONG_VERSION_NUMBER';
 /** The record type that every TLS connection begins with. */
-const TLS_HANDSHAKE = 22;
+const TLS_HANDSHAKE_RECORD_TYPE = 22;
 
 export interface TlsTransportOptions extends Omit<TcpTransportOptions, 'receive'> {
   readonly credentials: TlsCredentials;
@@ -34,7 +34,7 @@ export class TlsTransport implements Transport {
   readonly #plainAnswer: Uint8Array | undefined;
   readonly #plain: TcpTransport;
   /** Addresses that just turned out not to speak TLS. The next dial to each is in the clear. */
-  readonly #plainNext: Set<string> = new Set();
+  readonly #addressesToDialInClear: Set<string> = new Set();
   readonly #acceptFailed: (error: Error) => void;
   readonly #handshakeFailed: (remote: Address, reason: string) => void;
   readonly #lingerMs: number;
@@ -76,7 +76,7 @@ export class TlsTransport implements Transport {
           if (first === null) return;
           halfOpen.markFirstBytesReceived(remoteOf(socket));
           socket.unshift(first);
-          if (first[0] === TLS_HANDSHAKE) server.emit('connection', socket);
+          if (first[0] === TLS_HANDSHAKE_RECORD_TYPE) server.emit('connection', socket);
           else if (this.#plainAnswer !== undefined) this.#refusePlaintextPeer(socket, this.#plainAnswer, halfOpen);
           else {
             halfOpen.markComplete(remoteOf(socket));
@@ -93,7 +93,7 @@ export class TlsTransport implements Transport {
   connect(address: Address, handler: ConnectionHandler): Connection {
     if (this.#plainAnswer !== undefined) return this.#connectSecurely(address, handler);
     const name = formatAddress(address);
-    if (this.#plainNext.delete(name)) return this.#plain.connect(address, handler);
+    if (this.#addressesToDialInClear.delete(name)) return this.#plain.connect(address, handler);
     return this.#connectSecurely(address, {
       onOpen: () => handler.onOpen?.(),
       onData: (bytes, view, start, end) => handler.onData(bytes, view, start, end),
@@ -103,7 +103,7 @@ export class TlsTransport implements Transport {
           handler.onClose(error);
           return;
         }
-        this.#plainNext.add(name);
+        this.#addressesToDialInClear.add(name);
         handler.onClose(new Error('it speaks no TLS yet, and is dialed in the clear next'));
       },
     });
@@ -112,7 +112,7 @@ export class TlsTransport implements Transport {
   #connectSecurely(address: Address, handler: ConnectionHandler): Connection {
     const connection = new SocketConnection(address, this.#lingerMs);
     const socket = this.#dial(address);
-    receiveChunks(socket, connection);
+    receiveWithBufferPerRead(socket, connection);
     connection.attach(socket);
     connection.deliverTo(handler);
     socket.once('secureConnect', () => {
@@ -136,7 +136,7 @@ export class TlsTransport implements Transport {
   #accept(socket: Socket, accept: (connection: Connection) => ConnectionHandler): void {
     const connection = new SocketConnection(remoteOf(socket), this.#lingerMs);
     connection.attach(socket);
-    receiveChunks(socket, connection);
+    receiveWithBufferPerRead(socket, connection);
     connection.deliverTo(accept(connection));
   }
 

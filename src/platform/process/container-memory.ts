@@ -1,7 +1,7 @@
 import { totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { ContainerMemory } from '../../ports/host-process.js';
-import { textOrEmpty } from '../disk/file-calls.js';
+import { readTextFileOrEmpty } from '../disk/file-calls.js';
 
 /** For cgroup v2 and v1: how to find this process's group, the mount point, the memory limit and the memory in use. */
 const CGROUP_VERSIONS = [
@@ -18,7 +18,7 @@ const CGROUP_VERSIONS = [
  * The lowest memory limit of this process's control group and of those above it, such as a pod or a slice of systemd.
  * Undefined if none is below the memory of the machine.
  */
-export function containerMemory(read: (path: string) => string = textOrEmpty): ContainerMemory | undefined {
+export function containerMemory(read: (path: string) => string = readTextFileOrEmpty): ContainerMemory | undefined {
   const groups = read('/proc/self/cgroup');
   let lowest: ContainerMemory | undefined;
   for (const { own, root, limit, used } of CGROUP_VERSIONS) {

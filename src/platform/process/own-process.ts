@@ -35,7 +35,7 @@ export class OwnProcess implements HostProcess {
   }
 
   eventLoopDelaySeconds(): number {
-    return this.#telemetry.eventLoopDelay.longestSeconds(1000);
+    return this.#telemetry.eventLoopDelay.longestDelaySeconds(1000);
   }
 
   metrics(): MetricsReading {

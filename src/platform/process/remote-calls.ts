@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 
 /** A connection that one process accepted and hands to another. Code outside the platform only passes it on. */
-export type HandedSocket = Socket;
+export type TransferredSocket = Socket;
 
 /** The IPC channel between parent and child: `process` at one end, a `ChildProcess` at the other. */
 export interface IpcChannel {

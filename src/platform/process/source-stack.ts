@@ -11,10 +11,10 @@ const STACK_POSITION_PATTERN = /(file:\/\/\/[^\s()]+\.c?js):(\d+):(\d+)/g;
  * synchronously, so it is meant for fatal errors. Never throws.
  *
  * ```ts
- * sourceStack(error.stack)   // ... at Store.append (/opt/memdb/src/storage/store.ts:266:18)
+ * sourceMappedStackTrace(error.stack)   // ... at Store.append (/opt/memdb/src/storage/store.ts:266:18)
  * ```
  */
-export function sourceStack(stack: string): string {
+export function sourceMappedStackTrace(stack: string): string {
   const maps = new Map<string, SourceMap | undefined>();
   return stack.replace(STACK_POSITION_PATTERN, (text, url: string, line: string, column: string) => {
     if (!maps.has(url)) maps.set(url, readSourceMap(url));

@@ -1,11 +1,11 @@
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
-import { textOrEmpty } from '../disk/file-calls.js';
+import { readTextFileOrEmpty } from '../disk/file-calls.js';
 
 const CGROUP_ROOT = '/sys/fs/cgroup';
 
 /** How many cores this process can keep busy. A container may see all cores but have a smaller CPU quota. */
-export function usableCores(read: (path: string) => string = textOrEmpty): number {
+export function usableCores(read: (path: string) => string = readTextFileOrEmpty): number {
   // Version 1 of control groups, as a container sees it.
   const quotas = [
     Number(read(`${CGROUP_ROOT}/cpu/cpu.cfs_quota_us`)) / Number(read(`${CGROUP_ROOT}/cpu/cpu.cfs_period_us`)),

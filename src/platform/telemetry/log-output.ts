@@ -3,7 +3,7 @@ import { systemErrorCode } from '../disk/disk-error.js';
 import { blockFor } from '../process/system-time.js';
 
 /** Limit on the lines queued for a slow reader or a full disk. Beyond it, new lines are dropped. */
-const WAITING_BYTES_MAX = 4 * 1024 * 1024;
+const QUEUED_BYTES_MAX = 4 * 1024 * 1024;
 /** Delay before a write is retried when the reader's buffer was full. */
 const RETRY_MS = 100;
 /** How long an exiting process waits for a stalled reader. */
@@ -23,7 +23,7 @@ export class LogOutput {
   /** The bytes of the current batch of log lines that have not been written yet. */
   #unwrittenBatch: Uint8Array = new Uint8Array(0);
   /** A write is scheduled, running, or waiting for a retry. */
-  #isWouldBlockError = false;
+  #hasWritePending = false;
   #isWriting = false;
 
   constructor(descriptor: number) {
@@ -31,11 +31,11 @@ export class LogOutput {
   }
 
   write(line: string): void {
-    if (this.#waitingBytes + line.length > WAITING_BYTES_MAX) return;
+    if (this.#waitingBytes + line.length > QUEUED_BYTES_MAX) return;
     this.#waiting.push(line);
     this.#waitingBytes += line.length;
-    if (this.#isWouldBlockError) return;
-    this.#isWouldBlockError = true;
+    if (this.#hasWritePending) return;
+    this.#hasWritePending = true;
     // Deferred, so that a `flush` in the same turn can still write the line synchronously.
     queueMicrotask(() => this.#writeNext());
   }
@@ -56,21 +56,21 @@ export class LogOutput {
   }
 
   #writeNext(): void {
-    this.#isWouldBlockError = this.#refillBatch();
-    if (!this.#isWouldBlockError) return;
+    this.#hasWritePending = this.#refillBatch();
+    if (!this.#hasWritePending) return;
     this.#isWriting = true;
     const piece = this.#unwrittenBatch;
     write(this.#descriptor, piece, (error, written) => {
       this.#isWriting = false;
-      // If `#piece` has changed, `flush` ran meanwhile.
+      // If `#unwrittenBatch` has changed, `flush` ran meanwhile.
       if (this.#unwrittenBatch === piece && error === null) this.#unwrittenBatch = piece.subarray(written);
       if (error === null) this.#writeNext();
       else if (isWouldBlockError(error)) setTimeout(() => this.#writeNext(), RETRY_MS).unref();
-      else this.#isWouldBlockError = false;
+      else this.#hasWritePending = false;
     });
   }
 
-  /** Refills `#piece` from the waiting lines if it is empty. False when there is nothing to write. */
+  /** Refills `#unwrittenBatch` from the queued lines if it is empty. Returns false if there is nothing to write. */
   #refillBatch(): boolean {
     if (this.#unwrittenBatch.length === 0 && this.#waiting.length > 0) {
       const lines = this.#waiting.splice(0, LINES_PER_WRITE).join('');

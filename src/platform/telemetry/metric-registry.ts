@@ -54,7 +54,7 @@ export type MetricFamily =
   | ({ readonly kind: 'gauge' } & Family<() => number | undefined>)
   | ({ readonly kind: 'histogram' } & Family<HistogramCell>);
 
-type FamilyOf<Kind> = Extract<MetricFamily, { readonly kind: Kind }>;
+type MetricFamilyOfKind<Kind> = Extract<MetricFamily, { readonly kind: Kind }>;
 
 /**
  * The metrics of a process. Code counts in plain fields, which keeps prom-client's 130 ns per observation off the hot
@@ -130,7 +130,7 @@ export class MetricRegistry {
     name: string,
     help: string,
     labels: LogFields,
-  ): FamilyOf<Kind> {
+  ): MetricFamilyOfKind<Kind> {
     const labelNames = Object.keys(toLabels(labels)).sort();
     let family = this.#families.get(name);
     if (family === undefined) {
@@ -139,7 +139,7 @@ export class MetricRegistry {
     }
     assert(family.kind === kind, `the metric ${name} exists already, as a ${family.kind}`);
     assert.deepEqual(labelNames, family.labelNames, `the metric ${name} has other labels elsewhere`);
-    return family as FamilyOf<Kind>;
+    return family as MetricFamilyOfKind<Kind>;
   }
 }
 

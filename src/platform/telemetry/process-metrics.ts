@@ -3,14 +3,14 @@ import type { MetricRegistry } from './metric-registry.js';
 
 const MICROSECONDS_PER_SECOND = 1e6;
 /** The period over which the maximum event loop delay is reported: the usual Prometheus scrape interval. */
-const WINDOW_MS = 15_000;
+const DELAY_REPORT_WINDOW_MS = 15_000;
 
 /** Registers what every process has: memory, CPU time, and how long its event loop keeps events waiting. */
 export function registerProcessMetrics(registry: MetricRegistry, delay: EventLoopDelay): void {
   registry.gauge(
     'event_loop_delay_max_seconds',
     'Longest time an event waited for the event loop in the last 15 s.',
-    () => delay.longestSeconds(WINDOW_MS),
+    () => delay.longestDelaySeconds(DELAY_REPORT_WINDOW_MS),
   );
   registry.gauge('process_resident_bytes', 'Memory of the process that is in RAM.', () => process.memoryUsage.rss());
   registry.gauge('process_heap_used_bytes', 'JavaScript heap in use.', () => process.memoryUsage().heapUsed);
@@ -56,7 +56,7 @@ export class EventLoopDelay {
   /**
    * The longest event loop delay in the last `windowMs` (at most 15 s), or since the previous call if that is longer.
    */
-  longestSeconds(windowMs: number): number {
+  longestDelaySeconds(windowMs: number): number {
     const nowMs = performance.now();
     // The sampler reports the time between its ticks; 0 before it has ticked.
     const sinceLast = Math.max(0, this.#sampler.max / NANOSECONDS_PER_SECOND - SAMPLE_MS / 1000);

@@ -1,10 +1,12 @@
 import { byteText } from '@memdb/protocol';
 import { type Arguments, integerOf, OptionReader, optionOf, syntaxError } from './arguments.js';
 import type { Command, ServerCommand, ServerContext } from './command.js';
+import type { Database } from './database.js';
 import { checkedPattern, literalPrefix, matchesGlob } from './glob.js';
 import { KeyConcurrencyLimiter } from './key-window.js';
 import { OK, RedisError, type Reply } from './reply.js';
 import { REPLY_BYTES_MAX } from './reply-size.js';
+import { typeNameOf } from './strings.js';
 
 const NO_BYTES = new Uint8Array(0);
 const CURSOR_PATTERN = /^\d{1,16}$/;
@@ -38,14 +40,14 @@ async function scan(given: Arguments, { database }: ServerContext): Promise<Repl
   const options = new OptionReader(given, 1);
   let pattern: Uint8Array | undefined;
   let count = SCAN_DEFAULT_COUNT;
-  let hasType = true;
+  let type: string | undefined;
   while (!options.isExhausted) {
     const option = options.option();
     if (option === 'MATCH') pattern = checkedPattern(options.value());
     else if (option === 'COUNT') {
       count = Number(integerOf(options.value()));
       if (count < 1) syntaxError();
-    } else if (option === 'TYPE') hasType = optionOf(options.value()) === 'STRING';
+    } else if (option === 'TYPE') type = optionOf(options.value()).toLowerCase();
     else syntaxError();
   }
   const found = new KeyList();
@@ -53,10 +55,22 @@ async function scan(given: Arguments, { database }: ServerContext): Promise<Repl
   let pagesLeft = Math.max(SCAN_PAGES_MIN, count / COUNT_PER_PAGE);
   do {
     const page = await database.scan(next, pattern === undefined ? NO_BYTES : literalPrefix(pattern));
-    if (hasType) found.add(page.keys, pattern);
+    found.add(type === undefined ? page.keys : await keysOfType(database, page.keys, pattern, type), pattern);
     next = page.next;
   } while (next !== 0 && found.keys.length < count && --pagesLeft > 0 && !found.isFull);
   return [`${next}`, found.keys];
+}
+
+/** Reads each matching key. A page of a scan does not say what its keys hold. */
+async function keysOfType(
+  database: Database,
+  keys: readonly Uint8Array[],
+  pattern: Uint8Array | undefined,
+  type: string,
+) {
+  const matching = keys.filter((key) => pattern === undefined || matchesGlob(pattern, key));
+  const types = await new KeyConcurrencyLimiter().map(matching, (key) => database.get(key).then(typeNameOf));
+  return matching.filter((_key, at) => types[at] === type);
 }
 
 async function listKeys([pattern]: Arguments, { database }: ServerContext): Promise<Reply> {

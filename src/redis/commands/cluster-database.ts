@@ -1,18 +1,22 @@
 import {
   type ChangeReply,
+  type CommandsReply,
+  type CommandWords,
   KEY_BYTES_HARD_MAX,
   type KeyChange,
+  type Message,
   PARTITIONS_MAX,
   type ScanPlace,
   type ScanReply,
 } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
-import type { Database, KeyPage } from './database.js';
+import { type Database, type KeyPage, publishAfterCommit } from './database.js';
 import { databaseOfKey } from './database-prefix.js';
 import type { KeyStep } from './key-view.js';
-import { RedisError } from './reply.js';
+import { EncodedReply, ErrorAfterWrite, plainReply, RedisError, type Reply } from './reply.js';
 
 const NO_BYTES = new Uint8Array(0);
+const [ERROR_MARK] = Buffer.from('-');
 /** The number of scan positions per partition. A SCAN cursor is `partition * POSITIONS_PER_PARTITION + position`. */
 const POSITIONS_PER_PARTITION: number = 2 ** 32;
 
@@ -26,12 +30,26 @@ export abstract class ClusterDatabase implements Database {
   abstract delete(key: Uint8Array): Promise<void>;
   abstract change(key: Uint8Array, change: KeyChange): Promise<ChangeReply>;
   abstract step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result>;
-  abstract pause(): Promise<void>;
+  abstract publish(message: Message): number | Promise<number>;
+  abstract pause(ms?: number): Promise<void>;
 
   /** The prefix of the selected database; empty for database 0. Undefined selects the keys of all databases. */
   protected abstract get prefix(): Uint8Array | undefined;
   /** Fetches one page of keys from the cluster, as they are stored: with their database prefixes. */
   protected abstract storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply>;
+  protected abstract sendCommands(
+    key: Uint8Array,
+    commands: readonly CommandWords[],
+    isWrite: boolean,
+  ): Promise<CommandsReply>;
+
+  async execute(key: Uint8Array, commands: readonly CommandWords[], isWrite: boolean): Promise<readonly Reply[]> {
+    const { applied, replies, messages } = await this.sendCommands(key, commands, isWrite);
+    if (messages.length !== 0) await publishAfterCommit(this, messages);
+    const encoded = replies.map((reply) => new EncodedReply(reply));
+    const hasFailedAfterWrite = applied && replies.length === 1 && replies[0][0] === ERROR_MARK;
+    return hasFailedAfterWrite ? [new ErrorAfterWrite((plainReply(encoded[0]) as RedisError).message)] : encoded;
+  }
 
   async scan(cursor: number, prefix: Uint8Array): Promise<KeyPage> {
     const first = {

@@ -4,14 +4,14 @@ import { type Command, subcommandOf } from './command.js';
 import { nameMatcher } from './glob.js';
 import { type Reply, Status } from './reply.js';
 
-/** The commands in each of Redis's ACL categories. Any other command on a key is in `string`. */
+/** The commands in each of Redis's ACL categories. A command on a collection names its own; any other command on a key is in `string`. */
 const ACL_CATEGORIES: Readonly<Record<string, string>> = {
   keyspace:
-    'del unlink exists touch type ttl pttl expiretime pexpiretime expire pexpire expireat pexpireat persist scan keys dbsize flushdb flushall',
+    'del unlink exists touch type ttl pttl expiretime pexpiretime expire pexpire expireat pexpireat persist rename renamenx copy scan keys dbsize flushdb flushall',
   connection: 'auth hello quit reset select client readonly readwrite ping echo wait command',
   transaction: 'multi exec discard watch unwatch',
   scripting: 'eval evalsha eval_ro evalsha_ro script',
-  pubsub: 'subscribe psubscribe unsubscribe punsubscribe',
+  pubsub: 'subscribe psubscribe unsubscribe punsubscribe ssubscribe sunsubscribe publish spublish pubsub',
   dangerous: 'keys flushdb flushall info config',
   admin: 'config',
 };
@@ -56,8 +56,11 @@ function parseCommandFilter(given: Arguments): (command: Command) => boolean {
   }
 }
 
-function aclCategoriesOf({ name, kind, flags, keys }: Command): string[] {
+function aclCategoriesOf(command: Command): string[] {
+  const { name, kind, flags, keys } = command;
   const subjects = Object.keys(ACL_CATEGORIES).filter((subject) => ACL_CATEGORIES[subject].split(' ').includes(name));
+  if (kind === 'keys' && command.category !== undefined) subjects.push(command.category);
+  if (flags.includes('blocking')) subjects.push('blocking');
   if (subjects.length === 0 && keys[0] === 1) subjects.push('string');
   if (flags.includes('readonly') && kind !== 'script') subjects.push('read');
   if (flags.includes('write')) subjects.push('write');

@@ -1,22 +1,54 @@
+import { byteText, type Message, ownCopy } from '@memdb/protocol';
+import type { PageReader } from '../../collections/page-reader.js';
 import { type Arguments, optionOf, printableArgument, wrongArity } from './arguments.js';
 import type { Database } from './database.js';
 import type { Plan } from './plan.js';
-import { RedisError, type Reply } from './reply.js';
-import type { Scripts } from './scripts.js';
+import { ByteStringCache } from './recent-words.js';
+import { firstReply, RedisError, type Reply } from './reply.js';
+import type { ScriptRunning, Scripts } from './scripts.js';
 import type { ParsedCommand, ParsedCommandOrScript } from './transaction.js';
 
-/** What a command on keys may depend on besides its arguments and the keys' values: the current time. */
+/** What a key's proposer gives to commands on collections. */
+export interface CollectionScope {
+  readonly pages: PageReader;
+  readonly randomBelow: (bound: number) => number;
+}
+
+/** What a command on keys may depend on besides its arguments and the keys' values. */
 export interface CommandContext {
   /** Unix milliseconds, by the clock that decides when values expire. */
   readonly nowMs: number;
+  /** Whether the cluster's format lets proposers run commands. */
+  readonly hasCollections?: boolean;
+  /** Set only at the key's proposer. */
+  readonly scope?: CollectionScope;
 }
 
 export interface ScriptContext extends CommandContext {
-  readonly scripts: Scripts;
+  readonly scripts: ScriptRunning;
+  /** Sends the messages of a script without a key. Undefined at a key's proposer. */
+  readonly database?: Pick<Database, 'publish'>;
+}
+
+/** A client that waits for elements of some keys. */
+export interface Waiter {
+  readonly isClientGone: boolean;
+  /** The keys that may have elements: at first all. The caller asks for the next only if the last was empty. */
+  keysToTry(): Iterable<Uint8Array>;
+  /** Resolves with true when there are keys to try, and with false at the timeout. Rejects with a RedisError. */
+  woken(): Promise<boolean>;
+  /** Reports that the last key had elements, and how many are left for other clients. */
+  onPopped(left: number): void;
+  end(): void;
 }
 
 export interface ServerContext extends ScriptContext {
+  readonly scripts: Scripts;
   readonly database: Database;
+  /** The number of that database. */
+  readonly selected: number;
+  /** Begins to wait for a collection of this type. A timeout of 0 is none. Throws RedisError if the door cannot wait. */
+  readonly block: (keys: Arguments, type: number, timeoutMs: number) => Waiter;
   /** Returns a `Database` that spans all numbered databases, for FLUSHALL. Its keys include their database prefixes. */
   readonly allDatabases: () => Database;
   /** Called before FLUSHDB or FLUSHALL deletes anything, to log which client sent it. */
@@ -56,6 +88,12 @@ interface CommandMetadata {
 export interface KeyCommand extends CommandMetadata {
   readonly kind: 'keys';
   readonly step: (given: Arguments, context: CommandContext) => ParsedCommand;
+  /** Replaces `step` outside transactions and scripts, for a command that takes several operations in turn. */
+  readonly runAlone?: (given: Arguments, context: ServerContext) => Promise<Reply>;
+  /** For a command on a collection, its ACL category. */
+  readonly category?: string;
+  /** Whether the command goes to the proposer of its first argument as it is, so that a door need not parse it. */
+  readonly isSentWhole?: boolean;
 }
 
 /** A Redis command that runs a Lua script, such as EVAL. The script may use at most one key. */
@@ -70,6 +108,8 @@ export interface ServerCommand extends CommandMetadata {
   /** True for commands like SCAN and FLUSHDB, which wait for the connection's earlier commands and block later ones. */
   readonly isAboutAllKeys: boolean;
   readonly run: (given: Arguments, context: ServerContext) => Reply | Promise<Reply>;
+  /** For a command that publishes: its message. Scripts may call such a command. */
+  readonly messageOf?: (given: Arguments) => Message;
 }
 
 /** A command about the connection itself, such as AUTH or MULTI. `CommandRunner` implements these. */
@@ -82,6 +122,33 @@ export type Command = KeyCommand | ScriptCommand | ServerCommand | SessionComman
 const READ_COMMAND_FLAGS = ['readonly', 'fast'];
 const WRITE_COMMAND_FLAGS = ['write', 'denyoom', 'fast'];
 
+/** Finds a command by its case-insensitive name, which is `bytes[start, start + length)`. */
+export type FindCommand = (bytes: Uint8Array, start?: number, length?: number) => Command | undefined;
+
+/** Returns a lookup in a table of commands that allocates nothing for a recent name. */
+export function commandFinder(all: () => ReadonlyMap<string, Command>): FindCommand {
+  const recent = new ByteStringCache<Command>();
+  return (bytes, start = 0, length = bytes.length) => {
+    const known = recent.get(bytes, start, length);
+    if (known !== undefined) return known;
+    const name = ownCopy(bytes, start, start + length);
+    const command = all().get(byteText(name).toLowerCase());
+    if (command !== undefined) recent.set(name, command);
+    return command;
+  };
+}
+
+export function keyCommand(
+  name: string,
+  arity: number,
+  writes: boolean,
+  keys: KeyCommand['keys'],
+  step: KeyCommand['step'],
+): KeyCommand {
+  const flags = writes ? WRITE_COMMAND_FLAGS : READ_COMMAND_FLAGS;
+  return { kind: 'keys', name, arity, flags: keys[0] === 0 ? [...flags, 'movablekeys'] : flags, keys, step };
+}
+
 /** A command whose first argument is its only key. */
 export function singleKeyCommand(
   name: string,
@@ -91,9 +158,9 @@ export function singleKeyCommand(
 ): KeyCommand {
   const step = (given: Arguments, context: CommandContext): ParsedCommand => ({
     plans: [{ key: given[0], plan: plan(given, context.nowMs, name) }],
-    join: ([reply]) => reply,
+    join: firstReply,
   });
-  return { kind: 'keys', name, arity, flags: writes ? WRITE_COMMAND_FLAGS : READ_COMMAND_FLAGS, keys: [1, 1, 1], step };
+  return keyCommand(name, arity, writes, [1, 1, 1], step);
 }
 
 /** A command whose arguments are all keys. */
@@ -104,14 +171,7 @@ export function multiKeyCommand(
   join: (replies: readonly Reply[]) => Reply,
 ): KeyCommand {
   const step = (given: Arguments): ParsedCommand => ({ plans: given.map((key) => ({ key, plan: plan() })), join });
-  return {
-    kind: 'keys',
-    name,
-    arity: -2,
-    flags: writes ? WRITE_COMMAND_FLAGS : READ_COMMAND_FLAGS,
-    keys: [1, -1, 1],
-    step,
-  };
+  return keyCommand(name, -2, writes, [1, -1, 1], step);
 }
 
 /** A command that needs no key, such as PING. It is allowed in transactions and scripts. */
@@ -126,8 +186,11 @@ export function keylessCommand(
 
 /** Throws RedisError if a command has too few arguments, or too many. */
 export function checkArity({ name, arity }: Pick<CommandMetadata, 'name' | 'arity'>, given: Arguments): void {
-  const count = given.length + 1;
-  if (arity >= 0 ? count !== arity : count < -arity) throw wrongArity(name);
+  if (!fitsArity(arity, given.length + 1)) throw wrongArity(name);
+}
+
+export function fitsArity(arity: number, words: number): boolean {
+  return arity >= 0 ? words === arity : words >= -arity;
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { Database } from './database.js';
-import type { KeyPlan, NextContent, Plan, ScriptPlan } from './plan.js';
-import type { Reply } from './reply.js';
+import { type KeyPlan, type NextContent, type Plan, remoteOf, type ScriptPlan } from './plan.js';
+import { firstReply, type Reply } from './reply.js';
 
 /** Executes one command's operation on one key (a plan). With `mayBeStale`, a single replica may answer a pure read. */
 export function execute(
@@ -8,6 +8,8 @@ export function execute(
   { key, plan }: KeyPlan<Plan | ScriptPlan>,
   mayBeStale = false,
 ): Promise<Reply> {
+  const remote = remoteOf(plan);
+  if (remote !== undefined) return database.execute(key, [remote.words], remote.isWrite).then(firstReply);
   if (plan.kind === 'modify' || plan.kind === 'script') return database.step(key, (view) => view.runPlanOrScript(plan));
   return executeDirectly(database, key, plan, mayBeStale);
 }

@@ -1,4 +1,5 @@
 import { type ChangeExpiry, EXPIRES_AT_MS_MAX } from '@memdb/protocol';
+import type { KeyContent } from '../../model/apply-change.js';
 import {
   type Arguments,
   INTEGER_MAX,
@@ -138,12 +139,13 @@ function parseExpireConditions(given: Arguments): ReadonlySet<string> {
 }
 
 /** PERSIST and GETEX PERSIST. A value without an expiry is not rewritten, since that would abort a WATCH on it. */
-export function planPersist(replyOf: (value: Uint8Array | undefined, isExpiryRemoved: boolean) => Reply): Plan {
+export function planPersist(replyOf: (content: KeyContent, isExpiryRemoved: boolean) => Reply): Plan {
   return {
     kind: 'modify',
-    modify: ({ value, expiresAtMs }): ModifyResult => {
+    modify: (content): ModifyResult => {
+      const { value, expiresAtMs } = content;
       const isExpiryRemoved = value !== undefined && expiresAtMs !== 0;
-      const reply = replyOf(value, isExpiryRemoved);
+      const reply = replyOf(content, isExpiryRemoved);
       return isExpiryRemoved ? { reply, next: { value, expiresAtMs: 0 } } : { reply };
     },
   };

@@ -99,7 +99,12 @@ function compareAndSetOf(content: KeyContent, next: NextContent, isWatched: bool
     expiresAtMs === 0 ? { kind: 'never' } : { kind: 'at', ms: expiresAtMs, unlessSet: false, isAbsolute };
   return {
     condition: content.value === undefined && !isWatched ? { kind: 'absent' } : { kind: 'stamp', stamp: content.stamp },
-    effect: value === undefined ? { kind: 'remove' } : { kind: 'put', value },
+    effect:
+      value === undefined
+        ? { kind: 'remove' }
+        : next.collection === undefined
+          ? { kind: 'put', value }
+          : { kind: 'keep' },
     // An unchanged expiry is not resent: it may be encoded as a TTL, and would then drift with each write.
     expiry: expiresAtMs !== 0 && expiresAtMs === content.expiresAtMs ? { kind: 'keep' } : expiry,
     tells: 'nothing',

@@ -1,15 +1,25 @@
-import type { KeyChange } from '@memdb/protocol';
+import type { KeyChange, Message } from '@memdb/protocol';
 import { applyChange, type KeyContent } from '../../model/apply-change.js';
+import { COLLECTION_VALUE } from '../../model/page.js';
 import { NOT_AN_INTEGER } from './arguments.js';
 import { DELETED_CONTENT, type ModifyResult, type NextContent, type Plan, type ScriptPlan } from './plan.js';
-import { ErrorAfterWrite, RedisError, type Reply } from './reply.js';
+import { ErrorAfterWrite, RedisError, type Reply, WRONG_TYPE_ERROR } from './reply.js';
 import { STRING_BYTES_MAX, STRING_TOO_LONG } from './strings.js';
 import { ValueEditor } from './value-editor.js';
 
 const NO_BYTES = new Uint8Array(0);
 
 export const CROSS_SLOT_ERROR =
-  'CROSSSLOT Commands that read or compare work on one key in a transaction; several keys may be written, deleted and checked for existence';
+  'CROSSSLOT Commands that read, compare or use a collection work on one key in a transaction; several keys may be set, deleted and checked for existence';
+
+export const SEVERAL_KEYS_ERROR =
+  'CROSSSLOT this would change or compare several keys in one step, and a step works on one key';
+
+/** The one key that all of `keys` name. Throws RedisError if they differ. */
+export function onlyKeyOf(keys: readonly Uint8Array[]): Uint8Array {
+  if (keys.some((key) => Buffer.compare(key, keys[0]) !== 0)) throw new RedisError(SEVERAL_KEYS_ERROR);
+  return keys[0];
+}
 
 /** A read-modify-write on one key. It runs again if another client has changed the key meanwhile. */
 export type KeyStep<Result> = (view: KeyView) => Result | Promise<Result>;
@@ -18,6 +28,8 @@ export type KeyStep<Result> = (view: KeyView) => Result | Promise<Result>;
 export class KeyView {
   /** True once WATCH has checked this key. The commit must then match the exact version read, even of an absent key. */
   isWatched = false;
+  /** What scripts have published. The caller sends it after the commit. */
+  readonly messages: Message[] = [];
   readonly #editor: ValueEditor = new ValueEditor();
   #content: KeyContent | undefined;
   #next: NextContent | undefined;
@@ -82,6 +94,7 @@ export class KeyView {
         const { change, reply } = plan;
         const changed = applyChange(content, this.#appendAsPut(change, content), STRING_BYTES_MAX);
         if (changed.kind === 'no-number') throw new RedisError(NOT_AN_INTEGER);
+        if (changed.kind === 'wrong-type') throw new RedisError(WRONG_TYPE_ERROR);
         if (changed.kind === 'too-long') throw new RedisError(STRING_TOO_LONG);
         const applied = changed.kind === 'applied';
         if (applied)
@@ -104,7 +117,8 @@ export class KeyView {
       : this.#applyScriptResult(modified);
   }
 
-  #applyScriptResult({ reply, next }: ModifyResult): Reply {
+  #applyScriptResult({ reply, next, messages }: ModifyResult): Reply {
+    if (messages !== undefined) for (const message of messages) this.messages.push(message);
     if (next === undefined) return reply;
     this.#recordWrite(next);
     return reply instanceof RedisError ? new ErrorAfterWrite(reply.message) : reply;
@@ -116,10 +130,12 @@ export class KeyView {
     return { ...change, effect: { kind: 'put', value: this.#editor.write(value, value.length, change.effect.value) } };
   }
 
-  #recordWrite({ value, expiresAtMs, isAbsolute }: NextContent): void {
+  /** A write of `COLLECTION_VALUE` without a collection changes only the expiry. */
+  #recordWrite(next: NextContent): void {
+    const { value, expiresAtMs, isAbsolute } = next;
+    const collection = value === COLLECTION_VALUE ? (next.collection ?? this.#content?.collection) : undefined;
     const keepsAbsolute = this.#next?.isAbsolute === true && this.#next.expiresAtMs === expiresAtMs;
-    this.#next =
-      isAbsolute === true || keepsAbsolute ? { value, expiresAtMs, isAbsolute: true } : { value, expiresAtMs };
-    this.#content = { value, expiresAtMs, stamp: this.#content?.stamp ?? { counter: 0, node: 0 } };
+    this.#next = { value, collection, expiresAtMs, isAbsolute: isAbsolute === true || keepsAbsolute };
+    this.#content = { value, collection, expiresAtMs, stamp: this.#content?.stamp ?? { counter: 0, node: 0 } };
   }
 }

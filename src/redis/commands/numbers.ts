@@ -12,6 +12,7 @@ import { add, type Decimal, decimalOf, decimalText, isLess, subtract } from './d
 import { ExpiryOption } from './expiry.js';
 import { type ModifyResult, type Plan, planChange } from './plan.js';
 import { DoubleReply, RedisError } from './reply.js';
+import { stringOf } from './strings.js';
 
 /** Maximum length of a float's text, as in Redis. Longer values are refused unparsed, which bounds parsing time. */
 const FLOAT_BYTES_MAX: number = 5 * 1024;
@@ -42,15 +43,15 @@ export function planAddFloat([, amount]: Arguments): Plan {
   const by = parseFloatArgument(amount);
   return {
     kind: 'modify',
-    modify: ({ value, expiresAtMs }): ModifyResult => {
-      const sum = decimalText(add(parseStoredDecimal(value), by));
-      return { reply: sum, next: { value: Buffer.from(sum), expiresAtMs } };
+    modify: (content): ModifyResult => {
+      const sum = decimalText(add(parseStoredDecimal(stringOf(content)), by));
+      return { reply: sum, next: { value: Buffer.from(sum), expiresAtMs: content.expiresAtMs } };
     },
   };
 }
 
 /** Parses a decimal number. Throws RedisError. */
-function parseFloatArgument(argument: Uint8Array, problem: string = NOT_A_FLOAT): Decimal {
+export function parseFloatArgument(argument: Uint8Array, problem: string = NOT_A_FLOAT): Decimal {
   const number = argument.length > FLOAT_BYTES_MAX ? undefined : decimalOf(byteText(argument));
   if (number === undefined) throw new RedisError(problem);
   return number;
@@ -140,8 +141,9 @@ function planBoundedFloat(request: IncrexOptions, nowMs: number): Plan {
   const expiry = expiryOf(request, nowMs);
   return {
     kind: 'modify',
-    modify: ({ value, expiresAtMs }): ModifyResult => {
-      const before = parseStoredDecimal(value);
+    modify: (content): ModifyResult => {
+      const { expiresAtMs } = content;
+      const before = parseStoredDecimal(stringOf(content));
       const sum = add(before, by);
       const isBelow = least !== undefined && isLess(sum, least);
       const isAbove = most !== undefined && isLess(most, sum);

@@ -1,7 +1,7 @@
-import { byteText } from '@memdb/protocol';
+import { byteText, type Message } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import type { Arguments } from './arguments.js';
-import { type Command, type CommandContext, checkArity, type KeyCommand } from './command.js';
+import { type CommandContext, checkArity, type FindCommand, type KeyCommand, type ServerCommand } from './command.js';
 import { KeyView } from './key-view.js';
 import type { NextContent, Plan } from './plan.js';
 import { equalsByteRange } from './recent-words.js';
@@ -16,9 +16,8 @@ const UNDECLARED_KEY_ERROR =
  */
 const READ_MODIFY_WRITE_COST: number = 32 * 1024;
 const READ_MODIFY_WRITE_COST_PER_BYTE = 12;
-
-/** Finds a command by its case-insensitive name. */
-export type FindCommand = (name: Uint8Array) => Command | undefined;
+const NOT_FOR_SCRIPTS_ERROR = 'ERR This Redis command is not allowed from script';
+const [MESSAGES_BYTES_MAX, MESSAGE_OVERHEAD_BYTES] = [16 * 1024 * 1024, 128];
 
 /** Runs a Lua script's `redis.call` commands against a private copy of its one declared key. Refuses other keys. */
 export class OneKeyView implements ScriptView {
@@ -28,6 +27,7 @@ export class OneKeyView implements ScriptView {
   readonly #content: KeyContent | undefined;
   readonly #context: CommandContext;
   readonly #view: KeyView;
+  #messageBytes = 0;
 
   /** The clock is frozen at `context.nowMs` while the script runs. */
   constructor(
@@ -48,11 +48,17 @@ export class OneKeyView implements ScriptView {
     return this.#view.next;
   }
 
+  /** What the script has published. */
+  get messages(): readonly Message[] {
+    return this.#view.messages;
+  }
+
   call(words: Arguments, isReadOnly: boolean): Reply {
     try {
       const given = words.slice(1);
       const command = this.#findAllowedCommand(words[0], isReadOnly);
       checkArity(command, given);
+      if (command.kind === 'server') return this.#publish(command, given);
       const { plans, join } = command.step(given, this.#context);
       for (const { key } of plans) {
         if (!equalsByteRange(this.#key, key))
@@ -67,10 +73,22 @@ export class OneKeyView implements ScriptView {
     }
   }
 
-  #findAllowedCommand(name: Uint8Array, isReadOnly: boolean): KeyCommand {
+  /** The message goes out after the commit, so its number of receivers is not known. */
+  #publish({ messageOf }: ServerCommand, given: Arguments): Reply {
+    if (messageOf === undefined) throw new RedisError(NOT_FOR_SCRIPTS_ERROR);
+    const message = messageOf(given);
+    this.#messageBytes += message.channel.length + message.payload.length + MESSAGE_OVERHEAD_BYTES;
+    if (this.#messageBytes > MESSAGES_BYTES_MAX)
+      throw new RedisError(`ERR a script may publish ${MESSAGES_BYTES_MAX / 2 ** 20} MiB`);
+    this.#view.messages.push(message);
+    return 0;
+  }
+
+  #findAllowedCommand(name: Uint8Array, isReadOnly: boolean): KeyCommand | ServerCommand {
     const command = this.#find(name);
     if (command === undefined) throw new RedisError('ERR Unknown Redis command called from script');
-    if (command.kind !== 'keys') throw new RedisError('ERR This Redis command is not allowed from script');
+    if (command.kind === 'server' && command.messageOf !== undefined) return command;
+    if (command.kind !== 'keys') throw new RedisError(NOT_FOR_SCRIPTS_ERROR);
     if (isReadOnly && command.flags.includes('write')) {
       throw new RedisError('ERR Write commands are not allowed from read-only scripts.');
     }

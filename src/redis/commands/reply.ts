@@ -1,3 +1,5 @@
+import { decodeResp, type RespValue } from '@memdb/protocol';
+
 /** A reply that consists of text. Its subclass decides how it is encoded. */
 class TextReply {
   readonly text: string;
@@ -23,7 +25,7 @@ export class VerbatimReply extends TextReply {}
 /** A decimal number: a double in RESP3, a bulk string in RESP2. */
 export class DoubleReply extends TextReply {}
 
-/** The RESP3 reply types that only Lua scripts return. RESP2 and HTTP clients get just the `plain` field. */
+/** Further RESP3 reply types. RESP2 and HTTP clients get just the `plain` field. */
 export type Resp3<List> =
   | { readonly type: 'boolean'; readonly plain: number }
   | { readonly type: 'big-number'; readonly plain: string }
@@ -31,7 +33,9 @@ export type Resp3<List> =
   | { readonly type: 'verbatim'; readonly format: string; readonly plain: Uint8Array }
   | { readonly type: 'set'; readonly plain: List }
   /** A RESP3 map, as a flat list in which keys and values alternate. */
-  | { readonly type: 'map'; readonly plain: List };
+  | { readonly type: 'map'; readonly plain: List }
+  /** An array of pairs, as a flat list. */
+  | { readonly type: 'pairs'; readonly plain: List };
 
 export class Resp3Reply {
   readonly value: Resp3<readonly Reply[]>;
@@ -47,6 +51,15 @@ export class Pushes {
 
   constructor(messages: readonly (readonly Reply[])[]) {
     this.messages = messages;
+  }
+}
+
+/** A reply that a key's proposer has encoded, in the RESP version of the connection. */
+export class EncodedReply {
+  readonly bytes: Uint8Array;
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
   }
 }
 
@@ -76,9 +89,31 @@ export type Reply =
   | DoubleReply
   | Resp3Reply
   | Pushes
+  | EncodedReply
   | RedisError
   | readonly Reply[]
   | ReadonlyMap<string, Reply>;
 
 export const OK: Status = new Status('OK');
 export const QUEUED: Status = new Status('QUEUED');
+export const WRONG_TYPE_ERROR = 'WRONGTYPE Operation against a key holding the wrong kind of value';
+
+export const firstReply = (replies: readonly Reply[]): Reply => replies[0];
+
+/** Decodes a reply if it is encoded. It must use only the types of RESP2. */
+export function plainReply(reply: Reply): Reply {
+  return reply instanceof EncodedReply ? replyOfResp(decodeResp(reply.bytes)) : reply;
+}
+
+/** Like `plainReply`, but throws an error reply. */
+export function decodedReply(reply: Reply): Reply {
+  const plain = plainReply(reply);
+  if (plain instanceof RedisError) throw plain;
+  return plain;
+}
+
+function replyOfResp(value: RespValue): Reply {
+  if (value === null || typeof value !== 'object' || value instanceof Uint8Array) return value;
+  if ('status' in value) return new Status(value.status);
+  return 'error' in value ? new RedisError(value.error) : value.map(replyOfResp);
+}

@@ -1,13 +1,21 @@
-import { byteText, ownCopy } from '@memdb/protocol';
+import { textBytes } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import { checkFlushMode } from './all-keys.js';
 import { type Arguments, integerOf } from './arguments.js';
-import { type Command, type ScriptCommand, type ServerContext, subcommandOf } from './command.js';
-import { type FindCommand, OneKeyView } from './one-key-view.js';
+import {
+  type Command,
+  commandFinder,
+  type FindCommand,
+  type ScriptCommand,
+  type ServerContext,
+  subcommandOf,
+} from './command.js';
+import { publishAfterCommit } from './database.js';
+import { OneKeyView } from './one-key-view.js';
 import type { ModifyResult } from './plan.js';
-import { ByteStringCache } from './recent-words.js';
-import { OK, RedisError, type Reply } from './reply.js';
-import type { Script, ScriptOutcome, Scripts } from './scripts.js';
+import { firstReply, OK, RedisError, type Reply } from './reply.js';
+import { ScriptSources } from './script-sources.js';
+import type { Script, ScriptOutcome, ScriptRunning } from './scripts.js';
 import { serverCommand } from './server-commands.js';
 import type { ParsedCommandOrScript } from './transaction.js';
 
@@ -16,15 +24,18 @@ const SEVERAL_KEYS_ERROR =
 
 const [DIGIT_0, DIGIT_1] = Buffer.from('01');
 
+const [EVAL, EVAL_RO] = ['eval', 'eval_ro'].map(textBytes);
+
 /** EVAL, EVALSHA and their read-only forms. */
 function evalCommand(
   name: string,
   isReadOnly: boolean,
-  scriptOf: (first: Uint8Array, scripts: Scripts) => Script,
+  scriptOf: (first: Uint8Array, scripts: ScriptRunning) => Script,
   find: FindCommand,
+  sources: ScriptSources,
 ): Command {
   const step: ScriptCommand['step'] = (given, context): ParsedCommandOrScript => {
-    const { scripts } = context;
+    const { scripts, database } = context;
     const end = 2 + parseKeyCount(given[1], given.length - 2);
     const script = scriptOf(given[0], scripts);
     const call = { keys: given.slice(2, end), arguments: given.slice(end), isReadOnly };
@@ -33,8 +44,19 @@ function evalCommand(
       const outcome = scripts.run(script, call, () => new OneKeyView(find, key, content, context));
       return outcome instanceof Promise ? outcome.then(toModifyResult) : toModifyResult(outcome);
     };
-    if (key === undefined) return { plans: [], join: async () => (await modify(undefined)).reply };
-    return { plans: [{ key, plan: { kind: 'script', modify } }], join: firstReply };
+    const { needsProposer, mayPublish } = sources.traitsOf(script);
+    if (key === undefined) {
+      const join = async (): Promise<Reply> => {
+        const { reply, messages = [] } = await modify(undefined);
+        if (database !== undefined) await publishAfterCommit(database, messages);
+        return reply;
+      };
+      return { plans: [], join, mayPublish };
+    }
+    // The proposer may not have the script, so it gets the source.
+    const words = [isReadOnly ? EVAL_RO : EVAL, script.source, ...given.slice(1)];
+    const remote = needsProposer && context.hasCollections === true ? { words, isWrite: true } : undefined;
+    return { plans: [{ key, plan: { kind: 'script', modify, remote } }], join: firstReply, words, mayPublish };
   };
   const flags = ['noscript', 'movablekeys', ...(isReadOnly ? ['readonly'] : [])];
   return { kind: 'script', name, arity: -3, flags, keys: [0, 0, 0], step };
@@ -52,13 +74,12 @@ function parseKeyCount(count: Uint8Array, left: number): number {
   return keyCount;
 }
 
-const toModifyResult = ({ reply, view: { next } }: ScriptOutcome<OneKeyView>): ModifyResult =>
-  next ? { reply, next } : { reply };
-const firstReply = (replies: readonly Reply[]): Reply => replies[0];
+const toModifyResult = ({ reply, view: { next, messages } }: ScriptOutcome<OneKeyView>): ModifyResult =>
+  next ? { reply, next, messages } : { reply, messages };
 
-const cacheScriptFromSource = (source: Uint8Array, scripts: Scripts): Script => scripts.add(source);
+const cacheScriptFromSource = (source: Uint8Array, scripts: ScriptRunning): Script => scripts.add(source);
 
-function findScriptBySha(sha: Uint8Array, scripts: Scripts): Script {
+function findScriptBySha(sha: Uint8Array, scripts: ScriptRunning): Script {
   const script = scripts.find(sha);
   if (script === undefined) throw new RedisError('NOSCRIPT No matching script. Please use EVAL.');
   return script;
@@ -89,19 +110,17 @@ async function runScriptSubcommand(given: Arguments, { scripts }: ServerContext)
 
 /** Defines EVAL, EVALSHA, their read-only forms, and SCRIPT. `all` returns the command table for `redis.call`. */
 export function scriptCommands(all: () => ReadonlyMap<string, Command>): readonly Command[] {
-  const recent = new ByteStringCache<Command>();
-  const find: FindCommand = (name) => {
-    const known = recent.get(name);
-    if (known !== undefined) return known;
-    const command = all().get(byteText(name).toLowerCase());
-    if (command !== undefined) recent.set(ownCopy(name, 0, name.length), command);
-    return command;
-  };
+  const find = commandFinder(all);
+  const sources = new ScriptSources((name) => {
+    const command = all().get(name);
+    const mayPublish = command?.kind === 'server' && command.messageOf !== undefined;
+    return { mayPublish, needsProposer: mayPublish || (command?.kind === 'keys' && command.category !== undefined) };
+  });
   return [
-    evalCommand('eval', false, cacheScriptFromSource, find),
-    evalCommand('evalsha', false, findScriptBySha, find),
-    evalCommand('eval_ro', true, cacheScriptFromSource, find),
-    evalCommand('evalsha_ro', true, findScriptBySha, find),
+    evalCommand('eval', false, cacheScriptFromSource, find, sources),
+    evalCommand('evalsha', false, findScriptBySha, find, sources),
+    evalCommand('eval_ro', true, cacheScriptFromSource, find, sources),
+    evalCommand('evalsha_ro', true, findScriptBySha, find, sources),
     serverCommand('script', -2, runScriptSubcommand, 'noscript'),
   ];
 }

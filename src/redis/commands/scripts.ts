@@ -57,3 +57,6 @@ export interface Scripts {
     open: () => View,
   ): ScriptOutcome<View> | Promise<ScriptOutcome<View>>;
 }
+
+/** What a command needs to run a script. */
+export type ScriptRunning = Pick<Scripts, 'add' | 'find' | 'run'>;

@@ -1,4 +1,4 @@
-import { byteText } from '@memdb/protocol';
+import { byteText, type Message } from '@memdb/protocol';
 import { DATABASES } from '../../model/database-prefix.js';
 import { ALL_KEYS_COMMANDS } from './all-keys.js';
 import { type Arguments, integerOf, optionOf, wrongArity } from './arguments.js';
@@ -18,6 +18,21 @@ export function serverCommand(name: string, arity: number, run: ServerCommand['r
   return { kind: 'server', name, arity, flags: [flag], keys: [0, 0, 0], isAboutAllKeys: false, run };
 }
 
+function publishCommand(name: string, isSharded: boolean): ServerCommand {
+  const messageOf = ([channel, payload]: Arguments): Message => ({ channel, payload, isSharded });
+  const run: ServerCommand['run'] = (given, { database }) => database.publish(messageOf(given));
+  return {
+    kind: 'server',
+    name,
+    arity: 3,
+    flags: ['pubsub', 'fast'],
+    keys: [0, 0, 0],
+    isAboutAllKeys: false,
+    run,
+    messageOf,
+  };
+}
+
 /** Defines the commands that take no key, such as PING and INFO. `commands` returns the full command table. */
 export function serverCommands(commands: () => ReadonlyMap<string, Command>): readonly Command[] {
   return [
@@ -31,6 +46,8 @@ export function serverCommands(commands: () => ReadonlyMap<string, Command>): re
       return [`${Math.floor(nowMs / 1000)}`, `${microseconds}`];
     }),
     ...ALL_KEYS_COMMANDS,
+    publishCommand('publish', false),
+    publishCommand('spublish', true),
     serverCommand('wait', 3, ([replicas, timeout]) => {
       integerOf(replicas);
       if (integerOf(timeout, 'ERR timeout is not an integer or out of range') < 0n)

@@ -1,9 +1,10 @@
-import { type ChangeCondition, type ChangeExpiry, VALUE_BYTES_HARD_MAX } from '@memdb/protocol';
+import { type ChangeCondition, type ChangeExpiry, collectionTypeName, VALUE_BYTES_HARD_MAX } from '@memdb/protocol';
+import type { KeyContent } from '../../model/apply-change.js';
 import { recordBytes } from '../../model/record.js';
 import { type Arguments, integerOf, OptionReader, optionOf, syntaxError, wrongArity } from './arguments.js';
 import { type ExpiryFormat, ExpiryOption, parsePositiveExpiryMs, planPersist } from './expiry.js';
 import { DELETED_CONTENT, type ModifyResult, type NextContent, oneIfApplied, type Plan, planChange } from './plan.js';
-import { OK, RedisError, type Reply, Status } from './reply.js';
+import { OK, RedisError, type Reply, Status, WRONG_TYPE_ERROR } from './reply.js';
 
 const NO_BYTES = new Uint8Array(0);
 /**
@@ -13,9 +14,21 @@ const NO_BYTES = new Uint8Array(0);
 export const STRING_BYTES_MAX: number = VALUE_BYTES_HARD_MAX;
 export const STRING_TOO_LONG = 'ERR string exceeds maximum allowed size (proto-max-bulk-len)';
 
-type WithValue = { readonly value: Uint8Array | undefined };
-const valueOrNil = ({ value }: WithValue): Reply => value ?? null;
-const valueLength = ({ value }: WithValue): Reply => value?.length ?? 0;
+type WithValue = Pick<KeyContent, 'value' | 'collection'>;
+
+/** The key's string; undefined if the key is absent. Throws RedisError if it holds a collection. */
+export function stringOf({ value, collection }: WithValue): Uint8Array | undefined {
+  if (collection !== undefined) throw new RedisError(WRONG_TYPE_ERROR);
+  return value;
+}
+
+const valueOrNil = (content: WithValue): Reply => stringOf(content) ?? null;
+const valueLength = (content: WithValue): Reply => stringOf(content)?.length ?? 0;
+
+/** MGET shows a collection as nil. */
+export function planGetIfString(): Plan {
+  return { kind: 'read', reply: ({ value, collection }) => (collection === undefined ? (value ?? null) : null) };
+}
 
 export function planGet(): Plan {
   return { kind: 'read', reply: valueOrNil };
@@ -125,7 +138,7 @@ export function planGetAndExpire(given: Arguments, nowMs: number): Plan {
   const lifetime = new ExpiryOption('getex', 'PERSIST');
   while (!options.isExhausted) if (!lifetime.consume(options.option(), options)) syntaxError();
   const expiry = lifetime.expiry(nowMs) ?? { kind: 'keep' };
-  if (expiry.kind === 'never') return planPersist((value) => value ?? null);
+  if (expiry.kind === 'never') return planPersist(valueOrNil);
   const isExpired = expiry.kind === 'at' && expiry.ms <= nowMs;
   const effect = { kind: isExpired ? 'remove' : 'keep' } as const;
   return planChange({ condition: { kind: 'present' }, effect, expiry, tells: 'before' }, valueOrNil);
@@ -145,7 +158,8 @@ export function planGetRange([, first, last]: Arguments): Plan {
   const [from, to] = [integerOf(first), integerOf(last)];
   return {
     kind: 'read',
-    reply: ({ value = NO_BYTES }) => {
+    reply: (content) => {
+      const value = stringOf(content) ?? NO_BYTES;
       const length = BigInt(value.length);
       const place = (offset: bigint): bigint => {
         const at = offset < 0n ? offset + length : offset;
@@ -165,7 +179,8 @@ export function planSetRange([, offset, part]: Arguments): Plan {
   if (at < 0n) throw new RedisError('ERR offset is out of range');
   return {
     kind: 'modify',
-    modify: ({ value = NO_BYTES }): ModifyResult => {
+    modify: (content): ModifyResult => {
+      const value = stringOf(content) ?? NO_BYTES;
       if (part.length === 0) return { reply: value.length };
       return { reply: Math.max(value.length, Number(at) + part.length), patch: { at: Number(at), part } };
     },
@@ -188,17 +203,25 @@ export function planConditionalDelete(condition: ChangeCondition): Plan {
   return planChange(change, ({ applied, value }) => (applied && value !== undefined ? 1 : 0));
 }
 
-/** MEMORY USAGE: the bytes that the key's record takes on each replica. */
+/** MEMORY USAGE: the bytes that the key's record, or its elements, take on each replica. */
 export function planMemoryUsage(key: Uint8Array, given: Arguments): Plan {
   const options = new OptionReader(given, 0);
   while (!options.isExhausted) {
     if (options.option() !== 'SAMPLES') syntaxError();
     if (integerOf(options.value()) < 0n) syntaxError();
   }
-  return { kind: 'read', reply: ({ value }) => (value === undefined ? null : recordBytes(key.length, value.length)) };
+  return {
+    kind: 'read',
+    reply: ({ value, collection }) =>
+      value === undefined ? null : recordBytes(key.length, value.length) + (collection?.bytes ?? 0),
+  };
 }
 
-/** TYPE: MemDB has strings only. */
+/** The type of a key, as TYPE spells it. */
+export function typeNameOf({ value, collection }: WithValue): string {
+  return value === undefined ? 'none' : (collectionTypeName(collection?.type ?? 0) ?? 'string');
+}
+
 export function planType(): Plan {
-  return { kind: 'read', reply: ({ value }) => new Status(value === undefined ? 'none' : 'string') };
+  return { kind: 'read', reply: (content) => new Status(typeNameOf(content)) };
 }

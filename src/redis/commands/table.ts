@@ -1,14 +1,19 @@
-import { byteText } from '@memdb/protocol';
+import { textBytes } from '@memdb/protocol';
 import { integerOf, wrongArity } from './arguments.js';
+import { COLLECTION_COMMANDS } from './collections/table.js';
 import {
   type Command,
+  commandFinder,
+  type FindCommand,
   type KeyCommand,
+  keyCommand,
   multiKeyCommand,
   type SessionCommand,
   singleKeyCommand,
   subcommandOf,
 } from './command.js';
 import {
+  type ExpiryFormat,
   MILLISECONDS,
   planExpire,
   planPersist,
@@ -19,8 +24,9 @@ import {
 } from './expiry.js';
 import { CROSS_SLOT_ERROR } from './key-view.js';
 import { planAdd, planAddFloat, planBoundedAdd, planSubtract } from './numbers.js';
-import type { KeyPlan } from './plan.js';
-import { OK, RedisError, type Reply } from './reply.js';
+import type { KeyPlan, RemoteCommand } from './plan.js';
+import { RENAME_COMMANDS } from './rename.js';
+import { firstReply, OK, RedisError, type Reply } from './reply.js';
 import { scriptCommands } from './script-commands.js';
 import { serverCommands } from './server-commands.js';
 import {
@@ -30,6 +36,7 @@ import {
   planGet,
   planGetAndDelete,
   planGetAndExpire,
+  planGetIfString,
   planGetRange,
   planGetSet,
   planMemoryUsage,
@@ -74,6 +81,16 @@ function multiDeleteCommand(name: string): KeyCommand {
   };
 }
 
+/** Defines EXPIRE or a relative. With a condition it runs at the proposer, where no writer of a busy key can starve it. */
+function expireCommand(name: string, form: ExpiryFormat): KeyCommand {
+  return keyCommand(name, -3, true, [1, 1, 1], (given, { nowMs, hasCollections }) => {
+    const plan = planExpire(given, form, nowMs, name);
+    const isRemote = plan.kind === 'modify' && hasCollections === true;
+    const remote = (): RemoteCommand => ({ words: [textBytes(name), ...given], isWrite: true, isOptional: true });
+    return { plans: [{ key: given[0], plan: isRemote ? { ...plan, remote: remote() } : plan }], join: firstReply };
+  });
+}
+
 /** MEMORY USAGE, which tools call for each key that they display. */
 const MEMORY_COMMAND: KeyCommand = {
   kind: 'keys',
@@ -111,16 +128,16 @@ const KEY_COMMANDS: readonly Command[] = [
   singleKeyCommand('delex', -2, true, planDeleteIf),
   singleKeyCommand('delifeq', 3, true, ([, value]) => planConditionalDelete({ kind: 'value', value })),
   singleKeyCommand('type', 2, false, planType),
-  singleKeyCommand('expire', -3, true, (given, nowMs, name) => planExpire(given, SECONDS, nowMs, name)),
-  singleKeyCommand('pexpire', -3, true, (given, nowMs, name) => planExpire(given, MILLISECONDS, nowMs, name)),
-  singleKeyCommand('expireat', -3, true, (given, nowMs, name) => planExpire(given, UNIX_SECONDS, nowMs, name)),
-  singleKeyCommand('pexpireat', -3, true, (given, nowMs, name) => planExpire(given, UNIX_MILLISECONDS, nowMs, name)),
-  singleKeyCommand('persist', 2, true, () => planPersist((_value, isExpiryRemoved) => (isExpiryRemoved ? 1 : 0))),
+  expireCommand('expire', SECONDS),
+  expireCommand('pexpire', MILLISECONDS),
+  expireCommand('expireat', UNIX_SECONDS),
+  expireCommand('pexpireat', UNIX_MILLISECONDS),
+  singleKeyCommand('persist', 2, true, () => planPersist((_content, isExpiryRemoved) => (isExpiryRemoved ? 1 : 0))),
   singleKeyCommand('ttl', 2, false, (_given, nowMs) => planTimeLeft(SECONDS, nowMs)),
   singleKeyCommand('pttl', 2, false, (_given, nowMs) => planTimeLeft(MILLISECONDS, nowMs)),
   singleKeyCommand('expiretime', 2, false, (_given, nowMs) => planTimeLeft(UNIX_SECONDS, nowMs)),
   singleKeyCommand('pexpiretime', 2, false, (_given, nowMs) => planTimeLeft(UNIX_MILLISECONDS, nowMs)),
-  multiKeyCommand('mget', false, planGet, (replies) => replies),
+  multiKeyCommand('mget', false, planGetIfString, (replies) => replies),
   multiKeyCommand('exists', false, () => ({ kind: 'exists' }), sumReplies),
   multiKeyCommand('touch', false, () => ({ kind: 'exists' }), sumReplies),
   multiDeleteCommand('del'),
@@ -128,6 +145,8 @@ const KEY_COMMANDS: readonly Command[] = [
   multiSetCommand('mset', false),
   multiSetCommand('msetnx', true),
   MEMORY_COMMAND,
+  ...RENAME_COMMANDS,
+  ...COLLECTION_COMMANDS,
 ];
 
 function sessionCommand(name: string, arity: number): SessionCommand {
@@ -152,6 +171,9 @@ const SESSION_COMMANDS: readonly Command[] = [
   sessionCommand('psubscribe', -2),
   sessionCommand('unsubscribe', -1),
   sessionCommand('punsubscribe', -1),
+  sessionCommand('ssubscribe', -2),
+  sessionCommand('sunsubscribe', -1),
+  sessionCommand('pubsub', -2),
 ];
 
 /** All commands, by lower-case name. */
@@ -161,7 +183,9 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map(
   ),
 );
 
+export const findCommand: FindCommand = commandFinder(() => COMMANDS);
+
 /** Whether the command with this name only reads keys. */
 export function isReadOnlyCommand(name: Uint8Array): boolean {
-  return COMMANDS.get(byteText(name).toLowerCase())?.flags.includes('readonly') === true;
+  return findCommand(name)?.flags.includes('readonly') === true;
 }

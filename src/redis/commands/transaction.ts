@@ -1,10 +1,10 @@
-import { byteText, type KeyChange } from '@memdb/protocol';
+import { byteText, type CommandWords, type KeyChange, MemDbError, textBytes } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import type { Database } from './database.js';
 import { write } from './execute.js';
 import { CROSS_SLOT_ERROR, KeyView } from './key-view.js';
 import { KEYS_IN_FLIGHT_MAX, KeyConcurrencyLimiter } from './key-window.js';
-import type { KeyPlan, ModifyResult, Plan, ScriptPlan } from './plan.js';
+import { type KeyPlan, type ModifyResult, type Plan, remoteOf, type ScriptPlan } from './plan.js';
 import { NULL_ARRAY, RedisError, type Reply } from './reply.js';
 import { REPLY_BYTES_MAX, replyValueBytes } from './reply-size.js';
 
@@ -18,7 +18,14 @@ export interface ParsedCommand {
 export interface ParsedCommandOrScript {
   readonly plans: readonly KeyPlan<Plan | ScriptPlan>[];
   readonly join: (replies: readonly Reply[]) => Reply | Promise<Reply>;
+  /** The command as the key's proposer would get it. Each command of a transaction has this. */
+  readonly words?: CommandWords;
+  /** Such a command waits for the connection's earlier ones, so that messages keep their order, and follow writes. */
+  readonly mayPublish?: boolean;
 }
+
+/** `memdb.unchanged counter node isPresent`: the commands after it run only if the key still has that version. */
+export const UNCHANGED: Uint8Array = textBytes('memdb.unchanged');
 
 /** A watched key, with its content at the time of WATCH. */
 interface WatchedKey {
@@ -60,8 +67,51 @@ export async function watchedVersion(database: Database, key: Uint8Array): Promi
  * Runs the commands between MULTI and EXEC, unless the watched key has changed. Commands that read or compare must all
  * use one key, which changes atomically. Plain writes, DEL and EXISTS may use several keys: each key gets one write,
  * other clients may see some keys written before the rest, and DEL and EXISTS count what was there just before.
+ * Commands without a key, such as PUBLISH, run after the commit.
  */
 export async function runTransaction(
+  database: Database,
+  steps: readonly ParsedCommandOrScript[],
+  watched: WatchedKey | undefined,
+): Promise<readonly Reply[] | typeof NULL_ARRAY> {
+  const keyed = steps.filter(({ plans }) => plans.length !== 0);
+  const committed = await runOnKeys(database, keyed, watched);
+  if (committed === NULL_ARRAY || keyed.length === steps.length) return committed;
+  const keyless = steps.filter(({ plans }) => plans.length === 0).map(afterCommit);
+  const others = await runCommandsOnViews(database, keyless, () => new KeyView(undefined));
+  let [nextKeyed, nextOther] = [0, 0];
+  return steps.map(({ plans }) => (plans.length === 0 ? others[nextOther++] : committed[nextKeyed++]));
+}
+
+/** A failure after the commit is the reply of its command. As the reply to EXEC it would say that nothing was done. */
+function afterCommit({ plans, join }: ParsedCommandOrScript): ParsedCommandOrScript {
+  const joinOrFail = async (): Promise<Reply> => {
+    try {
+      return await join([]);
+    } catch (error) {
+      throw error instanceof MemDbError ? new RedisError(`ERR ${error.message}`) : error;
+    }
+  };
+  return { plans, join: joinOrFail };
+}
+
+async function runAtProposer(
+  database: Database,
+  key: Uint8Array,
+  steps: readonly ParsedCommandOrScript[],
+  watched: KeyContent | undefined,
+): Promise<readonly Reply[] | typeof NULL_ARRAY> {
+  const commands = steps.map(({ words = [] }) => words);
+  if (watched !== undefined) {
+    const version = [watched.stamp.counter, watched.stamp.node, Number(watched.value !== undefined)];
+    commands.unshift([UNCHANGED, ...version.map((number) => textBytes(`${number}`))]);
+  }
+  const onlyReads = steps.every(({ plans }) => plans.every(({ plan }) => remoteOf(plan)?.isWrite === false));
+  const replies = await database.execute(key, commands, !onlyReads);
+  return replies.length === 0 ? NULL_ARRAY : replies;
+}
+
+async function runOnKeys(
   database: Database,
   steps: readonly ParsedCommandOrScript[],
   watched: WatchedKey | undefined,
@@ -73,6 +123,8 @@ export async function runTransaction(
   if (written !== undefined) return written;
   if (keys.length !== 1) throw new RedisError(CROSS_SLOT_ERROR);
   const [key] = keys;
+  if (steps.some(({ plans }) => plans.some(({ plan }) => remoteOf(plan) !== undefined)))
+    return runAtProposer(database, key, steps, watched?.content);
   return database.step(key, async (view) => {
     if (watched !== undefined && !view.isUnchangedSince(watched.content)) return NULL_ARRAY;
     // Other clients' steps share `view`. A private view keeps the writes of an aborted transaction out of it.
@@ -111,13 +163,14 @@ async function presenceOf(database: Database, key: Uint8Array): Promise<KeyConte
   return (await database.has(key)) ? PRESENT_KEY_PLACEHOLDER : ABSENT_KEY_CONTENT;
 }
 
-/** Whether a command needs the content of a key that no earlier command has written. */
+/** Whether a command needs the content of a key that no earlier command has written, or needs its proposer. */
 function readsBeforeWriting(steps: readonly ParsedCommandOrScript[]): boolean {
   const written = new Set<string>();
   for (const { plans } of steps) {
     for (const { key, plan } of plans) {
+      const remote = remoteOf(plan);
       if (plan.kind === 'write') written.add(byteText(key));
-      else if (!written.has(byteText(key))) return true;
+      else if (!written.has(byteText(key)) || (remote !== undefined && remote.isOptional !== true)) return true;
     }
   }
   return false;

@@ -1,5 +1,5 @@
 import { byteText } from '@memdb/protocol';
-import type { Plan, ScriptPlan } from '../commands/plan.js';
+import { type Plan, remoteOf, type ScriptPlan } from '../commands/plan.js';
 
 /** A key that a command uses, and the operation (`plan`) on it. WATCH and EXEC give no `plan`. */
 interface KeyUse {
@@ -53,7 +53,7 @@ export class BusyKeys {
   }
 }
 
-/** Whether the operation is a read-modify-write or a script. Both run through `Database.step`. */
+/** Whether the operation is a read-modify-write or a script that runs through `Database.step`. */
 function isReadModifyWrite({ plan }: KeyUse): boolean {
-  return plan?.kind === 'modify' || plan?.kind === 'script';
+  return (plan?.kind === 'modify' || plan?.kind === 'script') && remoteOf(plan) === undefined;
 }

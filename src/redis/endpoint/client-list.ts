@@ -22,6 +22,8 @@ export interface ClientInfo {
   readonly lastCommand: string;
   readonly channels: number;
   readonly patterns: number;
+  readonly shards: number;
+  readonly isBlocked: boolean;
   /** The number and size of the commands queued since MULTI; undefined outside a transaction. */
   readonly queued: { readonly commands: number; readonly bytes: number } | undefined;
   /** Bytes received from the client whose commands have not started yet. */
@@ -48,14 +50,14 @@ function parseClientFilter([word, ...values]: Arguments): (client: ClientInfo) =
   return (client) => type === (isSubscriber(client) ? 'PUBSUB' : 'NORMAL');
 }
 
-function isSubscriber({ channels, patterns }: ClientInfo): boolean {
-  return channels + patterns > 0;
+function isSubscriber({ channels, patterns, shards }: ClientInfo): boolean {
+  return channels + patterns + shards > 0;
 }
 
 /** Formats one line of CLIENT LIST. Fields for Redis buffers that MemDB lacks are 0, since clients expect them. */
 function clientLine(client: ClientInfo): string {
   const { state, queued, inputBytes, outputBytes } = client;
-  const flags = `${isSubscriber(client) ? 'P' : ''}${queued === undefined ? '' : 'x'}${state.isReadOnly ? 'r' : ''}`;
+  const flags = `${isSubscriber(client) ? 'P' : ''}${queued === undefined ? '' : 'x'}${client.isBlocked ? 'b' : ''}${state.isReadOnly ? 'r' : ''}`;
   const fields = {
     id: state.id,
     addr: state.remote,
@@ -66,7 +68,7 @@ function clientLine(client: ClientInfo): string {
     db: state.database,
     sub: client.channels,
     psub: client.patterns,
-    ssub: 0,
+    ssub: client.shards,
     multi: queued?.commands ?? -1,
     qbuf: inputBytes,
     'qbuf-free': 0,

@@ -1,4 +1,6 @@
-import { byteText } from '@memdb/protocol';
+import { byteText, MemDbError } from '@memdb/protocol';
+import type { Broker } from '../../messages/broker.js';
+import { TopicKind } from '../../messages/interests.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { LocalSession } from '../../server/local-client.js';
 import type { Arguments } from '../commands/arguments.js';
@@ -8,6 +10,7 @@ import {
   type KeyCommand,
   type KeyEstimate,
   type ScriptCommand,
+  type ServerCommand,
   type ServerContext,
   unknownCommandError,
 } from '../commands/command.js';
@@ -17,19 +20,24 @@ import { RedisError, type Reply } from '../commands/reply.js';
 import { REPLY_BYTES_MAX, replyValueBytes } from '../commands/reply-size.js';
 import { COMMANDS } from '../commands/table.js';
 import { keysOf, type ParsedCommandOrScript } from '../commands/transaction.js';
+import type { BlockedClient, BlockedClients } from './blocked-clients.js';
 import { BusyKeys } from './busy-keys.js';
 import type { ClientInfo } from './client-list.js';
 import type { ConnectionState } from './connection-state.js';
+import { errorText } from './error-text.js';
+import type { Subscriber } from './keyspace-notifications.js';
 import type { KeyspaceStats } from './keyspace-stats.js';
 import { NodeDatabase, type NodeDatabaseOptions } from './node-database.js';
 import type { RespRequest } from './resp-reader.js';
-import { type Subscriber, Subscriptions } from './subscriptions.js';
+import { describeSubscriptions, type SubscriptionKind, Subscriptions } from './subscriptions.js';
 import { TransactionQueue } from './transaction-queue.js';
 
 export interface RunnerContext extends NodeDatabaseOptions, Pick<ServerContext, 'scripts' | 'facts' | 'settings'> {
   readonly estimateKeys: (database: number) => KeyEstimate;
   readonly lookups: KeyspaceStats;
   readonly telemetry: Telemetry;
+  readonly broker: Broker;
+  readonly blocked: BlockedClients;
 }
 
 /** Returned instead of a reply when a command must wait for earlier ones. The caller retries it later. */
@@ -45,15 +53,7 @@ const ALLOWED_BEFORE_AUTH: ReadonlySet<string> = new Set(['auth', 'hello', 'quit
 const HTTP_REQUEST_MARKERS: ReadonlySet<string> = new Set(['post', 'host:']);
 const NOT_QUEUED_BY_MULTI: ReadonlySet<string> = new Set(['exec', 'discard', 'multi', 'watch', 'quit', 'reset']);
 /** The only commands allowed while subscribed in RESP2, where a client cannot tell other replies from messages. */
-const ALLOWED_WHILE_SUBSCRIBED: ReadonlySet<string> = new Set([
-  'subscribe',
-  'psubscribe',
-  'unsubscribe',
-  'punsubscribe',
-  'ping',
-  'quit',
-  'reset',
-]);
+const ALLOWED_WHILE_SUBSCRIBED = /^(?:[ps]?(?:un)?subscribe|ping|quit|reset)$/;
 
 /**
  * Runs the commands of one connection concurrently. The exception is a command that reads a key and then writes it:
@@ -68,11 +68,14 @@ export class CommandRunner {
   readonly #subscriptions: Subscriptions;
   readonly #busy: BusyKeys = new BusyKeys();
   /**
-   * True while a command that blocks all later ones is in flight: a subscription, or a command on all or very many
+   * True while a command that blocks all later ones is in flight: a subscription, a blocking pop, or a command on all or very many
    * keys.
    */
   #isExclusive = false;
   #gatheredBytes = 0;
+  /** The blocking pop in flight. */
+  #blocked: BlockedClient | undefined;
+  #isClientGone = false;
   /** The name of the last recognized command. */
   lastCommand = 'NULL';
 
@@ -82,7 +85,7 @@ export class CommandRunner {
     this.#database = new NodeDatabase(context, session, state);
     this.#allDatabases = () => new NodeDatabase(context, session, { prefix: undefined });
     this.#queue = new TransactionQueue(this.#database, () => state.database);
-    this.#subscriptions = new Subscriptions(this.#database, session, context.timers);
+    this.#subscriptions = new Subscriptions({ ...context, database: this.#database, subscriber: session });
   }
 
   /** Whether commands may take the `FastPath`, which bypasses this class. Hot path. */
@@ -113,9 +116,27 @@ export class CommandRunner {
     return this.#gatheredBytes + this.#database.replyBytes;
   }
 
-  get facts(): Pick<ClientInfo, 'lastCommand' | 'channels' | 'patterns' | 'queued'> {
-    const { channels, patterns } = this.#subscriptions;
-    return { lastCommand: this.lastCommand, channels, patterns, queued: this.#queue.size };
+  get facts(): Pick<ClientInfo, 'lastCommand' | 'channels' | 'patterns' | 'shards' | 'queued' | 'isBlocked'> {
+    const { lastCommand } = this;
+    return {
+      ...this.#subscriptions.facts,
+      lastCommand,
+      queued: this.#queue.size,
+      isBlocked: this.#blocked !== undefined,
+    };
+  }
+
+  /** Ends a blocking pop, since the connection is about to close. */
+  unblock(): void {
+    this.#blocked?.stop('unblocked');
+  }
+
+  /** The client has closed its side, so nothing is popped for it or sent to it any more. */
+  onClientGone(): void {
+    this.#isClientGone = true;
+    if (this.#blocked !== undefined) this.#blocked.isClientGone = true;
+    this.unblock();
+    this.#subscriptions.clear();
   }
 
   /** Runs or queues one command, or returns `RETRY_LATER` if it must wait. `pending` counts earlier unanswered commands. */
@@ -131,7 +152,7 @@ export class CommandRunner {
       this.lastCommand = command.name;
       checkArity(command, given);
       if (this.#isSubscriberOnly()) {
-        if (!ALLOWED_WHILE_SUBSCRIBED.has(word)) throw notAllowedWhileSubscribedError(word);
+        if (!ALLOWED_WHILE_SUBSCRIBED.test(word)) throw notAllowedWhileSubscribedError(word);
         if (word === 'ping' && given.length < 2) return ['pong', given[0] ?? ''];
       }
       if (this.#queue.isOpen && !NOT_QUEUED_BY_MULTI.has(word)) return this.#queue.add(command, given);
@@ -159,27 +180,43 @@ export class CommandRunner {
     this.#isExclusive = true;
     return running.finally(() => {
       this.#isExclusive = false;
+      this.#blocked = undefined;
     });
   }
 
   #dispatchCommand(command: Command, given: Arguments, pending: number): RunResult {
     switch (command.kind) {
-      case 'keys':
-        return this.#runKeyCommand(command, given);
+      case 'keys': {
+        const { runAlone } = command;
+        if (runAlone === undefined) return this.#runKeyCommand(command, given, pending);
+        return pending > 0 ? RETRY_LATER : this.#runExclusively(() => runAlone(given, this.#serverContext()));
+      }
       case 'script':
         // A waiting script is cheaper as bytes in the input buffer than as parsed objects.
-        return pending > 0 && this.#context.scripts.isPaused ? RETRY_LATER : this.#runKeyCommand(command, given);
-      case 'server': {
-        if (!command.isAboutAllKeys) return command.run(given, this.#serverContext());
-        return pending > 0 ? RETRY_LATER : this.#runExclusively(() => command.run(given, this.#serverContext()));
-      }
+        return pending > 0 && this.#context.scripts.isPaused
+          ? RETRY_LATER
+          : this.#runKeyCommand(command, given, pending);
+      case 'server':
+        return this.#runServerCommand(command, given, pending);
       case 'session':
         return this.#runConnectionCommand(command.name, given, pending);
     }
   }
 
-  #runKeyCommand(command: KeyCommand | ScriptCommand, given: Arguments): RunResult {
-    const step = command.step(given, this.#serverContext());
+  #runServerCommand({ isAboutAllKeys, messageOf, run }: ServerCommand, given: Arguments, pending: number): RunResult {
+    // A message must not announce a write that its subscribers cannot read yet.
+    if (pending > 0 && (isAboutAllKeys || messageOf !== undefined)) return RETRY_LATER;
+    if (isAboutAllKeys) return this.#runExclusively(() => run(given, this.#serverContext()));
+    try {
+      return run(given, this.#serverContext());
+    } catch (error) {
+      throw error instanceof MemDbError ? new RedisError(errorText(error, true)) : error;
+    }
+  }
+
+  #runKeyCommand(command: KeyCommand | ScriptCommand, given: Arguments, pending: number): RunResult {
+    const step: ParsedCommandOrScript = command.step(given, this.#serverContext());
+    if (step.mayPublish === true && pending > 0) return RETRY_LATER;
     if (step.plans.length === 0) return step.join([]);
     if (this.#busy.blocks(step.plans)) return RETRY_LATER;
     const isLookup = command.kind === 'keys' && command.flags.includes('readonly');
@@ -236,17 +273,20 @@ export class CommandRunner {
       case 'exec': {
         const steps = this.#queue.steps(this.#serverContext());
         const keys = keysOf(steps, this.#queue.watchedKey).map((key) => ({ key }));
-        if (this.#busy.blocks(keys)) return RETRY_LATER;
+        if (this.#busy.blocks(keys) || (pending > 0 && steps.some(({ mayPublish }) => mayPublish))) return RETRY_LATER;
         return this.#busy.markBusyUntilSettled(keys, this.#queue.run(steps).then(replyOrSizeError));
       }
       case 'subscribe':
       case 'psubscribe':
-        return pending > 0
-          ? RETRY_LATER
-          : this.#runExclusively(() => this.#subscriptions.subscribe(given, name === 'psubscribe'));
+      case 'ssubscribe':
+        if (pending > 0) return RETRY_LATER;
+        return this.#runExclusively(() => this.#subscriptions.subscribe(subscriptionKindOf(name), given));
       case 'unsubscribe':
       case 'punsubscribe':
-        return pending > 0 ? RETRY_LATER : this.#subscriptions.unsubscribe(given, name === 'punsubscribe');
+      case 'sunsubscribe':
+        return pending > 0 ? RETRY_LATER : this.#subscriptions.unsubscribe(subscriptionKindOf(name), given);
+      case 'pubsub':
+        return describeSubscriptions(this.#context.broker, given);
       default:
         // Wait for earlier commands: they must finish with the database and protocol version that they began with.
         if (pending > 0) return RETRY_LATER;
@@ -259,10 +299,13 @@ export class CommandRunner {
   }
 
   #serverContext(): ServerContext {
-    const { turn, scripts, facts, settings } = this.#context;
+    const { turn, scripts, facts, settings, operations } = this.#context;
     return {
       nowMs: turn.beginMs,
+      hasCollections: operations.hasCollections,
       database: this.#database,
+      selected: this.#state.database,
+      block: this.#block,
       allDatabases: this.#allDatabases,
       onFlush: this.#logFlush,
       estimateKeys: this.#estimateKeys,
@@ -272,6 +315,13 @@ export class CommandRunner {
     };
   }
 
+  readonly #block = (keys: Arguments, type: number, timeoutMs: number): BlockedClient => {
+    this.#blocked = this.#context.blocked.block(this.#state.prefix, keys, type, timeoutMs);
+    const blocked = this.#blocked;
+    if (this.#isClientGone) this.onClientGone();
+    return blocked;
+  };
+
   readonly #estimateKeys = (): KeyEstimate => this.#context.estimateKeys(this.#state.database);
 
   readonly #logFlush = (command: string): void => {
@@ -279,6 +329,11 @@ export class CommandRunner {
     const fields = { command, key: key?.id, remote, ...(command === 'FLUSHDB' && { database }) };
     this.#context.telemetry.log('warn', 'flush', fields);
   };
+}
+
+function subscriptionKindOf(command: string): SubscriptionKind {
+  if (command.startsWith('p')) return TopicKind.pattern;
+  return command === 'ssubscribe' || command === 'sunsubscribe' ? TopicKind.shard : TopicKind.channel;
 }
 
 /** Replaces oversized replies with an error: a transaction may read one long value many times. */

@@ -1,5 +1,6 @@
 import type { ErrorCodeName, MemDbError } from '@memdb/protocol';
 import { NOT_AN_INTEGER } from '../commands/arguments.js';
+import { WRONG_TYPE_ERROR } from '../commands/reply.js';
 import { STRING_TOO_LONG } from '../commands/strings.js';
 
 /**
@@ -21,6 +22,7 @@ export function errorText(error: MemDbError, isWrite: boolean): string {
   const { code, outcome, retryable, message } = error;
   if (outcome === 'unknown') return `INDOUBT ${message}`;
   if (code === 'no-number') return NOT_AN_INTEGER;
+  if (code === 'wrong-type') return WRONG_TYPE_ERROR;
   if (code === 'value-too-large') return `${STRING_TOO_LONG}: ${message}`;
   if (code === 'unavailable' || code === 'timeout') return `${isWrite ? 'NOREPLICAS' : 'CLUSTERDOWN'} ${message}`;
   return `${ERROR_PREFIXES[code] ?? (retryable ? 'TRYAGAIN' : 'ERR')} ${message}`;

@@ -1,4 +1,5 @@
 import {
+  COMMANDS_REPLY_FIXED_BYTES,
   Consistency,
   copyBytes,
   decodeErrorBody,
@@ -9,15 +10,17 @@ import {
   frameOpcode,
   Namespace,
   Opcode,
-  type OutgoingBuffer,
+  OutgoingBuffer,
   STAMP_BYTES,
 } from '@memdb/protocol';
 import type { ReplyTarget } from '../../replies/replies.js';
 import { Request } from '../../replies/request.js';
 import { SerialOperation } from '../../serial/operation.js';
+import { fitsArity } from '../commands/command.js';
 import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
 import { OVERFLOW_ERROR } from '../commands/numbers.js';
 import { OK, RedisError, type Reply } from '../commands/reply.js';
+import { findCommand } from '../commands/table.js';
 import type { CommandRunner, RunnerContext } from './command-runner.js';
 import type { ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
@@ -47,6 +50,9 @@ const HAS_VALUE_FLAG_OFFSET: number = STAMP_BYTES + 1;
 const VALUE_OFFSET: number = STAMP_BYTES + 12;
 /** A reusable operation object, to avoid allocation. All connections can share it, since each use is synchronous. */
 const REUSED_OPERATION = new SerialOperation();
+const ENCODED_COMMAND = new OutgoingBuffer();
+/** Offset of the first RESP reply in the body of the native reply to `query` or `execute`. */
+const FIRST_REPLY_OFFSET: number = COMMANDS_REPLY_FIXED_BYTES + 8;
 
 /**
  * Runs the most common commands. Each becomes a native operation of this node at once, and its reply frame is
@@ -72,7 +78,12 @@ export class FastPath {
     const { runner, order, target } = this.#connection;
     if (command.count < 2 || !runner.allowsFastPath) return false;
     const ttlMs = plainTtlMs(command);
-    if (ttlMs === NOT_PLAIN) return this.#tryRunAtomicUpdate(command, bytes) || this.#tryRunMgetOrMset(command, bytes);
+    if (ttlMs === NOT_PLAIN)
+      return (
+        this.#tryRunAtomicUpdate(command, bytes) ||
+        this.#tryRunMgetOrMset(command, bytes) ||
+        this.#trySendToProposer(command, bytes)
+      );
     const isSet = command.count > 2;
     if (runner.isKeyBusyFor(command) || (isSet && operations.isThrottled(target.inflight + 1, bytes))) return false;
     runner.lastCommand = isSet ? 'set' : 'get';
@@ -107,6 +118,34 @@ export class FastPath {
       this.#prepareRequest(Opcode.change, order.assignRequestNumber() | (known.form << REQUEST_NUMBER_BITS), 0),
       operation,
     );
+    return true;
+  }
+
+  /** Sends a command on a collection as it is. The key's proposer parses it, and encodes the reply. */
+  #trySendToProposer(command: RespRequest, bytes: number): boolean {
+    const { operations } = this.#context;
+    const { runner, order, target, state } = this.#connection;
+    const { view, count, starts, lengths } = command;
+    const known = findCommand(command.bytes, starts[0], lengths[0]);
+    if (known?.kind !== 'keys' || known.isSentWhole !== true || !fitsArity(known.arity, count)) return false;
+    const isWrite = known.flags[0] === 'write';
+    if (runner.isKeyBusyFor(command) || (isWrite && operations.isThrottled(target.inflight + 1, bytes))) return false;
+    runner.lastCommand = known.name;
+    const out = ENCODED_COMMAND;
+    out.reserve(5);
+    out.bytes[0] = state.version;
+    out.view.setUint32(1, count, true);
+    for (let word = 0; word < count; word++) {
+      const at = out.reserve(4);
+      out.view.setUint32(at, lengths[word], true);
+      out.appendRange(command.bytes, view, starts[word], lengths[word]);
+    }
+    const operation = REUSED_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key);
+    operation.change.value.point(out.bytes, out.view, 0, out.end);
+    operation.key.point(command.bytes, view, starts[1], lengths[1]);
+    const request = this.#prepareRequest(isWrite ? Opcode.execute : Opcode.query, order.assignRequestNumber(), 0);
+    operations.runSerially(request, operation);
+    out.clearAndShrink();
     return true;
   }
 
@@ -155,7 +194,12 @@ export class FastPath {
     const out = order.bufferFor(number);
     const body = start + FRAME_HEADER_BYTES;
     if ((flags & Flag.error) !== 0)
-      writeError(out, errorText(decodeErrorBody(bytes, view, body, end), opcode !== Opcode.get));
+      writeError(
+        out,
+        errorText(decodeErrorBody(bytes, view, body, end), opcode !== Opcode.get && opcode !== Opcode.query),
+      );
+    else if (opcode === Opcode.execute || opcode === Opcode.query)
+      out.appendRange(bytes, view, body + FIRST_REPLY_OFFSET, end - body - FIRST_REPLY_OFFSET);
     else if (opcode === Opcode.change)
       this.#writeAtomicUpdateReply(out, correlation >>> REQUEST_NUMBER_BITS, bytes, view, body, end);
     else if (opcode === Opcode.set) out.appendText(OK_LINE);
@@ -195,7 +239,10 @@ function decodeKeyReply(bytes: Uint8Array, view: DataView, start: number, end: n
   const flags = frameFlags(view, start);
   const body = start + FRAME_HEADER_BYTES;
   const isSet = frameOpcode(view, start) === Opcode.set;
-  if ((flags & Flag.error) !== 0) return new RedisError(errorText(decodeErrorBody(bytes, view, body, end), isSet));
+  if ((flags & Flag.error) !== 0) {
+    const error = decodeErrorBody(bytes, view, body, end);
+    return error.code === 'wrong-type' ? null : new RedisError(errorText(error, isSet));
+  }
   if (isSet) return OK;
   return (flags & Flag.absent) !== 0 ? null : Buffer.from(bytes.subarray(body + STAMP_BYTES, end));
 }

@@ -1,9 +1,13 @@
 import {
   byteText,
   type ChangeReply,
+  type CommandsReply,
+  type CommandWords,
   Consistency,
+  encodeCommands,
   type KeyChange,
-  type MemDbError,
+  MemDbError,
+  type Message,
   type ScanPlace,
   type ScanReply,
   TTL_MS_MAX,
@@ -14,6 +18,7 @@ import type { KeyContent } from '../../model/apply-change.js';
 import type { LamportClock } from '../../model/lamport-clock.js';
 import type { Timers } from '../../ports/timers.js';
 import type { Turn } from '../../ports/turn.js';
+import type { ReplyError } from '../../replies/replies.js';
 import { LocalClient, type LocalSession, type ResultReceiver } from '../../server/local-client.js';
 import type { Operations } from '../../server/operations.js';
 import { ClusterDatabase } from '../commands/cluster-database.js';
@@ -35,6 +40,8 @@ export interface NodeDatabaseOptions {
 export interface DatabaseSelection {
   /** The prefix of the selected database; empty for database 0. Undefined selects the keys of all databases. */
   readonly prefix: Uint8Array | undefined;
+  /** The RESP version in which proposers encode their replies; default 2. */
+  readonly version?: number;
 }
 
 /** Receives an operation's result. `outcome` returns it directly if it has already arrived, and otherwise a promise. */
@@ -147,8 +154,15 @@ export class NodeDatabase extends ClusterDatabase {
     return guess.then((content) => steps.run(stored, content, step));
   }
 
-  pause(): Promise<void> {
-    return new Promise((resolve) => this.#options.timers.endOfTurn(resolve));
+  publish(message: Message): number {
+    const receivers = this.#options.operations.publish(message);
+    if (typeof receivers !== 'number') throw errorOfRefusal(receivers);
+    return receivers;
+  }
+
+  pause(ms?: number): Promise<void> {
+    const { timers } = this.#options;
+    return new Promise((resolve) => (ms === undefined ? timers.endOfTurn(resolve) : timers.start(ms, resolve)));
   }
 
   /** Polls the cluster's change feed. The keys in the reply include their database prefixes. */
@@ -158,6 +172,14 @@ export class NodeDatabase extends ClusterDatabase {
 
   protected get prefix(): Uint8Array | undefined {
     return this.#selection.prefix;
+  }
+
+  protected sendCommands(key: Uint8Array, commands: readonly CommandWords[], isWrite: boolean): Promise<CommandsReply> {
+    const stored = this.withDatabasePrefix(key);
+    const encoded = encodeCommands(commands, this.#selection.version ?? 2);
+    return this.#runOperation(isWrite ? encoded.length : undefined, (receiver) =>
+      this.#client.execute(stored, encoded, isWrite, receiver),
+    );
   }
 
   protected storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply> {
@@ -189,4 +211,8 @@ export class NodeDatabase extends ClusterDatabase {
 /** The `Consistency` of a read. Hot path. */
 export function readConsistency(mayBeStale: boolean): number {
   return mayBeStale ? Consistency.one : Consistency.quorum;
+}
+
+export function errorOfRefusal({ code, message, outcome }: ReplyError): MemDbError {
+  return new MemDbError(code, message, { outcome });
 }

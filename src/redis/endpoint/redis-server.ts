@@ -1,22 +1,19 @@
-import type { Random } from '../../ports/random.js';
 import type { Counter } from '../../ports/telemetry.js';
 import type { Address, Connection, Listener, Transport } from '../../ports/transport.js';
 import type { LocalSession } from '../../server/local-client.js';
 import { KeySteps } from '../commands/key-steps.js';
-import type { Lua } from '../lua/script.js';
-import { ScriptLibrary } from '../lua/script-library.js';
+import { BlockedClients, type BlockedClientsOptions } from './blocked-clients.js';
 import type { RunnerContext } from './command-runner.js';
 import { KeyspaceStats } from './keyspace-stats.js';
 import { type DatabaseSelection, NodeDatabase } from './node-database.js';
 import type { ClientKey } from './password.js';
 import { RedisSession, type RedisSessionContext } from './redis-session.js';
 
-export interface RedisServerOptions extends Omit<RunnerContext, 'scripts' | 'steps' | 'lookups'> {
+export interface RedisServerOptions
+  extends Omit<RunnerContext, 'blocked' | 'steps' | 'lookups'>,
+    BlockedClientsOptions {
   readonly clientKeys: () => readonly ClientKey[];
   readonly transport: Transport;
-  readonly random: Random;
-  readonly lua: Lua;
-  readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
   readonly limits: () => { readonly connectionsMax: number; readonly inflightMax: number };
 }
 
@@ -36,6 +33,7 @@ const AUTH_CHECK_INTERVAL_MS = 1000;
 /** Accepts connections that speak the Redis protocol. */
 export class RedisServer {
   readonly lookups: KeyspaceStats = new KeyspaceStats();
+  readonly blocked: BlockedClients;
   /** The TCP port on which the Redis server listens; 0 until it is bound. */
   port = 0;
   readonly #options: RedisServerOptions;
@@ -43,7 +41,6 @@ export class RedisServer {
   readonly #sessions: Map<RedisSession, number> = new Map();
   readonly #context: RedisSessionContext;
   readonly #refused: Counter;
-  readonly #scripts: ScriptLibrary;
   #listener: Listener | undefined;
   #onFinished: (() => void) | undefined;
   #nextId = 1;
@@ -53,15 +50,20 @@ export class RedisServer {
   constructor(options: RedisServerOptions) {
     this.#options = options;
     const { telemetry, limits } = options;
-    this.#scripts = new ScriptLibrary(options);
+    this.blocked = new BlockedClients(options);
     this.#refused = telemetry.counter('redis_connections_refused_total', 'Refused at limits.max_connections.');
     const failures = telemetry.counter('redis_authentication_failures_total', 'Wrong passwords of Redis clients.');
     telemetry.gauge('redis_connections', 'Open connections that speak the Redis protocol.', () => this.#sessions.size);
+    telemetry.gauge(
+      'redis_blocked_clients',
+      'Redis connections that wait in a blocking pop.',
+      () => this.blocked.count,
+    );
     const shared = { ...options, steps: () => steps };
     const steps = new KeySteps(new NodeDatabase(shared, NODE_SESSION, NODE_SESSION));
     this.#context = {
       ...shared,
-      scripts: this.#scripts,
+      blocked: this.blocked,
       inflightMax: () => limits().inflightMax,
       lookups: this.lookups,
       clients: (id) =>
@@ -115,7 +117,9 @@ export class RedisServer {
     this.#context.scripts.add(source);
   }
 
+  /** Also ends the blocking pops, which would keep the node from stopping. */
   stopAccepting(): void {
+    this.blocked.stop();
     this.#listener?.close();
     this.#listener = undefined;
   }
@@ -132,7 +136,6 @@ export class RedisServer {
   stop(): void {
     this.stopAccepting();
     for (const session of this.#sessions.keys()) session.end('the node is stopping');
-    this.#scripts.shutDown();
   }
 
   #accept(connection: Connection): RedisSession {

@@ -39,6 +39,8 @@ const COMMAND_BYTES_MIN = 512;
  */
 const SERIAL_IN_FLIGHT_MAX = 1024;
 const OVERLOAD_PENDING_MAX = 2;
+/** A subscriber with more unread output is disconnected, as by Redis's default. */
+const SUBSCRIBER_BEHIND_BYTES_MAX: number = 32 * MiB;
 /** Reading pauses while this many bytes wait behind a command that cannot begin. */
 const INPUT_PAUSE_BYTES: number = MiB;
 /** Limit for buffered input while a client reads no replies. It is high since redis-py sends a whole pipeline first. */
@@ -163,6 +165,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   /** Records that the client has closed the connection. Commands that have already arrived still run, as in Redis. */
   onClose(error?: Error): void {
     this.#inputEndReason ??= error?.message ?? 'closed by the client';
+    this.#runner.onClientGone();
     this.#context.turn.wake();
     if (!this.closed) this.#flushSoon();
   }
@@ -175,9 +178,16 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     this.#connection.end();
   }
 
-  push(messages: Pushes): Promise<void> {
-    if (this.closed) return Promise.resolve();
+  push(messages: Pushes): void {
+    if (this.#unsentReplyBytes > SUBSCRIBER_BEHIND_BYTES_MAX)
+      this.close('warn', 'a subscriber does not read its messages fast enough');
+    if (this.closed) return;
     writeReply(this.#order.out, messages, this.#state.version);
+    this.#flushSoon();
+  }
+
+  drained(): Promise<void> {
+    if (this.closed) return Promise.resolve();
     this.#flushSoon();
     return new Promise((resolve) => this.#pushWaiters.push(resolve));
   }
@@ -186,6 +196,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   closeGracefully(): void {
     this.#reader.stop();
     this.#isEnding = true;
+    this.#runner.unblock();
     this.#context.turn.wake();
     this.#flushSoon();
   }
@@ -340,6 +351,7 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
 
   #markClosed(level: LogLevel, reason: string): void {
     this.closed = true;
+    this.#runner.onClientGone();
     for (const resolve of this.#pushWaiters.splice(0)) resolve();
     this.#reader.stop();
     this.#context.telemetry.log(level, 'redis-session-ended', { session: this.id, remote: this.#state.remote, reason });

@@ -1,6 +1,7 @@
 import type { OutgoingBuffer } from '@memdb/protocol';
 import {
   DoubleReply,
+  EncodedReply,
   NULL_ARRAY,
   oneLine,
   Pushes,
@@ -24,6 +25,7 @@ export function writeReply(out: OutgoingBuffer, reply: Reply, version: number): 
   else if (typeof reply === 'number' || typeof reply === 'bigint') out.appendText(`:${reply}${LINE_END}`);
   else if (typeof reply === 'string') writeText(out, reply);
   else if (reply instanceof Uint8Array) writeBulk(out, reply);
+  else if (reply instanceof EncodedReply) out.append(reply.bytes);
   else if (reply instanceof Status) out.appendText(`+${reply.text}${LINE_END}`);
   else if (reply instanceof RedisError) writeError(out, reply.message);
   else if (reply instanceof DoubleReply) {
@@ -114,7 +116,10 @@ function writeResp3(out: OutgoingBuffer, value: Resp3Reply['value']): void {
   else if (value.type === 'big-number') out.appendText(`(${value.plain}${LINE_END}`);
   else if (value.type === 'verbatim') writeVerbatim(out, value.format, value.plain);
   else if (value.type === 'set') writeList(out, '~', value.plain, 3);
-  else {
+  else if (value.type === 'pairs') {
+    out.appendText(`*${value.plain.length / 2}${LINE_END}`);
+    for (let at = 0; at < value.plain.length; at += 2) writeList(out, '*', value.plain.slice(at, at + 2), 3);
+  } else {
     out.appendText(`%${value.plain.length / 2}${LINE_END}`);
     for (const item of value.plain) writeReply(out, item, 3);
   }

@@ -1,164 +1,174 @@
-import { byteText, MemDbError, Namespace, textBytes, type WatchNews, WatchState } from '@memdb/protocol';
-import type { Timers } from '../../ports/timers.js';
-import { type Arguments, printableArgument } from '../commands/arguments.js';
-import { databaseOfKey, prefixOfDatabase } from '../commands/database-prefix.js';
-import { checkedPattern, literalPrefix, matchesGlob } from '../commands/glob.js';
+import { byteText, KEY_BYTES_HARD_MAX, MemDbError, type Message, textBytes } from '@memdb/protocol';
+import type { Broker, Listener } from '../../messages/broker.js';
+import { TopicKind } from '../../messages/interests.js';
+import type { Operations } from '../../server/operations.js';
+import { type Arguments, wrongArity } from '../commands/arguments.js';
+import { subcommandOf } from '../commands/command.js';
+import { checkedPattern, matchesGlob } from '../commands/glob.js';
 import { Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { errorText } from './error-text.js';
-import type { NodeDatabase } from './node-database.js';
+import {
+  forwardNotifications,
+  isKeyspaceName,
+  type KeyspaceSubscription,
+  keyspaceSubscriptionOf,
+  type NotificationRoute,
+} from './keyspace-notifications.js';
+import { errorOfRefusal } from './node-database.js';
 
-/** The parts of a connection that its subscriptions use. */
-export interface Subscriber {
-  readonly closed: boolean;
-  /** Sends messages. Resolves once the client has read enough of its output, or is gone. */
-  push(messages: Pushes): Promise<void>;
-  /** Closes the connection. */
-  end(reason: string): void;
+/** What a subscription's name is: a channel, a pattern of channels, or a sharded channel. */
+export type SubscriptionKind = Exclude<TopicKind, typeof TopicKind.ready>;
+
+export interface SubscriptionsOptions extends NotificationRoute {
+  readonly broker: Broker;
+  readonly operations: Operations;
 }
 
-/** A channel, or a pattern of channels. */
 interface Subscription {
+  readonly topic: string;
   readonly name: Uint8Array;
-  readonly isPattern: boolean;
-  readonly watch: WatchState;
+  readonly keyspace: KeyspaceSubscription | undefined;
+  readonly hearsMessages: boolean;
 }
 
-const KEYSPACE = '__keyspace@';
-const KEYEVENT = '__keyevent@';
-/** Maximum number of subscriptions per connection, since each one polls the cluster's change feed separately. */
-const SUBSCRIPTIONS_MAX = 1024;
-const RETRY_MS = 200;
+/** Maximum number of keyspace subscriptions per connection, since each one polls the change feed separately. */
+const KEYSPACE_SUBSCRIPTIONS_MAX = 1024;
+/** What the words `subscribe`, `unsubscribe` and `message` begin with for each kind. */
+const WORD_PREFIXES: Readonly<Record<SubscriptionKind, string>> = { c: '', p: 'p', s: 's' };
+const NO_REPLY = new Pushes([]);
 
-/**
- * The keyspace notifications that one connection has subscribed to. Each subscription follows the cluster's change
- * feed, and polls for more changes only when the client has read the previous ones.
- */
-export class Subscriptions {
-  readonly #database: NodeDatabase;
-  readonly #subscriber: Subscriber;
-  readonly #timers: Timers;
-  /** The subscriptions to single channels, keyed by channel name. */
-  readonly #channels: Map<string, Subscription> = new Map();
-  readonly #patterns: Map<string, Subscription> = new Map();
+/** The channels and patterns that one connection has subscribed to. */
+export class Subscriptions implements Listener {
+  readonly #options: SubscriptionsOptions;
+  /** The confirmed subscriptions, by topic. */
+  readonly #confirmed: Map<string, Subscription> = new Map();
+  readonly #counts: Record<SubscriptionKind, number> = { c: 0, p: 0, s: 0 };
+  #keyspaceCount = 0;
 
-  constructor(database: NodeDatabase, subscriber: Subscriber, timers: Timers) {
-    this.#database = database;
-    this.#subscriber = subscriber;
-    this.#timers = timers;
-  }
-
-  get channels(): number {
-    return this.#channels.size;
-  }
-
-  get patterns(): number {
-    return this.#patterns.size;
+  constructor(options: SubscriptionsOptions) {
+    this.#options = options;
   }
 
   get count(): number {
-    return this.#channels.size + this.#patterns.size;
+    return this.#confirmed.size;
   }
 
-  /**
-   * Implements SUBSCRIBE and PSUBSCRIBE. Replies only once the subscriptions are active, so that the client is notified
-   * of every later write. Throws RedisError.
-   */
-  async subscribe(names: Arguments, isPattern: boolean): Promise<Reply> {
-    if (this.count + names.length > SUBSCRIPTIONS_MAX) {
-      throw new RedisError(
-        `ERR a connection has at most ${SUBSCRIPTIONS_MAX} subscriptions; a pattern covers many keys`,
-      );
+  get facts(): { readonly channels: number; readonly patterns: number; readonly shards: number } {
+    return { channels: this.#counts.c, patterns: this.#counts.p, shards: this.#counts.s };
+  }
+
+  /** Confirms the subscriptions only once they are active, so that the client hears all that comes later. */
+  async subscribe(kind: SubscriptionKind, names: Arguments): Promise<Reply> {
+    const { broker, subscriber } = this.#options;
+    const wanted = names.map((name) => this.#subscriptionOf(kind, name));
+    const watches = wanted.flatMap(({ keyspace }) => keyspace?.watch ?? []);
+    if (this.#keyspaceCount + watches.length > KEYSPACE_SUBSCRIPTIONS_MAX) {
+      const limit = `at most ${KEYSPACE_SUBSCRIPTIONS_MAX} subscriptions to keyspace notifications`;
+      throw new RedisError(`ERR a connection has ${limit}; a pattern covers many keys`);
     }
-    const wanted = names.map((name) => {
-      return { name, isPattern, watch: new WatchState(Namespace.key, watchedPrefix(name, isPattern), 'now') };
-    });
     try {
-      await Promise.all(wanted.map(async ({ watch }) => watch.take(await this.#database.watch(watch.request()))));
+      await Promise.all(watches.map(async (watch) => watch.take(await this.#options.database.watch(watch.request()))));
     } catch (error) {
       throw error instanceof MemDbError ? new RedisError(errorText(error, false)) : error;
     }
-    const known = this.#subscriptionsOf(isPattern);
-    const confirmations = wanted.map((subscription): Reply[] => {
-      const text = byteText(subscription.name);
-      if (!known.has(text)) {
-        known.set(text, subscription);
-        void this.#forwardNotifications(subscription);
-      }
-      return [isPattern ? 'psubscribe' : 'subscribe', subscription.name, this.count];
-    });
-    return new Pushes(confirmations);
+    const topics = wanted.filter(({ hearsMessages }) => hearsMessages).map(({ topic }) => topic);
+    for (const topic of topics) broker.listen(topic, this);
+    if (topics.length !== 0) await new Promise<void>((resolve) => broker.whenKnown(resolve));
+    // They are sent here and not as the reply, so that no message can come before them.
+    subscriber.push(new Pushes(wanted.map((subscription) => this.#confirm(kind, subscription))));
+    if (subscriber.closed) this.clear();
+    return NO_REPLY;
   }
 
-  /** Implements UNSUBSCRIBE, or PUNSUBSCRIBE if `isPattern`. Without names, it ends all subscriptions of that kind. */
-  unsubscribe(names: Arguments, isPattern: boolean): Reply {
-    const known = this.#subscriptionsOf(isPattern);
-    const kind = isPattern ? 'punsubscribe' : 'unsubscribe';
-    const ended = names.length === 0 ? [...known.values()].map(({ name }) => name) : names;
-    if (ended.length === 0) return new Pushes([[kind, null, this.count]]);
+  /** Throws RedisError. */
+  #subscriptionOf(kind: SubscriptionKind, given: Uint8Array): Subscription {
+    if (given.length > KEY_BYTES_HARD_MAX)
+      throw new RedisError(`ERR a channel's name has at most ${KEY_BYTES_HARD_MAX} bytes`);
+    const isPattern = kind === TopicKind.pattern;
+    const name = Uint8Array.from(isPattern ? checkedPattern(given) : given);
+    const keyspace = kind === TopicKind.shard ? undefined : keyspaceSubscriptionOf(name, isPattern);
+    const { hasCollections, messagesRefusal } = this.#options.operations;
+    const hearsMessages = keyspace === undefined || (hasCollections && !isKeyspaceName(name));
+    if (hearsMessages && messagesRefusal !== undefined)
+      throw new RedisError(errorText(errorOfRefusal(messagesRefusal), false));
+    return { topic: kind + byteText(name), name, keyspace, hearsMessages };
+  }
+
+  #confirm(kind: SubscriptionKind, subscription: Subscription): Reply[] {
+    const { topic, name, keyspace } = subscription;
+    if (!this.#confirmed.has(topic)) {
+      this.#confirmed.set(topic, subscription);
+      this.#counts[kind]++;
+      if (keyspace !== undefined) {
+        this.#keyspaceCount++;
+        const isActive = (): boolean => !this.#options.subscriber.closed && this.#confirmed.get(topic) === subscription;
+        void forwardNotifications(keyspace, this.#options, isActive);
+      }
+    }
+    return [`${WORD_PREFIXES[kind]}subscribe`, name, this.#reportedCount(kind)];
+  }
+
+  /** Without names, it ends all subscriptions of that kind. */
+  unsubscribe(kind: SubscriptionKind, names: Arguments): Reply {
+    const word = `${WORD_PREFIXES[kind]}unsubscribe`;
+    const ended =
+      names.length !== 0
+        ? names
+        : [...this.#confirmed.values()].flatMap(({ topic, name }) => (topic[0] === kind ? [name] : []));
+    if (ended.length === 0) return new Pushes([[word, null, this.#reportedCount(kind)]]);
     return new Pushes(
       ended.map((name) => {
-        known.delete(byteText(name));
-        return [kind, name, this.count];
+        this.#remove(kind + byteText(name));
+        return [word, name, this.#reportedCount(kind)];
       }),
     );
   }
 
   clear(): void {
-    this.#channels.clear();
-    this.#patterns.clear();
+    for (const topic of this.#confirmed.keys()) this.#remove(topic);
   }
 
-  #subscriptionsOf(isPattern: boolean): Map<string, Subscription> {
-    return isPattern ? this.#patterns : this.#channels;
+  #remove(topic: string): void {
+    const subscription = this.#confirmed.get(topic);
+    if (subscription === undefined) return;
+    this.#confirmed.delete(topic);
+    this.#counts[topic[0] as SubscriptionKind]--;
+    if (subscription.keyspace !== undefined) this.#keyspaceCount--;
+    this.#options.broker.unlisten(topic, this);
   }
 
-  async #forwardNotifications(subscription: Subscription): Promise<void> {
-    const { name, isPattern, watch } = subscription;
-    const isActive = (): boolean =>
-      !this.#subscriber.closed && this.#subscriptionsOf(isPattern).get(byteText(name)) === subscription;
-    while (isActive()) {
-      try {
-        const reply = await this.#database.watch(watch.request());
-        if (!isActive()) return;
-        // A closed connection is how Redis clients learn that messages were lost. They then subscribe again.
-        if (reply.isGap) this.#subscriber.end('keyspace notifications may have been missed');
-        else
-          await this.#subscriber.push(
-            new Pushes(watch.take(reply).flatMap((news) => keyspaceMessagesFor(subscription, news))),
-          );
-      } catch (error) {
-        if (!(error instanceof MemDbError)) throw error;
-        if (!error.retryable) this.#subscriber.end(error.message);
-        await new Promise<void>((resolve) => this.#timers.start(RETRY_MS, resolve));
-      }
-    }
+  /** Redis counts sharded channels apart. */
+  #reportedCount(kind: SubscriptionKind): number {
+    return kind === TopicKind.shard ? this.#counts.s : this.#counts.c + this.#counts.p;
+  }
+
+  onMessage(topic: string, { channel, payload, isSharded }: Message): void {
+    const name = this.#confirmed.get(topic)?.name;
+    if (name === undefined) return;
+    const head = topic[0] === TopicKind.pattern ? ['pmessage', name] : [isSharded ? 'smessage' : 'message'];
+    this.#options.subscriber.push(new Pushes([[...head, channel, payload]]));
+  }
+
+  onGap(): void {
+    // A closed connection is how Redis clients learn that messages were lost. They then subscribe again.
+    if ([...this.#confirmed.values()].some(({ hearsMessages }) => hearsMessages))
+      this.#options.subscriber.end('messages of another node may have been missed');
   }
 }
 
-/** The key prefix to watch for a channel or pattern. Throws RedisError unless it is about keyspace notifications. */
-function watchedPrefix(name: Uint8Array, isPattern: boolean): Uint8Array {
-  const literal = byteText(isPattern ? literalPrefix(checkedPattern(name)) : name);
-  const [, kind, database, key] = /^__(keyspace|keyevent)@(\d{1,2})__:(.*)$/s.exec(literal) ?? [];
-  if (kind !== undefined)
-    return textBytes(byteText(prefixOfDatabase(BigInt(database))) + (kind === 'keyspace' ? key : ''));
-  const isOpen = isPattern && literal.length < name.length;
-  if (isOpen && [KEYSPACE, KEYEVENT].some((start) => start.startsWith(literal) || literal.startsWith(start)))
-    return textBytes('');
-  throw new RedisError(
-    `ERR MemDB has no PUBLISH, so nothing comes on '${printableArgument(name)}'; its channels are ${KEYSPACE}0__:KEY and ${KEYEVENT}0__:EVENT`,
-  );
-}
+const PUBSUB_SUBCOMMANDS = { CHANNELS: -2, NUMSUB: -2, NUMPAT: 2, SHARDCHANNELS: -2, SHARDNUMSUB: -2 };
 
-function keyspaceMessagesFor({ name, isPattern }: Subscription, news: WatchNews): Reply[][] {
-  if (!('key' in news)) return [];
-  const event = news.kind === 'put' ? 'set' : news.expiresAtMs === 0 ? 'del' : 'expired';
-  const { database, key } = databaseOfKey(news.key);
-  const notifications = [
-    [textBytes(`${KEYSPACE}${database}__:${byteText(key)}`), event],
-    [textBytes(`${KEYEVENT}${database}__:${event}`), key],
-  ] as const;
-  return notifications.flatMap(([channel, message]) => {
-    if (isPattern) return matchesGlob(name, channel) ? [['pmessage', name, channel, message]] : [];
-    return byteText(name) === byteText(channel) ? [['message', channel, message]] : [];
-  });
+/** PUBSUB, over the whole cluster. Subscriptions to keyspace notifications are not counted. */
+export function describeSubscriptions(broker: Broker, given: Arguments): Reply {
+  const subcommand = subcommandOf('pubsub', PUBSUB_SUBCOMMANDS, given);
+  const kind = subcommand.startsWith('SHARD') ? TopicKind.shard : TopicKind.channel;
+  const [, ...names] = given;
+  if (subcommand === 'NUMPAT') return broker.namesOf(TopicKind.pattern).length;
+  if (subcommand.endsWith('NUMSUB')) return names.flatMap((name) => [name, broker.countOf(kind + byteText(name))]);
+  if (names.length > 1) throw wrongArity(`pubsub|${subcommand.toLowerCase()}`);
+  const pattern = names[0] && checkedPattern(names[0]);
+  return broker
+    .namesOf(kind)
+    .map(textBytes)
+    .filter((name) => pattern === undefined || matchesGlob(pattern, name));
 }

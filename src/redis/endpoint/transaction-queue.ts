@@ -1,8 +1,9 @@
+import { textBytes } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import { type Arguments, integerOf } from '../commands/arguments.js';
 import type { Command, ServerContext } from '../commands/command.js';
 import type { Database } from '../commands/database.js';
-import { CROSS_SLOT_ERROR } from '../commands/key-view.js';
+import { CROSS_SLOT_ERROR, SEVERAL_KEYS_ERROR } from '../commands/key-view.js';
 import { NULL_ARRAY, OK, QUEUED, RedisError, type Reply } from '../commands/reply.js';
 import { type ParsedCommandOrScript, runTransaction, watchedVersion } from '../commands/transaction.js';
 
@@ -126,7 +127,11 @@ export class TransactionQueue {
         this.#hasFailed ? 'EXECABORT Transaction discarded because of previous errors.' : CROSS_SLOT_ERROR,
       );
     }
-    return this.#queued.map((queued) => parseQueuedCommand(queued, context));
+    const steps = this.#queued.map((queued) => parseQueuedCommand(queued, context));
+    // The other commands count on this one, which would have worked in Redis.
+    if (!steps.some(({ isRefused }) => isRefused)) return steps;
+    this.close();
+    throw new RedisError(SEVERAL_KEYS_ERROR);
   }
 
   async run(steps: readonly ParsedCommandOrScript[]): Promise<Reply> {
@@ -145,9 +150,14 @@ export class TransactionQueue {
  */
 function toQueuedCommand(command: Command, given: Arguments, selected: number): QueuedCommand {
   const { name } = command;
-  if (command.kind === 'keys' || command.kind === 'script') return (context) => command.step(given, context);
+  if (command.kind === 'keys' || command.kind === 'script')
+    return (context) => ({ words: [textBytes(name), ...given], ...command.step(given, context) });
   if (command.kind === 'server' && !command.isAboutAllKeys && name !== 'script') {
-    return (context) => ({ plans: [], join: () => command.run(given, context) });
+    return (context) => ({
+      plans: [],
+      join: () => command.run(given, context),
+      mayPublish: command.messageOf !== undefined,
+    });
   }
   // EXEC has checked the watched key before it reaches an UNWATCH.
   if (name === 'unwatch' || (name === 'select' && integerOf(given[0]) === BigInt(selected))) {
@@ -158,11 +168,14 @@ function toQueuedCommand(command: Command, given: Arguments, selected: number): 
 }
 
 /** Parses a queued command at EXEC. Invalid arguments become that command's error reply, and the others still run. */
-function parseQueuedCommand(queued: QueuedCommand, context: ServerContext): ParsedCommandOrScript {
+function parseQueuedCommand(
+  queued: QueuedCommand,
+  context: ServerContext,
+): ParsedCommandOrScript & { readonly isRefused?: boolean } {
   try {
     return queued(context);
   } catch (error) {
     if (!(error instanceof RedisError)) throw error;
-    return { plans: [], join: () => error };
+    return { plans: [], join: () => error, isRefused: error.message === SEVERAL_KEYS_ERROR };
   }
 }

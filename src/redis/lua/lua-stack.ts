@@ -49,9 +49,9 @@ export class LuaStack {
     else {
       this.reserveSlots();
       lua.lua_createtable(state, 0, 1);
-      for (const name in value) {
-        this.#pushText(name);
-        this.push((value as Record<string, CallValue>)[name]);
+      for (const [name, item] of value instanceof Map ? value : Object.entries(value)) {
+        this.push(name);
+        this.push(item);
         lua.lua_rawset(state, -3);
       }
     }

@@ -98,6 +98,12 @@ export class ScriptLibrary implements Scripts {
     return this.#outcomeOf(script, attempt);
   }
 
+  /** Like `run`, but returns undefined if the script would have to wait, or needs the worker thread. */
+  runNow<View extends ScriptView>(script: Script, call: ScriptCall, open: () => View): ScriptOutcome<View> | undefined {
+    const attempt = this.#runner.runNow(script, call, open);
+    return attempt && this.#outcomeOf(script, attempt);
+  }
+
   /** Terminates the worker thread that runs slow scripts. Scripts that are still queued never get a reply. */
   shutDown(): void {
     this.#runner.stop();

@@ -1,7 +1,7 @@
 import { ownCopy } from '@memdb/protocol';
 import type { Thread } from '../../ports/thread.js';
 import type { Timer, Timers } from '../../ports/timers.js';
-import { RedisError, type Reply } from '../commands/reply.js';
+import { RedisError, type Reply, Resp3Reply } from '../commands/reply.js';
 import { replyValueBytes } from '../commands/reply-size.js';
 import type { ScriptView } from '../commands/scripts.js';
 import { STRING_BYTES_MAX } from '../commands/strings.js';
@@ -156,6 +156,11 @@ export class ScriptQueue {
 /** Copies values that are small views of a large buffer, since posting a view to a thread clones its whole buffer. */
 function detachFromLargeBuffers(reply: Reply): Reply {
   if (Array.isArray(reply)) return reply.map(detachFromLargeBuffers);
+  if (reply instanceof Resp3Reply && Array.isArray(reply.value.plain))
+    return new Resp3Reply({
+      ...reply.value,
+      plain: reply.value.plain.map(detachFromLargeBuffers),
+    } as Resp3Reply['value']);
   const isSmallPart = reply instanceof Uint8Array && reply.length < reply.buffer.byteLength / 2;
   return isSmallPart ? ownCopy(reply, 0, reply.length) : reply;
 }

@@ -74,21 +74,42 @@ export class ScriptRunner {
     open: () => View,
   ): ScriptAttempt<View> | Promise<ScriptAttempt<View>> {
     if (this.isPaused) return this.#runAfterYield(script, call, open);
+    const request = this.#requestOf(script, call);
+    const attempt = this.#runIfQuick(script, request, open);
+    if (attempt !== undefined) return attempt;
+    (this.#slow.get(script) as Backoff).skipsLeft--;
+    return this.#runInWorkerThread(request, open);
+  }
+
+  /** Runs a script only if it ends at once in the main thread. */
+  runNow<View extends ScriptView>(script: Script, call: ScriptCall, open: () => View): ScriptAttempt<View> | undefined {
+    return this.isPaused ? undefined : this.#runIfQuick(script, this.#requestOf(script, call), open);
+  }
+
+  #requestOf(script: Script, call: ScriptCall | undefined): ScriptRequest {
     const { random } = this.#options;
     const seed = random.uint32() * 2 ** 16 + (random.uint32() >>> 16);
     const compiled = this.#compiled.get(script.sha);
     // Cache the compiled script only from its second call: some programs inline their data and never repeat one.
     const wantsCompiled = compiled === undefined && (call === undefined || this.#called.has(script));
     if (compiled === undefined) this.#called.add(script);
-    const request = { script: compiled ?? script, call, seed, wantsCompiled };
+    return { script: compiled ?? script, call, seed, wantsCompiled };
+  }
+
+  /** If it returns undefined, the script's `Backoff` counts this call. */
+  #runIfQuick<View extends ScriptView>(
+    script: Script,
+    request: ScriptRequest,
+    open: () => View,
+  ): ScriptAttempt<View> | undefined {
     const slowness = this.#slow.get(script);
-    if (slowness !== undefined && slowness.skipsLeft-- > 0) return this.#runInWorkerThread(request, open);
+    if (slowness !== undefined && slowness.skipsLeft > 0) return undefined;
     const attempt = this.#tryInMainThread(request, open());
     if (attempt === undefined) {
       // One call with unusual data should not slow down the next.
-      const skipsLeft = slowness?.skipsNext ?? 0;
-      this.#slow.set(script, { skipsLeft, skipsNext: Math.min(2 * skipsLeft + 1, MAIN_THREAD_SKIPS_MAX) });
-      return this.#runInWorkerThread(request, open);
+      const skips = slowness?.skipsNext ?? 0;
+      this.#slow.set(script, { skipsLeft: skips + 1, skipsNext: Math.min(2 * skips + 1, MAIN_THREAD_SKIPS_MAX) });
+      return undefined;
     }
     if (slowness !== undefined) this.#slow.delete(script);
     this.#cacheCompiled(attempt.result.compiled);

@@ -1,6 +1,15 @@
 import type { LuaPort } from '../../ports/lua.js';
 import type { Arguments } from '../commands/arguments.js';
-import { DoubleReply, oneLine, RedisError, type Reply, type Resp3, Resp3Reply, Status } from '../commands/reply.js';
+import {
+  DoubleReply,
+  NULL_ARRAY,
+  oneLine,
+  RedisError,
+  type Reply,
+  type Resp3,
+  Resp3Reply,
+  Status,
+} from '../commands/reply.js';
 import type { Script, ScriptCall } from '../commands/scripts.js';
 
 /** What a script returns, in a form that passes between threads. */
@@ -15,7 +24,7 @@ export type ScriptValue =
   | Resp3<readonly ScriptValue[]>
   | readonly ScriptValue[];
 
-/** A value for Lua. Null is nil, and arrays and objects are tables. */
+/** A value for Lua. Null is nil, and arrays, maps and objects are tables. */
 export type CallValue =
   | null
   | boolean
@@ -24,6 +33,7 @@ export type CallValue =
   | string
   | Uint8Array
   | readonly CallValue[]
+  | ReadonlyMap<CallValue, CallValue>
   | { readonly [field: string]: CallValue };
 
 /** What the platform provides for scripts. */
@@ -85,14 +95,24 @@ export interface ScriptLog {
 
 /** Converts the reply of a command to the value that `redis.call` returns after `redis.setresp(version)`. */
 export function replyToLuaValue(reply: Reply, version: number): CallValue {
-  if (reply === null) return version === 3 ? null : false;
+  if (reply === null || reply === NULL_ARRAY) return version === 3 ? null : false;
   if (typeof reply === 'number' || typeof reply === 'bigint' || typeof reply === 'string') return reply;
   if (reply instanceof Uint8Array) return reply;
   if (reply instanceof DoubleReply) return version === 3 ? { double: Number(reply.text) } : reply.text;
   if (reply instanceof RedisError) return { err: reply.message };
   if (reply instanceof Status) return { ok: reply.text };
   if (Array.isArray(reply)) return reply.map((item) => replyToLuaValue(item, version));
+  if (reply instanceof Resp3Reply && Array.isArray(reply.value.plain)) {
+    const items = reply.value.plain.map((item) => replyToLuaValue(item, version));
+    return version === 3 ? typedTableOf(reply.value.type, items) : items;
+  }
   throw new Error('no command that scripts may call answers so');
+}
+
+function typedTableOf(type: string, items: readonly CallValue[]): CallValue {
+  if (type === 'set') return { set: new Map(items.map((item) => [item, true])) };
+  const pairs = items.flatMap((item, at): [CallValue, CallValue][] => (at % 2 === 0 ? [[item, items[at + 1]]] : []));
+  return type === 'map' ? { map: new Map(pairs) } : pairs;
 }
 
 /** Converts the return value of a script to the reply for the client. */
@@ -105,6 +125,7 @@ export function luaValueToReply(value: ScriptValue): Reply {
   switch (value.type) {
     case 'map':
     case 'set':
+    case 'pairs':
       return new Resp3Reply({ type: value.type, plain: value.plain.map(luaValueToReply) });
     case 'big-number':
       return new Resp3Reply({ type: value.type, plain: oneLine(value.plain) });

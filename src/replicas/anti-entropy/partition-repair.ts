@@ -1,5 +1,5 @@
 import type { AuditVersion } from '@memdb/protocol';
-import { ANTI_ENTROPY_BUCKETS_LISTED_MAX, ANTI_ENTROPY_UNSTABLE_CHECKS_MAX } from '../../model/limits.js';
+import { ANTI_ENTROPY_BUCKETS_LISTED_MAX, ANTI_ENTROPY_BUSY_PARTITION_RECHECKS_MAX } from '../../model/limits.js';
 
 /** The state of the repair of one partition that differs from a peer's. */
 export class PartitionRepair {
@@ -19,7 +19,7 @@ export class PartitionRepair {
   fetched = false;
   checks = 0;
   /** XOR of this node's and the peer's bucket digests at the last comparison, two 32-bit words per bucket. */
-  #difference: Int32Array | undefined;
+  #lastDigestDifference: Int32Array | undefined;
 
   constructor(partition: number, dueMs: number) {
     this.partition = partition;
@@ -27,17 +27,17 @@ export class PartitionRepair {
   }
 
   /**
-   * Compares the tables, chooses the buckets to list, and returns how many differ. It chooses those that differ exactly
-   * as they did at the last check: writes in flight change the difference, a missing version does not. Busy keys can
-   * hide a missing version in their bucket, so after `ANTI_ENTROPY_UNSTABLE_CHECKS_MAX` checks any differing bucket is
-   * chosen.
+   * Compares this node's bucket digests with the peer's, selects the buckets whose key versions are to be listed, and
+   * returns how many buckets differ. A bucket is selected if it differs exactly as at the last check: writes in flight
+   * change the difference, a missing version does not. Busy keys can hide a missing version in their bucket, so after
+   * `ANTI_ENTROPY_BUSY_PARTITION_RECHECKS_MAX` checks any differing bucket is selected.
    */
   compareBucketDigests(own: Int32Array, theirs: Int32Array): number {
     const difference = own.map((word, index) => word ^ theirs[index]);
-    const last = this.#difference;
-    this.#difference = difference;
+    const last = this.#lastDigestDifference;
+    this.#lastDigestDifference = difference;
     this.checks++;
-    const anyway = this.checks > ANTI_ENTROPY_UNSTABLE_CHECKS_MAX;
+    const anyway = this.checks > ANTI_ENTROPY_BUSY_PARTITION_RECHECKS_MAX;
     let differing = 0;
     this.buckets = [];
     for (let at = 0; at < difference.length; at += 2) {

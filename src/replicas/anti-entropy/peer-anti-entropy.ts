@@ -19,14 +19,14 @@ import {
 } from '@memdb/protocol';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import {
-  ANTI_ENTROPY_CHECKS_MAX,
   ANTI_ENTROPY_CYCLE_MS,
-  ANTI_ENTROPY_FETCH_MAX,
+  ANTI_ENTROPY_DIGEST_REQUESTS_PER_TICK,
+  ANTI_ENTROPY_PASSES_PER_PARTITION_MAX,
   ANTI_ENTROPY_RECHECK_MS,
   ANTI_ENTROPY_REPAIRS_MAX,
-  ANTI_ENTROPY_TABLES_PER_TICK,
   ANTI_ENTROPY_TICK_MS,
   ANTI_ENTROPY_TIMEOUT_MS,
+  ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX,
 } from '../../model/limits.js';
 import { missingVersions } from '../../storage/index/missing-versions.js';
 import { ANTI_ENTROPY_TABLE_WORDS } from '../../storage/index/partition-digests.js';
@@ -48,7 +48,7 @@ export interface PeerAntiEntropyOptions {
 }
 
 /** An unanswered request to compare root digests (one per partition) with the peer. */
-interface RootsRequest {
+interface RootDigestsRequest {
   readonly correlation: number;
   readonly partitions: readonly number[];
   readonly requestedMs: number;
@@ -64,13 +64,13 @@ interface RootsRequest {
  */
 export class PeerAntiEntropy {
   readonly #options: PeerAntiEntropyOptions;
-  readonly #repairs: Map<number, PartitionRepair> = new Map();
+  readonly #repairsByPartition: Map<number, PartitionRepair> = new Map();
   /** Partitions that differ and wait for their repair to begin, in order. */
-  readonly #waiting: Set<number> = new Set();
+  readonly #partitionsAwaitingRepair: Set<number> = new Set();
   #link: PeerLink | undefined;
-  #roots: RootsRequest | undefined;
+  #pendingRootDigestsRequest: RootDigestsRequest | undefined;
   #nextPartitionIndex = 0;
-  #nextMs = 0;
+  #nextRootComparisonMs = 0;
 
   constructor(options: PeerAntiEntropyOptions) {
     this.#options = options;
@@ -78,7 +78,7 @@ export class PeerAntiEntropy {
 
   /** Number of partitions that differ from the peer's and are being repaired or waiting for repair. */
   get differing(): number {
-    return this.#repairs.size + this.#waiting.size;
+    return this.#repairsByPartition.size + this.#partitionsAwaitingRepair.size;
   }
 
   open(link: PeerLink): void {
@@ -88,22 +88,27 @@ export class PeerAntiEntropy {
 
   close(): void {
     this.#link = undefined;
-    this.#roots = undefined;
-    this.#repairs.clear();
-    this.#waiting.clear();
+    this.#pendingRootDigestsRequest = undefined;
+    this.#repairsByPartition.clear();
+    this.#partitionsAwaitingRepair.clear();
   }
 
   /** Sends the anti-entropy requests that are due, and abandons those that have timed out. */
   tick(nowMs: number): void {
     const link = this.#link;
     if (link === undefined || this.#options.shared.length === 0) return;
-    if (this.#roots !== undefined && nowMs - this.#roots.requestedMs > ANTI_ENTROPY_TIMEOUT_MS) this.#roots = undefined;
-    if (this.#roots === undefined && nowMs >= this.#nextMs) this.#requestRootDigests(link, nowMs);
+    if (
+      this.#pendingRootDigestsRequest !== undefined &&
+      nowMs - this.#pendingRootDigestsRequest.requestedMs > ANTI_ENTROPY_TIMEOUT_MS
+    )
+      this.#pendingRootDigestsRequest = undefined;
+    if (this.#pendingRootDigestsRequest === undefined && nowMs >= this.#nextRootComparisonMs)
+      this.#requestRootDigests(link, nowMs);
     let tables = 0;
-    for (const repair of this.#repairs.values()) {
+    for (const repair of this.#repairsByPartition.values()) {
       if (repair.correlation !== 0) {
-        if (nowMs - repair.requestedMs > ANTI_ENTROPY_TIMEOUT_MS) this.#repairs.delete(repair.partition);
-      } else if (nowMs >= repair.dueMs && tables++ < ANTI_ENTROPY_TABLES_PER_TICK)
+        if (nowMs - repair.requestedMs > ANTI_ENTROPY_TIMEOUT_MS) this.#repairsByPartition.delete(repair.partition);
+      } else if (nowMs >= repair.dueMs && tables++ < ANTI_ENTROPY_DIGEST_REQUESTS_PER_TICK)
         this.#requestBucketDigests(link, repair, nowMs);
     }
   }
@@ -115,18 +120,18 @@ export class PeerAntiEntropy {
     const failed = (frameFlags(view, start) & Flag.error) !== 0;
     const opcode = frameOpcode(view, start);
     if (opcode === Opcode.auditRoots) {
-      const roots = this.#roots;
+      const roots = this.#pendingRootDigestsRequest;
       if (roots?.correlation !== correlation) return;
-      this.#roots = undefined;
+      this.#pendingRootDigestsRequest = undefined;
       if (!failed) this.#onRootDigestsCompared(roots, decodeAuditDiffering(view, body, end), nowMs);
       return;
     }
-    const repair = this.#repairOf(correlation);
+    const repair = this.#findRepairByCorrelationId(correlation);
     const link = this.#link;
     if (repair === undefined || link === undefined) return;
     repair.correlation = 0;
     if (failed) {
-      this.#repairs.delete(repair.partition);
+      this.#repairsByPartition.delete(repair.partition);
       return;
     }
     if (opcode === Opcode.auditTable) this.#onBucketDigests(link, repair, view, start, end, nowMs);
@@ -135,7 +140,7 @@ export class PeerAntiEntropy {
       const { store } = this.#options;
       const before = store.lastLsn;
       const isStored = ingestRecords(store, bytes, view, body, end);
-      this.#onFetched(link, repair, isStored, store.lastLsn - before, nowMs);
+      this.#onMissingVersionsFetched(link, repair, isStored, store.lastLsn - before, nowMs);
     }
   }
 
@@ -149,7 +154,7 @@ export class PeerAntiEntropy {
       counters.cycles.value++;
     }
     const batches = Math.ceil(shared.length / AUDIT_PARTITIONS_MAX);
-    this.#nextMs = nowMs + Math.max(ANTI_ENTROPY_TICK_MS, ANTI_ENTROPY_CYCLE_MS / batches);
+    this.#nextRootComparisonMs = nowMs + Math.max(ANTI_ENTROPY_TICK_MS, ANTI_ENTROPY_CYCLE_MS / batches);
     const roots = partitions.map((partition): AuditRoot => {
       return {
         partition,
@@ -157,28 +162,33 @@ export class PeerAntiEntropy {
         ...partitionVersions.rootDigestOf(partition),
       };
     });
-    const correlation = this.#send(link, Opcode.auditRoots, encodeAuditRoots(roots));
-    this.#roots = { correlation, partitions, requestedMs: nowMs };
+    const correlation = this.#sendRequestToPeer(link, Opcode.auditRoots, encodeAuditRoots(roots));
+    this.#pendingRootDigestsRequest = { correlation, partitions, requestedMs: nowMs };
   }
 
-  #onRootDigestsCompared(roots: RootsRequest, differing: readonly number[], nowMs: number): void {
+  #onRootDigestsCompared(roots: RootDigestsRequest, differing: readonly number[], nowMs: number): void {
     const different = new Set(differing);
     const equal = roots.partitions.filter((partition) => !different.has(partition));
-    for (const partition of equal) this.#waiting.delete(partition);
+    for (const partition of equal) this.#partitionsAwaitingRepair.delete(partition);
     for (const partition of differing) {
-      if (roots.partitions.includes(partition) && !this.#repairs.has(partition)) this.#waiting.add(partition);
+      if (roots.partitions.includes(partition) && !this.#repairsByPartition.has(partition))
+        this.#partitionsAwaitingRepair.add(partition);
     }
-    for (const partition of this.#waiting) {
-      if (this.#repairs.size >= ANTI_ENTROPY_REPAIRS_MAX) return;
-      this.#waiting.delete(partition);
-      this.#repairs.set(partition, new PartitionRepair(partition, nowMs + ANTI_ENTROPY_RECHECK_MS));
+    for (const partition of this.#partitionsAwaitingRepair) {
+      if (this.#repairsByPartition.size >= ANTI_ENTROPY_REPAIRS_MAX) return;
+      this.#partitionsAwaitingRepair.delete(partition);
+      this.#repairsByPartition.set(partition, new PartitionRepair(partition, nowMs + ANTI_ENTROPY_RECHECK_MS));
     }
   }
 
   #requestBucketDigests(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
     const watermark = this.#options.store.partitionVersions.watermarkOf(repair.partition);
     repair.requestedMs = nowMs;
-    repair.correlation = this.#send(link, Opcode.auditTable, encodeAuditTableRequest(repair.partition, watermark));
+    repair.correlation = this.#sendRequestToPeer(
+      link,
+      Opcode.auditTable,
+      encodeAuditTableRequest(repair.partition, watermark),
+    );
   }
 
   #onBucketDigests(
@@ -197,7 +207,7 @@ export class PeerAntiEntropy {
       theirs.table,
     );
     if (differing === 0) {
-      this.#repairs.delete(partition);
+      this.#repairsByPartition.delete(partition);
       return;
     }
     counters.differingBuckets.value += differing;
@@ -209,15 +219,15 @@ export class PeerAntiEntropy {
     const bucket = repair.buckets.pop();
     if (bucket === undefined) {
       // If nothing was fetched, it is the peer that lacks versions, and it fetches them itself.
-      if (repair.fetched && repair.checks < ANTI_ENTROPY_CHECKS_MAX) {
+      if (repair.fetched && repair.checks < ANTI_ENTROPY_PASSES_PER_PARTITION_MAX) {
         repair.dueMs = nowMs + ANTI_ENTROPY_TICK_MS;
         repair.fetched = false;
-      } else this.#repairs.delete(repair.partition);
+      } else this.#repairsByPartition.delete(repair.partition);
       return;
     }
     repair.requestedMs = nowMs;
     const watermark = this.#options.store.partitionVersions.watermarkOf(repair.partition);
-    repair.correlation = this.#send(
+    repair.correlation = this.#sendRequestToPeer(
       link,
       Opcode.auditList,
       encodeAuditListRequest(repair.partition, watermark, bucket),
@@ -240,31 +250,37 @@ export class PeerAntiEntropy {
   }
 
   #fetchMissingVersions(link: PeerLink, repair: PartitionRepair, nowMs: number): void {
-    const wanted: AuditVersion[] = repair.missing.splice(0, ANTI_ENTROPY_FETCH_MAX);
+    const wanted: AuditVersion[] = repair.missing.splice(0, ANTI_ENTROPY_VERSIONS_PER_FETCH_MAX);
     repair.includesOwnWrites = wanted.some(({ node }) => node === this.#options.self);
     if (wanted.length === 0) {
       this.#requestBucketVersions(link, repair, nowMs);
       return;
     }
     repair.requestedMs = nowMs;
-    repair.correlation = this.#send(link, Opcode.auditFetch, encodeAuditFetch(repair.partition, wanted));
+    repair.correlation = this.#sendRequestToPeer(link, Opcode.auditFetch, encodeAuditFetch(repair.partition, wanted));
   }
 
-  #onFetched(link: PeerLink, repair: PartitionRepair, isStored: boolean, records: number, nowMs: number): void {
+  #onMissingVersionsFetched(
+    link: PeerLink,
+    repair: PartitionRepair,
+    isStored: boolean,
+    records: number,
+    nowMs: number,
+  ): void {
     this.#options.counters.repaired.value += records;
     repair.fetched ||= records !== 0;
     if (records !== 0) this.#options.onFetched(repair.includesOwnWrites);
     // If the store is full the partition stays different, and the next cycle tries again.
     if (isStored) this.#fetchMissingVersions(link, repair, nowMs);
-    else this.#repairs.delete(repair.partition);
+    else this.#repairsByPartition.delete(repair.partition);
   }
 
-  #repairOf(correlation: number): PartitionRepair | undefined {
-    for (const repair of this.#repairs.values()) if (repair.correlation === correlation) return repair;
+  #findRepairByCorrelationId(correlation: number): PartitionRepair | undefined {
+    for (const repair of this.#repairsByPartition.values()) if (repair.correlation === correlation) return repair;
     return undefined;
   }
 
-  #send(link: PeerLink, opcode: number, body: Uint8Array): number {
+  #sendRequestToPeer(link: PeerLink, opcode: number, body: Uint8Array): number {
     const correlation = link.nextCorrelation();
     link.send(opcode, body, correlation);
     return correlation;

@@ -11,10 +11,10 @@ import {
   OutgoingBuffer,
   ProtocolError,
 } from '@memdb/protocol';
-import { ANTI_ENTROPY_ANSWERS_HELD_MAX, STREAM_RUN_BYTES_MAX } from '../../model/limits.js';
+import { ANTI_ENTROPY_REPLIES_AWAITING_SYNC_MAX, REPLICATION_BATCH_BYTES_MAX } from '../../model/limits.js';
 import type { Replies, ReplyTarget } from '../../replies/replies.js';
 import { ANTI_ENTROPY_BUCKETS } from '../../storage/index/partition-digests.js';
-import { appendToRun } from '../../storage/log/moved-record.js';
+import { appendRecordForPeer } from '../../storage/log/moved-record.js';
 import type { Store } from '../../storage/store.js';
 
 /**
@@ -27,7 +27,7 @@ export class AntiEntropyResponder {
   readonly #store: Store;
   readonly #replies: Replies;
   /** Number of answers that wait for a log sync. */
-  #held = 0;
+  #repliesAwaitingSync = 0;
 
   constructor(store: Store, replies: Replies) {
     this.#store = store;
@@ -36,15 +36,15 @@ export class AntiEntropyResponder {
 
   /** Handles a request whose body is `[body, end)`. Throws `ProtocolError` when it is malformed. */
   onRequest(target: ReplyTarget, opcode: number, correlation: number, view: DataView, body: number, end: number): void {
-    if (this.#held >= ANTI_ENTROPY_ANSWERS_HELD_MAX) {
+    if (this.#repliesAwaitingSync >= ANTI_ENTROPY_REPLIES_AWAITING_SYNC_MAX) {
       const message = 'too many anti-entropy replies wait for the disk of this node';
       this.#replies.error(target, opcode, correlation, { code: 'overloaded', outcome: 'not-applied', message });
       return;
     }
     const answer = this.#buildReplyBody(opcode, view, body, end);
-    this.#held++;
+    this.#repliesAwaitingSync++;
     this.#store.whenSynced(() => {
-      this.#held--;
+      this.#repliesAwaitingSync--;
       this.#replies.body(target, opcode, 0, correlation, answer);
     });
   }
@@ -79,9 +79,9 @@ export class AntiEntropyResponder {
         const { partition, versions } = decodeAuditFetch(view, body, end);
         this.#assertPartitionExists(partition, body);
         const run = new OutgoingBuffer();
-        partitionVersions.forEachWantedRecord(partition, versions, (segment, offset, bytes) => {
-          appendToRun(run, segment, offset, bytes);
-          return run.end < STREAM_RUN_BYTES_MAX;
+        partitionVersions.forEachRecordOfVersions(partition, versions, (segment, offset, bytes) => {
+          appendRecordForPeer(run, segment, offset, bytes);
+          return run.end < REPLICATION_BATCH_BYTES_MAX;
         });
         return run.bytes.subarray(0, run.end);
       }

@@ -2,16 +2,16 @@
 export class LamportClockHistory {
   /** Timestamped samples of the Lamport clock, oldest first. */
   readonly #samples: { readonly atMs: number; readonly counter: number }[] = [];
-  readonly #keptMs: number;
+  readonly #retentionMs: number;
 
   constructor(keptMs: number) {
-    this.#keptMs = keptMs;
+    this.#retentionMs = keptMs;
   }
 
   sample(nowMs: number, counter: number): void {
     const samples = this.#samples;
     samples.push({ atMs: nowMs, counter });
-    while (samples.length > 1 && nowMs - samples[1].atMs >= this.#keptMs) samples.shift();
+    while (samples.length > 1 && nowMs - samples[1].atMs >= this.#retentionMs) samples.shift();
   }
 
   /** The last sampled value of the Lamport clock at or before `atMs`; 0 if there is no such sample. */

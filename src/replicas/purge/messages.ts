@@ -1,7 +1,7 @@
 import { BodyReader, BodyWriter, readPartitionFloor, writePartitionFloor } from '@memdb/protocol';
 import { readWireWatermark, writeWireWatermark } from '@memdb/protocol/internal';
 import { ANTI_ENTROPY_TABLE_WORDS } from '../../storage/index/partition-digests.js';
-import type { Survey, SurveyRequest } from '../../storage/index/purge.js';
+import type { PurgeSurveyRequest, Survey } from '../../storage/index/purge.js';
 import type { Watermark } from '../../storage/index/watermarks.js';
 
 /**
@@ -13,12 +13,13 @@ import type { Watermark } from '../../storage/index/watermarks.js';
  * purgeWanted  u32 partition; no reply
  */
 
-/** A replica's answer to a survey, the check of all replicas that precedes a purge. */
-export interface SurveyReply extends Survey {
+/** A replica's reply to the digest comparison (survey) that precedes a purge of tombstones. */
+export interface PurgeSurveyReply extends Survey {
   /** The answering replica's current purge watermark, up to which it has erased tombstones. */
   readonly watermark: Watermark;
   /**
-   * The sum of all replicas' restart counts as the answering replica knows them. A purge needs all sums to be equal.
+   * The sum of all replicas' restart counts, as known to the answering replica. A purge proceeds only if all replicas
+   * report the same sum, which shows that they know of the same restarts.
    */
   readonly restartSum: number;
   /** The last LSN of the replica's log when it computed this answer. */
@@ -31,7 +32,8 @@ export interface PurgeCommit {
   readonly partition: number;
   readonly watermark: Watermark;
   /**
-   * The end of the receiver's log when it first reported its digests for this purge. Later records were not compared.
+   * The receiving replica's last LSN when it first reported its digests for this purge. Records logged after that were
+   * not compared.
    */
   readonly lsn: number;
 }
@@ -44,7 +46,7 @@ export interface FrameBody {
   readonly end: number;
 }
 
-export function encodeSurveyRequest({ partition, watermark, counter, buckets }: SurveyRequest): Uint8Array {
+export function encodePurgeSurveyRequest({ partition, watermark, counter, buckets }: PurgeSurveyRequest): Uint8Array {
   return writePartitionFloor(new BodyWriter(), partition, watermark)
     .u64(counter)
     .u32(buckets.low)
@@ -52,7 +54,7 @@ export function encodeSurveyRequest({ partition, watermark, counter, buckets }: 
     .finish();
 }
 
-export function decodeSurveyRequest(body: FrameBody): SurveyRequest {
+export function decodePurgeSurveyRequest(body: FrameBody): PurgeSurveyRequest {
   return decodeMessage('purgeSurvey', body, (reader) => ({
     ...readPartitionWatermark(reader, body.view),
     counter: reader.u64('counter'),
@@ -60,7 +62,7 @@ export function decodeSurveyRequest(body: FrameBody): SurveyRequest {
   }));
 }
 
-export function encodeSurveyReply(reply: SurveyReply): Uint8Array {
+export function encodePurgeSurveyReply(reply: PurgeSurveyReply): Uint8Array {
   const body = writeWireWatermark(new BodyWriter(), reply.watermark)
     .u64(reply.restartSum)
     .u64(reply.lsn)
@@ -70,7 +72,7 @@ export function encodeSurveyReply(reply: SurveyReply): Uint8Array {
   return body.finish();
 }
 
-export function decodeSurveyReply(body: FrameBody): SurveyReply {
+export function decodePurgeSurveyReply(body: FrameBody): PurgeSurveyReply {
   return decodeMessage('answer to purgeSurvey', body, (reader) => ({
     watermark: readWireWatermark(reader, body.view),
     restartSum: reader.u64('starts'),
@@ -94,11 +96,11 @@ export function decodePurgeCommit(body: FrameBody): PurgeCommit {
   }));
 }
 
-export function encodePurgeWanted(partition: number): Uint8Array {
+export function encodePurgeRequest(partition: number): Uint8Array {
   return new BodyWriter().u32(partition).finish();
 }
 
-export function decodePurgeWanted(body: FrameBody): number {
+export function decodePurgeRequest(body: FrameBody): number {
   return decodeMessage('purgeWanted', body, (reader) => reader.u32('partition'));
 }
 

@@ -4,10 +4,10 @@ import type { LamportClock } from '../../model/lamport-clock.js';
 import type { PurgeTiming } from '../../model/limits.js';
 import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Turn } from '../../ports/turn.js';
-import type { SurveyRequest } from '../../storage/index/purge.js';
+import type { PurgeSurveyRequest } from '../../storage/index/purge.js';
 import type { Store } from '../../storage/store.js';
 import { LamportClockHistory } from './counter-history.js';
-import type { PurgeCommit, SurveyReply } from './messages.js';
+import type { PurgeCommit, PurgeSurveyReply } from './messages.js';
 
 export interface PurgeReplicaOptions {
   readonly self: number;
@@ -27,8 +27,9 @@ export interface PurgeReplicaOptions {
    */
   readonly pendingLsn: (set: ReplicaSet) => number;
   /**
-   * Makes this node abandon its Paxos ballots below `counter`, except on values that expire after `cutoffMs`. Returns a
-   * Lamport counter that is at or below the version of every Paxos operation in flight in the partition.
+   * Stops this node from using Paxos ballots below `counter` in the partition, except for values that expire after
+   * `cutoffMs`. Returns a lower bound on the Lamport counters of the partition's Paxos operations in flight, which the
+   * purge must not pass.
    */
   readonly closeBallots: (partition: number, counter: number, cutoffMs: number) => number;
 }
@@ -39,12 +40,15 @@ export interface PurgeReplicaOptions {
 export class PurgeReplica {
   readonly history: LamportClockHistory;
   readonly #options: PurgeReplicaOptions;
-  readonly #purged: Counter;
+  readonly #purgedKeysMetric: Counter;
 
   constructor(options: PurgeReplicaOptions) {
     this.#options = options;
     this.history = new LamportClockHistory(Math.max(options.purgePace.remembersMs, options.purgePace.ageMs));
-    this.#purged = options.telemetry.counter('audit_purged_total', 'Tombstones and expired values erased for good.');
+    this.#purgedKeysMetric = options.telemetry.counter(
+      'audit_purged_total',
+      'Tombstones and expired values erased for good.',
+    );
   }
 
   /**
@@ -54,11 +58,11 @@ export class PurgeReplica {
    * From here on this node stamps nothing below the request's counter, not even after a restart, and proposes nothing
    * in a ballot that the purge could end. So the survey covers all its writes below that counter.
    */
-  survey(request: SurveyRequest): SurveyReply | undefined {
+  survey(request: PurgeSurveyRequest): PurgeSurveyReply | undefined {
     const { sets, store, lamport, turn, purgePace, pendingLsn, closeBallots } = this.#options;
     const { partition, counter, watermark } = request;
     const set = sets.ofPartition(partition);
-    const restartSum = this.#restartSumOf(set);
+    const restartSum = this.#sumOfReplicaRestartCounts(set);
     lamport.observe(counter);
     if (!set.coordinates || set.nextMask !== 0 || restartSum === undefined || !lamport.hasStamps(0, 1))
       return undefined;
@@ -91,16 +95,16 @@ export class PurgeReplica {
    */
   applyPurge({ partition, watermark, lsn }: PurgeCommit): boolean {
     const erased = this.#options.store.partitionVersions.purge(partition, watermark, lsn);
-    this.#purged.value += erased ?? 0;
+    this.#purgedKeysMetric.value += erased ?? 0;
     return erased !== undefined;
   }
 
   /**
-   * The sum of the replicas' restart counts. A crashed node may have sent records that its own log lost, and they may
-   * still be in flight. A peer ignores them once it knows of the restart. So all replicas must know of the same
-   * restarts.
+   * The sum of the restart counts of a partition's replicas; undefined if one is disconnected. A purge requires the
+   * same sum at all replicas: a crashed node may have sent records that its own log lost, and a peer ignores those only
+   * once it knows of the restart.
    */
-  #restartSumOf({ members }: ReplicaSet): number | undefined {
+  #sumOfReplicaRestartCounts({ members }: ReplicaSet): number | undefined {
     const { self, generation, links } = this.#options;
     let restartSum = generation;
     for (const member of members) {

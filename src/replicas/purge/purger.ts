@@ -1,21 +1,21 @@
 import { Opcode, ProtocolError, type WireTopology } from '@memdb/protocol';
 import type { PeerLink } from '../../cluster/links/peer-link.js';
 import { OutgoingRequests } from '../../cluster/rebalance/outgoing-requests.js';
-import { FORMAT_SERIAL_STREAMS } from '../../model/cluster-format.js';
-import { PURGE_KEYS_PER_PURGEABLE_WRITE, PURGE_KEYS_PER_TICK, PURGE_ROUNDS_MAX } from '../../model/limits.js';
+import { FORMAT_WITH_STREAMED_PROPOSALS } from '../../model/cluster-format.js';
+import { CONCURRENT_PURGES_MAX, PURGE_KEYS_PER_TICK, PURGE_SCAN_KEYS_PER_TOMBSTONE } from '../../model/limits.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import { type Replies, type ReplyTarget, refusal } from '../../replies/replies.js';
 import {
   decodePurgeCommit,
-  decodePurgeWanted,
-  decodeSurveyReply,
-  decodeSurveyRequest,
+  decodePurgeRequest,
+  decodePurgeSurveyReply,
+  decodePurgeSurveyRequest,
   encodePurgeCommit,
-  encodePurgeWanted,
-  encodeSurveyReply,
-  encodeSurveyRequest,
+  encodePurgeRequest,
+  encodePurgeSurveyReply,
+  encodePurgeSurveyRequest,
   type FrameBody,
-  type SurveyReply,
+  type PurgeSurveyReply,
 } from './messages.js';
 import { PurgeReplica, type PurgeReplicaOptions } from './purge-replica.js';
 import { PurgeRound } from './purge-round.js';
@@ -27,7 +27,7 @@ export interface PurgerOptions extends PurgeReplicaOptions {
 }
 
 /** The purge state of one partition of which this node is a replica. */
-interface OwnedPartition {
+interface PartitionPurgeState {
   readonly partition: number;
   /** Member numbers of the partition's other replicas. `former` lists former replicas that may still hold its data. */
   readonly others: readonly number[];
@@ -39,7 +39,7 @@ interface OwnedPartition {
   isWanted: boolean;
 }
 
-const CANNOT_PURGE_NOW = refusal('unavailable', 'this node cannot take part in a purge of the partition now');
+const CANNOT_PURGE_NOW_ERROR = refusal('unavailable', 'this node cannot take part in a purge of the partition now');
 /** A replica asks the partition's first replica for a purge after this many purge intervals without one. */
 const REQUEST_PURGE_AFTER_INTERVALS = 3;
 const MS_PER_SECOND = 1000;
@@ -56,13 +56,13 @@ export class Purger {
   readonly #replica: PurgeReplica;
   readonly #requests: OutgoingRequests;
   /** The partitions of which this node is a replica, in the order in which they get their next purge. */
-  #owned: Map<number, OwnedPartition> = new Map();
-  readonly #rounds: Map<number, PurgeRound> = new Map();
+  #purgeStateByPartition: Map<number, PartitionPurgeState> = new Map();
+  readonly #activeRoundsByPartition: Map<number, PurgeRound> = new Map();
   /** Members for which the `purge_blocked_partitions` gauge is already registered. */
   readonly #membersWithGauge: Set<number> = new Set();
   /** Rate limit on purging: how many more keys may be examined in the current timer tick. */
-  #budget = 0;
-  #purgeablesAddedAtLastTick = 0;
+  #remainingKeyBudget = 0;
+  #purgeableWritesAtLastTick = 0;
   #timer: Timer | undefined;
 
   constructor(options: PurgerOptions) {
@@ -71,7 +71,10 @@ export class Purger {
     this.#replica = new PurgeReplica(options);
     this.#requests = new OutgoingRequests(links, () => sets.epoch);
     telemetry.gauge('purge_oldest_seconds', 'How long the partition that waits longest has not been purged.', () => {
-      const oldestMs = [...this.#owned.values()].reduce((oldest, { cleanMs }) => Math.min(oldest, cleanMs), turn.nowMs);
+      const oldestMs = [...this.#purgeStateByPartition.values()].reduce(
+        (oldest, { cleanMs }) => Math.min(oldest, cleanMs),
+        turn.nowMs,
+      );
       return (turn.nowMs - oldestMs) / MS_PER_SECOND;
     });
     this.onEpoch(options.topology);
@@ -82,17 +85,24 @@ export class Purger {
   onEpoch(topology: WireTopology): void {
     const { self, sets, turn, telemetry } = this.#options;
     this.#requests.dropAllRequests();
-    this.#rounds.clear();
-    this.#owned = new Map();
+    this.#activeRoundsByPartition.clear();
+    this.#purgeStateByPartition = new Map();
     const { nowMs } = turn;
     for (let partition = 0; partition < topology.partitions; partition++) {
       const set = sets.ofPartition(partition);
       if (!set.coordinates) continue;
       const others = set.members.filter((member) => member !== self);
-      this.#owned.set(partition, { partition, others, former: [], surveyedMs: nowMs, cleanMs: nowMs, isWanted: false });
+      this.#purgeStateByPartition.set(partition, {
+        partition,
+        others,
+        former: [],
+        surveyedMs: nowMs,
+        cleanMs: nowMs,
+        isWanted: false,
+      });
     }
     for (const { partition, node } of topology.former) {
-      const owned = this.#owned.get(partition);
+      const owned = this.#purgeStateByPartition.get(partition);
       if (owned !== undefined && node !== self && !owned.others.includes(node)) owned.former = [...owned.former, node];
     }
     for (const { number: member } of topology.nodes) {
@@ -105,25 +115,26 @@ export class Purger {
 
   /** Called when a former replica reports that it has dropped the partition, so that purges no longer wait for it. */
   onReleased(partition: number, node: number): void {
-    const owned = this.#owned.get(partition);
+    const owned = this.#purgeStateByPartition.get(partition);
     if (owned !== undefined) owned.former = owned.former.filter((former) => former !== node);
   }
 
   /** The number of partitions whose tombstones cannot be purged because they wait for this member. */
   countPartitionsBlockedBy(member: number): number {
     const isAway = this.#options.links[member]?.isUp !== true;
-    const waits = ({ others, former }: OwnedPartition): boolean =>
+    const waits = ({ others, former }: PartitionPurgeState): boolean =>
       former.includes(member) || (isAway && others.includes(member));
-    return [...this.#owned.values()].filter((owned) => waits(owned) && this.#hasPurgeableKeys(owned)).length;
+    return [...this.#purgeStateByPartition.values()].filter((owned) => waits(owned) && this.#hasPurgeableKeys(owned))
+      .length;
   }
 
-  /** Whether some partition has deleted or expired keys that cannot be purged now. Renewed in each tick. */
+  /** Whether some partition has deleted or expired keys that cannot be purged now. Recomputed on every timer tick. */
   isBlocked = false;
 
   stop(): void {
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
     this.#requests.dropAllRequests();
-    this.#rounds.clear();
+    this.#activeRoundsByPartition.clear();
   }
 
   onDown(member: number): void {
@@ -137,34 +148,34 @@ export class Purger {
   /**
    * Answers the request for this replica's digests that precedes a purge. Throws `ProtocolError` when it is malformed.
    */
-  onSurvey(target: ReplyTarget, correlation: number, body: FrameBody): void {
+  onPurgeDigestRequest(target: ReplyTarget, correlation: number, body: FrameBody): void {
     const { store, replies, turn } = this.#options;
-    const request = decodeSurveyRequest(body);
-    const owned = this.#ownedPartitionOf(request.partition, body);
+    const request = decodePurgeSurveyRequest(body);
+    const owned = this.#purgeStateOfPartition(request.partition, body);
     const reply = owned && this.#replica.survey(request);
     if (owned === undefined || reply === undefined) {
-      replies.error(target, Opcode.purgeSurvey, correlation, CANNOT_PURGE_NOW);
+      replies.error(target, Opcode.purgeSurvey, correlation, CANNOT_PURGE_NOW_ERROR);
       return;
     }
     owned.surveyedMs = turn.nowMs;
-    store.whenSynced(() => replies.body(target, Opcode.purgeSurvey, 0, correlation, encodeSurveyReply(reply)));
+    store.whenSynced(() => replies.body(target, Opcode.purgeSurvey, 0, correlation, encodePurgeSurveyReply(reply)));
   }
 
   /**
    * Handles a peer's notice that a purge was agreed, or its request for one. Throws `ProtocolError` when it is
    * malformed.
    */
-  onNotice(opcode: number, body: FrameBody): void {
+  onPurgeCommitOrRequest(opcode: number, body: FrameBody): void {
     const commit = opcode === Opcode.purgeCommit ? decodePurgeCommit(body) : undefined;
-    const owned = this.#ownedPartitionOf(commit?.partition ?? decodePurgeWanted(body), body);
+    const owned = this.#purgeStateOfPartition(commit?.partition ?? decodePurgeRequest(body), body);
     if (owned === undefined) return;
     if (commit === undefined) owned.isWanted = true;
     else if (this.#replica.applyPurge(commit)) owned.cleanMs = this.#options.turn.nowMs;
     this.#options.turn.wake();
   }
 
-  #ownedPartitionOf(partition: number, { start }: FrameBody): OwnedPartition | undefined {
-    if (partition < this.#options.sets.partitions) return this.#owned.get(partition);
+  #purgeStateOfPartition(partition: number, { start }: FrameBody): PartitionPurgeState | undefined {
+    if (partition < this.#options.sets.partitions) return this.#purgeStateByPartition.get(partition);
     throw new ProtocolError('bad-request', start, `there is no partition ${partition}`);
   }
 
@@ -176,35 +187,40 @@ export class Purger {
     this.#requests.expire(nowMs);
     const earned =
       PURGE_KEYS_PER_TICK +
-      PURGE_KEYS_PER_PURGEABLE_WRITE * (store.partitionVersions.purgeablesAdded - this.#purgeablesAddedAtLastTick);
-    this.#purgeablesAddedAtLastTick = store.partitionVersions.purgeablesAdded;
-    this.#budget = Math.min(this.#budget, 0) + earned;
-    for (const round of [...this.#rounds.values()]) if (!round.isAwaitingReplies) this.#queryReplicaDigests(round);
+      PURGE_SCAN_KEYS_PER_TOMBSTONE * (store.partitionVersions.purgeablesAdded - this.#purgeableWritesAtLastTick);
+    this.#purgeableWritesAtLastTick = store.partitionVersions.purgeablesAdded;
+    this.#remainingKeyBudget = Math.min(this.#remainingKeyBudget, 0) + earned;
+    for (const round of [...this.#activeRoundsByPartition.values()])
+      if (!round.isAwaitingReplies) this.#queryReplicaDigests(round);
     const intervalMs = store.isShortOfMemory ? purgePace.intervalShortMs : purgePace.intervalMs;
     this.isBlocked = false;
-    for (const owned of [...this.#owned.values()]) {
+    for (const owned of [...this.#purgeStateByPartition.values()]) {
       const hasPurgeableKeys = this.#hasPurgeableKeys(owned);
       if (!hasPurgeableKeys) owned.cleanMs = nowMs;
       if (!hasPurgeableKeys && !owned.isWanted) continue;
       if (!this.#canPurgeNow(owned)) this.isBlocked ||= hasPurgeableKeys;
-      else if (nowMs - owned.surveyedMs >= intervalMs) this.#startOrRequestRound(owned, nowMs);
+      else if (nowMs - owned.surveyedMs >= intervalMs) this.#startOrRequestPurge(owned, nowMs);
     }
   };
 
-  #hasPurgeableKeys({ partition }: OwnedPartition): boolean {
+  #hasPurgeableKeys({ partition }: PartitionPurgeState): boolean {
     return this.#options.store.partitionVersions.mayHaveDeletedOrExpired(partition, this.#options.turn.wallMs);
   }
 
-  #canPurgeNow({ partition, others, former }: OwnedPartition): boolean {
+  #canPurgeNow({ partition, others, former }: PartitionPurgeState): boolean {
     const { sets, links } = this.#options;
     const isSettled = former.length === 0 && sets.ofPartition(partition).nextMask === 0;
-    return isSettled && sets.format >= FORMAT_SERIAL_STREAMS && others.every((member) => links[member]?.isUp === true);
+    return (
+      isSettled &&
+      sets.format >= FORMAT_WITH_STREAMED_PROPOSALS &&
+      others.every((member) => links[member]?.isUp === true)
+    );
   }
 
   /**
    * Starts a purge of the partition if this node is its first replica; otherwise asks the first replica to start one.
    */
-  #startOrRequestRound(owned: OwnedPartition, nowMs: number): void {
+  #startOrRequestPurge(owned: PartitionPurgeState, nowMs: number): void {
     const { self, sets, store, links, purgePace } = this.#options;
     const { partition } = owned;
     const [first] = sets.preference(partition);
@@ -212,61 +228,70 @@ export class Purger {
       if (!store.isShortOfMemory && nowMs - owned.surveyedMs < REQUEST_PURGE_AFTER_INTERVALS * purgePace.intervalMs)
         return;
       owned.surveyedMs = nowMs;
-      links[first]?.send(Opcode.purgeWanted, encodePurgeWanted(partition), 0);
+      links[first]?.send(Opcode.purgeWanted, encodePurgeRequest(partition), 0);
       return;
     }
-    if (this.#budget <= 0 || this.#rounds.size >= PURGE_ROUNDS_MAX || this.#rounds.has(partition)) return;
+    if (
+      this.#remainingKeyBudget <= 0 ||
+      this.#activeRoundsByPartition.size >= CONCURRENT_PURGES_MAX ||
+      this.#activeRoundsByPartition.has(partition)
+    )
+      return;
     // Multiplied, because this node also answers the surveys of the other first replicas.
-    this.#budget -= store.partitionVersions.keyCountOf(partition) * sets.replicationFactor;
+    this.#remainingKeyBudget -= store.partitionVersions.keyCountOf(partition) * sets.replicationFactor;
     owned.surveyedMs = nowMs;
-    this.#owned.delete(partition);
-    this.#owned.set(partition, owned);
+    this.#purgeStateByPartition.delete(partition);
+    this.#purgeStateByPartition.set(partition, owned);
     const counter = this.#replica.history.counterAt(nowMs - purgePace.ageMs) + 1;
     const round = new PurgeRound(partition, counter, store.partitionVersions.watermarkOf(partition));
-    this.#rounds.set(partition, round);
+    this.#activeRoundsByPartition.set(partition, round);
     this.#queryReplicaDigests(round);
   }
 
   #queryReplicaDigests(round: PurgeRound): void {
     const { request, partition } = round;
-    const owned = this.#owned.get(partition);
+    const owned = this.#purgeStateByPartition.get(partition);
     const own = this.#replica.survey(request);
     const isFirst = round.lsns.length === 0;
     if (owned === undefined || own === undefined || (isFirst && own.erasable === 0 && !owned.isWanted)) {
-      this.#rounds.delete(partition);
+      this.#activeRoundsByPartition.delete(partition);
       return;
     }
-    const replies: (SurveyReply | undefined)[] = [own];
+    const replies: (PurgeSurveyReply | undefined)[] = [own];
     let awaited = owned.others.length;
     round.isAwaitingReplies = true;
     for (const [at, member] of owned.others.entries()) {
       this.#requests.request(
         member,
         Opcode.purgeSurvey,
-        encodeSurveyRequest(request),
+        encodePurgeSurveyRequest(request),
         this.#options.turn.nowMs,
         (answer) => {
-          replies[at + 1] = answer && decodeSurveyReply(answer);
-          if (--awaited === 0) this.#onReplies(round, owned, replies);
+          replies[at + 1] = answer && decodePurgeSurveyReply(answer);
+          if (--awaited === 0) this.#onReplicaDigestsReceived(round, owned, replies);
         },
       );
     }
-    if (owned.others.length === 0) this.#onReplies(round, owned, replies);
+    if (owned.others.length === 0) this.#onReplicaDigestsReceived(round, owned, replies);
   }
 
-  #onReplies(round: PurgeRound, owned: OwnedPartition, replies: readonly (SurveyReply | undefined)[]): void {
+  #onReplicaDigestsReceived(
+    round: PurgeRound,
+    owned: PartitionPurgeState,
+    replies: readonly (PurgeSurveyReply | undefined)[],
+  ): void {
     const { store, links, turn } = this.#options;
     const { partition } = round;
     round.isAwaitingReplies = false;
     const outcome = replies.every((reply) => reply !== undefined) ? round.onReplies(replies) : 'over';
     if (outcome === 'again') return;
     owned.isWanted = false;
-    this.#rounds.delete(partition);
+    this.#activeRoundsByPartition.delete(partition);
     const watermark = round.agreedWatermark;
     if (outcome === 'over' || !this.#replica.applyPurge({ partition, watermark, lsn: round.lsns[0] })) return;
     owned.cleanMs = turn.nowMs;
     store.whenSynced(() => {
-      if (this.#owned.get(partition) !== owned) return;
+      if (this.#purgeStateByPartition.get(partition) !== owned) return;
       for (const [at, member] of owned.others.entries()) {
         const body = encodePurgeCommit({ partition, watermark, lsn: round.lsns[at + 1] });
         if (links[member]?.isUp === true) links[member].send(Opcode.purgeCommit, body, 0);

@@ -1,16 +1,16 @@
 import { COMPACTED_OVERHEAD_BYTES } from '../log/compacted-segment.js';
 import type { Segment } from '../log/segment.js';
-import { LSN_SPAN_MAX } from '../log/segment.js';
+import { SEGMENT_LSN_RANGE_MAX } from '../log/segment.js';
 
 /**
  * A segment with more than this fraction of live data is never compacted: over 9 bytes would be copied per byte freed.
  */
-export const BUSY_LIVE_SHARE_MAX = 0.9;
+export const LIVE_FRACTION_TO_COMPACT_MAX = 0.9;
 /**
  * While the log is idle, only segments with less than this fraction of live data are compacted, so at most 3 bytes are
  * copied per byte freed.
  */
-export const IDLE_LIVE_SHARE_MAX = 0.75;
+export const IDLE_LIVE_FRACTION_TO_COMPACT_MAX = 0.75;
 
 /**
  * Chooses the segments to compact next: the one with the smallest live share, and its neighbours as long as their kept
@@ -26,7 +26,7 @@ export function chooseSegments(
   segmentBytes: number,
   smallBytes: number,
 ): Segment[] {
-  const shares = keptFractionsOf(ordered, compactable);
+  const shares = fractionsKeptByCompaction(ordered, compactable);
   const seed = shares.indexOf(Math.min(...shares));
   const blocker = findSegmentBlockingPurge(ordered, compactable);
   if (blocker !== undefined && blocker.share < Math.min(shareMax, shares[seed])) return [blocker.segment];
@@ -58,10 +58,10 @@ function findSegmentBlockingPurge(
 ): { readonly segment: Segment; readonly share: number } | undefined {
   // While an output is not durable, each compaction would keep all purged records, and add another such output.
   if (ordered.some(({ awaitsFile }) => awaitsFile)) return undefined;
-  const blockedFrom = lowestSupersedingLsnsBefore(ordered);
+  const blockedFrom = lowestSupersedingLsnOfOlderSegments(ordered);
   const hasLate = ordered.some(({ hasLateVersion }) => hasLateVersion);
   const isBlocked = (segment: Segment, index: number): boolean =>
-    compactable[index] && segment.mayHideVersions && (hasLate || blockedFrom[index] <= segment.lastLsn);
+    compactable[index] && segment.mayHoldNeededTombstones && (hasLate || blockedFrom[index] <= segment.lastLsn);
   const blockersOf = (blocked: number): Segment[] =>
     ordered.filter(
       (one, index) => one.hasLateVersion || (index < blocked && lowestSupersedingLsn(one) <= ordered[blocked].lastLsn),
@@ -81,7 +81,7 @@ function lowestSupersedingLsn(segment: Segment): number {
 }
 
 /** For each segment, the lowest LSN of a record that may have superseded a version in an older segment. */
-function lowestSupersedingLsnsBefore(ordered: readonly Segment[]): number[] {
+function lowestSupersedingLsnOfOlderSegments(ordered: readonly Segment[]): number[] {
   let lowest = Number.POSITIVE_INFINITY;
   return ordered.map((segment) => {
     const before = lowest;
@@ -107,14 +107,14 @@ function findSmallAdjacentPair(
 }
 
 function lsnRangeFitsOneSegment(first: Segment, last: Segment): boolean {
-  return last.lastLsn - first.firstLsn < LSN_SPAN_MAX;
+  return last.lastLsn - first.firstLsn < SEGMENT_LSN_RANGE_MAX;
 }
 
 /**
  * True if the purged tombstones in the group hide no version outside it, so compaction may drop them. A hidden
  * version is either a dead record in an older segment, or arrived late and was superseded at once.
  */
-export function mayDropPurged(ordered: readonly Segment[], group: readonly Segment[]): boolean {
+export function mayDropPurgedTombstones(ordered: readonly Segment[], group: readonly Segment[]): boolean {
   const first = ordered.indexOf(group[0]);
   const { lastLsn } = group[group.length - 1];
   return ordered.every((segment, index) => {
@@ -132,12 +132,12 @@ function mayRevealOlderVersion(segment: Segment): boolean {
 }
 
 /** Fraction of each segment that compaction would keep; 1 for segments that cannot be compacted now. */
-function keptFractionsOf(ordered: readonly Segment[], compactable: readonly boolean[]): number[] {
+function fractionsKeptByCompaction(ordered: readonly Segment[], compactable: readonly boolean[]): number[] {
   const lates = ordered.filter(mayRevealOlderVersion).length;
-  const blockedFrom = lowestSupersedingLsnsBefore(ordered);
+  const blockedFrom = lowestSupersedingLsnOfOlderSegments(ordered);
   return ordered.map((segment, index) => {
     if (!compactable[index]) return 1;
-    // The condition of `mayDropPurged` for this segment alone.
+    // The condition of `mayDropPurgedTombstones` for this segment alone.
     const lateElsewhere = lates - (mayRevealOlderVersion(segment) ? 1 : 0);
     const drops = lateElsewhere === 0 && blockedFrom[index] > segment.lastLsn;
     const kept = drops ? segment.liveBytes : segment.keptBytes;

@@ -1,5 +1,5 @@
 import { copyBytes } from '@memdb/protocol';
-import { copyHashed } from '../../model/content-hash.js';
+import { copyAndHash } from '../../model/content-hash.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordChecksum, recordLsnLow, recordSalt } from '../../model/record.js';
 import { CompactionFate, type KeyDirectory } from '../index/key-directory.js';
 import { addCopiedRecord, beginCompactedSegment, COMPACTED_OVERHEAD_BYTES } from '../log/compacted-segment.js';
@@ -17,7 +17,7 @@ const WORK_UNITS_PER_CLOCK_CHECK = 250;
 const WORK_UNITS_PER_RECORD = 3;
 const COPIED_BYTES_PER_WORK_UNIT = 1024;
 /** Bytes of dead records that compaction skips per work unit. Skipping is cheap: it reads only the liveness bitmap. */
-const SKIPPED_BYTES_PER_UNIT = 8192;
+const SKIPPED_BYTES_PER_WORK_UNIT = 8192;
 /** Compaction copies a longer record in pieces of this size, so that it does not block the event loop. */
 const COPY_CHUNK_BYTES: number = 256 * 1024;
 
@@ -40,12 +40,12 @@ export class CompactionJob {
   readonly #prefetcher: CompactionPrefetcher;
   /** Offset in the current source segment up to which records were prefetched into the CPU cache. */
   #prefetchedTo = 0;
-  #index = 0;
+  #sourceIndex = 0;
   #next: number = SEGMENT_HEADER_BYTES;
   /** Bytes already copied of the current record, if it is long enough to be copied in pieces. */
   #copiedRecordBytes = 0;
 
-  /** `memory` is the buffer for the output segment, and must have at least `outputBytesMax(group)` bytes. */
+  /** `memory` is the buffer for the output segment, and must have at least `compactionOutputBytesMax(group)` bytes. */
   constructor(
     directory: KeyDirectory,
     group: readonly Segment[],
@@ -77,8 +77,8 @@ export class CompactionJob {
     const keepsPurged = this.#keepsPurged();
     let units = 0;
     let clockAt = WORK_UNITS_PER_CLOCK_CHECK;
-    while (this.#index < group.length) {
-      const segment = group[this.#index];
+    while (this.#sourceIndex < group.length) {
+      const segment = group[this.#sourceIndex];
       while (this.#next < segment.tail) {
         if (units >= unitsMax) return false;
         if (units >= clockAt) {
@@ -88,9 +88,9 @@ export class CompactionJob {
         units +=
           keepsPurged || this.#copiedRecordBytes > 0
             ? this.#copyOrSkipNextRecord(segment, keepsPurged)
-            : this.#copyNextLive(segment);
+            : this.#copyNextLiveRecord(segment);
       }
-      this.#index++;
+      this.#sourceIndex++;
       this.#next = SEGMENT_HEADER_BYTES;
       this.#prefetchedTo = 0;
     }
@@ -106,7 +106,7 @@ export class CompactionJob {
         ? CompactionFate.drop
         : this.#directory.compactionFateOf(segment, offset);
     if (fate === CompactionFate.drop || (fate === CompactionFate.carry && !keepsPurged)) {
-      this.#next += segment.sizeAt(offset);
+      this.#next += segment.recordSizeAt(offset);
       this.#copiedRecordBytes = 0;
       return 1;
     }
@@ -114,20 +114,20 @@ export class CompactionJob {
   }
 
   /** Jumps to the next live record and copies it, or a piece of it. Returns the work units. */
-  #copyNextLive(segment: Segment): number {
+  #copyNextLiveRecord(segment: Segment): number {
     if (this.#next >= this.#prefetchedTo) this.#prefetchedTo = this.#prefetcher.prefetch(segment, this.#next);
-    const unit = segment.nextLive(this.#next);
-    const units = 1 + (unit - this.#next) / SKIPPED_BYTES_PER_UNIT;
+    const unit = segment.findNextLiveBlock(this.#next);
+    const units = 1 + (unit - this.#next) / SKIPPED_BYTES_PER_WORK_UNIT;
     if (unit === segment.tail) {
       this.#next = unit;
       return units;
     }
-    const found = this.#prefetcher.confirmedOffset(segment, unit);
+    const found = this.#prefetcher.confirmPrefetchedOffset(segment, unit);
     if (found !== 0) {
-      const bytes = segment.sizeAt(found);
-      if (bytes <= COPY_CHUNK_BYTES) return units + this.#verifyAndCopy(segment, found, bytes);
+      const bytes = segment.recordSizeAt(found);
+      if (bytes <= COPY_CHUNK_BYTES) return units + this.#verifyAndCopyRecord(segment, found, bytes);
     }
-    const offset = this.#directory.liveRecordOffsetIn(segment, unit);
+    const offset = this.#directory.liveRecordOffsetInBlock(segment, unit);
     if (offset === 0) throw damagedMemoryError(segment, unit);
     verifyRecord(segment, offset);
     this.#next = offset;
@@ -135,7 +135,7 @@ export class CompactionJob {
   }
 
   /** Verifies and copies, in one pass, a record that the index has just found. Hot path. */
-  #verifyAndCopy(segment: Segment, offset: number, bytes: number): number {
+  #verifyAndCopyRecord(segment: Segment, offset: number, bytes: number): number {
     const { output } = this;
     const { view } = segment;
     const to = output.tail;
@@ -146,20 +146,20 @@ export class CompactionJob {
       output.view.setInt32(to + at, view.getInt32(offset + at, true), true);
     }
     const body = bytes - RECORD_HEADER_BYTES;
-    const content = copyHashed(output.view, to + 8, view, offset + RECORD_HEADER_BYTES, body);
+    const content = copyAndHash(output.view, to + 8, view, offset + RECORD_HEADER_BYTES, body);
     const checksum = (content + recordSalt(segment.generation, offset, lsnLow)) >>> 0;
     if (checksum !== recordChecksum(view, offset)) throw damagedMemoryError(segment, offset);
     output.view.setInt32(to + 4, (content + recordSalt(output.generation, to, lsnLow)) | 0, true);
     output.tail += bytes;
     output.lastLsn = segment.lsnOf(lsnLow);
-    this.#directory.relocateFound(segment, offset, output, to, bytes);
+    this.#directory.relocateFoundRecord(segment, offset, output, to, bytes);
     this.#next = offset + bytes;
     return WORK_UNITS_PER_RECORD + bytes / COPIED_BYTES_PER_WORK_UNIT;
   }
 
   #copyRecordChunk(segment: Segment, offset: number, fate: number): number {
     const { output } = this;
-    const size = segment.sizeAt(offset);
+    const size = segment.recordSizeAt(offset);
     // The output was sized from record lengths. If it overflows, a length had a flipped bit when it was subtracted.
     if (size > output.capacity - output.tail) throw damagedMemoryError(segment, offset);
     const bytes = Math.min(COPY_CHUNK_BYTES, size - this.#copiedRecordBytes);
@@ -174,12 +174,12 @@ export class CompactionJob {
       bytes,
     );
     this.#copiedRecordBytes += bytes;
-    if (this.#copiedRecordBytes === size) this.#finishRecord(segment, offset, size, fate);
+    if (this.#copiedRecordBytes === size) this.#finishRecordCopy(segment, offset, size, fate);
     return WORK_UNITS_PER_RECORD + bytes / COPIED_BYTES_PER_WORK_UNIT;
   }
 
   /** Completes the copy of a record: adjusts its checksum, and points the index to the copy if the record is live. */
-  #finishRecord(segment: Segment, offset: number, size: number, fate: number): void {
+  #finishRecordCopy(segment: Segment, offset: number, size: number, fate: number): void {
     const { output } = this;
     const to = output.tail;
     addCopiedRecord(output, segment, offset, size);
@@ -191,6 +191,6 @@ export class CompactionJob {
 }
 
 /** Upper bound on the size of the output from compacting these segments. */
-export function outputBytesMax(group: readonly Segment[]): number {
+export function compactionOutputBytesMax(group: readonly Segment[]): number {
   return group.reduce((sum, segment) => sum + segment.keptBytes, COMPACTED_OVERHEAD_BYTES);
 }

@@ -1,7 +1,7 @@
 import { recordHash } from '../../model/counter-entry.js';
 import { kindOf, RECORD_HEADER_BYTES, recordKeyLength, recordKindLength } from '../../model/record.js';
 import type { KeyDirectory } from '../index/key-directory.js';
-import { LIVE_UNIT_BYTES, type Segment } from '../log/segment.js';
+import { BYTES_PER_LIVENESS_BIT, type Segment } from '../log/segment.js';
 import { headerIsPlausible } from '../log/verify-record.js';
 
 /** Number of records prefetched at once: a few times the number of cache misses that a CPU can have outstanding. */
@@ -18,7 +18,7 @@ export class CompactionPrefetcher {
   /**
    * For each prefetched record, the offset of the 16-byte block in which it begins, according to the liveness bitmap.
    */
-  readonly #units: Int32Array = new Int32Array(PREFETCH_RECORDS_MAX);
+  readonly #blockOffsets: Int32Array = new Int32Array(PREFETCH_RECORDS_MAX);
   readonly #offsets: Int32Array = new Int32Array(PREFETCH_RECORDS_MAX);
   readonly #hashes: Float64Array = new Float64Array(PREFETCH_RECORDS_MAX);
   #count = 0;
@@ -35,19 +35,19 @@ export class CompactionPrefetcher {
    * stopped.
    */
   prefetch(segment: Segment, from: number): number {
-    const units = this.#units;
+    const units = this.#blockOffsets;
     const { view, tail } = segment;
     let count = 0;
     let end = from;
     let sum = 0;
     while (count < PREFETCH_RECORDS_MAX) {
-      const unit = segment.nextLive(end);
+      const unit = segment.findNextLiveBlock(end);
       if (unit >= tail) {
         end = tail;
         break;
       }
       units[count++] = unit;
-      end = unit + LIVE_UNIT_BYTES;
+      end = unit + BYTES_PER_LIVENESS_BIT;
       sum ^= view.getInt32(unit, true);
       sum ^= view.getInt32(Math.min(unit + CACHE_LINE_BYTES, tail - 4), true);
       sum ^= view.getInt32(Math.min(unit + 2 * CACHE_LINE_BYTES, tail - 4), true);
@@ -55,7 +55,7 @@ export class CompactionPrefetcher {
     this.#prefetchSink ^= sum;
     this.#count = count;
     this.#at = 0;
-    this.#hashKeys(segment);
+    this.#hashPrefetchedKeys(segment);
     this.#directory.index.prefetchSlots(this.#hashes, count);
     return end;
   }
@@ -64,20 +64,20 @@ export class CompactionPrefetcher {
    * Returns the offset that `prefetch` guessed for the live record beginning in the 16-byte block at `unit`, or 0 if
    * the index does not point there. On success the index remembers the record's slot. Pass blocks in ascending order.
    */
-  confirmedOffset(segment: Segment, unit: number): number {
+  confirmPrefetchedOffset(segment: Segment, unit: number): number {
     const { index, segments } = this.#directory;
-    while (this.#at < this.#count && this.#units[this.#at] < unit) this.#at++;
-    if (this.#at === this.#count || this.#units[this.#at] !== unit) return 0;
+    while (this.#at < this.#count && this.#blockOffsets[this.#at] < unit) this.#at++;
+    if (this.#at === this.#count || this.#blockOffsets[this.#at] !== unit) return 0;
     const offset = this.#offsets[this.#at];
-    return index.findLocation(this.#hashes[this.#at], segments.locationOf(segment, offset)) ? offset : 0;
+    return index.findSlotPointingTo(this.#hashes[this.#at], segments.locationOf(segment, offset)) ? offset : 0;
   }
 
-  #hashKeys(segment: Segment): void {
+  #hashPrefetchedKeys(segment: Segment): void {
     const { hashSeed } = this.#directory;
     const { bytes, view } = segment;
     for (let at = 0; at < this.#count; at++) {
-      let offset = this.#units[at];
-      const end = offset + LIVE_UNIT_BYTES;
+      let offset = this.#blockOffsets[at];
+      const end = offset + BYTES_PER_LIVENESS_BIT;
       while (offset < end && !headerIsPlausible(segment, offset)) offset += 4;
       this.#offsets[at] = offset;
       if (offset === end) continue;

@@ -7,10 +7,15 @@ import type { BufferPool } from '../log/buffer-pool.js';
 import { sealCompactedSegment } from '../log/compacted-segment.js';
 import type { SealedFiles } from '../log/sealed-files.js';
 import type { Segment } from '../log/segment.js';
-import { compactedGeneration } from '../log/segment-header.js';
+import { generationForCompactedSegment } from '../log/segment-header.js';
 import type { SegmentSizes } from '../log/segment-sizes.js';
-import { BUSY_LIVE_SHARE_MAX, chooseSegments, IDLE_LIVE_SHARE_MAX, mayDropPurged } from './choose-segments.js';
-import { CompactionJob, outputBytesMax, WORK_UNITS_PER_SLICE } from './compaction-job.js';
+import {
+  chooseSegments,
+  IDLE_LIVE_FRACTION_TO_COMPACT_MAX,
+  LIVE_FRACTION_TO_COMPACT_MAX,
+  mayDropPurgedTombstones,
+} from './choose-segments.js';
+import { CompactionJob, compactionOutputBytesMax, WORK_UNITS_PER_SLICE } from './compaction-job.js';
 import { SegmentCompression } from './segment-compression.js';
 
 /** Longest time for which compaction holds the event loop at once (one slice). */
@@ -31,11 +36,11 @@ const WORK_UNITS_PER_APPENDED_RECORD = 6;
  * Maximum compaction work units per event-loop turn, about 0.6 ms. The appends that trigger this much work take
  * several times as long.
  */
-const WORK_PER_TURN_MAX: number = 2 * WORK_UNITS_PER_SLICE;
+const WORK_UNITS_PER_TURN_MAX: number = 2 * WORK_UNITS_PER_SLICE;
 /**
  * If the appends of one event-loop turn call for fewer compaction work units than this, the work is left to the timer.
  */
-const WORK_PER_TURN_MIN = 256;
+const WORK_UNITS_PER_TURN_MIN = 256;
 /**
  * Bytes that compaction may copy per byte appended. That suffices: when the log is 67 % live, the emptiest segments
  * are 40 % live, so copying 0.7 bytes frees 1.
@@ -44,17 +49,17 @@ const BYTES_COPIED_PER_BYTE_APPENDED = 0.85;
 /** Cap on compaction's unused budget of bytes to copy, in segments. */
 const COPY_BUDGET_SEGMENTS_MAX = 4;
 /** While more than this fraction of the log is live data, appends do not trigger compaction. */
-const LIVE_SHARE_GOAL = 0.61;
+const TARGET_LIVE_FRACTION = 0.61;
 /** Rate at which compaction copies records while nothing is appended. */
-const IDLE_BYTES_PER_SECOND: number = 8 * 1024 * 1024;
+const IDLE_COMPACTION_BYTES_PER_SECOND: number = 8 * 1024 * 1024;
 /**
  * An output smaller than this fraction of a segment is allocated outside the pool, where odd sizes would leave holes
  * that no segment fits into.
  */
-const OUTPUT_FILL_MIN = 0.75;
-const OUTPUT_FILL_MIN_UNDER_PRESSURE = 0.97;
+const POOLED_OUTPUT_FILL_FRACTION_MIN = 0.75;
+const POOLED_OUTPUT_FILL_FRACTION_MIN_UNDER_PRESSURE = 0.97;
 /** Above this fraction of the memory bound, compaction runs as fast as it can. */
-const MEMORY_PRESSURE_SHARE = 0.85;
+const MEMORY_PRESSURE_FRACTION = 0.85;
 /**
  * Segments smaller than a full segment divided by this are merged even if all their records are live. Restarts leave
  * such segments behind.
@@ -89,6 +94,8 @@ export interface CompactorOptions {
  * Without appends it continues slowly until no segment is worth compacting.
  */
 export class Compactor {
+  /** The last LSN when segments without live records were last dropped. What replaces their records lies up to it. */
+  droppedAtLsn = 0;
   readonly #options: CompactorOptions;
   /** The compaction in progress. */
   #job: CompactionJob | undefined;
@@ -98,9 +105,9 @@ export class Compactor {
   #budgetBytes = 0;
   #idleUntilMs = 0;
   /** Whether a segment was sealed since the last search for segments to compact. */
-  #sealed = false;
+  #hasNewSealedSegment = false;
   /** Number of compacted segments that are complete in memory and still being written to disk. */
-  #writing = 0;
+  #pendingSegmentWrites = 0;
   /** Number of callers of `pause` that have not called `resume` yet. */
   #pauses = 0;
   readonly #compression: SegmentCompression | undefined;
@@ -121,19 +128,19 @@ export class Compactor {
     log.onSealed = (segment) => {
       const max = COPY_BUDGET_SEGMENTS_MAX * options.sizes.bytes;
       this.#budgetBytes = Math.min(this.#budgetBytes + segment.tail * BYTES_COPIED_PER_BYTE_APPENDED, max);
-      this.#sealed = true;
+      this.#hasNewSealedSegment = true;
     };
     const { files, directory } = options;
     if (files !== undefined && options.compression === true) {
       const isBusy = (): boolean => this.isBusy;
       this.#compression = new SegmentCompression({ ...options, files, segments: directory.segments, isBusy });
     }
-    this.#schedule(POLL_MS);
+    this.#scheduleNextSlice(POLL_MS);
   }
 
   /** Whether a compaction is running or being written to disk, so that memory or files will soon be freed. */
   get isBusy(): boolean {
-    return this.#job !== undefined || this.#writing > 0;
+    return this.#job !== undefined || this.#pendingSegmentWrites > 0;
   }
 
   /** Bytes allocated for the output segment of the running compaction, which the log does not count yet. */
@@ -146,10 +153,10 @@ export class Compactor {
    * under load, so with timers alone the log would outgrow its bound.
    */
   compactAfterAppends(records: number): void {
-    if (this.#sealed && this.#isIdle && this.#startCompaction()) this.#schedule(SLICE_PAUSE_MS);
+    if (this.#hasNewSealedSegment && this.#isIdle && this.#startCompaction()) this.#scheduleNextSlice(SLICE_PAUSE_MS);
     if (this.#job === undefined) return;
-    const units = Math.min(records * WORK_UNITS_PER_APPENDED_RECORD, WORK_PER_TURN_MAX);
-    if (units >= WORK_PER_TURN_MIN) this.#runSlice(this.#job, units);
+    const units = Math.min(records * WORK_UNITS_PER_APPENDED_RECORD, WORK_UNITS_PER_TURN_MAX);
+    if (units >= WORK_UNITS_PER_TURN_MIN) this.#runCompactionSlice(this.#job, units);
   }
 
   /** Lets the current compaction finish but starts no other. Match each call with `resume`. */
@@ -159,13 +166,13 @@ export class Compactor {
 
   resume(): void {
     this.#pauses--;
-    if (this.#pauses === 0 && this.#isIdle) this.#schedule(SLICE_PAUSE_MS);
+    if (this.#pauses === 0 && this.#isIdle) this.#scheduleNextSlice(SLICE_PAUSE_MS);
   }
 
   /** Aborts the running compaction and discards its output. The caller must rebuild the index, which points into it. */
   abortCompaction(): void {
     if (this.#job === undefined) return;
-    this.#releaseOutput(this.#job);
+    this.#releaseOutputSegment(this.#job);
     for (const segment of this.#job.group) segment.isCompacting = false;
     this.#job = undefined;
   }
@@ -181,7 +188,7 @@ export class Compactor {
     return this.#job === undefined && !this.#stopped;
   }
 
-  #schedule(afterMs: number): void {
+  #scheduleNextSlice(afterMs: number): void {
     const { timers } = this.#options;
     if (this.#timer !== undefined) timers.stop(this.#timer);
     this.#timer = timers.start(afterMs, this.#onTimer);
@@ -189,61 +196,62 @@ export class Compactor {
 
   readonly #onTimer = (): void => {
     this.#timer = undefined;
-    if (this.#job !== undefined) this.#runSlice(this.#job, WORK_UNITS_PER_SLICE);
-    else if (this.#isIdle) this.#schedule(this.#startCompaction() ? SLICE_PAUSE_MS : POLL_MS);
+    if (this.#job !== undefined) this.#runCompactionSlice(this.#job, WORK_UNITS_PER_SLICE);
+    else if (this.#isIdle) this.#scheduleNextSlice(this.#startCompaction() ? SLICE_PAUSE_MS : POLL_MS);
   };
 
   /** Starts a compaction. False when no segment is worth compacting now. */
   #startCompaction(): boolean {
     if (this.#pauses > 0) return false;
     const { directory, log, pool, sizes, clock } = this.#options;
-    log.rollIfDamaged();
-    this.#sealed = false;
-    if (!directory.segments.hasFreeSlot || this.#writing === PENDING_SEGMENT_WRITES_MAX) return false;
+    log.rollOverIfFileDamaged();
+    this.#hasNewSealedSegment = false;
+    if (!directory.segments.hasFreeSlot || this.#pendingSegmentWrites === PENDING_SEGMENT_WRITES_MAX) return false;
     const { ordered } = directory.segments;
     const nowMs = clock.monotonicMs();
     const pressed = this.#isUnderMemoryPressure();
     pool.underPressure = pressed;
-    const paced = pressed || (this.#budgetBytes > 0 && this.#liveShare() < LIVE_SHARE_GOAL);
+    const paced = pressed || (this.#budgetBytes > 0 && this.#liveFractionOfLog() < TARGET_LIVE_FRACTION);
     const isDamaged = ordered.some((segment) => segment.fileIsDamaged);
     if (!paced && !isDamaged && nowMs < this.#idleUntilMs) return false;
     const { readLsn } = log;
     const atRest = ordered.map((segment) => log.isCompactable(segment, readLsn));
-    const shareMax = paced ? BUSY_LIVE_SHARE_MAX : IDLE_LIVE_SHARE_MAX;
+    const shareMax = paced ? LIVE_FRACTION_TO_COMPACT_MAX : IDLE_LIVE_FRACTION_TO_COMPACT_MAX;
     const damaged = ordered.find((segment, index) => segment.fileIsDamaged && atRest[index]);
     const group =
       damaged === undefined
-        ? chooseSegments(ordered, atRest, shareMax, sizes.bytes, this.#mergeThresholdBytes())
+        ? chooseSegments(ordered, atRest, shareMax, sizes.bytes, this.#smallSegmentThresholdBytes())
         : [damaged];
     if (group.length === 0) return false;
     const keepsPurged = (): boolean =>
-      group.some((segment) => segment.mayHideVersions) && !mayDropPurged(directory.segments.ordered, group);
-    const generation = compactedGeneration(log.lastLsn);
+      group.some((segment) => segment.mayHoldNeededTombstones) &&
+      !mayDropPurgedTombstones(directory.segments.ordered, group);
+    const generation = generationForCompactedSegment(log.lastLsn);
     const job = new CompactionJob(
       directory,
       group,
       this.#nextCompactedId++,
       generation,
-      this.#allocateOutput(group),
+      this.#allocateOutputSegment(group),
       keepsPurged,
     );
     job.output.cleanLsn = log.lastLsn;
     const bytes = group.reduce((sum, segment) => sum + segment.liveBytes, 0);
     this.#budgetBytes -= bytes;
-    this.#idleUntilMs = nowMs + (bytes / IDLE_BYTES_PER_SECOND) * MS_PER_SECOND;
+    this.#idleUntilMs = nowMs + (bytes / IDLE_COMPACTION_BYTES_PER_SECOND) * MS_PER_SECOND;
     for (const segment of group) segment.isCompacting = true;
     this.#job = job;
     return true;
   }
 
-  #runSlice(job: CompactionJob, units: number): void {
+  #runCompactionSlice(job: CompactionJob, units: number): void {
     const { clock } = this.#options;
     const startedMs = clock.monotonicMs();
     const done = job.step(units, () => clock.monotonicMs() - startedMs >= SLICE_MS);
     if (done) this.#finishCompaction(job);
     this.#sliceSeconds.observe((clock.monotonicMs() - startedMs) / MS_PER_SECOND);
     // A timer that is already running fires early enough.
-    if (!done && this.#timer === undefined) this.#schedule(SLICE_PAUSE_MS);
+    if (!done && this.#timer === undefined) this.#scheduleNextSlice(SLICE_PAUSE_MS);
   }
 
   #finishCompaction(job: CompactionJob): void {
@@ -253,8 +261,9 @@ export class Compactor {
     this.#groups.value++;
     this.#job = undefined;
     if (job.isEmpty) {
-      this.#releaseOutput(job);
+      this.#releaseOutputSegment(job);
       log.replace(group, undefined);
+      this.droppedAtLsn = log.lastLsn;
       files?.dropSegmentFiles(group);
       this.#freed.value += usedBytes;
     } else {
@@ -263,31 +272,33 @@ export class Compactor {
       this.#copied.value += output.tail;
       this.#freed.value += usedBytes - output.tail;
       if (files !== undefined) {
-        this.#writing++;
+        this.#pendingSegmentWrites++;
         files.replace(group, output, () => {
-          this.#writing--;
+          this.#pendingSegmentWrites--;
           onFreed();
-          if (this.#isIdle) this.#schedule(SLICE_PAUSE_MS);
+          if (this.#isIdle) this.#scheduleNextSlice(SLICE_PAUSE_MS);
         });
       }
     }
     onFreed();
-    this.#schedule(SLICE_PAUSE_MS);
+    this.#scheduleNextSlice(SLICE_PAUSE_MS);
   }
 
   /**
    * Allocates the output segment for compacting `group`: from the pool, or exactly sized if a pooled buffer would be
    * too empty.
    */
-  #allocateOutput(group: readonly Segment[]): Uint8Array {
+  #allocateOutputSegment(group: readonly Segment[]): Uint8Array {
     const { pool, sizes } = this.#options;
-    const bytesMax = outputBytesMax(group);
+    const bytesMax = compactionOutputBytesMax(group);
     const { bytes } = sizes;
-    const fillMin = this.#isUnderMemoryPressure() ? OUTPUT_FILL_MIN_UNDER_PRESSURE : OUTPUT_FILL_MIN;
+    const fillMin = this.#isUnderMemoryPressure()
+      ? POOLED_OUTPUT_FILL_FRACTION_MIN_UNDER_PRESSURE
+      : POOLED_OUTPUT_FILL_FRACTION_MIN;
     return bytesMax <= bytes && bytesMax >= bytes * fillMin ? pool.take(bytes).memory : new Uint8Array(bytesMax);
   }
 
-  #releaseOutput(job: CompactionJob): void {
+  #releaseOutputSegment(job: CompactionJob): void {
     this.#options.directory.segments.release(job.output);
     this.#options.pool.release(job.output.bytes);
   }
@@ -296,7 +307,7 @@ export class Compactor {
    * The size below which adjacent segments are merged. It is raised when the segment table gets short of slots: old
    * segments are smaller than new ones, but merging them frees nothing except slots.
    */
-  #mergeThresholdBytes(): number {
+  #smallSegmentThresholdBytes(): number {
     const { directory, sizes } = this.#options;
     const { ordered, slotsMax } = directory.segments;
     return (
@@ -304,7 +315,7 @@ export class Compactor {
     );
   }
 
-  #liveShare(): number {
+  #liveFractionOfLog(): number {
     const { directory } = this.#options;
     let used = 0;
     for (const segment of directory.segments.ordered) used += segment.tail;
@@ -314,6 +325,6 @@ export class Compactor {
   #isUnderMemoryPressure(): boolean {
     const { bounds, accountedBytes } = this.#options;
     const { memoryBytesMax } = bounds;
-    return memoryBytesMax > 0 && accountedBytes() > memoryBytesMax * MEMORY_PRESSURE_SHARE;
+    return memoryBytesMax > 0 && accountedBytes() > memoryBytesMax * MEMORY_PRESSURE_FRACTION;
   }
 }

@@ -4,14 +4,14 @@ import type { ActiveLog } from '../log/active-log.js';
 import type { SealedFiles } from '../log/sealed-files.js';
 import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
-import { IDLE_LIVE_SHARE_MAX } from './choose-segments.js';
+import { IDLE_LIVE_FRACTION_TO_COMPACT_MAX } from './choose-segments.js';
 
 /** How often to look for a segment to compress. */
 const POLL_MS = 1000;
 /** Delay before compression is tried again after the disk was full. */
 const RETRY_MS = 10_000;
 /** A file that does not shrink to this fraction stays uncompressed. */
-const COMPRESSED_SHARE_MAX = 0.9;
+const COMPRESSED_SIZE_FRACTION_MAX = 0.9;
 
 export interface SegmentCompressionOptions {
   readonly segments: SegmentTable;
@@ -33,13 +33,13 @@ export class SegmentCompression {
   readonly #options: SegmentCompressionOptions;
   /** Segments whose contents do not shrink. */
   readonly #incompressible = new WeakSet<Segment>();
-  readonly #saved: Counter;
+  readonly #savedBytes: Counter;
   #timer: Timer;
   #stopped = false;
 
   constructor(options: SegmentCompressionOptions) {
     this.#options = options;
-    this.#saved = options.telemetry.counter(
+    this.#savedBytes = options.telemetry.counter(
       'log_compression_saved_bytes_total',
       'Bytes that compressed files are smaller.',
     );
@@ -55,18 +55,18 @@ export class SegmentCompression {
     const { files, isBusy } = this.#options;
     const segment = isBusy() ? undefined : this.#findSegmentToCompress();
     if (segment === undefined) {
-      this.#schedule(POLL_MS);
+      this.#scheduleNextCompression(POLL_MS);
       return;
     }
     const before = segment.fileBytes;
-    files.compress(segment, segment.tail * COMPRESSED_SHARE_MAX, (stored) => {
+    files.compress(segment, segment.tail * COMPRESSED_SIZE_FRACTION_MAX, (stored) => {
       if (stored === undefined) {
-        this.#schedule(RETRY_MS);
+        this.#scheduleNextCompression(RETRY_MS);
         return;
       }
-      if (segment.compressed) this.#saved.value += before - stored;
+      if (segment.compressed) this.#savedBytes.value += before - stored;
       else this.#incompressible.add(segment);
-      this.#schedule(0);
+      this.#scheduleNextCompression(0);
     });
   };
 
@@ -75,12 +75,13 @@ export class SegmentCompression {
     const { readLsn } = log;
     return segments.ordered.find((segment) => {
       const live = segment.liveBytes / segment.tail;
-      if (segment.compressed || live < IDLE_LIVE_SHARE_MAX || this.#incompressible.has(segment)) return false;
+      if (segment.compressed || live < IDLE_LIVE_FRACTION_TO_COMPACT_MAX || this.#incompressible.has(segment))
+        return false;
       return log.isCompactable(segment, readLsn);
     });
   }
 
-  #schedule(afterMs: number): void {
+  #scheduleNextCompression(afterMs: number): void {
     if (!this.#stopped) this.#timer = this.#options.timers.start(afterMs, this.#compressNextSegment);
   }
 }

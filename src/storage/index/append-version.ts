@@ -1,4 +1,4 @@
-/** The signature of `Store.append`. */
+/** A function that appends a version of a key to the log and returns its LSN, as `Store.append` does. */
 export type AppendVersion = (
   kind: number,
   counter: number,

@@ -8,11 +8,11 @@ import {
   viewOf,
   writeCounter,
 } from '@memdb/protocol';
-import { entryGeneration, writeEntryId } from '../../model/counter-entry.js';
+import { entryGeneration, writeCounterEntryId } from '../../model/counter-entry.js';
 import {
+  COUNTER_ENTRY_NAMESPACE,
+  COUNTER_ENTRY_VALUE_BYTES,
   ENTRY_ID_BYTES,
-  ENTRY_NAMESPACE,
-  ENTRY_VALUE_BYTES,
   kindOf,
   lengthOf,
   paddedRecordBytes,
@@ -38,8 +38,8 @@ const GENERATION_META_PREFIX = 'counters/';
  */
 const GENERATIONS_PER_RESTART_MAX: number = 2 ** 20;
 
-/** The part of the store that `CounterEntries` appends through. */
-export interface EntryAppender {
+/** The methods of `Store` that `CounterEntries` needs to append records to the log. */
+export interface CounterEntryAppender {
   putMeta(name: string, value: Uint8Array): number;
   readonly append: AppendVersion;
 }
@@ -54,11 +54,11 @@ export interface EntryAppender {
  */
 export class CounterEntries {
   readonly #directory: KeyDirectory;
-  readonly #appender: EntryAppender;
+  readonly #appender: CounterEntryAppender;
   /** Number of this node; 0 before it belongs to a cluster. */
   #self = 0;
-  #starts = 0;
-  #opened = 0;
+  #restartCount = 0;
+  #generationsSinceRestart = 0;
   /** For each partition, the generation number of the counter entries that this node may add to; initially 0. */
   #generations: Float64Array = new Float64Array(0);
   /** Scratch buffer for the key and value of the next counter entry to append. */
@@ -72,14 +72,14 @@ export class CounterEntries {
   /** Highest LSN among the records that the last `collectEntries` call found. */
   lastLsn = 0;
   /**
-   * Whether the last `collectEntries` call found an accepted value in the counter's Paxos register. If so, `registerHigh` and
-   * `registerLow` hold it.
+   * Whether the last `collectEntries` call found an accepted value in the counter's Paxos register. If so,
+   * `registerHigh` and `registerLow` hold it.
    */
   hasRegister = false;
   registerHigh = 0;
   registerLow = 0;
 
-  constructor(directory: KeyDirectory, appender: EntryAppender) {
+  constructor(directory: KeyDirectory, appender: CounterEntryAppender) {
     this.#directory = directory;
     this.#appender = appender;
   }
@@ -90,7 +90,7 @@ export class CounterEntries {
    */
   loadGenerations(self: number, starts: number): void {
     this.#self = self;
-    this.#starts = starts;
+    this.#restartCount = starts;
     this.#generations = new Float64Array(this.#directory.index.partitions);
     for (const name of this.#directory.metas.names) {
       if (!name.startsWith(GENERATION_META_PREFIX)) continue;
@@ -111,13 +111,13 @@ export class CounterEntries {
     return this.#generations[partition];
   }
 
-  /** Opens a new generation: this node starts new entries in the partition and stops adding to its old ones. */
+  /** Makes this node's future adds in a partition go to fresh counter entries, with a new generation number. */
   startNewGeneration(partition: number): void {
     // A node outside a cluster has no entries.
     if (this.#self === 0) return;
-    if (++this.#opened >= GENERATIONS_PER_RESTART_MAX)
+    if (++this.#generationsSinceRestart >= GENERATIONS_PER_RESTART_MAX)
       throw new Error('too many generations of counters were opened in one run');
-    const generation = this.#starts * GENERATIONS_PER_RESTART_MAX + this.#opened;
+    const generation = this.#restartCount * GENERATIONS_PER_RESTART_MAX + this.#generationsSinceRestart;
     if (generation <= this.#generations[partition]) throw new Error(`generation ${generation} was opened before`);
     this.#generations[partition] = generation;
     const value = new Uint8Array(8);
@@ -138,10 +138,10 @@ export class CounterEntries {
     this.hasRegister = false;
     this.registerHigh = 0;
     this.registerLow = 0;
-    this.#directory.index.eachOfHash(hash, this.#collectRecord);
+    this.#directory.index.forEachKeyWithHash(hash, this.#collectCounterRecord);
   }
 
-  readonly #collectRecord = (location: number): void => {
+  readonly #collectCounterRecord = (location: number): void => {
     const { segments } = this.#directory;
     const segment = segments.segmentAt(location);
     const offset = segments.offsetAt(location);
@@ -185,9 +185,9 @@ export class CounterEntries {
     this.lastLsn = Math.max(this.lastLsn, segment.lsnAt(offset));
   }
 
-  /** Size of an entry's record, to pass to `Store.admission`. */
+  /** Log space that one counter entry needs, to check with `Store.admission` before appending it. */
   entryRecordBytes(nameLength: number): number {
-    return recordBytes(nameLength + ENTRY_ID_BYTES, ENTRY_VALUE_BYTES);
+    return recordBytes(nameLength + ENTRY_ID_BYTES, COUNTER_ENTRY_VALUE_BYTES);
   }
 
   /**
@@ -215,7 +215,7 @@ export class CounterEntries {
       keyLength,
       record,
       keyLength,
-      ENTRY_VALUE_BYTES,
+      COUNTER_ENTRY_VALUE_BYTES,
       0,
     );
   }
@@ -234,14 +234,22 @@ export class CounterEntries {
   ): boolean {
     const keyLength = nameLength + ENTRY_ID_BYTES;
     this.#encodeEntry(bytes, nameStart, nameLength, list, index);
-    return this.mergeRecord(hash, this.#record, this.#recordView, 0, keyLength, list.counter(index), list.node(index));
+    return this.mergeEntryRecord(
+      hash,
+      this.#record,
+      this.#recordView,
+      0,
+      keyLength,
+      list.counter(index),
+      list.node(index),
+    );
   }
 
   /**
    * Stores a peer's counter entry if it is newer than the local one, and returns whether it was. The entry is given as
    * a record's key, `bytes[keyStart, +keyLength)`, followed by its value.
    */
-  mergeRecord(
+  mergeEntryRecord(
     hash: number,
     bytes: Uint8Array,
     view: DataView,
@@ -250,7 +258,7 @@ export class CounterEntries {
     counter: number,
     node: number,
   ): boolean {
-    if (!this.#checkIsNewer(hash, view, keyStart, keyLength, counter, node)) return false;
+    if (!this.#checkIfPeerEntryIsNewer(hash, view, keyStart, keyLength, counter, node)) return false;
     const valueStart = keyStart + keyLength;
     const kind = RecordKind.counterEntry;
     this.#appender.append(
@@ -263,7 +271,7 @@ export class CounterEntries {
       keyLength,
       bytes,
       valueStart,
-      ENTRY_VALUE_BYTES,
+      COUNTER_ENTRY_VALUE_BYTES,
       0,
     );
     return true;
@@ -272,13 +280,13 @@ export class CounterEntries {
   /** Writes the entry's record key and value into `#record`. */
   #encodeEntry(bytes: Uint8Array, nameStart: number, nameLength: number, list: CounterEntryList, index: number): void {
     const keyLength = nameLength + ENTRY_ID_BYTES;
-    if (keyLength + ENTRY_VALUE_BYTES > this.#record.length) {
-      this.#record = new Uint8Array(2 * (keyLength + ENTRY_VALUE_BYTES));
+    if (keyLength + COUNTER_ENTRY_VALUE_BYTES > this.#record.length) {
+      this.#record = new Uint8Array(2 * (keyLength + COUNTER_ENTRY_VALUE_BYTES));
       this.#recordView = viewOf(this.#record);
     }
     const view = this.#recordView;
     this.#record.set(bytes.subarray(nameStart, nameStart + nameLength));
-    writeEntryId(view, nameLength, list.node(index), list.generation(index));
+    writeCounterEntryId(view, nameLength, list.node(index), list.generation(index));
     view.setUint32(keyLength, list.addedLow(index), true);
     view.setUint32(keyLength + 4, list.addedHigh(index), true);
     view.setUint32(keyLength + 8, list.subtractedLow(index), true);
@@ -289,15 +297,15 @@ export class CounterEntries {
    * Throws if a counter entry among a peer's records contradicts the local one. Call before any of the records is
    * stored.
    */
-  checkIncomingRun(bytes: Uint8Array, view: DataView, start: number, end: number): void {
+  assertIncomingEntriesAreConsistent(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     let size = 0;
     for (let at = start; at < end; at += size) {
       const kindLength = recordKindLength(view, at);
       size = paddedRecordBytes(lengthOf(kindLength));
       if (kindOf(kindLength) !== RecordKind.counterEntry) continue;
-      const hash = this.#directory.hashAt({ bytes, view }, at);
+      const hash = this.#directory.keyHashOfRecordAt({ bytes, view }, at);
       const keyLength = recordKeyLength(view, at);
-      this.#checkIsNewer(
+      this.#checkIfPeerEntryIsNewer(
         hash,
         view,
         at + RECORD_HEADER_BYTES,
@@ -312,7 +320,7 @@ export class CounterEntries {
    * Whether a peer's counter entry is newer than the local one; throws if their sums contradict each other. Starts a
    * new generation if the peer has a state of this node's own entry that this node has lost.
    */
-  #checkIsNewer(
+  #checkIfPeerEntryIsNewer(
     hash: number,
     view: DataView,
     keyStart: number,
@@ -321,7 +329,7 @@ export class CounterEntries {
     node: number,
   ): boolean {
     const { index, segments } = this.#directory;
-    const held = index.find(hash, view, keyStart, keyLength, ENTRY_NAMESPACE);
+    const held = index.find(hash, view, keyStart, keyLength, COUNTER_ENTRY_NAMESPACE);
     const sums = keyStart + keyLength;
     let isNewer = true;
     if (held !== 0) {
@@ -332,7 +340,7 @@ export class CounterEntries {
       isNewer = counter > heldCounter;
       const ownSums = offset + RECORD_HEADER_BYTES + recordKeyLength(own, offset);
       const order = Math.sign(counter - heldCounter);
-      if (!sumsMatchOrder(view, sums, own, ownSums, order)) {
+      if (!areBothSumsInOrder(view, sums, own, ownSums, order)) {
         verifyRecord(segment, offset);
         throw new Error(
           `counter entry of node ${node}: the sums at ${counter} and ${heldCounter} do not follow each other`,
@@ -356,7 +364,7 @@ export class CounterEntries {
  * Whether a counter entry's added and subtracted sums, at `at`, are both at least (`order` 1), at most (-1), or equal
  * to (0) those of the entry at `otherAt`.
  */
-function sumsMatchOrder(view: DataView, at: number, other: DataView, otherAt: number, order: number): boolean {
+function areBothSumsInOrder(view: DataView, at: number, other: DataView, otherAt: number, order: number): boolean {
   const added = compareSum(view, at, other, otherAt);
   const subtracted = compareSum(view, at + 8, other, otherAt + 8);
   return order === 0 ? added === 0 && subtracted === 0 : added * order >= 0 && subtracted * order >= 0;

@@ -31,14 +31,19 @@ export class EvictionCandidates {
 
   /** Bytes that only eviction can free: live records and the index. */
   get heldBytes(): number {
-    return this.#directory.segments.liveBytes + this.#directory.index.bytes;
+    return this.#directory.segments.liveBytes + this.#directory.index.bytes + this.#directory.pages.indexBytes;
   }
 
-  /** Average memory per stored record, including its share of the index; at least 1. */
+  /** Average memory per stored record, including its share of the index; at least 1. Pages are left out. */
   get averageRecordBytes(): number {
-    const { keys, tombstones, entries, registers } = this.#directory;
+    const { keys, tombstones, entries, registers, pages } = this.#directory;
     const versions = keys + tombstones + entries + registers;
-    return versions === 0 ? 1 : Math.max(1, this.heldBytes / versions);
+    return versions === 0 ? 1 : Math.max(1, (this.heldBytes - pages.recordBytes - pages.indexBytes) / versions);
+  }
+
+  /** Makes the eviction sweep look at the result of `next` again. */
+  stepBack(): void {
+    this.slot--;
   }
 
   /** Whether the eviction sweep has passed the last index slot of a partition. */
@@ -55,7 +60,7 @@ export class EvictionCandidates {
     const end = this.slot + slots;
     while (this.slot < end) {
       const location = index.sweepToUnusedKey(partition, this.slot, end - this.slot);
-      this.slot = index.handSlot;
+      this.slot = index.evictionSweepSlot;
       if (location === 0) return false;
       const segment = segments.segmentAt(location);
       const offset = segments.offsetAt(location);

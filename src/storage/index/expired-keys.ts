@@ -1,6 +1,7 @@
-import { EXPIRED_EARLY_DELETE_BYTES } from '../../model/limits.js';
-import { absentFromMs } from '../../model/serial-record.js';
+import { EARLY_DELETION_THRESHOLD_BYTES } from '../../model/limits.js';
+import { collectionBytes, collectionRootOffset, deletedOrExpiredAtMs } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
+import { verifyRecord } from '../log/verify-record.js';
 import { IndexWalk } from './index-walk.js';
 import type { KeyDirectory } from './key-directory.js';
 
@@ -11,7 +12,7 @@ export interface ExpiredRecord {
 }
 
 /** Decay factor of the moving sums that estimate expired bytes: each scan step multiplies the earlier samples by it. */
-const SAMPLE_DECAY = 0.6;
+const MOVING_SUM_DECAY_FACTOR = 0.6;
 
 /** Finds expired values, one slice of the index at a time. They already read as absent, but still take memory. */
 export class ExpiredKeys {
@@ -39,7 +40,10 @@ export class ExpiredKeys {
     });
   }
 
-  /** Estimates the total size of expired records; with `onlyLong`, of those larger than `EXPIRED_EARLY_DELETE_BYTES`. */
+  /**
+   * Estimates the total size of expired records; with `onlyLong`, of those larger than
+   * `EARLY_DELETION_THRESHOLD_BYTES`.
+   */
   bytes(onlyLong: boolean): number {
     const { keys, tombstones } = this.#directory;
     const sampled = this.#longBytes + (onlyLong ? 0 : this.#shortBytes);
@@ -47,27 +51,28 @@ export class ExpiredKeys {
   }
 
   /**
-   * Scans about `slots` slots, and returns the expired records that are `wanted`; `nowMs` is the wall clock. 100 ns
-   * for each key that is not in the cache.
+   * Scans about `slots` index slots, and returns the records that have expired at `nowMs` (Unix ms) and pass the filter
+   * `wanted`. The `bytes` of a collection include its elements. Takes 100 ns for each key that is not in the CPU cache.
    */
-  scanForExpired(slots: number, nowMs: number, wanted: (segment: Segment, offset: number) => boolean): ExpiredRecord[] {
+  scanForExpired(slots: number, nowMs: number, wanted: (kind: number, bytes: number) => boolean): ExpiredRecord[] {
     const { segments } = this.#directory;
     const found: ExpiredRecord[] = [];
     this.#nowMs = nowMs;
-    this.#keys *= SAMPLE_DECAY;
-    this.#shortBytes *= SAMPLE_DECAY;
-    this.#longBytes *= SAMPLE_DECAY;
+    this.#keys *= MOVING_SUM_DECAY_FACTOR;
+    this.#shortBytes *= MOVING_SUM_DECAY_FACTOR;
+    this.#longBytes *= MOVING_SUM_DECAY_FACTOR;
     const isComplete = this.#walk.step(slots, (_mixed, location) => {
       const segment = segments.segmentAt(location);
       const offset = segments.offsetAt(location);
-      const goneMs = absentFromMs(segment.kindAt(offset), segment.view, offset);
+      const goneMs = deletedOrExpiredAtMs(segment.kindAt(offset), segment.view, offset);
       this.#keys++;
       if (goneMs <= 0 || goneMs > nowMs) return;
       this.#counted++;
-      const bytes = segment.sizeAt(offset);
-      if (bytes > EXPIRED_EARLY_DELETE_BYTES) this.#longBytes += bytes;
+      if (collectionRootOffset(segment.view, offset) !== 0) verifyRecord(segment, offset);
+      const bytes = segment.recordSizeAt(offset) + collectionBytes(segment.view, offset);
+      if (bytes > EARLY_DELETION_THRESHOLD_BYTES) this.#longBytes += bytes;
       else this.#shortBytes += bytes;
-      if (wanted(segment, offset)) found.push({ segment, offset });
+      if (wanted(segment.kindAt(offset), bytes)) found.push({ segment, offset });
     });
     if (isComplete) {
       this.count = this.#counted;

@@ -86,13 +86,13 @@ export class FoundRecord {
     this.counter = recordCounter(view, offset);
     this.node = recordNode(view, offset);
     this.lsn = segment.lsnOf(recordLsnLow(view, offset));
-    if (isPaxosRecordKind(this.kind)) this.#readSerial(view, offset);
+    if (isPaxosRecordKind(this.kind)) this.#readPaxosState(view, offset);
   }
 
   /**
    * Sets kind, value and stamp from the Paxos state in the record. A state without a value is reported as a tombstone.
    */
-  #readSerial(view: DataView, offset: number): void {
+  #readPaxosState(view: DataView, offset: number): void {
     const { head } = this;
     this.serial = true;
     const end = this.valueStart + this.valueLength;

@@ -12,29 +12,29 @@ import type { SegmentTable } from '../log/segment-table.js';
 
 /** Slots of a new table, before jitter. 256 tables × 32 slots × 8 bytes = 64 KiB for an empty store. */
 const INITIAL_SLOTS = 32;
-const LOAD_MAX = 0.8;
+const LOAD_FACTOR_MAX = 0.8;
 const TABLE_GROWTH_FACTOR = 1.25;
 const GOLDEN_RATIO_FRACTION = 0.618033988749895;
-const SLOT_SCALE: number = 2 ** -32;
+const HASH_TO_FRACTION_SCALE: number = 2 ** -32;
 const SLOT_BYTES = 8;
 const CACHE_LINE_BYTES = 64;
-/** A key comparison reads the header and a short key, which usually span two cache lines. */
+/** Bytes of a record that a key comparison reads: the header and a short key, usually two cache lines. */
 const HEADER_AND_KEY_BYTES: number = RECORD_HEADER_BYTES + 12;
 /** Most keys that `prefetchKeys` prefetches in one call; more than any caller passes. */
 const PREFETCH_KEYS_MAX = 256;
 /** Multiplicative inverse of the hash-mixing constant `MIX` modulo 2^32. Recovers a key's hash from its mixed hash. */
-const MIX_INVERSE = 0x0e8b2f51;
+const HASH_MIX_INVERSE = 0x0e8b2f51;
 /** Scan position that marks the end of a partition: 2^32, one more than the largest hash. */
-export const PARTITION_END = 4294967296;
+export const PARTITION_END_POSITION = 4294967296;
 
 /**
  * For how many eviction sweeps a key is spared after a write or a read. `never` marks a key that cannot be evicted,
  * such as a tombstone, until it is written again.
  */
-const SWEEPS_SPARED = { written: 1, read: 2, never: 255 } as const;
+const EVICTION_SWEEPS_SPARED = { written: 1, read: 2, never: 255 } as const;
 
 /** Callback of an index scan. Receives a key's mixed (scrambled) hash and the log location of its record. */
-export type VisitKey = (mixed: number, location: number) => void;
+export type IndexScanCallback = (mixed: number, location: number) => void;
 
 /**
  * Maps a key to the location of its newest record. Each partition has its own open-addressing table, so growing one
@@ -44,7 +44,8 @@ export type VisitKey = (mixed: number, location: number) => void;
  * The keys of a partition share the top bits of their hash, so a multiplication mixes the lower bits upwards. Slots
  * store this mixed hash, so growing reads no record. If two keys share all 32 bits, the key bytes decide.
  *
- * `find` remembers its slot for `insertFound` and `replaceFound`. Hot path: `bench/micro/storage.ts` watches it.
+ * `find` remembers its slot for `insertAtFoundSlot` and `replaceAtFoundSlot`. Hot path: `bench/micro/storage.ts`
+ * watches it.
  */
 export class KeyIndex {
   readonly #segments: SegmentTable;
@@ -59,10 +60,10 @@ export class KeyIndex {
   #foundSlot = 0;
   #foundMixed = 0;
   /** For each partition and slot, how many more eviction sweeps spare the key; undefined unless eviction is enabled. */
-  #uses: Uint8Array[] | undefined;
-  #handSlot = 0;
+  #sweepsToSpare: Uint8Array[] | undefined;
+  #evictionSweepSlot = 0;
   /** Scratch space for prefetching: the partition of each key in the batch. */
-  readonly #warmPartitions: Uint16Array = new Uint16Array(PREFETCH_KEYS_MAX);
+  readonly #prefetchPartitions: Uint16Array = new Uint16Array(PREFETCH_KEYS_MAX);
   readonly #prefetchSlots: Int32Array = new Int32Array(PREFETCH_KEYS_MAX);
   /** XOR of all prefetched words. Never used: it only keeps the compiler from optimizing the prefetching reads away. */
   #prefetchSink = 0;
@@ -86,23 +87,32 @@ export class KeyIndex {
   }
 
   /**
-   * Starts tracking key use for `sweepToUnusedKey`, at one byte a slot. The clock algorithm (Corbató 1968) approximates LRU:
-   * a hand sweeps over the slots, and spares a used key for a few passes.
+   * Starts tracking key use for `sweepToUnusedKey`, at one byte a slot. The clock algorithm (Corbató 1968) approximates
+   * LRU: a hand sweeps over the slots, and spares a used key for a few passes.
    */
-  trackUse(): void {
-    this.#uses = this.#tables.map((table) => new Uint8Array(table.length >>> 1));
-    for (const uses of this.#uses) this.bytes += uses.length;
+  enableLruTracking(): void {
+    this.#sweepsToSpare = this.#tables.map((table) => new Uint8Array(table.length >>> 1));
+    for (const uses of this.#sweepsToSpare) this.bytes += uses.length;
   }
 
-  /** Marks the key of the last `find` as read, for eviction. Hot path: about 1 ns, and nothing unless uses are tracked. */
-  noteRead(): void {
-    if (this.#uses !== undefined) this.#uses[this.#foundPartition][this.#foundSlot >>> 1] = SWEEPS_SPARED.read;
+  /**
+   * Marks the key that `find` last found as recently read, for LRU eviction. Hot path: about 1 ns, and nothing if
+   * eviction is off.
+   */
+  markRecentlyRead(): void {
+    if (this.#sweepsToSpare !== undefined)
+      this.#sweepsToSpare[this.#foundPartition][this.#foundSlot >>> 1] = EVICTION_SWEEPS_SPARED.read;
   }
 
-  /** Marks the key of the last `find` as written, for eviction. `alive` is false for a deletion. Hot path. */
-  noteWritten(alive: boolean): void {
-    if (this.#uses === undefined) return;
-    this.#uses[this.#foundPartition][this.#foundSlot >>> 1] = alive ? SWEEPS_SPARED.written : SWEEPS_SPARED.never;
+  /**
+   * Marks the key that `find` last looked up as recently written, for LRU eviction. `alive` is false for a deletion.
+   * Hot path.
+   */
+  markRecentlyWritten(alive: boolean): void {
+    if (this.#sweepsToSpare === undefined) return;
+    this.#sweepsToSpare[this.#foundPartition][this.#foundSlot >>> 1] = alive
+      ? EVICTION_SWEEPS_SPARED.written
+      : EVICTION_SWEEPS_SPARED.never;
   }
 
   /** Sizes the tables of an empty index for `keys`. Growing step by step would move each key five times. */
@@ -116,10 +126,10 @@ export class KeyIndex {
     this.#partitions = partitions;
     this.#tables.length = 0;
     this.#counts = new Int32Array(partitions);
-    const tracked = this.#uses !== undefined;
-    this.#uses = undefined;
+    const tracked = this.#sweepsToSpare !== undefined;
+    this.#sweepsToSpare = undefined;
     this.bytes = 0;
-    const slots = Math.max(INITIAL_SLOTS, this.#reserved / partitions / LOAD_MAX);
+    const slots = Math.max(INITIAL_SLOTS, this.#reserved / partitions / LOAD_FACTOR_MAX);
     for (let partition = 0; partition < partitions; partition++) {
       // Spread evenly over one growth step, on a logarithmic scale.
       const jitter = TABLE_GROWTH_FACTOR ** ((partition * GOLDEN_RATIO_FRACTION) % 1);
@@ -127,14 +137,15 @@ export class KeyIndex {
       this.#tables.push(new Int32Array(capacity * 2));
       this.bytes += capacity * SLOT_BYTES;
     }
-    if (tracked) this.trackUse();
+    if (tracked) this.enableLruTracking();
   }
 
   /** Shrinks a partition's table if it is empty, or below a quarter of its maximum load. */
   shrink(partition: number): void {
     const least = Math.round(INITIAL_SLOTS * TABLE_GROWTH_FACTOR ** ((partition * GOLDEN_RATIO_FRACTION) % 1));
-    const capacity = Math.max(least, Math.ceil((2 * this.#counts[partition]) / LOAD_MAX));
-    if (capacity * (this.#counts[partition] === 0 ? 1 : 2) < this.slotsOf(partition)) this.#resize(partition, capacity);
+    const capacity = Math.max(least, Math.ceil((2 * this.#counts[partition]) / LOAD_FACTOR_MAX));
+    if (capacity * (this.#counts[partition] === 0 ? 1 : 2) < this.slotsOf(partition))
+      this.#resizePartitionTable(partition, capacity);
   }
 
   /**
@@ -145,7 +156,7 @@ export class KeyIndex {
   prefetchKeys(hashes: Float64Array, count: number, values: boolean): void {
     const partitions = this.#partitions;
     const tables = this.#tables;
-    const partitionAt = this.#warmPartitions;
+    const partitionAt = this.#prefetchPartitions;
     const slotAt = this.#prefetchSlots;
     const warmed = Math.min(count, PREFETCH_KEYS_MAX);
     // The shorter a loop's body, the more loads the CPU overlaps. So all slots are computed before any is read.
@@ -181,7 +192,7 @@ export class KeyIndex {
         sum ^= view.getInt32(Math.min(offset + CACHE_LINE_BYTES, last), true);
         sum ^= view.getInt32(Math.min(offset + 2 * CACHE_LINE_BYTES, last), true);
       } else {
-        sum ^= segment.liveBits(offset);
+        sum ^= segment.livenessBitmapWordAt(offset);
       }
     }
     this.#prefetchSink ^= sum;
@@ -215,7 +226,7 @@ export class KeyIndex {
       const location = slots[slot + 1];
       if (location === 0) break;
       if (slots[slot] === mixed) {
-        if (this.#holdsKey(location, view, keyStart, keyLength, namespace)) {
+        if (this.#recordHasKey(location, view, keyStart, keyLength, namespace)) {
           this.#foundSlot = slot;
           return location;
         }
@@ -234,7 +245,7 @@ export class KeyIndex {
    * Whether a slot for `hash` points to `location`. Compares no key bytes, and remembers the slot as `find` does. Hot
    * path.
    */
-  findLocation(hash: number, location: number): boolean {
+  findSlotPointingTo(hash: number, location: number): boolean {
     const partition = partitionOfHash(hash, this.#partitions);
     const slots = this.#tables[partition];
     const mixed = Math.imul(hash, MIX);
@@ -265,27 +276,28 @@ export class KeyIndex {
   }
 
   /** Inserts the key that the last `find` missed. */
-  insertFound(location: number): void {
+  insertAtFoundSlot(location: number): void {
     const partition = this.#foundPartition;
     const slots = this.#tables[partition];
     slots[this.#foundSlot] = this.#foundMixed;
     slots[this.#foundSlot + 1] = location;
-    if (this.#uses !== undefined) this.#uses[partition][this.#foundSlot >>> 1] = SWEEPS_SPARED.written;
+    if (this.#sweepsToSpare !== undefined)
+      this.#sweepsToSpare[partition][this.#foundSlot >>> 1] = EVICTION_SWEEPS_SPARED.written;
     const count = ++this.#counts[partition];
-    if (count > (slots.length >>> 1) * LOAD_MAX)
-      this.#resize(partition, Math.ceil((slots.length >>> 1) * TABLE_GROWTH_FACTOR));
+    if (count > (slots.length >>> 1) * LOAD_FACTOR_MAX)
+      this.#resizePartitionTable(partition, Math.ceil((slots.length >>> 1) * TABLE_GROWTH_FACTOR));
   }
 
   /** Updates the location of the key that the last `find` found. */
-  replaceFound(location: number): void {
+  replaceAtFoundSlot(location: number): void {
     this.#tables[this.#foundPartition][this.#foundSlot + 1] = location;
   }
 
   /**
-   * Repoints the slot that `findLocation` just found from one log location to another. Throws if another lookup came
-   * in between. Hot path.
+   * Repoints the slot that `findSlotPointingTo` just found from one log location to another. Throws if another lookup
+   * came in between. Hot path.
    */
-  moveFound(from: number, to: number): void {
+  relocateFoundSlot(from: number, to: number): void {
     const slots = this.#tables[this.#foundPartition];
     if (slots[this.#foundSlot + 1] !== from) throw new Error('the index was asked for another record since');
     slots[this.#foundSlot + 1] = to;
@@ -302,10 +314,10 @@ export class KeyIndex {
   }
 
   /** Removes the key that `find` has just found, and shifts displaced keys back into the hole. */
-  eraseFound(): void {
+  eraseFoundKey(): void {
     const partition = this.#foundPartition;
     const slots = this.#tables[partition];
-    const uses = this.#uses?.[partition];
+    const uses = this.#sweepsToSpare?.[partition];
     const end = slots.length;
     const capacity = end >>> 1;
     let hole = this.#foundSlot;
@@ -332,12 +344,12 @@ export class KeyIndex {
   each(partition: number, visit: (hash: number, location: number) => void): void {
     const slots = this.#tables[partition];
     for (let slot = 0; slot < slots.length; slot += 2) {
-      if (slots[slot + 1] !== 0) visit(hashOfMixed(slots[slot]), slots[slot + 1]);
+      if (slots[slot + 1] !== 0) visit(unmixHash(slots[slot]), slots[slot + 1]);
     }
   }
 
   /** Calls `visit` for each key with this hash; nearly always one, or all entries of a counter. */
-  eachOfHash(hash: number, visit: (location: number) => void): void {
+  forEachKeyWithHash(hash: number, visit: (location: number) => void): void {
     const slots = this.#tables[partitionOfHash(hash, this.#partitions)];
     const mixed = Math.imul(hash, MIX);
     const end = slots.length;
@@ -349,18 +361,18 @@ export class KeyIndex {
 
   /**
    * Visits, in no order, every key of `partition` whose unsigned mixed hash is at least `from` and below the return
-   * value. Reads about `slots` slots. Returns `PARTITION_END` at the end.
+   * value. Reads about `slots` slots. Returns `PARTITION_END_POSITION` at the end.
    *
    * The range is one of hashes, not of slots, so it means the same after growth and on other nodes. Hashes map to slots
    * in order, and no slot between a key's home and its actual slot is empty. So all keys of the range lie between the
    * home of `from` and the first empty slot after the range's last home.
    */
-  scanHashRange(partition: number, from: number, slots: number, visit: VisitKey): number {
+  scanHashRange(partition: number, from: number, slots: number, visit: IndexScanCallback): number {
     const table = this.#tables[partition];
     const capacity = table.length >>> 1;
-    const first = Math.floor(from * SLOT_SCALE * capacity);
+    const first = Math.floor(from * HASH_TO_FRACTION_SCALE * capacity);
     const last = first + slots;
-    const to = last >= capacity ? PARTITION_END : firstHashOfHomeSlot(last, capacity);
+    const to = last >= capacity ? PARTITION_END_POSITION : firstHashOfHomeSlot(last, capacity);
     for (let seen = 0, slot = first * 2; seen < capacity; seen++) {
       const location = table[slot + 1];
       if (location === 0) {
@@ -381,8 +393,8 @@ export class KeyIndex {
   }
 
   /** The slot at which the eviction sweep should continue after the last `sweepToUnusedKey` call. */
-  get handSlot(): number {
-    return this.#handSlot;
+  get evictionSweepSlot(): number {
+    return this.#evictionSweepSlot;
   }
 
   /**
@@ -390,42 +402,43 @@ export class KeyIndex {
    * Returns the log location of the first key that was not used recently, or 0. Hot path: 1 to 2 ns a slot.
    */
   sweepToUnusedKey(partition: number, slot: number, slots: number): number {
-    const uses = this.#uses?.[partition];
+    const uses = this.#sweepsToSpare?.[partition];
     const table = this.#tables[partition];
     const end = Math.min(slot + slots, table.length >>> 1);
     if (uses === undefined) {
-      this.#handSlot = end;
+      this.#evictionSweepSlot = end;
       return 0;
     }
     for (let at = slot; at < end; at++) {
       const location = table[at * 2 + 1];
       if (location === 0) continue;
       const use = uses[at];
-      if (use === SWEEPS_SPARED.never) continue;
+      if (use === EVICTION_SWEEPS_SPARED.never) continue;
       if (use === 0) {
-        this.#handSlot = at + 1;
+        this.#evictionSweepSlot = at + 1;
         return location;
       }
       uses[at] = use - 1;
     }
-    this.#handSlot = end;
+    this.#evictionSweepSlot = end;
     return 0;
   }
 
   /** Hash of the eviction candidate that `sweepToUnusedKey` last returned. */
   evictionCandidateHash(partition: number): number {
-    return hashOfMixed(this.#tables[partition][(this.#handSlot - 1) * 2]);
+    return unmixHash(this.#tables[partition][(this.#evictionSweepSlot - 1) * 2]);
   }
 
   /**
-   * Marks the candidate that `sweepToUnusedKey` last returned as not evictable, so that sweeps skip it until it is written
-   * again.
+   * Marks the candidate that `sweepToUnusedKey` last returned as not evictable, so that sweeps skip it until it is
+   * written again.
    */
   markNotEvictable(partition: number): void {
-    if (this.#uses !== undefined) this.#uses[partition][this.#handSlot - 1] = SWEEPS_SPARED.never;
+    if (this.#sweepsToSpare !== undefined)
+      this.#sweepsToSpare[partition][this.#evictionSweepSlot - 1] = EVICTION_SWEEPS_SPARED.never;
   }
 
-  #holdsKey(location: number, view: DataView, keyStart: number, keyLength: number, namespace: number): boolean {
+  #recordHasKey(location: number, view: DataView, keyStart: number, keyLength: number, namespace: number): boolean {
     const segment = this.#segments.segmentAt(location);
     const offset = this.#segments.offsetAt(location);
     const kind = kindOf(recordKindLength(segment.view, offset));
@@ -438,11 +451,11 @@ export class KeyIndex {
     );
   }
 
-  #resize(partition: number, capacity: number): void {
+  #resizePartitionTable(partition: number, capacity: number): void {
     const old = this.#tables[partition];
     const end = capacity * 2;
     const slots = new Int32Array(end);
-    const oldUses = this.#uses?.[partition];
+    const oldUses = this.#sweepsToSpare?.[partition];
     const uses = oldUses === undefined ? undefined : new Uint8Array(capacity);
     for (let from = 0; from < old.length; from += 2) {
       const location = old[from + 1];
@@ -459,8 +472,8 @@ export class KeyIndex {
     }
     const added = capacity - (old.length >>> 1);
     this.bytes += added * SLOT_BYTES;
-    if (uses !== undefined && this.#uses !== undefined) {
-      this.#uses[partition] = uses;
+    if (uses !== undefined && this.#sweepsToSpare !== undefined) {
+      this.#sweepsToSpare[partition] = uses;
       this.bytes += added;
     }
     this.#tables[partition] = slots;
@@ -468,20 +481,22 @@ export class KeyIndex {
 }
 
 /** Recovers a key's hash from the mixed (multiplied by `MIX`) form that the index stores. */
-export function hashOfMixed(mixed: number): number {
-  return Math.imul(mixed, MIX_INVERSE) >>> 0;
+export function unmixHash(mixed: number): number {
+  return Math.imul(mixed, HASH_MIX_INVERSE) >>> 0;
 }
 
-/** The slot where the search for a mixed hash begins. Hot path: `| 0` cuts the fraction off in half the time of `floor`. */
+/**
+ * The slot where the search for a mixed hash begins. Hot path: `| 0` cuts the fraction off in half the time of `floor`.
+ */
 function homeSlotOf(mixed: number, capacity: number): number {
-  return ((mixed >>> 0) * SLOT_SCALE * capacity) | 0;
+  return ((mixed >>> 0) * HASH_TO_FRACTION_SCALE * capacity) | 0;
 }
 
 /** The lowest mixed hash whose home slot is `home` or later. */
 function firstHashOfHomeSlot(home: number, capacity: number): number {
-  let hash = Math.ceil((home * PARTITION_END) / capacity);
+  let hash = Math.ceil((home * PARTITION_END_POSITION) / capacity);
   // The division may round either way; the mapping itself decides.
-  while (hash > 0 && Math.floor((hash - 1) * SLOT_SCALE * capacity) >= home) hash--;
-  while (Math.floor(hash * SLOT_SCALE * capacity) < home) hash++;
+  while (hash > 0 && Math.floor((hash - 1) * HASH_TO_FRACTION_SCALE * capacity) >= home) hash--;
+  while (Math.floor(hash * HASH_TO_FRACTION_SCALE * capacity) < home) hash++;
   return hash;
 }

@@ -1,4 +1,4 @@
-import { type KeyIndex, PARTITION_END, type VisitKey } from './hash-table.js';
+import { type IndexScanCallback, type KeyIndex, PARTITION_END_POSITION } from './hash-table.js';
 
 /** Skipping a whole partition is charged to a step's budget like scanning this many index slots. */
 const SKIPPED_PARTITION_COST_SLOTS = 16;
@@ -17,7 +17,7 @@ export class IndexWalk {
   }
 
   /** Visits the keys in about `slots` slots. Returns true when a pass over all partitions is complete. */
-  step(slots: number, visit: VisitKey): boolean {
+  step(slots: number, visit: IndexScanCallback): boolean {
     const index = this.#index;
     for (let left = slots; left > 0; ) {
       if (this.#partition >= index.partitions) {
@@ -26,9 +26,9 @@ export class IndexWalk {
       }
       const isSkipped = this.#skips(this.#partition);
       const cost = isSkipped ? SKIPPED_PARTITION_COST_SLOTS : Math.min(left, index.slotsOf(this.#partition));
-      this.#from = isSkipped ? PARTITION_END : index.scanHashRange(this.#partition, this.#from, cost, visit);
+      this.#from = isSkipped ? PARTITION_END_POSITION : index.scanHashRange(this.#partition, this.#from, cost, visit);
       left -= cost;
-      if (this.#from === PARTITION_END) {
+      if (this.#from === PARTITION_END_POSITION) {
         this.#partition++;
         this.#from = 0;
       }

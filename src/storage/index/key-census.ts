@@ -10,7 +10,7 @@ import {
 import { recordHasValue, valueExpiresAtMs } from '../../model/serial-record.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import type { KeyIndex } from './hash-table.js';
-import type { VersionTable } from './partition-digests.js';
+import type { PartitionDigests } from './partition-digests.js';
 
 /** Key counts of one Redis database, without deleted and expired keys. */
 export interface DatabaseCount {
@@ -21,10 +21,10 @@ export interface DatabaseCount {
 }
 
 /** The parts of a `KeyDirectory` that are sampled. */
-interface SampledDirectory {
+interface KeyDirectoryToSample {
   readonly index: KeyIndex;
   readonly segments: SegmentTable;
-  readonly versions: VersionTable;
+  readonly versions: PartitionDigests;
   readonly keys: number;
 }
 
@@ -44,20 +44,20 @@ interface ExpirySample {
 const SAMPLE_SLOTS = 16_384;
 const SAMPLE_PARTITIONS_MAX = 256;
 /** Above this many keys the sample is cached briefly, since many clients send INFO whenever they connect. */
-const UNCACHED_KEYS_MAX = 2000;
+const KEYS_WITHOUT_SAMPLE_CACHE_MAX = 2000;
 const SAMPLE_CACHE_MS = 250;
 
 /**
  * Counts the values of each Redis database. The counts are exact, except for values that have expired: they stay in the
  * index until they are purged, and their share is estimated from a sample.
  */
-export class KeyCensus {
-  readonly #directory: SampledDirectory;
+export class DatabaseKeyCounts {
+  readonly #directory: KeyDirectoryToSample;
   readonly #withoutExpiry: Int32Array = new Int32Array(DATABASES);
   readonly #withExpiry: Int32Array = new Int32Array(DATABASES);
   #cached: { readonly atMs: number; readonly samples: readonly ExpirySample[] } | undefined;
 
-  constructor(directory: SampledDirectory) {
+  constructor(directory: KeyDirectoryToSample) {
     this.#directory = directory;
   }
 
@@ -75,25 +75,25 @@ export class KeyCensus {
 
   /** Returns the counts of each database; `nowMs` is the wall clock. */
   countsByDatabase(nowMs: number): DatabaseCount[] {
-    return this.#samplesAt(nowMs).map(({ all, alive, ttlMs }, database) => {
+    return this.#cachedExpirySamples(nowMs).map(({ all, alive, ttlMs }, database) => {
       const expiring = Math.round(this.#withExpiry[database] * (all === 0 ? 1 : alive / all));
       const averageTtlMs = alive === 0 ? 0 : Math.round(ttlMs / alive);
       return { keys: this.#withoutExpiry[database] + expiring, expiring, averageTtlMs };
     });
   }
 
-  #samplesAt(nowMs: number): readonly ExpirySample[] {
+  #cachedExpirySamples(nowMs: number): readonly ExpirySample[] {
     if (this.#cached !== undefined && Math.abs(nowMs - this.#cached.atMs) < SAMPLE_CACHE_MS)
       return this.#cached.samples;
     const samples = Array.from({ length: DATABASES }, () => ({ all: 0, alive: 0, ttlMs: 0 }));
-    this.#sample((database, expiresAtMs, weight) => {
+    this.#sampleExpiringKeys((database, expiresAtMs, weight) => {
       const sample = samples[database];
       sample.all += weight;
       if (expiresAtMs <= nowMs) return;
       sample.alive += weight;
       sample.ttlMs += weight * (expiresAtMs - nowMs);
     });
-    this.#cached = this.#directory.keys > UNCACHED_KEYS_MAX ? { atMs: nowMs, samples } : undefined;
+    this.#cached = this.#directory.keys > KEYS_WITHOUT_SAMPLE_CACHE_MAX ? { atMs: nowMs, samples } : undefined;
     return samples;
   }
 
@@ -101,7 +101,7 @@ export class KeyCensus {
    * Calls `visit` for a sample of the values with an expiry; each stands for `weight` keys. Samples many partitions,
    * because they are purged at different times.
    */
-  #sample(visit: (database: number, expiresAtMs: number, weight: number) => void): void {
+  #sampleExpiringKeys(visit: (database: number, expiresAtMs: number, weight: number) => void): void {
     if (this.#withExpiry.every((count) => count === 0)) return;
     const { index, segments, versions } = this.#directory;
     const held: number[] = [];

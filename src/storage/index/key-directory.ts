@@ -16,14 +16,21 @@ import {
   recordKindLength,
   recordNode,
 } from '../../model/record.js';
-import { absentFromMs, NEVER_ABSENT, readSharedSerialHead, recordHasValue } from '../../model/serial-record.js';
+import {
+  collectionRootOffset,
+  deletedOrExpiredAtMs,
+  NEVER_EXPIRES,
+  readPaxosHeaderIntoScratch,
+  recordHasValue,
+} from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import type { SegmentTable } from '../log/segment-table.js';
 import { headerIsPlausible, verifyRecord } from '../log/verify-record.js';
 import { KeyIndex } from './hash-table.js';
-import { KeyCensus } from './key-census.js';
+import { DatabaseKeyCounts } from './key-census.js';
 import { MetaRecords } from './meta-records.js';
-import { VersionTable } from './partition-digests.js';
+import { Pages } from './pages.js';
+import { PartitionDigests } from './partition-digests.js';
 import type { Placement } from './placement.js';
 import { SERIAL_PURGES_META, type StoredWatermark, Watermarks } from './watermarks.js';
 
@@ -31,23 +38,26 @@ import { SERIAL_PURGES_META, type StoredWatermark, Watermarks } from './watermar
 export const VersionVerdict = { newest: 0, duplicate: 1, superseded: 2 } as const;
 
 /**
- * What compaction does with a record: it drops a superseded one, moves a live one, and carries along a purged one that
- * must still hide older versions in the log (docs/design/replication.md#purged-tombstones-stay-in-the-log).
+ * What compaction does with a record. `drop`: it is superseded. `move`: it is live, and is copied. `carry`: it is a
+ * purged deletion, copied only because it must still hide older versions in the log
+ * (docs/design/replication.md#purged-tombstones-stay-in-the-log).
  */
 export const CompactionFate = { drop: 0, move: 1, carry: 2 } as const;
 
 /**
  * Tracks the newest record of each key and meta name, and counts the live bytes of each segment, for compaction. Among
- * plain versions the stamp decides, in whatever order they were appended. An acceptor's state replaces what came before.
+ * plain versions the stamp decides, in whatever order they were appended. An acceptor's state replaces what came
+ * before.
  */
 export class KeyDirectory {
   readonly segments: SegmentTable;
   readonly index: KeyIndex;
+  readonly pages: Pages;
   readonly metas: MetaRecords = new MetaRecords();
   /** Digests of the index, for anti-entropy. */
-  readonly versions: VersionTable = new VersionTable();
+  readonly versions: PartitionDigests = new PartitionDigests();
   readonly watermarks: Watermarks = new Watermarks();
-  readonly census: KeyCensus = new KeyCensus(this);
+  readonly census: DatabaseKeyCounts = new DatabaseKeyCounts(this);
   /** For each partition, the LSN up to which its records were discarded by dropping it; 0 if it was never dropped. */
   dropped: Float64Array = new Float64Array(0);
   hashSeed: number;
@@ -62,15 +72,15 @@ export class KeyDirectory {
   /** The highest Lamport counter of any stamp or ballot that was indexed. */
   highestLamportCounter = 0;
   /**
-   * Lamport counter of the local version, after `compareWithIndexed` has found an incoming record not to be newer. `heldNode`
-   * completes the stamp, and `heldSerial` says whether the key is managed by Paxos.
+   * Lamport counter of the local version, after `compareWithIndexedVersion` has found an incoming record not to be
+   * newer. `heldNode` completes the stamp, and `heldSerial` says whether the key is managed by Paxos.
    */
   heldCounter = 0;
   heldNode = 0;
   heldSerial = false;
   /**
-   * Log location of the local record that `compareWithIndexed` last compared against; 0 if the key had none and the purge watermark
-   * rejected the incoming record.
+   * Log location of the local record that `compareWithIndexedVersion` last compared against; 0 if the key had none and
+   * the purge watermark rejected the incoming record.
    */
   #comparedLocation = 0;
   /**
@@ -82,8 +92,9 @@ export class KeyDirectory {
   constructor(segments: SegmentTable, placement: Placement) {
     this.segments = segments;
     this.index = new KeyIndex(segments, placement.partitions);
+    this.pages = new Pages(segments);
     this.hashSeed = placement.hashSeed;
-    this.#reset(placement.partitions);
+    this.#resetPartitionState(placement.partitions);
   }
 
   /** Whether the index is empty. */
@@ -91,7 +102,7 @@ export class KeyDirectory {
     return this.keys + this.tombstones + this.entries + this.registers === 0;
   }
 
-  hasPlacement(placement: Placement): boolean {
+  usesPlacement(placement: Placement): boolean {
     return this.index.partitions === placement.partitions && this.hashSeed === placement.hashSeed;
   }
 
@@ -100,10 +111,10 @@ export class KeyDirectory {
     // An empty index with the same number of partitions can stay, which saves 40 ms at start-up.
     if (!this.isEmpty || this.index.partitions !== placement.partitions) this.index.reset(placement.partitions);
     this.hashSeed = placement.hashSeed;
-    this.#reset(placement.partitions);
+    this.#resetPartitionState(placement.partitions);
   }
 
-  #reset(partitions: number): void {
+  #resetPartitionState(partitions: number): void {
     this.versions.reset(partitions);
     this.watermarks.reset(partitions);
     this.census.reset();
@@ -116,10 +127,13 @@ export class KeyDirectory {
     this.registers = 0;
   }
 
-  /** Enters the version or counter entry at `offset` into the index if it is the newest. Returns a `VersionVerdict`. Hot path. */
+  /**
+   * Enters the version or counter entry at `offset` into the index if it is the newest. Returns a `VersionVerdict`. Hot
+   * path.
+   */
   indexIfNewest(segment: Segment, offset: number, hash: number): number {
     const { view } = segment;
-    let verdict = this.compareWithIndexed(view, offset, hash);
+    let verdict = this.compareWithIndexedVersion(view, offset, hash);
     if (isPaxosRecordKind(kindOf(recordKindLength(view, offset)))) verdict = VersionVerdict.newest;
     else if (verdict !== VersionVerdict.newest && this.heldSerial && this.metas.lsnOf(SERIAL_PURGES_META) !== 0) {
       verdict = VersionVerdict.newest;
@@ -139,17 +153,17 @@ export class KeyDirectory {
     const kindLength = recordKindLength(view, offset);
     const kind = kindOf(kindLength);
     // After a restart the node's clock must be above every ballot that it promised.
-    const promised = isPaxosRecordKind(kind) ? readSharedSerialHead(view, offset).promisedCounter : 0;
+    const promised = isPaxosRecordKind(kind) ? readPaxosHeaderIntoScratch(view, offset).promisedCounter : 0;
     const counter = Math.max(promised, recordCounter(view, offset));
     if (counter > this.highestLamportCounter) this.highestLamportCounter = counter;
     const partition = index.foundPartition;
     const held = index.lastFoundLocation(hash);
-    if (held === 0) index.insertFound(segments.locationOf(segment, offset));
+    if (held === 0) index.insertAtFoundSlot(segments.locationOf(segment, offset));
     else {
-      index.replaceFound(segments.locationOf(segment, offset));
-      index.noteWritten(kind !== RecordKind.tombstone);
+      index.replaceAtFoundSlot(segments.locationOf(segment, offset));
+      index.markRecentlyWritten(kind !== RecordKind.tombstone);
       this.#accountRemovedRecord(segments.segmentAt(held), segments.offsetAt(held), partition, hash);
-      if (this.#isBelowWatermark(partition, view, offset)) this.versions.hasLateArrival[partition] = 1;
+      if (this.#isBelowPurgeWatermark(partition, view, offset)) this.versions.hasLateArrival[partition] = 1;
     }
     this.#accountAddedRecord(partition, hash, kind, view, offset);
     segment.markLive(offset, paddedRecordBytes(lengthOf(kindLength)));
@@ -159,7 +173,14 @@ export class KeyDirectory {
    * Indexes a new value or tombstone for the key last passed to `locate`, without looking it up again. The caller
    * guarantees that the stamp is above the key's current one. Hot path: nearly every write.
    */
-  indexNextVersion(segment: Segment, offset: number, bytes: number, kind: number, counter: number, hash: number): void {
+  indexNewerVersionOfFoundKey(
+    segment: Segment,
+    offset: number,
+    bytes: number,
+    kind: number,
+    counter: number,
+    hash: number,
+  ): void {
     const { index, versions, segments } = this;
     const { view } = segment;
     if (counter > this.highestLamportCounter) this.highestLamportCounter = counter;
@@ -167,15 +188,15 @@ export class KeyDirectory {
     const held = index.lastFoundLocation(hash);
     const isLasting = kind === RecordKind.value && recordFlags(view, offset) === 0;
     if (held === 0) {
-      index.insertFound(segments.locationOf(segment, offset));
+      index.insertAtFoundSlot(segments.locationOf(segment, offset));
       this.#accountAddedRecord(partition, hash, kind, view, offset);
     } else {
       const heldSegment = segments.segmentAt(held);
       const heldOffset = segments.offsetAt(held);
       const heldView = heldSegment.view;
       const heldKindLength = recordKindLength(heldView, heldOffset);
-      index.replaceFound(segments.locationOf(segment, offset));
-      index.noteWritten(kind !== RecordKind.tombstone);
+      index.replaceAtFoundSlot(segments.locationOf(segment, offset));
+      index.markRecentlyWritten(kind !== RecordKind.tombstone);
       if (isLasting && kindOf(heldKindLength) === RecordKind.value && recordFlags(heldView, heldOffset) === 0) {
         versions.replace(partition, hash, heldView, heldOffset, view, offset);
         heldSegment.markDead(heldOffset, paddedRecordBytes(lengthOf(heldKindLength)));
@@ -183,7 +204,7 @@ export class KeyDirectory {
         this.#accountRemovedRecord(heldSegment, heldOffset, partition, hash);
         this.#accountAddedRecord(partition, hash, kind, view, offset);
       }
-      if (counter <= this.watermarks.highestLamportCounter && this.#isBelowWatermark(partition, view, offset)) {
+      if (counter <= this.watermarks.highestLamportCounter && this.#isBelowPurgeWatermark(partition, view, offset)) {
         versions.hasLateArrival[partition] = 1;
       }
     }
@@ -201,17 +222,17 @@ export class KeyDirectory {
   }
 
   /**
-   * Looks up the key of the record at `view[offset]`, and returns a `VersionVerdict`: whether the record is newer than, equal
-   * to or older than the indexed version. Hot path.
+   * Looks up the key of the record at `view[offset]`, and returns a `VersionVerdict`: whether the record is newer than,
+   * equal to or older than the indexed version. Hot path.
    */
-  compareWithIndexed(view: DataView, offset: number, hash: number): number {
+  compareWithIndexedVersion(view: DataView, offset: number, hash: number): number {
     const kind = kindOf(recordKindLength(view, offset));
     const keyStart = offset + RECORD_HEADER_BYTES;
     const held = this.index.find(hash, view, keyStart, recordKeyLength(view, offset), namespaceOf(kind));
     const partition = this.index.foundPartition;
     if (held === 0)
-      return this.#isBelowWatermark(partition, view, offset)
-        ? this.#supersededByWatermark(partition)
+      return this.#isBelowPurgeWatermark(partition, view, offset)
+        ? this.#rejectAsBelowPurgeWatermark(partition)
         : VersionVerdict.newest;
     this.#comparedLocation = held;
     return this.#compareVersions(this.segments.segmentAt(held).view, this.segments.offsetAt(held), view, offset);
@@ -221,13 +242,13 @@ export class KeyDirectory {
    * Forgets which local record was last verified, since it may have been damaged or moved. Call before each batch of
    * records from a peer.
    */
-  resetVerifiedRecord(): void {
+  forgetLastVerifiedRecord(): void {
     this.#verified = 0;
   }
 
   /**
-   * Verifies the checksum of the local record that made `compareWithIndexed` reject a peer's record, before its stamp is sent back.
-   * Skips repeats, because one batch may bring thousands of older versions of one long value.
+   * Verifies the checksum of the local record that made `compareWithIndexedVersion` reject a peer's record, before its
+   * stamp is sent back. Skips repeats, because one batch may bring thousands of older versions of one long value.
    */
   verifyComparedRecord(): void {
     const held = this.#comparedLocation;
@@ -236,17 +257,21 @@ export class KeyDirectory {
     this.#verified = held;
   }
 
-  /** Decides whether compaction drops or copies the record at `offset`. Returns a `CompactionFate`. Hot path: once per record. */
+  /**
+   * Decides whether compaction drops or copies the record at `offset`. Returns a `CompactionFate`. Hot path: once per
+   * record.
+   */
   compactionFateOf(segment: Segment, offset: number): number {
     const { view } = segment;
     const kind = kindOf(recordKindLength(view, offset));
     if (kind === RecordKind.meta)
       return this.metas.isLiveRecord(segment, offset) ? CompactionFate.move : CompactionFate.drop;
+    if (kind === RecordKind.page) return this.pages.isLive(segment, offset) ? CompactionFate.move : CompactionFate.drop;
     if (!isReplicatedKind(kind)) return CompactionFate.drop;
-    const hash = this.hashAt(segment, offset);
-    if (this.index.findLocation(hash, this.segments.locationOf(segment, offset))) return CompactionFate.move;
+    const hash = this.keyHashOfRecordAt(segment, offset);
+    if (this.index.findSlotPointingTo(hash, this.segments.locationOf(segment, offset))) return CompactionFate.move;
     // The common case, decided without reading the newer version.
-    if (absentFromMs(kind, view, offset) === NEVER_ABSENT) return CompactionFate.drop;
+    if (deletedOrExpiredAtMs(kind, view, offset) === NEVER_EXPIRES) return CompactionFate.drop;
     const keyStart = offset + RECORD_HEADER_BYTES;
     if (this.index.find(hash, view, keyStart, recordKeyLength(view, offset), Namespace.key) !== 0)
       return CompactionFate.drop;
@@ -261,10 +286,10 @@ export class KeyDirectory {
   }
 
   /**
-   * The offset of the live record that begins in the 16 bytes at `unit` (`Segment.nextLive`); 0 if memory is damaged.
-   * An offset counts only if the index points to it, so bytes of a value are never taken for a record. Hot path.
+   * The exact offset of the live record that begins in the 16-byte block at `unit`; 0 if memory is damaged. An offset
+   * counts only if the index points to it, so bytes of a value are never taken for a record. Hot path.
    */
-  liveRecordOffsetIn(segment: Segment, unit: number): number {
+  liveRecordOffsetInBlock(segment: Segment, unit: number): number {
     for (let offset = unit; offset < unit + 16; offset += 4) {
       if (headerIsPlausible(segment, offset) && this.compactionFateOf(segment, offset) === CompactionFate.move)
         return offset;
@@ -278,10 +303,12 @@ export class KeyDirectory {
     if (kindOf(kindLength) === RecordKind.meta) {
       if (!this.metas.isLiveRecord(from, fromOffset)) return false;
       this.metas.relocate(from, fromOffset, to, toOffset);
+    } else if (kindOf(kindLength) === RecordKind.page) {
+      if (!this.pages.relocate(from, fromOffset, to, toOffset)) return false;
     } else {
       const location = this.segments.locationOf(from, fromOffset);
-      if (!this.index.findLocation(this.hashAt(from, fromOffset), location)) return false;
-      this.index.replaceFound(this.segments.locationOf(to, toOffset));
+      if (!this.index.findSlotPointingTo(this.keyHashOfRecordAt(from, fromOffset), location)) return false;
+      this.index.replaceAtFoundSlot(this.segments.locationOf(to, toOffset));
     }
     const bytes = paddedRecordBytes(lengthOf(kindLength));
     from.markDead(fromOffset, bytes);
@@ -290,19 +317,20 @@ export class KeyDirectory {
   }
 
   /**
-   * Points the index to the compacted copy of a record, whose slot `KeyIndex.findLocation` has just found. Hot path.
+   * Points the index to the compacted copy of a record, whose slot `KeyIndex.findSlotPointingTo` has just found. Hot
+   * path.
    */
-  relocateFound(from: Segment, fromOffset: number, to: Segment, toOffset: number, bytes: number): void {
+  relocateFoundRecord(from: Segment, fromOffset: number, to: Segment, toOffset: number, bytes: number): void {
     const { segments } = this;
-    this.index.moveFound(segments.locationOf(from, fromOffset), segments.locationOf(to, toOffset));
+    this.index.relocateFoundSlot(segments.locationOf(from, fromOffset), segments.locationOf(to, toOffset));
     from.markDead(fromOffset, bytes);
     to.markLive(toOffset, bytes);
   }
 
   /** Removes the version at `location` from the index. Its record stays in the log until compaction may drop it. */
   erase(hash: number, location: number): void {
-    if (!this.index.findLocation(hash, location)) return;
-    this.index.eraseFound();
+    if (!this.index.findSlotPointingTo(hash, location)) return;
+    this.index.eraseFoundKey();
     const { segments } = this;
     this.#accountRemovedRecord(
       segments.segmentAt(location),
@@ -328,8 +356,8 @@ export class KeyDirectory {
       const segment = segments.segmentAt(location);
       const { view } = segment;
       const offset = segments.offsetAt(location);
-      const goneMs = absentFromMs(segment.kindAt(offset), view, offset);
-      if (goneMs === NEVER_ABSENT) return;
+      const goneMs = deletedOrExpiredAtMs(segment.kindAt(offset), view, offset);
+      if (goneMs === NEVER_EXPIRES) return;
       if (segment.lsnAt(offset) <= watermark.lsn && isRecordErasableBy(watermark, view, offset)) {
         // A flipped bit may make a value look expired.
         verifyRecord(segment, offset);
@@ -347,8 +375,8 @@ export class KeyDirectory {
   }
 
   /**
-   * If a copied, unindexed record is a tombstone or expiring value, adds its size to the bytes that compaction may
-   * have to keep in its segment to hide older versions.
+   * Accounts for a record that was copied into `segment` but is not in the index. If it is a tombstone or expiring
+   * value, its size counts as bytes that compaction may have to keep to hide older versions.
    */
   countUnindexedTombstone(segment: Segment, offset: number): void {
     this.#adjustTombstoneBytes(segment, offset, 1);
@@ -363,7 +391,7 @@ export class KeyDirectory {
   }
 
   /** Hash of the key, or of the counter, of the record at `offset`. Hot path. */
-  hashAt({ bytes, view }: Pick<Segment, 'bytes' | 'view'>, offset: number): number {
+  keyHashOfRecordAt({ bytes, view }: Pick<Segment, 'bytes' | 'view'>, offset: number): number {
     const keyStart = offset + RECORD_HEADER_BYTES;
     const kind = kindOf(recordKindLength(view, offset));
     return recordHash(kind, bytes, view, keyStart, recordKeyLength(view, offset), this.hashSeed);
@@ -375,7 +403,7 @@ export class KeyDirectory {
    */
   #verifyRecordsWithHash(hash: number): void {
     const { segments } = this;
-    this.index.eachOfHash(hash, (location) => {
+    this.index.forEachKeyWithHash(hash, (location) => {
       verifyRecord(segments.segmentAt(location), segments.offsetAt(location));
     });
   }
@@ -404,10 +432,10 @@ export class KeyDirectory {
   }
 
   /**
-   * Returns `VersionVerdict.superseded` for an incoming version at or below the purge watermark, whose key is absent here.
-   * Such a key counts as deleted at the watermark.
+   * Returns `VersionVerdict.superseded` for an incoming version at or below the purge watermark, whose key is absent
+   * here. Such a key counts as deleted at the watermark.
    */
-  #supersededByWatermark(partition: number): number {
+  #rejectAsBelowPurgeWatermark(partition: number): number {
     this.heldCounter = this.watermarks.counters[partition];
     this.heldNode = this.watermarks.nodes[partition];
     this.heldSerial = false;
@@ -433,13 +461,15 @@ export class KeyDirectory {
     if (kind === RecordKind.meta) return;
     const bytes = delta * paddedRecordBytes(lengthOf(kindLength));
     if (kind === RecordKind.tombstone) segment.tombstoneBytes += bytes;
-    else if (absentFromMs(kind, view, offset) !== NEVER_ABSENT) segment.expiringBytes += bytes;
+    else if (deletedOrExpiredAtMs(kind, view, offset) !== NEVER_EXPIRES) segment.expiringBytes += bytes;
   }
 
   /** Updates the digests and key counts for a record that was added to the index. */
   #accountAddedRecord(partition: number, hash: number, kind: number, view: DataView, offset: number): void {
     this.versions.add(partition, hash, kind, view, offset);
     this.#adjustKeyCounts(kind, view, offset, 1);
+    const root = kind === RecordKind.serial && this.pages.isCountingReferences ? collectionRootOffset(view, offset) : 0;
+    if (root !== 0) this.pages.addReferencesOfRoot(hash, view, root);
   }
 
   /** Updates the digests and key counts for a record that was removed from the index, and marks the record dead. */
@@ -448,6 +478,12 @@ export class KeyDirectory {
     const kind = segment.kindAt(offset);
     this.versions.remove(partition, hash, kind, view, offset);
     this.#adjustKeyCounts(kind, view, offset, -1);
+    const root = kind === RecordKind.serial && this.pages.isCountingReferences ? collectionRootOffset(view, offset) : 0;
+    if (root !== 0) {
+      // A flipped bit in the name of a page would free another one.
+      verifyRecord(segment, offset);
+      this.pages.removeReferencesOfRoot(view, root);
+    }
     this.#adjustTombstoneBytes(segment, offset, 1);
     segment.markDead(offset, paddedRecordBytes(lengthOf(recordKindLength(view, offset))));
   }
@@ -456,7 +492,7 @@ export class KeyDirectory {
    * Whether the record's stamp is at or below the partition's purge watermark. Always false for Paxos states, which
    * the acceptor checks, and for counters, which are never deleted.
    */
-  #isBelowWatermark(partition: number, view: DataView, offset: number): boolean {
+  #isBelowPurgeWatermark(partition: number, view: DataView, offset: number): boolean {
     if (kindOf(recordKindLength(view, offset)) >= RecordKind.serial) return false;
     return this.watermarks.covers(partition, recordCounter(view, offset), recordNode(view, offset));
   }

@@ -38,20 +38,23 @@ export class LaggingKeys {
     return this.#keys.size;
   }
 
-  /** Notes that a newer state was refused. Ignored when the list is full; anti-entropy notes it again. */
+  /**
+   * Marks a key as out of date here, because a peer's newer state was refused. Does nothing if the list is full;
+   * anti-entropy finds the key again.
+   */
   markLagging(namespace: number, key: Uint8Array, hash: number, { accepted, stamp, content }: VersionIdentity): void {
     const lagging = { namespace, key: key.slice(), hash, refused: { accepted, stamp, content } };
     const name = mapKeyOf(lagging);
     if (!this.#keys.has(name) && this.#keys.size < SERIAL_LAGGING_KEYS_MAX) this.#keys.set(name, lagging);
   }
 
-  /** All noted keys. Some may have caught up since. */
+  /** All keys that were marked as out of date on this replica. Some may have caught up since. */
   all(): Iterable<LaggingKey> {
     return this.#keys.values();
   }
 
-  /** Removes a key, and returns whether it still lags. */
-  removeAndCheck(key: LaggingKey): boolean {
+  /** Removes a key from the list, and returns whether this replica is still behind on it. */
+  removeAndCheckIfStillLagging(key: LaggingKey): boolean {
     this.#keys.delete(mapKeyOf(key));
     const held = this.#states.read(key.namespace, key.hash, viewOf(key.key), 0, key.key.length);
     return isNewer(key.refused, held);

@@ -25,9 +25,9 @@ export class MetaRecords {
     const name = nameAt(segment, offset);
     const held = this.#entries.get(name);
     if (held !== undefined && held.lsn > lsn) return name;
-    held?.segment.markDead(held.offset, held.segment.sizeAt(held.offset));
+    held?.segment.markDead(held.offset, held.segment.recordSizeAt(held.offset));
     this.#entries.set(name, { segment, offset, lsn });
-    segment.markLive(offset, segment.sizeAt(offset));
+    segment.markLive(offset, segment.recordSizeAt(offset));
     return name;
   }
 

@@ -16,13 +16,13 @@ import type { KeyDirectory } from './key-directory.js';
 import type { Watermark } from './watermarks.js';
 
 /** Index slots scanned in one slice: a cache miss or two each, 0.03 to 0.08 ms (`bench/micro/storage.ts`). */
-const SCAN_SLICE_SLOTS = 256;
+const INDEX_SLOTS_PER_SCAN_SLICE = 256;
 /**
  * Maximum number of keys that one step of a scan buffers. Only thousands of keys with the same 32-bit hash can exceed
  * it. Then the half that sorts first is kept, and the rest is left to a later step.
  */
-const ENTRIES_MAX: number = SCAN_SLICE_SLOTS * 4;
-const ENTRIES_KEPT_ON_OVERFLOW: number = ENTRIES_MAX / 2;
+const WINDOW_KEYS_MAX: number = INDEX_SLOTS_PER_SCAN_SLICE * 4;
+const WINDOW_KEYS_KEPT_ON_OVERFLOW: number = WINDOW_KEYS_MAX / 2;
 
 /**
  * The keys or counters in a short range of one partition, in scan order: by mixed hash, then by key bytes. All scans of
@@ -30,8 +30,8 @@ const ENTRIES_KEPT_ON_OVERFLOW: number = ENTRIES_MAX / 2;
  */
 export class ScanWindow {
   readonly #directory: KeyDirectory;
-  readonly #mixed: Uint32Array = new Uint32Array(ENTRIES_MAX);
-  readonly #locations: Int32Array = new Int32Array(ENTRIES_MAX);
+  readonly #mixed: Uint32Array = new Uint32Array(WINDOW_KEYS_MAX);
+  readonly #locations: Int32Array = new Int32Array(WINDOW_KEYS_MAX);
   #order: number[] = [];
   #prefix: Uint8Array = NO_BYTES;
   #prefixView: DataView = viewOf(NO_BYTES);
@@ -72,8 +72,8 @@ export class ScanWindow {
     this.seen = 0;
     this.truncated = false;
     this.#order = [];
-    this.end = this.#directory.index.scanHashRange(partition, from, SCAN_SLICE_SLOTS, this.#addIfMatching);
-    this.#sort();
+    this.end = this.#directory.index.scanHashRange(partition, from, INDEX_SLOTS_PER_SCAN_SLICE, this.#addIfMatching);
+    this.#sortIntoScanOrder();
     if (namespace === Namespace.counter) {
       this.#order = this.#order.filter(
         (at, place, order) => place === 0 || this.#compareKeys(at, order[place - 1]) !== 0,
@@ -98,16 +98,16 @@ export class ScanWindow {
     const keyStart = offset + RECORD_HEADER_BYTES;
     const keyLength = this.#keyLength(view, offset);
     // A flipped bit changes the key's hash. Without this check the prefix filter might skip a damaged key.
-    if (scanPosition(this.#directory.hashAt(segment, offset)) !== mixed) verifyRecord(segment, offset);
-    if (!this.#isWanted(kind, segment, offset)) return;
+    if (scanPosition(this.#directory.keyHashOfRecordAt(segment, offset)) !== mixed) verifyRecord(segment, offset);
+    if (!this.#isInScannedNamespace(kind, segment, offset)) return;
     const prefixLength = this.#prefix.length;
     if (prefixLength > keyLength) return;
     if (prefixLength > 0 && !sameBytes(view, keyStart, this.#prefixView, 0, prefixLength)) return;
     if (mixed === this.#from && this.#after.length > 0) {
       if (Buffer.compare(this.#keyAt(location), this.#after) <= 0) return;
     }
-    if (this.count === ENTRIES_MAX) {
-      this.#sort();
+    if (this.count === WINDOW_KEYS_MAX) {
+      this.#sortIntoScanOrder();
       this.#truncateToFirstHalf();
     }
     this.#mixed[this.count] = mixed;
@@ -125,7 +125,7 @@ export class ScanWindow {
   positionOf(place: number): number {
     return this.#mixed[this.#order[place]];
   }
-  /** Length of the key or counter name, which begins the record's key. */
+  /** Length of the key at index `place` of the scan order; for a counter, the length of its name. */
   keyLengthOf(place: number): number {
     return this.#keyLength(this.segmentOf(place).view, this.offsetOf(place));
   }
@@ -138,7 +138,7 @@ export class ScanWindow {
    * Whether the record belongs to the scanned namespace (keys or counters). A counter's Paxos register counts only if
    * it has a value.
    */
-  #isWanted(kind: number, segment: Segment, offset: number): boolean {
+  #isInScannedNamespace(kind: number, segment: Segment, offset: number): boolean {
     if (this.#namespace === undefined) return true;
     const isKey = namespaceOf(kind) === Namespace.key;
     if (isKey !== (this.#namespace === Namespace.key)) return false;
@@ -154,23 +154,23 @@ export class ScanWindow {
     return recordKeyLength(view, offset) - (isEntry && this.#namespace === Namespace.counter ? ENTRY_ID_BYTES : 0);
   }
 
-  #sort(): void {
+  #sortIntoScanOrder(): void {
     const mixed = this.#mixed;
     const order: number[] = [];
     for (let index = 0; index < this.count; index++) order.push(index);
     order.sort((left, right) => mixed[left] - mixed[right] || this.#compareKeys(left, right));
     this.#order = order;
-    if (this.truncated && this.count > ENTRIES_KEPT_ON_OVERFLOW) this.#truncateToFirstHalf();
+    if (this.truncated && this.count > WINDOW_KEYS_KEPT_ON_OVERFLOW) this.#truncateToFirstHalf();
   }
 
   #truncateToFirstHalf(): void {
-    const kept = this.#order.slice(0, ENTRIES_KEPT_ON_OVERFLOW);
+    const kept = this.#order.slice(0, WINDOW_KEYS_KEPT_ON_OVERFLOW);
     const mixed = kept.map((index) => this.#mixed[index]);
     const locations = kept.map((index) => this.#locations[index]);
     this.#mixed.set(mixed);
     this.#locations.set(locations);
     this.#order = kept.map((_, index) => index);
-    this.count = ENTRIES_KEPT_ON_OVERFLOW;
+    this.count = WINDOW_KEYS_KEPT_ON_OVERFLOW;
     this.truncated = true;
   }
 

@@ -1,5 +1,5 @@
 import { RecordKind } from '../../model/record.js';
-import { absentFromMs, NEVER_ABSENT } from '../../model/serial-record.js';
+import { deletedOrExpiredAtMs, NEVER_EXPIRES } from '../../model/serial-record.js';
 
 /**
  * Number of hash buckets per partition, each with its own digest. That takes 128 KiB for 256 partitions, and gives 60
@@ -9,17 +9,18 @@ export const ANTI_ENTROPY_BUCKETS = 64;
 /** Length of a partition's table: two 32-bit words per bucket. */
 export const ANTI_ENTROPY_TABLE_WORDS: number = ANTI_ENTROPY_BUCKETS * 2;
 
-const COUNTER_HIGH_MASK: number = 2 ** 21 - 1;
+const LAMPORT_COUNTER_HIGH_WORD_MASK: number = 2 ** 21 - 1;
 
 /**
  * Digests of a node's data. Each partition and hash bucket has 64 bits: the XOR of a mix of (key hash, stamp, kind)
- * over all newest versions (docs/design/replication.md#anti-entropy). Replicas with equal tables hold the same versions.
- * Adding and removing a version are the same operation, in any order. Flags, such as expiry, are not included.
+ * over all newest versions (docs/design/replication.md#anti-entropy). Replicas with equal tables hold the same
+ * versions. Adding and removing a version are the same operation, in any order. Flags, such as expiry, are not
+ * included.
  *
- * Hot path: `xorVersionIntoDigest` runs once for each version admitted and once for each it replaces, about 10 ns with its memory;
- * `bench/micro/version-table.ts` watches it.
+ * Hot path: `xorVersionIntoDigest` runs once for each version admitted and once for each it replaces, about 10 ns with
+ * its memory; `bench/micro/version-table.ts` watches it.
  */
-export class VersionTable {
+export class PartitionDigests {
   /** All digests in one flat array: two 32-bit words for each hash bucket of each partition. */
   words: Int32Array = new Int32Array(0);
   /** By partition: the number of deleted and expiring keys, which may eventually be purged. */
@@ -88,8 +89,8 @@ export class VersionTable {
     delta: number,
   ): void {
     xorVersionIntoDigest(this.words, partition * ANTI_ENTROPY_TABLE_WORDS, hash, kind, view, offset);
-    const goneMs = absentFromMs(kind, view, offset);
-    if (goneMs !== NEVER_ABSENT) {
+    const goneMs = deletedOrExpiredAtMs(kind, view, offset);
+    if (goneMs !== NEVER_EXPIRES) {
       this.purgeableKeys[partition] += delta;
       if (delta === 1) this.purgeablesAdded++;
       if (delta === 1 && goneMs < this.firstGoneMs[partition]) this.firstGoneMs[partition] = goneMs;
@@ -153,7 +154,7 @@ export function xorVersionIntoDigest(
   const key = hash | 0;
   const origin = view.getUint16(offset + 14, true) | (kind << 16);
   const low = view.getInt32(offset + 16, true);
-  const high = Math.imul(view.getInt32(offset + 20, true) & COUNTER_HIGH_MASK, 0x9e3779b1) ^ origin;
+  const high = Math.imul(view.getInt32(offset + 20, true) & LAMPORT_COUNTER_HIGH_WORD_MASK, 0x9e3779b1) ^ origin;
   let first = (Math.imul(key, 0x85ebca6b) + low) | 0;
   first = (Math.imul(first ^ (first >>> 15), 0xc2b2ae35) + high) | 0;
   first = Math.imul(first ^ (first >>> 13), 0x27d4eb2f);

@@ -1,23 +1,25 @@
 import { readCounter, viewOf, writeCounter } from '@memdb/protocol';
 import type { Timer, Timers } from '../../ports/timers.js';
-import { hashOfMixed, PARTITION_END } from './hash-table.js';
+import { PARTITION_END_POSITION, unmixHash } from './hash-table.js';
 import type { KeyDirectory } from './key-directory.js';
 
-const DROP_META_PREFIX = 'dropped/';
+const DROPPED_PARTITION_META_PREFIX = 'dropped/';
 /**
  * Index slots scanned per event-loop turn while a dropped partition is erased. Takes about half a millisecond, since
  * each erased key costs a cache miss or two.
  */
-const SLICE_SLOTS = 2048;
+const INDEX_SLOTS_ERASED_PER_TURN = 2048;
 
 /** Name of the meta record that says up to which LSN a partition was dropped. */
-export function dropMetaName(partition: number): string {
-  return `${DROP_META_PREFIX}${partition}`;
+export function droppedPartitionMetaName(partition: number): string {
+  return `${DROPPED_PARTITION_META_PREFIX}${partition}`;
 }
 
 /** Parses the partition number from a meta record name of the form `dropped/N`; undefined for any other name. */
 export function partitionOfDropMeta(name: string): number | undefined {
-  return name.startsWith(DROP_META_PREFIX) ? Number(name.slice(DROP_META_PREFIX.length)) : undefined;
+  return name.startsWith(DROPPED_PARTITION_META_PREFIX)
+    ? Number(name.slice(DROPPED_PARTITION_META_PREFIX.length))
+    : undefined;
 }
 
 export function encodeDroppedLsn(lsn: number): Uint8Array {
@@ -32,16 +34,21 @@ export function decodeDroppedLsn(bytes: Uint8Array): number {
 }
 
 /**
- * Erases a partition's versions with an LSN up to `directory.dropped`, in about `slots` slots from the mixed hash
- * `from` on. Returns the position to continue from, or `PARTITION_END`.
+ * Erases one slice of a dropped partition's keys from the index: about `slots` slots, from scan position `from` on.
+ * Keys written after the drop stay. Returns the position to continue from, or `PARTITION_END_POSITION`.
  */
-export function eraseDropped(directory: KeyDirectory, partition: number, from: number, slots: number): number {
+export function eraseDroppedPartitionKeys(
+  directory: KeyDirectory,
+  partition: number,
+  from: number,
+  slots: number,
+): number {
   const { index, segments } = directory;
   const droppedLsn = directory.dropped[partition];
   const dropped: { readonly hash: number; readonly location: number }[] = [];
   const end = index.scanHashRange(partition, from, slots, (mixed, location) => {
     const lsn = segments.segmentAt(location).lsnAt(segments.offsetAt(location));
-    if (lsn <= droppedLsn) dropped.push({ hash: hashOfMixed(mixed), location });
+    if (lsn <= droppedLsn) dropped.push({ hash: unmixHash(mixed), location });
   });
   for (const { hash, location } of dropped) directory.erase(hash, location);
   return end;
@@ -77,8 +84,8 @@ export class PartitionDrops {
     this.#timer = undefined;
     const job = this.#jobs[0];
     if (job === undefined) return;
-    job.position = eraseDropped(this.#directory, job.partition, job.position, SLICE_SLOTS);
-    if (job.position === PARTITION_END) {
+    job.position = eraseDroppedPartitionKeys(this.#directory, job.partition, job.position, INDEX_SLOTS_ERASED_PER_TURN);
+    if (job.position === PARTITION_END_POSITION) {
       this.#jobs.shift();
       this.#directory.index.shrink(job.partition);
       job.done();

@@ -1,9 +1,9 @@
 import { SerialContent } from '@memdb/protocol';
 import { NO_BASE, SerialHead } from '@memdb/protocol/internal';
-import { kindOfContent } from '../../model/acceptor-rules.js';
-import { highestKnownSequence, isRecordPurgedBy } from '../../model/purge-rules.js';
+import { recordKindOfContent } from '../../model/acceptor-rules.js';
+import { highestKnownOperationSequence, isRecordPurgedBy } from '../../model/purge-rules.js';
 import { RECORD_HEADER_BYTES, RecordKind, recordCounter, writeRecordHeader } from '../../model/record.js';
-import { absentFromMs, NEVER_ABSENT, readSerialHead } from '../../model/serial-record.js';
+import { deletedOrExpiredAtMs, NEVER_EXPIRES, readSerialHead } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import type { KeyDirectory } from './key-directory.js';
 import {
@@ -23,7 +23,7 @@ export const WATERMARK_RECORD_BYTES = 128;
  * Asks a replica for its digests of a partition, to check that all replicas agree before tombstones are purged. The
  * partition's first replica sends it to every replica, itself included.
  */
-export interface SurveyRequest {
+export interface PurgeSurveyRequest {
   readonly partition: number;
   /** The digests cover only records whose stamp and Paxos ballot are below this Lamport counter. */
   readonly counter: number;
@@ -35,8 +35,8 @@ export interface SurveyRequest {
   readonly watermark: Watermark;
 }
 
-/** This replica's limits on what may be purged. */
-export interface SurveyBounds {
+/** The limits that this replica puts on which tombstones and expired values a purge may erase. */
+export interface LocalPurgeLimits {
   /** The current time in Unix milliseconds. */
   readonly wallMs: number;
   /** Only values that expired by this time, in Unix milliseconds, may be purged. */
@@ -56,7 +56,7 @@ export interface SurveyBounds {
 }
 
 export interface Survey {
-  /** Digests of the requested buckets. */
+  /** The anti-entropy digests of the requested hash buckets. */
   readonly table: Int32Array;
   /** The highest Lamport counter up to which this replica allows tombstones to be purged. */
   readonly limit: number;
@@ -70,35 +70,35 @@ export interface Survey {
  * Scans a partition before its tombstones are purged, to compute its digests and how far the purge may go
  * (docs/design/replication.md#purging-deletions). Takes 50 ns a key.
  */
-export class PartitionSurvey implements Survey {
+export class PartitionPurgeSurvey implements Survey {
   readonly table: Int32Array = new Int32Array(ANTI_ENTROPY_TABLE_WORDS);
   limit: number;
   erasable = 0;
   forgotten = 0;
-  readonly #request: SurveyRequest;
-  readonly #bounds: SurveyBounds;
+  readonly #request: PurgeSurveyRequest;
+  readonly #bounds: LocalPurgeLimits;
   #firstGoneMs = Number.POSITIVE_INFINITY;
 
-  constructor({ index, segments, versions }: KeyDirectory, request: SurveyRequest, bounds: SurveyBounds) {
+  constructor({ index, segments, versions }: KeyDirectory, request: PurgeSurveyRequest, bounds: LocalPurgeLimits) {
     this.#request = request;
     this.#bounds = bounds;
     this.limit = request.counter;
     const { partition, buckets } = request;
     index.each(partition, (hash, location) => {
       if (!hasBucket(buckets, bucketOfHash(hash))) return;
-      this.#surveyRecord(hash, segments.segmentAt(location), segments.offsetAt(location));
+      this.#examineRecord(hash, segments.segmentAt(location), segments.offsetAt(location));
     });
     if (isAllBuckets(buckets)) versions.firstGoneMs[partition] = this.#firstGoneMs;
   }
 
-  #surveyRecord(hash: number, segment: Segment, offset: number): void {
+  #examineRecord(hash: number, segment: Segment, offset: number): void {
     const { view } = segment;
     const kind = segment.kindAt(offset);
     if (kind > RecordKind.serial) return;
     const { counter, watermark } = this.#request;
     const bounds = this.#bounds;
-    const goneMs = absentFromMs(kind, view, offset);
-    const isPurgeable = goneMs !== NEVER_ABSENT;
+    const goneMs = deletedOrExpiredAtMs(kind, view, offset);
+    const isPurgeable = goneMs !== NEVER_EXPIRES;
     if (isPurgeable && goneMs < this.#firstGoneMs) this.#firstGoneMs = goneMs;
     const lsn = segment.lsnAt(offset);
     if (isPurgeable && isRecordPurgedBy(watermark, view, offset)) {
@@ -119,7 +119,7 @@ export class PartitionSurvey implements Survey {
       if (top >= (isSerial ? (watermark.serial?.counter ?? 0) : watermark.counter))
         this.limit = Math.min(this.limit, top);
     } else if (isCovered)
-      this.#countIfErasable(isSerial ? highestKnownSequence(SCRATCH_SERIAL_HEAD, view, operationsAt) : 0);
+      this.#countIfErasable(isSerial ? highestKnownOperationSequence(SCRATCH_SERIAL_HEAD, view, operationsAt) : 0);
   }
 
   #countIfErasable(retryBound: number): void {
@@ -139,7 +139,7 @@ export class PartitionSurvey implements Survey {
     const counter = isBare ? SCRATCH_SERIAL_HEAD.stampCounter : SCRATCH_SERIAL_HEAD.baseCounter;
     if (content === NO_BASE || content === SerialContent.never || counter >= this.#request.counter) return;
     if (content === SerialContent.tombstone && counter < this.#request.watermark.counter) return;
-    const kind = kindOfContent(content);
+    const kind = recordKindOfContent(content);
     writeRecordHeader(
       SCRATCH_RECORD_HEADER,
       0,

@@ -2,28 +2,30 @@ import { isReplicatedKind, RecordKind } from '../../model/record.js';
 import type { Segment } from '../log/segment.js';
 import { SEGMENT_HEADER_BYTES } from '../log/segment-header.js';
 import type { KeyDirectory } from './key-directory.js';
-import { decodeDroppedLsn, eraseDropped, partitionOfDropMeta } from './partition-drop.js';
+import { decodeDroppedLsn, eraseDroppedPartitionKeys, partitionOfDropMeta } from './partition-drop.js';
 import { decodeWatermark, partitionOfWatermarkMeta } from './watermarks.js';
 
 /** Rebuilds the index from the log's segments, after a change of partition count or hash seed has cleared it. */
 export function rebuildIndex(directory: KeyDirectory): void {
   directory.metas.clear();
+  directory.pages.clear();
   for (const segment of directory.segments.ordered) {
-    segment.markAllDead();
+    segment.markAllRecordsDead();
     segment.tombstoneBytes = 0;
     segment.expiringBytes = 0;
     indexSegmentRecords(directory, segment);
   }
-  applyWatermarks(directory);
+  replayTombstonePurges(directory);
 }
 
 function indexSegmentRecords(directory: KeyDirectory, segment: Segment): void {
-  for (let offset = SEGMENT_HEADER_BYTES; offset < segment.tail; offset += segment.sizeAt(offset)) {
+  for (let offset = SEGMENT_HEADER_BYTES; offset < segment.tail; offset += segment.recordSizeAt(offset)) {
     const kind = segment.kindAt(offset);
     if (kind === RecordKind.meta) {
       replayPartitionDrop(directory, directory.metas.indexRecord(segment, offset, segment.lsnAt(offset)));
-    } else if (isReplicatedKind(kind)) {
-      directory.indexIfNewest(segment, offset, directory.hashAt(segment, offset));
+    } else if (kind === RecordKind.page) directory.pages.add(segment, offset);
+    else if (isReplicatedKind(kind)) {
+      directory.indexIfNewest(segment, offset, directory.keyHashOfRecordAt(segment, offset));
     }
   }
 }
@@ -37,7 +39,7 @@ export function replayPartitionDrop(directory: KeyDirectory, name: string): void
   const value = partition === undefined ? undefined : directory.metas.value(name);
   if (partition === undefined || value === undefined || partition >= directory.index.partitions) return;
   directory.dropped[partition] = decodeDroppedLsn(value);
-  eraseDropped(directory, partition, 0, Number.POSITIVE_INFINITY);
+  eraseDroppedPartitionKeys(directory, partition, 0, Number.POSITIVE_INFINITY);
 }
 
 /**
@@ -45,7 +47,7 @@ export function replayPartitionDrop(directory: KeyDirectory, name: string): void
  * a purged tombstone still hides the older versions in the log
  * (docs/design/replication.md#purged-tombstones-stay-in-the-log).
  */
-export function applyWatermarks(directory: KeyDirectory): void {
+export function replayTombstonePurges(directory: KeyDirectory): void {
   const { metas } = directory;
   for (const name of metas.names) {
     const partition = partitionOfWatermarkMeta(name);

@@ -7,7 +7,7 @@ import {
   handleDuplicateAccept,
   hasAccepted,
   isNewer,
-  mergeTransferred,
+  mergeTransferredPaxosState,
   outranks,
   stateWithExpiryApplied,
 } from '../../model/acceptor-rules.js';
@@ -20,7 +20,7 @@ import {
   recordKeyLength,
   recordKindLength,
 } from '../../model/record.js';
-import { readSerialHead, readSharedSerialHead } from '../../model/serial-record.js';
+import { collectionRootOffset, readPaxosHeaderIntoScratch, readSerialHead } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
 import type { KeyDirectory } from './key-directory.js';
@@ -30,14 +30,24 @@ import { type SerialStates, stateAt } from './serial-states.js';
 /** The buffer that holds a peer's records. */
 type Records = Pick<Segment, 'bytes' | 'view'>;
 
+/**
+ * Called when a peer's Paxos state of a collection cannot be stored because some of its tree pages are missing here. If
+ * `isRelayed`, the state may be stored like a late Accept once they arrive. `key` and `state` are valid during the call
+ * only.
+ */
+export type MissingPagesCallback = (hash: number, key: Uint8Array, state: SerialState, isRelayed: boolean) => void;
+
 /** Applies the Paxos acceptor rules to the serial states in a peer's records (docs/design/serial-keys.md#rounds). */
-export class SerialIntake {
+export class IncomingPaxosStates {
   readonly #directory: KeyDirectory;
   readonly #states: SerialStates;
   readonly #proposal: SerialHead = new SerialHead();
   readonly lagging: LaggingKeys;
   /** Lamport counter of the promised ballot that made the last `handleAccept` call refuse a proposal. */
   promisedCounter = 0;
+  onPagesAbsent: MissingPagesCallback = () => {};
+  /** Number of peers' Paxos states that were not stored because pages of their collection were missing here. */
+  statesWithoutPages = 0;
 
   constructor(directory: KeyDirectory, states: SerialStates) {
     this.#directory = directory;
@@ -56,6 +66,8 @@ export class SerialIntake {
     const namespace = namespaceOf(kindOf(recordKindLength(view, at)));
     const held = this.#directory.locate(hash, view, at + RECORD_HEADER_BYTES, recordKeyLength(view, at), namespace);
     if (!proposal.isVote) return false;
+    if (proposal.hasRoot && !this.#directory.pages.hasAllDescendantPages(view, collectionRootOffset(view, at)))
+      return false;
     if (held === 0) {
       const isAboveWatermark = proposal.acceptedCounter >= watermarks.serialCounters[index.foundPartition];
       return isAboveWatermark && proposal.baseContent === SerialContent.never;
@@ -64,7 +76,7 @@ export class SerialIntake {
     const offset = segments.offsetAt(held);
     if (proposal.baseContent !== NO_BASE || !isPaxosRecordKind(segment.kindAt(offset))) return false;
     verifyRecord(segment, offset);
-    const own = readSharedSerialHead(segment.view, offset);
+    const own = readPaxosHeaderIntoScratch(segment.view, offset);
     return (
       own.promisedCounter === proposal.acceptedCounter &&
       own.promisedNode === proposal.acceptedNode &&
@@ -87,9 +99,10 @@ export class SerialIntake {
       : isBarred
         ? undefined
         : acceptProposal(own, proposal, watermark);
+    this.promisedCounter = own.promised.counter || watermark;
+    if (next !== undefined && this.requestPagesIfMissing(hash, key, next, true)) return false;
     if (next !== undefined) this.#states.appendState(namespace, hash, key, next, own);
     if (next !== undefined || isAgain) return true;
-    this.promisedCounter = own.promised.counter || watermark;
     this.#markLaggingIfNewer(namespace, hash, key, own, proposal);
     return false;
   }
@@ -98,18 +111,21 @@ export class SerialIntake {
    * Merges the Paxos state in a peer's verified record at `at` into the local one. It cannot simply be copied, because
    * this acceptor must keep its own promise (docs/design/serial-keys.md#relayed-states-obey-promises).
    */
-  storePeerState(records: Records, at: number, hash: number, isTransfer: boolean): void {
+  mergePeerPaxosState(records: Records, at: number, hash: number, isTransfer: boolean): void {
     const { namespace, key } = namespaceAndKeyAt(records, at);
     const received = stateAt(records, at);
-    if (isTransfer) {
-      this.storeTransferredState(namespace, hash, key, received);
-      return;
-    }
+    if (isTransfer) this.storeTransferredState(namespace, hash, key, received);
+    else this.storeRelayedState(namespace, hash, key, received);
+  }
+
+  /** Stores a Paxos state that another replica passed on, treating it like a late Accept. */
+  storeRelayedState(namespace: number, hash: number, key: Uint8Array, received: SerialState): void {
     const own = this.#readLocalState(namespace, hash, key);
     if (received.accepted.counter !== 0) {
       const next = acceptStateFromRepair(own, received, this.#states.watermarkOf(namespace, hash).serial?.counter);
-      if (next !== undefined) this.#states.appendState(namespace, hash, key, next, own);
-      else this.#markLaggingIfNewer(namespace, hash, key, own, received);
+      if (next === undefined) this.#markLaggingIfNewer(namespace, hash, key, own, received);
+      else if (!this.requestPagesIfMissing(hash, key, next, true))
+        this.#states.appendState(namespace, hash, key, next, own);
     } else if (own.promised.counter === 0 && replacesLocalState(received, own)) {
       // The sender has accepted nothing, so only the plain version under its promise counts.
       this.#states.appendPlainVersion(hash, key, received);
@@ -130,15 +146,27 @@ export class SerialIntake {
     const isKept =
       received.content === SerialContent.never && received.promised.counter < (watermark.serial?.counter ?? 0);
     if (isKept && received.accepted.counter === 0 && held.promised.counter === 0) return;
-    const next = mergeTransferred(own, received, replacesLocalState(received, own));
-    if (next !== undefined) this.#states.appendState(namespace, hash, key, next, held);
+    const next = mergeTransferredPaxosState(own, received, replacesLocalState(received, own));
+    if (next === undefined || this.requestPagesIfMissing(hash, key, next, false)) return;
+    this.#states.appendState(namespace, hash, key, next, held);
+  }
+
+  /**
+   * Whether pages of the collection in this Paxos state are missing here, so that the state must not be stored yet. If
+   * so, starts fetching them.
+   */
+  requestPagesIfMissing(hash: number, key: Uint8Array, state: SerialState, isRelayed: boolean): boolean {
+    if (state.hasRoot !== true || this.#directory.pages.hasAllPagesOfRoot(state.value)) return false;
+    this.statesWithoutPages++;
+    this.onPagesAbsent(hash, key, state, isRelayed);
+    return true;
   }
 
   /**
    * Call when a plain (non-Paxos) write was refused because its key is managed by Paxos. If the key has only a promise
    * and nothing accepted, notes it as lagging behind the other replicas.
    */
-  onPlainRefused(records: Records, at: number, hash: number): void {
+  onNonPaxosWriteRefused(records: Records, at: number, hash: number): void {
     const { key } = namespaceAndKeyAt(records, at);
     const own = this.#readLocalState(Namespace.key, hash, key);
     if (own.accepted.counter === 0) this.#markLaggingIfNewer(Namespace.key, hash, key, own, stateAt(records, at));

@@ -72,7 +72,7 @@ export class SerialStates {
    * The highest sequence number of any operation id that was purged from the partition of this key hash, or 0. Hot
    * path.
    */
-  purgedOperationSequenceOf(hash: number): number {
+  highestPurgedOperationSequence(hash: number): number {
     const { watermarks, index } = this.#directory;
     return watermarks.forgotten[partitionOfHash(hash, index.partitions)];
   }
@@ -101,10 +101,12 @@ export class SerialStates {
     const segment = segments.segmentAt(location);
     const offset = segments.offsetAt(location);
     verifyRecord(segment, offset);
-    return stateViewAt(segment, offset);
+    return viewPaxosStateAt(segment, offset);
   }
 
-  /** Size of the log record for a Paxos state, to check for space with `Store.admission` before calling `appendState`. */
+  /**
+   * Size of the log record for a Paxos state, to check for space with `Store.admission` before calling `appendState`.
+   */
   stateRecordBytes(keyLength: number, state: SerialState): number {
     return recordBytes(keyLength, serialStateBytes(state));
   }
@@ -134,7 +136,7 @@ export class SerialStates {
     ) {
       throw new Error(`ballot ${next.accepted.counter}/${next.accepted.node} has two values`);
     }
-    const state = withoutWatermarkStamp(next);
+    const state = clearStampIfNeverWritten(next);
     const body = this.#body;
     body.clearAndShrink();
     const length = serialStateBytes(state);
@@ -169,13 +171,13 @@ export class SerialStates {
  * without a promise.
  */
 export function stateAt(segment: Pick<Segment, 'bytes' | 'view'>, offset: number): SerialState {
-  return ownSerialState(stateViewAt(segment, offset));
+  return ownSerialState(viewPaxosStateAt(segment, offset));
 }
 
 /**
  * Decodes the record at `offset` into a Paxos state without copying: its operations and value point into the segment.
  */
-function stateViewAt({ bytes, view }: Pick<Segment, 'bytes' | 'view'>, offset: number): SerialState {
+function viewPaxosStateAt({ bytes, view }: Pick<Segment, 'bytes' | 'view'>, offset: number): SerialState {
   const kindLength = recordKindLength(view, offset);
   const kind = kindOf(kindLength);
   const end = offset + lengthOf(kindLength);
@@ -193,7 +195,7 @@ function stateViewAt({ bytes, view }: Pick<Segment, 'bytes' | 'view'>, offset: n
 /** Whether two states of one ballot are the same proposal, ignoring their promises. */
 function isSameProposal(one: SerialState, other: SerialState): boolean {
   const strip = (state: SerialState): Uint8Array =>
-    encodeSerialState({ ...withoutWatermarkStamp(state), promised: state.accepted, isVote: true });
+    encodeSerialState({ ...clearStampIfNeverWritten(state), promised: state.accepted, isVote: true });
   return Buffer.compare(strip(one), strip(other)) === 0;
 }
 
@@ -201,6 +203,6 @@ function isSameProposal(one: SerialState, other: SerialState): boolean {
  * Clears the stamp of a state whose key was never written. Such a stamp is only the sender's purge watermark, and is
  * not stored.
  */
-function withoutWatermarkStamp(state: SerialState): SerialState {
+function clearStampIfNeverWritten(state: SerialState): SerialState {
   return state.content === SerialContent.never ? { ...state, stamp: NO_BALLOT } : state;
 }

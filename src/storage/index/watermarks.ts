@@ -27,7 +27,7 @@ export interface StoredWatermark extends Watermark {
   readonly lsn: number;
 }
 
-const NEVER_PURGED: StoredWatermark = { ...NO_WATERMARK, lsn: 0 };
+const NEVER_PURGED_WATERMARK: StoredWatermark = { ...NO_WATERMARK, lsn: 0 };
 
 /** The purge watermarks of all partitions. They only rise. */
 export class Watermarks {
@@ -48,7 +48,7 @@ export class Watermarks {
     this.nodes = new Uint16Array(partitions);
     this.serialCounters = new Float64Array(partitions);
     this.forgotten = new Float64Array(partitions);
-    this.#watermarks = new Array(partitions).fill(NEVER_PURGED);
+    this.#watermarks = new Array(partitions).fill(NEVER_PURGED_WATERMARK);
     this.highestLamportCounter = 0;
   }
 
@@ -58,19 +58,19 @@ export class Watermarks {
 
   /** Raises a partition's purge watermark in memory; the caller must log it. Throws if the new one is lower. */
   raise(partition: number, watermark: StoredWatermark): void {
-    if (isAnyComponentHigher(this.of(partition), watermark))
+    if (isWatermarkHigherInAnyField(this.of(partition), watermark))
       throw new Error(`purge watermark of partition ${partition} falls`);
-    this.#set(partition, watermark);
+    this.#setWatermark(partition, watermark);
     this.highestLamportCounter = Math.max(this.highestLamportCounter, watermark.counter);
     this.highestLsn = Math.max(this.highestLsn, watermark.lsn);
   }
 
   /** Resets the watermark of a partition that was dropped. */
   forget(partition: number): void {
-    this.#set(partition, NEVER_PURGED);
+    this.#setWatermark(partition, NEVER_PURGED_WATERMARK);
   }
 
-  #set(partition: number, watermark: StoredWatermark): void {
+  #setWatermark(partition: number, watermark: StoredWatermark): void {
     this.#watermarks[partition] = watermark;
     this.counters[partition] = watermark.counter;
     this.nodes[partition] = watermark.node;
@@ -78,7 +78,10 @@ export class Watermarks {
     this.forgotten[partition] = watermark.serial?.forgotten ?? 0;
   }
 
-  /** Whether the stamp is at or below the partition's watermark. Hot path. */
+  /**
+   * Whether the Lamport timestamp is at or below the partition's purge watermark, up to which tombstones are erased.
+   * Hot path.
+   */
   covers(partition: number, counter: number, node: number): boolean {
     const watermark = this.counters[partition];
     return counter < watermark || (counter === watermark && node <= this.nodes[partition]);
@@ -102,7 +105,7 @@ function higherSerialWatermark(
 }
 
 /** Whether any component of `one` is above that of `other`. */
-export function isAnyComponentHigher(one: Watermark, other: Watermark): boolean {
+export function isWatermarkHigherInAnyField(one: Watermark, other: Watermark): boolean {
   return (
     compareStamps(one.counter, one.node, other.counter, other.node) > 0 ||
     one.cutoffMs > other.cutoffMs ||
@@ -121,7 +124,7 @@ export function partitionOfWatermarkMeta(name: string): number | undefined {
   return name.startsWith(WATERMARK_META_PREFIX) ? Number(name.slice(WATERMARK_META_PREFIX.length)) : undefined;
 }
 
-/** Encodes the watermark in its wire format, followed by its LSN. */
+/** Encodes a purge watermark for the log: its wire format, followed by its LSN. */
 export function encodeWatermark(watermark: StoredWatermark): Uint8Array {
   return writeWireWatermark(new BodyWriter(), watermark).u64(watermark.lsn).finish();
 }

@@ -6,14 +6,19 @@ import type { Admission } from './options.js';
 import type { SealedFiles } from './sealed-files.js';
 import { Segment } from './segment.js';
 import { SEGMENT_HEADER_BYTES, segmentPath, writeSegmentHeader } from './segment-header.js';
-import { BATCH_OVERHEAD_BYTES, META_RESERVE_BYTES, type SegmentSizes, usableBytes } from './segment-sizes.js';
+import {
+  BATCH_OVERHEAD_BYTES,
+  largestRecordBytesFor,
+  METADATA_RESERVE_BYTES,
+  type SegmentSizes,
+} from './segment-sizes.js';
 import type { SegmentTable } from './segment-table.js';
-import type { SegmentSupply } from './spare-files.js';
+import type { SegmentFilePreallocator } from './spare-files.js';
 import { StorageError } from './storage-error.js';
 
 /** The objects that manage the log's files. Absent with durability `none`. */
 export interface LogFiles {
-  readonly supply: SegmentSupply;
+  readonly supply: SegmentFilePreallocator;
   readonly writer: LogWriter;
   readonly sealed: SealedFiles;
 }
@@ -30,7 +35,7 @@ export interface ActiveLogOptions {
   readonly keysHint: () => number;
   /** LSN of the last record in the log. */
   readonly lastLsn: number;
-  /** The segment to continue in; undefined to start a new one after `previous`. */
+  /** The existing segment to keep appending to; undefined to start a new one after the segment `previous`. */
   readonly continued: Segment | undefined;
   readonly previous: { readonly id: number; readonly end: number };
 }
@@ -45,7 +50,7 @@ export class ActiveLog {
   readonly #files: LogFiles | undefined;
   readonly #pool: BufferPool;
   /** Bytes of the largest record: it must fit into an empty segment, and its length into 28 bits. */
-  readonly #usableBytes: number;
+  readonly #recordBytesMax: number;
   #nextId: number;
   /** Resident memory of all segments but the active one. */
   #sealedBytes = 0;
@@ -60,7 +65,7 @@ export class ActiveLog {
     this.#segments = segments;
     this.#files = files;
     this.#pool = pool;
-    this.#usableBytes = Math.min(RECORD_BYTES_MAX, usableBytes(sizes.bytesMax));
+    this.#recordBytesMax = Math.min(RECORD_BYTES_MAX, largestRecordBytesFor(sizes.bytesMax));
     this.#nextId = previous.id + 1;
     this.lastLsn = lastLsn;
     for (const segment of segments.ordered) {
@@ -79,20 +84,20 @@ export class ActiveLog {
     const { active } = this;
     const files = this.#files;
     // Such a record never fits. The configuration keeps values below this size.
-    if (bytes > this.#usableBytes) return 'memory-full';
+    if (bytes > this.#recordBytesMax) return 'memory-full';
     const needed = active.tail + BATCH_OVERHEAD_BYTES + bytes;
     if (files === undefined) {
-      return needed <= active.capacity || this.#segments.mayGrow ? 'ok' : 'memory-full';
+      return needed <= active.capacity || this.#segments.canOpenAnotherSegment ? 'ok' : 'memory-full';
     }
     if (files.writer.full) return 'disk-full';
     if (active.file !== undefined) {
-      if (needed + META_RESERVE_BYTES <= active.capacity)
-        return this.#admissionForGrowth(active.fileBytes, needed, bytes);
-      if (files.supply.count > 0 && this.#segments.mayGrow) {
-        return this.#admissionForGrowth(usableBytes(files.supply.nextBytes), bytes, bytes);
+      if (needed + METADATA_RESERVE_BYTES <= active.capacity)
+        return this.#checkDiskSpaceForFileGrowth(active.fileBytes, needed, bytes);
+      if (files.supply.count > 0 && this.#segments.canOpenAnotherSegment) {
+        return this.#checkDiskSpaceForFileGrowth(largestRecordBytesFor(files.supply.nextBytes), bytes, bytes);
       }
     }
-    if (!this.#segments.mayGrow) return 'memory-full';
+    if (!this.#segments.canOpenAnotherSegment) return 'memory-full';
     return files.supply.full ? 'disk-full' : 'busy';
   }
 
@@ -100,40 +105,42 @@ export class ActiveLog {
    * Returns `disk-full` if a record would extend past the preallocated file and the disk has no space for the file to
    * grow.
    */
-  #admissionForGrowth(fileBytes: number, end: number, bytes: number): Admission {
+  #checkDiskSpaceForFileGrowth(fileBytes: number, end: number, bytes: number): Admission {
     const files = this.#files;
     if (files === undefined || end <= fileBytes) return 'ok';
-    return files.supply.hasSpaceFor(files.writer.growingBytes + bytes) ? 'ok' : 'disk-full';
+    return files.supply.hasSpaceFor(files.writer.pendingFileGrowthBytes + bytes) ? 'ok' : 'disk-full';
   }
 
   /**
-   * Whether the preallocated space is down to the reserve for replication. A refused client just retries, but a refused
-   * run of a peer's records delays the quorum of every write after it. Hot path.
+   * Whether the only preallocated log space left is that reserved for replication, so that client writes must be
+   * refused. A client just retries, but refusing a peer's records delays the quorum of every write after them. Hot
+   * path.
    */
-  get isDownToReserve(): boolean {
+  get hasOnlyReplicationReserveLeft(): boolean {
     if (this.#files === undefined) return false;
     const { supply, writer } = this.#files;
     return !supply.full && !writer.full && this.freeBytes + supply.count * supply.nextBytes < supply.reservedBytes;
   }
 
   /** Whether a peer's records of `bytes` in total, of which the largest has `largest` bytes, can be appended. */
-  admissionForRun(bytes: number, largest: number): Admission {
+  admissionForPeerRecords(bytes: number, largest: number): Admission {
     if (this.#files === undefined) return this.admission(largest);
     const { supply } = this.#files;
-    if (bytes <= this.#usableBytes) return this.admission(bytes);
-    const free = (this.#shouldRollOutgrown() ? 0 : this.freeBytes) + supply.count * (this.#usableBytes - largest);
-    return bytes + largest <= free && this.#segments.mayGrow ? this.admission(largest) : 'busy';
+    if (bytes <= this.#recordBytesMax) return this.admission(bytes);
+    const free =
+      (this.#shouldRollOverOutgrownSegment() ? 0 : this.freeBytes) + supply.count * (this.#recordBytesMax - largest);
+    return bytes + largest <= free && this.#segments.canOpenAnotherSegment ? this.admission(largest) : 'busy';
   }
 
   /**
    * Returns the offset in `active` for the next record of `bytes`. Rolls over to a new segment if needed, and opens a
-   * batch. Call `advancePastRecord` afterwards. When a peer's records are appended, `following` is the size of those still to
-   * come, this one included. Hot path.
+   * batch. Call `advancePastRecord` afterwards. When a peer's records are appended, `following` is the size of those
+   * still to come, this one included. Hot path.
    */
   reserveRecordSpace(bytes: number, following: number = bytes): number {
     let segment = this.active;
-    if (bytes > this.freeBytes || (segment.tail > segment.fileBytes && this.#shouldRollOutgrown())) {
-      segment = this.#rollToNextSegment(Math.max(bytes, Math.min(following, this.#usableBytes)));
+    if (bytes > this.freeBytes || (segment.tail > segment.fileBytes && this.#shouldRollOverOutgrownSegment())) {
+      segment = this.#rollToNextSegment(Math.max(bytes, Math.min(following, this.#recordBytesMax)));
     }
     this.#files?.writer.openBatch(segment);
     return segment.tail;
@@ -146,7 +153,10 @@ export class ActiveLog {
     return active.capacity - BATCH_HEADER_BYTES - header - active.tail;
   }
 
-  /** Accounts for a record of `bytes` (padded) written at the offset that `reserveRecordSpace` gave. Returns its LSN. Hot path. */
+  /**
+   * Accounts for a record of `bytes` (padded) written at the offset that `reserveRecordSpace` gave. Returns its LSN.
+   * Hot path.
+   */
   advancePastRecord(bytes: number): number {
     const { active } = this;
     const lsn = this.lastLsn + 1;
@@ -161,7 +171,7 @@ export class ActiveLog {
    * Whether to roll over because the segment outgrew its preallocated file and another file is ready. Its own header
    * cannot record its new length, but the next segment's does, so recovery detects a truncated file.
    */
-  #shouldRollOutgrown(): boolean {
+  #shouldRollOverOutgrownSegment(): boolean {
     const { active } = this;
     return active.tail > active.fileBytes && active.openHeader === 0 && this.#canOpenNextSegment();
   }
@@ -170,12 +180,12 @@ export class ActiveLog {
    * Rolls over if the active segment has outgrown its preallocated file, so that the next segment's header records its
    * length and recovery can detect truncation. Call before closing.
    */
-  rollIfOutgrown(): void {
+  rollOverIfFileOutgrown(): void {
     if (this.active.tail > this.active.fileBytes && this.#canOpenNextSegment()) this.#rollToNextSegment(0);
   }
 
   /** Rolls over if the active segment's file is damaged, so that compaction can rewrite the segment. */
-  rollIfDamaged(): void {
+  rollOverIfFileDamaged(): void {
     if (this.#files === undefined || !this.active.fileIsDamaged || !this.#canOpenNextSegment()) return;
     this.#rollToNextSegment(0);
     // The new segment's batch proves where the damaged file ends.
@@ -184,11 +194,11 @@ export class ActiveLog {
   }
 
   #canOpenNextSegment(): boolean {
-    return this.#segments.mayGrow && (this.#files === undefined || this.#files.supply.count > 0);
+    return this.#segments.canOpenAnotherSegment && (this.#files === undefined || this.#files.supply.count > 0);
   }
 
   /** Attaches a preallocated file to the active segment if it has none yet, as happens right after start-up. */
-  attachFile(): void {
+  attachPreallocatedFile(): void {
     const { active } = this;
     const files = this.#files;
     if (files === undefined || active.file !== undefined) return;
@@ -204,7 +214,7 @@ export class ActiveLog {
 
   #rollToNextSegment(bytes: number): Segment {
     const sealed = this.active;
-    if (!this.#canOpenNextSegment() || bytes > this.#usableBytes) {
+    if (!this.#canOpenNextSegment() || bytes > this.#recordBytesMax) {
       throw new StorageError('full', segmentPath(sealed.id), sealed.tail, `no space in the log for ${bytes} bytes`);
     }
     // Write an empty batch in two cases. A leftover closing header must be overwritten, so that the file ends where the
@@ -223,7 +233,7 @@ export class ActiveLog {
     return this.active;
   }
 
-  /** Whether the segment has no writer and no reader by offset any more, so it can be compacted and released. */
+  /** Whether the segment can be compacted and released, because nothing writes to it or reads it by offset any more. */
   isCompactable(segment: Segment, readLsn: number): boolean {
     if (segment === this.active || segment.isCompacting || segment.pins > 0 || segment.lastLsn >= readLsn) return false;
     return this.#files === undefined || (segment.file === undefined && segment.durableOffset === segment.tail);
@@ -255,7 +265,7 @@ export class ActiveLog {
       (segment) =>
         segment.keptBytes === 0 &&
         // The byte counts come from record lengths, where a bit may have flipped, so check the bitmap too.
-        segment.nextLive(SEGMENT_HEADER_BYTES) === segment.tail &&
+        segment.findNextLiveBlock(SEGMENT_HEADER_BYTES) === segment.tail &&
         this.isCompactable(segment, readLsn),
     );
     if (dead.length === 0) return;
@@ -265,11 +275,11 @@ export class ActiveLog {
 
   /** Opens the next segment, large enough for `bytes` of records. */
   #openNextSegment(previousId: number, previousEnd: number, bytes: number): Segment {
-    const id = this.#files?.supply.nextReadyId ?? this.#nextId++;
+    const id = this.#files?.supply.nextPreparedFileId ?? this.#nextId++;
     const fileBytes = this.#files?.supply.nextBytes;
     const { sizes, keysHint } = this.#options;
     const wantedBytes =
-      fileBytes === undefined ? sizes.bytesToFitRecord(bytes) : sizes.bytesForExistingFile(fileBytes, bytes);
+      fileBytes === undefined ? sizes.bytesToFitRecord(bytes) : sizes.segmentBytesForExistingFile(fileBytes, bytes);
     const memory = this.#pool.take(wantedBytes);
     const segment = new Segment(id, id, memory.memory, this.lastLsn + 1);
     segment.fileBytes = fileBytes ?? segment.capacity;
@@ -290,5 +300,5 @@ export class ActiveLog {
 }
 
 function touchedBytes(segment: Segment): number {
-  return Math.max(segment.tail, segment.touchedBytes) + segment.liveMapBytes;
+  return Math.max(segment.tail, segment.touchedBytes) + segment.livenessBitmapBytes;
 }

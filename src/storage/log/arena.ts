@@ -2,7 +2,7 @@
 const PAGE_BYTES = 4096;
 
 /** Rounds `bytes` up to whole pages. */
-export function pageBytes(bytes: number): number {
+export function roundUpToMemoryPages(bytes: number): number {
   return Math.ceil(bytes / PAGE_BYTES) * PAGE_BYTES;
 }
 
@@ -23,13 +23,13 @@ export class Arena {
   #usedTo = 0;
 
   constructor(bytes: number) {
-    this.memory = new ArrayBuffer(pageBytes(bytes));
+    this.memory = new ArrayBuffer(roundUpToMemoryPages(bytes));
     this.#free = [{ start: 0, end: this.memory.byteLength }];
   }
 
   /** Allocates `bytes`; undefined if no free range is large enough. The memory is zeroed unless `recycled` is true. */
   take(bytes: number): { readonly memory: Uint8Array; readonly recycled: boolean } | undefined {
-    const size = pageBytes(bytes);
+    const size = roundUpToMemoryPages(bytes);
     const at = this.#free.findIndex(({ start, end }) => end - start >= size);
     if (at === -1) return undefined;
     const range = this.#free[at];
@@ -39,10 +39,12 @@ export class Arena {
     return { memory: new Uint8Array(this.memory, start, bytes), recycled: start < this.#usedTo };
   }
 
-  /** Frees a piece. Throws if it is already free, since two segments would then overwrite each other. */
+  /**
+   * Returns an allocation to the arena. Throws on a double free, since two segments would then overwrite each other.
+   */
   release(piece: Uint8Array): void {
     const start = piece.byteOffset;
-    const end = start + pageBytes(piece.byteLength);
+    const end = start + roundUpToMemoryPages(piece.byteLength);
     const found = this.#free.findIndex((range) => range.start >= start);
     const at = found === -1 ? this.#free.length : found;
     const before = this.#free[at - 1];

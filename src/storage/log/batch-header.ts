@@ -10,12 +10,12 @@ export const BATCH_HEADER_BYTES = 40;
 /**
  * The constant third word (kind and length) of every batch header, by which recovery finds headers after damaged bytes.
  */
-export const BATCH_HEADER_WORD: number = (RecordKind.batchHeader << 28) | BATCH_HEADER_BYTES;
+export const BATCH_HEADER_MAGIC_WORD: number = (RecordKind.batchHeader << 28) | BATCH_HEADER_BYTES;
 /**
  * Number of zero bytes written after a batch's last record to mark the end of the log. They overwrite the LSN,
  * checksum and length of any stale record there.
  */
-export const TERMINATOR_BYTES = 12;
+export const LOG_END_MARKER_BYTES = 12;
 
 const NEXT_LSN_OFFSET = 24;
 const SYNCED_SEGMENT_FIELD_OFFSET = 32;
@@ -47,15 +47,15 @@ export function completeBatchHeader(
 /** Whether a valid batch header is at `offset`. The view must be long enough to hold one there. */
 export function isBatchHeader(view: DataView, offset: number, generation: number): boolean {
   return (
-    view.getInt32(offset + 8, true) === BATCH_HEADER_WORD &&
+    view.getInt32(offset + 8, true) === BATCH_HEADER_MAGIC_WORD &&
     view.getInt32(offset + 4, true) === batchHeaderChecksum(view, offset, generation)
   );
 }
 
-export function syncedSegmentIdOf(view: DataView, offset: number): number {
+export function readSyncedSegmentId(view: DataView, offset: number): number {
   return view.getUint32(offset + SYNCED_SEGMENT_FIELD_OFFSET, true);
 }
-export function syncedOffsetOf(view: DataView, offset: number): number {
+export function readSyncedOffset(view: DataView, offset: number): number {
   return view.getUint32(offset + SYNCED_OFFSET_FIELD_OFFSET, true);
 }
 

@@ -1,4 +1,4 @@
-import { Arena, pageBytes } from './arena.js';
+import { Arena, roundUpToMemoryPages } from './arena.js';
 
 /** Size of an arena, a buffer that several segments share: eight huge pages. A larger segment gets its own arena. */
 const ARENA_BYTES: number = 16 * 1024 * 1024;
@@ -37,22 +37,22 @@ export class BufferPool {
     this.#releaseSpareArenas();
   }
 
-  /** Memory for a segment of `bytes`. It is zeroed unless `recycled`. */
+  /** Allocates `bytes` of memory for a log segment. The memory is zeroed unless `recycled` is true. */
   take(bytes: number): { readonly memory: Uint8Array; readonly recycled: boolean } {
-    this.#spareBytesMax = SPARE_SEGMENTS * pageBytes(bytes);
-    const piece = this.#takeFromArenas(bytes) ?? this.#newArena(bytes).take(bytes);
+    this.#spareBytesMax = SPARE_SEGMENTS * roundUpToMemoryPages(bytes);
+    const piece = this.#allocateFromExistingArenas(bytes) ?? this.#newArena(bytes).take(bytes);
     if (piece === undefined) throw new Error(`an arena was made too small for ${bytes} bytes`);
     this.bytes = this.#spareBytes();
     return piece;
   }
 
-  /** Takes memory back. Ignores memory that did not come from the pool. */
+  /** Returns a segment's memory to the pool. Ignores memory that did not come from the pool. */
   release(memory: Uint8Array): void {
     this.#arenas.get(memory.buffer)?.release(memory);
     this.#releaseSpareArenas();
   }
 
-  #takeFromArenas(bytes: number): ReturnType<Arena['take']> {
+  #allocateFromExistingArenas(bytes: number): ReturnType<Arena['take']> {
     for (const arena of this.#arenas.values()) {
       const piece = arena.take(bytes);
       if (piece !== undefined) return piece;

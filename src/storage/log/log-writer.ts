@@ -1,7 +1,7 @@
 import { DiskError } from '../../ports/disk.js';
 import type { Counter, Histogram } from '../../ports/telemetry.js';
 import type { Timer } from '../../ports/timers.js';
-import { BATCH_HEADER_BYTES, completeBatchHeader, reserveBatchHeader, TERMINATOR_BYTES } from './batch-header.js';
+import { BATCH_HEADER_BYTES, completeBatchHeader, LOG_END_MARKER_BYTES, reserveBatchHeader } from './batch-header.js';
 import type { StoreOptions } from './options.js';
 import type { Segment } from './segment.js';
 import { StorageError } from './storage-error.js';
@@ -50,7 +50,7 @@ export class LogWriter {
   #syncsRunning = 0;
   #syncMark: { lsn: number; point: DurablePosition } = { lsn: 0, point: { segment: 0, offset: 0 } };
   #syncStartedMs = 0;
-  #proven: DurablePosition;
+  #knownDurablePosition: DurablePosition;
   /** Whether a requested sync is still to be started, because another was running or the write had to wait. */
   #syncRequested = false;
   #waiters: SyncWaiter[] = [];
@@ -58,8 +58,8 @@ export class LogWriter {
   #retryTimer: Timer | undefined;
   #retryMs: number = RETRY_MS_MIN;
   #stopped = false;
-  /** Set while closing: takes the next step of `close`. */
-  #closing: (() => void) | undefined;
+  /** Set while the writer is closing: the callback that continues `close` with its next step. */
+  #continueClosing: (() => void) | undefined;
   #onClosed: ((error?: Error) => void) | undefined;
   #failure: Error | undefined;
   /**
@@ -81,7 +81,7 @@ export class LogWriter {
   constructor(options: StoreOptions, events: LogWriterEvents, lastLsn: number, proven: DurablePosition) {
     this.#options = options;
     this.#events = events;
-    this.#proven = proven;
+    this.#knownDurablePosition = proven;
     this.lastLsn = lastLsn;
     this.writtenLsn = lastLsn;
     this.syncedLsn = lastLsn;
@@ -102,7 +102,7 @@ export class LogWriter {
   }
 
   /** Bytes by which the files will grow when everything appended is written. */
-  get growingBytes(): number {
+  get pendingFileGrowthBytes(): number {
     return this.#unwritten.reduce((sum, { tail, fileBytes }) => sum + Math.max(0, tail - fileBytes), 0);
   }
 
@@ -155,7 +155,7 @@ export class LogWriter {
     }
     this.#onClosed = done;
     let proving = false;
-    this.#closing = () => {
+    this.#continueClosing = () => {
       if (this.#unwritten.length > 0 || this.#unsynced.length > 0) {
         this.flush();
       } else if (this.#needsClosingHeader && !proving) {
@@ -166,7 +166,7 @@ export class LogWriter {
         this.#finishClosing();
       }
     };
-    if (this.#syncsRunning === 0) this.#closing();
+    if (this.#syncsRunning === 0) this.#continueClosing();
   }
 
   /** Marks the segment as closed to appends. Its file is closed once it is durable. */
@@ -197,7 +197,7 @@ export class LogWriter {
     while (this.#unwritten.length > 0) {
       const segment = this.#unwritten[0];
       if (segment.file === undefined) return false;
-      const bytes = this.#writeSegment(segment);
+      const bytes = this.#writeBatchToSegmentFile(segment);
       if (bytes === 0) return false;
       batchBytes += bytes;
       this.#unwritten.shift();
@@ -217,18 +217,24 @@ export class LogWriter {
   }
 
   /** Writes a segment's pending batch to its file. Returns the bytes written, or 0 if the write failed. */
-  #writeSegment(segment: Segment): number {
+  #writeBatchToSegmentFile(segment: Segment): number {
     const { view, tail, writtenOffset } = segment;
-    completeBatchHeader(view, segment.openHeader, segment.generation, this.#proven.segment, this.#proven.offset);
+    completeBatchHeader(
+      view,
+      segment.openHeader,
+      segment.generation,
+      this.#knownDurablePosition.segment,
+      this.#knownDurablePosition.offset,
+    );
     let end = tail;
-    if (tail + TERMINATOR_BYTES <= segment.capacity) {
-      end += TERMINATOR_BYTES;
+    if (tail + LOG_END_MARKER_BYTES <= segment.capacity) {
+      end += LOG_END_MARKER_BYTES;
       for (let at = tail; at < end; at += 4) view.setUint32(at, 0, true);
     }
     try {
       segment.file?.write(segment.bytes, writtenOffset, end - writtenOffset, writtenOffset);
     } catch (error) {
-      if (error instanceof DiskError && error.kind === 'full') this.#retryLater(error);
+      if (error instanceof DiskError && error.kind === 'full') this.#retryWriteLater(error);
       else this.#stopOnDiskError(segment, 'write to', error);
       return 0;
     }
@@ -259,7 +265,7 @@ export class LogWriter {
   }
 
   #onSynced(): void {
-    this.#proven = this.#syncMark.point;
+    this.#knownDurablePosition = this.#syncMark.point;
     this.#syncSeconds.observe((this.#options.clock.monotonicMs() - this.#syncStartedMs) / MS_PER_SECOND);
     const synced = this.#syncing;
     this.#syncing = [];
@@ -270,7 +276,7 @@ export class LogWriter {
       this.#notifySyncWaiters();
     }
     if (this.#stopped || this.#syncsRunning > 0) return;
-    if (this.#closing !== undefined) this.#closing();
+    if (this.#continueClosing !== undefined) this.#continueClosing();
     else if (this.#syncRequested) this.flush();
   }
 
@@ -294,8 +300,8 @@ export class LogWriter {
     });
   }
 
-  #retryLater(error: DiskError): void {
-    if (this.#closing !== undefined) {
+  #retryWriteLater(error: DiskError): void {
+    if (this.#continueClosing !== undefined) {
       this.#finishClosing(error);
       return;
     }

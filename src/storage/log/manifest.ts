@@ -8,7 +8,7 @@ export const MANIFEST_PATH: string = `${LOG_DIRECTORY}/MANIFEST`;
 
 const MAGIC_LOW = 0x444d454d; // "MEMD"
 const MAGIC_HIGH = 0x4e414d42; // "BMAN"
-const VERSION_AT = 8;
+const VERSION_FIELD_OFFSET = 8;
 const VERSION = 3;
 const HEADER_BYTES = 48;
 const ENTRY_BYTES = 24;
@@ -52,7 +52,7 @@ export interface Manifest {
 }
 
 /** The part of a manifest that lets recovery partition and size the index before it reads the first key. */
-export type ManifestPlacement = Pick<Manifest, 'partitions' | 'hashSeed' | 'keysHint'>;
+export type ManifestIndexSettings = Pick<Manifest, 'partitions' | 'hashSeed' | 'keysHint'>;
 
 export const EMPTY_MANIFEST: Manifest = {
   segments: [],
@@ -70,7 +70,7 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   const view = new DataView(bytes.buffer);
   view.setUint32(0, MAGIC_LOW, true);
   view.setUint32(4, MAGIC_HIGH, true);
-  view.setUint32(VERSION_AT, VERSION, true);
+  view.setUint32(VERSION_FIELD_OFFSET, VERSION, true);
   view.setUint32(12, manifest.segments.length, true);
   view.setUint32(16, manifest.nextSegmentId, true);
   view.setUint32(20, manifest.partitions, true);
@@ -100,13 +100,13 @@ export function decodeManifest(bytes: Uint8Array): Manifest | undefined {
   const view = viewOf(bytes);
   const end = bytes.length - CHECKSUM_BYTES;
   // Every version has magic and version first and the checksum last, but its header may be shorter.
-  if (end < VERSION_AT + 4 || bytes.length % 4 !== 0) return undefined;
+  if (end < VERSION_FIELD_OFFSET + 4 || bytes.length % 4 !== 0) return undefined;
   if (view.getUint32(0, true) !== MAGIC_LOW || view.getUint32(4, true) !== MAGIC_HIGH) return undefined;
   if (view.getInt32(end, true) !== contentHash(view, 0, end)) return undefined;
-  const version = view.getUint32(VERSION_AT, true);
+  const version = view.getUint32(VERSION_FIELD_OFFSET, true);
   if (version !== VERSION) {
     const message = `${MANIFEST_PATH} has format ${version}, and this version of MemDB reads format ${VERSION}. Start the version that wrote it. To move the data to this one, take a backup there (memdb backup) and restore it here (memdb restore).`;
-    throw new StorageError('unsupported-format', MANIFEST_PATH, VERSION_AT, message);
+    throw new StorageError('unsupported-format', MANIFEST_PATH, VERSION_FIELD_OFFSET, message);
   }
   if (end < HEADER_BYTES) return undefined;
   const count = view.getUint32(12, true);

@@ -19,14 +19,14 @@ import {
   recordSalt,
   writeRecordHeader,
 } from '../../model/record.js';
-import { readSharedSerialHead, serialStateOffset } from '../../model/serial-record.js';
+import { readPaxosHeaderIntoScratch, serialStateOffset } from '../../model/serial-record.js';
 import type { Segment } from './segment.js';
 
 /**
  * Copies the record at `offset` into `run`, a buffer of records for a peer. The position-dependent checksum is
  * adjusted to the new offset and generation 0, not recomputed, so that earlier damage stays detectable.
  */
-export function appendToRun(run: OutgoingBuffer, segment: Segment, offset: number, bytes: number): void {
+export function appendRecordForPeer(run: OutgoingBuffer, segment: Segment, offset: number, bytes: number): void {
   const at = run.reserve(bytes);
   run.bytes.set(segment.bytes.subarray(offset, offset + bytes), at);
   const lsnLow = recordLsnLow(segment.view, offset);
@@ -39,12 +39,12 @@ export function appendToRun(run: OutgoingBuffer, segment: Segment, offset: numbe
  * its accepted ballot. A first proposal made without Prepare is added whole instead, since version lists name only
  * the plain version that it is based on, and the peer would not fetch it.
  */
-export function appendPromise(run: OutgoingBuffer, segment: Segment, offset: number): void {
+export function appendPaxosPromiseForPeer(run: OutgoingBuffer, segment: Segment, offset: number): void {
   const { view } = segment;
   const kind = segment.kindAt(offset);
   if (!isPaxosRecordKind(kind)) return;
-  if (readSharedSerialHead(view, offset).baseContent !== NO_BASE) {
-    appendToRun(run, segment, offset, segment.sizeAt(offset));
+  if (readPaxosHeaderIntoScratch(view, offset).baseContent !== NO_BASE) {
+    appendRecordForPeer(run, segment, offset, segment.recordSizeAt(offset));
     return;
   }
   const [counter, node] = [recordCounter(view, offset), recordNode(view, offset)];

@@ -7,7 +7,7 @@ import {
   encodeManifest,
   MANIFEST_PATH,
   type Manifest,
-  type ManifestPlacement,
+  type ManifestIndexSettings,
   type ManifestSegment,
 } from './manifest.js';
 import type { Segment } from './segment.js';
@@ -19,7 +19,7 @@ import {
   segmentFile,
   segmentPath,
 } from './segment-header.js';
-import type { SegmentSupply } from './spare-files.js';
+import type { SegmentFilePreallocator } from './spare-files.js';
 import { damagedMemoryError, verifyRecords } from './verify-record.js';
 
 /** First and longest delay before a write to a full disk is retried. The delay doubles. */
@@ -48,10 +48,10 @@ export interface SealedFilesOptions {
   readonly timers: Timers;
   readonly telemetry: Telemetry;
   readonly writer: LogWriter;
-  readonly supply: SegmentSupply;
+  readonly supply: SegmentFilePreallocator;
   /** Returns the segment that is being appended to. A manifest lists only segments before it. */
   readonly active: () => Segment;
-  readonly placement: () => ManifestPlacement;
+  readonly placement: () => ManifestIndexSettings;
   readonly onFatal: (error: Error) => void;
 }
 
@@ -70,9 +70,9 @@ export class SealedFiles {
    */
   #files: SealedFile[];
   /** Whether a new manifest is being written, or is waiting for a log sync or for disk space. */
-  #replacing = false;
+  #isReplacingManifest = false;
   #timers = new Set<Timer>();
-  #running = 0;
+  #runningDiskOperations = 0;
   #removingBytes = 0;
   #writingBytes = 0;
   #closed = false;
@@ -81,7 +81,7 @@ export class SealedFiles {
 
   constructor(options: SealedFilesOptions, sealed: readonly Segment[]) {
     this.#options = options;
-    this.#files = sealed.map((segment) => fileOf(segment, 0));
+    this.#files = sealed.map((segment) => describeSealedFile(segment, 0));
     this.#manifests = options.telemetry.counter('log_manifests_total', 'Manifests written while serving.');
   }
 
@@ -91,13 +91,13 @@ export class SealedFiles {
   }
 
   /** Whether the manifest is being replaced, after which obsolete files will be recycled or removed. */
-  get isReclaiming(): boolean {
-    return this.#replacing;
+  get isReclaimingFiles(): boolean {
+    return this.#isReplacingManifest;
   }
 
   /** Adds a segment that was just sealed. */
   add(segment: Segment): void {
-    this.#files.push(fileOf(segment, 0));
+    this.#files.push(describeSealedFile(segment, 0));
   }
 
   /** Removes the files of segments whose records are all superseded by what was appended so far. */
@@ -114,7 +114,7 @@ export class SealedFiles {
   replace(group: readonly Segment[], compacted: Segment, done: () => void): void {
     this.#writingBytes += compacted.tail;
     compacted.awaitsFile = true;
-    this.#writeCompacted(group, compacted, this.#options.writer.lastLsn, RETRY_MS_MIN, done);
+    this.#writeCompactedSegment(group, compacted, this.#options.writer.lastLsn, RETRY_MS_MIN, done);
   }
 
   /**
@@ -124,34 +124,35 @@ export class SealedFiles {
   compress(segment: Segment, bytesMax: number, done: (bytes: number | undefined) => void): void {
     const { disk } = this.#options;
     const path = compressedPath(segment.id);
-    this.#beginOperation();
+    this.#beginDiskOperation();
     disk.compress(segmentPath(segment.id), path, segment.tail, (error, stored) => {
-      if (!this.#endOperation()) return;
-      const index = this.#files.findIndex((file) => file.segment === segment && isNeeded(file));
+      if (!this.#endDiskOperation()) return;
+      const index = this.#files.findIndex((file) => file.segment === segment && isFileStillNeeded(file));
       // The request queues behind other disk work, so compaction may have removed the file before it was read.
       const hasGone = index === -1 && error?.kind === 'missing';
       if (error !== undefined && error.kind !== 'full' && !hasGone) {
         this.#options.onFatal(error);
         return;
       }
-      if (error === undefined && (index === -1 || stored > bytesMax)) this.#remove(path, stored);
-      else if (error === undefined) this.#switchToCompressed(index, stored);
+      if (error === undefined && (index === -1 || stored > bytesMax)) this.#removeFile(path, stored);
+      else if (error === undefined) this.#switchToCompressedFile(index, stored);
       done(error === undefined ? stored : undefined);
     });
   }
 
-  #switchToCompressed(index: number, stored: number): void {
+  #switchToCompressedFile(index: number, stored: number): void {
     const raw = this.#files[index];
     raw.segment.compressed = true;
     raw.segment.fileBytes = stored;
     // Both files hold the same records, so the next manifest can switch without waiting for a sync.
     raw.droppedAtLsn = 0;
-    this.#files.splice(index, 0, fileOf(raw.segment, raw.validFromLsn));
+    this.#files.splice(index, 0, describeSealedFile(raw.segment, raw.validFromLsn));
     this.#reclaimObsoleteFiles();
   }
 
   #markFilesObsolete(segments: readonly Segment[], lsn: number): void {
-    for (const file of this.#files) if (segments.includes(file.segment) && isNeeded(file)) file.droppedAtLsn = lsn;
+    for (const file of this.#files)
+      if (segments.includes(file.segment) && isFileStillNeeded(file)) file.droppedAtLsn = lsn;
   }
 
   /**
@@ -161,19 +162,25 @@ export class SealedFiles {
   close(done: () => void): void {
     this.#closed = true;
     for (const timer of this.#timers) this.#options.timers.stop(timer);
-    if (this.#running === 0) done();
+    if (this.#runningDiskOperations === 0) done();
     else this.#onIdle = done;
   }
 
-  #writeCompacted(group: readonly Segment[], compacted: Segment, lsn: number, retryMs: number, done: () => void): void {
+  #writeCompactedSegment(
+    group: readonly Segment[],
+    compacted: Segment,
+    lsn: number,
+    retryMs: number,
+    done: () => void,
+  ): void {
     const { disk } = this.#options;
     const path = segmentPath(compacted.id);
-    this.#beginOperation();
+    this.#beginDiskOperation();
     disk.replaceLater(path, compacted.bytes.subarray(0, compacted.tail), (error) => {
-      if (!this.#endOperation()) return;
+      if (!this.#endDiskOperation()) return;
       if (error?.kind === 'full') {
         const againMs = Math.min(retryMs * 2, RETRY_MS_MAX);
-        this.#retryLater(error, retryMs, () => this.#writeCompacted(group, compacted, lsn, againMs, done));
+        this.#retryLater(error, retryMs, () => this.#writeCompactedSegment(group, compacted, lsn, againMs, done));
         return;
       }
       if (error !== undefined) {
@@ -181,8 +188,8 @@ export class SealedFiles {
         return;
       }
       if (typeof readSegmentHeader(compacted.view) === 'string') throw damagedMemoryError(compacted, 0);
-      this.#verifyCompacted(compacted, SEGMENT_HEADER_BYTES, () => {
-        this.#switchToCompacted(group, compacted, lsn);
+      this.#verifyCompactedSegment(compacted, SEGMENT_HEADER_BYTES, () => {
+        this.#switchToCompactedFile(group, compacted, lsn);
         done();
       });
     });
@@ -192,27 +199,27 @@ export class SealedFiles {
    * Verifies a compacted segment in memory after it was written, from `offset` on. A bit that flipped before the write
    * is in the file too. Then this throws, and recovery reads the old files, which the manifest still lists.
    */
-  #verifyCompacted(compacted: Segment, offset: number, done: () => void): void {
+  #verifyCompactedSegment(compacted: Segment, offset: number, done: () => void): void {
     const next = verifyRecords(compacted, offset, compacted.tail, SCRUB_SLICE_BYTES_MAX);
     if (next === compacted.tail) done();
-    else this.#startTimer(VERIFY_PAUSE_MS, () => this.#verifyCompacted(compacted, next, done));
+    else this.#startTimer(VERIFY_PAUSE_MS, () => this.#verifyCompactedSegment(compacted, next, done));
   }
 
-  #switchToCompacted(group: readonly Segment[], compacted: Segment, lsn: number): void {
+  #switchToCompactedFile(group: readonly Segment[], compacted: Segment, lsn: number): void {
     this.#writingBytes -= compacted.tail;
     compacted.writtenOffset = compacted.tail;
     compacted.durableOffset = compacted.tail;
     const first = this.#files.findIndex((file) => file.segment === group[0]);
     this.#markFilesObsolete(group, lsn);
-    this.#files.splice(first, 0, fileOf(compacted, lsn));
+    this.#files.splice(first, 0, describeSealedFile(compacted, lsn));
     compacted.awaitsFile = false;
     this.#reclaimObsoleteFiles();
   }
 
   #reclaimObsoleteFiles(): void {
-    if (this.#replacing || this.#closed) return;
-    if (this.#files.every(isNeeded)) return;
-    this.#replacing = true;
+    if (this.#isReplacingManifest || this.#closed) return;
+    if (this.#files.every(isFileStillNeeded)) return;
+    this.#isReplacingManifest = true;
     // The superseding records must be durable before the old ones are removed.
     this.#options.writer.syncNow(() => this.#replaceManifest(RETRY_MS_MIN));
   }
@@ -221,27 +228,27 @@ export class SealedFiles {
     if (this.#closed) return;
     const { disk, writer } = this.#options;
     const { syncedLsn } = writer;
-    const manifest = this.#manifestAt(syncedLsn);
+    const manifest = this.#buildManifestAsOf(syncedLsn);
     // Exactly the files that this manifest omits. More may be dropped while it is being written.
     const gone = this.#files.filter((file) => file.droppedAtLsn <= syncedLsn);
-    this.#beginOperation();
+    this.#beginDiskOperation();
     disk.replaceLater(MANIFEST_PATH, encodeManifest(manifest), (error) => {
-      if (!this.#endOperation()) return;
+      if (!this.#endDiskOperation()) return;
       if (error?.kind === 'full') {
         this.#retryLater(error, retryMs, () => this.#replaceManifest(Math.min(retryMs * 2, RETRY_MS_MAX)));
       } else if (error !== undefined) {
         this.#options.onFatal(error);
       } else {
         this.#manifests.value++;
-        this.#replacing = false;
-        this.#recycleOrRemove(gone);
+        this.#isReplacingManifest = false;
+        this.#recycleOrRemoveFiles(gone);
         this.#reclaimObsoleteFiles();
       }
     });
   }
 
   /** The manifest that is valid once everything up to `syncedLsn` is durable. */
-  #manifestAt(syncedLsn: number): Manifest {
+  #buildManifestAsOf(syncedLsn: number): Manifest {
     const segments: ManifestSegment[] = [];
     let first = this.#options.active();
     for (const { segment, compressed, validFromLsn, droppedAtLsn } of this.#files) {
@@ -263,25 +270,25 @@ export class SealedFiles {
   }
 
   /** Recycles or removes files that the manifest no longer lists. */
-  #recycleOrRemove(gone: readonly SealedFile[]): void {
+  #recycleOrRemoveFiles(gone: readonly SealedFile[]): void {
     const { supply } = this.#options;
     this.#files = this.#files.filter((file) => !gone.includes(file));
     for (const { segment, compressed, bytes } of gone) {
       // The same segment may have a compressed file now.
       if (!this.#files.some((file) => file.segment === segment)) segment.fileIsDamaged = false;
       const path = segmentFile({ id: segment.id, compressed });
-      if (!compressed && supply.wantsSpare(bytes)) supply.addSpareFile(segment.id, bytes);
-      else this.#remove(path, bytes);
+      if (!compressed && supply.wantsFileForReuse(bytes)) supply.addSpareFile(segment.id, bytes);
+      else this.#removeFile(path, bytes);
     }
     supply.refill();
   }
 
-  #remove(path: string, bytes: number): void {
+  #removeFile(path: string, bytes: number): void {
     this.#removingBytes += bytes;
-    this.#beginOperation();
+    this.#beginDiskOperation();
     this.#options.disk.removeLater(path, (error) => {
       this.#removingBytes -= bytes;
-      if (this.#endOperation() && error !== undefined) this.#options.onFatal(error);
+      if (this.#endDiskOperation() && error !== undefined) this.#options.onFatal(error);
     });
   }
 
@@ -299,24 +306,24 @@ export class SealedFiles {
     this.#timers.add(timer);
   }
 
-  #beginOperation(): void {
-    this.#running++;
+  #beginDiskOperation(): void {
+    this.#runningDiskOperations++;
   }
 
   /** Notes the end of a disk operation. False after `close`, when its result must be ignored. */
-  #endOperation(): boolean {
-    this.#running--;
+  #endDiskOperation(): boolean {
+    this.#runningDiskOperations--;
     if (!this.#closed) return true;
-    if (this.#running === 0) this.#onIdle?.();
+    if (this.#runningDiskOperations === 0) this.#onIdle?.();
     return false;
   }
 }
 
-function fileOf(segment: Segment, validFromLsn: number): SealedFile {
+function describeSealedFile(segment: Segment, validFromLsn: number): SealedFile {
   const { compressed, fileBytes } = segment;
   return { segment, compressed, bytes: fileBytes, validFromLsn, droppedAtLsn: Number.POSITIVE_INFINITY };
 }
 
-function isNeeded(file: SealedFile): boolean {
+function isFileStillNeeded(file: SealedFile): boolean {
   return file.droppedAtLsn === Number.POSITIVE_INFINITY;
 }

@@ -15,15 +15,15 @@ export const COMPACTED_ID_FIRST = 0x80000000;
  * reuse the id of a removed segment, but the log has grown by then, so (id, generation) stays unique. Ordinary
  * segments have lower generations.
  */
-export function compactedGeneration(lastLsn: number): number {
+export function generationForCompactedSegment(lastLsn: number): number {
   return COMPACTED_ID_FIRST + (lastLsn % COMPACTED_ID_FIRST);
 }
 
 const MAGIC_LOW = 0x444d454d; // "MEMD"
 const MAGIC_HIGH = 0x474f4c42; // "BLOG"
-const CHECKSUM_AT = 60;
+const CHECKSUM_FIELD_OFFSET = 60;
 
-/** What the first 64 bytes of a segment say (docs/log-format.md, "Segment header"). */
+/** The decoded 64-byte header of a log segment (docs/log-format.md, "Segment header"). */
 export interface SegmentHeader {
   readonly id: number;
   readonly generation: number;
@@ -50,8 +50,8 @@ export function writeSegmentHeader(view: DataView, header: SegmentHeader): void 
   view.setUint32(36, header.previousId, true);
   view.setUint32(40, header.previousEnd, true);
   view.setUint32(44, header.keysHint, true);
-  for (let at = 48; at < CHECKSUM_AT; at += 4) view.setUint32(at, 0, true);
-  view.setInt32(CHECKSUM_AT, contentHash(view, 0, CHECKSUM_AT), true);
+  for (let at = 48; at < CHECKSUM_FIELD_OFFSET; at += 4) view.setUint32(at, 0, true);
+  view.setInt32(CHECKSUM_FIELD_OFFSET, contentHash(view, 0, CHECKSUM_FIELD_OFFSET), true);
 }
 
 /** Reads the id and end offset of the preceding segment from a segment's header. */
@@ -70,7 +70,7 @@ export function readSegmentHeader(view: DataView): SegmentHeader | 'unused' | 'd
   const sound =
     view.getUint32(0, true) === MAGIC_LOW &&
     view.getUint32(4, true) === MAGIC_HIGH &&
-    view.getInt32(CHECKSUM_AT, true) === contentHash(view, 0, CHECKSUM_AT);
+    view.getInt32(CHECKSUM_FIELD_OFFSET, true) === contentHash(view, 0, CHECKSUM_FIELD_OFFSET);
   if (!sound) return 'damaged';
   if (view.getUint32(8, true) !== LOG_FORMAT_VERSION || view.getUint32(12, true) !== 0) return 'unsupported';
   return {
@@ -89,38 +89,40 @@ export function segmentCapacity(view: DataView): number {
   return view.getUint32(32, true);
 }
 
-const ID_DIGITS = 16;
-const COMPRESSED_FILE = /^[0-9a-f]{16}\.lz4$/;
-const SEGMENT_FILE = /^[0-9a-f]{16}\.seg$/;
+const FILE_NAME_HEX_DIGITS = 16;
+const COMPRESSED_FILE_NAME_PATTERN = /^[0-9a-f]{16}\.lz4$/;
+const SEGMENT_FILE_NAME_PATTERN = /^[0-9a-f]{16}\.seg$/;
 
 /** The folder of the log inside the data directory. */
 export const LOG_DIRECTORY = 'log';
 
 export function segmentPath(id: number): string {
-  return `${LOG_DIRECTORY}/${id.toString(16).padStart(ID_DIGITS, '0')}.seg`;
+  return `${LOG_DIRECTORY}/${id.toString(16).padStart(FILE_NAME_HEX_DIGITS, '0')}.seg`;
 }
 
-/** The file of a sealed segment once it is compressed. */
+/** Path of the compressed file of the segment with this id. */
 export function compressedPath(id: number): string {
-  return `${LOG_DIRECTORY}/${id.toString(16).padStart(ID_DIGITS, '0')}.lz4`;
+  return `${LOG_DIRECTORY}/${id.toString(16).padStart(FILE_NAME_HEX_DIGITS, '0')}.lz4`;
 }
 
-/** The file that a segment's records are read back from. */
+/** Path of a segment's file, compressed or not. */
 export function segmentFile({ id, compressed }: { readonly id: number; readonly compressed: boolean }): string {
   return compressed ? compressedPath(id) : segmentPath(id);
 }
 
-/** Whether this is a temporary file that earlier versions made while they repaired a compressed one. */
-export function isRepairFile(name: string): boolean {
+/**
+ * Whether this file name is that of a temporary file that earlier releases made while repairing a compressed segment.
+ */
+export function isLegacyRepairFileName(name: string): boolean {
   return name.endsWith('.repair');
 }
 
 /** The id in the name of a compressed segment's file; undefined for other files. */
 export function compressedIdOf(name: string): number | undefined {
-  return COMPRESSED_FILE.test(name) ? Number.parseInt(name.slice(0, ID_DIGITS), 16) : undefined;
+  return COMPRESSED_FILE_NAME_PATTERN.test(name) ? Number.parseInt(name.slice(0, FILE_NAME_HEX_DIGITS), 16) : undefined;
 }
 
 /** The id in a segment's file name; undefined for other files. */
 export function segmentIdOf(name: string): number | undefined {
-  return SEGMENT_FILE.test(name) ? Number.parseInt(name.slice(0, ID_DIGITS), 16) : undefined;
+  return SEGMENT_FILE_NAME_PATTERN.test(name) ? Number.parseInt(name.slice(0, FILE_NAME_HEX_DIGITS), 16) : undefined;
 }

@@ -1,23 +1,23 @@
 import { BATCH_HEADER_BYTES } from './batch-header.js';
 import { SEGMENT_HEADER_BYTES } from './segment-header.js';
-import { slotsFor } from './segment-table.js';
+import { maxSegmentCountFor } from './segment-table.js';
 
 /**
  * Log space reserved for meta records (node-local metadata), so that they can still be written on a full disk. Enough
  * for 600 records that persist an upper bound of the Lamport clock, at 100 bytes each, or for a few topologies.
  */
-export const META_RESERVE_BYTES: number = 64 * 1024;
+export const METADATA_RESERVE_BYTES: number = 64 * 1024;
 /** Space that a record may need in addition to its own: a batch header before it, and the closing header after it. */
 export const BATCH_OVERHEAD_BYTES: number = 2 * BATCH_HEADER_BYTES;
-export const SEGMENT_OVERHEAD_BYTES: number = SEGMENT_HEADER_BYTES + BATCH_OVERHEAD_BYTES + META_RESERVE_BYTES;
+export const SEGMENT_OVERHEAD_BYTES: number = SEGMENT_HEADER_BYTES + BATCH_OVERHEAD_BYTES + METADATA_RESERVE_BYTES;
 
 /** Segments are sized so that live data fills at least this many. Partly filled ones then waste little. */
-const LIVE_SEGMENTS_TARGET = 24;
+const LIVE_DATA_SEGMENT_COUNT_TARGET = 24;
 /**
  * Segments are sized so that live data needs only about one in this many slots of the `SegmentTable`, since up to
  * twice as many segments are in use.
  */
-const SLOTS_PER_LIVE_SEGMENT = 8;
+const TABLE_SLOTS_PER_LIVE_SEGMENT = 8;
 /** Smallest segment size. For a smaller segment, the overhead of a separate buffer would outweigh the memory saved. */
 const SEGMENT_BYTES_MIN: number = 512 * 1024;
 
@@ -36,13 +36,13 @@ export class SegmentSizes {
   readonly #liveBytes: () => number;
   readonly #segmentsPerLive: number;
 
-  /** `leastBytes`: a power of two that no segment is smaller than. */
+  /** Creates the sizing policy. `leastBytes` is a lower bound on the segment size, and must be a power of two. */
   constructor(bytesMax: number, liveBytes: () => number, leastBytes = 0) {
     this.bytesMax = bytesMax;
-    const slots = slotsFor(bytesMax);
+    const slots = maxSegmentCountFor(bytesMax);
     this.bytesMin = Math.max(leastBytes, segmentBytesMin(bytesMax, 0), bytesMax / slots);
     this.#liveBytes = liveBytes;
-    this.#segmentsPerLive = Math.min(LIVE_SEGMENTS_TARGET, slots / SLOTS_PER_LIVE_SEGMENT);
+    this.#segmentsPerLive = Math.min(LIVE_DATA_SEGMENT_COUNT_TARGET, slots / TABLE_SLOTS_PER_LIVE_SEGMENT);
   }
 
   /** Size of the next segment, given the current live data. */
@@ -61,7 +61,7 @@ export class SegmentSizes {
    * Size of a segment whose preallocated file has `fileBytes`. Larger than the file only if a record of `recordBytes`
    * does not fit.
    */
-  bytesForExistingFile(fileBytes: number, recordBytes: number): number {
+  segmentBytesForExistingFile(fileBytes: number, recordBytes: number): number {
     return Math.max(fileBytes, segmentBytesMin(this.bytesMax, recordBytes));
   }
 }
@@ -73,6 +73,6 @@ export function segmentBytesMin(bytesMax: number, recordBytes: number): number {
 }
 
 /** The largest record that fits into an empty segment of this capacity. */
-export function usableBytes(capacity: number): number {
+export function largestRecordBytesFor(capacity: number): number {
   return capacity - SEGMENT_HEADER_BYTES - BATCH_OVERHEAD_BYTES;
 }

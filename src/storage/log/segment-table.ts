@@ -9,10 +9,10 @@ const LOCATION_BITS = 32;
  * One slot of the segment table in this many, plus two, is reserved for compaction and recovery, which need a free
  * slot for their output.
  */
-const SLOTS_PER_RESERVED_SLOT = 64;
+const RESERVED_SLOTS_DIVISOR = 64;
 
-/** How many segments there may be at once, where none exceeds `segmentBytesMax`, a power of two. */
-export function slotsFor(segmentBytesMax: number): number {
+/** The most log segments that can exist at once, given the largest segment size (a power of two). */
+export function maxSegmentCountFor(segmentBytesMax: number): number {
   return 2 ** (LOCATION_BITS - Math.log2(segmentBytesMax / 4));
 }
 
@@ -32,14 +32,14 @@ export class SegmentTable {
   readonly segmentBytesMax: number;
   readonly #slotsToFill: number;
 
-  /** `segmentBytesMax`: a power of two that no segment exceeds. */
+  /** Creates an empty table for segments of at most `segmentBytesMax`, which must be a power of two. */
   constructor(segmentBytesMax: number) {
     this.segmentBytesMax = segmentBytesMax;
     // `| 0` makes small integers. A floating-point result would be boxed, and unboxed at each lookup.
     this.shift = Math.log2(segmentBytesMax / 4) | 0;
     this.#mask = (2 ** this.shift - 1) | 0;
-    this.slotsMax = slotsFor(segmentBytesMax);
-    this.#slotsToFill = this.slotsMax - 2 - Math.floor(this.slotsMax / SLOTS_PER_RESERVED_SLOT);
+    this.slotsMax = maxSegmentCountFor(segmentBytesMax);
+    this.#slotsToFill = this.slotsMax - 2 - Math.floor(this.slotsMax / RESERVED_SLOTS_DIVISOR);
   }
 
   /** Whether the table has a slot for another segment, counting the slots reserved for compaction and recovery. */
@@ -48,7 +48,7 @@ export class SegmentTable {
   }
 
   /** Whether another segment may be opened for appends. */
-  get mayGrow(): boolean {
+  get canOpenAnotherSegment(): boolean {
     return this.#slotsUsed < this.#slotsToFill;
   }
 
@@ -112,7 +112,7 @@ export class SegmentTable {
     return segment.locationBase | (offset >>> 2);
   }
 
-  /** The segment of a location that the index gave out. Hot path. */
+  /** The segment that a 32-bit log location from the index points into. Hot path. */
   segmentAt(location: number): Segment {
     return this.#slots[location >>> this.shift] as Segment;
   }

@@ -4,21 +4,24 @@ import type { DiskFile } from '../../ports/disk.js';
 import { SEGMENT_HEADER_BYTES } from './segment-header.js';
 
 /** One bit of the live bitmap covers 16 bytes. A record has at least 28, so no two begin in the same unit. */
-const LIVE_UNIT_SHIFT = 4;
-const LIVE_WORD_SHIFT: number = LIVE_UNIT_SHIFT + 5;
-export const LIVE_UNIT_BYTES: number = 1 << LIVE_UNIT_SHIFT;
+const BYTES_PER_LIVENESS_BIT_LOG2 = 4;
+const BYTES_PER_LIVENESS_WORD_LOG2: number = BYTES_PER_LIVENESS_BIT_LOG2 + 5;
+export const BYTES_PER_LIVENESS_BIT: number = 1 << BYTES_PER_LIVENESS_BIT_LOG2;
 /** The LSNs in one segment differ by less than this, because a record stores only their low 32 bits. */
-export const LSN_SPAN_MAX: number = 2 ** 32;
+export const SEGMENT_LSN_RANGE_MAX: number = 2 ** 32;
 
-/** A piece of the log: memory and file hold the same bytes. */
+/** One segment of the append-only log. Its buffer in memory and its file hold the same bytes. */
 export class Segment {
   readonly id: number;
-  /** Unique per use of a file or buffer; part of every record's checksum. */
+  /**
+   * A number that is new each time a file or buffer is reused. It is part of every record's checksum, so that stale
+   * records do not verify.
+   */
   readonly generation: number;
   readonly bytes: Uint8Array;
   readonly view: DataView;
   readonly capacity: number;
-  /** LSN of the first record; `lastLsn` is one below it while there is none. */
+  /** LSN of the segment's first record. While the segment is empty, `lastLsn` is one less than this. */
   readonly firstLsn: number;
   readonly firstLsnLow: number;
   lastLsn: number;
@@ -35,7 +38,7 @@ export class Segment {
   sealed = false;
   /** Number of snapshots that are reading this segment. While there are any, its memory and file are kept. */
   pins = 0;
-  /** Record bytes that the index points to. */
+  /** Total size of the segment's live records, those that the index points to. */
   liveBytes = 0;
   /** One bit for each 16 bytes, set if a live record begins there. Takes 1/128 of the segment's size. */
   readonly #live: Int32Array;
@@ -85,7 +88,7 @@ export class Segment {
     this.view = viewOf(memory);
     this.capacity = memory.byteLength;
     this.fileBytes = memory.byteLength;
-    this.#live = new Int32Array((memory.byteLength >>> LIVE_WORD_SHIFT) + 1);
+    this.#live = new Int32Array((memory.byteLength >>> BYTES_PER_LIVENESS_WORD_LOG2) + 1);
     this.firstLsn = firstLsn;
     this.firstLsnLow = firstLsn >>> 0;
     this.lastLsn = firstLsn - 1;
@@ -93,22 +96,22 @@ export class Segment {
 
   /** Marks the record of `bytes` at `offset` as live: the index points to it. Hot path. */
   markLive(offset: number, bytes: number): void {
-    this.#live[offset >>> LIVE_WORD_SHIFT] |= 1 << (offset >>> LIVE_UNIT_SHIFT);
+    this.#live[offset >>> BYTES_PER_LIVENESS_WORD_LOG2] |= 1 << (offset >>> BYTES_PER_LIVENESS_BIT_LOG2);
     this.liveBytes += bytes;
   }
 
   /** Marks the record of `bytes` at `offset` as dead: the index no longer points to it. Hot path. */
   markDead(offset: number, bytes: number): void {
-    this.#live[offset >>> LIVE_WORD_SHIFT] &= ~(1 << (offset >>> LIVE_UNIT_SHIFT));
+    this.#live[offset >>> BYTES_PER_LIVENESS_WORD_LOG2] &= ~(1 << (offset >>> BYTES_PER_LIVENESS_BIT_LOG2));
     this.liveBytes -= bytes;
   }
 
   /** The word of the live bitmap that covers `offset`. Hot path. */
-  liveBits(offset: number): number {
-    return this.#live[offset >>> LIVE_WORD_SHIFT];
+  livenessBitmapWordAt(offset: number): number {
+    return this.#live[offset >>> BYTES_PER_LIVENESS_WORD_LOG2];
   }
 
-  markAllDead(): void {
+  markAllRecordsDead(): void {
     this.#live.fill(0);
     this.liveBytes = 0;
   }
@@ -117,19 +120,19 @@ export class Segment {
    * Finds the next live record from offset `from` on, and returns its offset rounded down to 16 bytes; `tail` if there
    * is none. Reads only the liveness bitmap. Hot path.
    */
-  nextLive(from: number): number {
+  findNextLiveBlock(from: number): number {
     const live = this.#live;
-    let word = from >>> LIVE_WORD_SHIFT;
-    let bits = live[word] & (-1 << (from >>> LIVE_UNIT_SHIFT));
+    let word = from >>> BYTES_PER_LIVENESS_WORD_LOG2;
+    let bits = live[word] & (-1 << (from >>> BYTES_PER_LIVENESS_BIT_LOG2));
     while (bits === 0) {
       if (++word === live.length) return this.tail;
       bits = live[word];
     }
-    return Math.min(this.tail, (word * 32 + 31 - Math.clz32(bits & -bits)) << LIVE_UNIT_SHIFT);
+    return Math.min(this.tail, (word * 32 + 31 - Math.clz32(bits & -bits)) << BYTES_PER_LIVENESS_BIT_LOG2);
   }
 
   /** Whether compaction may have to keep records that are not in the index, because they hide older versions. */
-  get mayHideVersions(): boolean {
+  get mayHoldNeededTombstones(): boolean {
     return this.tombstoneBytes + this.expiringBytes > 0;
   }
 
@@ -145,7 +148,7 @@ export class Segment {
   }
 
   /** Memory of the live bitmap. */
-  get liveMapBytes(): number {
+  get livenessBitmapBytes(): number {
     return this.#live.byteLength;
   }
 
@@ -167,7 +170,7 @@ export class Segment {
   }
 
   /** Bytes of the record at `offset`, with padding. */
-  sizeAt(offset: number): number {
+  recordSizeAt(offset: number): number {
     return paddedRecordBytes(lengthOf(recordKindLength(this.view, offset)));
   }
 }

@@ -17,7 +17,7 @@ interface SpareFile {
   readonly bytes: number;
 }
 
-export interface SegmentSupplyOptions {
+export interface SegmentFilePreallocatorOptions {
   readonly disk: Disk;
   readonly timers: Timers;
   readonly telemetry: Telemetry;
@@ -38,12 +38,12 @@ export interface SegmentSupplyOptions {
  * Minimum number of preallocated files kept ready. While one file fills at disk speed, the next must exist and another
  * be in preparation.
  */
-const READY_FILES_MIN = 2;
+const PREALLOCATED_FILES_MIN = 2;
 /**
  * Preallocated file space kept ready while segments are below their largest size: 6 MiB for client writes, enough for
  * a disk stall of 0.1 s at 60 MB/s, and 3 MiB for records from other nodes.
  */
-const READY_BYTES_MIN: number = 9 * 1024 * 1024;
+const PREALLOCATED_BYTES_MIN: number = 9 * 1024 * 1024;
 /**
  * One part in this many of the preallocated space is reserved for records from other nodes, whose writes are already
  * in flight.
@@ -54,7 +54,7 @@ const SPARE_FILES_MAX = 1;
 /**
  * Extra disk space that a file system may need when a file grows, for rounding up to blocks and for its own metadata.
  */
-const GROWTH_RESERVE_BYTES: number = 64 * 1024;
+const FILE_GROWTH_MARGIN_BYTES: number = 64 * 1024;
 /** First and longest delay before a full disk is tried again. The delay doubles. */
 const RETRY_MS_MIN = 250;
 const RETRY_MS_MAX = 2000;
@@ -64,8 +64,8 @@ const RETRY_MS_MAX = 2000;
  * released segment if it can, which is far cheaper than writing zeros. The old records in it are harmless, since their
  * checksums do not match in the new segment.
  */
-export class SegmentSupply {
-  readonly #options: SegmentSupplyOptions;
+export class SegmentFilePreallocator {
+  readonly #options: SegmentFilePreallocatorOptions;
   readonly #ready: PreparedFile[];
   readonly #spare: SpareFile[] = [];
   #nextId: number;
@@ -76,7 +76,7 @@ export class SegmentSupply {
   #retryTimer: Timer | undefined;
   #closed = false;
   /** Number of running disk operations. */
-  #running = 0;
+  #runningDiskOperations = 0;
   #onIdle: (() => void) | undefined;
   readonly #made: Counter;
   readonly #recycled: Counter;
@@ -85,12 +85,12 @@ export class SegmentSupply {
   /** Called each time that preallocating a file fails because the disk is full. */
   onFull: (() => void) | undefined;
 
-  constructor(options: SegmentSupplyOptions) {
+  constructor(options: SegmentFilePreallocatorOptions) {
     this.#options = options;
     this.#ready = options.prepared;
     this.#nextId = options.nextId;
     this.reservedBytes =
-      Math.min(READY_BYTES_MIN, READY_FILES_MIN * options.sizes.bytesMax) / REPLICATION_RESERVE_DIVISOR;
+      Math.min(PREALLOCATED_BYTES_MIN, PREALLOCATED_FILES_MIN * options.sizes.bytesMax) / REPLICATION_RESERVE_DIVISOR;
     const { telemetry } = options;
     this.#made = telemetry.counter('log_files_made_total', 'Files of log segments made of zeros.');
     this.#recycled = telemetry.counter('log_files_recycled_total', 'Files of log segments used again.');
@@ -101,7 +101,7 @@ export class SegmentSupply {
   }
 
   /** The id of the file that `take` will give next, whether it is ready or not. */
-  get nextReadyId(): number {
+  get nextPreparedFileId(): number {
     return this.#ready.length > 0 ? this.#ready[0].id : this.#nextId;
   }
 
@@ -119,11 +119,11 @@ export class SegmentSupply {
 
   /** Whether the disk has space for files to grow by `bytes`. */
   hasSpaceFor(bytes: number): boolean {
-    return this.#options.disk.freeBytes() >= bytes + GROWTH_RESERVE_BYTES;
+    return this.#options.disk.freeBytes() >= bytes + FILE_GROWTH_MARGIN_BYTES;
   }
 
-  /** Whether a spare file of this size would be used. */
-  wantsSpare(bytes: number): boolean {
+  /** Whether a released segment's file of this size is worth keeping for reuse. */
+  wantsFileForReuse(bytes: number): boolean {
     if (this.#closed || bytes !== this.#options.sizes.bytes) return false;
     return this.#ready.length + this.#spare.length < this.#wantedReadyFileCount() + SPARE_FILES_MAX;
   }
@@ -137,7 +137,7 @@ export class SegmentSupply {
     this.#prepareNextFile();
   }
 
-  /** The oldest prepared file, if there is one. Call `refill` afterwards. */
+  /** Removes and returns the oldest preallocated file; undefined if none is ready. Call `refill` afterwards. */
   take(): PreparedFile | undefined {
     return this.#ready.shift();
   }
@@ -147,7 +147,7 @@ export class SegmentSupply {
 
   #wantedReadyFileCount(): number {
     return Math.max(
-      READY_FILES_MIN,
+      PREALLOCATED_FILES_MIN,
       Math.ceil((this.reservedBytes * REPLICATION_RESERVE_DIVISOR) / this.#options.sizes.bytes),
     );
   }
@@ -170,7 +170,7 @@ export class SegmentSupply {
     if (this.#retryTimer !== undefined) this.#options.timers.stop(this.#retryTimer);
     for (const { file } of this.#ready) file.close();
     this.#ready.length = 0;
-    if (this.#running > 0) this.#onIdle = done;
+    if (this.#runningDiskOperations > 0) this.#onIdle = done;
     else done();
   }
 
@@ -180,16 +180,16 @@ export class SegmentSupply {
     const path = segmentPath(id);
     this.#pendingBytes ??= sizes.bytes;
     const bytes = this.#pendingBytes;
-    const spare = this.#takeSpare(bytes);
-    this.#running++;
+    const spare = this.#takeReusableFile(bytes);
+    this.#runningDiskOperations++;
     const prepared = (error?: DiskError): void => {
-      if (!this.#endOperation()) return;
+      if (!this.#endDiskOperation()) return;
       if (error === undefined) {
         (spare === undefined ? this.#made : this.#recycled).value++;
         this.#onFilePrepared(id, bytes);
       } else if (error.kind === 'full') {
         if (spare !== undefined) this.#spare.push(spare);
-        this.#retryLater(path, error);
+        this.#retryPreallocationLater(path, error);
       } else {
         this.#options.onFatal(error);
       }
@@ -198,14 +198,14 @@ export class SegmentSupply {
     else disk.rename(segmentPath(spare.id), path, prepared);
   }
 
-  /** Takes a spare file of this size, and removes those of other sizes that come before it. */
-  #takeSpare(bytes: number): SpareFile | undefined {
+  /** Takes a reusable file of this size from the queue, and deletes the files of other sizes ahead of it. */
+  #takeReusableFile(bytes: number): SpareFile | undefined {
     while (this.#spare.length > 0) {
       const spare = this.#spare.shift() as SpareFile;
       if (spare.bytes === bytes) return spare;
-      this.#running++;
+      this.#runningDiskOperations++;
       this.#options.disk.removeLater(segmentPath(spare.id), (error) => {
-        if (this.#endOperation() && error !== undefined) this.#options.onFatal(error);
+        if (this.#endDiskOperation() && error !== undefined) this.#options.onFatal(error);
       });
     }
     return undefined;
@@ -232,7 +232,7 @@ export class SegmentSupply {
     this.#options.onReady();
   }
 
-  #retryLater(path: string, error: Error): void {
+  #retryPreallocationLater(path: string, error: Error): void {
     const { disk, timers, telemetry } = this.#options;
     if (!this.full) telemetry.log('warn', 'disk-full', { message: `No space for a log segment: ${error.message}` });
     this.full = true;
@@ -246,10 +246,10 @@ export class SegmentSupply {
   }
 
   /** Notes the end of a disk operation. False after `close`, when its result must be ignored. */
-  #endOperation(): boolean {
-    this.#running--;
+  #endDiskOperation(): boolean {
+    this.#runningDiskOperations--;
     if (!this.#closed) return true;
-    if (this.#running === 0) this.#onIdle?.();
+    if (this.#runningDiskOperations === 0) this.#onIdle?.();
     return false;
   }
 }

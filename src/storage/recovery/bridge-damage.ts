@@ -1,7 +1,6 @@
 import { viewOf } from '@memdb/protocol';
 import { contentHash } from '../../model/content-hash.js';
 import {
-  isReplicatedKind,
   kindOf,
   lengthOf,
   paddedRecordBytes,
@@ -16,9 +15,9 @@ import { SEGMENT_HEADER_BYTES, type SegmentHeader } from '../log/segment-header.
 import { isValidRecordAt } from '../log/verify-record.js';
 
 /** Size of the smallest filler, a dummy record that overwrites damaged bytes: a record header and a 4-byte name. */
-const FILLER_BYTES_MIN: number = RECORD_HEADER_BYTES + 4;
+const FILLER_RECORD_BYTES_MIN: number = RECORD_HEADER_BYTES + 4;
 /** The ASCII bytes "lost" as a u32: the name of the dummy meta records that overwrite damaged bytes. */
-const FILLER_NAME = 0x74736f6c;
+const FILLER_RECORD_NAME = 0x74736f6c;
 
 interface OverwrittenRange {
   readonly offset: number;
@@ -46,7 +45,7 @@ export function overwriteDamagedRecords(
       const next = nextValidRecordOffset(view, offset, end, generation);
       if (next === undefined) return places;
       // A batch header has the LSN of the record after it.
-      const most = Math.floor((next - offset) / FILLER_BYTES_MIN);
+      const most = Math.floor((next - offset) / FILLER_RECORD_BYTES_MIN);
       const records = Math.max(0, Math.min(lsnAt(next) - lsn, most));
       writeFillerRecords(bytes, offset, next, generation, lsn, records);
       places.push({ offset, bytes: next - offset, records });
@@ -63,7 +62,7 @@ function nextValidRecordOffset(view: DataView, start: number, end: number, gener
   for (let at = start + RECORD_HEADER_BYTES; at + RECORD_HEADER_BYTES <= end; at += 4) {
     const kind = kindOf(recordKindLength(view, at));
     // Saves a hash at nearly every place where no record begins.
-    const isKnown = isReplicatedKind(kind) || kind === RecordKind.batchHeader || kind === RecordKind.meta;
+    const isKnown = kind >= RecordKind.batchHeader && kind <= RecordKind.page;
     if (isKnown && isValidRecordAt(view, at, end, generation, at)) return at;
   }
   return undefined;
@@ -84,11 +83,11 @@ function writeFillerRecords(
   bytes.fill(0, start, end);
   let at = start;
   for (let index = 0; index < count; index++) {
-    const size = index + 1 === count ? end - at : FILLER_BYTES_MIN;
+    const size = index + 1 === count ? end - at : FILLER_RECORD_BYTES_MIN;
     const lsnLow = (lsn + index) >>> 0;
     view.setUint32(at, lsnLow, true);
     writeRecordHeader(view, at, kind, size, 4, 0, 0, 0);
-    view.setUint32(at + RECORD_HEADER_BYTES, FILLER_NAME, true);
+    view.setUint32(at + RECORD_HEADER_BYTES, FILLER_RECORD_NAME, true);
     const checksum = contentHash(view, at + 8, at + size) + recordSalt(generation, at, lsnLow);
     view.setInt32(at + 4, checksum | 0, true);
     at += size;

@@ -15,7 +15,7 @@ import {
 import type { KeyDirectory } from '../index/key-directory.js';
 import { decodePlacement, PLACEMENT_META } from '../index/placement.js';
 import { replayPartitionDrop } from '../index/rebuild.js';
-import { BATCH_HEADER_BYTES, syncedOffsetOf, syncedSegmentIdOf } from '../log/batch-header.js';
+import { BATCH_HEADER_BYTES, readSyncedOffset, readSyncedSegmentId } from '../log/batch-header.js';
 import type { Segment } from '../log/segment.js';
 import { COMPACTED_ID_FIRST, SEGMENT_HEADER_BYTES, segmentPath } from '../log/segment-header.js';
 import { StorageError } from '../log/storage-error.js';
@@ -26,10 +26,10 @@ import { StorageError } from '../log/storage-error.js';
  */
 const INDEX_BATCH_RECORDS = 64;
 /**
- * Bytes of a segment that recovery parses per call of `#readPiece`. Many short calls are faster than one long loop,
- * which the JIT compiler would recompile whenever it exits in a new way.
+ * Bytes of a segment that recovery parses per call of `#replayNextChunk`. Many short calls are faster than one long
+ * loop, which the JIT compiler would recompile whenever it exits in a new way.
  */
-const PIECE_BYTES: number = 64 * 1024;
+const REPLAY_CHUNK_BYTES: number = 64 * 1024;
 
 /**
  * Reads segments in log order at start-up, verifies each record and enters it into the index. Nothing is allocated
@@ -38,12 +38,12 @@ const PIECE_BYTES: number = 64 * 1024;
  * Each index lookup costs a cache miss or two. So verified records are collected, their lookups are prefetched
  * together, and then they are indexed in order.
  */
-export class ChainReader {
+export class SegmentReplayer {
   readonly #directory: KeyDirectory;
   /** Offsets and key hashes of the records that are not indexed yet. */
   readonly #offsets: Float64Array = new Float64Array(INDEX_BATCH_RECORDS);
   readonly #hashes: Float64Array = new Float64Array(INDEX_BATCH_RECORDS);
-  #waiting = 0;
+  #pendingRecordCount = 0;
   /** LSN that the next record must have. */
   nextLsn = 1;
   /** Segment id of the furthest log position that any batch header read so far records as synced. */
@@ -58,22 +58,22 @@ export class ChainReader {
   read(segment: Segment, end: number): void {
     segment.headerBytes = 0;
     segment.tail = SEGMENT_HEADER_BYTES;
-    while (this.#readPiece(segment, end));
+    while (this.#replayNextChunk(segment, end));
     segment.lastLsn = this.nextLsn - 1;
   }
 
   /**
-   * Verifies and indexes about `PIECE_BYTES` of records from the segment's `tail` on. False when no valid record
+   * Verifies and indexes about `REPLAY_CHUNK_BYTES` of records from the segment's `tail` on. False when no valid record
    * follows. Hot path.
    */
-  #readPiece(segment: Segment, end: number): boolean {
+  #replayNextChunk(segment: Segment, end: number): boolean {
     const { view, generation } = segment;
     const directory = this.#directory;
     // A compacted segment has gaps in its LSNs where records were dropped. In a chain segment a gap is damage.
     const mayHaveGaps = segment.id >= COMPACTED_ID_FIRST;
     let offset = segment.tail;
     let lsn = this.nextLsn;
-    const pieceEnd = offset + PIECE_BYTES;
+    const pieceEnd = offset + REPLAY_CHUNK_BYTES;
     while (offset < pieceEnd && offset + RECORD_HEADER_BYTES <= end) {
       const kindLength = recordKindLength(view, offset);
       const length = lengthOf(kindLength);
@@ -91,9 +91,12 @@ export class ChainReader {
       if (RECORD_HEADER_BYTES + keyLength > length || !isSupportedRecord(view, offset))
         this.#throwUnsupportedRecord(segment, offset);
       if (isReplicatedKind(kind)) {
-        this.#offsets[this.#waiting] = offset;
-        this.#hashes[this.#waiting] = directory.hashAt(segment, offset);
-        if (++this.#waiting === INDEX_BATCH_RECORDS) this.#indexPendingRecords(segment);
+        this.#offsets[this.#pendingRecordCount] = offset;
+        this.#hashes[this.#pendingRecordCount] = directory.keyHashOfRecordAt(segment, offset);
+        if (++this.#pendingRecordCount === INDEX_BATCH_RECORDS) this.#indexPendingRecords(segment);
+        lsn++;
+      } else if (kind === RecordKind.page) {
+        directory.pages.add(segment, offset);
         lsn++;
       } else if (kind === RecordKind.batchHeader && length === BATCH_HEADER_BYTES) {
         this.#noteSyncedPosition(view, offset);
@@ -103,7 +106,7 @@ export class ChainReader {
         this.#indexPendingRecords(segment);
         segment.tail = offset + size;
         const name = directory.metas.indexRecord(segment, offset, lsn);
-        if (name === PLACEMENT_META) this.#applyPlacementIfIndexEmpty();
+        if (name === PLACEMENT_META) this.#applyPartitioningIfIndexEmpty();
         else replayPartitionDrop(directory, name);
         lsn++;
       } else {
@@ -119,15 +122,15 @@ export class ChainReader {
 
   #indexPendingRecords(segment: Segment): void {
     const directory = this.#directory;
-    const count = this.#waiting;
-    this.#waiting = 0;
+    const count = this.#pendingRecordCount;
+    this.#pendingRecordCount = 0;
     directory.index.prefetchKeys(this.#hashes, count, false);
     for (let at = 0; at < count; at++) directory.indexIfNewest(segment, this.#offsets[at], this.#hashes[at]);
   }
 
   #noteSyncedPosition(view: DataView, offset: number): void {
-    const segment = syncedSegmentIdOf(view, offset);
-    const proven = syncedOffsetOf(view, offset);
+    const segment = readSyncedSegmentId(view, offset);
+    const proven = readSyncedOffset(view, offset);
     if (isAfter(segment, proven, this.provenSegment, this.provenOffset)) {
       this.provenSegment = segment;
       this.provenOffset = proven;
@@ -138,7 +141,7 @@ export class ChainReader {
    * Applies the logged partition count and hash seed if the index is still empty. They usually precede the first key,
    * which saves a rebuild.
    */
-  #applyPlacementIfIndexEmpty(): void {
+  #applyPartitioningIfIndexEmpty(): void {
     const placement = decodePlacement(this.#directory.metas.value(PLACEMENT_META));
     if (placement !== undefined && this.#directory.isEmpty) this.#directory.resetForPlacement(placement);
   }

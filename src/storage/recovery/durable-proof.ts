@@ -1,15 +1,15 @@
 import {
   BATCH_HEADER_BYTES,
-  BATCH_HEADER_WORD,
+  BATCH_HEADER_MAGIC_WORD,
   isBatchHeader,
-  syncedOffsetOf,
-  syncedSegmentIdOf,
-  TERMINATOR_BYTES,
+  LOG_END_MARKER_BYTES,
+  readSyncedOffset,
+  readSyncedSegmentId,
 } from '../log/batch-header.js';
 import { isAfter } from './chain-reader.js';
 
 /** Offset of the kind and length in a record header. */
-const KIND_LENGTH_OFFSET = 8;
+const KIND_AND_LENGTH_FIELD_OFFSET = 8;
 
 /**
  * Searches the bytes after the last valid record for batch headers. A valid one says how far the log was durable before
@@ -35,15 +35,21 @@ export class BatchHeaderScanner {
       const value = words[word];
       if (value === 0) continue;
       this.sawBytes = true;
-      if (value === BATCH_HEADER_WORD)
-        this.#noteIfValidHeader(view, word * 4 - KIND_LENGTH_OFFSET, start, end, generation);
+      if (value === BATCH_HEADER_MAGIC_WORD)
+        this.#noteSyncedPositionIfValidHeader(view, word * 4 - KIND_AND_LENGTH_FIELD_OFFSET, start, end, generation);
     }
   }
 
-  #noteIfValidHeader(view: DataView, offset: number, start: number, end: number, generation: number): void {
+  #noteSyncedPositionIfValidHeader(
+    view: DataView,
+    offset: number,
+    start: number,
+    end: number,
+    generation: number,
+  ): void {
     if (offset < start || offset + BATCH_HEADER_BYTES > end || !isBatchHeader(view, offset, generation)) return;
-    const segment = syncedSegmentIdOf(view, offset);
-    const proven = syncedOffsetOf(view, offset);
+    const segment = readSyncedSegmentId(view, offset);
+    const proven = readSyncedOffset(view, offset);
     if (!isAfter(segment, proven, this.segment, this.offset)) return;
     this.segment = segment;
     this.offset = proven;
@@ -54,8 +60,8 @@ export class BatchHeaderScanner {
  * Whether the last record, which ends at `end`, is followed by zeros or by the end of the file, and not by invalid
  * bytes.
  */
-export function endsCleanly(view: DataView, end: number): boolean {
-  const stop = Math.min(end + TERMINATOR_BYTES, view.byteLength);
+export function isFollowedByZerosOrEof(view: DataView, end: number): boolean {
+  const stop = Math.min(end + LOG_END_MARKER_BYTES, view.byteLength);
   for (let at = end; at < stop; at += 4) if (view.getInt32(at, true) !== 0) return false;
   return true;
 }

@@ -6,7 +6,7 @@ import {
   COMPACTED_ID_FIRST,
   compressedIdOf,
   compressedPath,
-  isRepairFile,
+  isLegacyRepairFileName,
   LOG_DIRECTORY,
   readSegmentHeader,
   SEGMENT_HEADER_BYTES,
@@ -19,7 +19,7 @@ import { StorageError } from '../log/storage-error.js';
 import type { SegmentFileLoader } from './segment-file-loader.js';
 
 /** A log file with a valid segment header, as opposed to a preallocated one that was never used. */
-export interface UsedFile {
+export interface WrittenSegmentFile {
   readonly header: SegmentHeader;
   readonly file: DiskFile;
   /** Size of the file: what its header says, or more if a large record made it grow. */
@@ -29,7 +29,7 @@ export interface UsedFile {
 /** The files in the log's folder, classified by the manifest and their headers. Each list is ordered by id. */
 export interface LogFilesFound {
   /** Files newer than those in the manifest that have a valid header. */
-  readonly used: UsedFile[];
+  readonly used: WrittenSegmentFile[];
   /**
    * Files newer than those in the manifest whose header is all zeros: only preallocated, or the header was never
    * synced.
@@ -59,7 +59,7 @@ export function findLogFiles(disk: Disk, manifest: Manifest): LogFilesFound {
   let nextCompactedId = COMPACTED_ID_FIRST;
   const names = disk.list(LOG_DIRECTORY);
   const ids = names.map(segmentIdOf);
-  found.leftovers.push(...names.filter(isRepairFile).map((name) => `${LOG_DIRECTORY}/${name}`));
+  found.leftovers.push(...names.filter(isLegacyRepairFileName).map((name) => `${LOG_DIRECTORY}/${name}`));
   for (const id of names.map(compressedIdOf)) {
     if (id === undefined) continue;
     if (id >= nextCompactedId) nextCompactedId = id + 1;
@@ -150,7 +150,7 @@ function readCompressed(
     throw error;
   }
   const header = readSegmentHeader(viewOf(content));
-  if (content.length !== segment.end || !isHeaderOf(header, segment))
+  if (content.length !== segment.end || !headerMatchesManifestEntry(header, segment))
     throw corruptionError(path, 0, 'it holds something else');
   const file = disk.open(path);
   const fileBytes = file.size();
@@ -169,11 +169,11 @@ function openManifestSegment(disk: Disk, segment: ManifestSegment): DiskFile {
     throw error;
   }
   if (file.size() < segment.end) throw corruptionError(path, file.size(), `the file ends before byte ${segment.end},`);
-  if (!isHeaderOf(readHeader(file), segment)) throw corruptionError(path, 0, 'the header is damaged');
+  if (!headerMatchesManifestEntry(readHeader(file), segment)) throw corruptionError(path, 0, 'the header is damaged');
   return file;
 }
 
-function isHeaderOf(header: ReturnType<typeof readSegmentHeader>, segment: ManifestSegment): boolean {
+function headerMatchesManifestEntry(header: ReturnType<typeof readSegmentHeader>, segment: ManifestSegment): boolean {
   return (
     typeof header === 'object' &&
     header.id === segment.id &&
@@ -183,7 +183,11 @@ function isHeaderOf(header: ReturnType<typeof readSegmentHeader>, segment: Manif
 }
 
 /** Returns a power of two that is at least the configured segment size and the size of every existing segment. */
-export function largestSegment(segmentBytes: number, manifest: Manifest, used: readonly UsedFile[]): number {
+export function largestSegmentBytes(
+  segmentBytes: number,
+  manifest: Manifest,
+  used: readonly WrittenSegmentFile[],
+): number {
   let largest = segmentBytes;
   for (const { bytes } of used) while (largest < bytes) largest *= 2;
   for (const { end } of manifest.segments) while (largest < end) largest *= 2;

@@ -15,7 +15,7 @@ import {
   recordLsnLow,
   recordNode,
 } from '../../model/record.js';
-import { BATCH_HEADER_BYTES, syncedOffsetOf, syncedSegmentIdOf } from '../log/batch-header.js';
+import { BATCH_HEADER_BYTES, readSyncedOffset, readSyncedSegmentId } from '../log/batch-header.js';
 import {
   COMPACTED_ID_FIRST,
   readSegmentHeader,
@@ -24,7 +24,7 @@ import {
 } from '../log/segment-header.js';
 import { isValidRecordAt } from '../log/verify-record.js';
 import { isAfter } from './chain-reader.js';
-import { BatchHeaderScanner, endsCleanly } from './durable-proof.js';
+import { BatchHeaderScanner, isFollowedByZerosOrEof } from './durable-proof.js';
 
 export interface LogProblem {
   /**
@@ -48,6 +48,8 @@ export interface SegmentReport {
   /** LSN of the first record; 0 if the file has no records. */
   readonly firstLsn: number;
   readonly lastLsn: number;
+  /** Set if a record is a page or has a root, also an outdated one. Versions before cluster format 3 read neither. */
+  readonly hasCollections?: true;
   readonly problem?: LogProblem;
 }
 
@@ -56,7 +58,7 @@ export interface DescribedRecord {
   readonly offset: number;
   /** Size of the record, including padding. */
   readonly bytes: number;
-  readonly kind: 'batch' | 'value' | 'tombstone' | 'meta' | 'serial' | 'counterEntry' | 'register';
+  readonly kind: 'batch' | 'value' | 'tombstone' | 'meta' | 'serial' | 'counterEntry' | 'register' | 'page';
   /** The record's LSN. For a batch header, the LSN of the next record. */
   readonly lsn: number;
   readonly counter: number;
@@ -71,6 +73,8 @@ export interface DescribedRecord {
     /** The accepted Paxos ballot. Its counter is 0 if the key has only a promise and nothing was accepted. */
     readonly accepted: WireStamp;
     readonly hasValue: boolean;
+    /** Whether the record's `value` is a root. Without `hasValue` the key is deleted, and the root has only replies. */
+    readonly hasRoot: boolean;
     /** The promised Paxos ballot: the acceptor refuses all lower ones. */
     readonly promised: Ballot;
     /** Set for an opening (a key's first proposal, without Prepare): the plain version that it is based on. */
@@ -91,6 +95,7 @@ const KIND_NAMES: readonly (DescribedRecord['kind'] | undefined)[] = [
   'serial',
   'counterEntry',
   'register',
+  'page',
 ];
 
 /**
@@ -100,17 +105,19 @@ const KIND_NAMES: readonly (DescribedRecord['kind'] | undefined)[] = [
 export function verifySegment(bytes: Uint8Array, compressed: boolean = false): SegmentReport {
   const view = viewOf(bytes);
   const empty = { header: undefined, records: 0, batches: 0, bytes: 0, firstLsn: 0, lastLsn: 0 };
-  const header = headerOf(view);
+  const header = parseHeaderOrExplain(view);
   if (header === 'unused') return empty;
   if (typeof header === 'string') return { ...empty, problem: { kind: 'damage', offset: 0, reason: header } };
   let records = 0;
   let batches = 0;
+  let hasCollections = false;
   let end = SEGMENT_HEADER_BYTES;
   let lastLsn = header.firstLsn - 1;
   for (const record of walkValidRecords(bytes, view, header)) {
     if (record.kind === 'batch') batches++;
     else records++;
     if (record.kind !== 'batch') lastLsn = record.lsn;
+    hasCollections ||= record.kind === 'page' || record.serial?.hasRoot === true;
     end = record.offset + record.bytes;
   }
   const problem = findProblemAfterRecords(view, header, end, compressed);
@@ -121,6 +128,7 @@ export function verifySegment(bytes: Uint8Array, compressed: boolean = false): S
     bytes: end,
     firstLsn: records === 0 ? 0 : header.firstLsn,
     lastLsn: records === 0 ? 0 : lastLsn,
+    ...(hasCollections && { hasCollections }),
     ...(problem && { problem }),
   };
 }
@@ -128,21 +136,21 @@ export function verifySegment(bytes: Uint8Array, compressed: boolean = false): S
 /** Describes the records of a segment file, batch headers included, up to the first that does not verify. */
 export function* dumpSegment(bytes: Uint8Array): Generator<DescribedRecord, void> {
   const view = viewOf(bytes);
-  const header = headerOf(view);
+  const header = parseHeaderOrExplain(view);
   if (typeof header === 'object') yield* walkValidRecords(bytes, view, header);
 }
 
 /** Describes a record that `dumpSegment` found at `offset`; undefined if it no longer verifies. */
 export function describeRecordAt(bytes: Uint8Array, offset: number): DescribedRecord | undefined {
   const view = viewOf(bytes);
-  const header = headerOf(view);
+  const header = parseHeaderOrExplain(view);
   if (typeof header !== 'object') return undefined;
   const lsn = header.firstLsn + ((recordLsnLow(view, offset) - header.firstLsn) >>> 0);
   return decodeRecord(bytes, view, header, offset, lsn);
 }
 
 /** Parses a segment file's header. Returns `unused` if it is all zeros, or a message that says why it is invalid. */
-function headerOf(view: DataView): SegmentHeader | string {
+function parseHeaderOrExplain(view: DataView): SegmentHeader | string {
   if (view.byteLength < SEGMENT_HEADER_BYTES) return 'the file ends inside the header';
   const header = readSegmentHeader(view);
   if (header === 'damaged') return 'this is no segment, or its header is damaged';
@@ -166,7 +174,7 @@ function* walkValidRecords(bytes: Uint8Array, view: DataView, header: SegmentHea
  * Returns the LSN of the record at `offset` if it is the expected `lsn`, or else undefined. In a compacted segment,
  * whose LSNs have gaps, a higher one is valid too.
  */
-function lsnAt(view: DataView, header: SegmentHeader, offset: number, lsn: number): number | undefined {
+function validLsnAt(view: DataView, header: SegmentHeader, offset: number, lsn: number): number | undefined {
   const lsnLow = recordLsnLow(view, offset);
   if (lsnLow === lsn >>> 0) return lsn;
   const own = header.firstLsn + ((lsnLow - header.firstLsn) >>> 0);
@@ -180,7 +188,7 @@ function decodeRecord(
   offset: number,
   nextLsn: number,
 ): DescribedRecord | undefined {
-  const lsn = lsnAt(view, header, offset, nextLsn);
+  const lsn = validLsnAt(view, header, offset, nextLsn);
   const kindLength = recordKindLength(view, offset);
   if (lsn === undefined || !isValidRecordAt(view, offset, bytes.length, header.generation, offset)) return undefined;
   const length = lengthOf(kindLength);
@@ -199,17 +207,18 @@ function decodeRecord(
     value: bytes.subarray(keyEnd + expiryBytes(expiresAtMs), offset + length),
     ...(expiresAtMs !== 0 && { expiresAtMs }),
   };
-  if (isPaxosRecordKind(kindOf(kindLength))) return withSerialState(described, bytes, view, keyEnd, offset + length);
+  if (isPaxosRecordKind(kindOf(kindLength)))
+    return withDecodedPaxosState(described, bytes, view, keyEnd, offset + length);
   if (kindOf(kindLength) !== RecordKind.batchHeader || length !== BATCH_HEADER_BYTES) return described;
   return {
     ...described,
     value: new Uint8Array(0),
-    proven: { segment: syncedSegmentIdOf(view, offset), offset: syncedOffsetOf(view, offset) },
+    proven: { segment: readSyncedSegmentId(view, offset), offset: readSyncedOffset(view, offset) },
   };
 }
 
 /** Replaces stamp and value of a record by those inside its serial state, `bytes[start, end)`. */
-function withSerialState(
+function withDecodedPaxosState(
   record: DescribedRecord,
   bytes: Uint8Array,
   view: DataView,
@@ -218,12 +227,12 @@ function withSerialState(
 ): DescribedRecord {
   const accepted = { counter: record.counter, node: record.node };
   const state = viewSerialState(bytes, view, start, end, accepted.counter, accepted.node);
-  const { stamp, value, content, promised, base, expiresAtMs } = state;
+  const { stamp, value, content, promised, base, expiresAtMs, hasRoot = false } = state;
   return {
     ...record,
     ...stamp,
     value,
-    serial: { accepted, hasValue: content === SerialContent.value, promised, base },
+    serial: { accepted, hasValue: content === SerialContent.value, hasRoot, promised, base },
     ...(expiresAtMs !== 0 && { expiresAtMs }),
   };
 }
@@ -253,7 +262,7 @@ function findProblemAfterRecords(
     };
   }
   // After the zeros that end the records, a recycled file still holds its old contents.
-  if (rest.sawBytes && (rest.segment !== 0 || !endsCleanly(view, end)))
+  if (rest.sawBytes && (rest.segment !== 0 || !isFollowedByZerosOrEof(view, end)))
     return { kind: 'torn-tail', offset: end, reason: 'what follows does not verify and is not proven durable' };
   return undefined;
 }

@@ -11,7 +11,7 @@ import type { Segment } from '../log/segment.js';
 import { SEGMENT_HEADER_BYTES } from '../log/segment-header.js';
 
 /** Iterates over the records from an offset in the first segment to the end of the last, skipping batch headers. */
-class RecordSource {
+class RecordIterator {
   readonly #segments: readonly Segment[];
   #index = 0;
   #next: number;
@@ -31,7 +31,7 @@ class RecordSource {
     while (this.#index < this.#segments.length) {
       while (this.#next < this.segment.tail) {
         this.offset = this.#next;
-        this.size = this.segment.sizeAt(this.offset);
+        this.size = this.segment.recordSizeAt(this.offset);
         this.#next += this.size;
         if (this.segment.kindAt(this.offset) !== RecordKind.batchHeader) return true;
       }
@@ -45,7 +45,7 @@ class RecordSource {
 
 /** Whether any record other than a batch header follows offset `from` of the first segment. */
 export function hasRecordsAfter(segments: readonly Segment[], from: number): boolean {
-  return new RecordSource(segments, from).next();
+  return new RecordIterator(segments, from).next();
 }
 
 /**
@@ -53,7 +53,7 @@ export function hasRecordsAfter(segments: readonly Segment[], from: number): boo
  * points the directory there. LSNs, stamps and contents do not change. The new segments are added last to the segment
  * table, and are not on disk yet.
  */
-export function copyRecords(
+export function copyRecordsToNewSegments(
   directory: KeyDirectory,
   segments: readonly Segment[],
   from: number,
@@ -62,8 +62,8 @@ export function copyRecords(
   generation: number,
 ): Segment[] {
   const outputs: Segment[] = [];
-  const sizes = new RecordSource(segments, from);
-  const records = new RecordSource(segments, from);
+  const sizes = new RecordIterator(segments, from);
+  const records = new RecordIterator(segments, from);
   let more = sizes.next();
   while (more) {
     let bytes = COMPACTED_OVERHEAD_BYTES;
@@ -81,7 +81,7 @@ export function copyRecords(
 
 function copyIntoNewSegment(
   directory: KeyDirectory,
-  records: RecordSource,
+  records: RecordIterator,
   count: number,
   bytes: number,
   id: number,
@@ -100,7 +100,7 @@ function copyIntoNewSegment(
   return output;
 }
 
-function appendRecord(directory: KeyDirectory, records: RecordSource, output: Segment): void {
+function appendRecord(directory: KeyDirectory, records: RecordIterator, output: Segment): void {
   const { segment, offset, size } = records;
   const to = output.tail;
   copyBytes(output.bytes, output.view, to, segment.bytes, segment.view, offset, size);

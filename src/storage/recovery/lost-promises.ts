@@ -13,7 +13,7 @@ const LOST_PROMISES_META_PREFIX = 'forgotten/';
  * Size of one entry in a list of lost Paxos promises: the key's hash, and a ballot counter above any that may have
  * been promised.
  */
-const ENTRY_BYTES = 16;
+const LOST_PROMISE_ENTRY_BYTES = 16;
 
 const LOST_PROMISES_MESSAGE =
   'Damage has cost this node what it promised for a serial key. Start version 0.1.0 on this data directory, wait until its metric memdb_lost_keys is 0, and upgrade then. Where that is not possible, start this version with an empty data directory, and run "memdb replace NODE".';
@@ -27,16 +27,16 @@ export function throwIfPromisesWereLost(directory: KeyDirectory): void {
   for (const name of metas.names.filter((each) => each.startsWith(LOST_PROMISES_META_PREFIX))) {
     if (metas.lsnOf(name) <= dropped[Number(name.slice(LOST_PROMISES_META_PREFIX.length))]) continue;
     const view = viewOf(metas.value(name) ?? new Uint8Array(0));
-    for (let at = 0; at < view.byteLength; at += ENTRY_BYTES) {
-      if (hasAcceptedAbove(directory, readCounter(view, at), readCounter(view, at + 8))) continue;
+    for (let at = 0; at < view.byteLength; at += LOST_PROMISE_ENTRY_BYTES) {
+      if (hasAcceptedBallotAbove(directory, readCounter(view, at), readCounter(view, at + 8))) continue;
       throw new StorageError('unsupported-format', LOG_DIRECTORY, 0, LOST_PROMISES_MESSAGE);
     }
   }
 }
 
-function hasAcceptedAbove({ index, segments }: KeyDirectory, hash: number, counter: number): boolean {
+function hasAcceptedBallotAbove({ index, segments }: KeyDirectory, hash: number, counter: number): boolean {
   let isAbove = false;
-  index.eachOfHash(hash, (location) => {
+  index.forEachKeyWithHash(hash, (location) => {
     const { view } = segments.segmentAt(location);
     const offset = segments.offsetAt(location);
     if (isPaxosRecordKind(kindOf(recordKindLength(view, offset))) && recordCounter(view, offset) > counter)

@@ -5,9 +5,9 @@ import { SealedFiles } from '../log/sealed-files.js';
 import type { Segment } from '../log/segment.js';
 import { segmentPath } from '../log/segment-header.js';
 import type { SegmentSizes } from '../log/segment-sizes.js';
-import { SegmentSupply } from '../log/spare-files.js';
+import { SegmentFilePreallocator } from '../log/spare-files.js';
 import { StorageError } from '../log/storage-error.js';
-import { manifestPlacement, type RecoveredLog } from './recovery.js';
+import { indexSettingsForManifest, type RecoveredLog } from './recovery.js';
 
 export interface LogFilesEvents {
   /** The segment that takes appends. */
@@ -52,9 +52,9 @@ export function makeLogFiles(
   if (disk === undefined) return undefined;
   const { directory, prepared, nextId, lastLsn, proven, continued } = recovered;
   const { onSpace, onFatal } = events;
-  const supply = new SegmentSupply({ ...options, ...events, disk, sizes, nextId, prepared });
+  const supply = new SegmentFilePreallocator({ ...options, ...events, disk, sizes, nextId, prepared });
   const writer = new LogWriter(options, { onDurable, onSpace, onFatal }, lastLsn, proven);
-  const placement = (): ReturnType<typeof manifestPlacement> => manifestPlacement(directory);
+  const placement = (): ReturnType<typeof indexSettingsForManifest> => indexSettingsForManifest(directory);
   const sealed = directory.segments.ordered.filter((segment) => segment !== continued);
   return {
     supply,

@@ -7,7 +7,7 @@ import { SegmentTable } from '../log/segment-table.js';
 import { throwIfPromisesWereLost } from './lost-promises.js';
 import { type RecoveredLog, recoverLog } from './recovery.js';
 
-/** A location has 32 bits for words of 4 bytes, 16 GiB: 16 segments of this size. */
+/** Largest allowed segment size. The log can address 16 GiB, which is 16 segments of this size. */
 const SEGMENT_BYTES_MAX: number = 2 ** 30;
 
 /** Recovers the log, or makes an empty one with durability `none`. See `Store.open` for what it throws. */

@@ -1,7 +1,7 @@
 import { type Disk, DiskError, type DiskFile } from '../../ports/disk.js';
 import { KeyDirectory } from '../index/key-directory.js';
 import { decodePlacement, PLACEMENT_META } from '../index/placement.js';
-import { applyWatermarks, rebuildIndex } from '../index/rebuild.js';
+import { rebuildIndex, replayTombstonePurges } from '../index/rebuild.js';
 import { BATCH_HEADER_BYTES } from '../log/batch-header.js';
 import type { BufferPool } from '../log/buffer-pool.js';
 import type { DurablePosition } from '../log/log-writer.js';
@@ -10,12 +10,12 @@ import {
   encodeManifest,
   MANIFEST_PATH,
   type Manifest,
-  type ManifestPlacement,
+  type ManifestIndexSettings,
   readManifest,
 } from '../log/manifest.js';
-import { LSN_SPAN_MAX, Segment } from '../log/segment.js';
+import { SEGMENT_LSN_RANGE_MAX, Segment } from '../log/segment.js';
 import {
-  compactedGeneration,
+  generationForCompactedSegment,
   LOG_DIRECTORY,
   SEGMENT_HEADER_BYTES,
   type SegmentHeader,
@@ -27,29 +27,29 @@ import { segmentBytesMin } from '../log/segment-sizes.js';
 import { SegmentTable } from '../log/segment-table.js';
 import type { PreparedFile } from '../log/spare-files.js';
 import { StorageError } from '../log/storage-error.js';
-import { ChainReader, isAfter } from './chain-reader.js';
-import { BatchHeaderScanner, endsCleanly } from './durable-proof.js';
+import { isAfter, SegmentReplayer } from './chain-reader.js';
+import { BatchHeaderScanner, isFollowedByZerosOrEof } from './durable-proof.js';
 import {
   corruptionError,
   findLogFiles,
   type LogFilesFound,
-  largestSegment,
+  largestSegmentBytes,
   readManifestSegment,
 } from './find-segments.js';
-import { copyRecords, hasRecordsAfter } from './log-rewriter.js';
+import { copyRecordsToNewSegments, hasRecordsAfter } from './log-rewriter.js';
 import { SegmentFileLoader } from './segment-file-loader.js';
 
 /**
  * Recovery merges small segments into one of up to the full segment size divided by this, so that many crashes do not
  * leave many files. It does not merge on a nearly full disk.
  */
-const MERGE_DIVISOR = 4;
+const MERGED_SEGMENT_SIZE_DIVISOR = 4;
 
 /**
  * Cap on the estimated key count with which recovery sizes the index. 2^27 keys of at least 24 bytes already fill 3
  * GiB of log.
  */
-const KEYS_HINT_MAX: number = 2 ** 27;
+const KEY_COUNT_ESTIMATE_MAX: number = 2 ** 27;
 
 export interface RecoveryOptions {
   readonly disk: Disk;
@@ -76,8 +76,8 @@ export interface RecoveredLog {
 
 /**
  * Reads the log back (docs/design/log.md#torn-tail-or-damage). An invalid record begins the torn tail, which is cut. If
- * a later header proves that the record was durable, the log is damaged, and this throws `corruptionError` with file and
- * offset. Valid records that nothing proves durable are copied to a new file, because after a failed sync the page
+ * a later header proves that the record was durable, the log is damaged, and this throws `corruptionError` with file
+ * and offset. Valid records that nothing proves durable are copied to a new file, because after a failed sync the page
  * cache may show what the device never got.
  *
  * Synchronous, since the node has nothing else to do yet. A crash at any point is safe: the old files are valid until
@@ -89,7 +89,7 @@ export function recoverLog(options: RecoveryOptions): RecoveredLog {
   const files = findLogFiles(disk, manifest);
   const recovery = new Recovery(options, manifest, files);
   recovery.readManifestSegments();
-  recovery.readChain();
+  recovery.readSegmentsAfterManifest();
   return recovery.finish();
 }
 
@@ -111,7 +111,7 @@ class Recovery {
   readonly #files: LogFilesFound;
   readonly #directory: KeyDirectory;
   readonly #fileLoader: SegmentFileLoader = new SegmentFileLoader();
-  readonly #reader: ChainReader;
+  readonly #reader: SegmentReplayer;
   /** The segments written after those in the manifest, in order. The header of each names its predecessor. */
   readonly #chain: Segment[] = [];
   #previous: { id: number; end: number } = { id: 0, end: 0 };
@@ -131,12 +131,12 @@ class Recovery {
     this.#obsolete = [...files.leftovers];
     const known = manifest.partitions !== 0;
     this.#directory = new KeyDirectory(
-      new SegmentTable(largestSegment(options.segmentBytes, manifest, files.used)),
+      new SegmentTable(largestSegmentBytes(options.segmentBytes, manifest, files.used)),
       known ? manifest : options,
     );
     const hints = [manifest.keysHint, ...files.used.map(({ header }) => header.keysHint)];
-    this.#directory.index.reserve(Math.min(KEYS_HINT_MAX, estimateKeyCount(hints)));
-    this.#reader = new ChainReader(this.#directory);
+    this.#directory.index.reserve(Math.min(KEY_COUNT_ESTIMATE_MAX, estimateKeyCount(hints)));
+    this.#reader = new SegmentReplayer(this.#directory);
   }
 
   /** Reads the segments that the manifest lists. They are fully durable, so an invalid record is damage. */
@@ -164,7 +164,7 @@ class Recovery {
   }
 
   /** Reads the segments that are newer than the manifest, as long as each begins where the one before ends. */
-  readChain(): void {
+  readSegmentsAfterManifest(): void {
     const { used } = this.#files;
     while (used.length > 0) {
       const { header, file, bytes } = used[0];
@@ -183,7 +183,7 @@ class Recovery {
   }
 
   finish(): RecoveredLog {
-    const clean = this.#examineBytesAfterLog();
+    const clean = this.#checkBytesAfterEndOfLog();
     const last = this.#chain.at(-1);
     const { index, offset } = this.#lastKnownSyncedPosition();
     const unproven = hasRecordsAfter(this.#chain.slice(index), offset);
@@ -204,7 +204,7 @@ class Recovery {
       markDurable(segment);
       if (segment !== continued) seal(segment);
     }
-    this.#applyPlacement();
+    this.#applyPartitioningAndReplayPurges();
     for (const path of this.#obsolete) this.#options.disk.remove(path);
     return {
       directory: this.#directory,
@@ -220,10 +220,11 @@ class Recovery {
   }
 
   /**
-   * Examines all bytes after the end of the chain. Throws `corruptionError` if a batch header there proves that the log was
-   * durable beyond that end. Returns false if the last segment cannot take appends, as when anything but zeros follows.
+   * Examines all bytes after the end of the chain. Throws `corruptionError` if a batch header there proves that the log
+   * was durable beyond that end. Returns false if the last segment cannot take appends, as when anything but zeros
+   * follows.
    */
-  #examineBytesAfterLog(): boolean {
+  #checkBytesAfterEndOfLog(): boolean {
     const last = this.#chain.at(-1);
     const endSegment = last?.id ?? 0;
     const endOffset = last?.tail ?? 0;
@@ -248,14 +249,14 @@ class Recovery {
       this.#discardPreparedFile(stray);
     }
     const kept = this.#keepUsablePreparedFiles(strays.at(-1)?.id ?? 0);
-    return kept && !rest.sawBytes && strays.length === 0 && (last === undefined || this.#canBeContinued(last));
+    return kept && !rest.sawBytes && strays.length === 0 && (last === undefined || this.#canResumeAppendingTo(last));
   }
 
   /**
    * Whether appending may resume in the last segment. Not if its size is unusable or it has outgrown its preallocated
    * file.
    */
-  #canBeContinued(last: Segment): boolean {
+  #canResumeAppendingTo(last: Segment): boolean {
     return this.#isUsableSegmentSize(last.capacity) && segmentCapacity(last.view) === last.capacity;
   }
 
@@ -289,7 +290,7 @@ class Recovery {
     // A proof about a segment before the chain adds nothing to the manifest.
     if (scan.segment < this.#manifest.nextSegmentId) return;
     if (!isAfter(scan.segment, scan.offset, last?.id ?? 0, last?.tail ?? 0)) return;
-    if (last === undefined || endsCleanly(last.view, last.tail)) {
+    if (last === undefined || isFollowedByZerosOrEof(last.view, last.tail)) {
       throw corruptionError(
         segmentPath(stray.id),
         0,
@@ -314,21 +315,21 @@ class Recovery {
     const { segments } = this.#directory;
     const { segmentBytes, pool, disk } = this.#options;
     const before = segments.ordered;
-    const foldBytesMax = disk.freeBytes() < segmentBytes ? 0 : segmentBytes / MERGE_DIVISOR;
+    const foldBytesMax = disk.freeBytes() < segmentBytes ? 0 : segmentBytes / MERGED_SEGMENT_SIZE_DIVISOR;
     let first = before.length - this.#chain.length + chainIndex;
     let from = chainOffset;
     if (first < before.length && from - SEGMENT_HEADER_BYTES <= foldBytesMax) {
       let folded = from - SEGMENT_HEADER_BYTES;
       from = SEGMENT_HEADER_BYTES;
       while (first > 0 && folded + before[first - 1].tail - SEGMENT_HEADER_BYTES <= foldBytesMax) {
-        if (this.#reader.nextLsn - before[first - 1].firstLsn >= LSN_SPAN_MAX) break;
+        if (this.#reader.nextLsn - before[first - 1].firstLsn >= SEGMENT_LSN_RANGE_MAX) break;
         first--;
         folded += before[first].tail - SEGMENT_HEADER_BYTES;
       }
     }
     const sources = before.slice(first);
-    const generation = compactedGeneration(this.#reader.nextLsn - 1);
-    const outputs = copyRecords(
+    const generation = generationForCompactedSegment(this.#reader.nextLsn - 1);
+    const outputs = copyRecordsToNewSegments(
       this.#directory,
       sources,
       from,
@@ -362,7 +363,7 @@ class Recovery {
 
   #newManifest(): Manifest {
     return {
-      ...manifestPlacement(this.#directory),
+      ...indexSettingsForManifest(this.#directory),
       segments: this.#directory.segments.ordered.map(({ id, generation, firstLsn, tail, compressed }) => ({
         id,
         generation,
@@ -401,10 +402,10 @@ class Recovery {
    * Repeats the logged purges of tombstones. First rebuilds the index if it was built for another partition count or
    * hash seed than the log specifies.
    */
-  #applyPlacement(): void {
+  #applyPartitioningAndReplayPurges(): void {
     const placement = decodePlacement(this.#directory.metas.value(PLACEMENT_META));
-    if (placement === undefined || this.#directory.hasPlacement(placement)) {
-      applyWatermarks(this.#directory);
+    if (placement === undefined || this.#directory.usesPlacement(placement)) {
+      replayTombstonePurges(this.#directory);
       return;
     }
     this.#directory.resetForPlacement(placement);
@@ -435,7 +436,7 @@ class Recovery {
   }
 }
 
-export function manifestPlacement({ metas, keys, tombstones }: KeyDirectory): ManifestPlacement {
+export function indexSettingsForManifest({ metas, keys, tombstones }: KeyDirectory): ManifestIndexSettings {
   const placement = decodePlacement(metas.value(PLACEMENT_META));
   return {
     partitions: placement?.partitions ?? 0,

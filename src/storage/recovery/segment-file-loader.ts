@@ -1,6 +1,6 @@
 import type { DiskFile } from '../../ports/disk.js';
 
-/** Small enough to stay in the CPU cache until it is checked and copied, large enough for few system calls. */
+/** Size of one read: small enough to stay in the CPU cache until it is copied, large enough for few system calls. */
 const CHUNK_BYTES: number = 64 * 1024;
 
 /**

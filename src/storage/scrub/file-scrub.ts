@@ -1,5 +1,5 @@
 import { SCRUB_FILE_PIECE_BYTES } from '../../model/limits.js';
-import { COMPRESSED_START, type CompressedPlace, type Disk, type DiskError } from '../../ports/disk.js';
+import { COMPRESSED_FILE_START, type CompressedPlace, type Disk, type DiskError } from '../../ports/disk.js';
 import type { Segment } from '../log/segment.js';
 import { segmentFile } from '../log/segment-header.js';
 import type { SegmentTable } from '../log/segment-table.js';
@@ -30,7 +30,7 @@ export class FileScrub {
   /** The active segment's `durableOffset` at the last check. */
   #activeEnd = 0;
   /** The position from which to continue reading, if the current file is compressed. */
-  #place: CompressedPlace = COMPRESSED_START;
+  #place: CompressedPlace = COMPRESSED_FILE_START;
   #isCompressed = false;
   #isReading = false;
   #budgetBytes = 0;
@@ -51,7 +51,7 @@ export class FileScrub {
     if (this.#budgetBytes < length) return;
     this.#budgetBytes -= length;
     this.#isReading = true;
-    this.#readAndComparePiece(segment, length);
+    this.#compareFileChunkWithMemory(segment, length);
   }
 
   #reportReplacedFiles(): void {
@@ -59,23 +59,24 @@ export class FileScrub {
     this.#damaged = this.#damaged.filter(({ fileIsDamaged }) => fileIsDamaged);
   }
 
-  #readAndComparePiece(segment: Segment, length: number): void {
+  #compareFileChunkWithMemory(segment: Segment, length: number): void {
     const { disk } = this.#options;
     const path = segmentFile(segment);
     const position = this.#position;
     const done = (error: DiskError | undefined, piece: Uint8Array, next: CompressedPlace): void => {
       this.#isReading = false;
       // The segment may have been compressed or released during the read.
-      if (!isReadable(segment) || segment.compressed !== this.#isCompressed || error?.kind === 'no-descriptor') return;
+      if (!hasUndamagedFile(segment) || segment.compressed !== this.#isCompressed || error?.kind === 'no-descriptor')
+        return;
       if (error !== undefined) {
-        this.#onDifference(segment, error.kind === 'damaged' ? error.offset : position, error.message);
+        this.#onFileDiffersFromMemory(segment, error.kind === 'damaged' ? error.offset : position, error.message);
         return;
       }
       const expected = segment.bytes.subarray(position, position + Math.max(1, piece.length));
       // A compressed file is read in whole blocks, so the piece may have another length.
       const isWhole = segment.compressed || piece.length === length;
       if (!isWhole || Buffer.compare(piece, expected) !== 0) {
-        this.#onDifference(segment, position, 'it does not hold what memory does');
+        this.#onFileDiffersFromMemory(segment, position, 'it does not hold what memory does');
         return;
       }
       this.#position += piece.length;
@@ -86,7 +87,7 @@ export class FileScrub {
     else disk.readLater(path, position, length, (error, piece) => done(error, piece, this.#place));
   }
 
-  #onDifference(segment: Segment, offset: number, why: string): void {
+  #onFileDiffersFromMemory(segment: Segment, offset: number, why: string): void {
     segment.fileIsDamaged = true;
     this.#damaged.push(segment);
     this.#options.onDamaged(segmentFile(segment), offset, why);
@@ -95,15 +96,15 @@ export class FileScrub {
   /** The current segment or, when that is done, the next one in the log, wrapping around at the end. */
   #segmentToCheck(): Segment | undefined {
     const known = this.#segment;
-    if (known !== undefined && isReadable(known) && this.#position < this.#end) {
-      if (known.compressed !== this.#isCompressed) this.#startSegment(known);
+    if (known !== undefined && hasUndamagedFile(known) && this.#position < this.#end) {
+      if (known.compressed !== this.#isCompressed) this.#startCheckingSegment(known);
       return known;
     }
     const readable = this.#options.segments.ordered.filter(
-      (segment) => isReadable(segment) && this.#isSealedOrIdle(segment),
+      (segment) => hasUndamagedFile(segment) && this.#isSealedOrIdle(segment),
     );
     const next = readable.find(({ firstLsn }) => firstLsn > (known?.firstLsn ?? 0)) ?? readable[0];
-    if (next !== undefined) this.#startSegment(next);
+    if (next !== undefined) this.#startCheckingSegment(next);
     return next;
   }
 
@@ -118,16 +119,16 @@ export class FileScrub {
     return isUnchanged;
   }
 
-  #startSegment(segment: Segment): void {
+  #startCheckingSegment(segment: Segment): void {
     this.#segment = segment;
     this.#position = 0;
     this.#end = segment.durableOffset;
-    this.#place = COMPRESSED_START;
+    this.#place = COMPRESSED_FILE_START;
     this.#isCompressed = segment.compressed;
   }
 }
 
 /** Whether the segment has a file that is not known to be damaged. */
-function isReadable({ retired, durableOffset, fileIsDamaged }: Segment): boolean {
+function hasUndamagedFile({ retired, durableOffset, fileIsDamaged }: Segment): boolean {
   return !retired && durableOffset > 0 && !fileIsDamaged;
 }

@@ -36,11 +36,11 @@ export class MemoryScrub {
     if (known !== undefined && !known.retired) return known;
     const { ordered } = this.#segments;
     const next = ordered.find(({ lastLsn }) => lastLsn >= (known?.firstLsn ?? 0)) ?? ordered[0];
-    this.#startSegment(next);
+    this.#startCheckingSegment(next);
     return next;
   }
 
-  #startSegment(segment: Segment): void {
+  #startCheckingSegment(segment: Segment): void {
     this.#segment = segment;
     this.#offset = SEGMENT_HEADER_BYTES;
   }
@@ -49,7 +49,7 @@ export class MemoryScrub {
   #moveToNextSegment(segment: Segment): boolean {
     const { ordered } = this.#segments;
     const next = ordered[ordered.indexOf(segment) + 1];
-    this.#startSegment(next ?? ordered[0]);
+    this.#startCheckingSegment(next ?? ordered[0]);
     return next === undefined;
   }
 }

@@ -63,14 +63,14 @@ export class Scrub {
         },
       });
     }
-    this.#schedule();
+    this.#scheduleNextSlice();
   }
 
   stop(): void {
     if (this.#timer !== undefined) this.#options.timers.stop(this.#timer);
   }
 
-  #schedule(): void {
+  #scheduleNextSlice(): void {
     let bytes = 0;
     for (const segment of this.#options.segments.ordered) bytes += segment.tail;
     const perMs = bytes / SCRUB_CYCLE_MS;
@@ -79,7 +79,7 @@ export class Scrub {
     this.#timer = this.#options.timers.start(tickMs, () => {
       this.#memoryBytes.value += this.#memory.verifyNextRecords(budget);
       this.#files?.step(budget);
-      this.#schedule();
+      this.#scheduleNextSlice();
     });
   }
 }

@@ -3,7 +3,7 @@ import {
   type AcceptorState,
   accept,
   beginRound,
-  FRESH_ACCEPTOR,
+  INITIAL_ACCEPTOR_STATE,
   onAccepted,
   onPromise,
   onRefused,
@@ -60,7 +60,7 @@ export function ballotsModel(rules: BallotRules): Model {
     states.push(state);
     return states.length - 1;
   };
-  const voter = { now: FRESH_ACCEPTOR, kept: FRESH_ACCEPTOR };
+  const voter = { now: INITIAL_ACCEPTOR_STATE, kept: INITIAL_ACCEPTOR_STATE };
   const first: State = {
     voters: VOTERS.map(() => voter),
     rounds: WANTED.map(() => undefined),

@@ -12,8 +12,8 @@ import {
   viewOf,
 } from '@memdb/protocol';
 import { fillSerialHead, SerialHead } from '@memdb/protocol/internal';
-import { FORMAT_SERIAL_STREAMS } from '../../../src/model/cluster-format.js';
-import { highestKnownSequence } from '../../../src/model/purge-rules.js';
+import { FORMAT_WITH_STREAMED_PROPOSALS } from '../../../src/model/cluster-format.js';
+import { highestKnownOperationSequence } from '../../../src/model/purge-rules.js';
 import type { SerialOperation } from '../../../src/serial/operation.js';
 import { LoneProposer, operationOf, writeOf } from '../support/serial-rounds.js';
 import type { Model } from './explore.js';
@@ -47,7 +47,7 @@ export interface OperationsRules {
 }
 
 export const OPERATIONS_RULES: OperationsRules = {
-  format: FORMAT_SERIAL_STREAMS,
+  format: FORMAT_WITH_STREAMED_PROPOSALS,
   isAdoptedNamed: true,
   areIdsKept: true,
   isForgettingKept: true,
@@ -181,8 +181,12 @@ function next(rules: OperationsRules, state: State, to: To): void {
   if (deletions > 0) {
     const deleted = others(undefined);
     to({ ...state, key: deleted, deletions: deletions - 1 }, 'it is deleted');
-    if (rules.format < FORMAT_SERIAL_STREAMS) return;
-    const bound = highestKnownSequence(fillSerialHead(new SerialHead(), deleted), viewOf(deleted.operations), 0);
+    if (rules.format < FORMAT_WITH_STREAMED_PROPOSALS) return;
+    const bound = highestKnownOperationSequence(
+      fillSerialHead(new SerialHead(), deleted),
+      viewOf(deleted.operations),
+      0,
+    );
     const stamp = { counter: deleted.promised.counter + 1, node: 0 };
     const key = { ...FRESH_SERIAL_STATE, stamp, forgotten: rules.isPurgedKept ? bound : 0 };
     to({ ...state, key, deletions: deletions - 1 }, 'it is deleted, and purged');

@@ -1,4 +1,5 @@
 import { CLIENT_MUTANTS } from './mutants-client.js';
+import { COLLECTION_MUTANTS } from './mutants-collections.js';
 import { COUNTER_MUTANTS } from './mutants-counters.js';
 import { CUSTODY_MUTANTS } from './mutants-custody.js';
 import { EPOCH_MUTANTS } from './mutants-epochs.js';
@@ -57,6 +58,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SERVER_MUTANTS,
   ...WATCH_MUTANTS,
   ...REDIS_MUTANTS,
+  ...COLLECTION_MUTANTS,
 ];
 
 export function mutantOf(name: string): Mutant {

@@ -1,8 +1,8 @@
 import { parentPort } from 'node:worker_threads';
-import { answerRequests } from '../../../src/platform/worker-thread.js';
+import { serveRequestsInWorker } from '../../../src/platform/worker-thread.js';
 
 /** A thread that answers each word with itself, except for the words that name a fault. */
-answerRequests((word: string): unknown => {
+serveRequestsInWorker((word: string): unknown => {
   if (word === 'throw') throw new Error('thrown');
   if (word === 'lose') dropNextReply();
   if (word !== 'too deep') return word;

@@ -6,7 +6,7 @@ import { TcpTransport } from '../../../src/platform/network/tcp-transport.js';
 import type { OwnProcess } from '../../../src/platform/process/own-process.js';
 import { SystemRandom } from '../../../src/platform/process/system-random.js';
 import { SystemClock, SystemTimers } from '../../../src/platform/process/system-time.js';
-import { systemLua } from '../../../src/platform/script-thread.js';
+import { createSystemLuaPort } from '../../../src/platform/script-thread.js';
 import type { Disk } from '../../../src/ports/disk.js';
 import type { LogFields, LogLevel } from '../../../src/ports/telemetry.js';
 import type { Timers } from '../../../src/ports/timers.js';
@@ -76,11 +76,11 @@ export class RealNode {
       ...(process && { process }),
       telemetry,
       keys,
+      lua: createSystemLuaPort(),
       redis: {
         listen: { host: '127.0.0.1', port: 0 },
         transport,
         clientKeys: () => keys.all('client'),
-        lua: systemLua(),
       },
       onFatal: (error) => {
         throw error;

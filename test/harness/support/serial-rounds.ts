@@ -1,16 +1,20 @@
 import { Namespace, type OperationId, SERIAL_OPERATIONS_MIN, type SerialState } from '@memdb/protocol';
 import { Condition, Effect, Expiry, Returns } from '../../../src/model/change.js';
-import { FORMAT_SERIAL_STREAMS } from '../../../src/model/cluster-format.js';
+import { FORMAT_WITH_STREAMED_PROPOSALS } from '../../../src/model/cluster-format.js';
 import { LamportClock } from '../../../src/model/lamport-clock.js';
-import { IdRetention } from '../../../src/serial/id-retention.js';
-import { OperationList, SerialOperation, type SerialTask } from '../../../src/serial/operation.js';
+import { OperationIdRetention } from '../../../src/serial/id-retention.js';
+import { OperationList, SerialOperation, type SerialOperationKind } from '../../../src/serial/operation.js';
 import { setOperationId } from '../../../src/serial/operation-codec.js';
 import { Proposer, type ProposerOptions } from '../../../src/serial/proposer.js';
 import type { Round } from '../../../src/serial/round.js';
 
-export function operationOf(task: SerialTask, id?: OperationId, namespace: number = Namespace.key): SerialOperation {
+export function operationOf(
+  task: SerialOperationKind,
+  id?: OperationId,
+  namespace: number = Namespace.key,
+): SerialOperation {
   const operation = new SerialOperation().reset(task, namespace);
-  operation.key.pointToAll(Buffer.from('k'));
+  operation.key.pointToWholeArray(Buffer.from('k'));
   if (id !== undefined) setOperationId(operation, id);
   return operation;
 }
@@ -21,8 +25,8 @@ export function writeOf(value: Uint8Array | undefined, id?: OperationId, expecte
   const { change } = operation;
   const effect = value === undefined ? Effect.remove : Effect.put;
   change.reset(expected === undefined ? Condition.none : Condition.value, effect, Expiry.never, Returns.nothing);
-  if (value !== undefined) change.value.pointToAll(value);
-  if (expected !== undefined) change.compared.pointToAll(expected);
+  if (value !== undefined) change.value.pointToWholeArray(value);
+  if (expected !== undefined) change.compared.pointToWholeArray(expected);
   return operation;
 }
 
@@ -31,7 +35,7 @@ export class LoneProposer {
   readonly #lamport: LamportClock = new LamportClock({ start: 0, lease: (_, done) => done() });
   readonly #proposer: Proposer;
 
-  constructor(format: number = FORMAT_SERIAL_STREAMS) {
+  constructor(format: number = FORMAT_WITH_STREAMED_PROPOSALS) {
     const options = {
       self: 1,
       generation: 1,
@@ -39,9 +43,13 @@ export class LoneProposer {
       store: { found: { head: {} } },
       lamport: this.#lamport,
       turn: { wallMs: 0 },
+      commands: {},
     };
     this.#lamport.extendLease();
-    this.#proposer = new Proposer(options as unknown as ProposerOptions, new IdRetention(SERIAL_OPERATIONS_MIN));
+    this.#proposer = new Proposer(
+      options as unknown as ProposerOptions,
+      new OperationIdRetention(SERIAL_OPERATIONS_MIN),
+    );
   }
 
   /**
@@ -59,7 +67,7 @@ export class LoneProposer {
       batch: new OperationList(),
     };
     round.waiting.push(operation);
-    this.#proposer.makePrepared(round as Round, { counter, node: 1, generation: 1 }, base, forgotten);
+    this.#proposer.buildProposalAfterPrepare(round as Round, { counter, node: 1, generation: 1 }, base, forgotten);
     return this.#proposer.draft.toState();
   }
 }

@@ -11,7 +11,7 @@ import {
   acceptProposal,
   acceptStateFromRepair,
   isNewer,
-  mergeTransferred,
+  mergeTransferredPaxosState,
   promiseBallot,
 } from '../../../src/model/acceptor-rules.js';
 import { contentHash } from '../../../src/model/content-hash.js';
@@ -194,7 +194,7 @@ export class StorageMix {
     const { store } = world;
     store.lookup(hash, viewOf(bytes), 0, key.length);
     const length = value?.length ?? 0;
-    const lsn = store.appendNext(
+    const lsn = store.appendForLookedUpKey(
       kind,
       counter,
       SELF,
@@ -360,7 +360,7 @@ export class StorageMix {
     if (!this.#isAdmitted(store.serial.stateRecordBytes(key.length, state) + 16, RecordKind.tombstone)) return;
     world.takeState(name, state, isJoining ? 'transfer' : 'relay', isRegister ? Namespace.counter : Namespace.key);
     const next = isJoining
-      ? mergeTransferred(own, state, isNewer(state, own))
+      ? mergeTransferredPaxosState(own, state, isNewer(state, own))
       : acceptStateFromRepair(own, state, watermark.serial?.counter);
     if (next !== undefined) model.set(name, { lsn: store.lastLsn, state: next });
     this.#note('take-state', `${name} b${state.accepted.counter}`);

@@ -13,7 +13,7 @@ import {
 import type { Disk } from '../../../src/ports/disk.js';
 import type { LogFields } from '../../../src/ports/telemetry.js';
 import { PurgeRound } from '../../../src/replicas/purge/purge-round.js';
-import type { SurveyBounds } from '../../../src/storage/index/purge.js';
+import type { LocalPurgeLimits } from '../../../src/storage/index/purge.js';
 import type { RecordRun } from '../../../src/storage/run-intake.js';
 import { Store, type StoreOptions } from '../../../src/storage/store.js';
 import type { SimDiskImage } from '../simulator/world/sim-disk-image.js';
@@ -44,7 +44,7 @@ export type StorageSettings = Partial<
 >;
 
 /** What a purge covers. By default that is every deletion in partition 0, and no expired value. */
-export interface PurgeSettings extends Partial<SurveyBounds> {
+export interface PurgeSettings extends Partial<LocalPurgeLimits> {
   readonly partition?: number;
   readonly counter?: number;
 }
@@ -175,7 +175,19 @@ export class StorageWorld {
     const counter = this.store.found.counter + 1;
     const valueStart = 1 + length;
     const { length: valueLength } = valueBytes;
-    this.store.appendNext(kind, counter, 1, hash, bytes, view, 1, length, valueStart, valueLength, expiresAtMs);
+    this.store.appendForLookedUpKey(
+      kind,
+      counter,
+      1,
+      hash,
+      bytes,
+      view,
+      1,
+      length,
+      valueStart,
+      valueLength,
+      expiresAtMs,
+    );
     return counter;
   }
 

@@ -42,8 +42,9 @@ export const ENTRY_POINTS: Readonly<Record<string, typeof portEntryPoint>> = {
   'over HTTP': httpEntryPoint,
 };
 
-function fromResp(reply: string): unknown {
-  if (reply[0] === '*') return partsOf(reply).map(fromResp);
+export function fromResp(reply: string): unknown {
+  if (reply === '*-1\r\n') return null;
+  if (reply[0] === '*' || reply[0] === '>') return partsOf(reply).map(fromResp);
   if (reply[0] === ':') return Number(reply.slice(1));
   if (reply[0] !== '$') return reply.trimEnd();
   return reply === '$-1\r\n' ? null : reply.slice(reply.indexOf('\n') + 1, -2);

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import type { Words } from './raw-redis.js';
 
-type Text = fc.Arbitrary<string>;
-type Texts = fc.Arbitrary<Words>;
+export type Text = fc.Arbitrary<string>;
+export type Texts = fc.Arbitrary<Words>;
 
 const KEYS = fc.constantFrom('a', 'b', 'c', 'user:1', '\xc3\xa9', '\x00\r\n\xfe');
 
@@ -50,17 +50,17 @@ const ODD_WORDS = fc.constantFrom(
 );
 
 /** A word in lower, upper or mixed case. */
-function word(text: string): Text {
+export function word(text: string): Text {
   const mixed = [...text].map((letter, at) => (at % 2 === 0 ? letter.toUpperCase() : letter)).join('');
   return fc.constantFrom(text, text, text.toUpperCase(), mixed);
 }
 
 /** Concatenates generators into one list of words. */
-function row(...parts: readonly (Text | Texts)[]): Texts {
+export function row(...parts: readonly (Text | Texts)[]): Texts {
   return fc.tuple(...parts).map((words) => words.flat());
 }
 
-function some(words: Text | Texts, minLength = 0): Texts {
+export function some(words: Text | Texts, minLength = 0): Texts {
   return fc.array<string | Words>(words, { minLength, maxLength: 3 }).map((many) => many.flat());
 }
 
@@ -168,7 +168,7 @@ const OTHER_COMMANDS: readonly Texts[] = [
 ];
 
 /** Sometimes corrupts a command by dropping, adding or replacing a word. */
-function corrupted(command: Texts, odd: Text): Texts {
+export function corrupted(command: Texts, odd: Text): Texts {
   const places = fc.nat({ max: 9 });
   return fc.oneof(
     { weight: 9, arbitrary: command },
@@ -207,7 +207,7 @@ function transaction(name: string, known: Known): fc.Arbitrary<readonly Words[]>
 }
 
 /** Runs its arguments as a command. */
-const SCRIPT = 'return redis.pcall(unpack(ARGV))';
+export const SCRIPT = 'return redis.pcall(unpack(ARGV))';
 
 /** A command on one key, wrapped in a script. */
 function scripted(name: string, known: Known): Texts {

@@ -42,17 +42,35 @@ export class RawRedis {
 
   /** Pipelines the commands, and resolves with their replies. */
   send(commands: readonly Words[]): Promise<readonly string[]> {
+    this.#socket.write(commands.map(encoded).join(''), 'latin1');
+    return this.receive(commands.length);
+  }
+
+  /** Sends each command once the one before it is answered. */
+  async sendInTurn(commands: readonly Words[]): Promise<readonly string[]> {
+    const replies: string[] = [];
+    for (const command of commands) replies.push(...(await this.send([command])));
+    return replies;
+  }
+
+  /** Resolves with the next replies or messages. */
+  receive(count: number): Promise<readonly string[]> {
     return new Promise((resolve, reject) => {
       const closed = (): void => reject(new Error('the connection was closed'));
       this.#onReplies = () => {
-        if (this.#replies.length < commands.length) return;
+        if (this.#replies.length < count) return;
         this.#socket.off('close', closed);
-        resolve(this.#replies.splice(0, commands.length));
+        this.#onReplies = () => {};
+        resolve(this.#replies.splice(0, count));
       };
       this.#socket.once('close', closed);
-      this.#socket.write(commands.map(encoded).join(''), 'latin1');
       this.#onReplies();
     });
+  }
+
+  /** Stops reading, as a client that hangs. */
+  pause(): void {
+    this.#socket.pause();
   }
 
   close(): void {

@@ -15,7 +15,8 @@ export function whyNoRedis(): string | undefined {
 export async function startRedis(t: Teardown, password: string): Promise<string> {
   const path = join(temporaryDirectory(t), 'redis.sock');
   const words = ['--port', '0', '--unixsocket', path, '--save', '', '--requirepass', password];
-  const server = spawn(PROGRAM, words, { stdio: ['ignore', 'pipe', 'inherit'] });
+  // SORT ALPHA follows the locale.
+  const server = spawn(PROGRAM, words, { stdio: ['ignore', 'pipe', 'inherit'], env: { ...process.env, LC_ALL: 'C' } });
   t.teardown(() => {
     server.kill('SIGKILL');
   });

@@ -39,7 +39,11 @@ export interface Answers {
 }
 
 /** Pairs each command with both replies. An EXEC is expanded into the commands that it ran. */
-function answersTo(commands: readonly Words[], ours: readonly string[], theirs: readonly string[]): readonly Answers[] {
+export function answersTo(
+  commands: readonly Words[],
+  ours: readonly string[],
+  theirs: readonly string[],
+): readonly Answers[] {
   let queued: Words[] = [];
   return commands.flatMap((sent, at) => {
     const answers = { command: unwrapScript(sent), memdb: ours[at], redis: theirs[at] };

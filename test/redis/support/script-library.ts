@@ -1,5 +1,5 @@
 import { SystemTimers } from '../../../src/platform/process/system-time.js';
-import { systemLua } from '../../../src/platform/script-thread.js';
+import { createSystemLuaPort } from '../../../src/platform/script-thread.js';
 import type { ScriptCommand } from '../../../src/redis/commands/command.js';
 import type { ModifyResult, ScriptPlan } from '../../../src/redis/commands/plan.js';
 import type { Scripts } from '../../../src/redis/commands/scripts.js';
@@ -11,7 +11,7 @@ import { NullTelemetry } from '../../harness/support/null-telemetry.js';
 /** Scripts as a node runs them, with a real thread. */
 export function scriptLibrary(options: Partial<LibraryOptions> = {}): ScriptLibrary {
   const ports = { timers: new SystemTimers(), random: new SimRandom(1), telemetry: new NullTelemetry() };
-  return new ScriptLibrary({ lua: systemLua(), ...ports, ...options });
+  return new ScriptLibrary({ lua: createSystemLuaPort(), ...ports, ...options });
 }
 
 /** Runs EVAL on one key that holds `value`, without storing the result. */

@@ -299,6 +299,14 @@ async function followsKey(t: ExecutionContext, page: Page, db: Client): Promise<
   await db.set('live', 'by another');
   await page.getByText('The key has changed since you began to edit it.').waitFor();
   t.is(await page.locator('#value').inputValue(), 'typed');
+  await page.getByLabel('Key', { exact: true }).fill('cart');
+  await page.getByRole('button', { name: 'Explain' }).click();
+  await page.getByText('No value').waitFor();
+  const words = ['HSET', 'cart', '<b>field</b>', 'name\u202Egnp.exe'].map((word) => Buffer.from(word));
+  await db.relayCommands('cart', [words], true);
+  await page.getByText('Hash of 1 element').waitFor();
+  t.deepEqual(await page.locator('.elements td').allTextContents(), ['<b>field</b>', 'name\\u202egnp.exe']);
+  t.true(await page.getByRole('button', { name: 'Store', exact: true }).isDisabled());
   await page.getByRole('link', { name: 'MemDB' }).click();
 }
 

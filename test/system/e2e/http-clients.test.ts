@@ -86,8 +86,15 @@ test('@upstash/redis works unchanged: values, expiry, counts, pipelines and tran
   }
   t.deepEqual(found, ['once']);
   await t.throwsAsync(redis.incr('user:1'), { message: /ERR value is not an integer/ });
-  await t.throwsAsync(redis.hset('h', { a: 1 }), { message: /unknown command/ });
-  await t.throwsAsync(redis.multi().set('x', 1).hset('h', { a: 1 }).exec(), { message: /unknown command/ });
+  t.deepEqual(await redis.multi().hset('h', { user, visits: 1 }).hincrby('h', 'visits', 2).exec(), [2, 3]);
+  t.deepEqual(await redis.hgetall('h'), { user, visits: 3 });
+  t.is(await redis.zadd('z', { score: 1.5, member: 'one' }, { score: -1, member: 'other' }), 2);
+  t.deepEqual(await redis.zrange('z', 0, -1, { withScores: true }), ['other', -1, 'one', 1.5]);
+  t.deepEqual(await redis.pipeline().rpush('l', 1, 2).lpop('l').sadd('s', 'a').smembers('s').exec(), [2, 1, 1, ['a']]);
+  t.is(await redis.publish('news', 'unheard'), 0);
+  await t.throwsAsync(redis.get('h'), { message: /WRONGTYPE/ });
+  await t.throwsAsync(redis.pfadd('p', 'a'), { message: /unknown command/ });
+  await t.throwsAsync(redis.multi().set('x', 1).pfadd('p', 'a').exec(), { message: /unknown command/ });
   t.is(await redis.exists('x'), 0, 'nothing of a transaction that was refused');
   await t.throwsAsync(new Redis({ url, token: 'wrong' }).get('a'), { message: /Bearer TOKEN/ });
 });

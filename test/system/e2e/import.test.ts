@@ -81,9 +81,9 @@ test('an export includes all counters, and importing it into another cluster rep
   t.deepEqual(await exportOf(to), exported);
 });
 
-test('the strings of a running Redis are imported with their expiry, and other types are counted', async (t) => {
-  if (!hasRedis(1)) {
-    t.log('skipped: redis-server is not installed');
+test('the strings of a running Redis are imported with their expiry, and streams are counted', async (t) => {
+  if (!hasRedis(5)) {
+    t.log('skipped: redis-server 5 or later is not installed');
     t.pass();
     return;
   }
@@ -94,16 +94,12 @@ test('the strings of a running Redis are imported with their expiry, and other t
   await redis.mset(Object.fromEntries(Array.from({ length: 2500 }, (_, index) => [`n:${index}`, `${index}`])));
   await redis.set('session', 'x', 'PX', 3_600_000);
   await redis.set(Buffer.from([0, 255]), Buffer.from([254]));
-  await redis.lpush('list', 'a');
+  await redis.xadd('stream', '*', 'a', '1');
   const environment = { MEMDB_URL: node.url, REDISCLI_AUTH: 's p@ss' };
   const options = { directory: node.directory, environment };
   const from = ['import', '--from', `redis://127.0.0.1:${port}`];
   const first = await runMemDb(t, from, options);
-  t.is(
-    `${first.stdout}`,
-    '2502 keys stored; not read, since MemDB holds strings and counters: 1 of type list\n',
-    first.stderr,
-  );
+  t.is(`${first.stdout}`, '2502 keys stored; not read, since MemDB has no such type: 1 of type stream\n', first.stderr);
   t.is(first.code, 1);
   t.is((await runMemDb(t, [...from, '--skip-other-types'], options)).code, 0);
   const got = JSON.parse(`${(await runMemDb(t, ['get', 'session', '--json'], options)).stdout}`) as {

@@ -221,7 +221,7 @@ test('the lock of a vanished holder passes to the next client, with a higher fen
   t.is(await stopDev(dev), 0);
 });
 
-test('the demo of the recipes can be run repeatedly', async (t) => {
+test('the demo of the example recipes (lock, leader election and others) can be run repeatedly', async (t) => {
   const dev = await startDev(t, temporaryDirectory(t));
   const words = [join(repository, 'node_modules/tsx/dist/cli.mjs'), [join(repository, 'examples/recipes.ts')]] as const;
   for (const round of [1, 2]) {

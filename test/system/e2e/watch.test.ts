@@ -155,9 +155,67 @@ test('ioredis receives keyspace notifications from one node for writes made thro
   await writer.set('io:brief', '1', 'PX', 300);
   await heard('__keyspace@0__:io:brief', 'expired');
 
-  await t.throwsAsync(subscriber.subscribe('news'), { message: /MemDB has no PUBLISH/ });
   t.is(await subscriber.punsubscribe(), 0);
   t.is(await subscriber.get('io:serial'), '1');
+});
+
+test('keyspace notifications name a write event of the type for a collection, and del or expired when it goes', async (t) => {
+  const [subscriber, writer] = [new Redis(redisUrlOf(1)), new Redis(redisUrlOf(2))];
+  t.teardown(() => [subscriber, writer].forEach((redis) => void redis.disconnect()));
+  const messages = on(subscriber, 'pmessage');
+  await subscriber.psubscribe('__keyspace@0__:typed:*');
+  for (const [command, event] of [
+    ['HSET typed:hash field 1', 'hset'],
+    ['SADD typed:set a', 'sadd'],
+    ['ZADD typed:zset 1 a', 'zadd'],
+    ['RPUSH typed:list a', 'lpush'],
+    ['LPOP typed:list', 'del'],
+    ['DEL typed:set', 'del'],
+    ['PEXPIRE typed:hash 1000', 'hset'],
+    ['PING', 'expired'],
+  ]) {
+    const [name, ...words] = command.split(' ');
+    await writer.call(name, ...words);
+    t.deepEqual((await messages.next()).value.slice(1), [`__keyspace@0__:${words[0] ?? 'typed:hash'}`, event], command);
+  }
+});
+
+test('get, explain, watch and the HTTP routes show a collection, or say that the key holds one', async (t) => {
+  const redis = new Redis(redisUrlOf(1));
+  t.teardown(() => redis.disconnect());
+  await redis.hset('shown:hash', 'a\nb', '\x1b[2J');
+  await redis.zadd('shown:zset', ...Array.from({ length: 12 }, (_, rank) => [rank, `member ${rank}`]).flat());
+  const script = 'get shown:hash\nget shown:zset\nexplain shown:hash\nquorum-get shown:hash\n';
+  const { stdout, stderr } = await runMemDb(t, ['shell'], { directory: dev.directory, input: Buffer.from(script) });
+  t.regex(`${stdout}`, /^hash of 1 element\n {2}"a\\nb": "\\u001b\[2J"\n.*: HSCAN KEY 0/);
+  t.regex(`${stdout}`, /zset of 12 elements\n {2}"member 0": 0\n(.*\n){9} {2}… and 2 more\n.*: ZRANGE KEY/);
+  t.regex(`${stdout}`, /value +\(a collection: hash\).*The key holds a collection of type hash/s);
+  t.regex(stderr, /memdb explain KEY/);
+  await startMemDb(t, ['watch', '--prefix', 'shown:'], dev).printed(/^put "shown:zset" \(zset\)$/m);
+
+  const { http, adminUrl } = dev.cluster();
+  const ask = (path: string, token = http?.token, body?: object): Promise<Response> =>
+    fetch(http?.url + path, {
+      headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' },
+      ...(body && { method: 'POST', body: JSON.stringify(body) }),
+    });
+  const json = async (...request: Parameters<typeof ask>) =>
+    (await (await ask(...request)).json()) as Record<string, string>;
+  t.like(await json('/v1/kv/shown:hash'), { status: 409, code: 'wrong-type' });
+  const operations = ['shown:hash', 'shown:none'].map((key) => ({ do: 'get', key }));
+  t.like(await json('/v1/batch', undefined, { operations }), { results: [{ code: 'wrong-type' }, { status: 404 }] });
+  const keys = operations.map(({ key }) => btoa(key));
+  t.like(await json('/memdb.v1.KeyValue/GetMany', undefined, { keys }), {
+    results: [{ failure: { code: 'wrong-type' } }, { failure: undefined }],
+  });
+  const events = eventsOf(await ask('/v1/watch?key=shown:hash&collections=true'));
+  t.like((await until(events, ({ event }) => event !== 'gap'))[1], { event: 'put', data: { collection: 'hash' } });
+  await events.return(undefined);
+  const { token } = await json('/api/v1/login', '', { adminKey: adminUrl });
+  t.like(await json('/api/v1/keys/shown:hash', token), {
+    ...{ found: true, collection: 'hash', value: undefined, expiresAt: null },
+    preview: { size: 1, elements: [{ field: { value: 'a\nb' }, value: { value: '\x1b[2J' } }] },
+  });
 });
 
 test('node-redis receives keyspace events in RESP3 on a connection that also runs commands', async (t) => {

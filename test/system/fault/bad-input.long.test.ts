@@ -38,7 +38,7 @@ async function closed(socket: Socket): Promise<void> {
 }
 
 // Serial, since two of these measure the memory of the process.
-test.serial('garbage is answered by closing the connection, with a reason in the log', async (t) => {
+test.serial('a node closes a connection that sends garbage, and logs why', async (t) => {
   const node = await started(t);
   for (const garbage of ['GET / HTTP/1.1\r\n\r\n', '\0\0\0\0\0\0\0\0', '*1\r\n$4\r\nPING\r\n', 'x'.repeat(100_000)]) {
     const socket = await raw(t, node);

@@ -92,7 +92,7 @@ javaTest('the Java examples and failover tests pass against a real cluster', asy
   t.is(await db.get('shared/ö'), 'from Java');
 });
 
-const MANUAL_PRINTS = ['Ada 1', 'user:1', 'config/colour is blue', 'Optional[Grace]', ''];
+const MANUAL_PRINTS = ['Ada 1', 'user:1', 'config/colour is blue', 'mail', '5.0', 'Optional[Grace]', ''];
 
 /** The first block of the page is a program. The others are statements that have a client, `db`, and its `url`. */
 async function runManual({ jar }: Built, url: string): Promise<string> {

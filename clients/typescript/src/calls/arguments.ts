@@ -20,6 +20,7 @@ import type {
   WatchOptions,
 } from '../options.js';
 import { badArgument, keyLengthError, valueTooLarge } from '../request/failures.js';
+import { isValidKeyLength } from '../request/key-scratch.js';
 import { byteLength, bytesOf } from '../request/text.js';
 
 /** Returns an error if a key or value is neither a string nor bytes, and otherwise undefined. */
@@ -40,6 +41,15 @@ export function checkedBytes(content: Key | Value): Uint8Array {
   const problem = typeErrorOf(content) ?? sizeErrorOf(content);
   if (problem !== undefined) throw problem;
   return bytesOf(content);
+}
+
+/** Converts the key of a serial operation to bytes, without copying a byte array. Throws MemDbError if it is invalid. */
+export function checkedKeyBytes(name: Key): Uint8Array {
+  const problem = typeErrorOf(name);
+  if (problem !== undefined) throw problem;
+  const key = bytesOf(name);
+  if (!isValidKeyLength(key.length)) throw keyLengthError(key.length);
+  return key;
 }
 
 /**
@@ -87,6 +97,7 @@ const KNOWN_OPTION_NAMES: Readonly<Record<OptionName | 'ports', true>> = {
   prefix: true,
   from: true,
   counters: true,
+  collections: true,
   graceful: true,
   connectTimeoutMs: true,
   connectionsPerNode: true,

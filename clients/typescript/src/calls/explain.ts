@@ -1,5 +1,7 @@
 import {
   type Ballot,
+  type CollectionTypeName,
+  collectionTypeName,
   compareBallots,
   compareStamps,
   MemDbError,
@@ -29,8 +31,10 @@ export interface OwnerVersion {
   readonly holds: 'newest' | 'older' | 'nothing' | 'no-answer';
   /** The Lamport timestamp of the replica's version; undefined if the replica did not answer. */
   readonly stamp: WireStamp | undefined;
-  /** The value that the replica holds; undefined if it holds none. */
+  /** The value that the replica holds; undefined if it holds none, or a collection. */
   readonly bytes: Uint8Array | undefined;
+  /** The type of the collection that the replica holds, if it holds one. */
+  readonly collection?: CollectionTypeName;
   readonly error: MemDbError | undefined;
   /** The replica's Paxos state; undefined if the key does not use Paxos or the replica did not answer. */
   readonly consensus: OwnerConsensus | undefined;
@@ -41,8 +45,10 @@ export interface KeyExplanation {
   readonly hash: number;
   readonly partition: number;
   readonly epoch: number;
-  /** The key's winning value; undefined if the key is absent. */
+  /** The key's winning value; undefined if the key is absent, or holds a collection. */
   readonly bytes: Uint8Array | undefined;
+  /** The type of the collection that the key holds, if it holds one. */
+  readonly collection?: CollectionTypeName;
   readonly stamp: WireStamp;
   /** When the value expires; undefined if it never does. */
   readonly expiresAt?: Date;
@@ -54,6 +60,12 @@ export interface KeyExplanation {
   /** A human-readable explanation, in a sentence or two, of why the newest version wins. */
   readonly why: string;
 }
+
+/** What a quorum read of the key gave: a version or, for a collection, the error `wrong-type`. */
+type ReadResult = QuorumGetResult | MemDbError;
+
+/** Where the type is in the value that an acceptor reports for a collection (PROTOCOL.md, "Serial state"). */
+const COLLECTION_TYPE_OFFSET = 2;
 
 /**
  * Reads the key with `ask(replies)` from all replicas, or else from a majority, or else from one. Then asks
@@ -68,6 +80,8 @@ export async function explain(
   const result = await readFromMostReplicas(owners.length, ask);
   const states = await Promise.all(owners.map((node) => fetchAcceptorState(node, result, inspect)));
   if (states.some(hasPromisedBallot)) return { ...where, isSerial: true, ...explainSerial(owners, states, result) };
+  // The key holds a collection, but no replica that has it has sent its state.
+  if (result instanceof MemDbError) throw states.find((state) => state instanceof MemDbError) ?? result;
   const versions = owners.map((node, index) => replicaVersionOf(node, index + 1, result));
   const { bytes, stamp, expiresAt, agreed } = result;
   const expiry = expiresAt === undefined ? {} : { expiresAt };
@@ -86,9 +100,10 @@ export async function explain(
 /** Fetches one replica's Paxos state for the key. If the replica failed the preceding read, returns that error. */
 async function fetchAcceptorState(
   node: number,
-  { responses }: QuorumGetResult,
+  read: ReadResult,
   inspect: (node: number) => Promise<SerialState>,
 ): Promise<SerialState | MemDbError> {
+  const responses = read instanceof MemDbError ? [] : read.responses;
   const error = responses.find((response) => response.node === node)?.error;
   if (error !== undefined) return error;
   try {
@@ -103,12 +118,13 @@ async function fetchAcceptorState(
 async function readFromMostReplicas(
   owners: number,
   ask: (replies: number) => Promise<QuorumGetResult>,
-): Promise<QuorumGetResult> {
+): Promise<ReadResult> {
   let last: unknown;
   for (const replies of [owners, Math.floor(owners / 2) + 1, 1]) {
     try {
       return await ask(replies);
     } catch (error) {
+      if (error instanceof MemDbError && error.code === 'wrong-type') return error;
       if (!(error instanceof MemDbError) || (error.code !== 'unavailable' && error.code !== 'timeout')) throw error;
       last = error;
     }
@@ -164,7 +180,10 @@ function explainPlainWinner({ stamp, bytes }: QuorumGetResult, versions: readonl
   return `${stamped}. It wins because ${reason}. Replicas that were behind are repaired by this read.`;
 }
 
-type SerialExplanation = Pick<KeyExplanation, 'bytes' | 'stamp' | 'expiresAt' | 'agreed' | 'owners' | 'why'>;
+type SerialExplanation = Pick<
+  KeyExplanation,
+  'bytes' | 'collection' | 'stamp' | 'expiresAt' | 'agreed' | 'owners' | 'why'
+>;
 
 /** Whether a replica answered, and has promised a ballot for the key. */
 function hasPromisedBallot(state: SerialState | MemDbError): state is SerialState {
@@ -175,20 +194,21 @@ function hasPromisedBallot(state: SerialState | MemDbError): state is SerialStat
 function explainSerial(
   owners: readonly number[],
   states: readonly (SerialState | MemDbError)[],
-  read: QuorumGetResult,
+  read: ReadResult,
 ): SerialExplanation {
   const answered = states.filter((state): state is SerialState => !(state instanceof MemDbError));
   const top = answered.reduce((best, state) => (compareStates(state, best) > 0 ? state : best));
   const versions = owners.map((node, index) => serialVersionOf(node, index + 1, states[index] as SerialState, top));
   const votes = answered.filter((state) => state.isVote && isSameBallot(state.accepted, top.accepted)).length;
   const isDecided = top.accepted.counter !== 0 && votes > owners.length / 2;
-  const { bytes, stamp } = isDecided ? { bytes: acceptedValueOf(top), stamp: top.stamp } : read;
-  const expiresAtMs = isDecided ? top.expiresAtMs : Number(read.expiresAt ?? 0);
+  const { expiresAtMs, ...version } =
+    isDecided || read instanceof MemDbError
+      ? { ...acceptedContentOf(top), stamp: top.stamp, expiresAtMs: top.expiresAtMs }
+      : { bytes: read.bytes, stamp: read.stamp, expiresAtMs: Number(read.expiresAt ?? 0) };
   const expiry = expiresAtMs === 0 ? {} : { expiresAt: new Date(expiresAtMs) };
   const agreed = staleReplicasOf(top, versions).length === 0;
   return {
-    bytes,
-    stamp,
+    ...version,
     ...expiry,
     agreed,
     owners: versions,
@@ -219,8 +239,10 @@ function isSameBallot(a: Ballot, b: Ballot): boolean {
   return compareBallots(a, b) === 0;
 }
 
-function acceptedValueOf(state: SerialState): Uint8Array | undefined {
-  return state.content === SerialContent.value ? state.value : undefined;
+function acceptedContentOf({ content, value, hasRoot }: SerialState): Pick<OwnerVersion, 'bytes' | 'collection'> {
+  if (content !== SerialContent.value) return { bytes: undefined };
+  const collection = hasRoot === true ? collectionTypeName(value[COLLECTION_TYPE_OFFSET] ?? 0) : undefined;
+  return collection === undefined ? { bytes: value } : { bytes: undefined, collection };
 }
 
 function serialVersionOf(node: number, place: number, state: SerialState | MemDbError, top: SerialState): OwnerVersion {
@@ -232,7 +254,7 @@ function serialVersionOf(node: number, place: number, state: SerialState | MemDb
   const holds = content === SerialContent.never ? 'nothing' : isNewest ? 'newest' : 'older';
   const consensus = { promised, accepted: accepted.counter === 0 ? undefined : accepted, isVote };
   return {
-    ...{ node, place, holds, stamp, bytes: acceptedValueOf(state), error: undefined },
+    ...{ node, place, holds, stamp, ...acceptedContentOf(state), error: undefined },
     consensus: promised.counter === 0 && accepted.counter === 0 ? undefined : consensus,
   };
 }
@@ -272,7 +294,11 @@ function explainPaxosOutcome(
  * Describes in words what Paxos decided for a key. It never says "deleted", because Paxos stores every absent value as
  * a tombstone.
  */
-function describeDecidedValue({ content }: SerialState): string {
+function describeDecidedValue(state: SerialState): string {
+  const { content } = state;
+  const { collection } = acceptedContentOf(state);
+  if (collection !== undefined)
+    return `The key holds a collection of type ${collection}, and this version of it is decided`;
   if (content === SerialContent.never) return 'The key has no value, and no write to it was applied';
   return content === SerialContent.value ? 'This value is decided' : 'That the key has no value is decided';
 }

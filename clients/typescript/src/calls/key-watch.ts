@@ -18,7 +18,7 @@ import { backoffMs, pause } from '../request/retry.js';
 import { checkedPrefixBytes, checkOptionNames, checkSignal } from './arguments.js';
 import type { Calls } from './calls.js';
 import { checkTimeoutMs } from './settings.js';
-import { toWatchEvent, type WatchEvent } from './watch-event.js';
+import { type CollectionEvent, toWatchEvent, type WatchEvent } from './watch-event.js';
 
 /** Extra time that a node gets to answer a long poll, beyond the wait that the request asks for. */
 const LONG_POLL_GRACE_MS = 5000;
@@ -33,7 +33,9 @@ const ITERATION_DONE: IteratorResult<never, undefined> = { done: true, value: un
  *
  * After an error, calling `next()` again continues where the watch stopped.
  */
-export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
+export class KeyWatch<Event extends WatchEvent | CollectionEvent = WatchEvent>
+  implements AsyncIterableIterator<Event, undefined>
+{
   readonly #calls: Calls;
   readonly #ports: ClientPorts;
   readonly #state: WatchState;
@@ -58,13 +60,14 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
   /** Creates a watch without contacting the cluster. Throws MemDbError for invalid options. */
   constructor(calls: Calls, ports: ClientPorts, options: WatchOptions) {
     checkOptionNames(options);
-    const { from, counters = false, signal, timeoutMs } = options;
+    const { from, counters = false, collections = false, signal, timeoutMs } = options;
     if (typeof counters !== 'boolean') throw badArgument('counters is true or false.');
+    if (typeof collections !== 'boolean') throw badArgument('collections is true or false.');
     if (signal !== undefined) checkSignal(signal);
     const prefix = checkedPrefixBytes(options.prefix ?? '');
     this.#calls = calls;
     this.#ports = ports;
-    this.#state = new WatchState(counters ? Namespace.counter : Namespace.key, prefix, from ?? undefined);
+    this.#state = new WatchState(counters ? Namespace.counter : Namespace.key, prefix, from ?? undefined, collections);
     this.#token = this.#state.token;
     this.#signal = signal;
     this.#timeoutMs = timeoutMs === undefined ? Number.POSITIVE_INFINITY : checkTimeoutMs(timeoutMs);
@@ -79,13 +82,13 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
     return this.#token;
   }
 
-  next(): Promise<IteratorResult<WatchEvent, undefined>> {
+  next(): Promise<IteratorResult<Event, undefined>> {
     return this.#runAfterPreviousCall(async () => {
       while (this.#isActive() && this.#index === this.#events.length) await this.#fetchEvents();
       const news = this.#isEnded ? undefined : this.#events[this.#index++];
       if (news === undefined) return ITERATION_DONE;
       this.#token = news.token;
-      return { done: false, value: toWatchEvent(news) };
+      return { done: false, value: toWatchEvent(news) as Event };
     });
   }
 
@@ -93,11 +96,11 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
    * Yields the watch's events in batches, one for each reply, for programs that store a batch and `token` in one
    * transaction. The first batch may be empty, and an empty one follows every ten seconds without a change.
    */
-  async *batches(): AsyncGenerator<WatchEvent[], void, undefined> {
-    const take = async (): Promise<WatchEvent[] | undefined> => {
+  async *batches(): AsyncGenerator<Event[], void, undefined> {
+    const take = async (): Promise<Event[] | undefined> => {
       if (this.#isActive() && this.#index === this.#events.length) await this.#fetchEvents();
       if (!this.#isActive()) return undefined;
-      const events = this.#events.slice(this.#index).map(toWatchEvent);
+      const events = this.#events.slice(this.#index).map(toWatchEvent) as Event[];
       this.#dropReply();
       return events;
     };
@@ -110,7 +113,7 @@ export class KeyWatch implements AsyncIterableIterator<WatchEvent, undefined> {
   }
 
   /** Ends the watch and any pending `next()`; called by a `for await` that is left early. */
-  async return(): Promise<IteratorResult<WatchEvent, undefined>> {
+  async return(): Promise<IteratorResult<Event, undefined>> {
     this.#isEnded = true;
     this.#stopper.abort();
     return ITERATION_DONE;

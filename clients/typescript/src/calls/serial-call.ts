@@ -7,6 +7,7 @@ import { abortedBeforeStartError } from '../request/failures.js';
 import { Form, type Operation, State } from '../request/operation.js';
 import type { ReadBody } from '../request/prepared-request.js';
 import { backoffMs, RETRY_FIRST_MS, RETRY_MAX_MS } from '../request/retry.js';
+import type { AnsweredIds, TrackedId } from './answered-ids.js';
 import { errorWithOperationId, type OperationIds, type SerialOperation } from './serial-operation.js';
 
 /** An unanswered attempt is hedged after this fraction of the remaining time, and HEDGE_MS_MIN at the earliest. */
@@ -54,6 +55,8 @@ export class SerialCall<Result> {
   readonly #nextAttemptTimer: Alarm;
   readonly #openAttempts: Set<Attempt> = new Set();
   #id: OperationId;
+  #answered: AnsweredIds;
+  #tracked: TrackedId;
   /**
    * The number of cluster resets when the operation id was made. After another reset the id is invalid, because the new
    * cluster could not deduplicate a retry.
@@ -75,6 +78,8 @@ export class SerialCall<Result> {
     this.#nextAttemptTimer = new Alarm(context.ports.timers);
     this.#era = context.dispatcher.era;
     this.#id = context.ids.next(this.#era);
+    this.#answered = context.ids.answeredIn(this.#era);
+    this.#tracked = this.#answered.track(this.#id.sequence);
   }
 
   start(): void {
@@ -95,7 +100,8 @@ export class SerialCall<Result> {
     }
     let body: Uint8Array;
     try {
-      body = ask.encode(this.#id, this.#isRepeated);
+      const answered = dispatcher.routes?.takesAnsweredIds === true ? this.#answered.range : undefined;
+      body = ask.encode(this.#id, this.#isRepeated, answered);
     } catch (error) {
       this.#finishAndAbortAttempts();
       this.#options.reject(error as MemDbError);
@@ -158,7 +164,7 @@ export class SerialCall<Result> {
       this.#failIfNoAttemptInFlight();
       return;
     }
-    this.#finishAndAbortAttempts();
+    this.#finishAndAbortAttempts(!this.#isRepeated);
     this.#options.resolve(result);
   }
 
@@ -182,8 +188,12 @@ export class SerialCall<Result> {
       this.#options.reject(error);
       return;
     }
-    this.#era = this.#context.dispatcher.era;
-    this.#id = this.#context.ids.next(this.#era);
+    const { dispatcher, ids } = this.#context;
+    this.#answered.end(this.#tracked, false);
+    this.#era = dispatcher.era;
+    this.#id = ids.next(this.#era);
+    this.#answered = ids.answeredIn(this.#era);
+    this.#tracked = this.#answered.track(this.#id.sequence);
     this.#sendAttempt();
   }
 
@@ -219,8 +229,10 @@ export class SerialCall<Result> {
     this.#isPausing = false;
   }
 
-  #finishAndAbortAttempts(): void {
+  /** `isAnswered`: the only attempt has succeeded. */
+  #finishAndAbortAttempts(isAnswered = false): void {
     this.#isEnded = true;
+    this.#answered.end(this.#tracked, isAnswered);
     this.#stopTimer();
     for (const { operation } of this.#openAttempts)
       if (operation !== undefined) this.#context.dispatcher.abort(operation);

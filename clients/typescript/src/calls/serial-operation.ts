@@ -1,9 +1,11 @@
 import {
+  type AnsweredRange,
   clientOperationId,
   decodeResolveReply,
   decodeSerialAddReply,
   encodeSerialAdd,
   encodeSerialRequest,
+  FRAME_BYTES_FLOOR,
   MemDbError,
   Namespace,
   OPERATION_ID_BYTES,
@@ -18,11 +20,10 @@ import {
 import type { Session } from '../connection/session.js';
 import type { Key } from '../options.js';
 import type { Random } from '../ports.js';
-import { badArgument, keyLengthError } from '../request/failures.js';
-import { isValidKeyLength } from '../request/key-scratch.js';
+import { badArgument } from '../request/failures.js';
 import type { PreparedRequest } from '../request/prepared-request.js';
-import { bytesOf } from '../request/text.js';
-import { typeErrorOf } from './arguments.js';
+import { AnsweredIds } from './answered-ids.js';
+import { checkedKeyBytes } from './arguments.js';
 
 /** The result of `db.resolve`: whether a serial (Paxos) operation was applied. */
 export type Settlement = 'applied' | 'not-applied' | 'unknown';
@@ -31,8 +32,11 @@ export type Settlement = 'applied' | 'not-applied' | 'unknown';
 export interface SerialOperation extends SerialName {
   readonly opcode: Opcode;
   /** Encodes the request body of one attempt. `isRepeated` says that an earlier attempt may have been applied. */
-  readonly encode: (id: OperationId, isRepeated: boolean) => Uint8Array;
+  readonly encode: (id: OperationId, isRepeated: boolean, answered: AnsweredRange | undefined) => Uint8Array;
 }
+
+/** A longer write goes without the range of answered ids, which could make it exceed a node's limit on frames. */
+const WITH_ANSWERED_BYTES_MAX: number = FRAME_BYTES_FLOOR - 128;
 
 /** Builds a serial (Paxos) write to a key; only compare-and-set uses `expected`. Throws MemDbError for a bad key. */
 export function serialKeyOperation(
@@ -40,13 +44,14 @@ export function serialKeyOperation(
   name: Key,
   { expected, value, ttlMs, expiresAtMs = 0 }: Pick<SerialRequest, 'expected' | 'value' | 'ttlMs' | 'expiresAtMs'>,
 ): SerialOperation {
-  const problem = typeErrorOf(name);
-  if (problem !== undefined) throw problem;
-  const key = bytesOf(name);
-  if (!isValidKeyLength(key.length)) throw keyLengthError(key.length);
+  const key = checkedKeyBytes(name);
   const namespace = Namespace.key;
-  const encode = (id: OperationId, isRepeated: boolean): Uint8Array =>
-    encodeSerialRequest({ namespace, key, ttlMs, expiresAtMs, id, isRepeated, expected, value }, opcode === Opcode.cas);
+  const isShort = key.length + (expected?.length ?? 0) + (value?.length ?? 0) <= WITH_ANSWERED_BYTES_MAX;
+  const encode: SerialOperation['encode'] = (id, isRepeated, range) => {
+    const answered = isShort ? range : undefined;
+    const request = { namespace, key, ttlMs, expiresAtMs, id, answered, isRepeated, expected, value };
+    return encodeSerialRequest(request, opcode === Opcode.cas);
+  };
   return { opcode, namespace, key, encode };
 }
 
@@ -68,6 +73,8 @@ export class OperationIds {
   readonly #session: Session;
   readonly #low: number;
   readonly #high: number;
+  #answered: AnsweredIds = new AnsweredIds();
+  #answeredEra = 0;
 
   constructor(session: Session, random: Random) {
     this.#session = session;
@@ -83,6 +90,13 @@ export class OperationIds {
     const sequence = this.#session.counter + 1;
     this.#session.observe(sequence);
     return clientOperationId(sequence, this.#low + era, this.#high);
+  }
+
+  /** The answered ids of the session that the client has now, after `era` cluster resets. */
+  answeredIn(era: number): AnsweredIds {
+    if (era !== this.#answeredEra) this.#answered = new AnsweredIds();
+    this.#answeredEra = era;
+    return this.#answered;
   }
 
   /** Whether this client generated the operation id before the last cluster reset. `era` counts the resets so far. */

@@ -1,5 +1,5 @@
 import { Buffer, isUtf8 } from 'node:buffer';
-import type { WatchNews } from '@memdb/protocol';
+import type { CollectionTypeName, WatchNews } from '@memdb/protocol';
 import type { Stamp } from '../request/quorum-result.js';
 import { textOf } from '../request/text.js';
 
@@ -10,6 +10,7 @@ export interface PutEvent {
   readonly keyBytes: Uint8Array;
   readonly value: string;
   readonly bytes: Uint8Array;
+  readonly collection?: undefined;
   readonly stamp: Stamp;
   /** When the value expires; undefined if it never does. */
   readonly expiresAt: Date | undefined;
@@ -17,7 +18,17 @@ export interface PutEvent {
   readonly token: string;
 }
 
-/** Watch event: a key was deleted or has expired. `expiresAt` is set if the watch saw its value expire. */
+/** Watch event, only with the option `collections`: a key holds a hash, set, sorted set or list that was written. */
+export interface CollectionEvent extends Omit<PutEvent, 'value' | 'bytes' | 'collection'> {
+  readonly collection: CollectionTypeName;
+  readonly value: undefined;
+  readonly bytes: undefined;
+}
+
+/**
+ * Watch event: a key was deleted or has expired or, without the option `collections`, holds a collection. `expiresAt`
+ * is set if the watch saw its value expire.
+ */
 export interface DeleteEvent extends Omit<PutEvent, 'kind' | 'value' | 'bytes'> {
   readonly kind: 'delete';
   readonly value: undefined;
@@ -36,18 +47,22 @@ export interface MarkEvent extends Partial<Record<Exclude<keyof PutEvent, 'kind'
 
 export type WatchEvent = PutEvent | DeleteEvent | MarkEvent;
 
-export function toWatchEvent(news: WatchNews): WatchEvent {
+export function toWatchEvent(news: WatchNews): WatchEvent | CollectionEvent {
   if (!('key' in news)) return news;
-  const { key: keyBytes, value: bytes, stamp, expiresAtMs, token } = news;
+  const { key: keyBytes, value: bytes, collection, stamp, expiresAtMs, token } = news;
   const key = textOf(keyBytes);
   const expiresAt = expiresAtMs === 0 ? undefined : new Date(expiresAtMs);
+  if (collection !== undefined)
+    return { kind: 'put', key, keyBytes, value: undefined, bytes: undefined, collection, stamp, expiresAt, token };
   if (bytes === undefined) return { kind: 'delete', key, keyBytes, value: undefined, bytes, stamp, expiresAt, token };
   return { kind: 'put', key, keyBytes, value: textOf(bytes), bytes, stamp, expiresAt, token };
 }
 
 /** Converts a watch event to the JSON of `memdb watch --json` and `/v1/watch`. Binary data is put in base64 fields. */
-export function jsonOfEvent(event: WatchEvent): Record<string, string | null | { counter: number; node: number }> {
-  const { kind, key, keyBytes, value, bytes, stamp, expiresAt, token } = event;
+export function jsonOfEvent(
+  event: WatchEvent | CollectionEvent,
+): Record<string, string | null | { counter: number; node: number }> {
+  const { kind, key, keyBytes, value, bytes, collection, stamp, expiresAt, token } = event;
   if (key === undefined) return { kind, token };
   const field = (name: string, text: string, given: Uint8Array): Record<string, string> =>
     isUtf8(given) ? { [name]: text } : { [`${name}Base64`]: Buffer.from(given).toString('base64') };
@@ -56,6 +71,7 @@ export function jsonOfEvent(event: WatchEvent): Record<string, string | null | {
     kind,
     ...field('key', key, keyBytes),
     ...content,
+    ...(collection === undefined ? {} : { collection }),
     stamp,
     expiresAt: expiresAt?.toISOString() ?? null,
     token,

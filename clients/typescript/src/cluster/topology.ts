@@ -1,4 +1,4 @@
-import { formatUuid, type WireTopology } from '@memdb/protocol';
+import { formatOf, formatUuid, type WireTopology } from '@memdb/protocol';
 
 /** One node of the cluster. `number` names it in errors and in `db.admin`; `id` is its UUID. */
 export interface NodeDescription {
@@ -14,6 +14,8 @@ export interface NodeDescription {
 export interface TopologyDescription {
   readonly epoch: number;
   readonly clusterId: string;
+  /** The version of the format that the nodes use. Collections need 3. */
+  readonly format: number;
   readonly partitions: number;
   /** The number of replicas of each partition. */
   readonly replicas: number;
@@ -33,6 +35,7 @@ export function describeTopology(topology: WireTopology): TopologyDescription {
     owners,
     epoch: topology.epoch,
     clusterId: formatUuid(topology.clusterId),
+    format: formatOf(topology),
     partitions,
     replicas,
     nodes: topology.nodes.map(({ number, uuid, address, zone, host }) => ({ number, id: uuid, address, zone, host })),

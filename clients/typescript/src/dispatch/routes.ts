@@ -1,4 +1,12 @@
-import { counterHash, keyHash, Namespace, partitionOfHash, type SerialName, type WireTopology } from '@memdb/protocol';
+import {
+  counterHash,
+  formatOf,
+  keyHash,
+  Namespace,
+  partitionOfHash,
+  type SerialName,
+  type WireTopology,
+} from '@memdb/protocol';
 import type { Link } from '../connection/link.js';
 import type { Address } from '../ports.js';
 import type { Target } from '../request/prepared-request.js';
@@ -50,6 +58,8 @@ export class Routes {
   readonly nodes: readonly NodeEntry[];
   /** The number of replicas of each partition. */
   readonly replicas: number;
+  /** Whether serial writes may carry a range of answered ids. Every node of a cluster of format 3 reads it. */
+  readonly takesAnsweredIds: boolean;
   readonly #partitions: number;
   readonly #preferenceLists: Uint16Array;
   #roundRobin = 0;
@@ -60,6 +70,7 @@ export class Routes {
     this.hashSeed = topology.hashSeed;
     this.nodes = nodes;
     this.replicas = topology.replicas;
+    this.takesAnsweredIds = formatOf(topology) >= 3;
     this.#partitions = topology.partitions;
     const positions = new Map(nodes.map((node, position) => [node.number, position]));
     this.#preferenceLists = new Uint16Array(topology.owners.length);

@@ -46,6 +46,13 @@ export function valueTooLarge(): MemDbError {
   );
 }
 
+export function commandsTooLargeError(bytes: number): MemDbError {
+  return new MemDbError(
+    'batch-too-large',
+    `The elements of this call take ${bytes} bytes, more than any cluster reads at once; send fewer at a time.`,
+  );
+}
+
 export function timeoutError(operation: Operation, isSent: boolean): MemDbError {
   const outcome = isSent ? outcomeOfSent(operation) : 'not-applied';
   const what = isSent ? 'No answer came' : 'The request could not be sent';

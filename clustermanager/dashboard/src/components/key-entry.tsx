@@ -3,6 +3,7 @@ import { call, keyPath, messageOf } from '../api.js';
 import type { Comparison, Explanation } from '../documents.js';
 import { followKey } from '../follow-key.js';
 import { showText } from '../format.js';
+import { CollectionElements } from './collection-elements.js';
 import { ConfirmDialog } from './confirm-dialog.js';
 import { type Expiry, ExpiryChoice, expiryFields, usualExpiry } from './expiry-choice.js';
 import { KeyReplicas } from './key-replicas.js';
@@ -83,7 +84,8 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
     await call('DELETE', path());
     await look();
   };
-  const isEditable = found?.valueBase64 === undefined && found?.cut !== true;
+  const isCollection = found?.collection !== undefined;
+  const isEditable = !isCollection && found?.valueBase64 === undefined && found?.cut !== true;
   return (
     <>
       <Problem text={problem} />
@@ -94,19 +96,25 @@ export function KeyEntry({ name, isBase64url, asked }: KeyEntryProps) {
           {isBase64url ? <p class="hint">This key is no text: it is shown in base64url.</p> : null}
           <p class="why">{found.why}</p>
           <KeyReplicas found={found} />
-          <label for="value">
-            {found.found ? `Value, ${found.bytes} bytes` : 'No value'}
-            {found.cut === true ? ' (its beginning)' : ''}
-          </label>
-          {found.valueBase64 === undefined ? (
-            <textarea
-              id="value"
-              rows={3}
-              value={value}
-              onInput={(event) => edit(setValue, event.currentTarget.value)}
-            />
+          {isCollection ? (
+            <CollectionElements found={found} />
           ) : (
-            <textarea id="value" rows={3} readOnly value={`base64: ${found.valueBase64}`} />
+            <>
+              <label for="value">
+                {found.found ? `Value, ${found.bytes} bytes` : 'No value'}
+                {found.cut === true ? ' (its beginning)' : ''}
+              </label>
+              {found.valueBase64 === undefined ? (
+                <textarea
+                  id="value"
+                  rows={3}
+                  value={value}
+                  onInput={(event) => edit(setValue, event.currentTarget.value)}
+                />
+              ) : (
+                <textarea id="value" rows={3} readOnly value={`base64: ${found.valueBase64}`} />
+              )}
+            </>
           )}
           {isOutdated ? (
             <p class="hint" role="status">

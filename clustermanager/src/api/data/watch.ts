@@ -1,5 +1,5 @@
 import { z } from '@hono/zod-openapi';
-import { jsonOfEvent, type WatchEvent } from '@memdb/client';
+import { type CollectionEvent, jsonOfEvent, type WatchEvent } from '@memdb/client';
 import { bearerToken } from '../../auth/tokens.js';
 import { principalOf } from '../../data/admission.js';
 import { type DataContext, getDataClient } from '../../data/data-context.js';
@@ -21,6 +21,10 @@ const query = strictObjectSchema({
   ...keyQuery.shape,
   from: z.string().optional().describe('the id of an event to go on behind, or now; Last-Event-ID goes before it'),
   counters: z.enum(['true', 'false']).optional().describe('counters in the place of keys'),
+  collections: z
+    .enum(['true', 'false'])
+    .optional()
+    .describe('a written collection is a put with its type, not a delete'),
   token: z.string().optional().describe('the bearer token, for an EventSource, which sends no headers'),
 });
 
@@ -67,18 +71,19 @@ export function registerWatch(api: Api, context: DataContext): void {
 async function answerWatch(request: DataRequest, context: DataContext, token: string | undefined): Promise<Response> {
   checkUnambiguous(request);
   const asked = validate(query, request.req.query());
-  const { key, prefix = key ?? '', from, counters } = asked;
+  const { key, prefix = key ?? '', from, counters, collections } = asked;
   if (key !== undefined && asked.prefix !== undefined) throw badRequest('Give prefix or key, not both.');
   const wanted = Buffer.from(prefix === '' ? '' : keyOf({ key: prefix }, asked));
   const options = {
     prefix: wanted,
     from: request.req.header('Last-Event-ID') || from,
     counters: counters === 'true',
+    collections: collections === 'true',
   };
   const watch = (await getDataClient(context)).watch(options);
   if (request.req.method === 'HEAD') return new Response(null, { headers: HEADERS });
   const feed = streamWatchBatches(context, watch, { exchange: request.env?.outgoing, token });
-  const isWanted = ({ keyBytes }: WatchEvent): boolean =>
+  const isWanted = ({ keyBytes }: WatchEvent | CollectionEvent): boolean =>
     key === undefined || (keyBytes?.length ?? wanted.length) === wanted.length;
   const nextText = async (): Promise<string | undefined> => {
     const { done, value } = await feed.next();
@@ -116,7 +121,7 @@ function formatFailureEvent(error: unknown): string {
   return `event: failure\ndata: ${JSON.stringify(dataProblemOf(error).problem)}\n\n`;
 }
 
-function formatServerSentEvent(event: WatchEvent): string {
+function formatServerSentEvent(event: WatchEvent | CollectionEvent): string {
   return `event: ${event.kind}\nid: ${event.token}\ndata: ${JSON.stringify(jsonOfEvent(event))}\n\n`;
 }
 

@@ -9,6 +9,7 @@ import { contentOf } from '../checks/history.js';
 import type { Begun, WorkloadContext } from '../run/workload.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { SimPorts } from '../world/sim-world.js';
+import { RestoredCollections } from './collections/restored-collections.js';
 import { libraryClient } from './connections.js';
 
 const DIRECTORY = 'backup';
@@ -19,8 +20,8 @@ const ORDINARY: readonly string[] = ['nodes-missing', 'owners-changed'];
 
 /**
  * Takes backups into one directory, over and over, while clients write and nodes die. Each successful backup is checked
- * at once: it is undamaged, and each key counts as a quorum read that lasted as long as the backup. A failed backup
- * leaves the previous one as it was.
+ * at once: it is undamaged, and each key counts as a quorum read that lasted as long as the backup. Its collections
+ * are whole. A failed backup leaves the previous one as it was.
  */
 export class BackupActor {
   /** Backups that succeeded. */
@@ -98,8 +99,9 @@ export class BackupActor {
       broken.add(`a backup is damaged: ${file} at ${offset}: ${reason}`);
     }
     const restored = new Map<string, string>();
+    const collections = new RestoredCollections();
     await restoreBackup({
-      client: collector(client, restored),
+      client: collector(client, restored, collections),
       disk,
       directory: DIRECTORY,
       manifest,
@@ -109,8 +111,10 @@ export class BackupActor {
       timeoutMs: TIMEOUT_MS,
       onProgress: () => {},
     });
-    for (const key of restored.keys()) {
-      if (!options.keys.includes(key)) broken.add('a backup has it although nobody wrote it', key);
+    workload.collections?.judgeBackup(collections.contents, new Set(restored.keys()), begun.ms);
+    const written = new Set([...options.keys, ...(workload.collections?.keys ?? [])]);
+    for (const key of [...restored.keys(), ...collections.contents.keys()]) {
+      if (!written.has(key)) broken.add('a backup has it although nobody wrote it', key);
     }
     for (const key of options.keys) {
       workload.answerRead(key, begun, true, undefined, contentOf(restored.get(key)), false);
@@ -119,7 +123,7 @@ export class BackupActor {
 }
 
 /** A client whose writes end up in a map. */
-function collector(client: Client, into: Map<string, string>): Client {
+function collector(client: Client, into: Map<string, string>, { relayCommands }: RestoredCollections): Client {
   const text = (bytes: string | Uint8Array): string =>
     typeof bytes === 'string' ? bytes : Buffer.from(bytes).toString();
   const set = (key: string | Uint8Array, value: string | Uint8Array): Promise<void> => {
@@ -133,6 +137,11 @@ function collector(client: Client, into: Map<string, string>): Client {
   };
   // The counters of a backup are not checked here.
   const counter = (): object => ({ get: () => Promise.resolve(0n), add: (amount: bigint) => Promise.resolve(amount) });
-  const methods = { set: { value: set }, setMany: { value: setMany }, counter: { value: counter } };
+  const methods = {
+    set: { value: set },
+    setMany: { value: setMany },
+    counter: { value: counter },
+    relayCommands: { value: relayCommands },
+  };
   return Object.create(client, methods) as Client;
 }

@@ -3,10 +3,12 @@ import {
   type CasReply,
   type ChangeReply,
   ClientHandshake,
+  type CommandsReply,
   Consistency,
   decodeBatchReply,
   decodeCasReply,
   decodeChangeReply,
+  decodeCommandsReply,
   decodeCounterValue,
   decodeErrorBody,
   decodeQuorumGetReply,
@@ -55,6 +57,7 @@ export interface BareReply {
   readonly number?: bigint;
   readonly cas?: CasReply;
   readonly change?: ChangeReply;
+  readonly commands?: CommandsReply;
   readonly resolved?: ResolveReply;
   /** The results of a getMany. */
   readonly items?: readonly BatchItem[];
@@ -271,6 +274,10 @@ function readReply(bytes: Uint8Array, view: DataView, start: number, end: number
   if (opcode === Opcode.change) {
     const change = decodeChangeReply(bytes, view, body, end);
     return { ...BLANK_REPLY, ...change.stamp, change };
+  }
+  if (opcode === Opcode.query || opcode === Opcode.execute) {
+    const commands = decodeCommandsReply(bytes, view, body, end);
+    return { ...BLANK_REPLY, counter: stampCounter(view, body), node: stampNode(view, body), commands };
   }
   if (opcode === Opcode.resolve) {
     const resolved = decodeResolveReply(bytes, view, body, end);

@@ -1,10 +1,9 @@
-import type { Node } from '../../../../src/node/node.js';
 import type { Words } from '../../../redis/support/raw-redis.js';
 import { OK, PEEK, type RedisInput, SWAP, UNLOCK } from '../checks/redis-model.js';
 import type { Actor, WorkloadContext } from '../run/workload.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { SimPorts } from '../world/sim-world.js';
-import { RedisConnection } from './redis-connection.js';
+import { dialAnyMember, RedisConnection } from './redis-connection.js';
 
 const PIPELINE_MAX = 6;
 /** A client sends no more while so many commands are unanswered. */
@@ -70,18 +69,7 @@ export class RedisActor implements Actor {
     this.#connection?.close();
     this.#isReadOnly = this.#random.chance(0.25);
     this.#isWatching = false;
-    const host = this.#random.pick(cluster.members);
-    this.#connection = new RedisConnection(this.#ports, host, this.#isReadOnly ? [['READONLY']] : []);
-    this.#closeWhenGone(this.#connection, cluster.node(host));
-  }
-
-  /** A machine that vanishes closes nothing. There is no other timeout, so a node that never answers is noticed. */
-  #closeWhenGone(connection: RedisConnection, node: Node): void {
-    const { world, cluster } = this.#context;
-    world.at(world.nowMs + POLL_MS, () => {
-      if (!world.isRunning(connection.host) || cluster.node(connection.host) !== node) connection.close();
-      if (!connection.isClosed) this.#closeWhenGone(connection, node);
-    });
+    this.#connection = dialAnyMember(cluster, this.#ports, this.#random, this.#isReadOnly ? [['READONLY']] : []);
   }
 
   /** Plain keys are linearizable only with one client. New keys are frequent, and many of them turn serial. */

@@ -2,17 +2,48 @@ import type { Connection } from '../../../../src/ports/transport.js';
 import { redisPassword } from '../../../../src/redis/endpoint/password.js';
 import { encoded, endOfReply, type Words } from '../../../redis/support/raw-redis.js';
 import { TEST_KEYS } from '../../support/test-keys.js';
+import type { SimCluster } from '../world/sim-cluster.js';
+import type { SimRandom } from '../world/sim-random.js';
 import { SIM_REDIS_PORT } from '../world/sim-redis.js';
 import type { SimPorts } from '../world/sim-world.js';
 
 /** Receives the raw reply, or undefined if the connection closed first. */
 export type OnReply = (reply: string | undefined) => void;
 
+const POLL_MS = 100;
+
+/**
+ * Connects to a random member. A machine that vanishes closes nothing, so the connection is closed when its process is
+ * gone. There is no other timeout, so a node that never answers is noticed.
+ */
+export function dialAnyMember(
+  cluster: SimCluster,
+  ports: SimPorts,
+  random: SimRandom,
+  greeting: readonly Words[] = [],
+): RedisConnection {
+  const { world } = cluster;
+  const host = random.pick(cluster.members);
+  const node = cluster.node(host);
+  const connection = new RedisConnection(ports, host, greeting);
+  const poll = (): void => {
+    if (!world.isRunning(host) || cluster.node(host) !== node) connection.close();
+    if (!connection.isClosed) world.at(world.nowMs + POLL_MS, poll);
+  };
+  world.at(world.nowMs + POLL_MS, poll);
+  return connection;
+}
+
 /** An authenticated connection to the Redis endpoint of a simulated node. It never resends a command. */
 export class RedisConnection {
   readonly host: string;
   isReady = false;
   isClosed = false;
+  /** Resolves once it is ready or closed. */
+  readonly settled: Promise<void>;
+  /** Receives what comes while no command is unanswered: the messages of a subscription. */
+  onPush: ((push: string) => void) | undefined;
+  #settle: () => void = () => {};
   readonly #connection: Connection;
   readonly #waiting: OnReply[] = [];
   #received = '';
@@ -20,6 +51,9 @@ export class RedisConnection {
   /** `greeting` are commands to send after AUTH, before the connection is ready. */
   constructor({ transport }: SimPorts, host: string, greeting: readonly Words[] = []) {
     this.host = host;
+    this.settled = new Promise((resolve) => {
+      this.#settle = resolve;
+    });
     this.#connection = transport.connect(
       { host, port: SIM_REDIS_PORT },
       {
@@ -28,6 +62,7 @@ export class RedisConnection {
           this.send(commands, (at, reply) => {
             if (reply !== '+OK\r\n') this.close();
             else if (at === commands.length - 1) this.isReady = true;
+            if (this.isReady) this.#settle();
           });
         },
         onData: (bytes, _view, start, end) => this.#onData(Buffer.from(bytes.subarray(start, end)).toString('latin1')),
@@ -53,6 +88,7 @@ export class RedisConnection {
     this.isClosed = true;
     this.isReady = false;
     this.#connection.destroy();
+    this.#settle();
     for (const done of this.#waiting.splice(0)) done(undefined);
   }
 
@@ -61,7 +97,7 @@ export class RedisConnection {
     for (let end = endOfReply(this.#received, 0); end !== -1 && !this.isClosed; end = endOfReply(this.#received, 0)) {
       const reply = this.#received.slice(0, end);
       this.#received = this.#received.slice(end);
-      const done = this.#waiting.shift();
+      const done = this.#waiting.shift() ?? this.onPush;
       if (done === undefined) throw new Error(`${this.host} sent a reply to no command: ${reply}`);
       done(reply);
     }

@@ -14,6 +14,8 @@ export interface Promised {
   readonly stamp: SeenStamp;
   /** The version is a deletion, may expire, or was read as absent. A replica without a value then counts as a holder. */
   readonly isAbsent: boolean;
+  /** It is a Paxos state. A later promise rewrites its record, which therefore need not be durable. */
+  readonly isSerial?: boolean;
 }
 
 export interface CustodyOptions {
@@ -69,6 +71,8 @@ export class CustodyWatch {
   readonly #options: CustodyOptions;
   /** By key: the newest version that was acknowledged or read at quorum. */
   readonly #promised: Map<string, Promised> = new Map();
+  /** By key: the newest acknowledged write of a collection. These are checked only in filled partitions. */
+  readonly #collections: Map<string, Promised> = new Map();
   #reconfiguration: PendingReconfiguration | undefined;
   /** By node: the partitions that it reports as filled for the pending reconfiguration. */
   readonly #full: Map<string, Set<number>> = new Map();
@@ -126,6 +130,12 @@ export class CustodyWatch {
     this.#check(key, promised, next, needsAll, `${what}, by the next owners:`);
   }
 
+  /** Notes a write of a collection that has just been acknowledged. */
+  onCollectionWritten(key: string, stamp: SeenStamp): void {
+    const known = this.#collections.get(key)?.stamp ?? stamp;
+    if (orderOf(stamp, known) >= 0) this.#collections.set(key, { stamp, isAbsent: false, isSerial: true });
+  }
+
   /**
    * Checks a read at `one` that has just been answered: the version is durable on some node. That node may no longer
    * own the key.
@@ -174,8 +184,8 @@ export class CustodyWatch {
       const outside = row.filter((replica) => !this.#epochs.hasEntered(replica, begun)).length;
       if (outside < majority && !rulesSinceMs.has(partition)) rulesSinceMs.set(partition, this.#world.nowMs);
       if (outside >= majority || before.has(partition)) continue;
-      const promised = [...this.#promised].filter(([key]) => this.#hashed(key)?.partition === partition);
-      before.set(partition, new Map(promised));
+      const all = [...this.#promised, ...this.#collections];
+      before.set(partition, new Map(all.filter(([key]) => this.#hashed(key)?.partition === partition)));
     }
   }
 
@@ -229,6 +239,9 @@ export class CustodyWatch {
       if (hashed === undefined) continue;
       const version = versionAt(this.#world, this.#cluster, name, hashed);
       if (this.#holds(version, promised)) continue;
+      // A purged Paxos state is below a watermark of its own. A later promise leaves a record without any stamp.
+      const purgedBelow = this.#cluster.node(name).store?.partitionVersions.watermarkOf(partition).serial?.counter ?? 0;
+      if (promised.isSerial === true && promised.stamp.counter < purgedBelow) continue;
       this.#broken.add(`${what}, and lacks @${stampText(promised.stamp)}: ${textOf(version)}`, key);
     }
   }
@@ -296,10 +309,10 @@ export class CustodyWatch {
   }
 
   /** Whether a node holds a version durably, or a newer one. */
-  #holds(version: ReplicaVersion, { stamp, isAbsent }: Promised): boolean {
+  #holds(version: ReplicaVersion, { stamp, isAbsent, isSerial }: Promised): boolean {
     if (version === 'down' || this.#world.disk(version.node).isDamaged) return true;
     const order = orderOf(version.stamp, stamp);
-    if (order > 0 || (order === 0 && version.durable)) return true;
+    if (order > 0 || (order === 0 && (version.durable || isSerial === true))) return true;
     const hasNone = version.text() === undefined;
     // The stamp may be a purge watermark.
     if (isAbsent && (version.expires || hasNone)) return true;

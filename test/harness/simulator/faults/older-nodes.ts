@@ -1,5 +1,5 @@
 import { FEATURES_KNOWN, Feature } from '@memdb/protocol';
-import { FORMAT_FIRST } from '../../../../src/model/cluster-format.js';
+import { FORMAT_COLLECTIONS, FORMAT_FIRST } from '../../../../src/model/cluster-format.js';
 import type { BrokenPromises } from '../checks/broken-promise.js';
 import type { SimRandom } from '../world/sim-random.js';
 import type { RecordedLine } from '../world/sim-telemetry.js';
@@ -8,9 +8,10 @@ import type { SimWorld } from '../world/sim-world.js';
 /** Share of the runs with mixed releases, unless the load decides it. */
 const MIXED_SHARE = 0.05;
 const OLDER_SHARE = 0.5;
+const BEFORE_COLLECTIONS: number = FEATURES_KNOWN & ~Feature.collections;
 /** The features of the first release. */
 const FIRST_RELEASE: number =
-  FEATURES_KNOWN &
+  BEFORE_COLLECTIONS &
   ~(
     Feature.deadline |
     Feature.counterScan |
@@ -22,13 +23,13 @@ const FIRST_RELEASE: number =
   );
 
 /**
- * Nodes that offer only the features of the first release until a restart upgrades them. They hang up on a peer that
+ * Nodes that offer only the features of an earlier release until a restart upgrades them. They hang up on a peer that
  * uses a newer feature.
  */
 export class OlderNodes {
   /** The feature bits of each older node. `SimCluster` reads them whenever it starts a node. */
   readonly features: Map<string, number> = new Map();
-  /** Older initial members keep the cluster in its first format. An older spare could not join a later one. */
+  /** Older initial members keep the cluster in their format. An older spare could not join a later one. */
   readonly formats: Map<string, number> = new Map();
   /** Whether the run began with older nodes. */
   readonly isMixed: boolean;
@@ -43,6 +44,7 @@ export class OlderNodes {
     initialMembers: number,
     wanted: boolean | undefined,
     broken: BrokenPromises,
+    lackOnlyCollections = false,
   ) {
     this.#world = world;
     this.#broken = broken;
@@ -50,9 +52,11 @@ export class OlderNodes {
     this.isMixed = wanted ?? this.#random.chance(MIXED_SHARE);
     if (!this.isMixed) return;
     const older = names.filter(() => this.#random.chance(OLDER_SHARE));
-    for (const name of older.length === 0 ? [this.#random.pick(names)] : older) this.features.set(name, FIRST_RELEASE);
-    for (const name of names.slice(0, initialMembers))
-      if (this.features.has(name)) this.formats.set(name, FORMAT_FIRST);
+    const [features, format] = lackOnlyCollections
+      ? [BEFORE_COLLECTIONS, FORMAT_COLLECTIONS - 1]
+      : [FIRST_RELEASE, FORMAT_FIRST];
+    for (const name of older.length === 0 ? [this.#random.pick(names)] : older) this.features.set(name, features);
+    for (const name of names.slice(0, initialMembers)) if (this.features.has(name)) this.formats.set(name, format);
   }
 
   /** Upgrades one older node from its next restart on. Returns its name; undefined if none is left. */

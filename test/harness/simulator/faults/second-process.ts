@@ -4,6 +4,7 @@ import { TEST_NODE_KEYS } from '../../support/test-keys.js';
 import { SIM_PORT, type SimCluster } from '../world/sim-cluster.js';
 import { SimDisk } from '../world/sim-disk.js';
 import { SimHost } from '../world/sim-host.js';
+import { simLua } from '../world/sim-redis.js';
 import { SimScheduler } from '../world/sim-scheduler.js';
 import { SimTrace } from '../world/sim-trace.js';
 import { SimWorld } from '../world/sim-world.js';
@@ -20,8 +21,10 @@ export function startSecondProcess(cluster: SimCluster, name: string): void {
   const elsewhere = new SimWorld(world.seed);
   const { config } = cluster.node(name);
   const address = { host, port: SIM_PORT };
+  const ports = elsewhere.createPorts(host);
   const node = createNode({
-    ...elsewhere.createPorts(host),
+    ...ports,
+    lua: simLua(ports),
     disk: new SimDisk({
       scheduler: new SimScheduler(trace),
       trace,

@@ -210,6 +210,46 @@ const BACKUP_OF_MOVED: Partial<Profile> = {
   backupMs: 1500,
 };
 
+/** Adds clients of collections to a load of serial keys, in place of its serial clients. Segments fill up quickly. */
+function withCollections(profile: Profile, random: SimRandom, hasRedis: boolean): Profile {
+  return {
+    ...profile,
+    serialClients: 0,
+    collections: { clients: 4 + random.below(4), hasRedis, endShare: random.pick([0.01, 0.04, 0.15]) },
+    valueBytesMax: 16_384,
+    segmentBytes: random.pick([262_144, 262_144, 1_048_576]),
+    // No bit can be flipped in a compressed file.
+    compression: random.chance(0.2) && profile.faults?.always.includes('bit-rot') !== true,
+    operations: 1500,
+    counterMs: 500,
+  };
+}
+
+/** The circumstances in which collections are tried. */
+const AROUND_COLLECTIONS: readonly ProfileMaker[] = [
+  serial,
+  serial,
+  serialDetours,
+  serialEpochs,
+  serialMoves,
+  serialMoves,
+  serialMoves,
+  (random) => shortLived(random.pick([serial, serialMoves])(random), random),
+  (random) => ({
+    ...serial(random),
+    syncMsMax: 40,
+    faults: { always: ['power-loss', 'all-lose-power'], others: true },
+  }),
+  (random) => ({ ...serial(random), loadMs: 15_000, faults: { always: ['cut-off'], others: random.chance(0.5) } }),
+  (random) => ({ ...serial(random), faults: { always: ['disk-full'], others: random.chance(0.5) } }),
+  (random) => ({
+    ...serial(random),
+    loadMs: 10_000,
+    faults: { always: ['bit-rot', 'reset', 'slow-disk'], others: false },
+  }),
+  (random) => ({ ...serial(random), faultMs: 150, faults: { always: ['mixed-versions'], others: random.chance(0.5) } }),
+];
+
 /** Adds programs that follow the change feed to a profile. */
 function watched(profile: Profile, random: SimRandom): Profile {
   const limits = {
@@ -493,6 +533,18 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     loadMs: 15_000,
     faults: { always: random.pick([['cut-off'], ['cut-off', 'detour']]), others: random.chance(0.5) },
   }),
+  /** Lists, hashes and sorted sets of several levels of pages, through MemDB's own protocol. */
+  collections: (random) => withCollections(random.pick(AROUND_COLLECTIONS)(random), random, false),
+  /** Backups are taken of them, in half of the runs while partitions move. */
+  'backup-collections': (random) => ({
+    ...withCollections(random.pick([serial, serialMoves])(random), random, false),
+    backupMs: 500,
+    silenceMs: random.pick([0, 300]),
+    faultMs: random.pick([800, 2000]),
+    faults: { always: ['power-loss'], others: true },
+  }),
+  /** Collections through the Redis endpoint too, with blocking pops, renames and messages. */
+  'redis-collections': (random) => withCollections(random.pick(AROUND_COLLECTIONS)(random), random, true),
   /** Several nodes at once propose new epochs. No partition moves. */
   epochs: (random) => ({ ...mixed(random), epochMs: random.pick([50, 200, 800]) }),
   /** Nodes join, leave, are removed or replaced; weights and the replication factor change; some moves are aborted. */
@@ -555,6 +607,9 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   wide: ['wide', 'short-lived-redis'],
   hot: ['hot', 'quick-purges'],
   lru: ['lru', 'lru', 'allkeys-lru'],
+  'serial-detours': ['serial-detours', 'collections'],
+  backup: ['backup', 'backup', 'backup-collections'],
+  counters: ['collections', 'redis-collections', 'counters', 'counters'],
   default: ['default', 'default', 'default', 'default', 'default', 'redis', 'redis-moves', 'redis-cuts'],
 };
 
@@ -602,6 +657,15 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   redis: ['serial_operations_total', 'redis_transactions', 'redis_locks_expired'],
   'redis-moves': ['serial_operations_total', 'transfer_partitions_total'],
   'redis-cuts': ['redis_locks_expired'],
+  collections: [
+    'collection_pages_pulled_total',
+    'deep_trees',
+    'compaction_groups_total',
+    'transfer_partitions_total',
+    'serial_keys_purged',
+  ],
+  'backup-collections': ['collections_restored'],
+  'redis-collections': ['collection_pages_pulled_total', 'blocking_pops', 'renames', 'messages_heard'],
   watch: ['watch_reads_total', 'watch_gaps_total'],
   'watch-cuts': ['watch_reads_total'],
   'watch-purge': ['watch_gaps_total', 'audit_purged_total', 'compaction_groups_total'],

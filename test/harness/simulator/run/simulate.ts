@@ -8,6 +8,7 @@ import { WatchActor } from '../actors/watch-actor.js';
 import { BrokenPromises, errorText } from '../checks/broken-promise.js';
 import { checkExpiry } from '../checks/check-expiry.js';
 import { checkHistory, checkStamps } from '../checks/check-history.js';
+import { PageCheck } from '../checks/check-pages.js';
 import { checkRegular } from '../checks/check-regular.js';
 import { checkScans } from '../checks/check-scans.js';
 import { checkSerialStates, serialIsConverged } from '../checks/check-serial-states.js';
@@ -43,6 +44,7 @@ import { simulateReconnects } from './simulate-reconnects.js';
 import { simulateResets } from './simulate-resets.js';
 import { simulateServers } from './simulate-servers.js';
 import { simulateStarts } from './simulate-starts.js';
+import { simulateWakeUps } from './simulate-wake-ups.js';
 import { busyShare, Workload } from './workload.js';
 
 /** The load continues this long after all faults are healed, so that even the hardest run completes some work. */
@@ -64,6 +66,8 @@ const CURSOR_CHECKS = 3;
 const MOVED_MS = 60_000;
 /** Time for the scrub to verify all records. */
 const ROT_HEALED_MS = 60_000;
+/** Time for pages whose root never came to be freed. */
+const PAGES_FREED_MS = 20_000;
 /** Allowed delay of an answer after its deadline, for the sweep, latency and queued callbacks. */
 const LATE_MS_MAX = 300;
 /** A run with fewer successful operations fails, because it proves nothing (docs/testing.md#the-simulator). */
@@ -118,6 +122,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['reconnects', simulateReconnects],
   ['pipelines', simulatePipelines],
   ['memory', simulateMemory],
+  ['wake-ups', simulateWakeUps],
   ['counterexamples', simulateCounterexamples],
 ]);
 
@@ -191,6 +196,7 @@ class Run {
   readonly #owed: OwedWatch;
   readonly #bitRot: BitRot;
   readonly #watchers: readonly WatchActor[];
+  readonly #pages: PageCheck | undefined;
 
   constructor(world: SimWorld, workload: string, options: SimulateOptions, broken: BrokenPromises, journal: Journal) {
     const { random } = world;
@@ -213,7 +219,12 @@ class Run {
     const { memoryBytesMax, entriesMax, eviction, serialOperationsMax } = profile;
     const names = Array.from({ length: nodes + spares }, (_, index) => `n${index + 1}`);
     const drops = random.fork('drops');
-    const older = new OlderNodes(world, names, nodes, asksForOlder(profile), broken);
+    const { collections } = profile;
+    const lackOnlyCollections = collections !== undefined && random.chance(0.7);
+    // An older node that joins offers the highest format. Its peers would then send it pages.
+    const mayBeOlder = collections === undefined ? names : names.slice(0, nodes);
+    const older = new OlderNodes(world, mayBeOlder, nodes, asksForOlder(profile), broken, lackOnlyCollections);
+    this.#pages = collections && new PageCheck(broken);
     this.#cluster = new SimCluster(world, {
       nodes: nodes + spares,
       initialMembers: nodes,
@@ -227,7 +238,8 @@ class Run {
       entriesMax,
       eviction,
       serialOperationsMax,
-      redis: profile.redisClients > 0,
+      redis: profile.redisClients > 0 || collections?.hasRedis === true,
+      awaits: collections !== undefined,
       watchLimits: profile.watch?.limits,
       purgePace: profile.purgePace,
       features: older.features,
@@ -237,12 +249,14 @@ class Run {
       onEnd: (name, node) => {
         bitRot.onEnd(name);
         recovery.onEnd(name, node);
+        if (node.store !== undefined) this.#pages?.checkWhole(name, node.store, 'as it ends');
         this.load.custody.onEnd(name);
         this.#activity.onEnd(this.#cluster, name);
       },
       onStarting: (name) => this.#mover?.onStarting(name),
       onRecovered: (name, node) => {
         recovery.onStart(name, node);
+        if (node.store !== undefined) this.#pages?.checkExact(name, node.store, 'after a restart');
         this.#serialWatch?.onStart(name, node);
       },
       isExpectedEnd: (error, name) => FaultPlan.isExpectedEnd(error) || bitRot.hasFlippedMemory(name),
@@ -250,6 +264,7 @@ class Run {
       onLine: (name, line): void => {
         const { level, event, fields } = line;
         older.onLine(name, line);
+        if (event === 'collections-torn') broken.add(`${name} has read roots from its log that lack pages`);
         if (event === 'epoch') epochs.onEpoch(this.#cluster, name);
         if (event === 'epoch') this.#serialWatch?.onEpoch();
         if (event === 'epoch' || event === 'cluster-ready') this.#owed.onEpoch(name);
@@ -283,6 +298,7 @@ class Run {
       const onWiped = (name: string): void => {
         recovery.forget(name);
         older.formats.delete(name);
+        if (collections !== undefined) older.features.delete(name);
         this.#serialWatch?.forget(name);
       };
       this.#mover = new Mover(world, this.#cluster, journal, {
@@ -292,7 +308,12 @@ class Run {
         onWiped,
       });
     }
-    const clients = profile.bareClients + profile.realClients + profile.serialClients + profile.redisClients;
+    const clients =
+      profile.bareClients +
+      profile.realClients +
+      profile.serialClients +
+      profile.redisClients +
+      (collections?.clients ?? 0);
     const workloadOptions = {
       ...profile,
       keys: this.#keys,
@@ -326,6 +347,8 @@ class Run {
     return {
       ...this.#activity.total(this.#cluster),
       ...this.load.redis.activity,
+      ...this.load.collections?.activity,
+      deep_trees: Number((this.#pages?.depth ?? 0) >= 3),
       backups: this.load.backups,
       serial_keys_purged: this.#purges.serialKeys,
       serial_openings_decided: decided,
@@ -336,7 +359,7 @@ class Run {
   async execute(): Promise<void> {
     const world = this.#world;
     // A Redis command goes through a longer promise chain than `play` waits for by default.
-    if (this.load.context.options.redisClients > 0) world.chains++;
+    if (this.load.context.options.redisClients > 0 || this.load.collections !== undefined) world.chains++;
     const endMs = world.nowMs + this.#loadMs;
     this.load.run(endMs + CALM_MS);
     this.#counters.run(endMs + CALM_MS);
@@ -370,7 +393,35 @@ class Run {
     this.#cluster.awaitReady();
     await this.#judgeWatchers();
     await this.#judgeRedis();
+    await this.load.collections?.judgeIncidents();
+    await this.load.collections?.readAll();
     this.#judge();
+    await this.#judgeCollections();
+  }
+
+  /** Nodes at rest hold exactly the pages of their roots. The collections are the same after a restart of all nodes. */
+  async #judgeCollections(): Promise<void> {
+    const { collections } = this.load;
+    if (collections === undefined) return;
+    const world = this.#world;
+    const cluster = this.#cluster;
+    const running = (): string[] => cluster.names.filter((name) => world.isRunning(name));
+    const isSettling = (): boolean =>
+      running().some((name) => cluster.node(name).store?.pages.hasPinnedOrUnfreedPages === true);
+    for (let waitedMs = 0; waitedMs < PAGES_FREED_MS && isSettling(); waitedMs += STEP_MS) {
+      await world.play(world.nowMs + STEP_MS);
+    }
+    const names = running();
+    for (const name of names) {
+      const { store } = cluster.node(name);
+      if (store !== undefined) this.#pages?.checkExact(name, store, 'at the end');
+      cluster.crash(name, { powerLoss: this.#lasting });
+    }
+    cluster.start(names);
+    cluster.awaitReady();
+    await collections.readAll();
+    collections.check(this.faults.clockErrors(world.nowMs));
+    this.reportFatal();
   }
 
   /** Once the cluster is quiet, each watcher's copy must equal what the replicas hold. */
@@ -445,7 +496,7 @@ class Run {
     readSerial(cluster, this.load.serial, broken);
     world.run(world.nowMs + 500);
     // The final reads may have made a key serial or decided a value. Anti-entropy spreads that.
-    const decided = [...this.load.serial.keys, ...this.load.redis.sharedKeys];
+    const decided = [...this.load.serial.keys, ...this.load.redis.sharedKeys, ...(this.load.collections?.keys ?? [])];
     this.#converge(() => serialIsConverged(cluster, decided));
     checkSerialStates(cluster, decided, broken);
     checkConverged(cluster, this.#keys, broken);

@@ -2,6 +2,7 @@ import { BackupActor } from '../actors/backup-actor.js';
 import { BareActor } from '../actors/bare-actor.js';
 import { LEVEL } from '../actors/bare-client.js';
 import { ClientActor } from '../actors/client-actor.js';
+import { CollectionLoad, type CollectionMix } from '../actors/collections/collection-load.js';
 import { RedisActor } from '../actors/redis-actor.js';
 import { SerialActor } from '../actors/serial-actor.js';
 import type { BrokenPromises } from '../checks/broken-promise.js';
@@ -38,6 +39,8 @@ export interface ClientMix {
   readonly serialClients: number;
   /** Clients of the Redis endpoint. */
   readonly redisClients: number;
+  /** Clients of collections; undefined: none. */
+  readonly collections?: CollectionMix;
   /** Share of values with a time to live, among the writes of the serial clients. */
   readonly serialTtlShare: number;
   /** Serial keys in use at a time. */
@@ -116,6 +119,7 @@ export class Workload {
   readonly history: History = new History();
   readonly serial: SerialHistory;
   readonly redis: RedisHistory;
+  readonly collections: CollectionLoad | undefined;
   /** Checks the answers that serial clients get. */
   serialWatch: SerialWatch | undefined;
   /** The keys that serial clients use now, the keys known to be serial, and the last value seen of each. */
@@ -163,6 +167,8 @@ export class Workload {
     for (let index = 0; index < options.redisClients; index++) {
       this.#actors.push(new RedisActor(this.context, `redis-${index}`));
     }
+    this.collections = options.collections && new CollectionLoad(this.context, options.collections);
+    this.#actors.push(...(this.collections?.actors ?? []));
     if (options.backupMs > 0) this.#backups = new BackupActor(this.context, options.backupMs);
   }
 

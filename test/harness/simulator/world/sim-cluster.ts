@@ -7,7 +7,7 @@ import { StorageError } from '../../../../src/storage/log/storage-error.js';
 import { TEST_NODE_KEYS } from '../../support/test-keys.js';
 import { slowDrops } from '../faults/slow-drops.js';
 import { simKeyAgreement } from './sim-crypto.js';
-import { simRedis } from './sim-redis.js';
+import { simLua, simRedis } from './sim-redis.js';
 import type { RecordedLine } from './sim-telemetry.js';
 import type { SimCrashOptions, SimPorts, SimWorld } from './sim-world.js';
 
@@ -35,6 +35,8 @@ export interface SimClusterOptions {
   readonly purgePace?: PurgeTiming | undefined;
   /** Every node has a Redis endpoint. It uses promises, so the world must be driven by `play` or `settle`. */
   readonly redis?: boolean;
+  /** Nodes use promises without a Redis endpoint too, for the slow scripts of collections. */
+  readonly awaits?: boolean;
   /** CPU time of one handshake; default: 0. */
   readonly handshakeMs?: number;
   /** By node: protocol versions to offer instead of the current ones. */
@@ -77,6 +79,7 @@ export class SimCluster {
   readonly #ports: Map<string, SimPorts> = new Map();
   /** Nodes that lost their disk. They no longer act as initial members. */
   readonly #wiped: Set<string> = new Set();
+  readonly #older: Set<string> = new Set();
 
   constructor(world: SimWorld, options: SimClusterOptions) {
     this.world = world;
@@ -122,6 +125,11 @@ export class SimCluster {
     return node;
   }
 
+  /** Whether the node's current process lacks features. */
+  isOlder(name: string): boolean {
+    return this.#older.has(name);
+  }
+
   /** The name of the node with this member number. */
   nameOf(member: number): string | undefined {
     return this.names.find((name) => this.node(name).number === member);
@@ -137,18 +145,21 @@ export class SimCluster {
   start(names: readonly string[] = this.names, host?: string, advertised?: string): void {
     for (const name of names) {
       this.#options.onStarting?.(name);
-      const ports = this.world.createPorts(name, this.#options.redis);
+      const ports = this.world.createPorts(name, this.#options.redis || this.#options.awaits);
       this.#ports.set(name, ports);
       const { onLine } = this.#options;
       if (onLine !== undefined) ports.telemetry.onLine = (line): void => onLine(name, line);
       const { durability } = this;
       const versions = this.#options.protocolVersions?.[name];
       const features = this.#options.features?.get(name);
+      if (features === undefined) this.#older.delete(name);
+      else this.#older.add(name);
       const node: Node = createNode({
         ...ports,
         disk: durability === 'none' ? undefined : ports.disk,
         config: this.#config(name, host ?? name, advertised ?? host ?? name),
         redis: this.#options.redis === true ? simRedis(ports, host ?? name) : undefined,
+        lua: simLua(ports),
         keys: this.#options.keysOf?.(name) ?? TEST_NODE_KEYS,
         part: this.#options.partOf?.(name),
         keyAgreement: simKeyAgreement(() => {

@@ -24,12 +24,11 @@ export function simRedis(ports: SimPorts, host: string): RedisOptions {
     listen: { host, port: SIM_REDIS_PORT },
     transport,
     clientKeys: () => [TEST_KEYS.client],
-    lua: simLua(ports),
   };
 }
 
 /** The real Lua machine, on virtual time. Half of all attempts have so few steps that they may be abandoned anywhere. */
-function simLua({ timers, random }: SimPorts): Lua {
+export function simLua({ timers, random }: SimPorts): Lua {
   return {
     read: readLua,
     get mainThreadSteps() {

@@ -161,4 +161,44 @@ public final class AsyncMemDb {
   public AsyncCounter counter(byte[] name) {
     return new AsyncCounter(calls, name);
   }
+
+  /** As {@link MemDb#hash(String)}. An invalid key throws at once. */
+  public AsyncHashOf<String> hash(String key) {
+    return hash(Arguments.bytes(key));
+  }
+
+  /** As {@link #hash(String)}, for a key of any bytes. */
+  public AsyncHashOf<String> hash(byte[] key) {
+    return new AsyncHashOf<>(calls.hash(key));
+  }
+
+  /** As {@link MemDb#setOf(String)}. An invalid key throws at once. */
+  public AsyncSetOf<String> setOf(String key) {
+    return setOf(Arguments.bytes(key));
+  }
+
+  /** As {@link #setOf(String)}, for a key of any bytes. */
+  public AsyncSetOf<String> setOf(byte[] key) {
+    return new AsyncSetOf<>(calls.setOf(key));
+  }
+
+  /** As {@link MemDb#sortedSet(String)}. An invalid key throws at once. */
+  public AsyncSortedSetOf<String> sortedSet(String key) {
+    return sortedSet(Arguments.bytes(key));
+  }
+
+  /** As {@link #sortedSet(String)}, for a key of any bytes. */
+  public AsyncSortedSetOf<String> sortedSet(byte[] key) {
+    return new AsyncSortedSetOf<>(calls.sortedSet(key));
+  }
+
+  /** As {@link MemDb#list(String)}. An invalid key throws at once. */
+  public AsyncListOf<String> list(String key) {
+    return list(Arguments.bytes(key));
+  }
+
+  /** As {@link #list(String)}, for a key of any bytes. */
+  public AsyncListOf<String> list(byte[] key) {
+    return new AsyncListOf<>(calls.list(key));
+  }
 }

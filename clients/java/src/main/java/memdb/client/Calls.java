@@ -115,6 +115,22 @@ final class Calls {
     return read("get", name, options, KeyRequests::counterGet);
   }
 
+  HashCalls<String> hash(byte[] key) {
+    return new HashCalls<>(engine, key, Elements.TEXT);
+  }
+
+  SetCalls<String> setOf(byte[] key) {
+    return new SetCalls<>(engine, key, Elements.TEXT);
+  }
+
+  SortedSetCalls<String> sortedSet(byte[] key) {
+    return new SortedSetCalls<>(engine, key, Elements.TEXT);
+  }
+
+  ListCalls<String> list(byte[] key) {
+    return new ListCalls<>(engine, key, Elements.TEXT);
+  }
+
   private interface Read<T> {
     Request<T> at(int level, byte[] key);
   }

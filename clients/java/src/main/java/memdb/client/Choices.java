@@ -13,7 +13,7 @@ final class Choices {
       taking(NamedOption.Name.CONSISTENCY, NamedOption.Name.TTL, NamedOption.Name.EXPIRES_AT);
   static final Set<NamedOption.Name> TTL = taking(NamedOption.Name.TTL, NamedOption.Name.EXPIRES_AT);
   static final Set<NamedOption.Name> REPLIES = taking(NamedOption.Name.REPLIES);
-  static final Set<NamedOption.Name> FROM = taking(NamedOption.Name.FROM);
+  static final Set<NamedOption.Name> WATCH = taking(NamedOption.Name.FROM, NamedOption.Name.COLLECTIONS);
 
   private Consistency consistency;
   private long timeoutMs;
@@ -21,6 +21,7 @@ final class Choices {
   /** As on the wire: 0 asks for a majority. */
   int replies;
   String from;
+  boolean collections;
 
   /** Refuses an option that is not in {@code taken}, rather than ignoring it silently. */
   Choices(String call, Set<NamedOption.Name> taken, Option[] options) {
@@ -35,6 +36,7 @@ final class Choices {
         case EXPIRES_AT -> choose(Expiry.at(named.number()));
         case REPLIES -> replies = (int) named.number();
         case FROM -> from = named.text();
+        case COLLECTIONS -> collections = true;
       }
     }
   }

@@ -202,6 +202,7 @@ final class Connections implements Link.Owner {
     this.topology = topology;
     if (known == null && earlier != null) {
       engine.session.era++;
+      engine.session.answered = new AnsweredIds();
       engine.dispatcher.operations.order.forget();
       engine.callbacks.tell(listener -> listener.onReset(earlier.clusterId(), topology.clusterId()));
     }

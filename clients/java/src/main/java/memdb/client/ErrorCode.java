@@ -20,7 +20,7 @@ public enum ErrorCode {
   KEY_TOO_LARGE(11, false),
   /** The value is longer than the cluster's {@code limits.max_value}. */
   VALUE_TOO_LARGE(12, false),
-  /** A batch has too many keys, or their values do not fit into one reply. */
+  /** A call has too many keys or elements, or they do not fit into one reply. */
   BATCH_TOO_LARGE(13, false),
   /** No node could be reached, or too few replicas for this consistency. */
   UNAVAILABLE(20, true),
@@ -48,8 +48,10 @@ public enum ErrorCode {
   STORAGE_FAILED(31, true),
   /** The value of the counter would leave the range of a long, or has left it. */
   COUNTER_OVERFLOW(32, false),
-  /** A change tried to add to a value that is not a 64-bit integer. */
+  /** An addition found a value that is not a 64-bit integer, or would make a score NaN. */
   NO_NUMBER(33, false),
+  /** The key holds another type than the call works on: a value, hash, set, sorted set or list. */
+  WRONG_TYPE(34, false),
   /** The key takes only serial operations. */
   SERIAL_KEY(40, false),
   /** This release or configuration of the node cannot do the operation. */

@@ -35,6 +35,11 @@ final class Failures {
         "The value is longer than " + Wire.VALUE_BYTES_MAX + " bytes, the most any cluster takes; store it in parts.");
   }
 
+  static MemDbException commandTooLarge(long bytes) {
+    return new MemDbException(ErrorCode.BATCH_TOO_LARGE, "The elements of this call take " + bytes
+        + " bytes, more than any cluster reads at once; send fewer at a time.");
+  }
+
   /** {@code node} may be null. */
   static MemDbException timeout(Request.Kind kind, boolean isSent, long timeoutMs, String node) {
     String what = isSent ? "No answer came" : "The request could not be sent";

@@ -228,6 +228,46 @@ public final class MemDb implements AutoCloseable {
     return new Counter(calls, name);
   }
 
+  /** {@return the hash at this key} No request is sent yet. */
+  public HashOf<String> hash(String key) {
+    return hash(Arguments.bytes(key));
+  }
+
+  /** As {@link #hash(String)}, for a key of any bytes. */
+  public HashOf<String> hash(byte[] key) {
+    return new HashOf<>(calls.hash(key));
+  }
+
+  /** {@return the set at this key} No request is sent yet. */
+  public SetOf<String> setOf(String key) {
+    return setOf(Arguments.bytes(key));
+  }
+
+  /** As {@link #setOf(String)}, for a key of any bytes. */
+  public SetOf<String> setOf(byte[] key) {
+    return new SetOf<>(calls.setOf(key));
+  }
+
+  /** {@return the sorted set at this key} No request is sent yet. */
+  public SortedSetOf<String> sortedSet(String key) {
+    return sortedSet(Arguments.bytes(key));
+  }
+
+  /** As {@link #sortedSet(String)}, for a key of any bytes. */
+  public SortedSetOf<String> sortedSet(byte[] key) {
+    return new SortedSetOf<>(calls.sortedSet(key));
+  }
+
+  /** {@return the list at this key} No request is sent yet. */
+  public ListOf<String> list(String key) {
+    return list(Arguments.bytes(key));
+  }
+
+  /** As {@link #list(String)}, for a key of any bytes. */
+  public ListOf<String> list(byte[] key) {
+    return new ListOf<>(calls.list(key));
+  }
+
   /** {@return the names of the counters that begin with the prefix, and that a majority of their replicas knows} */
   public Cursor<String> counters(String prefix, Option... options) {
     return new Scan<>(engine, Wire.COUNTER_SCAN, Arguments.bytes(prefix), options, Arguments::text);

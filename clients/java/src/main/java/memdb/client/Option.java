@@ -49,4 +49,12 @@ public sealed interface Option permits Consistency, NamedOption {
   static Option fromNow() {
     return from(WatchState.FROM_NOW);
   }
+
+  /**
+   * A watch reports a written hash, set, sorted set or list as a put that has a {@link WatchEvent#collection} and no
+   * value. Without this option it reports a delete, so that every put has a value.
+   */
+  static Option collections() {
+    return new NamedOption(NamedOption.Name.COLLECTIONS, 0, null);
+  }
 }

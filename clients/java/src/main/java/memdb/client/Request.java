@@ -2,6 +2,7 @@ package memdb.client;
 
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.Arrays;
 import java.util.function.Function;
 
 /**
@@ -56,10 +57,13 @@ record Request<T>(int opcode, Kind kind, byte[] body, Target target, Function<Fr
   }
 
   /**
-   * The body for a node with these features. A node of an earlier release does not return a value's expiry, and takes
-   * only a time to live.
+   * The body for a node with these features. A node of an earlier release does not return a value's expiry, takes
+   * only a time to live, and reads no range of answered ids.
    */
   byte[] bodyFor(int features) {
+    if (kind == Kind.SERIAL && (body[1] & Wire.OPTION_ANSWERED) != 0 && (features & Wire.FEATURE_ANSWERED) == 0) {
+      return new Request<>(opcode, kind, withoutAnswered(), target, reader).bodyFor(features);
+    }
     boolean mayExpire = opcode == Wire.SET || opcode == Wire.SET_MANY || opcode == Wire.CAS;
     if (mayExpire && (body[1] & Wire.OPTION_EXPIRES_AT) != 0 && (features & Wire.FEATURE_EXPIRES_AT) == 0) {
       return withTimeLeft();
@@ -68,6 +72,15 @@ record Request<T>(int opcode, Kind kind, byte[] body, Target target, Function<Fr
     if (!asksDeadline || (features & Wire.FEATURE_DEADLINE) != 0) return body;
     byte[] older = body.clone();
     older[1] &= ~Wire.OPTION_DEADLINE;
+    return older;
+  }
+
+  private byte[] withoutAnswered() {
+    int expiryBytes = (body[1] & (Wire.OPTION_TTL | Wire.OPTION_EXPIRES_AT)) == 0 ? 0 : 8;
+    int at = 4 + target.name().length + expiryBytes + Wire.OPERATION_ID_BYTES;
+    byte[] older = Arrays.copyOf(body, body.length - Wire.ANSWERED_BYTES);
+    System.arraycopy(body, at + Wire.ANSWERED_BYTES, older, at, older.length - at);
+    older[1] &= ~Wire.OPTION_ANSWERED;
     return older;
   }
 

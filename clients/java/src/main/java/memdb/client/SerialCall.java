@@ -27,6 +27,10 @@ final class SerialCall<T> extends Call<T> {
   private final List<Copy> open = new ArrayList<>();
   private double endMs;
   private byte[] id;
+  private long sequence;
+  private AnsweredIds answered;
+  /** The request with the range of ids that were answered when it got its own. */
+  private SerialRequest<T> sent;
   /** The id is sent only in this era, because a new cluster would not recognize a retry. */
   private int era;
   private int freshIds;
@@ -46,7 +50,7 @@ final class SerialCall<T> extends Call<T> {
   }
 
   /** One attempt. The dispatcher is mid-update when it ends one, so the call continues at the end of the step. */
-  private final class Copy implements Receiver<SerialRequest.Answer<T>> {
+  private final class Copy implements Receiver<Answer<T>> {
     private final boolean isFirst = !isRepeated;
     /** Null once it has ended. */
     private Operation<?> operation;
@@ -54,7 +58,7 @@ final class SerialCall<T> extends Call<T> {
     private int refusals;
 
     @Override
-    public void succeed(SerialRequest.Answer<T> answer) {
+    public void succeed(Answer<T> answer) {
       later(() -> onAnswer(answer, isFirst && isRepeated));
     }
 
@@ -91,12 +95,15 @@ final class SerialCall<T> extends Call<T> {
   private void sendWithNewId() {
     era = engine.session.era;
     id = engine.session.nextOperationId();
+    sequence = engine.session.counter;
+    answered = engine.session.answered;
+    sent = answered.track(sequence, request);
     sendCopy();
   }
 
   private void sendCopy() {
     Copy copy = new Copy();
-    Operation<?> operation = new SingleOperation<>(engine, request.copy(id, isRepeated, copies++), timeoutMs, copy);
+    Operation<?> operation = new SingleOperation<>(engine, sent.copy(id, isRepeated, copies++), timeoutMs, copy);
     operation.deadlineMs = endMs;
     operation.era = era;
     copy.operation = operation;
@@ -128,13 +135,13 @@ final class SerialCall<T> extends Call<T> {
     }
   }
 
-  private void onAnswer(SerialRequest.Answer<T> answer, boolean isOvertaken) {
+  private void onAnswer(Answer<T> answer, boolean isOvertaken) {
     if (isOvertaken && !answer.isApplied()) {
       failIfAlone();
       return;
     }
-    finish();
-    succeed(answer.result());
+    finish(!isRepeated);
+    answer.deliverTo(this);
   }
 
   private void onFailure(MemDbException error, boolean isOvertaken) {
@@ -149,10 +156,11 @@ final class SerialCall<T> extends Call<T> {
   /** No attempt had an effect, but the id is older than all that the key remembers, or than the cluster. */
   private void renewId(MemDbException error) {
     if (leftMs() < 1 || ++freshIds > FRESH_IDS_MAX) {
-      finish();
+      finish(false);
       fail(error);
       return;
     }
+    answered.end(sequence, false);
     sendWithNewId();
   }
 
@@ -178,7 +186,7 @@ final class SerialCall<T> extends Call<T> {
 
   /** If an earlier attempt may have been applied, the outcome is unknown, whatever the answer to the last one was. */
   private void failWithId(MemDbException error) {
-    finish();
+    finish(false);
     // Every attempt of an add that overflows is refused, so none can have been applied.
     Outcome outcome = isRepeated && error.code() != ErrorCode.COUNTER_OVERFLOW ? Outcome.UNKNOWN : error.outcome();
     String earlier = outcome == error.outcome()
@@ -187,8 +195,10 @@ final class SerialCall<T> extends Call<T> {
     fail(error.ofOperation(request.operationId(id), outcome, earlier + error.getMessage()));
   }
 
-  private void finish() {
+  /** {@code isAnswered}: the only attempt was answered. */
+  private void finish(boolean isAnswered) {
     isOver = true;
+    answered.end(sequence, isAnswered);
     hedge.stop();
     pause.stop();
     for (Copy copy : open) {

@@ -11,9 +11,6 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
   private static final int ID_BYTES = Wire.OPERATION_ID_BYTES;
   private static final byte[] NOTHING = {};
 
-  /** {@code isApplied} is false if the operation's condition did not hold. */
-  record Answer<T>(T result, boolean isApplied) {}
-
   static SerialRequest<Void> set(byte[] key, byte[] value, Expiry expiry) {
     return onKey(Wire.SET, 0, key, expiry, NOTHING, value, KeyRequests::confirmed);
   }
@@ -33,6 +30,10 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
   static SerialRequest<ChangeResult> change(byte[] key, Change change) {
     Expiry ttl = Expiry.after(change.ttlMs);
     return onKey(Wire.CHANGE, 0, key, ttl, NOTHING, change.encode(), frame -> changeResult(frame, change));
+  }
+
+  static <T> SerialRequest<T> execute(byte[] key, byte[] commands, Function<Frame, T> reader) {
+    return onKey(Wire.EXECUTE, 0, key, Expiry.NEVER, NOTHING, commands, reader);
   }
 
   static SerialRequest<Long> add(byte[] name, long amount, boolean subtracts) {
@@ -62,6 +63,20 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
     return new Request<>(Wire.RESOLVE, Request.Kind.QUESTION, body, target, SerialRequest::resolution);
   }
 
+  /**
+   * The same request with a range of answered ids. An add has no place for one, and a long write goes without, since
+   * the range could make it exceed a node's limit on frames.
+   */
+  SerialRequest<T> withAnswered(long above, long upTo) {
+    int length = body.length + Wire.ANSWERED_BYTES;
+    if (opcode == Wire.COUNTER_ADD || Wire.HEADER_BYTES + length > Wire.FRAME_BYTES_FLOOR) return this;
+    int at = idAt + ID_BYTES;
+    byte[] longer = new BodyWriter(length)
+        .bytes(Arrays.copyOf(body, at)).u64(above).u64(upTo).bytes(Arrays.copyOfRange(body, at, body.length)).finish();
+    longer[1] |= Wire.OPTION_ANSWERED;
+    return new SerialRequest<>(opcode, target, longer, idAt, reader);
+  }
+
   /** The request for attempt number {@code copy}. Each attempt goes to the next replica. */
   Request<Answer<T>> copy(byte[] id, boolean isRepeated, int copy) {
     byte[] filled = body.clone();
@@ -72,8 +87,9 @@ record SerialRequest<T>(int opcode, Request.Target target, byte[] body, int idAt
 
   /** In the reply to a cas or a change, the flag "applied" follows the stamp. */
   private Answer<T> answer(Frame frame) {
+    if (opcode == Wire.EXECUTE) return Command.answer(frame, reader);
     boolean isRefused = (opcode == Wire.CAS || opcode == Wire.CHANGE) && frame.body().peek(Wire.STAMP_BYTES) == 0;
-    return new Answer<>(reader.apply(frame), !isRefused);
+    return new Answer<>(reader.apply(frame), !isRefused, null);
   }
 
   /** Id, namespace and key as text. The TypeScript client uses the same format, so either can resolve it. */

@@ -12,6 +12,8 @@ final class Session {
   long epoch;
   /** The number of cluster resets: how often the client has switched to a diskless cluster's new run. */
   int era;
+  /** The answered ids of this era. */
+  AnsweredIds answered = new AnsweredIds();
 
   Session(long token, long random) {
     counter = token;

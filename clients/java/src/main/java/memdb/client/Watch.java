@@ -33,8 +33,8 @@ public final class Watch extends Cursor<WatchEvent> {
 
   Watch(Engine engine, boolean isCounters, byte[] prefix, Option[] options) {
     super(engine);
-    Choices choices = new Choices("watch", Choices.FROM, options);
-    state = new WatchState(isCounters, Arguments.prefix(prefix), choices.from);
+    Choices choices = new Choices("watch", Choices.WATCH, options);
+    state = new WatchState(isCounters, Arguments.prefix(prefix), choices.from, choices.collections);
     timeoutMs = choices.timeoutMsOr(0);
     pause = engine.loop.timer(this::ask);
     partition = KeyHash.of(prefix, 0);

@@ -1,12 +1,14 @@
 package memdb.client;
 
+import java.util.Optional;
+
 /** One event of a {@link Watch}. */
 public final class WatchEvent {
   /** The kinds of events. */
   public enum Kind {
-    /** The key holds this value now. */
+    /** The key holds this value now or, with {@link Option#collections}, a collection. */
     PUT,
-    /** The key has no value now. */
+    /** The key has no value now. Without {@link Option#collections}, it may hold a collection. */
     DELETE,
     /** Changes may have been missed. A put of every key that exists follows. */
     GAP,
@@ -17,13 +19,15 @@ public final class WatchEvent {
   private final Kind kind;
   private final byte[] key;
   private final Version version;
+  private final String collection;
   private final String token;
 
   /** Key and version are null for a gap and for synced. */
-  WatchEvent(Kind kind, byte[] key, Version version, String token) {
+  WatchEvent(Kind kind, byte[] key, Version version, String collection, String token) {
     this.kind = kind;
     this.key = key;
     this.version = version;
+    this.collection = collection;
     this.token = token;
   }
 
@@ -47,6 +51,14 @@ public final class WatchEvent {
     return part(key, "key");
   }
 
+  /**
+   * {@return the type of the collection that a put reports: "hash", "set", "zset" or "list"} Such a put has no value.
+   * It is empty for all other events, and always without {@link Option#collections}.
+   */
+  public Optional<String> collection() {
+    return Optional.ofNullable(collection);
+  }
+
   /** {@return the value of a put as text} Other events throw {@link IllegalStateException}. */
   public String value() {
     return Arguments.text(bytes());
@@ -54,6 +66,9 @@ public final class WatchEvent {
 
   /** {@return the value of a put} Other events throw {@link IllegalStateException}. */
   public byte[] bytes() {
+    if (collection != null) {
+      throw new IllegalStateException("The key holds a " + collection + ", not a value: look at collection() first.");
+    }
     return part(version == null ? null : version.content, "value");
   }
 
@@ -68,11 +83,12 @@ public final class WatchEvent {
   /** Shows the kind, and key and version where there are any. */
   @Override
   public String toString() {
+    if (collection != null) return kind + " " + key() + " " + collection + " at " + version.stamp();
     return key == null ? kind.toString() : kind + " " + key() + " " + version;
   }
 
   WatchEvent withToken(String newer) {
-    return new WatchEvent(kind, key, version, newer);
+    return new WatchEvent(kind, key, version, collection, newer);
   }
 
   private <T> T part(T part, String name) {

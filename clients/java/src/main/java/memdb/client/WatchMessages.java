@@ -8,10 +8,14 @@ final class WatchMessages {
   /** {@code due} are keys whose values should have expired. The node reports them, changed or not. */
   record Ask(boolean isCounters, boolean isFromNow, byte[] prefix, byte[] token, List<byte[]> due, long waitMs) {}
 
-  record Entry(byte[] key, Version version) {}
+  /** {@code collection} is the type of the collection that the key holds, or null. Its version has no content. */
+  record Entry(byte[] key, Version version, String collection) {}
 
   /** {@code nowMs} is the node's current time, which it uses for expiry. */
   record Reply(boolean isGap, boolean isListing, long nowMs, byte[] token, List<Entry> entries) {}
+
+  /** The types of collections, by their numbers. */
+  private static final String[] COLLECTIONS = {null, "hash", "set", "zset", "list"};
 
   private WatchMessages() {}
 
@@ -37,14 +41,16 @@ final class WatchMessages {
     List<Entry> entries = new ArrayList<>();
     while (body.remaining() > 0) {
       boolean hasValue = body.flag();
-      body.zeros(1);
+      int type = body.u8();
+      if (type >= (hasValue ? 1 : COLLECTIONS.length)) throw new MalformedException("a collection of type " + type);
       int keyBytes = body.u16();
       long valueBytes = body.u32();
       if (!hasValue && valueBytes != 0) throw new MalformedException("a deletion with a value");
       Stamp stamp = body.stamp();
       long expiresAtMs = body.u53();
       byte[] key = body.bytes(keyBytes);
-      entries.add(new Entry(key, new Version(hasValue ? body.bytes(valueBytes) : null, stamp, expiresAtMs)));
+      Version version = new Version(hasValue ? body.bytes(valueBytes) : null, stamp, expiresAtMs);
+      entries.add(new Entry(key, version, COLLECTIONS[type]));
     }
     return new Reply(isGap, isListing, nowMs, token, entries);
   }

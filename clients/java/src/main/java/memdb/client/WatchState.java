@@ -43,6 +43,7 @@ final class WatchState {
 
   private final boolean isCounters;
   private final byte[] prefix;
+  private final boolean reportsCollections;
   private byte[] token = {};
   private boolean isFromNow;
   private boolean isListing;
@@ -58,9 +59,10 @@ final class WatchState {
   private long nowMs;
 
   /** {@code from} is a token, "start" or "now". Null and blank text stand for "start". */
-  WatchState(boolean isCounters, byte[] prefix, String from) {
+  WatchState(boolean isCounters, byte[] prefix, String from, boolean reportsCollections) {
     this.isCounters = isCounters;
     this.prefix = prefix;
+    this.reportsCollections = reportsCollections;
     String given = from == null || from.isBlank() ? FROM_START : from.strip();
     isFromNow = given.equals(FROM_NOW);
     if (isFromNow || given.equals(FROM_START)) return;
@@ -92,7 +94,7 @@ final class WatchState {
     List<WatchEvent> events = new ArrayList<>();
     if (reply.isGap()) {
       forget();
-      events.add(new WatchEvent(WatchEvent.Kind.GAP, null, null, before));
+      events.add(new WatchEvent(WatchEvent.Kind.GAP, null, null, null, before));
     }
     token = reply.token();
     isFromNow = false;
@@ -103,13 +105,16 @@ final class WatchState {
       told = new HashMap<>();
     }
     for (WatchMessages.Entry entry : reply.entries()) {
+      String collection = reportsCollections ? entry.collection() : null;
+      boolean isPut = collection != null || entry.version().content != null;
       // Counters have no stamps and never expire.
-      Version version = isCounters ? entry.version() : newsOf(new String(entry.key(), ISO_8859_1), entry.version());
+      Version version =
+          isCounters ? entry.version() : newsOf(new String(entry.key(), ISO_8859_1), entry.version(), isPut);
       if (version == null) continue;
-      WatchEvent.Kind kind = version.content == null ? WatchEvent.Kind.DELETE : WatchEvent.Kind.PUT;
-      events.add(new WatchEvent(kind, entry.key(), version, before));
+      WatchEvent.Kind kind = isPut ? WatchEvent.Kind.PUT : WatchEvent.Kind.DELETE;
+      events.add(new WatchEvent(kind, entry.key(), version, collection, before));
     }
-    if (isSynced) events.add(new WatchEvent(WatchEvent.Kind.SYNCED, null, null, before));
+    if (isSynced) events.add(new WatchEvent(WatchEvent.Kind.SYNCED, null, null, null, before));
     // Only the last event gets the new token, which covers the whole reply.
     if (!events.isEmpty()) events.add(events.remove(events.size() - 1).withToken(token()));
     findDue();
@@ -117,10 +122,10 @@ final class WatchState {
   }
 
   /** Null for a version that was reported before. */
-  private Version newsOf(String name, Version version) {
-    long deadlineMs = noteDeadline(name, version.expiresAtMs);
+  private Version newsOf(String name, Version version, boolean isPut) {
+    long deadlineMs = noteDeadline(name, isPut ? version.expiresAtMs : 0);
     Told last = told.getOrDefault(name, toldBefore.get(name));
-    Told next = new Told(version.stamp(), version.content != null);
+    Told next = new Told(version.stamp(), isPut);
     if (last != null && !next.isNewerThan(last)) return null;
     told.put(name, next);
     return next.hasValue() ? version : new Version(null, version.stamp(), deadlineMs <= nowMs ? deadlineMs : 0);

@@ -6,6 +6,7 @@ final class Wire {
   static final int HEADER_BYTES = 28;
   static final int STAMP_BYTES = 12;
   static final int OPERATION_ID_BYTES = 16;
+  static final int ANSWERED_BYTES = 16;
 
   static final int PING = 0x01;
   static final int TOPOLOGY = 0x02;
@@ -21,6 +22,8 @@ final class Wire {
   static final int CAS = 0x40;
   static final int RESOLVE = 0x41;
   static final int CHANGE = 0x45;
+  static final int QUERY = 0x46;
+  static final int EXECUTE = 0x47;
   static final int COUNTER_ADD = 0x50;
   static final int COUNTER_GET = 0x51;
   static final int COUNTER_SCAN = 0x54;
@@ -44,6 +47,7 @@ final class Wire {
   static final int OPTION_DELETES = 16;
   static final int OPTION_COUNTER = 32;
   static final int OPTION_DEADLINE = 64;
+  static final int OPTION_ANSWERED = 64;
   static final int OPTION_EXPIRES_AT = 128;
 
   static final int FEATURE_DEADLINE = 512;
@@ -52,9 +56,11 @@ final class Wire {
   private static final int FEATURE_WATCH = 4096;
   static final int FEATURE_DISKLESS = 16_384;
   static final int FEATURE_EXPIRES_AT = 65_536;
+  static final int FEATURE_ANSWERED = 131_072;
+  static final int FEATURE_COLLECTIONS = 262_144;
   /** Nodes of the first release refuse a peer that lacks one of the nine lowest bits. */
   static final int FEATURES = 511 | FEATURE_DEADLINE | FEATURE_CHANGE | FEATURE_COUNTER_SCAN
-      | FEATURE_WATCH | FEATURE_DISKLESS | FEATURE_EXPIRES_AT;
+      | FEATURE_WATCH | FEATURE_DISKLESS | FEATURE_EXPIRES_AT | FEATURE_ANSWERED | FEATURE_COLLECTIONS;
 
   static final int ALL_REPLIES = 255;
   static final int REPLICAS_MAX = 7;
@@ -80,6 +86,7 @@ final class Wire {
   static int featureOf(int opcode) {
     return switch (opcode) {
       case CHANGE -> FEATURE_CHANGE;
+      case QUERY, EXECUTE -> FEATURE_COLLECTIONS;
       case COUNTER_SCAN -> FEATURE_COUNTER_SCAN;
       case WATCH -> FEATURE_WATCH;
       default -> 0;

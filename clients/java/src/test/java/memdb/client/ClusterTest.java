@@ -15,6 +15,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.OptionalDouble;
 import java.util.OptionalLong;
 import java.util.Queue;
 import java.util.Random;
@@ -184,6 +185,114 @@ class ClusterTest {
     assertEquals(0, extreme.subtract(Long.MIN_VALUE));
     assertEquals(List.of("count/a", "count/b"), db.counters("count/").stream().sorted().toList());
     assertEquals("13", db.watchCounters("count/a").stream().skip(1).findFirst().orElseThrow().value());
+  }
+
+  @Test
+  void hashes() {
+    HashOf<String> user = db.hash("hash");
+    assertTrue(user.set("name", "Ädä"));
+    assertEquals(2, user.setMany(Map.of("name", "Ädä", "born", "1815", "empty", "")));
+    assertFalse(user.setIfAbsent("born", "1"));
+    assertEquals(List.of(Optional.of(""), Optional.empty()), user.getMany(List.of("empty", "nothing")));
+    assertEquals(Long.MIN_VALUE + 1815, user.increment("born", Long.MIN_VALUE));
+    refusal(ErrorCode.COUNTER_OVERFLOW, () -> user.increment("born", Long.MIN_VALUE));
+    refusal(ErrorCode.NO_NUMBER, () -> user.increment("name", 1));
+    refusal(ErrorCode.WRONG_TYPE, () -> db.get("hash"));
+    refusal(ErrorCode.WRONG_TYPE, () -> db.list("hash").size());
+    refusal(ErrorCode.WRONG_TYPE, () -> db.setOf("hash").scan().next());
+    assertTrue(user.delete("born") && user.deleteMany(List.of("empty", "nothing")) == 1 && !user.contains("born"));
+    assertEquals(Map.of("name", "Ädä"), user.getAll());
+    byte[] bytes = {0, -1, 13, 10};
+    user.asBytes().set(bytes, bytes);
+    assertArrayEquals(bytes, user.asBytes().getAll().get(bytes));
+    Instant deadline = Instant.parse("2200-01-31T12:00:00.123Z");
+    assertTrue(user.expire(Duration.ofHours(1)) && user.expireAt(deadline));
+    assertEquals(Optional.of(deadline), user.expiresAt());
+    assertTrue(user.persist() && user.expiresAt().isEmpty() && user.clear() && user.get("name").isEmpty());
+  }
+
+  @Test
+  void sets() {
+    SetOf<String> tags = db.setOf("set");
+    assertTrue(tags.add("a") && tags.contains("a"));
+    assertEquals(4, tags.addMany(List.of("a", "b", "c", "d", "e")));
+    assertTrue(tags.delete("d") && tags.deleteMany(List.of("d", "e")) == 1);
+    assertEquals(Set.of("a", "b", "c"), tags.getAll());
+    List<String> popped = new ArrayList<>(tags.popMany(2));
+    popped.add(tags.pop().orElseThrow());
+    assertEquals(Set.of("a", "b", "c"), Set.copyOf(popped));
+    assertEquals(Optional.empty(), tags.pop());
+  }
+
+  @Test
+  void sortedSets() {
+    double infinity = Double.POSITIVE_INFINITY;
+    SortedSetOf<String> set = db.sortedSet("sorted");
+    assertTrue(set.add("a", -infinity));
+    assertEquals(4, set.addMany(Map.of("b", 1e-7, "c", 0.1, "d", 1e21, "e", infinity)));
+    assertEquals(0.1 + 0.2, set.increment("c", 0.2));
+    assertEquals(List.of(OptionalDouble.of(1e21), OptionalDouble.empty()), List.of(set.score("d"), set.score("z")));
+    assertEquals(List.of(OptionalLong.of(1), OptionalLong.empty()), List.of(set.rank("b"), set.reverseRank("z")));
+    assertEquals(List.of(new ScoredMember<>("b", 1e-7)), set.range(1, 1));
+    assertEquals(set.range(3, 3), set.reverseRange(1, 1));
+    assertEquals(set.range(2, 3), set.rangeByScore(0, infinity, 1, 2));
+    assertEquals(set.reverseRange(1, 2), set.reverseRangeByScore(0, infinity, 1, 2));
+    assertEquals(List.of(2L, 2L), List.of(set.countByScore(0, 1), set.deleteByScore(0, 1)));
+    assertEquals(Optional.of(new ScoredMember<>("a", -infinity)), set.popMin());
+    assertEquals(Optional.of(new ScoredMember<>("e", infinity)), set.popMax());
+    assertTrue(set.delete("d") && set.deleteMany(List.of("d")) == 0 && set.popMin().isEmpty());
+  }
+
+  @Test
+  void lists() {
+    ListOf<String> list = db.list("list");
+    assertEquals(List.of(), list.popFirstMany(2));
+    assertEquals(5, list.pushLastMany(List.of("d", "x", "e", "f", "g")));
+    assertEquals(List.of(6L, 8L), List.of(list.pushFirst("c"), list.pushFirstMany(List.of("b", "a"))));
+    list.set(-2, "x");
+    refusal(ErrorCode.BAD_REQUEST, () -> list.set(8, "x"));
+    assertEquals(2, list.delete("x"));
+    list.trim(0, -2);
+    assertEquals(List.of("a", "b", "c", "d", "e"), list.range(0, -1));
+    assertEquals(List.of(Optional.of("b"), Optional.of("e")), List.of(list.get(1), list.popLast()));
+    assertEquals(List.of("d", "c"), list.popLastMany(2));
+    List<String> many = Collections.nCopies(9, "x".repeat(1 << 20));
+    Checks.says("limits.max_value", refusal(ErrorCode.BATCH_TOO_LARGE, () -> list.pushLastMany(many)));
+    AsyncListOf<String> async = db.async().list("list");
+    List<CompletableFuture<?>> calls = List.of(async.pushLast("z"), async.size(), async.popFirst(), async.range(0, -1));
+    assertEquals(List.of(3L, 3L, Optional.of("a"), List.of("b", "z")), calls.stream().map(Checks::result).toList());
+  }
+
+  @Test
+  void largeCollectionsAreScannedInPages() {
+    List<String> names = IntStream.range(1000, 2100).mapToObj(Integer::toString).toList();
+    db.hash("big hash").setMany(names.stream().collect(Collectors.toMap(name -> name, name -> name)));
+    db.setOf("big set").addMany(names);
+    db.sortedSet("big sorted").addMany(names.stream().collect(Collectors.toMap(name -> name, Double::valueOf)));
+    db.list("big list").pushLastMany(names);
+    assertEquals(names, db.hash("big hash").scan().stream().map(Map.Entry::getValue).sorted().toList());
+    assertEquals(names, db.setOf("big set").scan().stream().sorted().toList());
+    assertEquals(names, db.sortedSet("big sorted").scan().stream().map(ScoredMember::member).sorted().toList());
+    assertEquals(names, db.list("big list").scan().stream().toList());
+  }
+
+  /** The first answer is discarded, and the same request is sent again as a retry would be. */
+  @Test
+  void aRepeatedPopReturnsTheSameElement() {
+    db.list("retried").pushLastMany(List.of("a", "b"));
+    Engine engine = MemDb.builder(URL).token(db.token()).connectTimeout(Checks.PATIENCE).build();
+    try (MemDb other = new MemDb(engine)) {
+      engine.open();
+      SerialRequest<String> pop = new Command<>("lpop", Arguments.bytes("retried"), Elements.TEXT)
+          .execute(reply -> Arguments.text(reply.bytes()));
+      byte[][] id = new byte[1][];
+      engine.loop.run(() -> id[0] = engine.session.nextOperationId());
+      for (int copy = 0; copy < 3; copy++) {
+        Request<Answer<String>> attempt = pop.copy(id[0], copy > 0, copy);
+        assertEquals("a", new PlainCall<>(engine, attempt, Checks.PATIENCE.toMillis()).await().result());
+      }
+      assertEquals(List.of("b"), other.list("retried").range(0, -1));
+    }
   }
 
   @Test

@@ -16,6 +16,7 @@ final class FakeCluster {
   volatile long id;
   volatile long founding;
   volatile boolean hasDisks = true;
+  volatile int features = Wire.FEATURES;
   final List<FakeNode> nodes = new CopyOnWriteArrayList<>();
   final BlockingQueue<FakeNode.Asked> requests = new LinkedBlockingQueue<>();
   volatile long epoch = 1;

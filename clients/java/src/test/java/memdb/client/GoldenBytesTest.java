@@ -66,6 +66,16 @@ class GoldenBytesTest {
   }
 
   @Test
+  void aNodeOfAnEarlierReleaseGetsNoRangeOfAnsweredIds() {
+    byte[] id = new byte[Wire.OPERATION_ID_BYTES];
+    for (Expiry expiry : List.of(Expiry.NEVER, Expiry.after(5), Expiry.at(5))) {
+      SerialRequest<Void> set = SerialRequest.set(bytes("key"), bytes("value"), expiry);
+      byte[] older = set.withAnswered(1, 2).copy(id, false, 0).bodyFor(Wire.FEATURES & ~Wire.FEATURE_ANSWERED);
+      assertArrayEquals(set.copy(id, false, 0).body(), older);
+    }
+  }
+
+  @Test
   void theErrorCodesAreThoseOfTheTable() {
     List<String> rows = Pattern.compile("(?m)^\\| (\\d+) +\\| ([a-z-]+) +\\| (?:not-applied|unknown) +\\| (yes|no) ")
         .matcher(document.text).results()
@@ -89,7 +99,7 @@ class GoldenBytesTest {
         + damage("get-many-reply", BatchRequests.getMany(1, List.of(K, K)))
         + damage("set-many-reply", BatchRequests.setMany(1, List.of(K, K), List.of(K, K), Expiry.NEVER))
         + damage("scan-reply", ScanPlace.START.request(Wire.SCAN, K))
-        + damage("watch-reply", WatchMessages.request(new WatchState(false, K, null).ask(1), 0))
+        + damage("watch-reply", WatchMessages.request(new WatchState(false, K, null, false).ask(1), 0))
         + damage("change-reply", SerialRequest.change(K, Change.add(1)).copy(ID, false, 0))
         + damage("topology", Placement.REQUEST);
     assertTrue(refused > 500, "refused: " + refused);
@@ -189,7 +199,7 @@ class GoldenBytesTest {
     WatchMessages.Ask ask = new WatchMessages.Ask(false, false, bytes("c/"), token, List.of(bytes("c/x")), 10_000);
     Request<WatchMessages.Reply> watch = WatchMessages.request(ask, 0);
     assertFrame("watch", watch, 13, 15_000, 22);
-    WatchState state = new WatchState(false, bytes("c/"), "qrs");
+    WatchState state = new WatchState(false, bytes("c/"), "qrs", false);
     assertEquals("[PUT c/a \"yellow\" at 23/2 until 2023-11-14T22:14:20Z, DELETE c/x absent at 20/1]",
         state.take(read(watch, "watch-reply")).toString());
     assertEquals("qsw", state.token());
@@ -220,7 +230,8 @@ class GoldenBytesTest {
     Handshake own =
         new Handshake("k1", counting(0), identity, cluster, into -> System.arraycopy(random.remove(), 0, into, 0, 32));
     byte[] ofClient = new BodyWriter(120)
-        .u16(0x0101).u8(1).u8(2).u32(8191 + 16_384 + 65_536).bytes(Arrays.copyOfRange(hello, 8, 40)).zeros(12)
+        .u16(0x0101).u8(1).u8(2).u32(8191 + 16_384 + 65_536 + 131_072 + 262_144)
+        .bytes(Arrays.copyOfRange(hello, 8, 40)).zeros(12)
         .bytes(Arrays.copyOfRange(hello, 52, 118)).u16(0)
         .finish();
     assertArrayEquals(ofClient, own.hello);

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 
 /** The rules at the end of protocol/PROTOCOL.md#watch. */
 class WatchStateTest {
-  private final WatchState state = new WatchState(false, new byte[0], null);
+  private final WatchState state = new WatchState(false, new byte[0], null, false);
 
   @Test
   void aTokenCountsOnlyBehindItsWholeReplyAndNotDuringAListing() {
@@ -52,8 +52,21 @@ class WatchStateTest {
 
   @Test
   void countersAreToldEachTimeSinceTheyHaveNoStamps() {
-    WatchState counters = new WatchState(true, new byte[0], "AQ");
+    WatchState counters = new WatchState(true, new byte[0], "AQ", false);
     assertEquals(2, counters.take(reply(false, false, 1, 0, put("a", 0, 0), put("a", 0, 0))).size());
+  }
+
+  @Test
+  void aCollectionIsAPutWithItsTypeIfTheWatchAsksForCollectionsAndOtherwiseADelete() {
+    Version version = new Version(null, new Stamp(7, 1), 4000);
+    WatchMessages.Reply reply = reply(false, false, 1, 1000, new WatchMessages.Entry(new byte[] {'h'}, version, "hash"));
+    WatchEvent put = new WatchState(false, new byte[0], "AQ", true).take(reply).get(0);
+    assertEquals(List.of(WatchEvent.Kind.PUT, Optional.of("hash")), List.of(put.kind(), put.collection()));
+    assertEquals(Optional.of(Instant.ofEpochMilli(4000)), put.version().expiresAt());
+    assertThrows(IllegalStateException.class, put::value);
+    WatchEvent delete = state.take(reply).get(0);
+    assertEquals(List.of(WatchEvent.Kind.DELETE, Optional.empty()), List.of(delete.kind(), delete.collection()));
+    assertEquals(10_000, state.ask(10_000).waitMs());
   }
 
   private List<String> take(boolean isGap, boolean isListing, int token, long nowMs, WatchMessages.Entry... entries) {
@@ -69,10 +82,10 @@ class WatchStateTest {
 
   private static WatchMessages.Entry put(String key, long counter, long expiresAtMs) {
     return new WatchMessages.Entry(Arguments.bytes(key),
-        new Version(new byte[] {'v'}, new Stamp(counter, 1), expiresAtMs));
+        new Version(new byte[] {'v'}, new Stamp(counter, 1), expiresAtMs), null);
   }
 
   private static WatchMessages.Entry deletion(String key, long counter) {
-    return new WatchMessages.Entry(Arguments.bytes(key), new Version(null, new Stamp(counter, 1), 0));
+    return new WatchMessages.Entry(Arguments.bytes(key), new Version(null, new Stamp(counter, 1), 0), null);
   }
 }

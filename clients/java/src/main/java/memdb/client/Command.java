@@ -1,0 +1,94 @@
+package memdb.client;
+
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
+import java.util.function.Function;
+
+/** Builds one Redis command on a key as a query or an execute. Invalid arguments throw MemDbException. */
+final class Command<T> {
+  private static final int RESP_VERSION = 2;
+  /** A node closes the connection on a frame beyond the longest key and value. The rest is for the operation id. */
+  private static final int BYTES_MAX = Wire.VALUE_BYTES_MAX - 32;
+
+  private final List<byte[]> words = new ArrayList<>();
+  private final byte[] key;
+  private final Elements<T> elements;
+
+  Command(String name, byte[] key, Elements<T> elements) {
+    this.key = key;
+    this.elements = elements;
+    words.add(Arguments.bytes(name));
+    words.add(key);
+  }
+
+  /** Whether anything follows the key. */
+  boolean hasArguments() {
+    return words.size() > 2;
+  }
+
+  Command<T> word(String word) {
+    words.add(Arguments.bytes(word));
+    return this;
+  }
+
+  Command<T> add(long number) {
+    return word(Long.toString(number));
+  }
+
+  Command<T> count(String name, int count) {
+    return add(Arguments.within(name, count, 0, Integer.MAX_VALUE));
+  }
+
+  Command<T> score(double score) {
+    if (Double.isNaN(score)) throw Failures.badArgument("A score must be a number, not NaN.");
+    return word(Double.toString(score));
+  }
+
+  Command<T> element(T element) {
+    words.add(Arguments.value(elements.encode().apply(Arguments.given("element", element))));
+    return this;
+  }
+
+  Command<T> elements(Collection<T> many) {
+    Arguments.given("collection of elements", many).forEach(this::element);
+    return this;
+  }
+
+  <R> Request<Answer<R>> query(Function<Resp, R> read) {
+    byte[] commands = encode();
+    byte[] body = KeyRequests.head(Consistency.SERIAL.level, 0, key, commands.length).bytes(commands).finish();
+    Function<Frame, R> reader = resultReader(read);
+    return new Request<>(
+        Wire.QUERY, Request.Kind.QUESTION, body, Request.Target.key(key), frame -> answer(frame, reader));
+  }
+
+  <R> SerialRequest<R> execute(Function<Resp, R> read) {
+    return SerialRequest.execute(key, encode(), resultReader(read));
+  }
+
+  /** Reads the reply to one command. {@code reader} gets the frame at the RESP reply, unless that is an error. */
+  static <R> Answer<R> answer(Frame frame, Function<Frame, R> reader) {
+    BodyReader body = frame.body();
+    body.stamp();
+    boolean isApplied = body.flag();
+    body.zeros(3);
+    if (body.u32() != 1 || body.u32() != body.remaining()) throw new MalformedException("not one reply to one command");
+    String error = new Resp(body).error();
+    if (error != null) return body.finish(new Answer<>(null, isApplied, CommandErrors.of(error)));
+    return body.finish(new Answer<>(reader.apply(frame), isApplied, null));
+  }
+
+  private static <R> Function<Frame, R> resultReader(Function<Resp, R> read) {
+    return frame -> read.apply(new Resp(frame.body()));
+  }
+
+  private byte[] encode() {
+    long length = 5;
+    for (byte[] word : words) length += 4 + word.length;
+    if (length > BYTES_MAX) throw Failures.commandTooLarge(length).here();
+    BodyWriter encoded = new BodyWriter((int) length).u8(RESP_VERSION).u32(words.size());
+    for (byte[] word : words) encoded.u32(word.length).bytes(word);
+    return encoded.finish();
+  }
+}

@@ -1,0 +1,73 @@
+import {
+  type CommandsReply,
+  type CommandWords,
+  decodeCommandsReply,
+  encodeCommands,
+  encodeMessage,
+  encodeSerialRequest,
+  type Message,
+  Namespace,
+  Opcode,
+  ProtocolError,
+  type SerialRequest,
+  VALUE_BYTES_HARD_MAX,
+} from '@memdb/protocol';
+import type { Key, OperationOptions } from '../options.js';
+import { commandsTooLargeError } from '../request/failures.js';
+import type { PreparedRequest, ReadBody } from '../request/prepared-request.js';
+import { checkedKeyBytes } from './arguments.js';
+import type { Calls } from './calls.js';
+import { type SerialOperation, serialKeyOperation } from './serial-operation.js';
+
+/** A node closes the connection on a frame beyond the longest key and value. The rest is for the operation id. */
+const COMMANDS_BYTES_MAX: number = VALUE_BYTES_HARD_MAX - 32;
+
+/** Runs Redis commands on one key at its proposer. The replies are in RESP2. A write takes effect once. */
+export async function runCommands(
+  calls: Calls,
+  name: Key,
+  commands: readonly CommandWords[],
+  isWrite: boolean,
+  options: OperationOptions | undefined,
+): Promise<CommandsReply> {
+  if (isWrite) return calls.serial(executeOperation(name, commands), options, decodeCommandsReply);
+  return calls.prepared(queryRequest(name, commands, decodeCommandsReply), options);
+}
+
+/** Builds the serial operation for commands that may write. Throws MemDbError for a bad key or too many bytes. */
+export function executeOperation(name: Key, commands: readonly CommandWords[]): SerialOperation {
+  return serialKeyOperation(Opcode.execute, name, fieldsOf(commands));
+}
+
+/** Builds the request for commands that only read. Throws MemDbError for a bad key or too many bytes. */
+export function queryRequest<Result>(
+  name: Key,
+  commands: readonly CommandWords[],
+  read: ReadBody<Result>,
+): PreparedRequest<Result> {
+  const target = { namespace: Namespace.key, key: checkedKeyBytes(name) };
+  const body = encodeSerialRequest({ ...fieldsOf(commands), ...target, id: undefined, isRepeated: false }, false);
+  return { opcode: Opcode.query, body, target: { kind: 'owners', name: target, skip: 0 }, read };
+}
+
+function fieldsOf(commands: readonly CommandWords[]): Pick<SerialRequest, 'expected' | 'value' | 'ttlMs'> {
+  let bytes = 1;
+  for (const words of commands) bytes = words.reduce((sum, word) => sum + 4 + word.length, bytes + 4);
+  if (bytes > COMMANDS_BYTES_MAX) throw commandsTooLargeError(bytes);
+  return { expected: undefined, value: encodeCommands(commands, 2), ttlMs: 0 };
+}
+
+export function publishRequest(message: Message): PreparedRequest<number> {
+  return {
+    opcode: Opcode.publish,
+    body: encodeMessage(message),
+    target: { kind: 'any' },
+    hasEffect: true,
+    read: readReceivers,
+  };
+}
+
+function readReceivers(_bytes: Uint8Array, view: DataView, start: number, end: number): number {
+  if (end - start < 4) throw new ProtocolError('bad-request', start, 'the reply to publish is too short');
+  return view.getUint32(start, true);
+}

@@ -1,0 +1,71 @@
+import { type CommandWords, decodeCommandsReply, decodeResp, type MemDbError, ProtocolError } from '@memdb/protocol';
+import { checkedBytes, checkedPrefixBytes } from '../calls/arguments.js';
+import type { Calls } from '../calls/calls.js';
+import { executeOperation, queryRequest } from '../calls/commands.js';
+import type { CasOptions, Key, OperationOptions, Value } from '../options.js';
+import { badArgument } from '../request/failures.js';
+import type { ReadBody } from '../request/prepared-request.js';
+import { bytesOf } from '../request/text.js';
+import { errorOfReply, type ReadReply } from './replies.js';
+
+/** A Redis command without its key: the name, and the arguments that follow the key. */
+export type Command = readonly [name: string, ...words: Value[]];
+
+/** Sends a command that only reads. */
+export type Query = <Result>(command: Command, read: ReadReply<Result>) => Promise<Result>;
+
+/**
+ * An error reply travels as an answer, and is thrown only at the end. `SerialCall` needs `applied` of every answer: one
+ * that wrote nothing does not count once a retry was sent.
+ */
+type Answer<Result> = { readonly applied: boolean } & ({ readonly result: Result } | { readonly error: MemDbError });
+
+/** Sends single Redis commands on one key to its proposer, and returns their results. */
+export class CollectionCommands {
+  readonly #calls: Calls;
+  readonly #key: Uint8Array;
+
+  constructor(calls: Calls, key: Key) {
+    this.#calls = calls;
+    this.#key = checkedPrefixBytes(key);
+  }
+
+  async query<Result>(command: Command, read: ReadReply<Result>, options?: OperationOptions): Promise<Result> {
+    const request = queryRequest(this.#key, [this.#wordsOf(command)], answerReader(read));
+    return resultOf(await this.#calls.prepared(request, options));
+  }
+
+  async execute<Result>(command: Command, read: ReadReply<Result>, options?: CasOptions): Promise<Result> {
+    if (options?.ttlMs !== undefined || options?.expiresAt !== undefined) {
+      throw badArgument('a collection expires as a whole: call expire({ ttlMs }) after the write.');
+    }
+    const operation = executeOperation(this.#key, [this.#wordsOf(command)]);
+    return resultOf(await this.#calls.serial(operation, options, answerReader(read)));
+  }
+
+  /** Returns a function for the pages of one scan. They fail if the cluster is reset after the first. */
+  createSeries(options: OperationOptions | undefined): Query {
+    const send = this.#calls.createSeriesSender(options);
+    return async (command, read) =>
+      resultOf(await send(queryRequest(this.#key, [this.#wordsOf(command)], answerReader(read))));
+  }
+
+  #wordsOf([name, ...words]: Command): CommandWords {
+    return [bytesOf(name), this.#key, ...words.map(checkedBytes)];
+  }
+}
+
+function answerReader<Result>(read: ReadReply<Result>): ReadBody<Answer<Result>> {
+  return (bytes, view, start, end) => {
+    const { applied, replies } = decodeCommandsReply(bytes, view, start, end);
+    if (replies.length !== 1) throw new ProtocolError('bad-request', start, `${replies.length} replies to one command`);
+    const reply = decodeResp(replies[0] as Uint8Array);
+    const isError = typeof reply === 'object' && reply !== null && 'error' in reply;
+    return isError ? { applied, error: errorOfReply(reply.error) } : { applied, result: read(reply) };
+  };
+}
+
+function resultOf<Result>(answer: Answer<Result>): Result {
+  if ('error' in answer) throw answer.error;
+  return answer.result;
+}

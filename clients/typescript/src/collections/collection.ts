@@ -1,0 +1,96 @@
+import type { RespValue } from '@memdb/protocol';
+import { Scan, stuckCursorError } from '../calls/scan.js';
+import { expiryOf } from '../calls/settings.js';
+import type { OperationOptions } from '../options.js';
+import { badArgument } from '../request/failures.js';
+import type { CollectionCommands, Command } from './collection-commands.js';
+import { arrayOf, type ReadReply, readBoolean, readNumber, readText } from './replies.js';
+
+/** How many elements a scan asks for at a time. */
+export const SCAN_PAGE_ELEMENTS = 512;
+
+/** An async iterator over a collection, one page at a time. After an error, `next()` continues where it stopped. */
+export type CollectionScan<Item> = Scan<Item, number>;
+
+/** When a collection expires. Give either `ttlMs` or `expiresAt`. */
+export interface ExpireOptions extends OperationOptions {
+  /** Milliseconds from now, 1 to 315,360,000,000 (10 years). */
+  readonly ttlMs?: number;
+  /** A time in the past deletes the collection. */
+  readonly expiresAt?: Date;
+}
+
+/**
+ * What hashes, sets, sorted sets and lists share. A collection exists while it has elements: an absent key is an empty
+ * one. Every call is atomic and linearizable, and a write takes effect once, however often it had to be sent.
+ *
+ * Calls take strings and `Uint8Array`s alike. They return elements as `Element`: as text, or as bytes after `asBytes()`.
+ * `clear` and the calls about expiry work on the key whatever it holds; all others fail with `wrong-type`.
+ */
+export abstract class Collection<Element> {
+  protected readonly commands: CollectionCommands;
+  protected readonly readElement: ReadReply<Element>;
+  protected abstract readonly sizeCommand: string;
+
+  constructor(commands: CollectionCommands, readElement: ReadReply<Element>) {
+    this.commands = commands;
+    this.readElement = readElement;
+  }
+
+  /** Returns the number of elements. */
+  size(options?: OperationOptions): Promise<number> {
+    return this.commands.query([this.sizeCommand], readNumber, options);
+  }
+
+  /** Deletes the key with all elements, and returns whether it existed. */
+  clear(options?: OperationOptions): Promise<boolean> {
+    return this.commands.execute(['del'], readBoolean, options);
+  }
+
+  /**
+   * Sets when the whole collection expires; later writes keep that time. Returns false if the key is absent.
+   *
+   * @example await db.hash('session:9').expire({ ttlMs: 30 * 60_000 });
+   */
+  async expire(options: ExpireOptions): Promise<boolean> {
+    const { ttlMs, expiresAtMs } = expiryOf(options);
+    if (ttlMs === 0 && expiresAtMs === 0) throw badArgument('expire takes { ttlMs } or { expiresAt }.');
+    const { ttlMs: _ttlMs, expiresAt: _expiresAt, ...others } = options;
+    const command: Command = ttlMs === 0 ? ['pexpireat', `${expiresAtMs}`] : ['pexpire', `${ttlMs}`];
+    return this.commands.execute(command, readBoolean, others);
+  }
+
+  /** Removes the expiry, and returns whether there was one. */
+  persist(options?: OperationOptions): Promise<boolean> {
+    return this.commands.execute(['persist'], readBoolean, options);
+  }
+
+  /** Returns when the collection expires; undefined if it never does, or is absent. */
+  async expiresAt(options?: OperationOptions): Promise<Date | undefined> {
+    const ms = await this.commands.query(['pexpiretime'], readNumber, options);
+    return ms < 0 ? undefined : new Date(ms);
+  }
+
+  /** Runs a write that counts elements. Redis refuses one without any, so that is not sent. */
+  protected async executeUnlessEmpty(command: Command, options: OperationOptions | undefined): Promise<number> {
+    return command.length === 1 ? 0 : this.commands.execute(command, readNumber, options);
+  }
+
+  /** Iterates with HSCAN, SSCAN or ZSCAN, whose cursors only grow. */
+  protected scanMembers<Item>(
+    name: string,
+    readItems: ReadReply<Item[]>,
+    options: OperationOptions | undefined,
+  ): CollectionScan<Item> {
+    const query = this.commands.createSeries(options);
+    const readPage = (reply: RespValue): readonly [number, Item[]] => {
+      const [cursor = null, items = null] = arrayOf((part) => part)(reply);
+      return [Number(readText(cursor)), readItems(items)];
+    };
+    return new Scan(0, async (cursor) => {
+      const [next, items] = await query([name, `${cursor}`, 'count', `${SCAN_PAGE_ELEMENTS}`], readPage);
+      if (next !== 0 && !(next > cursor)) throw stuckCursorError();
+      return { items, next: next === 0 ? undefined : next };
+    });
+  }
+}

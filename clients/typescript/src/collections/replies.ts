@@ -1,0 +1,85 @@
+import { type ErrorCodeName, MemDbError, ProtocolError, type RespValue } from '@memdb/protocol';
+import { textOf } from '../request/text.js';
+
+/** Turns the reply to a Redis command into a result. Throws ProtocolError if the reply has another shape. */
+export type ReadReply<Result> = (reply: RespValue) => Result;
+
+function unexpected(wanted: string): never {
+  throw new ProtocolError('bad-request', 0, `the reply to a command is not ${wanted}`);
+}
+
+export function readText(reply: RespValue): string {
+  return reply instanceof Uint8Array ? textOf(reply) : unexpected('a string');
+}
+
+/** Returns a copy, since the reply lies in pooled memory. */
+export function readBytes(reply: RespValue): Uint8Array {
+  return reply instanceof Uint8Array ? new Uint8Array(reply) : unexpected('a string');
+}
+
+export function readNumber(reply: RespValue): number {
+  return typeof reply === 'number' ? reply : unexpected('an integer');
+}
+
+export function readBigInt(reply: RespValue): bigint {
+  return typeof reply === 'bigint' ? reply : BigInt(readNumber(reply));
+}
+
+export function readBoolean(reply: RespValue): boolean {
+  return readNumber(reply) !== 0;
+}
+
+export function readScore(reply: RespValue): number {
+  const score = Number(readText(reply).replace('inf', 'Infinity'));
+  return Number.isNaN(score) ? unexpected('a score') : score;
+}
+
+export function optional<Result>(read: ReadReply<Result>): ReadReply<Result | undefined> {
+  return (reply) => (reply === null ? undefined : read(reply));
+}
+
+/** Nil, the reply for an absent key, is an empty array. */
+export function arrayOf<Item>(read: ReadReply<Item>): ReadReply<Item[]> {
+  return (reply) => itemsOf(reply).map((item) => read(item));
+}
+
+/** Reads an array in which two kinds of items alternate. */
+export function pairsOf<Pair>(read: (first: RespValue, second: RespValue) => Pair): ReadReply<Pair[]> {
+  return (reply) => {
+    const items = itemsOf(reply);
+    if (items.length % 2 !== 0) unexpected('an array of pairs');
+    return Array.from({ length: items.length / 2 }, (_, at) => read(items[2 * at] ?? null, items[2 * at + 1] ?? null));
+  };
+}
+
+function itemsOf(reply: RespValue): readonly RespValue[] {
+  if (reply === null) return [];
+  return Array.isArray(reply) ? reply : unexpected('an array');
+}
+
+/** The error replies that have a code of their own, or whose advice names Redis commands. */
+const KNOWN_ERRORS: readonly (readonly [start: string, code: ErrorCodeName, message: string])[] = [
+  ['WRONGTYPE', 'wrong-type', 'The key holds another type; use the handle of that type, or delete the key first.'],
+  ['ERR hash value is not an integer', 'no-number', 'The field is not a whole number of 64 bits; nothing was added.'],
+  ['ERR resulting score is not a number', 'no-number', 'The score would become NaN; nothing was added.'],
+  [
+    'ERR increment or decrement would',
+    'counter-overflow',
+    'The field would leave the 64-bit range; nothing was added.',
+  ],
+  ['ERR string exceeds', 'value-too-large', 'An element is longer than limits.max_value; store it in parts.'],
+  [
+    'ERR the reply would exceed',
+    'batch-too-large',
+    'The reply would be too long; use scan, or ask for fewer elements.',
+  ],
+  ['ERR index out of range', 'bad-request', 'The list has no element at this index.'],
+  ['ERR no such key', 'bad-request', 'The list has no element at this index: it is empty.'],
+];
+
+/** The error for the error reply of a command. A command that fails changes nothing. */
+export function errorOfReply(text: string): MemDbError {
+  const known = KNOWN_ERRORS.find(([start]) => text.startsWith(start));
+  const [, code, message] = known ?? [text, 'bad-request', `The node refused the command: ${text}`];
+  return new MemDbError(code, message, { outcome: 'not-applied', retryable: false, cause: new Error(text) });
+}

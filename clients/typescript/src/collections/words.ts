@@ -1,0 +1,43 @@
+import type { Value } from '../options.js';
+import { badArgument } from '../request/failures.js';
+
+// Turns the arguments of a call into the words of a Redis command. Each function throws MemDbError for a bad one.
+
+/** One element, or several. A string or a `Uint8Array` is one element. */
+export type Values = Value | Iterable<Value>;
+
+export function valueWords(values: Values): Value[] {
+  return values instanceof Uint8Array || !isIterableObject(values) ? [values] : [...values];
+}
+
+/** The pairs of an array, a `Map` or another iterable. */
+export function checkedPairs<Second>(pairs: Iterable<readonly [Value, Second]>): (readonly [Value, Second])[] {
+  const all = isIterableObject(pairs) ? [...pairs] : undefined;
+  if (all?.every((pair) => Array.isArray(pair) && pair.length === 2)) return all;
+  throw badArgument('entries are a Map or an array of pairs; convert an object with Object.entries.');
+}
+
+function isIterableObject(given: unknown): given is Iterable<unknown> {
+  return typeof given === 'object' && given !== null && Symbol.iterator in given;
+}
+
+export function indexWord(name: string, index: number): string {
+  if (Number.isSafeInteger(index)) return `${index}`;
+  throw badArgument(`${name} must be a whole number, not ${String(index)}; -1 is the last element.`);
+}
+
+export function countWord(name: string, count: number): string {
+  if (Number.isSafeInteger(count) && count >= 0) return `${count}`;
+  throw badArgument(`${name} must be a whole number from 0 up, not ${String(count)}.`);
+}
+
+export function scoreWord(name: string, score: number): string {
+  if (typeof score === 'number' && !Number.isNaN(score)) return `${score}`;
+  throw badArgument(`${name} must be a number, not ${typeof score === 'number' ? 'NaN' : typeof score}.`);
+}
+
+export function amountWord(amount: bigint): string {
+  if (typeof amount !== 'bigint') throw badArgument(`an amount is a bigint, not ${typeof amount}: write 1n, not 1.`);
+  if (BigInt.asIntN(64, amount) !== amount) throw badArgument(`the amount ${amount} does not fit into 64 bits.`);
+  return `${amount}`;
+}

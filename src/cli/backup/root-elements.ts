@@ -1,0 +1,49 @@
+import { byteText, type CollectionTypeName, collectionTypeName } from '@memdb/protocol';
+import { decodeRoot } from '../../collections/collection.js';
+import { PageReader, type PageSource } from '../../collections/page-reader.js';
+import type { Tree } from '../../collections/tree.js';
+import { CHILD_COUNT_BYTES, PAGE_NAME_BYTES } from '../../model/page.js';
+import { memberOfKey } from '../../redis/commands/collections/members.js';
+import { scoreText } from '../../redis/commands/collections/scores.js';
+import { SortedSet } from '../../redis/commands/collections/sorted-set.js';
+import type { Element } from '../exchange/collection-part.js';
+
+/** How many elements are read with one walk down the tree. */
+const ELEMENTS_PER_WALK = 64;
+
+/** Whether `source` has every page that a root reaches. */
+export function hasAllPages(root: Uint8Array, source: PageSource): boolean {
+  const isWhole = (body: string | undefined): boolean => {
+    if (body === undefined) return false;
+    const end = CHILD_COUNT_BYTES + (body.charCodeAt(0) + 256 * body.charCodeAt(1)) * PAGE_NAME_BYTES;
+    for (let at = CHILD_COUNT_BYTES; at < end; at += PAGE_NAME_BYTES) {
+      if (!isWhole(source.read(body.slice(at, at + PAGE_NAME_BYTES)))) return false;
+    }
+    return true;
+  };
+  return isWhole(byteText(root));
+}
+
+/** The collection of a root. Its pages are read as `elements` is iterated, which throws if one is absent. */
+export function readElements(
+  root: Uint8Array,
+  source: PageSource,
+): { readonly type: CollectionTypeName; readonly elements: Iterable<Element> } {
+  const { collection } = decodeRoot(byteText(root), new PageReader(source));
+  const type = collectionTypeName(collection?.type ?? 0);
+  if (collection === undefined || type === undefined) throw new Error('a root has no collection of a known type');
+  return { type, elements: elementsOfTree(type, collection.tree) };
+}
+
+function* elementsOfTree(type: CollectionTypeName, tree: Tree): Generator<Element, void> {
+  const sorted = type === 'zset' ? new SortedSet(tree) : undefined;
+  const { count } = sorted ?? tree;
+  for (let from = 0; from < count; from += ELEMENTS_PER_WALK) {
+    const to = Math.min(count, from + ELEMENTS_PER_WALK);
+    const found: Element[] = [];
+    if (sorted !== undefined) sorted.each(from, to, (member, score) => found.push([member, scoreText(score)]));
+    else if (type === 'hash') tree.each(from, to, (key, value) => found.push([memberOfKey(key), value]));
+    else tree.each(from, to, (key, value) => found.push([type === 'set' ? memberOfKey(key) : value]));
+    yield* found;
+  }
+}

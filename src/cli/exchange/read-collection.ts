@@ -1,0 +1,108 @@
+import { byteText, CollectionType, type CollectionTypeName } from '@memdb/protocol';
+import { type CollectionHead, type CollectionPart, type Element, PartBuilder } from './collection-part.js';
+import { CollectionError, type KeyCommand } from './key-commands.js';
+
+/** Reads a collection of any size from MemDB or Redis, with one command after the other. */
+
+/** Runs a command on the key and then TYPE. Throws `CollectionError` for an error that concerns only this key. */
+export type ReadWithType = (command: KeyCommand) => Promise<{ readonly reply: unknown; readonly type: string }>;
+
+export interface OpenedCollection {
+  readonly kind: 'opened';
+  readonly key: Uint8Array;
+  /** The bytes of the elements that were read so far. */
+  readonly bytes: number;
+  /** Nothing if the key has gone. Throws `CollectionError` before the last part if the rest cannot be read. */
+  readonly parts: AsyncIterable<CollectionPart>;
+}
+
+interface Batch {
+  readonly elements: readonly Element[];
+  readonly isLast: boolean;
+}
+
+/** The first command asks for this many elements. Later ones aim at `BATCH_BYTES`. */
+const FIRST_BATCH_ELEMENTS = 1000;
+const BATCH_ELEMENTS_MAX = 10_000;
+const BATCH_BYTES: number = 4 * 1024 * 1024;
+const SCAN_COMMANDS = { hash: 'hscan', set: 'sscan', zset: 'zscan' } as const;
+const REPLY_TOO_LONG = /^ERR the reply would exceed/;
+
+export function isCollectionType(type: string): type is CollectionTypeName {
+  return Object.hasOwn(CollectionType, type);
+}
+
+/** Reads the first elements now, so that many small collections can be read concurrently. */
+export async function openCollection(head: CollectionHead, read: ReadWithType): Promise<OpenedCollection> {
+  const reader = new BatchReader(head.type, read);
+  const first = await reader.next();
+  async function* parts(): AsyncGenerator<CollectionPart, void, undefined> {
+    const builder = new PartBuilder(head);
+    for (let batch = first; ; batch = await reader.next()) {
+      yield* builder.add(batch.elements);
+      if (batch.isLast) break;
+    }
+    yield* builder.finish();
+  }
+  return { kind: 'opened', key: head.key, bytes: bytesOf(first.elements), parts: parts() };
+}
+
+class BatchReader {
+  readonly #type: CollectionTypeName;
+  readonly #read: ReadWithType;
+  #count = FIRST_BATCH_ELEMENTS;
+  /** The cursor of a scan, or the index in a list. '0' before the first batch. */
+  #cursor = '0';
+  /** The element of a list that was read last. */
+  #last: string | undefined;
+
+  constructor(type: CollectionTypeName, read: ReadWithType) {
+    this.#type = type;
+    this.#read = read;
+  }
+
+  async next(): Promise<Batch> {
+    for (;;) {
+      try {
+        const batch = await (this.#type === 'list' ? this.#nextRange() : this.#nextScan(SCAN_COMMANDS[this.#type]));
+        const fitting = Math.ceil((BATCH_BYTES * batch.elements.length) / (1 + bytesOf(batch.elements)));
+        if (fitting !== 0) this.#count = Math.min(BATCH_ELEMENTS_MAX, fitting);
+        return batch;
+      } catch (error) {
+        if (this.#count === 1 || !(error instanceof CollectionError && REPLY_TOO_LONG.test(error.message))) throw error;
+        this.#count = Math.ceil(this.#count / 8);
+      }
+    }
+  }
+
+  async #nextScan(name: string): Promise<Batch> {
+    const [cursor, found] = (await this.#run([name, this.#cursor, 'count', this.#count])) as [Uint8Array, Uint8Array[]];
+    this.#cursor = byteText(cursor);
+    const width = this.#type === 'set' ? 1 : 2;
+    const elements: Element[] = [];
+    for (let at = 0; at < found.length; at += width) elements.push(found.slice(at, at + width).map(byteText));
+    return { elements, isLast: this.#cursor === '0' };
+  }
+
+  /** Each range begins with the last element of the one before, to notice that the indexes have shifted. */
+  async #nextRange(): Promise<Batch> {
+    const from = Number(this.#cursor);
+    const range: KeyCommand = ['lrange', Math.max(0, from - 1), from + this.#count - 1];
+    const found = ((await this.#run(range)) as Uint8Array[]).map(byteText);
+    if (from !== 0 && found.shift() !== this.#last)
+      throw new CollectionError('its elements moved while it was read; try again when no program pops or inserts');
+    this.#cursor = `${from + found.length}`;
+    this.#last = found.at(-1);
+    return { elements: found.map((element) => [element]), isLast: found.length < this.#count };
+  }
+
+  async #run(command: KeyCommand): Promise<unknown> {
+    const { reply, type } = await this.#read(command);
+    if (this.#cursor !== '0' && type !== this.#type) throw new CollectionError('it was deleted while it was read');
+    return reply;
+  }
+}
+
+function bytesOf(elements: readonly Element[]): number {
+  return elements.reduce((sum, [first, second = '']) => sum + first.length + second.length, 0);
+}

@@ -1,0 +1,94 @@
+import { createHash } from 'node:crypto';
+import { MemDbError } from '@memdb/client';
+import { type CollectionTypeName, EXPIRES_AT_MS_MAX } from '@memdb/protocol';
+import { Adoption } from '../../redis/commands/roots.js';
+import type { CollectionHead, Element } from './collection-part.js';
+import { CollectionError, type KeyCommand, type KeyCommands } from './key-commands.js';
+
+/** The names of staging keys begin so. */
+export const STAGING_PREFIX = 'memdb-staging:';
+/** A staging key expires this long after its last write, so that an interrupted run leaves nothing behind. */
+const STAGING_TTL_MS: number = 10 * 60_000;
+const STAGING_KEY_LOST = 'the key under which it was being built has expired, or was evicted or deleted; try again';
+const ADD_COMMANDS = { hash: 'hset', set: 'sadd', zset: 'zadd', list: 'rpush' } as const;
+const TOO_LARGE_ERRORS: readonly string[] = ['batch-too-large', 'value-too-large', 'frame-too-large'];
+
+export function addCommand(type: CollectionTypeName, elements: readonly Element[]): KeyCommand {
+  return [ADD_COMMANDS[type], ...(type === 'zset' ? elements.map((one) => one.toReversed()) : elements).flat()];
+}
+
+/** Whether the cluster has refused a request, without any effect, because of its size. */
+export function isTooLarge(error: unknown): boolean {
+  return error instanceof MemDbError && TOO_LARGE_ERRORS.includes(error.code);
+}
+
+/** A collection that is built under a staging key, and then appears at its own key in one write. */
+export class StagedCollection {
+  readonly #commands: KeyCommands;
+  readonly #head: CollectionHead;
+  readonly #nowMs: () => number;
+  readonly #stagingKey: Uint8Array;
+  /** The most elements in one request. It shrinks until the cluster's limits allow the requests. */
+  #elementsMax: number = Number.POSITIVE_INFINITY;
+  /** When the staging key was last written; undefined before its first write. */
+  #writtenAtMs: number | undefined;
+
+  /** `sequence` tells apart the collections of one run. */
+  constructor(commands: KeyCommands, head: CollectionHead, sequence: number, nowMs: () => number) {
+    this.#commands = commands;
+    this.#head = head;
+    this.#nowMs = nowMs;
+    const name = createHash('sha256').update(`${nowMs()} ${sequence} `).update(head.key).digest('hex');
+    this.#stagingKey = Buffer.from(STAGING_PREFIX + name.slice(0, 16));
+  }
+
+  async append(elements: readonly Element[]): Promise<void> {
+    for (let at = 0; at < elements.length; ) {
+      const some = elements.slice(at, at + this.#elementsMax);
+      try {
+        await this.#write(some);
+        at += some.length;
+      } catch (error) {
+        if (some.length === 1 || !isTooLarge(error)) throw error;
+        this.#elementsMax = Math.ceil(some.length / 2);
+      }
+    }
+  }
+
+  async #write(elements: readonly Element[]): Promise<void> {
+    const isFirst = this.#writtenAtMs === undefined;
+    const [existed] = await this.#commands.write(this.#stagingKey, [
+      [isFirst ? 'del' : 'exists'],
+      addCommand(this.#head.type, elements),
+      ['pexpire', STAGING_TTL_MS],
+    ]);
+    if (!isFirst && existed === 0) throw new CollectionError(STAGING_KEY_LOST);
+    this.#writtenAtMs = this.#nowMs();
+  }
+
+  /** Stores the collection at its key. Returns false if that key exists and must not be replaced. */
+  async publish(replaces: boolean): Promise<boolean> {
+    // The key's replicas may have to pull the pages first. The expiry of the staging key limits the wait.
+    for (;;) {
+      const [reply] = await this.#commands.read(this.#stagingKey, [['memdb.root']]);
+      const [root, hash, , , stagedUntilMs] = reply as [Uint8Array | undefined, ...number[]];
+      if (root === undefined) throw new CollectionError(STAGING_KEY_LOST);
+      const adopt: KeyCommand = ['memdb.adopt', root, hash, this.#expiryMs(stagedUntilMs), Number(replaces)];
+      const [adoption] = await this.#commands.write(this.#head.key, [adopt]);
+      if (adoption !== Adoption.pulling) return adoption === Adoption.done;
+    }
+  }
+
+  /** 0 for no expiry. A time to live is counted on the cluster's clock, which the staging key's expiry reveals. */
+  #expiryMs(stagedUntilMs: number): number {
+    const { expiresAtMs, isRelative } = this.#head;
+    if (expiresAtMs === undefined) return 0;
+    const skewMs = isRelative ? stagedUntilMs - STAGING_TTL_MS - (this.#writtenAtMs ?? 0) : 0;
+    return Math.min(EXPIRES_AT_MS_MAX, Math.ceil(expiresAtMs + skewMs));
+  }
+
+  /** Deletes the staging key. */
+  async discard(): Promise<void> {
+    await this.#commands.write(this.#stagingKey, [['del']]);
+  }
+}

@@ -1,0 +1,222 @@
+import { PAGE_INLINE_VALUE_BYTES_MAX } from '../model/limits.js';
+import { CHILD_COUNT_BYTES, encodeLittleEndianAsLatin1, PAGE_NAME_BYTES } from '../model/page.js';
+
+/**
+ * The nodes of a collection's tree, and their encoding (docs/log-format.md#collections). All keys, values and encodings
+ * are text with one character for each byte, so that they compare like bytes.
+ */
+
+/** A reference to a long value that is stored in a page of its own, rather than inline. */
+export interface OverflowValueRef {
+  readonly name: string;
+  readonly length: number;
+}
+
+/**
+ * What one entry of a B+tree node holds. In a leaf it is a value. In an inner node it is the name (id) of a child's
+ * page, or the child itself if that is not written yet.
+ */
+export type Item = string | OverflowValueRef | TreeNode;
+
+/** A function that stores a new page with this body, and returns the page's name (id). */
+export type WritePage = (body: string) => string;
+
+/** The prefix of the body of a page that refers to no other pages: a child count of zero. */
+export const CHILDLESS_PAGE_PREFIX: string = encodeLittleEndianAsLatin1(0, CHILD_COUNT_BYTES);
+/** Estimated encoded size of an inner node's entry, without its key: the child's page name and three varints. */
+const INNER_ENTRY_OVERHEAD_BYTES: number = PAGE_NAME_BYTES + 7;
+
+export class TreeNode {
+  /** The tree that created this node and may modify it in place; undefined if the node is immutable. */
+  readonly owner: object | undefined;
+  readonly isLeaf: boolean;
+  /** The keys of a leaf's entries. In an inner node, the lowest key that each child may have, the first being empty. */
+  keys: string[] = [];
+  items: Item[] = [];
+  /**
+   * In an inner node, the number of entries in each child's subtree. `sizes` has the bytes of their keys and values.
+   */
+  counts: number[] = [];
+  sizes: number[] = [];
+  /** The number of entries in this node's subtree. `size` is the total bytes of their keys and values. */
+  count = 0;
+  size = 0;
+  /** Estimated size of this node when it is encoded as a page. */
+  encodedBytes = 0;
+
+  constructor(isLeaf: boolean, owner: object | undefined) {
+    this.isLeaf = isLeaf;
+    this.owner = owner;
+  }
+
+  /** Returns a new node with this node's entries at the indexes `[from, to)`. */
+  slice(from: number, to: number, owner: object): TreeNode {
+    const node = new TreeNode(this.isLeaf, owner);
+    node.keys = this.keys.slice(from, to);
+    node.items = this.items.slice(from, to);
+    if (!this.isLeaf) {
+      node.counts = this.counts.slice(from, to);
+      node.sizes = this.sizes.slice(from, to);
+    }
+    return node.recomputeTotals();
+  }
+
+  /** A copy that `owner` may change. Hot path. */
+  copyFor(owner: object): TreeNode {
+    const node = new TreeNode(this.isLeaf, owner);
+    node.keys = this.keys.slice();
+    node.items = this.items.slice();
+    if (!this.isLeaf) {
+      node.counts = this.counts.slice();
+      node.sizes = this.sizes.slice();
+    }
+    node.count = this.count;
+    node.size = this.size;
+    node.encodedBytes = this.encodedBytes;
+    return node;
+  }
+
+  /** Recomputes the node's entry count and sizes after its entries were modified. */
+  recomputeTotals(): this {
+    const { keys, items, isLeaf } = this;
+    let count = isLeaf ? keys.length : 0;
+    let size = 0;
+    let encoded = 0;
+    for (let at = 0; at < keys.length; at++) {
+      if (isLeaf) {
+        size += keys[at].length + (items[at] as string | OverflowValueRef).length;
+        encoded += leafEntryBytes(keys[at], items[at] as string | OverflowValueRef);
+      } else {
+        count += this.counts[at];
+        size += this.sizes[at];
+        encoded += keys[at].length + INNER_ENTRY_OVERHEAD_BYTES;
+      }
+    }
+    this.count = count;
+    this.size = size;
+    this.encodedBytes = encoded;
+    return this;
+  }
+}
+
+export function leafEntryBytes(key: string, { length }: string | OverflowValueRef): number {
+  return 3 + key.length + (length > PAGE_INLINE_VALUE_BYTES_MAX ? PAGE_NAME_BYTES : length);
+}
+
+/** Encodes a number as a varint (seven bits per character, the lowest first). */
+export function varint(number: number): string {
+  if (number < 128) return String.fromCharCode(number);
+  return String.fromCharCode(128 + (number % 128)) + varint(Math.floor(number / 128));
+}
+
+/**
+ * Parses an encoded tree page or root, which holds the names of its child pages and then its contents. Throws if it is
+ * truncated.
+ */
+export class PageBodyParser {
+  readonly #text: string;
+  readonly #namesEnd: number;
+  #nameAt: number = CHILD_COUNT_BYTES;
+  #at: number;
+
+  constructor(text: string) {
+    this.#text = text;
+    this.#namesEnd = CHILD_COUNT_BYTES + (text.charCodeAt(0) + 256 * text.charCodeAt(1)) * PAGE_NAME_BYTES;
+    this.#at = this.#namesEnd;
+  }
+
+  varint(): number {
+    let number = 0;
+    for (let scale = 1; this.#at < this.#text.length; scale *= 128) {
+      const byte = this.#text.charCodeAt(this.#at++);
+      number += (byte & 127) * scale;
+      if (byte < 128) return number;
+    }
+    return malformed();
+  }
+
+  text(length: number): string {
+    this.#at += length;
+    return this.#at > this.#text.length ? malformed() : this.#text.substring(this.#at - length, this.#at);
+  }
+
+  name(): string {
+    this.#nameAt += PAGE_NAME_BYTES;
+    return this.#nameAt > this.#namesEnd
+      ? malformed()
+      : this.#text.substring(this.#nameAt - PAGE_NAME_BYTES, this.#nameAt);
+  }
+
+  value(): string | OverflowValueRef {
+    const tagged = this.varint();
+    return tagged % 2 === 0 ? this.text(tagged / 2) : { name: this.name(), length: (tagged - 1) / 2 };
+  }
+
+  node(): TreeNode {
+    const tagged = this.varint();
+    const node = new TreeNode(tagged % 2 === 0, undefined);
+    for (let left = Math.floor(tagged / 2); left > 0; left--) {
+      node.keys.push(this.text(this.varint()));
+      if (node.isLeaf) node.items.push(this.value());
+      else {
+        node.items.push(this.name());
+        node.counts.push(this.varint());
+        node.sizes.push(this.varint());
+      }
+    }
+    return node.recomputeTotals();
+  }
+}
+
+function malformed(): never {
+  throw new Error('a page of a collection is malformed');
+}
+
+/**
+ * Encodes a tree page or root. Child nodes and long values that are not stored yet are first written as pages of their
+ * own.
+ */
+export class PageBodyBuilder {
+  readonly #write: WritePage;
+  #names = '';
+  #contents = '';
+
+  constructor(write: WritePage) {
+    this.#write = write;
+  }
+
+  get body(): string {
+    return (
+      encodeLittleEndianAsLatin1(this.#names.length / PAGE_NAME_BYTES, CHILD_COUNT_BYTES) + this.#names + this.#contents
+    );
+  }
+
+  text(text: string): this {
+    this.#contents += text;
+    return this;
+  }
+
+  value(value: string | OverflowValueRef, inlineBytesMax: number): void {
+    if (typeof value === 'string' && value.length <= inlineBytesMax) {
+      this.#contents += varint(2 * value.length) + value;
+      return;
+    }
+    this.#names += typeof value === 'string' ? this.#write(CHILDLESS_PAGE_PREFIX + value) : value.name;
+    this.#contents += varint(2 * value.length + 1);
+  }
+
+  node({ isLeaf, keys, items, counts, sizes }: TreeNode): this {
+    this.#contents += varint(2 * keys.length + (isLeaf ? 0 : 1));
+    for (let at = 0; at < keys.length; at++) {
+      const item = items[at];
+      this.#contents += varint(keys[at].length) + keys[at];
+      if (isLeaf) this.value(item as string | OverflowValueRef, PAGE_INLINE_VALUE_BYTES_MAX);
+      else {
+        const write = this.#write;
+        this.#names += typeof item === 'string' ? item : write(new PageBodyBuilder(write).node(item as TreeNode).body);
+        this.#contents += varint(counts[at]) + varint(sizes[at]);
+      }
+    }
+    return this;
+  }
+}

@@ -1,0 +1,315 @@
+import { PAGE_BYTES } from '../model/limits.js';
+import type { PageReader } from './page-reader.js';
+import { type Item, leafEntryBytes, type OverflowValueRef, TreeNode } from './tree-node.js';
+
+/**
+ * Where in a node an entry was inserted. A node that grows at one end, as in a queue, is split at that end, so that the
+ * pages left behind are full.
+ */
+type InsertionSide = 'front' | 'middle' | 'back';
+
+/** Callback for each entry of a range of the tree. Returning `false` stops the iteration. */
+export type VisitEntry = (key: string, value: string, rank: number) => unknown;
+
+const EMPTY_LEAF = new TreeNode(true, undefined);
+/** Fewest entries with which an inner node may split. It keeps the tree shallow even if the keys are very long. */
+const INNER_NODE_ENTRIES_TO_SPLIT_MIN = 4;
+
+/**
+ * A counted copy-on-write B+tree (docs/design/collections.md#the-tree). Entries are found by key or by rank. A list
+ * uses ranks alone, and its keys are empty.
+ *
+ * Invariant: a tree changes only the nodes that it has made, so a `fork` leaves its origin as it is. The origin must
+ * not be changed afterwards.
+ */
+export class Tree {
+  top: TreeNode;
+  /**
+   * Estimated size of the pages that must be written to store this tree's changes, including those made before `fork`.
+   */
+  unwrittenBytes: number;
+  isChanged = false;
+  readonly #pages: PageReader;
+  /** Whether the entry that `rankOf` last looked for exists. */
+  #isFound = false;
+
+  constructor(pages: PageReader, top: TreeNode = EMPTY_LEAF, unwrittenBytes = 0) {
+    this.#pages = pages;
+    this.top = top;
+    this.unwrittenBytes = unwrittenBytes;
+  }
+
+  fork(): Tree {
+    return new Tree(this.#pages, this.top, this.unwrittenBytes);
+  }
+
+  get count(): number {
+    return this.top.count;
+  }
+
+  /** Total size in bytes of all keys and values in the tree. */
+  get bytes(): number {
+    return this.top.size;
+  }
+
+  get(key: string): string | undefined {
+    let node = this.top;
+    while (!node.isLeaf) node = this.#loadNode(node.items[childIndexForKey(node, key)]);
+    const at = indexOfFirstKeyAtLeast(node.keys, key);
+    return node.keys[at] === key ? this.#pages.value(node.items[at] as string | OverflowValueRef) : undefined;
+  }
+
+  has(key: string): boolean {
+    this.rankOf(key);
+    return this.#isFound;
+  }
+
+  /** The rank (index in sorted order) that `key` has or would have: the number of smaller keys. */
+  rankOf(key: string): number {
+    let node = this.top;
+    let rank = 0;
+    while (!node.isLeaf) {
+      const child = childIndexForKey(node, key);
+      for (let at = 0; at < child; at++) rank += node.counts[at];
+      node = this.#loadNode(node.items[child]);
+    }
+    const at = indexOfFirstKeyAtLeast(node.keys, key);
+    this.#isFound = node.keys[at] === key;
+    return rank + at;
+  }
+
+  /** Returns the key and value at index `rank` in the tree's order. Throws if it is out of range. */
+  entryAt(rank: number): readonly [key: string, value: string] {
+    let found: [string, string] | undefined;
+    this.each(rank, rank + 1, (key, value) => {
+      found = [key, value];
+    });
+    if (found === undefined) throw new Error(`a collection has no entry ${rank}`);
+    return found;
+  }
+
+  /**
+   * Calls `visit` for the entries at the indexes `[from, to)`, in ascending order or, with `isReversed`, descending.
+   */
+  each(from: number, to: number, visit: VisitEntry, isReversed = false): void {
+    this.#visitSubtreeRange(this.top, 0, from, to, visit, isReversed);
+  }
+
+  #visitSubtreeRange(
+    node: TreeNode,
+    first: number,
+    from: number,
+    to: number,
+    visit: VisitEntry,
+    isReversed: boolean,
+  ): boolean {
+    const { length } = node.keys;
+    let edge = isReversed ? first + node.count : first;
+    for (let step = 0; step < length && (isReversed ? edge > from : edge < to); step++) {
+      const at = isReversed ? length - 1 - step : step;
+      const count = node.isLeaf ? 1 : node.counts[at];
+      const start = isReversed ? edge - count : edge;
+      edge += isReversed ? -count : count;
+      if (Math.max(start, from) >= Math.min(start + count, to)) continue;
+      const goesOn = node.isLeaf
+        ? visit(node.keys[at], this.#pages.value(node.items[at] as string | OverflowValueRef), start)
+        : this.#visitSubtreeRange(this.#loadNode(node.items[at]), start, from, to, visit, isReversed);
+      if (goesOn === false) return false;
+    }
+    return true;
+  }
+
+  /** Sets the value of a key. Returns whether the key is new. */
+  put(key: string, value: string): boolean {
+    const { count } = this;
+    this.#putAndSplitRoot(key, value, -1, true);
+    return this.count > count;
+  }
+
+  /** Inserts a list element (an entry without a key) at index `rank`. */
+  insertAt(rank: number, value: string): void {
+    this.#putAndSplitRoot('', value, rank, false);
+  }
+
+  /** Replaces the list element (an entry without a key) at index `rank`. */
+  replaceAt(rank: number, value: string): void {
+    this.#putAndSplitRoot('', value, rank, true);
+  }
+
+  #putAndSplitRoot(key: string, value: string, rank: number, replaces: boolean): void {
+    this.isChanged = true;
+    this.unwrittenBytes += key.length + value.length;
+    const top = this.#writableNodeOf(this.top);
+    this.top = top;
+    const side = this.#putInSubtree(top, key, value, rank, replaces);
+    if (!isOverfull(top)) return;
+    this.top = new TreeNode(false, this);
+    this.top.keys.push('');
+    this.#setChild(this.top, 0, top);
+    this.#splitChild(this.top, 0, side);
+  }
+
+  /**
+   * Inserts or replaces an entry in the subtree of `node`, at index `rank` or, if that is -1, at the position of `key`.
+   */
+  #putInSubtree(node: TreeNode, key: string, value: string, rank: number, replaces: boolean): InsertionSide {
+    if (node.isLeaf) return putInLeaf(node, key, value, rank, replaces);
+    let at = rank === -1 ? childIndexForKey(node, key) : 0;
+    let within = rank;
+    for (; rank !== -1 && at < node.keys.length - 1 && within >= node.counts[at]; at++) within -= node.counts[at];
+    const child = this.#writableNodeOf(node.items[at]);
+    const side = this.#putInSubtree(child, key, value, within, replaces);
+    const isAtEdge = side === 'front' ? at === 0 : at === node.keys.length - 1;
+    node.count += child.count - node.counts[at];
+    node.size += child.size - node.sizes[at];
+    this.#setChild(node, at, child);
+    if (isOverfull(child)) this.#splitChild(node, at, isAtEdge ? side : 'middle');
+    return isAtEdge ? side : 'middle';
+  }
+
+  #splitChild(parent: TreeNode, at: number, side: InsertionSide): void {
+    const child = parent.items[at] as TreeNode;
+    const { length } = child.keys;
+    const middle = side === 'front' ? 1 : side === 'back' ? length - 1 : length >>> 1;
+    const left = child.slice(0, middle, this);
+    const right = child.slice(middle, length, this);
+    const separator = child.isLeaf ? shortestSeparatorKey(left.keys[middle - 1], right.keys[0]) : right.keys[0];
+    if (!child.isLeaf) right.keys[0] = '';
+    parent.keys.splice(at + 1, 0, separator);
+    parent.items.splice(at, 1, left, right);
+    parent.counts.splice(at, 1, left.count, right.count);
+    parent.sizes.splice(at, 1, left.size, right.size);
+    parent.recomputeTotals();
+  }
+
+  /** Removes the entry with this key, and returns whether it existed. */
+  delete(key: string): boolean {
+    const rank = this.rankOf(key);
+    if (!this.#isFound) return false;
+    this.cut(rank, rank + 1);
+    return true;
+  }
+
+  /**
+   * Removes the entries at the indexes `[from, to)`. Subtrees that lie wholly in the range are dropped without being
+   * read.
+   */
+  cut(from: number, to: number): void {
+    if (from >= Math.min(to, this.count)) return;
+    this.isChanged = true;
+    let top = this.#writableNodeOf(this.top);
+    this.#removeRangeFromSubtree(top, from, to);
+    while (!top.isLeaf && top.keys.length === 1) top = this.#loadNode(top.items[0]);
+    this.top = top.count === 0 ? EMPTY_LEAF : top;
+  }
+
+  #removeRangeFromSubtree(node: TreeNode, from: number, to: number): void {
+    if (node.isLeaf) {
+      removeEntries(node, from, Math.min(to, node.count) - from);
+      node.recomputeTotals();
+      return;
+    }
+    for (let [at, start] = [0, 0]; at < node.keys.length && start < to; at++) {
+      const count = node.counts[at];
+      const low = Math.max(0, from - start);
+      const high = Math.min(count, to - start);
+      start += count;
+      if (high - low === count) removeEntries(node, at--, 1);
+      else if (high > low) {
+        const child = this.#writableNodeOf(node.items[at]);
+        this.#removeRangeFromSubtree(child, low, high);
+        this.#setChild(node, at, child);
+      }
+    }
+    if (node.keys.length !== 0) node.keys[0] = '';
+    for (let at = node.keys.length - 1; at >= 0; at--) {
+      const child = node.items[at];
+      const isSmall = child instanceof TreeNode && child.owner === this && child.encodedBytes < PAGE_BYTES / 4;
+      if (isSmall && !this.#mergeAdjacentChildren(node, at)) this.#mergeAdjacentChildren(node, at - 1);
+    }
+    node.recomputeTotals();
+  }
+
+  /** Joins the children `at` and `at + 1`, if both exist and they fit into one page. */
+  #mergeAdjacentChildren(parent: TreeNode, at: number): boolean {
+    if (at < 0 || at + 1 >= parent.keys.length) return false;
+    const right = this.#loadNode(parent.items[at + 1]);
+    if (this.#loadNode(parent.items[at]).encodedBytes + right.encodedBytes > PAGE_BYTES) return false;
+    const left = this.#writableNodeOf(parent.items[at]);
+    left.keys.push(right.isLeaf ? right.keys[0] : parent.keys[at + 1], ...right.keys.slice(1));
+    left.items.push(...right.items);
+    left.counts.push(...right.counts);
+    left.sizes.push(...right.sizes);
+    removeEntries(parent, at + 1, 1);
+    this.#setChild(parent, at, left.recomputeTotals());
+    return true;
+  }
+
+  #setChild(parent: TreeNode, at: number, child: TreeNode): void {
+    parent.items[at] = child;
+    parent.counts[at] = child.count;
+    parent.sizes[at] = child.size;
+  }
+
+  #loadNode(item: Item): TreeNode {
+    return typeof item === 'string' ? this.#pages.node(item) : (item as TreeNode);
+  }
+
+  /** Returns the node if this tree may modify it in place, and otherwise a copy that it may (copy-on-write). */
+  #writableNodeOf(item: Item): TreeNode {
+    const node = this.#loadNode(item);
+    if (node.owner === this) return node;
+    if (node.owner === undefined) this.unwrittenBytes += node.encodedBytes;
+    return node.copyFor(this);
+  }
+}
+
+function putInLeaf(leaf: TreeNode, key: string, value: string, rank: number, replaces: boolean): InsertionSide {
+  const at = rank === -1 ? indexOfFirstKeyAtLeast(leaf.keys, key) : rank;
+  leaf.size += key.length + value.length;
+  leaf.encodedBytes += leafEntryBytes(key, value);
+  if (replaces && leaf.keys[at] === key) {
+    const old = leaf.items[at] as string | OverflowValueRef;
+    leaf.size -= key.length + old.length;
+    leaf.encodedBytes -= leafEntryBytes(key, old);
+    leaf.items[at] = value;
+    return 'middle';
+  }
+  leaf.keys.splice(at, 0, key);
+  leaf.items.splice(at, 0, value);
+  return at === leaf.count++ ? 'back' : at === 0 ? 'front' : 'middle';
+}
+
+function removeEntries({ keys, items, counts, sizes }: TreeNode, at: number, count: number): void {
+  keys.splice(at, count);
+  items.splice(at, count);
+  counts.splice(at, count);
+  sizes.splice(at, count);
+}
+
+function isOverfull({ isLeaf, keys, encodedBytes }: TreeNode): boolean {
+  return encodedBytes > PAGE_BYTES && keys.length >= (isLeaf ? 2 : INNER_NODE_ENTRIES_TO_SPLIT_MIN);
+}
+
+function indexOfFirstKeyAtLeast(keys: readonly string[], key: string): number {
+  let low = 0;
+  let high = keys.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (keys[middle] < key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+function childIndexForKey({ keys }: TreeNode, key: string): number {
+  const at = indexOfFirstKeyAtLeast(keys, key);
+  return keys[at] === key ? at : at - 1;
+}
+
+/** The shortest prefix of `key` that sorts after `before`, for use as the separator between two leaves. */
+function shortestSeparatorKey(before: string, key: string): string {
+  let same = 0;
+  while (same < before.length && before.charCodeAt(same) === key.charCodeAt(same)) same++;
+  return key.slice(0, same + 1);
+}

@@ -1,0 +1,302 @@
+import {
+  byteText,
+  decodeMessage,
+  encodeMessage,
+  Feature,
+  FRAME_HEADER_BYTES,
+  frameCorrelation,
+  frameOpcode,
+  type Message,
+  Opcode,
+} from '@memdb/protocol';
+import type { PeerLink } from '../cluster/links/peer-link.js';
+import type { Span } from '../model/span.js';
+import type { Counter, Telemetry } from '../ports/telemetry.js';
+import type { Turn } from '../ports/turn.js';
+import { type Replies, type ReplyError, type ReplyTarget, refusal } from '../replies/replies.js';
+import { type ChannelPatternMatcher, Interests, TopicKind } from './interests.js';
+
+export interface Listener {
+  onMessage(topic: string, message: Message): void;
+  /** Called when messages published at another node may have been lost, as after a broken connection. */
+  onGap(): void;
+}
+
+export interface BrokerOptions {
+  readonly replies: Replies;
+  readonly turn: Turn;
+  readonly telemetry: Telemetry;
+  readonly matches: ChannelPatternMatcher;
+  /** Whether this node has run before. It does not know whether it published messages then. */
+  readonly isRestarted: boolean;
+}
+
+/** A peer's connection, over which it announces its pub/sub subscriptions and receives the matching messages. */
+export interface SubscriberSession extends ReplyTarget {
+  /** Number of the connection. A newer connection has a higher one. */
+  readonly id: number;
+  readonly identity: string | undefined;
+}
+
+interface SubscribingPeer {
+  readonly session: SubscriberSession;
+  readonly interests: Interests;
+}
+
+/** A peer to which this node announces its pub/sub subscriptions. */
+interface PublishingPeer {
+  /**
+   * Sequence number of the last subscription update that the peer acknowledged; -1 until it has answered on this
+   * connection.
+   */
+  known: number;
+}
+
+const NO_BYTES = new Uint8Array(0);
+/** Kinds of `message` frame, sent in the correlation id field: a published message, or a wake-up for blocking pops. */
+const [PUBLISHED_MESSAGE_KIND, KEY_READY_KIND] = [0, 1];
+/** Mask for the low bits of a subscription update's sequence number, which are sent as its correlation id. */
+const UPDATE_NUMBER_MASK = 0x3fffffff;
+const SLOW_SUBSCRIBER_NODE_ERROR: ReplyError = refusal(
+  'overloaded',
+  'a node with subscribers cannot keep up, and the message was not sent; publish more slowly',
+);
+
+/**
+ * Routes pub/sub messages to the nodes whose clients subscribe to them (docs/design/messages.md). Nothing is stored.
+ *
+ * Invariant: once `whenKnown` has called back, a listener gets every later message of its topic, or else `onGap`.
+ */
+export class Broker {
+  readonly #options: BrokerOptions;
+  readonly #listeners: Map<string, Set<Listener>> = new Map();
+  readonly #own: Interests = new Interests();
+  /** The peers that have announced their subscriptions to this node, by UUID. */
+  readonly #subscribers: Map<string | undefined, SubscribingPeer> = new Map();
+  readonly #publishers: Map<PeerLink, PublishingPeer> = new Map();
+  /** The topics whose local subscriber counts have changed since the last update that was sent to the peers. */
+  readonly #changedTopics: Set<string> = new Set();
+  #lastUpdateNumber = 0;
+  #waiting: { readonly change: number; readonly done: () => void }[] = [];
+  readonly #published: Counter;
+
+  constructor(options: BrokerOptions) {
+    this.#options = options;
+    this.#published = options.telemetry.counter('messages_published_total', 'Messages that clients published here.');
+  }
+
+  listen(topic: string, listener: Listener): void {
+    const listeners = this.#listeners.get(topic) ?? new Set();
+    this.#listeners.set(topic, listeners.add(listener));
+    this.#setLocalSubscriberCount(topic, listeners.size);
+  }
+
+  unlisten(topic: string, listener: Listener): void {
+    const listeners = this.#listeners.get(topic);
+    if (listeners?.delete(listener) !== true) return;
+    if (listeners.size === 0) this.#listeners.delete(topic);
+    this.#setLocalSubscriberCount(topic, listeners.size);
+  }
+
+  #setLocalSubscriberCount(topic: string, count: number): void {
+    this.#own.set(topic, count);
+    this.#changedTopics.add(topic);
+    this.#options.turn.wake();
+  }
+
+  /** Calls `done` once all connected peers have acknowledged this node's current subscriptions; never synchronously. */
+  whenKnown(done: () => void): void {
+    this.#waiting.push({ change: this.#lastUpdateNumber + Number(this.#changedTopics.size !== 0), done });
+    this.#options.turn.wake();
+  }
+
+  /** The number of subscribers to a topic in the whole cluster. */
+  countOf(topic: string): number {
+    return this.#subscriptionsOfAllNodes().reduce((sum, { counts }) => sum + (counts.get(topic) ?? 0), 0);
+  }
+
+  /**
+   * The names of all topics of one kind, such as channels or patterns, that have a subscriber anywhere in the cluster.
+   */
+  namesOf(kind: TopicKind): string[] {
+    const topics = new Set(this.#subscriptionsOfAllNodes().flatMap(({ counts }) => [...counts.keys()]));
+    return [...topics].filter((topic) => topic.startsWith(kind)).map((topic) => topic.slice(1));
+  }
+
+  #subscriptionsOfAllNodes(): Interests[] {
+    const open = [...this.#subscribers.values()].filter(({ session }) => !session.closed);
+    return [this.#own, ...open.map(({ interests }) => interests)];
+  }
+
+  /**
+   * Publishes a message to its subscribers on all nodes, and returns how many subscriptions it was sent to. Returns an
+   * error, and sends nothing, if one of those nodes cannot keep up.
+   */
+  publish(message: Message): number | ReplyError {
+    const topic = channelTopicOf(message);
+    const sessions: ReplyTarget[] = [];
+    let receivers = 0;
+    for (const [identity, { session, interests }] of this.#subscribers) {
+      if (session.closed) this.#subscribers.delete(identity);
+      const topics = session.closed ? [] : interests.topicsMatchingMessage(topic, message, this.#options.matches);
+      if (topics.length === 0) continue;
+      if (session.saturation !== undefined) return SLOW_SUBSCRIBER_NODE_ERROR;
+      sessions.push(session);
+      for (const one of topics) receivers += interests.counts.get(one) ?? 0;
+    }
+    this.#published.value++;
+    const body = sessions.length === 0 ? NO_BYTES : encodeMessage(message);
+    for (const session of sessions) this.#sendToSubscriberNode(session, PUBLISHED_MESSAGE_KIND, body);
+    return receivers + this.#deliverToLocalListeners(topic, message);
+  }
+
+  /** Wakes the blocking pops, on all nodes, that wait for this key to get elements. Hot path. */
+  onElements(key: Span): void {
+    let topic: string | undefined;
+    for (const { session, interests } of this.#subscribers.values()) {
+      if (interests.counts.size === 0) continue;
+      topic ??= TopicKind.ready + byteText(key.subarray());
+      if (interests.counts.has(topic)) this.#sendToSubscriberNode(session, KEY_READY_KIND, key.subarray());
+    }
+    if (this.#listeners.size !== 0) this.#wakeLocalBlockingPops(key.subarray());
+  }
+
+  #sendToSubscriberNode(session: ReplyTarget, form: number, body: Uint8Array): void {
+    // The message answers no request, but sending it as a reply decrements this count.
+    session.inflight++;
+    this.#options.replies.body(session, Opcode.message, 0, form, body);
+  }
+
+  #wakeLocalBlockingPops(key: Uint8Array): void {
+    this.#deliverToLocalListeners(TopicKind.ready + byteText(key), {
+      channel: key,
+      payload: NO_BYTES,
+      isSharded: false,
+    });
+  }
+
+  #deliverToLocalListeners(topic: string, message: Message): number {
+    let receivers = 0;
+    for (const one of this.#own.topicsMatchingMessage(topic, message, this.#options.matches)) {
+      for (const listener of this.#listeners.get(one) ?? []) {
+        listener.onMessage(one, message);
+        receivers++;
+      }
+    }
+    return receivers;
+  }
+
+  /**
+   * Handles an `interest` request, in which a peer announces its subscriptions. Throws `ProtocolError` if it is
+   * malformed.
+   */
+  onPeerSubscriptions(
+    session: SubscriberSession,
+    correlation: number,
+    bytes: Uint8Array,
+    view: DataView,
+    start: number,
+    end: number,
+  ): void {
+    let subscriber = this.#subscribers.get(session.identity);
+    if (subscriber !== undefined && subscriber.session.id > session.id) return;
+    if (subscriber?.session !== session) subscriber = { session, interests: new Interests() };
+    this.#subscribers.set(session.identity, subscriber);
+    subscriber.interests.decode(bytes, view, start, end);
+    // Only the last frame of an update has a sequence number, and is acknowledged.
+    if (correlation === 0) return;
+    session.inflight++;
+    this.#options.replies.body(
+      session,
+      Opcode.interest,
+      0,
+      correlation,
+      Uint8Array.of(Number(this.#published.value !== 0 || this.#options.isRestarted)),
+    );
+  }
+
+  onUp(link: PeerLink): void {
+    if ((link.features & Feature.collections) === 0) return;
+    this.#publishers.set(link, { known: -1 });
+    this.#sendSubscriptionUpdate(link, this.#own.encode(this.#own.counts.keys()));
+  }
+
+  onDown(link: PeerLink): void {
+    if (!this.#publishers.delete(link)) return;
+    this.#reportPossibleMessageLoss(true);
+    this.#options.turn.wake();
+  }
+
+  /** Call when a node has left the cluster. It may have published messages while it had no link to this one. */
+  onMemberRemoved(): void {
+    this.#reportPossibleMessageLoss(true);
+  }
+
+  /**
+   * Handles a peer's pub/sub message, or its acknowledgement of subscriptions. Returns false for any other frame.
+   * Throws `ProtocolError` if it is malformed.
+   */
+  onReply(link: PeerLink, bytes: Uint8Array, view: DataView, start: number, end: number): boolean {
+    const [opcode, correlation, body] = [
+      frameOpcode(view, start),
+      frameCorrelation(view, start),
+      start + FRAME_HEADER_BYTES,
+    ];
+    if (opcode === Opcode.interest) this.#onSubscriptionsAcknowledged(link, correlation - 1, bytes[body] !== 0);
+    else if (opcode !== Opcode.message) return false;
+    else if (correlation === KEY_READY_KIND) this.#wakeLocalBlockingPops(bytes.subarray(body, end));
+    else {
+      const message = decodeMessage(bytes, view, body, end);
+      this.#deliverToLocalListeners(channelTopicOf(message), message);
+    }
+    return true;
+  }
+
+  #onSubscriptionsAcknowledged(link: PeerLink, changeBits: number, hasPublished: boolean): void {
+    const publisher = this.#publishers.get(link);
+    if (publisher === undefined) return;
+    // Until now that peer did not know this node's subscriptions, so messages may have been missed.
+    if (publisher.known === -1) this.#reportPossibleMessageLoss(hasPublished);
+    publisher.known = this.#lastUpdateNumber - ((this.#lastUpdateNumber - changeBits) & UPDATE_NUMBER_MASK);
+    this.#options.turn.wake();
+  }
+
+  #reportPossibleMessageLoss(isOfChannels: boolean): void {
+    const struck = [...this.#listeners].filter(([topic]) => isOfChannels || topic.startsWith(TopicKind.ready));
+    for (const listener of new Set(struck.flatMap(([, listeners]) => [...listeners]))) listener.onGap();
+  }
+
+  #sendSubscriptionUpdate(link: PeerLink, bodies: readonly Uint8Array[]): void {
+    for (const [at, body] of bodies.entries())
+      link.send(
+        Opcode.interest,
+        body,
+        at === bodies.length - 1 ? 1 + (this.#lastUpdateNumber & UPDATE_NUMBER_MASK) : 0,
+      );
+  }
+
+  /**
+   * Sends changed subscriptions to the peers, and calls back those who wait for acknowledged ones. Called at the end of
+   * each event-loop turn.
+   */
+  flush(): void {
+    if (this.#changedTopics.size !== 0) {
+      this.#lastUpdateNumber++;
+      const bodies = this.#publishers.size === 0 ? [] : this.#own.encode(this.#changedTopics);
+      this.#changedTopics.clear();
+      for (const link of this.#publishers.keys()) this.#sendSubscriptionUpdate(link, bodies);
+    }
+    if (this.#waiting.length === 0) return;
+    const known = Math.min(
+      this.#lastUpdateNumber,
+      ...[...this.#publishers.values()].map((publisher) => publisher.known),
+    );
+    const confirmed = this.#waiting.filter(({ change }) => change <= known);
+    if (confirmed.length !== 0) this.#waiting = this.#waiting.slice(confirmed.length);
+    for (const { done } of confirmed) done();
+  }
+}
+
+function channelTopicOf({ channel, isSharded }: Message): string {
+  return (isSharded ? TopicKind.shard : TopicKind.channel) + byteText(channel);
+}

@@ -1,0 +1,217 @@
+import { byteText, encodeMessage, type Message, OutgoingBuffer } from '@memdb/protocol';
+import type { CommandExecutor, CommandsCall, CommandsOutcome } from '../collections/executor.js';
+import { COLLECTION_REPLY_BYTES_MAX } from '../model/limits.js';
+import { Span } from '../model/span.js';
+import type { Random } from '../ports/random.js';
+import type { Telemetry } from '../ports/telemetry.js';
+import type { Turn } from '../ports/turn.js';
+import { StorageError } from '../storage/log/storage-error.js';
+import type { Arguments } from './commands/arguments.js';
+import { MEMBERS_COMMAND } from './commands/collections/combinations.js';
+import { POP_COMMAND } from './commands/collections/pops.js';
+import { checkArity, commandFinder, type ScriptContext, unknownCommandError } from './commands/command.js';
+import { KeyView, SEVERAL_KEYS_ERROR } from './commands/key-view.js';
+import type { ModifyResult, Plan, ScriptPlan } from './commands/plan.js';
+import { equalsByteRange } from './commands/recent-words.js';
+import { RedisError, type Reply } from './commands/reply.js';
+import { runAdopt, runRoot } from './commands/roots.js';
+import type { ScriptRunning } from './commands/scripts.js';
+import { STRING_TOO_LONG } from './commands/strings.js';
+import { COMMANDS } from './commands/table.js';
+import { UNCHANGED } from './commands/transaction.js';
+import { writeReply } from './endpoint/resp-writer.js';
+import type { ScriptLibrary } from './lua/script-library.js';
+
+export interface ExecutorOptions {
+  readonly scripts: ScriptLibrary;
+  readonly turn: Turn;
+  readonly random: Random;
+  readonly telemetry: Telemetry;
+}
+
+const ALL_COMMANDS = new Map([...COMMANDS, ...[MEMBERS_COMMAND, POP_COMMAND].map((one) => [one.name, one] as const)]);
+const findCommand = commandFinder(() => ALL_COMMANDS);
+const [ROOT, ADOPT] = ['memdb.root', 'memdb.adopt'].map((name) => Buffer.from(name));
+
+/** Thrown when the commands must run between two rounds. */
+const NOT_NOW = new Error('the commands cannot end within this turn');
+const REPLIES_BYTES_MAX: number = 2 * COLLECTION_REPLY_BYTES_MAX;
+const REPLIES_TOO_LONG = new RedisError(
+  `ERR the command was run, but its reply is left out: those of one transaction may have ${REPLIES_BYTES_MAX / 2 ** 20} MiB`,
+);
+
+/** The commands of one call, and what they have done so far. */
+interface Execution {
+  readonly call: CommandsCall;
+  readonly commands: readonly Arguments[];
+  readonly view: KeyView;
+  readonly context: ScriptContext;
+  readonly out: OutgoingBuffer;
+  /** The key, as the first command has named it. */
+  key: Uint8Array | undefined;
+  replies: number;
+}
+
+/** Runs the Redis commands that reach a key's proposer (docs/design/collections.md#commands). */
+export class RedisExecutor implements CommandExecutor {
+  readonly #options: ExecutorOptions;
+  readonly #out: OutgoingBuffer = new OutgoingBuffer();
+  readonly #reply: Span = new Span();
+  readonly #scriptsNow: ScriptRunning;
+
+  constructor(options: ExecutorOptions) {
+    const { scripts } = options;
+    this.#options = options;
+    this.#scriptsNow = {
+      add: (source) => scripts.add(source),
+      find: (sha) => scripts.find(sha),
+      run: (script, call, open) => {
+        const outcome = scripts.runNow(script, call, open);
+        if (outcome === undefined) throw NOT_NOW;
+        return outcome;
+      },
+    };
+  }
+
+  runNow(call: CommandsCall): CommandsOutcome | undefined {
+    this.#out.clearAndShrink();
+    const execution = this.#begin(call, this.#scriptsNow, this.#out);
+    for (const words of execution.commands) {
+      try {
+        addReply(execution, runCommand(execution, words) as Reply);
+      } catch (error) {
+        if (error === NOT_NOW) return undefined;
+        addReply(execution, this.#errorReply(error));
+      }
+    }
+    return finish(execution, this.#reply);
+  }
+
+  async run(call: CommandsCall): Promise<CommandsOutcome> {
+    const execution = this.#begin(call, this.#options.scripts, new OutgoingBuffer());
+    for (const words of execution.commands) {
+      try {
+        addReply(execution, await runCommand(execution, words));
+      } catch (error) {
+        addReply(execution, this.#errorReply(error));
+      }
+    }
+    return finish(execution, new Span());
+  }
+
+  #begin(call: CommandsCall, scripts: ScriptRunning, out: OutgoingBuffer): Execution {
+    const view = new KeyView(call.content);
+    const scope = { pages: call.pages, randomBelow: this.#randomBelow };
+    const context = { nowMs: this.#options.turn.beginMs, scripts, scope };
+    out.reserve(4);
+    return { call, commands: commandsToRun(call.commands, view), view, context, out, key: undefined, replies: 0 };
+  }
+
+  readonly #randomBelow = (bound: number): number => Math.floor((this.#options.random.uint32() / 2 ** 32) * bound);
+
+  #errorReply(error: unknown): RedisError {
+    if (error instanceof RedisError) return error;
+    if (error instanceof StorageError) throw error;
+    // One command must not end the node. Pages also vanish under a slow script whose key has changed; it runs again.
+    const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
+    this.#options.telemetry.log('warn', 'redis-command-failed', { message });
+    return new RedisError('ERR the node failed to run this command; its log says why');
+  }
+}
+
+/** Decodes the commands. None is run if they begin with a `memdb.unchanged` that does not hold. Hot path. */
+function commandsToRun(encoded: Span, view: KeyView): readonly Arguments[] {
+  const commands = decodeCommands(encoded);
+  const [first] = commands;
+  if (first?.length !== 4 || !equalsByteRange(UNCHANGED, first[0])) return commands;
+  const [counter, node, isPresent] = first.slice(1).map((word) => Number(byteText(word)));
+  const then = { stamp: { counter, node }, value: isPresent === 1 ? first[0] : undefined, expiresAtMs: 0 };
+  return view.isUnchangedSince(then) ? commands.slice(1) : [];
+}
+
+/** Malformed commands come as one command without a name. Hot path. */
+function decodeCommands({ bytes, view, start, length }: Span): Arguments[] {
+  const commands: Uint8Array[][] = [];
+  const end = start + length;
+  for (let at = start + 1; at < end; ) {
+    const words: Uint8Array[] = [];
+    let left = at + 4 <= end ? view.getUint32(at, true) : -1;
+    for (at += 4; left > 0 && at + 4 <= end; left--) {
+      const from = at + 4;
+      at = from + view.getUint32(at, true);
+      words.push(bytes.subarray(from, at));
+    }
+    if (left !== 0 || at > end) return [[]];
+    commands.push(words);
+  }
+  return commands;
+}
+
+/** Returns a promise only for a script that cannot run at once. Throws RedisError. Hot path. */
+function runCommand(execution: Execution, words: Arguments): Reply | Promise<Reply> {
+  const { call, view, context } = execution;
+  if (words.length === 0) throw new RedisError('ERR the commands are malformed');
+  for (const { length } of words) {
+    if (length > call.valueBytesMax)
+      throw new RedisError(
+        `${STRING_TOO_LONG}: an argument has ${length} bytes, and limits.max_value is ${call.valueBytesMax}`,
+      );
+  }
+  const name = words[0];
+  const given = words.slice(1);
+  const command = findCommand(name);
+  if (command === undefined) return view.run({ kind: 'modify', modify: () => runRootCommand(execution, name, given) });
+  if (command.kind !== 'keys' && command.kind !== 'script')
+    throw new RedisError(`ERR '${command.name}' is no command on a key`);
+  checkArity(command, given);
+  const { plans, join } = command.step(given, context);
+  if (call.isReadOnly && (command.kind === 'script' || plans.some(({ plan }) => mayWrite(plan, command.flags))))
+    throw new RedisError(`ERR '${command.name}' may write, so it needs the operation execute`);
+  for (const { key } of plans) {
+    execution.key ??= key;
+    if (!equalsByteRange(execution.key, key)) throw new RedisError(SEVERAL_KEYS_ERROR);
+  }
+  if (command.kind === 'script' && plans.length === 1) return view.runPlanOrScript(plans[0].plan);
+  if (command.kind === 'script') throw new RedisError('ERR a script needs its key here');
+  return join(plans.map(({ plan }) => view.runPlanOrScript(plan) as Reply));
+}
+
+function mayWrite(plan: Plan | ScriptPlan, flags: readonly string[]): boolean {
+  return (plan.kind === 'modify' ? plan.remote?.isWrite : undefined) ?? flags.includes('write');
+}
+
+/** These run alone, so that no script can delay them while their pages are freed. */
+function runRootCommand({ call, commands }: Execution, name: Uint8Array, given: Arguments): ModifyResult {
+  const isAlone = commands.length === 1;
+  if (isAlone && !call.isReadOnly && equalsByteRange(ADOPT, name)) return runAdopt(call, given);
+  if (!isAlone || !equalsByteRange(ROOT, name)) throw unknownCommandError(name, given);
+  const result = runRoot(call);
+  if (result === undefined) throw NOT_NOW;
+  return result;
+}
+
+function addReply(execution: Execution, reply: Reply): void {
+  const { out, call } = execution;
+  const version = call.commands.bytes[call.commands.start] === 3 ? 3 : 2;
+  const at = out.reserve(4);
+  writeReply(out, reply, version);
+  if (out.end > REPLIES_BYTES_MAX) {
+    out.end = at + 4;
+    writeReply(out, REPLIES_TOO_LONG, version);
+  }
+  out.view.setUint32(at, out.end - at - 4, true);
+  execution.replies++;
+}
+
+function finish({ out, view, replies }: Execution, reply: Span): CommandsOutcome {
+  out.view.setUint32(0, replies, true);
+  for (const message of view.messages) appendMessage(out, message);
+  return { reply: reply.point(out.bytes, out.view, 0, out.end), next: view.next };
+}
+
+function appendMessage(out: OutgoingBuffer, message: Message): void {
+  const encoded = encodeMessage(message);
+  const at = out.reserve(4);
+  out.view.setUint32(at, encoded.length, true);
+  out.append(encoded);
+}

@@ -1,0 +1,142 @@
+import { textBytes } from '@memdb/protocol';
+import type { Tree } from '../../../collections/tree.js';
+import { syntaxError } from '../arguments.js';
+import type { CollectionScope } from '../command.js';
+import { checkedPattern, matchesGlob } from '../glob.js';
+import { RedisError, type Reply } from '../reply.js';
+import type { Words } from './collection-command.js';
+import { ReplyList } from './reply-list.js';
+import { negatableNumberOf, numberOf } from './words.js';
+
+/**
+ * What hashes, sets and sorted sets share. A member's key in the tree is its hash and then its name
+ * (docs/log-format.md#collections). So the hash is a cursor for scans that no insertion or deletion can shift.
+ */
+
+const HASH_BYTES = 4;
+/** Up to this size a collection is listed in order, and one scan returns all of it. Programs expect both of Redis. */
+const SMALL_COUNT_MAX = 128;
+const SCAN_DEFAULT_COUNT = 10;
+/** A scan visits at most this many members, and stops after this many bytes, whatever its COUNT. */
+const [SCAN_COUNT_MAX, SCAN_BYTES] = [100_000, 4 * 1024 * 1024];
+const INTEGER_PATTERN = /^(?:0|-?[1-9][0-9]{0,18})$/;
+
+export type VisitMember = (member: string, value: string) => void;
+
+/** The key of a member in the tree. Its hash is FNV-1a, which is part of the log's format. Hot path. */
+export function memberKey(member: string): string {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < member.length; at++) hash = Math.imul(hash ^ member.charCodeAt(at), 0x01000193);
+  return hashText(hash) + member;
+}
+
+export function memberOfKey(key: string): string {
+  return key.slice(HASH_BYTES);
+}
+
+function hashText(hash: number): string {
+  return String.fromCharCode(hash >>> 24, (hash >>> 16) & 255, (hash >>> 8) & 255, hash & 255);
+}
+
+/** Visits all members of a hash or set. Those of a small one come sorted, as numbers if all are integers. */
+export function eachMember(tree: Tree, visit: VisitMember): void {
+  if (tree.count > SMALL_COUNT_MAX) {
+    tree.each(0, tree.count, (key, value) => void visit(memberOfKey(key), value));
+    return;
+  }
+  const entries: [string, string][] = [];
+  tree.each(0, tree.count, (key, value) => entries.push([memberOfKey(key), value]));
+  const areIntegers = entries.every(([member]) => INTEGER_PATTERN.test(member));
+  entries.sort(([one], [other]) => ((areIntegers ? BigInt(one) < BigInt(other) : one < other) ? -1 : 1));
+  for (const [member, value] of entries) visit(member, value);
+}
+
+/** How one type shows itself to a scan. */
+export interface ScannedMembers {
+  /** Its members have the ranks `[0, count)`, and their keys begin with `prefix`. */
+  readonly count: number;
+  readonly prefix: string;
+  readonly eachInOrder: (visit: VisitMember) => void;
+  /** What the reply has after a member's name; undefined for nothing. */
+  readonly shown: ((value: string) => string) | undefined;
+}
+
+/** Parses the cursor and options of HSCAN, SSCAN or ZSCAN. */
+export function parseScan(
+  [cursor, ...options]: Words,
+  membersOf: (tree: Tree) => ScannedMembers,
+): (tree: Tree) => Reply {
+  if (!/^\d{1,20}$/.test(cursor)) throw new RedisError('ERR invalid cursor');
+  return (tree) => {
+    if (tree.count === 0) return ['0', []];
+    const { pattern, wanted } = parseScanOptions(options);
+    const { count, prefix, eachInOrder, shown } = membersOf(tree);
+    const found = new ReplyList('ask for single members');
+    let bytes = 0;
+    const visit: VisitMember = (member, value) => {
+      bytes += member.length + value.length;
+      if (pattern !== undefined && !matchesGlob(pattern, textBytes(member))) return;
+      found.addText(member);
+      if (shown !== undefined) found.addText(shown(value));
+    };
+    if (count <= SMALL_COUNT_MAX && tree.bytes <= SCAN_BYTES && cursor === '0') {
+      eachInOrder(visit);
+      return ['0', found.items];
+    }
+    const from = Number(cursor) >= 2 ** 32 ? count : tree.rankOf(prefix + hashText(Number(cursor)));
+    let [next, lastHash] = [0, ''];
+    tree.each(from, count, (key, value, rank) => {
+      const hash = key.slice(prefix.length, prefix.length + HASH_BYTES);
+      // Members with the same hash stay together, since the cursor cannot point between them.
+      if (hash !== lastHash && (rank - from >= wanted || bytes > SCAN_BYTES))
+        next = Buffer.from(hash, 'latin1').readUInt32BE();
+      else visit(key.slice(prefix.length + HASH_BYTES), value);
+      lastHash = hash;
+      return next === 0;
+    });
+    return [`${next}`, found.items];
+  };
+}
+
+function parseScanOptions(words: Words): { readonly pattern: Uint8Array | undefined; readonly wanted: number } {
+  let pattern: Uint8Array | undefined;
+  let wanted = SCAN_DEFAULT_COUNT;
+  for (let at = 0; at < words.length; at += 2) {
+    const [option, value] = [words[at].toUpperCase(), words[at + 1] ?? syntaxError()];
+    if (option === 'MATCH') pattern = checkedPattern(textBytes(value));
+    else if (option === 'COUNT') wanted = numberOf(value);
+    else syntaxError();
+    if (wanted < 1) syntaxError();
+  }
+  return { pattern, wanted: Math.min(wanted, SCAN_COUNT_MAX) };
+}
+
+/** The count of HRANDFIELD, SRANDMEMBER or ZRANDMEMBER, and whether `option` follows it. */
+export function parseRandomCount(
+  [count, word, ...more]: Words,
+  option: string | undefined,
+): readonly [number, boolean] {
+  const wanted = negatableNumberOf(count);
+  if (word !== undefined && (word.toUpperCase() !== option || more.length !== 0)) syntaxError();
+  if (word !== undefined && Math.abs(wanted) >= 2 ** 62) throw new RedisError('ERR value is out of range');
+  return [wanted, word !== undefined];
+}
+
+/** Draws `wanted` distinct ranks below `count`, or all there are. With a negative `wanted` they may repeat. */
+export function randomRanks(
+  count: number,
+  wanted: number,
+  reply: ReplyList,
+  { randomBelow }: CollectionScope,
+): number[] {
+  const length = count === 0 ? 0 : wanted < 0 ? -wanted : Math.min(wanted, count);
+  reply.expect(length);
+  if (wanted < 0) return Array.from({ length }, () => randomBelow(count));
+  // Floyd's sampling.
+  const ranks = new Set<number>();
+  for (let last = count - length; last < count; last++) {
+    const rank = randomBelow(last + 1);
+    ranks.add(ranks.has(rank) ? last : rank);
+  }
+  return [...ranks];
+}

@@ -1,0 +1,51 @@
+import { textBytes } from '@memdb/protocol';
+import { COLLECTION_REPLY_BYTES_MAX } from '../../../model/limits.js';
+import { RedisError, type Reply, Resp3Reply } from '../reply.js';
+
+/** What an item counts beside its bytes. It bounds the time for a reply of many short items. */
+const ITEM_OVERHEAD_BYTES = 16;
+
+/** The items of a reply whose length depends on the collection. Throws RedisError once they are too many. */
+export class ReplyList {
+  readonly items: Reply[] = [];
+  readonly #advice: string;
+  #bytes = 0;
+
+  /** `advice` says what to do instead, as in "use HSCAN". */
+  constructor(advice: string) {
+    this.#advice = advice;
+  }
+
+  /** Refuses a reply of this many items before any is read. */
+  expect(count: number): this {
+    if (count * ITEM_OVERHEAD_BYTES > COLLECTION_REPLY_BYTES_MAX) this.#refuse();
+    return this;
+  }
+
+  /** Adds an element, or nil. */
+  addText(text: string | undefined): void {
+    this.#bytes += text?.length ?? 0;
+    this.add(bulk(text));
+  }
+
+  add(item: Reply): void {
+    this.#bytes += ITEM_OVERHEAD_BYTES;
+    if (this.#bytes > COLLECTION_REPLY_BYTES_MAX) this.#refuse();
+    this.items.push(item);
+  }
+
+  /** The items as a RESP3 type. RESP2 shows each as a flat array. */
+  as(type: 'set' | 'map' | 'pairs'): Reply {
+    return new Resp3Reply({ type, plain: this.items });
+  }
+
+  #refuse(): never {
+    const size = `${COLLECTION_REPLY_BYTES_MAX / 2 ** 20} MiB`;
+    throw new RedisError(`ERR the reply would exceed ${size}, and nothing was changed; ${this.#advice}`);
+  }
+}
+
+/** An element as a reply; nil if it is absent. */
+export function bulk(text: string | undefined): Reply {
+  return text === undefined ? null : textBytes(text);
+}

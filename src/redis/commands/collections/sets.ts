@@ -1,0 +1,71 @@
+import { CollectionType } from '@memdb/protocol';
+import type { Tree } from '../../../collections/tree.js';
+import { syntaxError } from '../arguments.js';
+import type { CollectionScope, KeyCommand } from '../command.js';
+import { commandsOn, type RunOnTree, type Words } from './collection-command.js';
+import { eachMember, memberKey, memberOfKey, parseRandomCount, parseScan, randomRanks } from './members.js';
+import { bulk, ReplyList } from './reply-list.js';
+import { NOT_POSITIVE, numberAtLeast } from './words.js';
+
+const { read, write } = commandsOn(CollectionType.set);
+
+export function addMember(tree: Tree, member: string): boolean {
+  const key = memberKey(member);
+  return !tree.has(key) && tree.put(key, '');
+}
+
+export function hasMember(tree: Tree, member: string): number {
+  return Number(tree.has(memberKey(member)));
+}
+
+function drawMembers(tree: Tree, wanted: number, scope: CollectionScope, removes: boolean): ReplyList {
+  const list = new ReplyList('ask for fewer members');
+  const keys = randomRanks(tree.count, wanted, list, scope).map((rank) => tree.entryAt(rank)[0]);
+  for (const key of keys) list.addText(memberOfKey(key));
+  if (removes && keys.length === tree.count) tree.cut(0, tree.count);
+  else if (removes) for (const key of keys) tree.delete(key);
+  return list;
+}
+
+function parsePop(words: Words): RunOnTree {
+  if (words.length > 1) syntaxError();
+  if (words.length === 0) return (tree, scope) => drawMembers(tree, 1, scope, true).items[0] ?? null;
+  const wanted = numberAtLeast(0, words[0], NOT_POSITIVE);
+  return (tree, scope) => drawMembers(tree, wanted, scope, true).as('set');
+}
+
+function parseRandomMembers(words: Words): RunOnTree {
+  if (words.length > 1) syntaxError();
+  if (words.length === 0) return (tree, scope) => drawMembers(tree, 1, scope, false).items[0] ?? bulk(undefined);
+  const [wanted] = parseRandomCount(words, undefined);
+  return (tree, scope) => drawMembers(tree, wanted, scope, false).items;
+}
+
+export const SET_COMMANDS: readonly KeyCommand[] = [
+  write('sadd', -3, (members) => (tree) => members.filter((member) => addMember(tree, member)).length),
+  write('srem', -3, (members) => (tree) => members.filter((member) => tree.delete(memberKey(member))).length),
+  write('spop', -2, parsePop),
+  read('scard', 2, () => (tree) => tree.count),
+  read(
+    'sismember',
+    3,
+    ([member]) =>
+      (tree) =>
+        hasMember(tree, member),
+  ),
+  read('smismember', -3, (members) => (tree) => members.map((member) => hasMember(tree, member))),
+  read('smembers', 2, () => (tree) => {
+    const list = new ReplyList('use SSCAN').expect(tree.count);
+    eachMember(tree, (member) => list.addText(member));
+    return list.as('set');
+  }),
+  read('srandmember', -2, parseRandomMembers),
+  read('sscan', -3, (words) =>
+    parseScan(words, (tree) => ({
+      count: tree.count,
+      prefix: '',
+      eachInOrder: (visit) => eachMember(tree, visit),
+      shown: undefined,
+    })),
+  ),
+];

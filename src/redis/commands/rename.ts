@@ -1,0 +1,119 @@
+import { type KeyChange, textBytes, type WireStamp } from '@memdb/protocol';
+import { type Arguments, integerOf, OptionReader, syntaxError } from './arguments.js';
+import { type KeyCommand, keyCommand, type ServerContext } from './command.js';
+import type { Database } from './database.js';
+import { prefixOfDatabase } from './database-prefix.js';
+import { onlyKeyOf } from './key-view.js';
+import { decodedReply, OK, RedisError, type Reply } from './reply.js';
+import { Adoption, readRoot } from './roots.js';
+
+/** RENAME and COPY (docs/design/collections.md#copies). A copy appears whole, in one write of its key. */
+
+const RENAME_ATTEMPTS_MAX = 100;
+/** How often, and after what pause, a copy asks again whether its proposer has pulled the source's pages. */
+const [PULL_CHECKS_MAX, PULL_CHECK_MS] = [3000, 20];
+const NO_SUCH_KEY = 'ERR no such key';
+const SAME_KEY_ERROR = 'ERR source and destination objects are the same';
+
+interface Place {
+  readonly database: Database;
+  readonly key: Uint8Array;
+}
+
+/** The version of the source that was copied, or why none was. */
+type Copied = WireStamp | 'no-source' | 'destination-exists';
+
+async function copy(source: Place, destination: Place, replaces: boolean): Promise<Copied> {
+  const { database, key } = destination;
+  for (let checks = 0; checks < PULL_CHECKS_MAX; checks++) {
+    const { value, collection, expiresAtMs, stamp } = await source.database.get(source.key);
+    if (value === undefined) return 'no-source';
+    if (collection === undefined)
+      return (await copyString(destination, value, expiresAtMs, replaces)) ? stamp : 'destination-exists';
+    const read = await readRoot(source.database, source.key);
+    if (read === undefined) continue;
+    const numbers = [read.hash, read.expiresAtMs, Number(replaces)].map((number) => textBytes(`${number}`));
+    const [reply] = await database.execute(key, [[textBytes('memdb.adopt'), key, read.root, ...numbers]], true);
+    const adoption = decodedReply(reply);
+    if (adoption !== Adoption.pulling) return adoption === Adoption.done ? read.stamp : 'destination-exists';
+    await database.pause(PULL_CHECK_MS);
+  }
+  throw new RedisError(
+    "TRYAGAIN the destination's nodes could not fetch the collection in time; the source is unchanged",
+  );
+}
+
+async function copyString({ database, key }: Place, value: Uint8Array, expiresAtMs: number, replaces: boolean) {
+  if (replaces) return database.set(key, value, expiresAtMs, true).then(() => true);
+  const expiry: KeyChange['expiry'] =
+    expiresAtMs === 0 ? { kind: 'never' } : { kind: 'at', ms: expiresAtMs, unlessSet: false, isAbsolute: true };
+  const change: KeyChange = { condition: { kind: 'absent' }, effect: { kind: 'put', value }, expiry, tells: 'nothing' };
+  return (await database.change(key, change)).applied;
+}
+
+/** Copies the source, and deletes it if it is unchanged. Otherwise it copies again. Returns whether it renamed. */
+async function rename(database: Database, [from, to]: Arguments, replaces: boolean): Promise<boolean> {
+  for (let attempt = 0; attempt < RENAME_ATTEMPTS_MAX; attempt++) {
+    const stamp = await copy({ database, key: from }, { database, key: to }, replaces || attempt > 0);
+    if (stamp === 'no-source' && attempt === 0) throw new RedisError(NO_SUCH_KEY);
+    // If somebody else has deleted the source meanwhile, the copy may be all that is left of it.
+    if (typeof stamp === 'string') return stamp === 'no-source';
+    const removal: KeyChange = {
+      condition: { kind: 'stamp', stamp },
+      effect: { kind: 'remove' },
+      expiry: { kind: 'keep' },
+      tells: 'nothing',
+    };
+    if ((await database.change(from, removal)).applied) return true;
+  }
+  throw new RedisError(
+    'ERR others change the source all the time; it stays, and the destination has an earlier version of it',
+  );
+}
+
+function renameCommand(name: string, replaces: boolean): KeyCommand {
+  const toItself = (exists: unknown): Reply => {
+    if (Number(exists) === 0) throw new RedisError(NO_SUCH_KEY);
+    return replaces ? OK : 0;
+  };
+  const command = keyCommand(name, 3, true, [1, 2, 1], (keys) => ({
+    plans: [{ key: onlyKeyOf(keys), plan: { kind: 'exists' } }],
+    join: ([exists]) => toItself(exists),
+  }));
+  const runAlone = async (keys: Arguments, { database }: ServerContext): Promise<Reply> => {
+    if (Buffer.compare(keys[0], keys[1]) === 0) return toItself(await database.has(keys[0]));
+    const isRenamed = await rename(database, keys, replaces);
+    return replaces ? OK : Number(isRenamed);
+  };
+  return { ...command, runAlone };
+}
+
+async function runCopy(given: Arguments, { database, allDatabases, selected }: ServerContext): Promise<Reply> {
+  const [from, to] = given;
+  const options = new OptionReader(given, 2);
+  let [replaces, number] = [false, BigInt(selected)];
+  while (!options.isExhausted) {
+    const option = options.option();
+    if (option === 'REPLACE') replaces = true;
+    else if (option === 'DB') number = integerOf(options.value());
+    else syntaxError();
+  }
+  const isSameDatabase = number === BigInt(selected);
+  if (isSameDatabase && Buffer.compare(from, to) === 0) throw new RedisError(SAME_KEY_ERROR);
+  const destination = isSameDatabase
+    ? { database, key: to }
+    : { database: allDatabases(), key: Buffer.concat([prefixOfDatabase(number), to]) };
+  return Number(typeof (await copy({ database, key: from }, destination, replaces)) !== 'string');
+}
+
+export const RENAME_COMMANDS: readonly KeyCommand[] = [
+  renameCommand('rename', true),
+  renameCommand('renamenx', false),
+  {
+    ...keyCommand('copy', -3, true, [1, 2, 1], (given) => {
+      onlyKeyOf(given.slice(0, 2));
+      throw new RedisError(SAME_KEY_ERROR);
+    }),
+    runAlone: runCopy,
+  },
+];

@@ -1,0 +1,95 @@
+import { byteText, MemDbError, Namespace, textBytes, type WatchNews, WatchState } from '@memdb/protocol';
+import type { Timers } from '../../ports/timers.js';
+import { databaseOfKey, prefixOfDatabase } from '../commands/database-prefix.js';
+import { literalPrefix, matchesGlob } from '../commands/glob.js';
+import { Pushes, type Reply } from '../commands/reply.js';
+import type { NodeDatabase } from './node-database.js';
+
+/** The parts of a connection that its subscriptions use. */
+export interface Subscriber {
+  readonly closed: boolean;
+  /** Sends messages. A client that is too far behind is disconnected instead. */
+  push(messages: Pushes): void;
+  /** Resolves once the client has read enough of its output, or is gone. */
+  drained(): Promise<void>;
+  /** Closes the connection. */
+  end(reason: string): void;
+}
+
+/** A channel or pattern that hears of changed keys. */
+export interface KeyspaceSubscription {
+  readonly name: Uint8Array;
+  readonly isPattern: boolean;
+  readonly watch: WatchState;
+}
+
+const KEYSPACE = '__keyspace@';
+const KEYEVENT = '__keyevent@';
+const RETRY_MS = 200;
+/** The change feed says what a key holds, not which command wrote it. So one event stands for all writes of a type. */
+const WRITE_EVENTS = { string: 'set', hash: 'hset', set: 'sadd', zset: 'zadd', list: 'lpush' } as const;
+
+/** Whether a channel, or every channel that a pattern matches, is one of keyspace notifications. */
+export function isKeyspaceName(name: Uint8Array): boolean {
+  return /^__key(?:space|event)@/.test(byteText(name));
+}
+
+/** The subscription to the change feed that a channel or pattern needs; undefined if it hears of no key. */
+export function keyspaceSubscriptionOf(name: Uint8Array, isPattern: boolean): KeyspaceSubscription | undefined {
+  const prefix = watchedPrefix(name, isPattern);
+  return prefix && { name, isPattern, watch: new WatchState(Namespace.key, prefix, 'now', true) };
+}
+
+function watchedPrefix(name: Uint8Array, isPattern: boolean): Uint8Array | undefined {
+  const literal = byteText(isPattern ? literalPrefix(name) : name);
+  const [, kind, database, key] = /^__(keyspace|keyevent)@(\d{1,2})__:(.*)$/s.exec(literal) ?? [];
+  if (kind !== undefined)
+    return textBytes(byteText(prefixOfDatabase(BigInt(database))) + (kind === 'keyspace' ? key : ''));
+  const isOpen = isPattern && literal.length < name.length;
+  const mayMatch = [KEYSPACE, KEYEVENT].some((start) => start.startsWith(literal) || literal.startsWith(start));
+  return isOpen && mayMatch ? textBytes('') : undefined;
+}
+
+export interface NotificationRoute {
+  readonly database: NodeDatabase;
+  readonly subscriber: Subscriber;
+  readonly timers: Timers;
+}
+
+/** Follows the cluster's change feed while `isActive`, and polls for more only when the client has read the last. */
+export async function forwardNotifications(
+  subscription: KeyspaceSubscription,
+  { database, subscriber, timers }: NotificationRoute,
+  isActive: () => boolean,
+): Promise<void> {
+  const { watch } = subscription;
+  while (isActive()) {
+    try {
+      const reply = await database.watch(watch.request());
+      if (!isActive()) return;
+      // A closed connection is how Redis clients learn that messages were lost. They then subscribe again.
+      if (reply.isGap) subscriber.end('keyspace notifications may have been missed');
+      else subscriber.push(new Pushes(watch.take(reply).flatMap((news) => keyspaceMessagesFor(subscription, news))));
+      await subscriber.drained();
+    } catch (error) {
+      if (!(error instanceof MemDbError)) throw error;
+      if (!error.retryable) subscriber.end(error.message);
+      await new Promise<void>((resolve) => timers.start(RETRY_MS, resolve));
+    }
+  }
+}
+
+function keyspaceMessagesFor({ name, isPattern }: KeyspaceSubscription, news: WatchNews): Reply[][] {
+  if (!('key' in news)) return [];
+  const removal = news.expiresAtMs === 0 ? 'del' : 'expired';
+  const event = news.kind === 'put' ? WRITE_EVENTS[news.collection ?? 'string'] : removal;
+  const { database, key } = databaseOfKey(news.key);
+  const notifications = [
+    [textBytes(`${KEYSPACE}${database}__:${byteText(key)}`), event],
+    [textBytes(`${KEYEVENT}${database}__:${event}`), key],
+  ] as const;
+  return notifications.flatMap(([channel, message]) => {
+    if (isPattern) return matchesGlob(name, channel) ? [['pmessage', name, channel, message]] : [];
+    return byteText(name) === byteText(channel) ? [['message', channel, message]] : [];
+  });
+}

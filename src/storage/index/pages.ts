@@ -1,0 +1,301 @@
+import { viewOf } from '@memdb/protocol';
+import { PAGE_PIN_TIMEOUT_SWEEPS } from '../../model/limits.js';
+import { CHILD_COUNT_BYTES, contentsOffset, latin1Of, PAGE_KEY_BYTES, PAGE_NAME_BYTES } from '../../model/page.js';
+import { lengthOf, RECORD_HEADER_BYTES, recordKindLength } from '../../model/record.js';
+import type { Segment } from '../log/segment.js';
+import type { SegmentTable } from '../log/segment-table.js';
+import { verifyRecord } from '../log/verify-record.js';
+import { PageTable } from './page-table.js';
+
+/**
+ * Lowest bit of a page's state word: set once all the page's descendants are stored on this node. The other bits hold
+ * its reference count.
+ */
+const SUBTREE_COMPLETE_FLAG = 1;
+const REFERENCE_COUNT_UNIT = 2;
+const PAGE_BODY_OFFSET: number = RECORD_HEADER_BYTES + PAGE_KEY_BYTES;
+
+/** The pages that arrived for one key before the tree root that refers to them, and are kept from being freed. */
+interface PinnedPages {
+  /** The names (ids) of the pinned pages, as three 32-bit words each. */
+  names: number[];
+  sweeps: number;
+}
+
+/**
+ * The B+tree pages of collections that this node stores, with reference counts
+ * (docs/design/collections.md#freeing-pages).
+ *
+ * A page is **whole** once all its descendants are stored. A reference comes from a key's stored tree root, from a
+ * whole page, or is the **pin** that a page has from its arrival until a root reaches it. A page without references is
+ * freed.
+ *
+ * Invariant: all pages that a stored root refers to are whole.
+ */
+export class Pages {
+  /** Total size of the log records of all stored collection pages. */
+  recordBytes = 0;
+  /**
+   * Whether page reference counts are maintained. False during recovery, which also reads old tree roots whose pages
+   * were freed long ago.
+   */
+  isCountingReferences = false;
+  readonly #segments: SegmentTable;
+  #table: PageTable = new PageTable();
+  readonly #pinned: Map<number, PinnedPages> = new Map();
+  /**
+   * The pages that lost their last reference and wait to be freed, as three 32-bit words of id each. A page may be
+   * referenced again before it is freed.
+   */
+  readonly #unreferenced: number[] = [];
+  /** Number of pages stored since the last `free` call. The next call may free that many more, so that it keeps up. */
+  #pagesAddedSinceFree = 0;
+
+  constructor(segments: SegmentTable) {
+    this.#segments = segments;
+  }
+
+  get count(): number {
+    return this.#table.size;
+  }
+
+  get indexBytes(): number {
+    return this.#table.bytes;
+  }
+
+  /** Whether some pages still wait for the tree root that refers to them, or wait to be freed. */
+  get hasPinnedOrUnfreedPages(): boolean {
+    return this.#pinned.size !== 0 || this.#unreferenced.length !== 0;
+  }
+
+  /**
+   * Returns the body of the page with this name (id) after verifying its checksum; undefined if the page is not stored
+   * here. Hot path.
+   */
+  read(name: string): string | undefined {
+    if (!this.#table.find(readInt32OfPageName(name, 0), readInt32OfPageName(name, 4), readInt32OfPageName(name, 8)))
+      return undefined;
+    const { location } = this.#table;
+    const segment = this.#segments.segmentAt(location);
+    const offset = this.#segments.offsetAt(location);
+    verifyRecord(segment, offset);
+    return latin1Of(
+      segment.bytes,
+      offset + PAGE_BODY_OFFSET,
+      offset + lengthOf(recordKindLength(segment.view, offset)),
+    );
+  }
+
+  has(name: string): boolean {
+    return this.#table.find(readInt32OfPageName(name, 0), readInt32OfPageName(name, 4), readInt32OfPageName(name, 8));
+  }
+
+  /**
+   * If the page in the incoming record at `view[at]` is already stored, keeps it from being freed until its tree root
+   * arrives, and returns true. Hot path.
+   */
+  pinIfAlreadyStored(view: DataView, at: number): boolean {
+    const isHeld = this.#table.findAt(view, at + RECORD_HEADER_BYTES);
+    if (isHeld) this.#pinFoundPage(view, at);
+    return isHeld;
+  }
+
+  /** Adds the log record of a collection page to the index, replacing any earlier record of that page. Hot path. */
+  add(segment: Segment, offset: number): void {
+    const { view } = segment;
+    const table = this.#table;
+    const location = this.#segments.locationOf(segment, offset);
+    const at = offset + RECORD_HEADER_BYTES;
+    if (table.findAt(view, at)) {
+      this.#markPageRecordDead(table.location);
+      table.location = location;
+    } else table.insert(view.getInt32(at, true), view.getInt32(at + 4, true), view.getInt32(at + 8, true), location);
+    segment.markLive(offset, segment.recordSizeAt(offset));
+    this.recordBytes += segment.recordSizeAt(offset);
+    this.#pagesAddedSinceFree++;
+    if (this.isCountingReferences) this.#pinFoundPage(view, offset);
+  }
+
+  /** Whether the page record at `offset` is still in use, that is, the index points to it. Hot path. */
+  isLive(segment: Segment, offset: number): boolean {
+    const isInside = offset + PAGE_BODY_OFFSET <= segment.tail;
+    return (
+      isInside &&
+      this.#table.findAt(segment.view, offset + RECORD_HEADER_BYTES) &&
+      this.#table.location === this.#segments.locationOf(segment, offset)
+    );
+  }
+
+  /** Points the index to a page record's new location after it was copied. False if the record is not live. */
+  relocate(from: Segment, fromOffset: number, to: Segment, toOffset: number): boolean {
+    if (!this.isLive(from, fromOffset)) return false;
+    this.#table.location = this.#segments.locationOf(to, toOffset);
+    return true;
+  }
+
+  /**
+   * Whether all descendants of the tree root or page at `view[start]` are stored on this node. If not, adds the names
+   * of up to `most` missing pages to `absent`. Hot path: it skips subtrees known to be complete.
+   */
+  hasAllDescendantPages(view: DataView, start: number, absent?: string[], most = 0): boolean {
+    let holdsAll = true;
+    for (let at = start + CHILD_COUNT_BYTES, end = contentsOffset(view, start); at < end; at += PAGE_NAME_BYTES) {
+      if (this.#isSubtreeComplete(view, at, absent, most)) continue;
+      holdsAll = false;
+      if (absent === undefined || absent.length >= most) break;
+    }
+    return holdsAll;
+  }
+
+  hasAllPagesOfRoot(root: Uint8Array): boolean {
+    return this.hasAllDescendantPages(viewOf(root), 0);
+  }
+
+  #isSubtreeComplete(view: DataView, nameAt: number, absent: string[] | undefined, most: number): boolean {
+    const table = this.#table;
+    if (!table.findAt(view, nameAt)) {
+      absent?.push(
+        latin1Of(new Uint8Array(view.buffer, view.byteOffset + nameAt, PAGE_NAME_BYTES), 0, PAGE_NAME_BYTES),
+      );
+      return false;
+    }
+    if ((table.state & SUBTREE_COMPLETE_FLAG) !== 0) return true;
+    const segment = this.#segments.segmentAt(table.location);
+    const offset = this.#segments.offsetAt(table.location);
+    verifyRecord(segment, offset);
+    if (!this.hasAllDescendantPages(segment.view, offset + PAGE_BODY_OFFSET, absent, most)) return false;
+    this.#adjustChildReferenceCounts(segment.view, offset + PAGE_BODY_OFFSET, REFERENCE_COUNT_UNIT);
+    table.findAt(view, nameAt);
+    table.state |= SUBTREE_COMPLETE_FLAG;
+    return true;
+  }
+
+  /**
+   * Increments the reference counts of the pages that a key's newly stored tree root points to. Throws if a page is
+   * missing. Hot path.
+   */
+  addReferencesOfRoot(hash: number, view: DataView, start: number): void {
+    if (!this.hasAllDescendantPages(view, start)) throw new Error('a root was stored without all of its pages');
+    this.#adjustChildReferenceCounts(view, start, REFERENCE_COUNT_UNIT);
+    const pinned = this.#pinned.size === 0 ? undefined : this.#pinned.get(hash);
+    if (pinned !== undefined) this.#unpinPages(hash, pinned, 2 * REFERENCE_COUNT_UNIT);
+  }
+
+  /** Decrements the reference counts of the pages that a replaced or erased tree root points to. Hot path. */
+  removeReferencesOfRoot(view: DataView, start: number): void {
+    this.#adjustChildReferenceCounts(view, start, -REFERENCE_COUNT_UNIT);
+  }
+
+  #adjustChildReferenceCounts(view: DataView, start: number, change: number): void {
+    const table = this.#table;
+    for (let at = start + CHILD_COUNT_BYTES, end = contentsOffset(view, start); at < end; at += PAGE_NAME_BYTES) {
+      if (!table.findAt(view, at)) throw new Error('a page was freed while it had a reference');
+      table.state += change;
+      if (table.state < REFERENCE_COUNT_UNIT)
+        this.#unreferenced.push(view.getInt32(at, true), view.getInt32(at + 4, true), view.getInt32(at + 8, true));
+    }
+  }
+
+  #pinFoundPage(view: DataView, offset: number): void {
+    const at = offset + RECORD_HEADER_BYTES;
+    const hash = view.getUint32(at + PAGE_NAME_BYTES, true);
+    let pinned = this.#pinned.get(hash);
+    if (pinned === undefined) {
+      pinned = { names: [], sweeps: 0 };
+      this.#pinned.set(hash, pinned);
+    }
+    pinned.names.push(view.getInt32(at, true), view.getInt32(at + 4, true), view.getInt32(at + 8, true));
+    this.#table.state += REFERENCE_COUNT_UNIT;
+  }
+
+  /**
+   * Releases the temporary reference (pin) on each of a key's pinned pages whose state word, which holds the reference
+   * count, is at least `least`.
+   */
+  #unpinPages(hash: number, pinned: PinnedPages, least: number): void {
+    const table = this.#table;
+    const { names } = pinned;
+    const kept: number[] = [];
+    for (let at = 0; at < names.length; at += 3) {
+      if (!table.find(names[at], names[at + 1], names[at + 2])) throw new Error('a pinned page was freed');
+      if (table.state < least) kept.push(names[at], names[at + 1], names[at + 2]);
+      else {
+        table.state -= REFERENCE_COUNT_UNIT;
+        if (table.state < REFERENCE_COUNT_UNIT) this.#unreferenced.push(names[at], names[at + 1], names[at + 2]);
+      }
+    }
+    pinned.names = kept;
+    if (kept.length === 0) this.#pinned.delete(hash);
+  }
+
+  /** Restarts the timeout after which a key's pages are freed if no tree root has come to refer to them. */
+  renewPagePins(hash: number): void {
+    const pinned = this.#pinned.get(hash);
+    if (pinned !== undefined) pinned.sweeps = 0;
+  }
+
+  /**
+   * Called periodically: releases the pages whose tree root did not arrive in time. Returns whether any pages wait to
+   * be freed.
+   */
+  sweep(): boolean {
+    for (const [hash, pinned] of this.#pinned)
+      if (++pinned.sweeps > PAGE_PIN_TIMEOUT_SWEEPS) this.#unpinPages(hash, pinned, 0);
+    return this.#unreferenced.length !== 0;
+  }
+
+  /** Frees about `most` unreferenced pages. Returns whether more remain to be freed. Hot path. */
+  free(most: number): boolean {
+    const table = this.#table;
+    const names = this.#unreferenced;
+    for (let left = most + this.#pagesAddedSinceFree; left > 0 && names.length !== 0; left--) {
+      const third = names.pop() as number;
+      const second = names.pop() as number;
+      if (!table.find(names.pop() as number, second, third) || table.state >= REFERENCE_COUNT_UNIT) continue;
+      const { location, state } = table;
+      table.erase();
+      const segment = this.#segments.segmentAt(location);
+      const offset = this.#segments.offsetAt(location);
+      // A flipped bit in the name of a child would free another page.
+      verifyRecord(segment, offset);
+      this.#markPageRecordDead(location);
+      if (state === SUBTREE_COMPLETE_FLAG)
+        this.#adjustChildReferenceCounts(segment.view, offset + PAGE_BODY_OFFSET, -REFERENCE_COUNT_UNIT);
+    }
+    this.#pagesAddedSinceFree = 0;
+    return names.length !== 0;
+  }
+
+  /** Frees the pages that no key's tree refers to. Call at the end of recovery, once all references are counted. */
+  freeUnreachablePages(): void {
+    this.#table.each((first, second, third, state) => {
+      if (state < REFERENCE_COUNT_UNIT) this.#unreferenced.push(first, second, third);
+    });
+    this.free(Number.POSITIVE_INFINITY);
+  }
+
+  /** Empties the page index, before it is rebuilt from the log. */
+  clear(): void {
+    this.#table = new PageTable();
+    this.#pinned.clear();
+    this.#unreferenced.length = 0;
+    this.recordBytes = 0;
+    this.isCountingReferences = false;
+  }
+
+  #markPageRecordDead(location: number): void {
+    const segment = this.#segments.segmentAt(location);
+    const offset = this.#segments.offsetAt(location);
+    segment.markDead(offset, segment.recordSizeAt(offset));
+    this.recordBytes -= segment.recordSizeAt(offset);
+  }
+}
+
+function readInt32OfPageName(name: string, at: number): number {
+  return (
+    name.charCodeAt(at) |
+    (name.charCodeAt(at + 1) << 8) |
+    (name.charCodeAt(at + 2) << 16) |
+    (name.charCodeAt(at + 3) << 24)
+  );
+}

@@ -1,0 +1,108 @@
+import test from 'ava';
+import { Collection, decodeRoot, encodeRoot } from '../../src/collections/collection.js';
+import { PageReader } from '../../src/collections/page-reader.js';
+import { Tree } from '../../src/collections/tree.js';
+import { PAGE_BYTES } from '../../src/model/limits.js';
+import { PageNameGenerator } from '../../src/model/page.js';
+
+/** A store of pages, and `commit`, which writes a tree and reads it back as the next round would. */
+function pageStore() {
+  const bodies = new Map<string, string>();
+  const names = new PageNameGenerator(1, 1);
+  const pages = new PageReader({ read: (name) => bodies.get(name) });
+  const written: string[] = [];
+  const commit = (tree: Tree): Tree => {
+    const root = encodeRoot({ collection: new Collection(1, tree), replies: [] }, (body) => {
+      const name = names.next();
+      bodies.set(name, body);
+      written.push(body);
+      return name;
+    });
+    return decodeRoot(root, pages).collection?.tree.fork() ?? new Tree(pages);
+  };
+  return { empty: new Tree(pages), commit, written };
+}
+
+function randomOf(seed: number) {
+  let state = seed;
+  return (bound: number): number => {
+    state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
+    return Math.floor((state / 2 ** 32) * bound);
+  };
+}
+
+function entriesOf(tree: Tree, from = 0, to = tree.count, isReversed = false): string[] {
+  const entries: string[] = [];
+  tree.each(from, to, (key, value) => entries.push(`${key}=${value}`), isReversed);
+  return entries;
+}
+
+test('a B+tree matches a reference map after random puts and deletes, also once it is written to pages', (t) => {
+  const below = randomOf(1);
+  const { empty, commit } = pageStore();
+  const model = new Map<string, string>();
+  let tree = empty;
+  for (let step = 0; step < 6000; step++) {
+    const key = `${below(1500)}`.padEnd(below(50) === 0 ? 700 : 0, '\xff');
+    if (below(10) < (step % 3000 < 1500 ? 8 : 1)) {
+      const value = 'v'.repeat(below(20) === 0 ? 300 : below(40));
+      if (tree.put(key, value) === model.has(key)) t.fail(`put of ${key} at step ${step}`);
+      model.set(key, value);
+    } else if (tree.delete(key) !== model.delete(key)) t.fail(`delete of ${key} at step ${step}`);
+    if (below(7) === 0) tree = commit(tree);
+    if (step % 250 !== 0) continue;
+    const keys = [...model.keys()].sort();
+    t.deepEqual(
+      entriesOf(tree),
+      keys.map((one) => `${one}=${model.get(one)}`),
+    );
+    t.is(tree.rankOf(key), keys.filter((one) => one < key).length);
+    t.is(tree.bytes, [...model].flat().join('').length);
+  }
+});
+
+test('a B+tree used as a list matches a reference array after inserts, replacements and range removals', (t) => {
+  const below = randomOf(2);
+  const { empty, commit } = pageStore();
+  const model: string[] = [];
+  let tree = empty;
+  for (let step = 0; step < 6000; step++) {
+    const value = `${step}`.padEnd(below(30) === 0 ? 400 : 60);
+    const rank = [0, model.length, below(model.length)][below(3)];
+    if (below(20) !== 0) {
+      const replaces = rank < model.length && below(5) === 0;
+      if (replaces) tree.replaceAt(rank, value);
+      else tree.insertAt(rank, value);
+      model.splice(rank, Number(replaces), `=${value}`);
+    } else tree.cut(rank, rank + model.splice(rank, below(below(40) === 0 ? 1500 : 20)).length);
+    if (below(7) === 0) tree = commit(tree);
+    if (step % 250 !== 0) continue;
+    t.deepEqual(entriesOf(tree), model);
+    t.deepEqual(entriesOf(tree, rank, rank + 50, true), model.slice(rank, rank + 50).reverse());
+  }
+});
+
+test('modifying a copy-on-write fork of a tree leaves the original unchanged', (t) => {
+  const { empty: origin } = pageStore();
+  for (let at = 0; at < 2000; at++) origin.put(`${at}`, 'first');
+  const before = entriesOf(origin);
+  const fork = origin.fork();
+  for (let at = 0; at < 2000; at += 3) fork.put(`${at}`, 'second');
+  fork.cut(100, 1700);
+  t.deepEqual(entriesOf(origin), before);
+  t.is(fork.count, 400);
+});
+
+test('appending to a long list rewrites only the pages above the new element, and no earlier large value', (t) => {
+  const { empty, commit, written } = pageStore();
+  for (let at = 0; at < 50_000; at++) empty.insertAt(at, 'j'.repeat(100));
+  let tree = commit(empty);
+  t.true(written.join('').length < 1.1 * 50_000 * 100, 'a queue leaves full pages behind');
+  written.length = 0;
+  tree.insertAt(tree.count, 'L'.repeat(5000));
+  tree = commit(tree);
+  written.length = 0;
+  tree.insertAt(tree.count, 'j');
+  commit(tree);
+  t.true(written.length <= 3 && written.every(({ length }) => length < 1.5 * PAGE_BYTES));
+});

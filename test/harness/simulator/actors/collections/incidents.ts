@@ -1,0 +1,96 @@
+import type { Words } from '../../../../redis/support/raw-redis.js';
+import type { Value } from '../../checks/collection-model.js';
+import type { Actor, WorkloadContext } from '../../run/workload.js';
+import type { SimRandom } from '../../world/sim-random.js';
+import type { SimPorts } from '../../world/sim-world.js';
+import { dialAnyMember, type RedisConnection } from '../redis-connection.js';
+import { decoded, failureOf, padded } from './words.js';
+
+/** The reply to a command, or why there is none. */
+export type Answer = { readonly value: Value } | 'void' | 'unknown';
+
+/**
+ * A program of the Redis endpoint that stages small incidents, each on keys of its own, so that no later command hides
+ * what went wrong in one.
+ */
+export abstract class Incidents implements Actor {
+  /** The keys that it has used. */
+  readonly keys: string[] = [];
+  protected readonly context: WorkloadContext;
+  protected readonly random: SimRandom;
+  readonly #name: string;
+  readonly #ports: SimPorts;
+  /** The chance that an action begins an incident. */
+  readonly #share: number;
+  #running = 0;
+
+  constructor(context: WorkloadContext, name: string, share: number) {
+    this.context = context;
+    this.random = context.world.random.fork(name);
+    this.#name = name;
+    this.#ports = context.world.createPorts(name, true);
+    this.#share = share;
+  }
+
+  protected abstract stage(): Promise<void>;
+
+  /** Checks the end of all incidents, once the faults are healed and the cluster is at rest. */
+  abstract judge(): Promise<void>;
+
+  act(): void {
+    if (!this.random.chance(this.#share)) return;
+    this.#running++;
+    void this.stage().then(() => this.#running--);
+  }
+
+  unanswered(): string[] {
+    return this.#running === 0 ? [] : [`${this.#running} incidents of ${this.#name}`];
+  }
+
+  protected newKey(): string {
+    const key = `redis:${this.#name}-${this.keys.length}`;
+    this.keys.push(key);
+    return key;
+  }
+
+  protected pause(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#ports.timers.start(ms, resolve));
+  }
+
+  /** A connection to any member, which is drawn from `random`. It is ready or closed. */
+  protected async connect(random: SimRandom = this.random): Promise<RedisConnection> {
+    const connection = dialAnyMember(this.context.cluster, this.#ports, random);
+    await connection.settled;
+    return connection;
+  }
+
+  /** Sends a command, whose second word is its key or channel. */
+  protected ask(connection: RedisConnection, words: Words): Promise<Answer> {
+    if (!connection.isReady) return Promise.resolve('void');
+    const { journal } = this.context;
+    const text = `${this.#name} at ${connection.host}: ${words.slice(0, 6).join(' ')}`;
+    journal.note(words[1], () => text);
+    return new Promise((resolve) => {
+      connection.send([words.map(padded)], (_, reply) => {
+        journal.note(words[1], () => `${text} -> ${JSON.stringify(reply?.slice(0, 120))}`);
+        resolve(failureOf(reply) ?? { value: decoded(reply ?? '') });
+      });
+    });
+  }
+
+  /** Sends a command over a connection of its own. */
+  protected async askAny(words: Words): Promise<Answer> {
+    const connection = await this.connect();
+    const answer = await this.ask(connection, words);
+    connection.close();
+    return answer;
+  }
+
+  /** The reply to a read in a healthy cluster. */
+  protected async readAtEnd(words: Words): Promise<readonly Value[]> {
+    const answer = await this.askAny(words);
+    if (typeof answer === 'object' && Array.isArray(answer.value)) return answer.value;
+    this.context.broken.add(`it cannot be read at the end: ${JSON.stringify(answer)}`, words[1]);
+    return [];
+  }
+}

@@ -1,0 +1,55 @@
+import test from 'ava';
+import fc from 'fast-check';
+import { clientAt, PASSWORD, startCluster } from './support/node-client.js';
+import { COLLECTION_CONVERSATIONS, OTHER_TYPES } from './support/random-collection-commands.js';
+import { RawRedis } from './support/raw-redis.js';
+import { startRedis, whyNoRedis } from './support/redis-process.js';
+import { isSameCollectionReply } from './support/same-collection-reply.js';
+import { answersTo } from './support/same-reply.js';
+
+const COMMANDS = Number(process.env.REDIS_COMMANDS ?? 2000);
+/** The approximate number of commands in one conversation. */
+const COMMANDS_EACH = 75;
+const NODES = Number(process.env.REDIS_NODES ?? 1);
+
+test('MemDB answers random commands on collections as Redis 7.0 does', async (t) => {
+  const why = whyNoRedis();
+  if (why !== undefined) {
+    t.log(`skipped: ${why}`);
+    t.pass();
+    return;
+  }
+  const redis = await RawRedis.connect({ path: await startRedis(t, PASSWORD) });
+  t.teardown(() => redis.close());
+  const clients = await Promise.all((await startCluster(t, NODES)).map((node) => clientAt(t, node.redisPort)));
+  let sent = 0;
+  const property = fc.asyncProperty(
+    fc.record({
+      version: fc.constantFrom('2', '3'),
+      isPipelined: fc.boolean(),
+      node: fc.nat(NODES - 1),
+      database: fc.constantFrom('0', '0', '1'),
+    }),
+    COLLECTION_CONVERSATIONS,
+    async ({ version, isPipelined, node, database }, commands) => {
+      const servers = [clients[node], redis];
+      const begin = [
+        ['reset'],
+        ['hello', version, 'auth', 'default', PASSWORD],
+        ['flushall'],
+        ['select', database],
+        ...OTHER_TYPES,
+      ];
+      await Promise.all(servers.map((server) => server.sendInTurn(begin)));
+      const [ours, theirs] = await Promise.all(
+        servers.map((server) => (isPipelined ? server.send(commands) : server.sendInTurn(commands))),
+      );
+      const difference = answersTo(commands, ours, theirs).find((answers) => !isSameCollectionReply(answers));
+      if (difference !== undefined) throw new Error(JSON.stringify(difference));
+      sent += commands.length;
+    },
+  );
+  await fc.assert(property, { numRuns: Math.ceil(COMMANDS / COMMANDS_EACH), includeErrorInReport: true });
+  t.log(`${sent} commands`);
+  t.pass();
+});
