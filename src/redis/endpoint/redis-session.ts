@@ -3,6 +3,7 @@ import { SESSION_OUTPUT_PAUSE_BYTES } from '../../model/limits.js';
 import type { LogLevel } from '../../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../replies/replies.js';
+import { StorageError } from '../../storage/log/storage-error.js';
 import type { Arguments } from '../commands/arguments.js';
 import { type Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { REPLY_BYTES_MAX } from '../commands/reply-size.js';
@@ -318,10 +319,21 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     if (running instanceof Promise) {
       running.then(
         (reply) => this.#queueReply(number, reply),
-        (error) => this.#queueReply(number, this.#errorReply(name, error)),
+        (error) => this.#fail(number, name, error),
       );
     } else this.#queueReply(number, running);
     return true;
+  }
+
+  #fail(number: number, name: Uint8Array, error: unknown): void {
+    if (!(error instanceof StorageError)) {
+      this.#queueReply(number, this.#errorReply(name, error));
+      return;
+    }
+    // Damaged memory must end the node, and inside a promise the error would not.
+    this.#context.timers.endOfTurn(() => {
+      throw error;
+    });
   }
 
   #errorReply(name: Uint8Array, error: unknown): RedisError {

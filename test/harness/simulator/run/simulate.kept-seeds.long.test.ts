@@ -22,7 +22,8 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
   ],
   collections: [6],
   // The pull for a RENAME read its root from a buffer that the next operation had overwritten.
-  'redis-collections': [2],
+  // In 323 the Redis endpoint answered a command that had found damaged memory, and the node went on.
+  'redis-collections': [2, 323],
   counters: [1563891590, 1563891305, 1563891331],
   // Records never sent to a new replica; data for a reconfiguration aborted while the next epoch was being synced.
   moves: [822971307, 1500104291],
