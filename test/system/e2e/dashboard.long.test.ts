@@ -474,7 +474,9 @@ async function showsLimit(
   t.regex((await page.locator('.notice.critical').textContent()) ?? '', /max_entries \(10000\) is reached.* raise it/);
   for (const width of [1200, 760, 400]) {
     await page.setViewportSize({ width, height: 900 });
-    await page.waitForFunction('document.documentElement.scrollWidth <= innerWidth');
+    // `waitForFunction` polls with `eval`, which the page's content security policy forbids.
+    while (!(await page.evaluate('document.documentElement.scrollWidth <= innerWidth')))
+      await page.evaluate('new Promise(requestAnimationFrame)');
   }
 }
 

@@ -181,7 +181,7 @@ test.serial(
     const { node, start, http } = await prepareServer(t);
     let server = await start(2);
     // The join must be over, so that the next pending reconfiguration is the departure.
-    await server.printed(/"members":2,"pending":false/);
+    await server.printed(/"process":1,"event":"epoch",.*"members":2,"pending":false/);
     await stop(server);
     const words = (processes: number) => [
       'server',
@@ -190,7 +190,8 @@ test.serial(
       ...settings(`node.processes=${processes}`),
     ];
     server = startMemDb(t, words(1), node);
-    await server.printed(/"pending":true/);
+    // `epoch-proposed` has the same fields, but a proposal that is interrupted may never be decided.
+    await server.printed(/"event":"epoch",.*"pending":true/);
     await stop(server);
     server = startMemDb(t, words(2), node);
     await server.printed(/"process":2,"event":"process-serving".*"member":3/);
