@@ -11,8 +11,11 @@ import { STAMP_BYTES } from './stamp.js';
  * message   u8 1 sharded · u32 length of the channel · channel · payload
  */
 
-/** The types of collections. The numbers are part of the formats of log and protocol. */
-export const CollectionType = { hash: 1, set: 2, zset: 3, list: 4 } as const;
+/**
+ * The types of collections. A `database` is the root key of an atomic database. The numbers are part of the formats of
+ * log and protocol.
+ */
+export const CollectionType = { hash: 1, set: 2, zset: 3, list: 4, stream: 5, database: 6 } as const;
 export type CollectionTypeName = keyof typeof CollectionType;
 
 const TYPE_NAMES = Object.keys(CollectionType) as CollectionTypeName[];

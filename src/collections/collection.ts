@@ -12,11 +12,11 @@ import {
 } from './tree-node.js';
 
 /**
- * An immutable, non-empty hash, set, sorted set or list. A command that writes works on a copy-on-write fork of its
+ * An immutable, non-empty hash, set, sorted set, list, stream or atomic database. A command that writes works on a copy-on-write fork of its
  * tree.
  */
 export class Collection implements CollectionSummary {
-  /** Whether this is a hash, set, sorted set or list, as a `CollectionType` value. */
+  /** A `CollectionType` value. */
   readonly type: number;
   readonly tree: Tree;
 

@@ -13,6 +13,8 @@ export interface CommandsCall {
   /** The key's current content. Its `collection`, if set, is a full `Collection` and not just a summary. */
   readonly content: KeyContent;
   readonly hash: number;
+  /** The number of the Redis database to which the key belongs. If that is atomic, the key is its root. */
+  readonly database: number;
   /** Size limit in bytes for each argument of the commands. */
   readonly valueBytesMax: number;
   readonly pages: PageReader;
@@ -28,6 +30,8 @@ export interface CommandsOutcome {
   readonly reply: Span;
   /** The key's new content; undefined if nothing was written. */
   readonly next: Omit<KeyContent, 'stamp'> | undefined;
+  /** The keys of an atomic database for which a blocked client may be waiting. */
+  readonly readyKeys: Iterable<string> | undefined;
 }
 
 /**

@@ -7,30 +7,41 @@ export interface PageSource {
   read(name: string): string | undefined;
 }
 
-/** Largest encoded size of a tree node that is cached. Only nodes with very long keys exceed it. */
-const CACHED_NODE_BYTES_MAX: number = 4 * PAGE_BYTES;
+/** Largest page that is cached. Only long strings, and nodes with very long keys, exceed it. */
+const CACHED_PAGE_BYTES_MAX: number = 4 * PAGE_BYTES;
 
-/** Decodes stored pages into B+tree nodes, and caches the recently used ones. Throws if a page is missing. Hot path. */
+const decodeNode = (body: string): TreeNode => new PageBodyParser(body).node();
+
+/** Decodes stored pages, and caches the recently used ones. Throws if a page is missing. Hot path. */
 export class PageReader {
   readonly #source: PageSource;
-  #recent: Map<string, TreeNode> = new Map();
-  #older: Map<string, TreeNode> = new Map();
+  #recent: Map<string, object> = new Map();
+  #older: Map<string, object> = new Map();
 
   constructor(source: PageSource) {
     this.#source = source;
   }
 
   node(name: string): TreeNode {
-    let node = this.#recent.get(name);
-    if (node !== undefined) return node;
-    node = this.#older.get(name) ?? new PageBodyParser(this.#readPageBody(name)).node();
-    if (node.encodedBytes > CACHED_NODE_BYTES_MAX) return node;
+    return this.decoded(name, decodeNode);
+  }
+
+  /** A page as `decode` returns it. All callers must pass the same function for the same page. */
+  decoded<Decoded extends object>(name: string, decode: (body: string, pages: PageReader) => Decoded): Decoded {
+    let decoded = this.#recent.get(name);
+    if (decoded !== undefined) return decoded as Decoded;
+    decoded = this.#older.get(name);
+    if (decoded === undefined) {
+      const body = this.#readPageBody(name);
+      decoded = decode(body, this);
+      if (body.length > CACHED_PAGE_BYTES_MAX) return decoded as Decoded;
+    }
     if (2 * this.#recent.size >= PAGES_CACHED_MAX) {
       this.#older = this.#recent;
       this.#recent = new Map();
     }
-    this.#recent.set(name, node);
-    return node;
+    this.#recent.set(name, decoded);
+    return decoded as Decoded;
   }
 
   value(value: string | OverflowValueRef): string {

@@ -12,11 +12,21 @@ export interface OverflowValueRef {
   readonly length: number;
 }
 
+/** A value that becomes a page with children of its own, and is then an `OverflowValueRef` to that page. */
+export interface UnwrittenPage {
+  /** The bytes for which it counts in its tree. */
+  readonly length: number;
+  /** Returns the page's body, after passing the new pages below it to `write`. */
+  encode(write: WritePage): string;
+}
+
+export type LeafValue = string | OverflowValueRef | UnwrittenPage;
+
 /**
  * What one entry of a B+tree node holds. In a leaf it is a value. In an inner node it is the name (id) of a child's
  * page, or the child itself if that is not written yet.
  */
-export type Item = string | OverflowValueRef | TreeNode;
+export type Item = LeafValue | TreeNode;
 
 /** A function that stores a new page with this body, and returns the page's name (id). */
 export type WritePage = (body: string) => string;
@@ -84,8 +94,8 @@ export class TreeNode {
     let encoded = 0;
     for (let at = 0; at < keys.length; at++) {
       if (isLeaf) {
-        size += keys[at].length + (items[at] as string | OverflowValueRef).length;
-        encoded += leafEntryBytes(keys[at], items[at] as string | OverflowValueRef);
+        size += keys[at].length + (items[at] as LeafValue).length;
+        encoded += leafEntryBytes(keys[at], items[at] as LeafValue);
       } else {
         count += this.counts[at];
         size += this.sizes[at];
@@ -99,8 +109,9 @@ export class TreeNode {
   }
 }
 
-export function leafEntryBytes(key: string, { length }: string | OverflowValueRef): number {
-  return 3 + key.length + (length > PAGE_INLINE_VALUE_BYTES_MAX ? PAGE_NAME_BYTES : length);
+export function leafEntryBytes(key: string, value: LeafValue): number {
+  const isInline = typeof value === 'string' && value.length <= PAGE_INLINE_VALUE_BYTES_MAX;
+  return 3 + key.length + (isInline ? value.length : PAGE_NAME_BYTES);
 }
 
 /** Encodes a number as a varint (seven bits per character, the lowest first). */
@@ -138,6 +149,10 @@ export class PageBodyParser {
   text(length: number): string {
     this.#at += length;
     return this.#at > this.#text.length ? malformed() : this.#text.substring(this.#at - length, this.#at);
+  }
+
+  rest(): string {
+    return this.text(this.#text.length - this.#at);
   }
 
   name(): string {
@@ -196,12 +211,14 @@ export class PageBodyBuilder {
     return this;
   }
 
-  value(value: string | OverflowValueRef, inlineBytesMax: number): void {
+  value(value: LeafValue, inlineBytesMax: number): void {
     if (typeof value === 'string' && value.length <= inlineBytesMax) {
       this.#contents += varint(2 * value.length) + value;
       return;
     }
-    this.#names += typeof value === 'string' ? this.#write(CHILDLESS_PAGE_PREFIX + value) : value.name;
+    const write = this.#write;
+    if (typeof value === 'string') this.#names += write(CHILDLESS_PAGE_PREFIX + value);
+    else this.#names += 'name' in value ? value.name : write(value.encode(write));
     this.#contents += varint(2 * value.length + 1);
   }
 
@@ -210,7 +227,7 @@ export class PageBodyBuilder {
     for (let at = 0; at < keys.length; at++) {
       const item = items[at];
       this.#contents += varint(keys[at].length) + keys[at];
-      if (isLeaf) this.value(item as string | OverflowValueRef, PAGE_INLINE_VALUE_BYTES_MAX);
+      if (isLeaf) this.value(item as LeafValue, PAGE_INLINE_VALUE_BYTES_MAX);
       else {
         const write = this.#write;
         this.#names += typeof item === 'string' ? item : write(new PageBodyBuilder(write).node(item as TreeNode).body);

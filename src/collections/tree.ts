@@ -1,6 +1,6 @@
 import { PAGE_BYTES } from '../model/limits.js';
 import type { PageReader } from './page-reader.js';
-import { type Item, leafEntryBytes, type OverflowValueRef, TreeNode } from './tree-node.js';
+import { type Item, type LeafValue, leafEntryBytes, type OverflowValueRef, TreeNode } from './tree-node.js';
 
 /**
  * Where in a node an entry was inserted. A node that grows at one end, as in a queue, is split at that end, so that the
@@ -10,6 +10,7 @@ type InsertionSide = 'front' | 'middle' | 'back';
 
 /** Callback for each entry of a range of the tree. Returning `false` stops the iteration. */
 export type VisitEntry = (key: string, value: string, rank: number) => unknown;
+type VisitStored = (key: string, value: LeafValue, rank: number) => unknown;
 
 const EMPTY_LEAF = new TreeNode(true, undefined);
 /** Fewest entries with which an inner node may split. It keeps the tree shallow even if the keys are very long. */
@@ -53,10 +54,16 @@ export class Tree {
   }
 
   get(key: string): string | undefined {
+    const stored = this.storedValueOf(key);
+    return stored === undefined ? undefined : this.#pages.value(stored as string | OverflowValueRef);
+  }
+
+  /** Like `get`, but does not read a value that has a page of its own. */
+  storedValueOf(key: string): LeafValue | undefined {
     let node = this.top;
     while (!node.isLeaf) node = this.#loadNode(node.items[childIndexForKey(node, key)]);
     const at = indexOfFirstKeyAtLeast(node.keys, key);
-    return node.keys[at] === key ? this.#pages.value(node.items[at] as string | OverflowValueRef) : undefined;
+    return node.keys[at] === key ? (node.items[at] as LeafValue) : undefined;
   }
 
   has(key: string): boolean {
@@ -92,7 +99,14 @@ export class Tree {
    * Calls `visit` for the entries at the indexes `[from, to)`, in ascending order or, with `isReversed`, descending.
    */
   each(from: number, to: number, visit: VisitEntry, isReversed = false): void {
-    this.#visitSubtreeRange(this.top, 0, from, to, visit, isReversed);
+    const read: VisitStored = (key, value, rank) =>
+      visit(key, this.#pages.value(value as string | OverflowValueRef), rank);
+    this.#visitSubtreeRange(this.top, 0, from, to, read, isReversed);
+  }
+
+  /** Like `each`, but reads no values. */
+  eachKey(from: number, to: number, visit: (key: string) => unknown): void {
+    this.#visitSubtreeRange(this.top, 0, from, to, visit, false);
   }
 
   #visitSubtreeRange(
@@ -100,7 +114,7 @@ export class Tree {
     first: number,
     from: number,
     to: number,
-    visit: VisitEntry,
+    visit: VisitStored,
     isReversed: boolean,
   ): boolean {
     const { length } = node.keys;
@@ -112,7 +126,7 @@ export class Tree {
       edge += isReversed ? -count : count;
       if (Math.max(start, from) >= Math.min(start + count, to)) continue;
       const goesOn = node.isLeaf
-        ? visit(node.keys[at], this.#pages.value(node.items[at] as string | OverflowValueRef), start)
+        ? visit(node.keys[at], node.items[at] as LeafValue, start)
         : this.#visitSubtreeRange(this.#loadNode(node.items[at]), start, from, to, visit, isReversed);
       if (goesOn === false) return false;
     }
@@ -120,7 +134,7 @@ export class Tree {
   }
 
   /** Sets the value of a key. Returns whether the key is new. */
-  put(key: string, value: string): boolean {
+  put(key: string, value: LeafValue): boolean {
     const { count } = this;
     this.#putAndSplitRoot(key, value, -1, true);
     return this.count > count;
@@ -136,9 +150,9 @@ export class Tree {
     this.#putAndSplitRoot('', value, rank, true);
   }
 
-  #putAndSplitRoot(key: string, value: string, rank: number, replaces: boolean): void {
+  #putAndSplitRoot(key: string, value: LeafValue, rank: number, replaces: boolean): void {
     this.isChanged = true;
-    this.unwrittenBytes += key.length + value.length;
+    this.unwrittenBytes += key.length + (typeof value === 'string' ? value.length : 0);
     const top = this.#writableNodeOf(this.top);
     this.top = top;
     const side = this.#putInSubtree(top, key, value, rank, replaces);
@@ -152,7 +166,7 @@ export class Tree {
   /**
    * Inserts or replaces an entry in the subtree of `node`, at index `rank` or, if that is -1, at the position of `key`.
    */
-  #putInSubtree(node: TreeNode, key: string, value: string, rank: number, replaces: boolean): InsertionSide {
+  #putInSubtree(node: TreeNode, key: string, value: LeafValue, rank: number, replaces: boolean): InsertionSide {
     if (node.isLeaf) return putInLeaf(node, key, value, rank, replaces);
     let at = rank === -1 ? childIndexForKey(node, key) : 0;
     let within = rank;
@@ -264,12 +278,12 @@ export class Tree {
   }
 }
 
-function putInLeaf(leaf: TreeNode, key: string, value: string, rank: number, replaces: boolean): InsertionSide {
+function putInLeaf(leaf: TreeNode, key: string, value: LeafValue, rank: number, replaces: boolean): InsertionSide {
   const at = rank === -1 ? indexOfFirstKeyAtLeast(leaf.keys, key) : rank;
   leaf.size += key.length + value.length;
   leaf.encodedBytes += leafEntryBytes(key, value);
   if (replaces && leaf.keys[at] === key) {
-    const old = leaf.items[at] as string | OverflowValueRef;
+    const old = leaf.items[at] as LeafValue;
     leaf.size -= key.length + old.length;
     leaf.encodedBytes -= leafEntryBytes(key, old);
     leaf.items[at] = value;

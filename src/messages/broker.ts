@@ -8,6 +8,7 @@ import {
   frameOpcode,
   type Message,
   Opcode,
+  textBytes,
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import type { Span } from '../model/span.js';
@@ -150,15 +151,16 @@ export class Broker {
     return receivers + this.#deliverToLocalListeners(topic, message);
   }
 
-  /** Wakes the blocking pops, on all nodes, that wait for this key to get elements. Hot path. */
-  onElements(key: Span): void {
-    let topic: string | undefined;
+  /** Wakes the clients, on all nodes, that wait for elements of the key whose stored name is `key` and `name`. Hot path. */
+  onElements(key: Span, name: string): void {
+    let stored: string | undefined;
     for (const { session, interests } of this.#subscribers.values()) {
       if (interests.counts.size === 0) continue;
-      topic ??= TopicKind.ready + byteText(key.subarray());
-      if (interests.counts.has(topic)) this.#sendToSubscriberNode(session, KEY_READY_KIND, key.subarray());
+      stored ??= byteText(key.subarray()) + name;
+      if (interests.counts.has(TopicKind.ready + stored))
+        this.#sendToSubscriberNode(session, KEY_READY_KIND, textBytes(stored));
     }
-    if (this.#listeners.size !== 0) this.#wakeLocalBlockingPops(key.subarray());
+    if (this.#listeners.size !== 0) this.#wakeLocalBlockingPops(textBytes(stored ?? byteText(key.subarray()) + name));
   }
 
   #sendToSubscriberNode(session: ReplyTarget, form: number, body: Uint8Array): void {

@@ -141,7 +141,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
     generation: identity.generation,
     operationsMax: config.limits.serialOperationsMax ?? SERIAL_OPERATIONS_MAX,
     executor: options.executor,
-    onElements: (key) => broker.onElements(key),
+    onElements: (key, name) => broker.onElements(key, name),
     purgePace: config.limits.purge ?? PURGE_TIMING,
   });
   const watches = new Watches({

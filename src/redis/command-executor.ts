@@ -1,5 +1,7 @@
-import { byteText, encodeMessage, type Message, OutgoingBuffer } from '@memdb/protocol';
+import { byteText, CollectionType, encodeMessage, type Message, OutgoingBuffer } from '@memdb/protocol';
+import { AtomicDatabase } from '../collections/atomic-database.js';
 import type { CommandExecutor, CommandsCall, CommandsOutcome } from '../collections/executor.js';
+import { isAtomicDatabase } from '../model/database-prefix.js';
 import { COLLECTION_REPLY_BYTES_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { Random } from '../ports/random.js';
@@ -7,9 +9,21 @@ import type { Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
 import { StorageError } from '../storage/log/storage-error.js';
 import type { Arguments } from './commands/arguments.js';
+import { AtomicView } from './commands/atomic/atomic-view.js';
+import { PROPOSER_COMMANDS } from './commands/atomic/table.js';
+import { treeOf } from './commands/collections/collection-command.js';
 import { MEMBERS_COMMAND } from './commands/collections/combinations.js';
 import { POP_COMMAND } from './commands/collections/pops.js';
-import { checkArity, commandFinder, type ScriptContext, unknownCommandError } from './commands/command.js';
+import { READ_STREAM_COMMAND } from './commands/collections/stream-reads.js';
+import {
+  type CollectionScope,
+  type Command,
+  checkArity,
+  commandFinder,
+  type FindCommand,
+  type ScriptContext,
+  unknownCommandError,
+} from './commands/command.js';
 import { KeyView, SEVERAL_KEYS_ERROR } from './commands/key-view.js';
 import type { ModifyResult, Plan, ScriptPlan } from './commands/plan.js';
 import { equalsByteRange } from './commands/recent-words.js';
@@ -29,12 +43,21 @@ export interface ExecutorOptions {
   readonly telemetry: Telemetry;
 }
 
-const ALL_COMMANDS = new Map([...COMMANDS, ...[MEMBERS_COMMAND, POP_COMMAND].map((one) => [one.name, one] as const)]);
-const findCommand = commandFinder(() => ALL_COMMANDS);
+function finderWithInternalCommands(commands: ReadonlyMap<string, Command>): FindCommand {
+  const all = new Map(commands);
+  for (const command of [MEMBERS_COMMAND, POP_COMMAND, READ_STREAM_COMMAND]) all.set(command.name, command);
+  return commandFinder(() => all);
+}
+
+const findCommand = finderWithInternalCommands(COMMANDS);
+const findAtomicCommand = finderWithInternalCommands(PROPOSER_COMMANDS);
+const findCommandOfAtomicScript = commandFinder(() => PROPOSER_COMMANDS);
 const [ROOT, ADOPT] = ['memdb.root', 'memdb.adopt'].map((name) => Buffer.from(name));
 
 /** Thrown when the commands must run between two rounds. */
 const NOT_NOW = new Error('the commands cannot end within this turn');
+const OCCUPIED_ROOT_ERROR =
+  'ERR a client of another database has written the key that stores this one; select another database';
 const REPLIES_BYTES_MAX: number = 2 * COLLECTION_REPLY_BYTES_MAX;
 const REPLIES_TOO_LONG = new RedisError(
   `ERR the command was run, but its reply is left out: those of one transaction may have ${REPLIES_BYTES_MAX / 2 ** 20} MiB`,
@@ -44,7 +67,8 @@ const REPLIES_TOO_LONG = new RedisError(
 interface Execution {
   readonly call: CommandsCall;
   readonly commands: readonly Arguments[];
-  readonly view: KeyView;
+  /** The key, or all keys of the atomic database whose root it is. Undefined if that root holds something else. */
+  readonly view: KeyView | AtomicView | undefined;
   readonly context: ScriptContext;
   readonly out: OutgoingBuffer;
   /** The key, as the first command has named it. */
@@ -100,9 +124,10 @@ export class RedisExecutor implements CommandExecutor {
   }
 
   #begin(call: CommandsCall, scripts: ScriptRunning, out: OutgoingBuffer): Execution {
-    const view = new KeyView(call.content);
-    const scope = { pages: call.pages, randomBelow: this.#randomBelow };
-    const context = { nowMs: this.#options.turn.beginMs, scripts, scope };
+    const nowMs = this.#options.turn.beginMs;
+    const scope = { pages: call.pages, randomBelow: this.#randomBelow, nowMs };
+    const context = { nowMs, scripts, scope };
+    const view = isAtomicDatabase(call.database) ? openAtomicView(call, scope) : new KeyView(call.content);
     out.reserve(4);
     return { call, commands: commandsToRun(call.commands, view), view, context, out, key: undefined, replies: 0 };
   }
@@ -119,11 +144,30 @@ export class RedisExecutor implements CommandExecutor {
   }
 }
 
+function openAtomicView(
+  { content, pages, database: number, valueBytesMax }: CommandsCall,
+  scope: CollectionScope,
+): AtomicView | undefined {
+  const { nowMs } = scope;
+  if (content.value !== undefined && content.collection?.type !== CollectionType.database) return undefined;
+  // Each write gives the root a higher stamp, also after it was deleted.
+  const version = content.stamp.counter + 1;
+  const database = new AtomicDatabase(treeOf(content, CollectionType.database, scope), { pages, nowMs, version });
+  database.removeExpired();
+  return new AtomicView(database, { find: findCommandOfAtomicScript, scope, number, valueBytesMax });
+}
+
 /** Decodes the commands. None is run if they begin with a `memdb.unchanged` that does not hold. Hot path. */
-function commandsToRun(encoded: Span, view: KeyView): readonly Arguments[] {
+function commandsToRun(encoded: Span, view: Execution['view']): readonly Arguments[] {
   const commands = decodeCommands(encoded);
   const [first] = commands;
-  if (first?.length !== 4 || !equalsByteRange(UNCHANGED, first[0])) return commands;
+  if (view === undefined || !(first?.length > 0) || !equalsByteRange(UNCHANGED, first[0])) return commands;
+  if (view instanceof AtomicView) {
+    for (let at = 1; at + 1 < first.length; at += 2)
+      if (`${view.database.get(byteText(first[at])).stamp.counter}` !== byteText(first[at + 1])) return [];
+    return commands.slice(1);
+  }
+  if (first.length !== 4) return commands;
   const [counter, node, isPresent] = first.slice(1).map((word) => Number(byteText(word)));
   const then = { stamp: { counter, node }, value: isPresent === 1 ? first[0] : undefined, expiresAtMs: 0 };
   return view.isUnchangedSince(then) ? commands.slice(1) : [];
@@ -159,14 +203,15 @@ function runCommand(execution: Execution, words: Arguments): Reply | Promise<Rep
   }
   const name = words[0];
   const given = words.slice(1);
+  if (view === undefined) throw new RedisError(OCCUPIED_ROOT_ERROR);
+  if (view instanceof AtomicView) return runAtomicCommand(execution, view, name, given);
   const command = findCommand(name);
   if (command === undefined) return view.run({ kind: 'modify', modify: () => runRootCommand(execution, name, given) });
-  if (command.kind !== 'keys' && command.kind !== 'script')
-    throw new RedisError(`ERR '${command.name}' is no command on a key`);
+  if (command.kind !== 'keys' && command.kind !== 'script') throw notOnKeyError(command);
   checkArity(command, given);
   const { plans, join } = command.step(given, context);
   if (call.isReadOnly && (command.kind === 'script' || plans.some(({ plan }) => mayWrite(plan, command.flags))))
-    throw new RedisError(`ERR '${command.name}' may write, so it needs the operation execute`);
+    throw mayWriteError(command);
   for (const { key } of plans) {
     execution.key ??= key;
     if (!equalsByteRange(execution.key, key)) throw new RedisError(SEVERAL_KEYS_ERROR);
@@ -175,6 +220,26 @@ function runCommand(execution: Execution, words: Arguments): Reply | Promise<Rep
   if (command.kind === 'script') throw new RedisError('ERR a script needs its key here');
   return join(plans.map(({ plan }) => view.runPlanOrScript(plan) as Reply));
 }
+
+function runAtomicCommand(
+  { call, context }: Execution,
+  view: AtomicView,
+  name: Uint8Array,
+  given: Arguments,
+): Reply | Promise<Reply> {
+  const command = findAtomicCommand(name);
+  if (command === undefined) throw unknownCommandError(name, given);
+  if (command.kind !== 'keys' && command.kind !== 'script') throw notOnKeyError(command);
+  checkArity(command, given);
+  if (call.isReadOnly && (command.kind === 'script' || command.flags.includes('write'))) throw mayWriteError(command);
+  if (command.kind === 'keys') return view.runCommand(command, given);
+  const { script, call: scriptCall } = command.parse(given, context.scripts);
+  return view.runScript(context.scripts, script, scriptCall);
+}
+
+const notOnKeyError = ({ name }: Command): RedisError => new RedisError(`ERR '${name}' is no command on a key`);
+const mayWriteError = ({ name }: Command): RedisError =>
+  new RedisError(`ERR '${name}' may write, so it needs the operation execute`);
 
 function mayWrite(plan: Plan | ScriptPlan, flags: readonly string[]): boolean {
   return (plan.kind === 'modify' ? plan.remote?.isWrite : undefined) ?? flags.includes('write');
@@ -205,8 +270,10 @@ function addReply(execution: Execution, reply: Reply): void {
 
 function finish({ out, view, replies }: Execution, reply: Span): CommandsOutcome {
   out.view.setUint32(0, replies, true);
-  for (const message of view.messages) appendMessage(out, message);
-  return { reply: reply.point(out.bytes, out.view, 0, out.end), next: view.next };
+  if (view !== undefined) for (const message of view.messages) appendMessage(out, message);
+  reply.point(out.bytes, out.view, 0, out.end);
+  if (view instanceof AtomicView) return { reply, next: view.database.next, readyKeys: view.database.readyKeys };
+  return { reply, next: view?.next, readyKeys: undefined };
 }
 
 function appendMessage(out: OutgoingBuffer, message: Message): void {

@@ -60,7 +60,10 @@ export function applyOperation(draft: ProposalDraft, operation: SerialOperation,
 function applyRedisCommands(draft: ProposalDraft, operation: SerialOperation, context: ApplyContext): boolean {
   const { result, isWrite, valueBytesMax } = operation;
   if (!context.commands.apply(draft, operation)) return false;
-  if (!isWrite) return true;
+  if (!isWrite) {
+    if (result.kind === 'applied') draft.setStamp(context.lamport.next(0), context.self);
+    return true;
+  }
   const index =
     result.kind === 'applied'
       ? stampAndRememberWrite(draft, operation, context)

@@ -3,6 +3,7 @@ import { Collection } from '../collections/collection.js';
 import type { CommandExecutor, CommandsCall, CommandsOutcome } from '../collections/executor.js';
 import { PageReader } from '../collections/page-reader.js';
 import type { KeyContent } from '../model/apply-change.js';
+import { databaseAt } from '../model/database-prefix.js';
 import { PAGE_BYTES_PER_PAXOS_ROUND } from '../model/limits.js';
 import { RECORD_HEADER_BYTES } from '../model/record.js';
 import { Span } from '../model/span.js';
@@ -33,10 +34,10 @@ export class ProposalCommandRunner {
 
   /**
    * Runs an operation's Redis commands and sets its result. If they wrote, stores the key's new content in `draft`, the
-   * Paxos proposal being built. Returns false, and does neither, if the operation must wait for the next round. Hot
-   * path.
+   * Paxos proposal being built. Returns false, and does neither, if the operation must wait for the next round. A
+   * `query` writes too if it removes expired keys of an atomic database; without `mayWrite` it then waits. Hot path.
    */
-  apply(draft: ProposalDraft, operation: SerialOperation): boolean {
+  apply(draft: ProposalDraft, operation: SerialOperation, mayWrite = true): boolean {
     const { result, isWrite } = operation;
     if (
       isWrite &&
@@ -46,12 +47,14 @@ export class ProposalCommandRunner {
     const content = draft.content();
     const outcome = this.#runCommandsOrReuseOutcome(operation, content);
     if (outcome === undefined) return false;
-    const { reply, next } = outcome;
+    const { reply, next, readyKeys } = outcome;
+    if (next !== undefined && !mayWrite) return false;
     result.kind = next === undefined ? 'unmet' : this.#checkStorageLimits(operation, content, next);
     if (result.kind !== 'applied' && result.kind !== 'unmet') return true;
     const isLong = reply.length > PER_RESULT_VALUE_COPY_BYTES_MAX;
     result.setValue(isLong ? copyOf(reply) : reply, 0);
     if (next !== undefined) draft.setContent(next);
+    if (readyKeys !== undefined) for (const name of readyKeys) draft.readyKeys.push(name);
     return true;
   }
 
@@ -107,7 +110,7 @@ export class ProposalCommandRunner {
   }
 
   #buildExecutorCall(
-    { isWrite, hash, valueBytesMax }: SerialOperation,
+    { isWrite, key, hash, valueBytesMax }: SerialOperation,
     commands: Span,
     content: KeyContent,
   ): CommandsCall {
@@ -116,6 +119,7 @@ export class ProposalCommandRunner {
       isReadOnly: !isWrite,
       content,
       hash,
+      database: databaseAt(key.view, key.start, key.length),
       valueBytesMax,
       pages: this.pages,
       obtainPages: this.#pulls.ensurePagesForKeyCopy,

@@ -50,6 +50,8 @@ export class ProposalDraft {
    * may be waiting for it.
    */
   wasEmpty = false;
+  /** The keys of an atomic database that this Paxos round gives something for which a blocked client may be waiting. */
+  readonly readyKeys: string[] = [];
   /**
    * The key's collection, valid only while `head.isCollection`. `value` is then outdated until `finish` encodes it
    * again.
@@ -114,6 +116,7 @@ export class ProposalDraft {
     remembered.load(bytes, view, at, head.operations, this.#isRegister);
     if (!head.isCompact) head.forgottenRetries = remembered.inferHighestDroppedId(head);
     if (this.pages.length !== 0) this.pages.length = 0;
+    if (this.readyKeys.length !== 0) this.readyKeys.length = 0;
     this.wasEmpty = !head.isCollection;
     if (head.hasRoot) this.#decodeCollectionRoot();
     if (!this.#isRegister) return;

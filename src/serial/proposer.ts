@@ -1,6 +1,7 @@
-import { type Ballot, CollectionType, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
+import { type Ballot, Namespace, SerialContent, type SerialState } from '@memdb/protocol';
 import { NO_BASE } from '@memdb/protocol/internal';
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import { mayWakeWaiters } from '../collections/atomic-database.js';
 import { FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { OPERATION_IDS_PER_PAXOS_ROUND_MAX, OPERATIONS_PER_PAXOS_ROUND_MAX } from '../model/limits.js';
@@ -199,8 +200,8 @@ export class Proposer {
       round,
       ballot === BALLOT_TO_BE_CHOSEN ? round.stampCounter || options.lamport.next(0) : ballot,
     );
-    const type = draft.collection?.type;
-    round.wakesWaiters = draft.wasEmpty && (type === CollectionType.list || type === CollectionType.zset);
+    round.wakesWaiters = (draft.wasEmpty || draft.isWritten) && mayWakeWaiters(draft.collection?.type, draft.wasEmpty);
+    round.readyKeys = draft.readyKeys.length === 0 ? undefined : new Set(draft.readyKeys);
     const slow = waiting.first?.slow;
     if (slow !== undefined) slow.content ??= draft.snapshotOfFinishedContent();
   }

@@ -40,10 +40,10 @@ export interface RoundOptions extends ProposerOptions {
   readonly acceptor: SerialAcceptor;
   readonly pulls: MissingPageFetcher;
   /**
-   * Called to wake blocking pops when a list or sorted set may have become non-empty. `key` is valid during the call
-   * only.
+   * Called to wake the clients that wait for elements of a key, or of the key `name` in the atomic database with that
+   * root key. `key` is valid during the call only.
    */
-  readonly onElements: (key: Span) => void;
+  readonly onElements: (key: Span, name: string) => void;
 }
 
 /** The services that the `SerialCoordinator` provides to each `RoundDriver`, which runs the Paxos rounds of one key. */
@@ -349,19 +349,30 @@ export class RoundDriver extends Round {
   #onReadQuorum(): void {
     const context = this.#context;
     const state = decidedStateOfQuorum(this.#answers, context.options.turn.wallMs);
-    if (state === undefined) {
-      this.#requeueBatchedOperations();
-      this.#attempts = 1;
-      this.#scheduleAttemptOrGoIdle();
+    if (state !== undefined && includesReadOnlyCommands(this.batch.first) && !this.#ensurePagesOrAbortAttempt(state))
+      return;
+    if (state !== undefined && this.#applyReads(state)) {
+      this.#replyToBatchedOperations();
       return;
     }
-    if (includesReadOnlyCommands(this.batch.first) && !this.#ensurePagesOrAbortAttempt(state)) return;
-    const { draft } = context.proposer;
+    this.#requeueBatchedOperations();
+    this.#attempts = 1;
+    this.#scheduleAttemptOrGoIdle();
+  }
+
+  /** Sets the results of the batch from a decided state. Returns false if one of its reads needs a Paxos round. */
+  #applyReads(state: SerialState): boolean {
+    const { options, proposer } = this.#context;
+    const { draft } = proposer;
     draft.loadState(this.namespace, state);
     for (let operation = this.batch.first; operation !== undefined; operation = operation.next) {
-      applyOperation(draft, operation, context.options);
+      if (operation.task !== 'query') applyOperation(draft, operation, options);
+      else {
+        operation.result.set('applied', state.stamp.counter, state.stamp.node);
+        if (!options.commands.apply(draft, operation, false)) return false;
+      }
     }
-    this.#replyToBatchedOperations();
+    return true;
   }
 
   /**
@@ -463,8 +474,14 @@ export class RoundDriver extends Round {
     ) {
       this.#timeoutMs /= 2;
     }
-    if (this.wakesWaiters) this.#context.options.onElements(this.key);
+    this.#wakeWaiters();
     this.#replyToBatchedOperations();
+  }
+
+  #wakeWaiters(): void {
+    const { onElements } = this.#context.options;
+    if (this.wakesWaiters) onElements(this.key, '');
+    if (this.readyKeys !== undefined) for (const name of this.readyKeys) onElements(this.key, name);
   }
 
   #replyToBatchedOperations(): void {
@@ -526,7 +543,7 @@ export class RoundDriver extends Round {
       }
       this.#context.expectRetries();
       // The proposal may yet be decided, so wake the blocking pops: their next round completes it.
-      if (this.wakesWaiters && this.size !== 0) this.#context.options.onElements(this.key);
+      if (this.size !== 0) this.#wakeWaiters();
     }
     this.#requeueBatchedOperations();
   }

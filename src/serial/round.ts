@@ -16,8 +16,10 @@ export abstract class Round extends QuorumRequest {
   /** The Lamport counter of the last version that the current proposal writes; 0 if it writes none. */
   stampCounter = 0;
   isOpening = false;
-  /** Whether the current proposal has a list or sorted set for which a blocking pop may be waiting. */
+  /** Whether a blocked client may be waiting for what the current proposal leaves in its key. */
   wakesWaiters = false;
+  /** The keys of an atomic database for which the same holds; undefined if there are none. */
+  readyKeys: ReadonlySet<string> | undefined = undefined;
 
   /**
    * The LSN of the proposal's log record, if it is sent on the replication streams. `refused` is the bit mask of the

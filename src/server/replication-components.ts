@@ -74,8 +74,8 @@ export interface ReplicationComponentsOptions {
   readonly operationsMax: number;
   readonly purgePace: PurgeTiming;
   readonly executor: CommandExecutor;
-  /** Called when a list or sorted set may have become non-empty, so that blocked clients can be woken. */
-  readonly onElements: (key: Span) => void;
+  /** Wakes the clients that wait for elements of a key, or of the key `name` in the atomic database with that root key. */
+  readonly onElements: (key: Span, name: string) => void;
   /** The connection to each peer, indexed by member number. */
   readonly links: readonly (PeerLink | undefined)[];
   readonly reachable: (member: number) => boolean;

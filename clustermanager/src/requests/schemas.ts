@@ -223,7 +223,7 @@ const shownKeyShape = {
   keyBase64: z.string().optional().describe('where it is not UTF-8'),
 };
 
-const collectionTypeSchema = z.enum(['hash', 'set', 'zset', 'list']).optional().describe('where it is a collection');
+const collectionTypeSchema = z.enum(['hash', 'set', 'zset', 'list', 'stream', 'database']).optional().describe('where it is a collection');
 
 const previewedCollectionSchema = z.object({
   size: z.number().int().describe('the number of its elements'),

@@ -19,7 +19,7 @@ type PartContent = Pick<CollectionPart, 'type' | 'elements' | 'number' | 'hasMor
 /** The names of those members, normalized. */
 export const PART_FIELD_NAMES: readonly string[] = ['type', 'elements', 'elementsbase64', 'part', 'more'];
 
-const SHAPES: Readonly<Record<CollectionTypeName, string>> = {
+const SHAPES: Readonly<Partial<Record<CollectionTypeName, string>>> = {
   hash: 'a pair of strings, such as ["field","value"]',
   set: 'a string',
   zset: 'a string and a score, such as ["member",1.5] or ["member","inf"]',

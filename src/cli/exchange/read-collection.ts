@@ -64,7 +64,7 @@ class BatchReader {
   async next(): Promise<Batch> {
     for (;;) {
       try {
-        const batch = await (this.#type === 'list' ? this.#nextRange() : this.#nextScan(SCAN_COMMANDS[this.#type]));
+        const batch = await (this.#type === 'list' ? this.#nextRange() : this.#nextScan(SCAN_COMMANDS[this.#type as keyof typeof SCAN_COMMANDS]));
         const fitting = Math.ceil((BATCH_BYTES * batch.elements.length) / (1 + bytesOf(batch.elements)));
         if (fitting !== 0) this.#count = Math.min(BATCH_ELEMENTS_MAX, fitting);
         return batch;

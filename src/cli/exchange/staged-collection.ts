@@ -14,7 +14,7 @@ const ADD_COMMANDS = { hash: 'hset', set: 'sadd', zset: 'zadd', list: 'rpush' } 
 const TOO_LARGE_ERRORS: readonly string[] = ['batch-too-large', 'value-too-large', 'frame-too-large'];
 
 export function addCommand(type: CollectionTypeName, elements: readonly Element[]): KeyCommand {
-  return [ADD_COMMANDS[type], ...(type === 'zset' ? elements.map((one) => one.toReversed()) : elements).flat()];
+  return [ADD_COMMANDS[type as keyof typeof ADD_COMMANDS], ...(type === 'zset' ? elements.map((one) => one.toReversed()) : elements).flat()];
 }
 
 /** Whether the cluster has refused a request, without any effect, because of its size. */

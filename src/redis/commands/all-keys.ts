@@ -34,7 +34,15 @@ export const ALL_KEYS_COMMANDS: readonly Command[] = [
   allKeysCommand('flushall', -1, 'write', (given, context) => flush('FLUSHALL', given, context)),
 ];
 
-async function scan(given: Arguments, { database }: ServerContext): Promise<Reply> {
+export interface ScanRequest {
+  readonly cursor: number;
+  readonly pattern: Uint8Array | undefined;
+  readonly count: number;
+  readonly type: string | undefined;
+}
+
+/** Parses the arguments of SCAN. Throws RedisError. */
+export function parseScanRequest(given: Arguments): ScanRequest {
   const cursor = byteText(given[0]);
   if (!CURSOR_PATTERN.test(cursor)) throw new RedisError('ERR invalid cursor');
   const options = new OptionReader(given, 1);
@@ -50,8 +58,13 @@ async function scan(given: Arguments, { database }: ServerContext): Promise<Repl
     } else if (option === 'TYPE') type = optionOf(options.value()).toLowerCase();
     else syntaxError();
   }
+  return { cursor: Number(cursor), pattern, count, type };
+}
+
+async function scan(given: Arguments, { database }: ServerContext): Promise<Reply> {
+  const { cursor, pattern, count, type } = parseScanRequest(given);
   const found = new KeyList();
-  let next = Number(cursor);
+  let next = cursor;
   let pagesLeft = Math.max(SCAN_PAGES_MIN, count / COUNT_PER_PAGE);
   do {
     const page = await database.scan(next, pattern === undefined ? NO_BYTES : literalPrefix(pattern));

@@ -10,8 +10,9 @@ import {
   type ScanReply,
 } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
+import { DATABASE_PREFIX_BYTES, isAtomicDatabase } from '../../model/database-prefix.js';
 import { type Database, type KeyPage, publishAfterCommit } from './database.js';
-import { databaseOfKey } from './database-prefix.js';
+import { databaseOfKey, ROOT_KEY } from './database-prefix.js';
 import type { KeyStep } from './key-view.js';
 import { EncodedReply, ErrorAfterWrite, plainReply, RedisError, type Reply } from './reply.js';
 
@@ -44,7 +45,9 @@ export abstract class ClusterDatabase implements Database {
   ): Promise<CommandsReply>;
 
   async execute(key: Uint8Array, commands: readonly CommandWords[], isWrite: boolean): Promise<readonly Reply[]> {
-    const { applied, replies, messages } = await this.sendCommands(key, commands, isWrite);
+    const { prefix = NO_BYTES } = this;
+    const isAtomic = prefix.length !== 0 && isAtomicDatabase(prefix[DATABASE_PREFIX_BYTES - 1]);
+    const { applied, replies, messages } = await this.sendCommands(isAtomic ? ROOT_KEY : key, commands, isWrite);
     if (messages.length !== 0) await publishAfterCommit(this, messages);
     const encoded = replies.map((reply) => new EncodedReply(reply));
     const hasFailedAfterWrite = applied && replies.length === 1 && replies[0][0] === ERROR_MARK;

@@ -1,17 +1,20 @@
 import { byteText, type Message, ownCopy } from '@memdb/protocol';
+import type { AtomicDatabase } from '../../collections/atomic-database.js';
 import type { PageReader } from '../../collections/page-reader.js';
 import { type Arguments, optionOf, printableArgument, wrongArity } from './arguments.js';
 import type { Database } from './database.js';
 import type { Plan } from './plan.js';
 import { ByteStringCache } from './recent-words.js';
 import { firstReply, RedisError, type Reply } from './reply.js';
-import type { ScriptRunning, Scripts } from './scripts.js';
+import type { ParsedScript, ScriptRunning, Scripts } from './scripts.js';
 import type { ParsedCommand, ParsedCommandOrScript } from './transaction.js';
 
 /** What a key's proposer gives to commands on collections. */
 export interface CollectionScope {
   readonly pages: PageReader;
   readonly randomBelow: (bound: number) => number;
+  /** Unix milliseconds. */
+  readonly nowMs: number;
 }
 
 /** What a command on keys may depend on besides its arguments and the keys' values. */
@@ -22,6 +25,9 @@ export interface CommandContext {
   readonly hasCollections?: boolean;
   /** Set only at the key's proposer. */
   readonly scope?: CollectionScope;
+  /** The keys of an atomic database, and its number. Set only at its proposer. */
+  readonly atomic?: AtomicDatabase;
+  readonly selected?: number;
 }
 
 export interface ScriptContext extends CommandContext {
@@ -33,12 +39,15 @@ export interface ScriptContext extends CommandContext {
 /** A client that waits for elements of some keys. */
 export interface Waiter {
   readonly isClientGone: boolean;
-  /** The keys that may have elements: at first all. The caller asks for the next only if the last was empty. */
-  keysToTry(): Iterable<Uint8Array>;
+  /**
+   * The keys that may have elements: at first all. They come in groups that can be read in one step. The caller asks
+   * for the next group only if the last was empty.
+   */
+  keysToTry(): Iterable<Arguments>;
   /** Resolves with true when there are keys to try, and with false at the timeout. Rejects with a RedisError. */
   woken(): Promise<boolean>;
-  /** Reports that the last key had elements, and how many are left for other clients. */
-  onPopped(left: number): void;
+  /** Reports that a key of the last group had elements, and how many are left for other clients. */
+  onPopped(key: Uint8Array, left: number): void;
   end(): void;
 }
 
@@ -96,9 +105,10 @@ export interface KeyCommand extends CommandMetadata {
   readonly isSentWhole?: boolean;
 }
 
-/** A Redis command that runs a Lua script, such as EVAL. The script may use at most one key. */
+/** A Redis command that runs a Lua script, such as EVAL. Outside an atomic database the script may use one key. */
 export interface ScriptCommand extends CommandMetadata {
   readonly kind: 'script';
+  readonly parse: (given: Arguments, scripts: ScriptRunning) => ParsedScript;
   readonly step: (given: Arguments, context: ScriptContext) => ParsedCommandOrScript;
 }
 

@@ -2,6 +2,9 @@ import { viewOf } from '@memdb/protocol';
 import { DATABASE_PREFIX_BYTES, DATABASES, databaseAt, databaseKeyPrefix } from '../../model/database-prefix.js';
 import { RedisError } from './reply.js';
 
+/** The name by which an endpoint calls the one stored key of an atomic database, after its prefix. */
+export const ROOT_KEY: Uint8Array = new Uint8Array(0);
+
 /** The key prefix of a database. Throws RedisError if there is no such database. */
 export function prefixOfDatabase(number: bigint): Uint8Array {
   if (number < 0n || number >= DATABASES) throw new RedisError('ERR DB index is out of range');

@@ -21,7 +21,10 @@ export interface Database {
   set(key: Uint8Array, value: Uint8Array, expiresAtMs: number, isAbsolute?: boolean): Promise<void>;
   delete(key: Uint8Array): Promise<void>;
   change(key: Uint8Array, change: KeyChange): Promise<ChangeReply>;
-  /** Runs commands at the key's proposer in one step, then publishes their messages. Returns a reply for each. */
+  /**
+   * Runs commands at the key's proposer in one step, then publishes their messages. Returns a reply for each. In an
+   * atomic database they may use any key, and of the methods on keys only this one works.
+   */
   execute(key: Uint8Array, commands: readonly CommandWords[], isWrite: boolean): Promise<readonly Reply[]>;
   /** Returns the number of subscriptions that the message was sent to. */
   publish(message: Message): number | Promise<number>;

@@ -9,11 +9,18 @@ import { ValueEditor } from './value-editor.js';
 
 const NO_BYTES = new Uint8Array(0);
 
-export const CROSS_SLOT_ERROR =
-  'CROSSSLOT Commands that read, compare or use a collection work on one key in a transaction; several keys may be set, deleted and checked for existence';
+/** The text of an error for something that only an atomic database can do. */
+export function crossSlotError(problem: string): string {
+  return `CROSSSLOT ${problem}. In databases 16 to 255 a step may use any keys: end the Redis URL with /16`;
+}
 
-export const SEVERAL_KEYS_ERROR =
-  'CROSSSLOT this would change or compare several keys in one step, and a step works on one key';
+export const CROSS_SLOT_ERROR: string = crossSlotError(
+  'Commands that read, compare or use a collection work on one key in a transaction; several keys may be set, deleted and checked for existence',
+);
+
+export const SEVERAL_KEYS_ERROR: string = crossSlotError(
+  'this would change or compare several keys in one step, and a step works on one key',
+);
 
 /** The one key that all of `keys` name. Throws RedisError if they differ. */
 export function onlyKeyOf(keys: readonly Uint8Array[]): Uint8Array {

@@ -1,9 +1,13 @@
-import { type KeyChange, textBytes, type WireStamp } from '@memdb/protocol';
+import { byteText, type KeyChange, textBytes, type WireStamp } from '@memdb/protocol';
+import type { AtomicDatabase } from '../../collections/atomic-database.js';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { type Arguments, integerOf, OptionReader, syntaxError } from './arguments.js';
+import { wordsOf } from './collections/collection-command.js';
 import { type KeyCommand, keyCommand, type ServerContext } from './command.js';
 import type { Database } from './database.js';
 import { prefixOfDatabase } from './database-prefix.js';
 import { onlyKeyOf } from './key-view.js';
+import { DELETED_CONTENT } from './plan.js';
 import { decodedReply, OK, RedisError, type Reply } from './reply.js';
 import { Adoption, readRoot } from './roots.js';
 
@@ -14,6 +18,8 @@ const RENAME_ATTEMPTS_MAX = 100;
 const [PULL_CHECKS_MAX, PULL_CHECK_MS] = [3000, 20];
 const NO_SUCH_KEY = 'ERR no such key';
 const SAME_KEY_ERROR = 'ERR source and destination objects are the same';
+const OTHER_DATABASE_ERROR =
+  'ERR COPY cannot enter or leave an atomic database (16 to 255); use memdb export and memdb import';
 
 interface Place {
   readonly database: Database;
@@ -71,15 +77,30 @@ async function rename(database: Database, [from, to]: Arguments, replaces: boole
   );
 }
 
+/** Returns 1 if it has copied, and 0 if the source is absent or the destination may not be replaced. */
+function copyAtomically(atomic: AtomicDatabase, from: string, to: string, replaces: boolean): number {
+  const content = atomic.get(from);
+  if (content.value === undefined || (!replaces && atomic.get(to).value !== undefined)) return 0;
+  atomic.set(to, content);
+  return 1;
+}
+
 function renameCommand(name: string, replaces: boolean): KeyCommand {
   const toItself = (exists: unknown): Reply => {
     if (Number(exists) === 0) throw new RedisError(NO_SUCH_KEY);
     return replaces ? OK : 0;
   };
-  const command = keyCommand(name, 3, true, [1, 2, 1], (keys) => ({
-    plans: [{ key: onlyKeyOf(keys), plan: { kind: 'exists' } }],
-    join: ([exists]) => toItself(exists),
-  }));
+  const renameAtomically = (atomic: AtomicDatabase, [from, to]: readonly string[]): Reply => {
+    const content = atomic.get(from);
+    if (content.value === undefined || from === to) return toItself(content.value !== undefined);
+    if (copyAtomically(atomic, from, to, replaces) === 0) return 0;
+    atomic.set(from, DELETED_CONTENT);
+    return replaces ? OK : 1;
+  };
+  const command = keyCommand(name, 3, true, [1, 2, 1], (keys, { atomic }) => {
+    if (atomic !== undefined) return { plans: [], join: () => renameAtomically(atomic, wordsOf(keys, 0)) };
+    return { plans: [{ key: onlyKeyOf(keys), plan: { kind: 'exists' } }], join: ([exists]) => toItself(exists) };
+  });
   const runAlone = async (keys: Arguments, { database }: ServerContext): Promise<Reply> => {
     if (Buffer.compare(keys[0], keys[1]) === 0) return toItself(await database.has(keys[0]));
     const isRenamed = await rename(database, keys, replaces);
@@ -88,8 +109,8 @@ function renameCommand(name: string, replaces: boolean): KeyCommand {
   return { ...command, runAlone };
 }
 
-async function runCopy(given: Arguments, { database, allDatabases, selected }: ServerContext): Promise<Reply> {
-  const [from, to] = given;
+/** Parses COPY's options. Returns the prefix of the destination's database, unless that is the selected one. */
+function parseCopy(given: Arguments, selected: number): { replaces: boolean; prefix: Uint8Array | undefined } {
   const options = new OptionReader(given, 2);
   let [replaces, number] = [false, BigInt(selected)];
   while (!options.isExhausted) {
@@ -98,11 +119,20 @@ async function runCopy(given: Arguments, { database, allDatabases, selected }: S
     else if (option === 'DB') number = integerOf(options.value());
     else syntaxError();
   }
-  const isSameDatabase = number === BigInt(selected);
-  if (isSameDatabase && Buffer.compare(from, to) === 0) throw new RedisError(SAME_KEY_ERROR);
-  const destination = isSameDatabase
-    ? { database, key: to }
-    : { database: allDatabases(), key: Buffer.concat([prefixOfDatabase(number), to]) };
+  if (number === BigInt(selected)) {
+    if (Buffer.compare(given[0], given[1]) === 0) throw new RedisError(SAME_KEY_ERROR);
+    return { replaces, prefix: undefined };
+  }
+  const prefix = prefixOfDatabase(number);
+  if (isAtomicDatabase(selected) || isAtomicDatabase(Number(number))) throw new RedisError(OTHER_DATABASE_ERROR);
+  return { replaces, prefix };
+}
+
+async function runCopy(given: Arguments, { database, allDatabases, selected }: ServerContext): Promise<Reply> {
+  const [from, to] = given;
+  const { replaces, prefix } = parseCopy(given, selected);
+  const destination =
+    prefix === undefined ? { database, key: to } : { database: allDatabases(), key: Buffer.concat([prefix, to]) };
   return Number(typeof (await copy({ database, key: from }, destination, replaces)) !== 'string');
 }
 
@@ -110,7 +140,11 @@ export const RENAME_COMMANDS: readonly KeyCommand[] = [
   renameCommand('rename', true),
   renameCommand('renamenx', false),
   {
-    ...keyCommand('copy', -3, true, [1, 2, 1], (given) => {
+    ...keyCommand('copy', -3, true, [1, 2, 1], (given, { atomic, selected = 0 }) => {
+      if (atomic !== undefined) {
+        const { replaces } = parseCopy(given, selected);
+        return { plans: [], join: () => copyAtomically(atomic, byteText(given[0]), byteText(given[1]), replaces) };
+      }
       onlyKeyOf(given.slice(0, 2));
       throw new RedisError(SAME_KEY_ERROR);
     }),

@@ -35,7 +35,9 @@ export type Resp3<List> =
   /** A RESP3 map, as a flat list in which keys and values alternate. */
   | { readonly type: 'map'; readonly plain: List }
   /** An array of pairs, as a flat list. */
-  | { readonly type: 'pairs'; readonly plain: List };
+  | { readonly type: 'pairs'; readonly plain: List }
+  /** A RESP3 map, as a list of pairs. */
+  | { readonly type: 'map-of-pairs'; readonly plain: List };
 
 export class Resp3Reply {
   readonly value: Resp3<readonly Reply[]>;

@@ -1,4 +1,4 @@
-import { textBytes } from '@memdb/protocol';
+import { type CommandWords, textBytes } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import { checkFlushMode } from './all-keys.js';
 import { type Arguments, integerOf } from './arguments.js';
@@ -11,16 +11,16 @@ import {
   subcommandOf,
 } from './command.js';
 import { publishAfterCommit } from './database.js';
+import { crossSlotError } from './key-view.js';
 import { OneKeyView } from './one-key-view.js';
 import type { ModifyResult } from './plan.js';
 import { firstReply, OK, RedisError, type Reply } from './reply.js';
 import { ScriptSources } from './script-sources.js';
-import type { Script, ScriptOutcome, ScriptRunning } from './scripts.js';
+import type { ParsedScript, Script, ScriptOutcome, ScriptRunning } from './scripts.js';
 import { serverCommand } from './server-commands.js';
 import type { ParsedCommandOrScript } from './transaction.js';
 
-const SEVERAL_KEYS_ERROR =
-  'CROSSSLOT a script works on one key; this one names several, which are not changed in one step here';
+const SEVERAL_KEYS_ERROR = crossSlotError('a script works on one key; this one names several');
 
 const [DIGIT_0, DIGIT_1] = Buffer.from('01');
 
@@ -34,11 +34,16 @@ function evalCommand(
   find: FindCommand,
   sources: ScriptSources,
 ): Command {
+  const parse: ScriptCommand['parse'] = (given, scripts) => {
+    const end = 2 + parseKeyCount(given[1], given.length - 2);
+    const call = { keys: given.slice(2, end), arguments: given.slice(end), isReadOnly };
+    return { script: scriptOf(given[0], scripts), call };
+  };
   const step: ScriptCommand['step'] = (given, context): ParsedCommandOrScript => {
     const { scripts, database } = context;
-    const end = 2 + parseKeyCount(given[1], given.length - 2);
-    const script = scriptOf(given[0], scripts);
-    const call = { keys: given.slice(2, end), arguments: given.slice(end), isReadOnly };
+    if (parseKeyCount(given[1], given.length - 2) > 1) throw new RedisError(SEVERAL_KEYS_ERROR);
+    const parsed = parse(given, scripts);
+    const { script, call } = parsed;
     const key = call.keys.at(0);
     const modify = (content: KeyContent | undefined): ModifyResult | Promise<ModifyResult> => {
       const outcome = scripts.run(script, call, () => new OneKeyView(find, key, content, context));
@@ -53,13 +58,17 @@ function evalCommand(
       };
       return { plans: [], join, mayPublish };
     }
-    // The proposer may not have the script, so it gets the source.
-    const words = [isReadOnly ? EVAL_RO : EVAL, script.source, ...given.slice(1)];
+    const words = evalWords(parsed, given);
     const remote = needsProposer && context.hasCollections === true ? { words, isWrite: true } : undefined;
-    return { plans: [{ key, plan: { kind: 'script', modify, remote } }], join: firstReply, words, mayPublish };
+    return { plans: [{ key, plan: { kind: 'script', modify, remote } }], join: firstReply, words, parsed, mayPublish };
   };
   const flags = ['noscript', 'movablekeys', ...(isReadOnly ? ['readonly'] : [])];
-  return { kind: 'script', name, arity: -3, flags, keys: [0, 0, 0], step };
+  return { kind: 'script', name, arity: -3, flags, keys: [0, 0, 0], parse, step };
+}
+
+/** The command that runs a script at a proposer. That may not have the script, so it gets the source. */
+export function evalWords({ script, call }: ParsedScript, given: Arguments): CommandWords {
+  return [call.isReadOnly ? EVAL_RO : EVAL, script.source, ...given.slice(1)];
 }
 
 /**
@@ -70,7 +79,6 @@ function parseKeyCount(count: Uint8Array, left: number): number {
   const keyCount = isUsual ? count[0] - DIGIT_0 : Number(integerOf(count));
   if (keyCount > left) throw new RedisError("ERR Number of keys can't be greater than number of args");
   if (keyCount < 0) throw new RedisError("ERR Number of keys can't be negative");
-  if (keyCount > 1) throw new RedisError(SEVERAL_KEYS_ERROR);
   return keyCount;
 }
 

@@ -13,6 +13,11 @@ export interface ScriptCall {
   readonly isReadOnly: boolean;
 }
 
+export interface ParsedScript {
+  readonly script: Script;
+  readonly call: ScriptCall;
+}
+
 /** The database as one execution attempt of a Lua script sees it. Writes stay private until the caller commits them. */
 export interface ScriptView {
   /**

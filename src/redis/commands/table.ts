@@ -1,4 +1,4 @@
-import { textBytes } from '@memdb/protocol';
+import { byteText, textBytes } from '@memdb/protocol';
 import { integerOf, wrongArity } from './arguments.js';
 import { COLLECTION_COMMANDS } from './collections/table.js';
 import {
@@ -52,9 +52,9 @@ import { lastOfEachKey, type ParsedCommand } from './transaction.js';
 const sumReplies = (replies: readonly Reply[]): Reply =>
   replies.reduce<number>((total, reply) => total + Number(reply), 0);
 
-/** Defines MSET, or MSETNX if `isNew`. MSETNX is limited to one key, since it could not be atomic across several. */
+/** Defines MSET, or MSETNX if `isNew`. Outside an atomic database MSETNX is limited to one key. */
 function multiSetCommand(name: string, isNew: boolean): KeyCommand {
-  const step: KeyCommand['step'] = (given): ParsedCommand => {
+  const step: KeyCommand['step'] = (given, { atomic }): ParsedCommand => {
     if (given.length % 2 !== 0) throw wrongArity(name);
     const pairs = given.flatMap((key, at): KeyPlan[] => {
       if (at % 2 !== 0) return [];
@@ -63,7 +63,10 @@ function multiSetCommand(name: string, isNew: boolean): KeyCommand {
       return [{ key, plan: { kind: 'write', next: { value, expiresAtMs: 0 }, reply: OK } }];
     });
     const plans = lastOfEachKey(pairs);
-    if (isNew && plans.length > 1) throw new RedisError(CROSS_SLOT_ERROR);
+    if (isNew && plans.length > 1) {
+      if (atomic === undefined) throw new RedisError(CROSS_SLOT_ERROR);
+      if (plans.some(({ key }) => atomic.get(byteText(key)).value !== undefined)) return { plans: [], join: () => 0 };
+    }
     return { plans, join: ([reply]) => reply };
   };
   return { kind: 'keys', name, arity: -3, flags: ['write', 'denyoom'], keys: [1, -1, 2], step };

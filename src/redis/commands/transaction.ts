@@ -7,6 +7,7 @@ import { KEYS_IN_FLIGHT_MAX, KeyConcurrencyLimiter } from './key-window.js';
 import { type KeyPlan, type ModifyResult, type Plan, remoteOf, type ScriptPlan } from './plan.js';
 import { NULL_ARRAY, RedisError, type Reply } from './reply.js';
 import { REPLY_BYTES_MAX, replyValueBytes } from './reply-size.js';
+import type { ParsedScript, Script } from './scripts.js';
 
 /** A parsed command: the operation (plan) to run on each of its keys, and `join`, which combines their replies. */
 export interface ParsedCommand {
@@ -20,18 +21,25 @@ export interface ParsedCommandOrScript {
   readonly join: (replies: readonly Reply[]) => Reply | Promise<Reply>;
   /** The command as the key's proposer would get it. Each command of a transaction has this. */
   readonly words?: CommandWords;
+  /** The script that `words` runs, if it does. */
+  readonly parsed?: ParsedScript;
   /** Such a command waits for the connection's earlier ones, so that messages keep their order, and follow writes. */
   readonly mayPublish?: boolean;
 }
 
-/** `memdb.unchanged counter node isPresent`: the commands after it run only if the key still has that version. */
+/**
+ * `memdb.unchanged counter node isPresent`: the commands after it run only if the key still has that version. In an
+ * atomic database its arguments are keys and their versions in turn.
+ */
 export const UNCHANGED: Uint8Array = textBytes('memdb.unchanged');
 
-/** A watched key, with its content at the time of WATCH. */
-interface WatchedKey {
-  readonly key: Uint8Array;
-  readonly content: KeyContent;
-}
+/** A watched key, with its content at the time of WATCH. For an atomic database: its root key, and its `UNCHANGED`. */
+export type Watched =
+  | { readonly key: Uint8Array; readonly content: KeyContent; readonly guard?: undefined }
+  | { readonly key: Uint8Array; readonly content?: undefined; readonly guard: CommandWords };
+
+const [EVALSHA, EVALSHA_RO] = ['evalsha', 'evalsha_ro'].map(textBytes);
+const PING: CommandWords = [textBytes('ping')];
 
 /** A transaction yields to the event loop after this much work, in units of one copied byte: a few milliseconds. */
 const CPU_COST_BETWEEN_YIELDS: number = 8 * 1024 * 1024;
@@ -72,7 +80,7 @@ export async function watchedVersion(database: Database, key: Uint8Array): Promi
 export async function runTransaction(
   database: Database,
   steps: readonly ParsedCommandOrScript[],
-  watched: WatchedKey | undefined,
+  watched: Watched | undefined,
 ): Promise<readonly Reply[] | typeof NULL_ARRAY> {
   const keyed = steps.filter(({ plans }) => plans.length !== 0);
   const committed = await runOnKeys(database, keyed, watched);
@@ -99,22 +107,36 @@ async function runAtProposer(
   database: Database,
   key: Uint8Array,
   steps: readonly ParsedCommandOrScript[],
-  watched: KeyContent | undefined,
+  watched: Watched | undefined,
 ): Promise<readonly Reply[] | typeof NULL_ARRAY> {
-  const commands = steps.map(({ words = [] }) => words);
-  if (watched !== undefined) {
-    const version = [watched.stamp.counter, watched.stamp.node, Number(watched.value !== undefined)];
-    commands.unshift([UNCHANGED, ...version.map((number) => textBytes(`${number}`))]);
-  }
+  // No replies mean that a watched key has changed, so there must be a command.
+  const commands = steps.length === 0 ? [PING] : wordsOfSteps(steps);
+  if (watched !== undefined) commands.unshift(watched.guard ?? guardOf(watched.content));
   const onlyReads = steps.every(({ plans }) => plans.every(({ plan }) => remoteOf(plan)?.isWrite === false));
   const replies = await database.execute(key, commands, !onlyReads);
-  return replies.length === 0 ? NULL_ARRAY : replies;
+  return replies.length === 0 ? NULL_ARRAY : replies.slice(0, steps.length);
+}
+
+/** The source of a script is sent with its first call alone. A transaction may call one script a thousand times. */
+function wordsOfSteps(steps: readonly ParsedCommandOrScript[]): CommandWords[] {
+  const sent = new Set<Script>();
+  return steps.map(({ words = [], parsed }) => {
+    if (parsed === undefined) return words;
+    const { script, call } = parsed;
+    if (sent.has(script)) return [call.isReadOnly ? EVALSHA_RO : EVALSHA, textBytes(script.sha), ...words.slice(2)];
+    sent.add(script);
+    return words;
+  });
+}
+
+function guardOf({ stamp, value }: KeyContent): CommandWords {
+  return [UNCHANGED, ...[stamp.counter, stamp.node, Number(value !== undefined)].map((one) => textBytes(`${one}`))];
 }
 
 async function runOnKeys(
   database: Database,
   steps: readonly ParsedCommandOrScript[],
-  watched: WatchedKey | undefined,
+  watched: Watched | undefined,
 ): Promise<readonly Reply[] | typeof NULL_ARRAY> {
   const keys = keysOf(steps, watched?.key);
   // Request deadlines count from the start of the event loop turn, and parsing a long transaction may take long.
@@ -123,8 +145,8 @@ async function runOnKeys(
   if (written !== undefined) return written;
   if (keys.length !== 1) throw new RedisError(CROSS_SLOT_ERROR);
   const [key] = keys;
-  if (steps.some(({ plans }) => plans.some(({ plan }) => remoteOf(plan) !== undefined)))
-    return runAtProposer(database, key, steps, watched?.content);
+  if (watched?.guard !== undefined || steps.some(({ plans }) => plans.some(({ plan }) => remoteOf(plan) !== undefined)))
+    return runAtProposer(database, key, steps, watched);
   return database.step(key, async (view) => {
     if (watched !== undefined && !view.isUnchangedSince(watched.content)) return NULL_ARRAY;
     // Other clients' steps share `view`. A private view keeps the writes of an aborted transaction out of it.

@@ -1,6 +1,7 @@
-import { byteText } from '@memdb/protocol';
+import { byteText, CollectionType } from '@memdb/protocol';
 import type { Broker, Listener } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
+import { databaseKeyPrefix, isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { Arguments } from '../commands/arguments.js';
 import type { Waiter } from '../commands/command.js';
@@ -21,20 +22,25 @@ const UNBLOCKED = 'UNBLOCKED the node is stopping or closing this connection; co
 
 /** The clients of this node that wait for one key to hold one type, the oldest first. */
 class WaitedKey implements Listener {
-  readonly topic: string;
+  /** Its own topic. In an atomic database also that of the root key, which a new proposer notifies. */
+  readonly topics: readonly string[];
   readonly clients: Set<BlockedClient> = new Set();
   wasUsed = true;
+  /** Whether clients take what they find. Otherwise each waits for something else, and all are woken. */
+  readonly #isConsumed: boolean;
 
-  constructor(topic: string) {
-    this.topic = topic;
+  constructor(topics: readonly string[], type: number) {
+    this.topics = topics;
+    this.#isConsumed = type !== CollectionType.stream;
   }
 
+  /** The key may have got elements. */
   onMessage(): void {
-    this.wake(1);
+    this.wake(this.#isConsumed ? 1 : this.clients.size);
   }
 
   onGap(): void {
-    this.wake(1);
+    this.onMessage();
   }
 
   /** Has up to `count` more clients try the key. */
@@ -54,25 +60,28 @@ export class BlockedClient implements Waiter {
   isClientGone = false;
   readonly #keys: ReadonlyMap<WaitedKey, Uint8Array>;
   readonly #onEnd: () => void;
-  /** The keys that may have elements, and the one whose pop is in flight. */
+  readonly #isAtomic: boolean;
+  /** The keys that may have elements, and those whose pop is in flight. */
   readonly #woken: Set<WaitedKey>;
-  #tried: WaitedKey | undefined;
+  #tried: readonly WaitedKey[] = [];
   #resume: (() => void) | undefined;
   #ending: 'timeout' | 'unblocked' | undefined;
 
-  constructor(keys: ReadonlyMap<WaitedKey, Uint8Array>, onEnd: () => void) {
+  constructor(keys: ReadonlyMap<WaitedKey, Uint8Array>, isAtomic: boolean, onEnd: () => void) {
+    this.#isAtomic = isAtomic;
     this.#keys = keys;
     this.#onEnd = onEnd;
     this.#woken = new Set(keys.keys());
     for (const key of keys.keys()) key.clients.add(this);
   }
 
-  *keysToTry(): Generator<Uint8Array> {
-    for (const [key, name] of this.#keys) {
-      if (this.isClientGone || !this.#woken.delete(key)) continue;
-      this.#tried = key;
-      yield name;
-      this.#tried = undefined;
+  *keysToTry(): Generator<Arguments> {
+    const all = [...this.#keys.keys()];
+    for (const group of this.#isAtomic ? [all] : all.map((key) => [key])) {
+      if (this.isClientGone) return;
+      this.#tried = group.filter((key) => this.#woken.delete(key));
+      if (this.#tried.length !== 0) yield group.map((key) => this.#keys.get(key) as Uint8Array);
+      this.#tried = [];
     }
   }
 
@@ -86,14 +95,16 @@ export class BlockedClient implements Waiter {
     return this.#ending === undefined;
   }
 
-  onPopped(left: number): void {
-    this.#tried?.clients.delete(this);
-    this.#tried?.wake(left);
-    this.#tried = undefined;
+  onPopped(name: Uint8Array, left: number): void {
+    const [key] = [...this.#keys].find(([, one]) => one === name) as [WaitedKey, Uint8Array];
+    for (const other of this.#tried) if (other !== key) this.#woken.add(other);
+    this.#tried = [];
+    key.clients.delete(this);
+    key.wake(left);
   }
 
   end(): void {
-    if (this.#tried !== undefined) this.#woken.add(this.#tried);
+    for (const key of this.#tried) this.#woken.add(key);
     for (const key of this.#keys.keys()) key.clients.delete(this);
     for (const key of this.#woken) key.wake(1);
     this.#onEnd();
@@ -131,13 +142,12 @@ export class BlockedClients {
     return this.#clients.size;
   }
 
-  /** `prefix` is that of the keys' database. */
-  block(prefix: Uint8Array, keys: Arguments, type: number, timeoutMs: number): BlockedClient {
+  block(database: number, keys: Arguments, type: number, timeoutMs: number): BlockedClient {
     const { timers } = this.#options;
-    const waited = new Map(keys.map((key) => [this.#waitedKey(type, byteText(prefix) + byteText(key)), key]));
+    const waited = new Map(keys.map((key) => [this.#waitedKey(type, database, byteText(key)), key]));
     const expires = timeoutMs !== 0 && timeoutMs <= TIMEOUT_MS_MAX;
     const timer = expires ? timers.start(timeoutMs, () => client.stop('timeout')) : undefined;
-    const client: BlockedClient = new BlockedClient(waited, () => {
+    const client: BlockedClient = new BlockedClient(waited, isAtomicDatabase(database), () => {
       if (timer !== undefined) timers.stop(timer);
       this.#clients.delete(client);
     });
@@ -154,18 +164,24 @@ export class BlockedClients {
     for (const client of this.#clients) client.stop('unblocked');
   }
 
-  #waitedKey(type: number, stored: string): WaitedKey {
+  #waitedKey(type: number, database: number, name: string): WaitedKey {
+    const prefix = byteText(databaseKeyPrefix(database));
+    const stored = prefix + name;
     const known = this.#keys.get(type + stored);
     if (known !== undefined) {
       known.wasUsed = true;
       return known;
     }
     const { broker } = this.#options;
-    const key = new WaitedKey(TopicKind.ready + stored);
+    const names = isAtomicDatabase(database) && name !== '' ? [stored, prefix] : [stored];
+    const key = new WaitedKey(
+      names.map((one) => TopicKind.ready + one),
+      type,
+    );
     this.#keys.set(type + stored, key);
-    broker.listen(key.topic, key);
+    for (const topic of key.topics) broker.listen(topic, key);
     // A push may come between the first pop and the moment when its proposer knows of this node's interest.
-    broker.whenKnown(() => key.wake(1));
+    broker.whenKnown(() => key.onGap());
     return key;
   }
 
@@ -173,10 +189,10 @@ export class BlockedClients {
     const { broker, timers, isFullyLinked } = this.#options;
     const mayMissPushes = !isFullyLinked();
     for (const [name, key] of this.#keys) {
-      if (mayMissPushes) key.wake(1);
+      if (mayMissPushes) key.onGap();
       if (key.clients.size === 0 && !key.wasUsed) {
         this.#keys.delete(name);
-        broker.unlisten(key.topic, key);
+        for (const topic of key.topics) broker.unlisten(topic, key);
       }
       key.wasUsed = key.clients.size !== 0;
     }

@@ -4,6 +4,7 @@ import { TopicKind } from '../../messages/interests.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { LocalSession } from '../../server/local-client.js';
 import type { Arguments } from '../commands/arguments.js';
+import { commandsOfDatabase } from '../commands/atomic/table.js';
 import {
   type Command,
   checkArity,
@@ -18,7 +19,6 @@ import { execute } from '../commands/execute.js';
 import { KEYS_IN_FLIGHT_MAX, KeyConcurrencyLimiter } from '../commands/key-window.js';
 import { RedisError, type Reply } from '../commands/reply.js';
 import { REPLY_BYTES_MAX, replyValueBytes } from '../commands/reply-size.js';
-import { COMMANDS } from '../commands/table.js';
 import { keysOf, type ParsedCommandOrScript } from '../commands/transaction.js';
 import type { BlockedClient, BlockedClients } from './blocked-clients.js';
 import { BusyKeys } from './busy-keys.js';
@@ -147,7 +147,7 @@ export class CommandRunner {
     try {
       if (!this.#state.isAuthenticated && !ALLOWED_BEFORE_AUTH.has(word))
         throw new RedisError('NOAUTH Authentication required.');
-      const command = COMMANDS.get(word);
+      const command = commandsOfDatabase(this.#state.database).get(word);
       if (command === undefined) throw unknownCommandError(name, given);
       this.lastCommand = command.name;
       checkArity(command, given);
@@ -316,7 +316,7 @@ export class CommandRunner {
   }
 
   readonly #block = (keys: Arguments, type: number, timeoutMs: number): BlockedClient => {
-    this.#blocked = this.#context.blocked.block(this.#state.prefix, keys, type, timeoutMs);
+    this.#blocked = this.#context.blocked.block(this.#state.database, keys, type, timeoutMs);
     const blocked = this.#blocked;
     if (this.#isClientGone) this.onClientGone();
     return blocked;

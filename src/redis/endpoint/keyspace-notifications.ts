@@ -1,8 +1,9 @@
 import { byteText, MemDbError, Namespace, textBytes, type WatchNews, WatchState } from '@memdb/protocol';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Timers } from '../../ports/timers.js';
 import { databaseOfKey, prefixOfDatabase } from '../commands/database-prefix.js';
 import { literalPrefix, matchesGlob } from '../commands/glob.js';
-import { Pushes, type Reply } from '../commands/reply.js';
+import { Pushes, RedisError, type Reply } from '../commands/reply.js';
 import type { NodeDatabase } from './node-database.js';
 
 /** The parts of a connection that its subscriptions use. */
@@ -25,9 +26,10 @@ export interface KeyspaceSubscription {
 
 const KEYSPACE = '__keyspace@';
 const KEYEVENT = '__keyevent@';
+const NO_NOTIFICATIONS_ERROR = 'ERR only databases 0 to 15 send keyspace notifications';
 const RETRY_MS = 200;
 /** The change feed says what a key holds, not which command wrote it. So one event stands for all writes of a type. */
-const WRITE_EVENTS = { string: 'set', hash: 'hset', set: 'sadd', zset: 'zadd', list: 'lpush' } as const;
+const WRITE_EVENTS = { string: 'set', hash: 'hset', set: 'sadd', zset: 'zadd', list: 'lpush', stream: 'xadd' } as const;
 
 /** Whether a channel, or every channel that a pattern matches, is one of keyspace notifications. */
 export function isKeyspaceName(name: Uint8Array): boolean {
@@ -42,7 +44,8 @@ export function keyspaceSubscriptionOf(name: Uint8Array, isPattern: boolean): Ke
 
 function watchedPrefix(name: Uint8Array, isPattern: boolean): Uint8Array | undefined {
   const literal = byteText(isPattern ? literalPrefix(name) : name);
-  const [, kind, database, key] = /^__(keyspace|keyevent)@(\d{1,2})__:(.*)$/s.exec(literal) ?? [];
+  const [, kind, database, key] = /^__(keyspace|keyevent)@(\d{1,3})__:(.*)$/s.exec(literal) ?? [];
+  if (kind !== undefined && isAtomicDatabase(Number(database))) throw new RedisError(NO_NOTIFICATIONS_ERROR);
   if (kind !== undefined)
     return textBytes(byteText(prefixOfDatabase(BigInt(database))) + (kind === 'keyspace' ? key : ''));
   const isOpen = isPattern && literal.length < name.length;
@@ -81,9 +84,10 @@ export async function forwardNotifications(
 
 function keyspaceMessagesFor({ name, isPattern }: KeyspaceSubscription, news: WatchNews): Reply[][] {
   if (!('key' in news)) return [];
+  const { database, key } = databaseOfKey(news.key);
+  if (isAtomicDatabase(database) || news.collection === 'database') return [];
   const removal = news.expiresAtMs === 0 ? 'del' : 'expired';
   const event = news.kind === 'put' ? WRITE_EVENTS[news.collection ?? 'string'] : removal;
-  const { database, key } = databaseOfKey(news.key);
   const notifications = [
     [textBytes(`${KEYSPACE}${database}__:${byteText(key)}`), event],
     [textBytes(`${KEYEVENT}${database}__:${event}`), key],

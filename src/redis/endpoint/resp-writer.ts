@@ -120,8 +120,9 @@ function writeResp3(out: OutgoingBuffer, value: Resp3Reply['value']): void {
     out.appendText(`*${value.plain.length / 2}${LINE_END}`);
     for (let at = 0; at < value.plain.length; at += 2) writeList(out, '*', value.plain.slice(at, at + 2), 3);
   } else {
-    out.appendText(`%${value.plain.length / 2}${LINE_END}`);
-    for (const item of value.plain) writeReply(out, item, 3);
+    const items = value.type === 'map' ? value.plain : (value.plain as readonly (readonly Reply[])[]).flat();
+    out.appendText(`%${items.length / 2}${LINE_END}`);
+    for (const item of items) writeReply(out, item, 3);
   }
 }
 

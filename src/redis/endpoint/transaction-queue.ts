@@ -1,11 +1,13 @@
 import { textBytes } from '@memdb/protocol';
-import type { KeyContent } from '../../model/apply-change.js';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { type Arguments, integerOf } from '../commands/arguments.js';
+import { WatchedKeys } from '../commands/atomic/watched-keys.js';
 import type { Command, ServerContext } from '../commands/command.js';
 import type { Database } from '../commands/database.js';
+import { ROOT_KEY } from '../commands/database-prefix.js';
 import { CROSS_SLOT_ERROR, SEVERAL_KEYS_ERROR } from '../commands/key-view.js';
 import { NULL_ARRAY, OK, QUEUED, RedisError, type Reply } from '../commands/reply.js';
-import { type ParsedCommandOrScript, runTransaction, watchedVersion } from '../commands/transaction.js';
+import { type ParsedCommandOrScript, runTransaction, type Watched, watchedVersion } from '../commands/transaction.js';
 
 /** A command queued by MULTI, as a function that EXEC calls to parse its arguments. It may throw RedisError. */
 type QueuedCommand = (context: ServerContext) => ParsedCommandOrScript;
@@ -17,11 +19,13 @@ const ARGUMENT_OVERHEAD_BYTES = 200;
 
 interface WatchedKeyState {
   readonly key: Uint8Array;
-  readonly content: Promise<KeyContent>;
+  /** In an atomic database the watched keys; `key` is then its root key. */
+  readonly keys: WatchedKeys | undefined;
+  readonly read: Promise<Watched>;
   hasFailed: boolean;
 }
 
-/** A connection's transaction state: the commands queued between MULTI and EXEC, and the key under WATCH. */
+/** A connection's transaction state: the commands queued between MULTI and EXEC, and the keys under WATCH. */
 export class TransactionQueue {
   readonly #database: Database;
   readonly #selected: () => number;
@@ -98,19 +102,28 @@ export class TransactionQueue {
     if (this.#watch?.hasFailed === true) this.unwatch();
     if (this.#watchesOtherDatabase) throw new RedisError(CROSS_SLOT_ERROR);
     this.#watchedDatabase = this.#selected();
-    const [key] = keys;
-    const watched = this.#watch?.key ?? key;
-    // A transaction that reads is limited to one key.
-    if (keys.some((one) => Buffer.compare(one, watched) !== 0)) throw new RedisError(CROSS_SLOT_ERROR);
-    this.#watch ??= { key, content: watchedVersion(this.#database, key), hasFailed: false };
-    const watch = this.#watch;
-    return watch.content.then(
+    const watch = isAtomicDatabase(this.#watchedDatabase) ? this.#watchInAtomicDatabase(keys) : this.#watchOneKey(keys);
+    this.#watch = watch;
+    return watch.read.then(
       () => OK,
       (error: unknown) => {
         watch.hasFailed = true;
         throw error;
       },
     );
+  }
+
+  #watchOneKey(keys: Arguments): WatchedKeyState {
+    const key = this.#watch?.key ?? keys[0];
+    if (keys.some((one) => Buffer.compare(one, key) !== 0)) throw new RedisError(CROSS_SLOT_ERROR);
+    const read = (): Promise<Watched> => watchedVersion(this.#database, key).then((content) => ({ key, content }));
+    return this.#watch ?? { key, keys: undefined, read: read(), hasFailed: false };
+  }
+
+  #watchInAtomicDatabase(added: Arguments): WatchedKeyState {
+    const keys = this.#watch?.keys ?? new WatchedKeys();
+    const all = Promise.all([this.#watch?.read, keys.add(this.#database, added)]);
+    return { key: ROOT_KEY, keys, read: all.then(() => ({ key: ROOT_KEY, guard: keys.guard })), hasFailed: false };
   }
 
   unwatch(): Reply {
@@ -139,8 +152,8 @@ export class TransactionQueue {
     this.close();
     if (watch === undefined) return runTransaction(this.#database, steps, undefined);
     // If WATCH failed, the client already has its error. The key may have changed, so EXEC aborts.
-    const content = await watch.content.catch(() => undefined);
-    return content === undefined ? NULL_ARRAY : runTransaction(this.#database, steps, { key: watch.key, content });
+    const watched = await watch.read.catch(() => undefined);
+    return watched === undefined ? NULL_ARRAY : runTransaction(this.#database, steps, watched);
   }
 }
 

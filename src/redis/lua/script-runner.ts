@@ -16,6 +16,12 @@ const COMPILED_BYTES_MAX: number = 16 * 1024 * 1024;
  */
 const MAIN_THREAD_SKIPS_MAX = 256;
 
+/**
+ * The steps of one event loop iteration after which no script runs within a Paxos round. It is above the limit for
+ * other scripts, since the rest of the round's operations would wait for a sync.
+ */
+const ROUND_STEPS_MAX: number = 5 * MAIN_THREAD_STEPS_MAX;
+
 export interface RunnerOptions {
   readonly lua: Lua;
   readonly timers: Timers;
@@ -83,7 +89,7 @@ export class ScriptRunner {
 
   /** Runs a script only if it ends at once in the main thread. */
   runNow<View extends ScriptView>(script: Script, call: ScriptCall, open: () => View): ScriptAttempt<View> | undefined {
-    return this.isPaused ? undefined : this.#runIfQuick(script, this.#requestOf(script, call), open);
+    return this.#steps >= ROUND_STEPS_MAX ? undefined : this.#runIfQuick(script, this.#requestOf(script, call), open);
   }
 
   #requestOf(script: Script, call: ScriptCall | undefined): ScriptRequest {
@@ -164,8 +170,9 @@ export class ScriptRunner {
    * iteration, so that many short scripts cannot block the node.
    */
   #chargeSteps(steps: number): void {
+    const wasPaused = this.isPaused;
     this.#steps += steps;
-    if (this.#steps >= MAIN_THREAD_STEPS_MAX) this.#options.timers.endOfTurn(this.#resumeWaitingScripts);
+    if (this.isPaused && !wasPaused) this.#options.timers.endOfTurn(this.#resumeWaitingScripts);
   }
 
   #runAfterYield<View extends ScriptView>(

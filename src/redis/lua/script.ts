@@ -110,6 +110,7 @@ export function replyToLuaValue(reply: Reply, version: number): CallValue {
 }
 
 function typedTableOf(type: string, items: readonly CallValue[]): CallValue {
+  if (type === 'map-of-pairs') return { map: new Map(items as [CallValue, CallValue][]) };
   if (type === 'set') return { set: new Map(items.map((item) => [item, true])) };
   const pairs = items.flatMap((item, at): [CallValue, CallValue][] => (at % 2 === 0 ? [[item, items[at + 1]]] : []));
   return type === 'map' ? { map: new Map(pairs) } : pairs;
@@ -126,6 +127,7 @@ export function luaValueToReply(value: ScriptValue): Reply {
     case 'map':
     case 'set':
     case 'pairs':
+    case 'map-of-pairs':
       return new Resp3Reply({ type: value.type, plain: value.plain.map(luaValueToReply) });
     case 'big-number':
       return new Resp3Reply({ type: value.type, plain: oneLine(value.plain) });

@@ -1,7 +1,9 @@
+import { isAtomicDatabase } from '../../model/database-prefix.js';
 import { RecordKind } from '../../model/record.js';
 import { recordHasValue } from '../../model/serial-record.js';
 import type { Segment } from '../log/segment.js';
 import { verifyRecord } from '../log/verify-record.js';
+import { databaseOfRecord } from './key-census.js';
 import type { KeyDirectory } from './key-directory.js';
 
 /**
@@ -25,8 +27,8 @@ export class EvictionCandidates {
 
   /** Number of keys that may be evicted. */
   get keys(): number {
-    const { keys, serialKeys, serialTombstones } = this.#directory;
-    return this.includesSerial ? keys : keys - (serialKeys - serialTombstones);
+    const { keys, serialKeys, serialTombstones, census } = this.#directory;
+    return this.includesSerial ? keys - census.atomicDatabases : keys - (serialKeys - serialTombstones);
   }
 
   /** Bytes that only eviction can free: live records and the index. */
@@ -70,7 +72,7 @@ export class EvictionCandidates {
       const kind = segment.kindAt(offset);
       if (
         kind !== RecordKind.value &&
-        !(this.includesSerial && kind === RecordKind.serial && recordHasValue(view, offset))
+        !(this.includesSerial && kind === RecordKind.serial && isEvictable(view, offset))
       ) {
         index.markNotEvictable(partition);
         continue;
@@ -82,4 +84,9 @@ export class EvictionCandidates {
     }
     return false;
   }
+}
+
+/** Whether a serial key's record has a value, other than the root of an atomic database. */
+function isEvictable(view: DataView, offset: number): boolean {
+  return recordHasValue(view, offset) && !isAtomicDatabase(databaseOfRecord(view, offset));
 }

@@ -1,4 +1,4 @@
-import { DATABASES, databaseAt } from '../../model/database-prefix.js';
+import { databaseAt, isAtomicDatabase, PARTITIONED_DATABASES } from '../../model/database-prefix.js';
 import {
   kindOf,
   RECORD_HEADER_BYTES,
@@ -52,9 +52,11 @@ const SAMPLE_CACHE_MS = 250;
  * index until they are purged, and their share is estimated from a sample.
  */
 export class DatabaseKeyCounts {
+  /** How many atomic databases have their root key here. The keys inside them are not counted. */
+  atomicDatabases = 0;
   readonly #directory: KeyDirectoryToSample;
-  readonly #withoutExpiry: Int32Array = new Int32Array(DATABASES);
-  readonly #withExpiry: Int32Array = new Int32Array(DATABASES);
+  readonly #withoutExpiry: Int32Array = new Int32Array(PARTITIONED_DATABASES);
+  readonly #withExpiry: Int32Array = new Int32Array(PARTITIONED_DATABASES);
   #cached: { readonly atMs: number; readonly samples: readonly ExpirySample[] } | undefined;
 
   constructor(directory: KeyDirectoryToSample) {
@@ -63,6 +65,7 @@ export class DatabaseKeyCounts {
 
   reset(): void {
     this.#cached = undefined;
+    this.atomicDatabases = 0;
     this.#withoutExpiry.fill(0);
     this.#withExpiry.fill(0);
   }
@@ -70,7 +73,9 @@ export class DatabaseKeyCounts {
   /** Adjusts a Redis database's key count for a value that entered the index (+1) or left it (-1). Hot path. */
   count(isSerial: boolean, view: DataView, offset: number, delta: number): void {
     const hasExpiry = isSerial ? valueExpiresAtMs(view, offset) !== 0 : recordFlags(view, offset) !== 0;
-    (hasExpiry ? this.#withExpiry : this.#withoutExpiry)[databaseOf(view, offset)] += delta;
+    const database = databaseOfRecord(view, offset);
+    if (isAtomicDatabase(database)) this.atomicDatabases += delta;
+    else (hasExpiry ? this.#withExpiry : this.#withoutExpiry)[database] += delta;
   }
 
   /** Returns the counts of each database; `nowMs` is the wall clock. */
@@ -85,7 +90,7 @@ export class DatabaseKeyCounts {
   #cachedExpirySamples(nowMs: number): readonly ExpirySample[] {
     if (this.#cached !== undefined && Math.abs(nowMs - this.#cached.atMs) < SAMPLE_CACHE_MS)
       return this.#cached.samples;
-    const samples = Array.from({ length: DATABASES }, () => ({ all: 0, alive: 0, ttlMs: 0 }));
+    const samples = Array.from({ length: PARTITIONED_DATABASES }, () => ({ all: 0, alive: 0, ttlMs: 0 }));
     this.#sampleExpiringKeys((database, expiresAtMs, weight) => {
       const sample = samples[database];
       sample.all += weight;
@@ -118,12 +123,13 @@ export class DatabaseKeyCounts {
         const kind = kindOf(recordKindLength(view, offset));
         if ((kind !== RecordKind.value && kind !== RecordKind.serial) || !recordHasValue(view, offset)) return;
         const expiresAtMs = valueExpiresAtMs(view, offset);
-        if (expiresAtMs !== 0) visit(databaseOf(view, offset), expiresAtMs, weight);
+        const database = databaseOfRecord(view, offset);
+        if (expiresAtMs !== 0 && !isAtomicDatabase(database)) visit(database, expiresAtMs, weight);
       });
     }
   }
 }
 
-function databaseOf(view: DataView, offset: number): number {
+export function databaseOfRecord(view: DataView, offset: number): number {
   return databaseAt(view, offset + RECORD_HEADER_BYTES, recordKeyLength(view, offset));
 }

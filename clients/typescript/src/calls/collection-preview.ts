@@ -47,7 +47,7 @@ const READS = {
   zset: ['ZCARD KEY', `ZRANGE KEY 0 ${ELEMENTS_MAX - 1} WITHSCORES`, 'ZRANGE KEY 0 99 WITHSCORES'],
   list: ['LLEN KEY', `LRANGE KEY 0 ${ELEMENTS_MAX - 1}`, 'LRANGE KEY 0 99'],
 } as const;
-const TYPES = Object.keys(READS) as CollectionTypeName[];
+const TYPES = Object.keys(READS) as (keyof typeof READS)[];
 
 /** For tools: reads the type, size and first elements of a collection in one step; undefined if the key holds none. */
 export async function previewCollection(

@@ -3,8 +3,22 @@ import { showText } from '../format.js';
 
 type Shown = NonNullable<Explanation['preview']>['elements'][0]['value'];
 
-const TYPE_NAMES = { hash: 'Hash', set: 'Set', zset: 'Sorted set', list: 'List' } as const;
-const COLUMNS = { hash: ['Field', 'Value'], set: ['Member'], zset: ['Member', 'Score'], list: ['Element'] } as const;
+const TYPE_NAMES = {
+  hash: 'Hash',
+  set: 'Set',
+  zset: 'Sorted set',
+  list: 'List',
+  stream: 'Stream',
+  database: 'Atomic database',
+} as const;
+const COLUMNS = {
+  hash: ['Field', 'Value'],
+  set: ['Member'],
+  zset: ['Member', 'Score'],
+  list: ['Element'],
+  stream: ['Id', 'Fields'],
+  database: ['Key'],
+} as const;
 
 /** The type, size and first elements of a collection, and how to read more. */
 export function CollectionElements({ found: { collection, preview } }: { readonly found: Explanation }) {

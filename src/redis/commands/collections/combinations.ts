@@ -3,12 +3,12 @@ import { Tree } from '../../../collections/tree.js';
 import type { KeyContent } from '../../../model/apply-change.js';
 import { type Arguments, syntaxError } from '../arguments.js';
 import { type CollectionScope, type CommandContext, type KeyCommand, keyCommand } from '../command.js';
-import { onlyKeyOf } from '../key-view.js';
 import type { KeyPlan } from '../plan.js';
 import { decodedReply, firstReply, RedisError, type Reply } from '../reply.js';
+import { type Keys, onSeveralKeys } from '../several-keys.js';
 import type { ParsedCommand } from '../transaction.js';
-import { contentOf, planAtProposer, planOnTree, treeOf, type Words, wordsOf } from './collection-command.js';
-import { eachMember } from './members.js';
+import { contentOf, planAtProposer, treeOf, type Words, wordsOf } from './collection-command.js';
+import { eachMember, memberKey } from './members.js';
 import { ReplyList } from './reply-list.js';
 import { parseRangeQuery } from './score-ranges.js';
 import { decodeScore, encodeScore, SCORE_BYTES, scoreOf, scoreReply } from './scores.js';
@@ -17,8 +17,8 @@ import { SortedSet } from './sorted-set.js';
 import { numberAtLeast, numberOf } from './words.js';
 
 /**
- * Unions, intersections and differences of sets and sorted sets. Each key is read by itself. A result can be stored
- * only if it replaces its only source.
+ * Unions, intersections and differences of sets and sorted sets. Outside an atomic database each key is read by
+ * itself, and a result can be stored only if it replaces its only source.
  */
 
 type Operator = 'union' | 'inter' | 'diff';
@@ -124,25 +124,27 @@ function reading(
   return { plans, join: (replies) => replyOf(combine(operator, replies, combination)) };
 }
 
-/** Replaces the only key of a …STORE command by the members that `resultOf` computes from it. */
+/** Replaces the first of `keys` by the members that `resultOf` computes from the contents of the others. */
 function storing(
   words: Arguments,
   keys: Arguments,
   type: number,
   context: CommandContext,
-  resultOf: (content: KeyContent, scope: CollectionScope) => Scores,
+  resultOf: (sources: readonly KeyContent[], scope: CollectionScope) => Scores,
 ): ParsedCommand {
-  const key = onlyKeyOf(keys);
-  const plan = planAtProposer(context, words, true, (content, scope) => {
-    const result = resultOf(content, scope);
+  return onSeveralKeys(context, words, keys, (all, [destination, ...sources], scope) => {
+    const result = resultOf(
+      sources.map((name) => all.get(name)),
+      scope,
+    );
     const tree = new Tree(scope.pages);
     for (const [member, score] of result) {
       if (type === CollectionType.set) addMember(tree, member);
       else new SortedSet(tree).set(member, score, undefined);
     }
-    return content.value === undefined ? { reply: 0 } : { reply: result.size, next: contentOf(type, tree, 0) };
+    all.set(destination, contentOf(type, tree, 0));
+    return result.size;
   });
-  return { plans: [{ key, plan }], join: firstReply };
 }
 
 function storeCommand(
@@ -154,13 +156,9 @@ function storeCommand(
   const isSorted = type === CollectionType.zset;
   return keyCommand(name, isSorted ? -4 : -3, true, isSorted ? [1, 1, 1] : [1, -1, 1], (given, context) => {
     const combination = parse(given.slice(1));
-    return storing([textBytes(name), ...given], [given[0], ...combination.keys], type, context, (content, scope) => {
-      const members = listMembers(content, isSorted, scope);
-      return combine(
-        operator,
-        combination.keys.map(() => members),
-        combination,
-      );
+    return storing([textBytes(name), ...given], [given[0], ...combination.keys], type, context, (sources, scope) => {
+      const members = sources.map((content) => listMembers(content, isSorted, scope));
+      return combine(operator, members, combination);
     });
   });
 }
@@ -207,17 +205,27 @@ function countCommand(name: string, takesSorted: boolean): KeyCommand {
   });
 }
 
+function moveMember(keys: Keys, from: string, to: string, member: string, scope: CollectionScope): number {
+  const [source, destination] = [keys.get(from), keys.get(to)];
+  if (source.value === undefined) return 0;
+  const [taken, added] = [source, destination].map((content) => treeOf(content, CollectionType.set, scope));
+  if (from === to) return hasMember(taken, member);
+  if (!taken.delete(memberKey(member))) return 0;
+  keys.set(from, contentOf(CollectionType.set, taken, source.expiresAtMs));
+  if (addMember(added, member)) keys.set(to, contentOf(CollectionType.set, added, destination.expiresAtMs));
+  return 1;
+}
+
 const OPERATORS: readonly Operator[] = ['union', 'inter', 'diff'];
 
 export const SET_COMBINATIONS: readonly KeyCommand[] = [
   ...OPERATORS.flatMap(setCommands),
   countCommand('sintercard', false),
-  keyCommand('smove', 4, true, [1, 2, 1], (given, context) => {
-    const key = onlyKeyOf(given.slice(0, 2));
-    const words = [textBytes('smove'), ...given];
-    const plan = planOnTree(context, words, false, CollectionType.set, (tree) => hasMember(tree, byteText(given[2])));
-    return { plans: [{ key, plan }], join: firstReply };
-  }),
+  keyCommand('smove', 4, true, [1, 2, 1], (given, context) =>
+    onSeveralKeys(context, [textBytes('smove'), ...given], given.slice(0, 2), (keys, [from, to], scope) =>
+      moveMember(keys, from, to, byteText(given[2]), scope),
+    ),
+  ),
 ];
 
 export const SORTED_SET_COMBINATIONS: readonly KeyCommand[] = [
@@ -226,7 +234,7 @@ export const SORTED_SET_COMBINATIONS: readonly KeyCommand[] = [
   keyCommand('zrangestore', -5, true, [1, 2, 1], (given, context) => {
     const { range } = parseRangeQuery(wordsOf(given, 2), undefined, true);
     const words = [textBytes('zrangestore'), ...given];
-    return storing(words, given.slice(0, 2), CollectionType.zset, context, (content, scope) => {
+    return storing(words, given.slice(0, 2), CollectionType.zset, context, ([content], scope) => {
       const set = new SortedSet(treeOf(content, CollectionType.zset, scope));
       const result: Scores = new Map();
       set.each(...range(set), (member, score) => result.set(member, score));

@@ -1,20 +1,19 @@
-import { byteText, CollectionType, textBytes } from '@memdb/protocol';
+import { byteText, CollectionType, type CommandWords, textBytes } from '@memdb/protocol';
 import type { Tree } from '../../../collections/tree.js';
+import { isAtomicDatabase } from '../../../model/database-prefix.js';
 import { type Arguments, optionOf, syntaxError } from '../arguments.js';
-import { type CommandContext, type KeyCommand, keyCommand, type ServerContext } from '../command.js';
-import { execute } from '../execute.js';
-import { onlyKeyOf } from '../key-view.js';
-import type { KeyPlan } from '../plan.js';
 import {
-  DoubleReply,
-  decodedReply,
-  firstReply,
-  NULL_ARRAY,
-  RedisError,
-  type Reply,
-  WRONG_TYPE_ERROR,
-} from '../reply.js';
-import { planOnTree } from './collection-command.js';
+  type CollectionScope,
+  type CommandContext,
+  type KeyCommand,
+  keyCommand,
+  type ServerContext,
+} from '../command.js';
+import { onlyKeyOf } from '../key-view.js';
+import { DoubleReply, decodedReply, NULL_ARRAY, RedisError, type Reply } from '../reply.js';
+import { type Keys, onSeveralKeys } from '../several-keys.js';
+import type { ParsedCommand } from '../transaction.js';
+import { contentOf, treeOf } from './collection-command.js';
 import { popElements, pushElements } from './lists.js';
 import { doubleOf } from './scores.js';
 import { SortedSet } from './sorted-set.js';
@@ -29,8 +28,8 @@ interface Pop {
   readonly keys: Arguments;
   readonly from: End;
   readonly count: number;
-  /** The end of the same list to which the element moves. */
-  readonly to?: End;
+  /** The list to which the element moves, and the end. */
+  readonly to?: { readonly key: Uint8Array; readonly end: End };
   /** Milliseconds, or 0 for ever; undefined if the command does not wait. */
   readonly timeoutMs?: number;
   /** `items` are the elements of a list, or members and scores in turn. */
@@ -47,61 +46,95 @@ function endOf(word: Uint8Array | undefined, ends: readonly End[]): End {
   return ends.find((end) => word !== undefined && end === optionOf(word)) ?? syntaxError();
 }
 
-/** Replies with the number of elements that are left, and then the items. It is the same in RESP2 and RESP3. */
-function popFromTree(tree: Tree, { from, count, to }: Pick<Pop, 'from' | 'count' | 'to'>): Reply {
-  if (typeOf(from) === CollectionType.zset) {
-    const set = new SortedSet(tree);
-    const { items } = popMembers(set, count, from === 'MIN');
-    return [set.count, ...items.map((item) => (item instanceof DoubleReply ? textBytes(item.text) : item))];
+/** One attempt to pop. A client that has waited (`isWoken`) goes on waiting while a key has another type. */
+interface Attempt extends Pick<Pop, 'keys' | 'from' | 'count' | 'to'> {
+  readonly isWoken: boolean;
+}
+
+interface Popped {
+  readonly key: Uint8Array;
+  /** How many elements the key still has. */
+  readonly left: number;
+  readonly items: readonly Uint8Array[];
+}
+
+function popFromTree(tree: Tree, { from, count }: Attempt): readonly [left: number, items: readonly Reply[]] {
+  if (typeOf(from) === CollectionType.list) {
+    const { items } = popElements(tree, count, from === 'LEFT');
+    return [tree.count, items];
   }
-  const { items } = popElements(tree, count, from === 'LEFT');
-  if (to !== undefined) pushElements(tree, (items as Uint8Array[]).map(byteText), to === 'LEFT');
-  return [tree.count, ...items];
+  const set = new SortedSet(tree);
+  const { items } = popMembers(set, count, from === 'MIN');
+  return [set.count, items.map((item) => (item instanceof DoubleReply ? textBytes(item.text) : item))];
 }
 
-function planPop(key: Uint8Array, pop: Pick<Pop, 'from' | 'count' | 'to'>, context: CommandContext): KeyPlan {
-  const { from, count, to } = pop;
-  const words = [POP, key, ...[from, `${Math.min(count, 2 ** 48)}`, ...(to === undefined ? [] : [to])].map(textBytes)];
-  return { key, plan: planOnTree(context, words, true, typeOf(from), (tree) => popFromTree(tree, pop)) };
+/**
+ * Pops from the first key that has elements. The last of `names` is the destination, if there is one. Replies with the
+ * key's index, the number of its elements that are left, and the items; or with nothing. That is the same in RESP3.
+ */
+function popFromKeys(attempt: Attempt, keys: Keys, names: readonly string[], scope: CollectionScope): Reply {
+  const { from, to, isWoken } = attempt;
+  const type = typeOf(from);
+  for (let at = 0; at < attempt.keys.length; at++) {
+    const [name, destination] = [names[at], names[names.length - 1]];
+    const source = keys.get(name);
+    if (source.value === undefined || (isWoken && source.collection?.type !== type)) continue;
+    const tree = treeOf(source, type, scope);
+    const target = to === undefined || destination === name ? source : keys.get(destination);
+    const receiver = target === source ? tree : treeOf(target, type, scope);
+    const [left, items] = popFromTree(tree, attempt);
+    if (to !== undefined) pushElements(receiver, (items as Uint8Array[]).map(byteText), to.end === 'LEFT');
+    keys.set(name, contentOf(type, tree, source.expiresAtMs));
+    if (receiver !== tree) keys.set(destination, contentOf(type, receiver, target.expiresAtMs));
+    return [at, to !== undefined && receiver === tree ? tree.count : left, ...items];
+  }
+  return [];
 }
 
-/** `memdb.pop key end count [end]`. */
-export const POP_COMMAND: KeyCommand = keyCommand(
-  'memdb.pop',
-  -4,
-  true,
-  [1, 1, 1],
-  ([key, from, count, to], context) => {
-    const pop = { from: endOf(from, [...LIST_ENDS, ...SORTED_SET_ENDS]), count: parseCount(count) };
-    return {
-      plans: [planPop(key, to === undefined ? pop : { ...pop, to: endOf(to, LIST_ENDS) }, context)],
-      join: firstReply,
-    };
-  },
-);
-
-function poppedOf(reply: Reply): { readonly left: number; readonly items: readonly Uint8Array[] } {
-  const [left, ...items] = decodedReply(reply) as [number, ...Uint8Array[]];
-  return { left, items };
+function keysOfAttempt({ keys, to }: Attempt): Arguments {
+  return to === undefined ? keys : [...keys, to.key];
 }
 
-/** Pops from the first of `keys` that has elements. Returns undefined if none has. */
-async function popFirst(pop: Pop, keys: Iterable<Uint8Array>, context: ServerContext, isWoken: boolean) {
-  for (const key of keys) {
-    try {
-      const { left, items } = poppedOf(await execute(context.database, planPop(key, pop, context)));
-      if (items.length !== 0) return { key, left, items };
-    } catch (error) {
-      // A client that waits already goes on waiting while its key has another type.
-      if (!(isWoken && error instanceof RedisError && error.message === WRONG_TYPE_ERROR)) throw error;
-    }
+function wordsOfAttempt(attempt: Attempt): CommandWords {
+  const { from, count, to, isWoken } = attempt;
+  const options = [from, `${Math.min(count, 2 ** 48)}`, to?.end ?? '', `${Number(isWoken)}`];
+  return [POP, ...options.map(textBytes), ...keysOfAttempt(attempt)];
+}
+
+function parseAttempt(attempt: Attempt, context: CommandContext): ParsedCommand {
+  return onSeveralKeys(context, wordsOfAttempt(attempt), keysOfAttempt(attempt), (keys, names, scope) =>
+    popFromKeys(attempt, keys, names, scope),
+  );
+}
+
+/** `memdb.pop end count to isWoken key…`. Unless `to` is empty, it is an end of the last key. */
+export const POP_COMMAND: KeyCommand = keyCommand('memdb.pop', -6, true, [0, 0, 0], (given, context) => {
+  const [end, count, to, isWoken, ...keys] = given;
+  const from = endOf(end, to.length === 0 ? [...LIST_ENDS, ...SORTED_SET_ENDS] : LIST_ENDS);
+  const move = to.length === 0 ? {} : { to: { key: keys.pop() as Uint8Array, end: endOf(to, LIST_ENDS) } };
+  return parseAttempt({ keys, from, count: parseCount(count), isWoken: byteText(isWoken) === '1', ...move }, context);
+});
+
+function poppedOf(reply: Reply, keys: Arguments): Popped | undefined {
+  const [at, left, ...items] = decodedReply(reply) as [number, number, ...Uint8Array[]];
+  return items.length === 0 ? undefined : { key: keys[at], left, items };
+}
+
+/** Pops from the first key that has elements, with one operation for each group of keys. */
+async function popFirst(pop: Pop, groups: Iterable<Arguments>, { database }: ServerContext, isWoken: boolean) {
+  for (const keys of groups) {
+    const [reply] = await database.execute(keys[0], [wordsOfAttempt({ ...pop, keys, isWoken })], true);
+    const popped = poppedOf(reply, keys);
+    if (popped !== undefined) return popped;
   }
   return undefined;
 }
 
 async function popOrWait(pop: Pop, context: ServerContext): Promise<Reply> {
+  if (pop.to !== undefined && !isAtomicDatabase(context.selected)) onlyKeyOf([...pop.keys, pop.to.key]);
   if (pop.timeoutMs === undefined) {
-    const popped = await popFirst(pop, pop.keys, context, false);
+    const groups = pop.keys.map((key) => [key]);
+    const popped = await popFirst(pop, groups, context, false);
     return popped === undefined ? NULL_ARRAY : pop.replyOf(popped.key, popped.items);
   }
   const waiter = context.block(pop.keys, typeOf(pop.from), pop.timeoutMs);
@@ -110,7 +143,7 @@ async function popOrWait(pop: Pop, context: ServerContext): Promise<Reply> {
     for (let isWoken = false; !isWoken || (await waiter.woken()); isWoken = true) {
       const popped = await popFirst(pop, waiter.keysToTry(), context, isWoken);
       if (popped === undefined) continue;
-      waiter.onPopped(popped.left);
+      waiter.onPopped(popped.key, popped.left);
       if (!waiter.isClientGone || pop.to !== undefined) return pop.replyOf(popped.key, popped.items);
       // A client that has closed only its sending side still reads, so the reply must not have these elements.
       await pushBack(pop, popped.key, popped.items, context);
@@ -139,12 +172,12 @@ function popCommand(
   // In a transaction or script it never waits.
   const command = keyCommand(name, arity, true, keys, (given, context) => {
     const pop = parse(given);
-    const key = onlyKeyOf(pop.keys);
-    const join = ([reply]: readonly Reply[]): Reply => {
-      const { items } = poppedOf(reply);
-      return items.length !== 0 ? pop.replyOf(key, items) : pop.to === undefined ? NULL_ARRAY : null;
+    const attempt = parseAttempt({ ...pop, isWoken: false }, context);
+    const join = (replies: readonly Reply[]): Reply => {
+      const popped = poppedOf(attempt.join(replies), pop.keys);
+      return popped !== undefined ? pop.replyOf(popped.key, popped.items) : pop.to === undefined ? NULL_ARRAY : null;
     };
-    return { plans: [planPop(key, pop, context)], join };
+    return { plans: attempt.plans, join };
   });
   if (name === 'lmove' || name === 'rpoplpush') return command;
   const flags = name.startsWith('b') ? ['write', 'blocking'] : ['write'];
@@ -200,10 +233,9 @@ function multiplePopCommands(name: string, ends: readonly End[]): KeyCommand[] {
   ];
 }
 
-/** A move within one list. */
-function parseMove(keys: Arguments, from: End, to: End, timeout: Uint8Array | undefined): Pop {
+function parseMove([source, key]: Arguments, from: End, end: End, timeout: Uint8Array | undefined): Pop {
   const waits = timeout === undefined ? {} : { timeoutMs: parseTimeoutMs(timeout) };
-  return { keys: [onlyKeyOf(keys.slice(0, 2))], from, count: 1, to, ...waits, replyOf: (_key, [element]) => element };
+  return { keys: [source], from, count: 1, to: { key, end }, ...waits, replyOf: (_key, [element]) => element };
 }
 
 const parseLmove = (given: Arguments): Pop =>
