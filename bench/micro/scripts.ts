@@ -55,11 +55,29 @@ ${numbers(30)
   .join('\n')}
 return #replies`;
 
+/** What a job queue does with the options and the data of a job. */
+const JOB = `local options = cmsgpack.unpack(ARGV[1])
+local job = cjson.decode(ARGV[2])
+job.attempts = job.attempts + 1
+job.options = options
+return redis.call('set', KEYS[1], cjson.encode(job))`;
+const JOB_OPTIONS =
+  '\x84\xa8attempts\x03\xa5delay\x00\xa7backoff\x82\xa4type\xa5fixed\xa5delay\xcd\x03\xe8\xa4lifo\xc2';
+const JOB_DATA = JSON.stringify({
+  id: '6f1d2c9e-7b1a-4c58-9d0e-3a5b7c9d1e2f',
+  name: 'App\\Jobs\\SendInvoice',
+  attempts: 0,
+  timeout: null,
+  createdAt: 1_700_000_000_250,
+  data: { to: 'ada@example.com', total: 19.99, items: [17, 4, 230], note: 'Thank you for your order. '.repeat(8) },
+});
+
 const TOKEN = '6f1d2c9e-7b1a-4c58-9d0e-3a5b7c9d1e2f';
 const CASES = [
   ['lock release', 'evalsha', RELEASE, TOKEN, [TOKEN]],
   ['lock release, by EVAL', 'eval', RELEASE, TOKEN, [TOKEN]],
   ['limiter of 20 lines', 'evalsha', LIMITER, '57:1700000000000', ['100', '10', '1700000000250', '1']],
+  [`a job of ${JOB_DATA.length} bytes, decoded and encoded`, 'evalsha', JOB, 'value', [JOB_OPTIONS, JOB_DATA]],
   [`${Math.round(LARGE.length / 1000)} kB with 30 calls`, 'evalsha', LARGE, 'value', ['job']],
 ] as const;
 
@@ -70,7 +88,7 @@ for (const [title, name, text, value, rest] of CASES) {
   const first = name === 'eval' ? text : scripts.add(Buffer.from(text)).sha;
   // Each call has another key than the thousand before it.
   const calls = numbers(1024).map((key) =>
-    [first, '1', `lock:order:${1e6 + key}`, ...rest].map((word) => Buffer.from(word)),
+    [first, '1', `lock:order:${1e6 + key}`, ...rest].map((word) => Buffer.from(word, 'latin1')),
   );
   let made = 0;
   const content = { value: Buffer.from(value), expiresAtMs: 0, stamp: { counter: 1, node: 1 } };

@@ -13,7 +13,7 @@ test('a script cannot access files, run programs or load code', (t) => {
   const found = run(`
     local seen, found = {}, {}
     local function walk(value, path)
-      if type(value) == 'userdata' then found[#found + 1] = path end
+      if type(value) == 'userdata' and value ~= cjson.null then found[#found + 1] = path end
       if type(value) == 'table' and not seen[value] then
         seen[value] = true
         for key, item in pairs(value) do walk(key, path .. '.key') walk(item, path .. '.' .. tostring(key)) end

@@ -57,6 +57,13 @@ test.serial('a slow script restarts in the worker thread, and its first attempt 
   t.deepEqual(telemetry.lines, ['warn hello 2']);
 });
 
+test.serial('cjson, cmsgpack and bit work in a script that one thread compiles and the other runs', async (t) => {
+  const scripts = scriptLibrary();
+  t.teardown(() => scripts.shutDown());
+  const script = `if ARGV[1] then ${SLOW} end return bit.bor(unpack(cmsgpack.unpack(cmsgpack.pack(cjson.decode('[1,4]')))))`;
+  for (const given of [[], [], ['slow']]) t.like(await evaluate(scripts, script, undefined, given), { reply: 5 });
+});
+
 test.serial('a script with a long source runs in the main thread once the worker has compiled it', async (t) => {
   const scripts = scriptLibrary();
   t.teardown(() => scripts.shutDown());

@@ -122,7 +122,7 @@ test('a first line with #!lua declares whether a script writes, and its other fl
 
 test('a script sees the Redis version of HELLO, and gets clear errors for missing features', (t) => {
   t.deepEqual(runScript('return {redis.REDIS_VERSION, redis.REDIS_VERSION_NUM}').reply, ['7.2.4', 0x070204]);
-  for (const use of ['cjson.encode(1)', 'cmsgpack.pack(1)', 'bit.bor(1)', "struct.size('b')", "loadstring('')"]) {
+  for (const use of ["struct.size('b')", "loadstring('')"]) {
     t.regex(`${runScript(`return ${use}`).reply}`, /MemDB lacks/, use);
   }
   t.notRegex(`${runScript('return misspelt').reply}`, /MemDB/);

@@ -1,10 +1,8 @@
 import { ByteStringCache } from '../commands/recent-words.js';
-import { GLOBALS, LuaType } from './lua-program.js';
+import { FIRST_UPVALUE_INDEX, LuaType } from './lua-program.js';
 import type { LuaStack } from './lua-stack.js';
 import { STEP_COSTS } from './steps.js';
 
-/** The stack index of the first upvalue of a C function (lua.h). */
-const FIRST_UPVALUE_INDEX: number = GLOBALS - 1;
 const NO_ARGUMENTS_ERROR = { err: 'ERR Please specify at least one argument for this redis lib call' };
 const ARGUMENT_TYPE_ERROR = { err: 'ERR Lua redis lib command arguments must be strings or integers' };
 

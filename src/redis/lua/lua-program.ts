@@ -8,9 +8,11 @@ export type Pointer = number;
 export type LuaCallback = (state: Pointer) => number;
 
 /** Types of values (lua.h). */
-export const LuaType = { nil: 0, boolean: 1, number: 3, string: 4, table: 5 } as const;
+export const LuaType = { nil: 0, boolean: 1, lightUserdata: 2, number: 3, string: 4, table: 5 } as const;
 /** The stack index that stands for the table of global variables (lua.h). */
 export const GLOBALS = -10002;
+/** The stack index of the first upvalue of a C function (lua.h). */
+export const FIRST_UPVALUE_INDEX: number = GLOBALS - 1;
 
 /** The C interface of Lua 5.1 (lua.h, lauxlib.h), as far as it is used here. */
 export interface LuaProgram extends Meter {
@@ -45,21 +47,32 @@ export interface LuaProgram extends Meter {
   lua_gc(state: Pointer, action: number, data: number): number;
   lua_error(state: Pointer): never;
   luaL_checkstack(state: Pointer, slots: number, message: Pointer): void;
+  luaL_where(state: Pointer, level: number): void;
+  luaL_argerror(state: Pointer, index: number, message: Pointer): never;
+  luaL_checknumber(state: Pointer, index: number): number;
+  luaL_checklstring(state: Pointer, index: number, bytes: Pointer): Pointer;
+  lua_checkstack(state: Pointer, slots: number): number;
+  lua_concat(state: Pointer, values: number): void;
   lua_gettop(state: Pointer): number;
   lua_settop(state: Pointer, index: number): void;
+  lua_insert(state: Pointer, index: number): void;
   lua_remove(state: Pointer, index: number): void;
   lua_replace(state: Pointer, index: number): void;
   lua_isnumber(state: Pointer, index: number): number;
   lua_type(state: Pointer, index: number): number;
+  lua_typename(state: Pointer, type: number): Pointer;
   lua_toboolean(state: Pointer, index: number): number;
   lua_tonumber(state: Pointer, index: number): number;
   lua_tolstring(state: Pointer, index: number, bytes: Pointer): Pointer;
   lua_tocfunction(state: Pointer, index: number): Pointer;
+  lua_touserdata(state: Pointer, index: number): Pointer;
+  lua_objlen(state: Pointer, index: number): number;
   lua_pushnil(state: Pointer): void;
   lua_pushvalue(state: Pointer, index: number): void;
   lua_pushboolean(state: Pointer, value: number): void;
   lua_pushnumber(state: Pointer, value: number): void;
   lua_pushlstring(state: Pointer, text: Pointer, bytes: number): void;
+  lua_pushlightuserdata(state: Pointer, value: Pointer): void;
   lua_pushcclosure(state: Pointer, callback: Pointer, values: number): void;
   lua_newuserdata(state: Pointer, bytes: number): Pointer;
   lua_createtable(state: Pointer, items: number, fields: number): void;

@@ -5,6 +5,8 @@ import { STEP_COSTS } from './steps.js';
 
 /** Limit for all data copied out of Lua in one call: a table may refer to the same string a million times. */
 const COPIED_OUT_BYTES_MAX: number = 64 * 1024 * 1024;
+/** Libraries walk nested tables by recursion, and JavaScript's stack ends at about three times this depth. */
+const NESTING_MAX = 1000;
 const SCRATCH_BYTES: number = 64 * 1024;
 /**
  * Strings up to this length are copied in a JavaScript loop, which is faster for them than a native copy, and are not
@@ -15,6 +17,9 @@ const ASCII_MAX = 0x7f;
 const DIGIT_0 = 0x30;
 /** A double holds every integer of this many digits. */
 const EXACT_DIGITS_MAX = 15;
+
+/** A function for Lua. It finds the arguments on its stack, pushes the results, and returns their number. */
+export type LuaFunction = (stack: LuaStack) => number;
 
 /** Moves values between JavaScript and the stack of a running Lua function. Failures are raised as Lua errors. */
 export class LuaStack {
@@ -58,16 +63,34 @@ export class LuaStack {
   }
 
   /**
-   * Pushes a function for Lua. `run` finds the arguments on its stack, pushes the results, and returns their number. The
-   * function pops `upvalues` values from the stack and captures them.
+   * Makes a function callable from Lua, and returns its pointer for `lua_pushcclosure`. Only for setting Lua up: a
+   * snapshot holds such pointers, so they must be the same in every interpreter.
    */
-  pushFunction(run: (stack: LuaStack) => number, upvalues = 0): void {
+  register(run: LuaFunction): Pointer {
     const { lua } = this;
-    const callback = lua.addCallback((state) => {
+    return lua.addCallback((state) => {
       lua.spend(STEP_COSTS.crossing);
       return run(new LuaStack(lua, state, this.#scratch));
     });
-    lua.lua_pushcclosure(this.state, callback, upvalues);
+  }
+
+  /** Registers a function and pushes it. It pops `upvalues` values from the stack and captures them. */
+  pushFunction(run: LuaFunction, upvalues = 0): void {
+    this.lua.lua_pushcclosure(this.state, this.register(run), upvalues);
+  }
+
+  /** Creates a global table with these functions and texts. */
+  defineLibrary(name: string, fields: Readonly<Record<string, LuaFunction | string>>): void {
+    const { lua, state } = this;
+    this.push(name);
+    lua.lua_createtable(state, 0, Object.keys(fields).length);
+    for (const [field, value] of Object.entries(fields)) {
+      this.push(field);
+      if (typeof value === 'string') this.push(value);
+      else this.pushFunction(value);
+      lua.lua_rawset(state, -3);
+    }
+    lua.lua_rawset(state, GLOBALS);
   }
 
   /** Compiles code and pushes it as a function. On failure, returns the message instead of raising an error. */
@@ -120,8 +143,21 @@ export class LuaStack {
     this.lua.luaL_checkstack(this.state, 8, this.#scratch);
   }
 
+  /** Makes room for a library to enter a table that is nested `depth` deep. Raises a Lua error if that is too deep. */
+  enterTable(depth: number): void {
+    if (depth > NESTING_MAX) this.fail(`MemDB lacks support for tables nested more than ${NESTING_MAX} deep`);
+    this.reserveSlots();
+  }
+
   typeAt(index: number): number {
     return this.lua.lua_type(this.state, index);
+  }
+
+  /** What Lua's `type` returns for the value. */
+  typeNameAt(index: number): string {
+    const { bytes } = this.lua;
+    const at = this.lua.lua_typename(this.state, this.typeAt(index));
+    return bytes.toString('latin1', at, bytes.indexOf(0, at));
   }
 
   isStringAt(index: number): boolean {
@@ -136,6 +172,29 @@ export class LuaStack {
   /** The value at a Lua stack index as a number; 0 if it cannot be converted. */
   numberAt(index: number): number {
     return this.lua.lua_tonumber(this.state, index);
+  }
+
+  /** An argument as a number. Raises Lua's own error if it cannot be converted. */
+  numberArgument(index: number): number {
+    return this.lua.luaL_checknumber(this.state, index);
+  }
+
+  /**
+   * The address of a string in Lua's memory, where it is followed by a zero byte and stays while it is on the stack. A
+   * number is converted in place, and any other value raises Lua's error for a bad argument.
+   */
+  addressAt(index: number): Pointer {
+    return this.lua.luaL_checklstring(this.state, index, 0);
+  }
+
+  /** The length of a string in bytes. */
+  lengthAt(index: number): number {
+    return this.lua.lua_objlen(this.state, index);
+  }
+
+  /** Whether there is no such argument, or it is nil. */
+  isAbsentAt(index: number): boolean {
+    return this.typeAt(index) <= LuaType.nil;
   }
 
   /** The value of a string that consists of a few decimal digits; undefined for any other string. */
@@ -193,6 +252,22 @@ export class LuaStack {
   raise(err: string): never {
     this.push({ err });
     return this.lua.lua_error(this.state);
+  }
+
+  /** Raises a Lua error as a C library does: a text that begins with the position of the call. */
+  fail(message: string): never {
+    const { lua, state } = this;
+    lua.luaL_where(state, 1);
+    this.push(message);
+    lua.lua_concat(state, 2);
+    return lua.lua_error(state);
+  }
+
+  /** Raises Lua's error "bad argument #1 to 'name' (reason)". */
+  failArgument(index: number, reason: string): never {
+    const length = this.lua.bytes.write(reason, this.#scratch, SCRATCH_BYTES - 1, 'latin1');
+    this.lua.bytes[this.#scratch + length] = 0;
+    return this.lua.luaL_argerror(this.state, index, this.#scratch);
   }
 
   #pushList(items: readonly CallValue[]): void {

@@ -18,7 +18,7 @@ KEYS, ARGV = false, false
 -- What scripts have in Redis or Valkey, but not here.
 local lacking = {}
 for _, name in ipairs({
-  'bit', 'cjson', 'cmsgpack', 'struct', 'os', 'server', 'collectgarbage', 'gcinfo', 'getfenv', 'load', 'loadstring', 'setfenv'
+  'struct', 'os', 'server', 'collectgarbage', 'gcinfo', 'getfenv', 'load', 'loadstring', 'setfenv'
 }) do globals[name], lacking[name] = nil, true end
 dofile, loadfile, newproxy, print = nil
 

@@ -1,7 +1,10 @@
 import { createHash } from 'node:crypto';
 import { RedisError } from '../commands/reply.js';
 import type { Script, ScriptCall } from '../commands/scripts.js';
+import { openBit } from './bit.js';
 import { RedisCallArgumentReader } from './call-words.js';
+import { openCjson } from './cjson.js';
+import { openCmsgpack } from './cmsgpack.js';
 import { GLOBALS, type LuaProgram, type Pointer, startLua } from './lua-program.js';
 import { LuaSnapshots } from './lua-snapshots.js';
 import { LuaStack } from './lua-stack.js';
@@ -184,6 +187,7 @@ export class ScriptMachine {
     // In this order the libraries fill the gaps that compiling has left, and snapshots are smaller.
     lua.lua_gc(main.state, LUA_GCCOLLECT, 0);
     openLibraries(lua, main, this.#random);
+    for (const open of [openBit, openCjson, openCmsgpack]) open(main);
     lua.lua_settop(main.state, 1);
     for (const raises of [true, false]) {
       main.push('string');

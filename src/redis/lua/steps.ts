@@ -40,4 +40,20 @@ export const STEP_COSTS = {
   hash: 500,
   hashedByte: (1 / 2) as number,
   logLine: 10_000,
+  /** Execution steps charged for each argument of a function of `bit`. */
+  bitOperand: 5,
+  /** Execution steps charged for each call that encodes or decodes with `cjson` or `cmsgpack`. */
+  codecCall: 50,
+  /** Execution steps charged each time that `cjson` or `cmsgpack` visits a key or a value. */
+  codecValue: 15,
+  /** Execution steps charged per byte of JSON text that is parsed, or of a string that is escaped. */
+  jsonByte: 1,
+  /** Execution steps charged for each escape sequence that `cjson` reads or writes. */
+  jsonEscape: 6,
+  /** Execution steps charged to convert between a number and its shortest decimal text. */
+  decimal: 60,
+  /** Execution steps charged to round a number to fewer decimal digits than it has. */
+  roundedDecimal: 600,
+  /** Execution steps charged for `cjson.new`. */
+  newLibrary: 300,
 } as const;

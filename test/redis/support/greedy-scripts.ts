@@ -4,6 +4,8 @@ const always = (statement: string, before = ''): string =>
 const text = (kilobytes: number, letter = 'a'): string =>
   `local s = ('${letter}'):rep(256) while #s < ${kilobytes} * 1024 do s = s .. s end`;
 const keys = (count: number): string => `local t = {} for i = 1, ${count} do t[i] = KEYS[1] end`;
+/** A table that takes little memory, but holds 8 ^ 15 values. */
+const VAST_TABLE = "local t = {a = 'b'} for i = 1, 15 do t = {t, t, t, t, t, t, t, t} end";
 
 /** Scripts on one key that are expensive in every known way. None of them may finish in the main thread. */
 export const GREEDY_SCRIPTS: Readonly<Record<string, string>> = {
@@ -47,6 +49,27 @@ export const GREEDY_SCRIPTS: Readonly<Record<string, string>> = {
   'functions that JavaScript adapts': always("select(1, 2) string.char(1, 2, 3) string.sub('a', 1e10)"),
   hashes: always("redis.sha1hex('')"),
   'long hashes': always('redis.sha1hex(s)', text(256)),
+  'bit operations': always('bit.bxor(1, 2, 3) bit.tohex(-1, -4)'),
+  'bit operations with many operands': always('bit.bor(unpack(t))', 'local t = {} for i = 1, 999 do t[i] = i end'),
+  'short JSON': always('cjson.decode(cjson.encode(true))'),
+  'JSON of many tables': `${VAST_TABLE} cjson.encode(t)`,
+  'JSON of many nulls': 'cjson.encode_sparse_array(false, 0) cjson.encode({[2e9] = 1})',
+  'JSON of fractions': always('cjson.encode({1 / 3, 1e308 / 3, 1e-308 / 3})'),
+  'JSON of short numbers': always('cjson.encode({0.123, 1798271741000, 1798271741.25})'),
+  'JSON of numbers that round to even': always('cjson.encode({1.00000000000005e-300, 100000000000005})'),
+  'JSON of long strings': always('cjson.decode(cjson.encode(s))', text(16)),
+  'JSON of control characters': always('cjson.decode(cjson.encode(s))', text(1, '\\1')),
+  'JSON with many tables': always('cjson.decode(s)', "local s = '[' .. ('{},'):rep(200) .. '1]'"),
+  'JSON with many escaped strings': always('cjson.decode(s)', `local s = '[' .. ([["\\n",]]):rep(200) .. '1]'`),
+  'JSON with many fractions': always('cjson.decode(s)', "local s = '[' .. ('1.5e-300,0x1p3,'):rep(99) .. '1]'"),
+  'JSON with a long number': always('cjson.decode(s)', text(16, '1')),
+  'JSON nested too deep': always('cjson.decode(s)', text(1, '[')),
+  'JSON settings': always('cjson.new().encode_sparse_array("on", 1, 1)'),
+  'short MessagePack': always('cmsgpack.unpack(cmsgpack.pack(1.1))'),
+  'MessagePack of many tables': `${VAST_TABLE} cmsgpack.pack(t)`,
+  'MessagePack of long strings': always('cmsgpack.unpack(cmsgpack.pack(s, s))', text(64)),
+  'MessagePack with many values': always('cmsgpack.unpack(s)', text(4)),
+  'MessagePack nested too deep': always('cmsgpack.unpack(s)', text(4, '\\145')),
   'log lines': always("redis.log(0, 'line')"),
   commands: always("redis.call('set', KEYS[1], 1, 'px', 1e6, 'xx', 'get')"),
   'commands that fail': always("redis.pcall('incrby', KEYS[1], 'x')"),
