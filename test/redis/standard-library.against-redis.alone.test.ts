@@ -2,6 +2,7 @@ import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
 import { SEED } from '../harness/support/seed.js';
 import { PASSWORD, startNodeClient } from './support/node-client.js';
+import { CODEC_CALLS, codecScripts } from './support/random-codec-scripts.js';
 import { CALLED, isInexact, libraryScripts, replyScripts } from './support/random-scripts.js';
 import { partsOf, RawRedis, type Words } from './support/raw-redis.js';
 import { startRedis, whyNoRedis } from './support/redis-process.js';
@@ -103,6 +104,30 @@ againstRedis('random Lua string, math and table calls give the same results as i
     [...CALLED].filter((name) => name.includes('.')).sort(),
     'every function is called',
   );
+});
+
+againstRedis('random cjson, cmsgpack and bit calls give the same results as in Redis', async (t, ask) => {
+  const differences: object[] = [];
+  const succeeded = new Set<string>();
+  let [calls, errors] = [0, 0];
+  for (const scripts of batchesOf(codecScripts)) {
+    const [memdb, redis] = await ask(scripts.map((script) => ['eval', script, '0']));
+    await ask([['script', 'flush']]);
+    for (const [index, script] of scripts.entries()) {
+      const ours = linesOf(memdb[index]);
+      const code = script.split('\n').filter((line) => line.startsWith('try('));
+      for (const [at, theirs] of linesOf(redis[index]).entries()) {
+        const [name, outcome] = theirs.split(' ');
+        calls++;
+        if (outcome === 'true') succeeded.add(name);
+        else errors++;
+        if (ours[at] !== theirs) differences.push({ code: code[at], memdb: ours[at], redis: theirs });
+      }
+    }
+  }
+  t.log(`seed ${SEED}: ${calls} calls, ${errors} errors, ${differences.length} differences`);
+  t.deepEqual(differences.slice(0, SHOWN_MAX), []);
+  t.deepEqual([...succeeded].sort(), [...CODEC_CALLS].sort(), 'every function has succeeded');
 });
 
 againstRedis('random return values of scripts are converted to the same replies as in Redis', async (t, ask) => {

@@ -1,23 +1,23 @@
 import fc from 'fast-check';
 
-type Code = fc.Arbitrary<string>;
+export type Code = fc.Arbitrary<string>;
 
 /** Picks one of several Lua snippets, which are separated by two spaces. */
-const among = (pieces: string): Code => fc.constantFrom(...pieces.trim().split(/\s{2,}/));
-const joined = (piece: Code, maxLength: number, between = ''): Code =>
+export const among = (pieces: string): Code => fc.constantFrom(...pieces.trim().split(/\s{2,}/));
+export const joined = (piece: Code, maxLength: number, between = ''): Code =>
   fc.array(piece, { maxLength, size: 'max' }).map((pieces) => pieces.join(between));
-const quoted = (text: string): string => `'${text.replaceAll(/[^ -&(-[\]-~]/g, escaped)}'`;
+export const quoted = (text: string): string => `'${text.replaceAll(/[^ -&(-[\]-~]/g, escaped)}'`;
 const escaped = (character: string): string => `\\${`${character.charCodeAt(0)}`.padStart(3, '0')}`;
 
 /** Fills the gaps of a template with random code. */
-function code(parts: TemplateStringsArray, ...gaps: Code[]): Code {
+export function code(parts: TemplateStringsArray, ...gaps: Code[]): Code {
   return fc.tuple(...gaps).map((filled) => String.raw({ raw: parts }, ...filled));
 }
 
-const small = fc.integer({ min: -4, max: 12 }).map((value) => `(${value})`);
+export const small: Code = fc.integer({ min: -4, max: 12 }).map((value) => `(${value})`);
 const edge = code`(${among('1  -1')} * 2^${among('8  16  31  31  32  32  40  53  62  63  64  70')} + ${small})`;
 const finite = fc.double({ noNaN: true, noDefaultInfinity: true }).map((value) => `(${value})`);
-const number = fc.oneof(
+export const number: Code = fc.oneof(
   small,
   edge,
   finite,
@@ -30,7 +30,7 @@ const count = fc.oneof(small, small, code`(${small} + ${among('0.5  2^32  -2^32 
 const position = fc.oneof(small, small, number);
 
 const letters = fc.constantFrom(...'aaabbcAZ019  .,-%()[]"\\\n\r\t\0\x7f\xe9\xff');
-const text = joined(letters, 12).map(quoted);
+export const text: Code = joined(letters, 12).map(quoted);
 const digits = fc.oneof(joined(among('0  1  7  9'), 24), joined(among('0  1  a  f  F  z'), 18));
 const numeral = code`${fc.constantFrom('', '', '', ' ', '-', '+', '0x', '-0X', '.')}${digits}${fc.constantFrom(
   ...['', '', '', '', ' ', '.5', 'e3', 'e-400', 'e999', 'p2', 'inf', 'nan', '\0z'],
@@ -45,7 +45,7 @@ const replacement = fc.oneof(
 );
 const list = fc.oneof(...[small, number, text].map((item) => code`{${joined(item, 8, ', ')}}`));
 const table = fc.oneof(fc.constant('t'), fc.constant('t'), list, among("{1, nil, 3}  {1, 'a', {}}  {[2^40] = 1}"));
-const anything = fc.oneof(small, text, among('nil  true  {}'));
+export const anything: Code = fc.oneof(small, text, among('nil  true  {}'));
 const order = among('nil  function(a, b) return a > b end  function() return true end');
 const visitor = among('function(k, v) if k == 2 then return v end end  function() end  math.max');
 
@@ -128,7 +128,7 @@ const operation = fc.oneof(
 );
 
 /** `try` records a line per call: its name, whether it succeeded, and all that it returned, with every digit. */
-const BEGIN = `local lines = {}
+export const BEGIN = `local lines = {}
 local function show(value)
   if type(value) == 'number' then return value ~= value and 'nan' or string.format('%.17g', value) end
   if type(value) == 'string' then return '"' .. value .. '"' end
