@@ -82,6 +82,8 @@ const TABLE: readonly (readonly [lines: string, last: unknown])[] = [
   ['LMOVE l l LEFT RIGHT, RPOPLPUSH l l, LREM l 1 2, LTRIM l 1 -1, LMPOP 2 none l LEFT', ['l', ['3']]],
   ['LPOP l 2', null],
   ['LMOVE l other LEFT LEFT', /^-CROSSSLOT/],
+  ['XADD x 1-1 a 1, XADD x 1-* b 2, XADD x 2 c 3, XDEL x 2-0, XTRIM x MAXLEN 1, XLEN x', 1],
+  ['XSETID x 5, XADD x 5-* d 4, XRANGE x - +, XREVRANGE x + - COUNT 1', [['5-1', ['d', '4']]]],
   // Only a valid database prefix hides a key from database 0.
   ['FLUSHDB, MSET \xffdb\x01a 1 \xffdb\x0fa 1, KEYS *', []],
   ['MSET \xffdb 1 \xffdb\x00a 1 \xffdb\x10a 1, DBSIZE', 3],

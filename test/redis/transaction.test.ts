@@ -28,7 +28,7 @@ const SEQUENCES: readonly (readonly [lines: string, last: unknown])[] = [
   ['MULTI, SET a 1, SELECT 0, UNWATCH, EXEC', ['OK', 'OK', 'OK']],
   ['SELECT 3, MULTI, SELECT 3, SET a 3, EXEC, SELECT 0, GET a', '1'],
   ['WATCH a, SET a 9, MULTI, UNWATCH, SET a 10, EXEC', null],
-  ['MULTI, CONFIG GET databases, WAIT 0 0, INFO none, EXEC', [['databases', '16'], 0, '']],
+  ['MULTI, CONFIG GET databases, WAIT 0 0, INFO none, EXEC', [['databases', '256'], 0, '']],
   ['WATCH a, SELECT 1, SELECT 0, MULTI, SET a 1, EXEC', ['OK']],
   // Unlike Redis: a key of the same name in another database is a second key.
   ['WATCH new, SET new 1, SELECT 1, MULTI, SET new 2, EXEC', CROSS_SLOT_ERROR],

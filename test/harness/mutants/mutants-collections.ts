@@ -123,7 +123,7 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
     why: 'A waiter that leaves elements behind wakes no other waiter of its node.',
     workload: 'wake-ups',
     file: BLOCKED,
-    find: 'this.#tried?.wake(left);',
+    find: 'key.wake(left);',
     replace: '',
   },
   {
@@ -131,7 +131,7 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
     why: "A waiter does not try again once the other nodes know of its node's interest.",
     workload: 'wake-ups',
     file: BLOCKED,
-    find: 'broker.whenKnown(() => key.wake(1));',
+    find: 'broker.whenKnown(() => key.onGap());',
     replace: '',
   },
   {
@@ -139,7 +139,7 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
     why: 'A waiter sleeps on although a wake-up may have been lost with a link.',
     workload: 'wake-ups',
     file: BLOCKED,
-    find: 'onGap() { this.wake(1); }',
+    find: 'onGap() { this.onMessage(); }',
     replace: 'onGap() {}',
   },
   {
@@ -151,8 +151,8 @@ const OF_WAITS_AND_MESSAGES: readonly Mutant[] = [
     also: [
       {
         file: 'dist/src/redis/commands/collections/pops.js',
-        find: 'waiter.onPopped(popped.left);',
-        replace: 'waiter.onPopped(popped.left); if (waiter.isLate) return NULL_ARRAY;',
+        find: 'waiter.onPopped(popped.key, popped.left);',
+        replace: 'waiter.onPopped(popped.key, popped.left); if (waiter.isLate) return NULL_ARRAY;',
       },
     ],
   },
