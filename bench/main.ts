@@ -20,6 +20,7 @@ import { joinRows } from './rows/join.js';
 import { latencyRows } from './rows/latency.js';
 import { memoryRows } from './rows/memory.js';
 import { processRows } from './rows/processes.js';
+import { queueRows } from './rows/queues.js';
 import { redisRows } from './rows/redis.js';
 import { restartRows } from './rows/restart.js';
 import { scaleRows } from './rows/scale.js';
@@ -35,6 +36,7 @@ const MEASURE: Readonly<Record<Part, (context: Context) => Promise<void>>> = {
   workloads: workloadRows,
   serial: serialRows,
   collections: collectionRows,
+  queues: queueRows,
   churn: churnRows,
   speed: speedRows,
   processes: processRows,

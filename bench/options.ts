@@ -5,6 +5,7 @@ import { parseArgs } from 'node:util';
 import { type Choices, parseChoices } from './choices.js';
 import { CHURN_CHOICES } from './rows/churn-loads.js';
 import { COLLECTION_CHOICES } from './rows/collection-loads.js';
+import { QUEUE_CHOICES } from './rows/queue-loads.js';
 import { SERIAL_CHOICES } from './rows/serial-loads.js';
 import { WORKLOAD_CHOICES } from './rows/workload-loads.js';
 
@@ -12,6 +13,7 @@ export const PARTS = [
   'workloads',
   'serial',
   'collections',
+  'queues',
   'churn',
   'speed',
   'processes',
@@ -46,6 +48,7 @@ const NOT_OF_NODE: ReadonlySet<Part> = new Set<Part>([
   'workloads',
   'serial',
   'collections',
+  'queues',
   'churn',
 ]);
 /** The parts whose rows can be chosen. */
@@ -53,6 +56,7 @@ const OFFERED: { readonly [Name in Part]?: Choices } = {
   workloads: WORKLOAD_CHOICES,
   serial: SERIAL_CHOICES,
   collections: COLLECTION_CHOICES,
+  queues: QUEUE_CHOICES,
   churn: CHURN_CHOICES,
 };
 
@@ -66,7 +70,7 @@ export interface Options {
   readonly choices: Choices;
   /** Load before the first round, if not as long as the part has it. */
   readonly warmSeconds: number | undefined;
-  /** Length of each load of `churn`. */
+  /** Length of each load of `churn`, and of the steady load of `queues`. */
   readonly minutes: number;
   /** The sizes of `scale`, in millions of keys. */
   readonly millions: readonly number[];
@@ -84,18 +88,18 @@ export const USAGE: string = `npm run bench -- WHAT [options]
 
   node      one node beside Redis, Valkey and memcached, three beside etcd, consensus, memory, restart, the client, background work
   all       the same, and latency under a set rate, without and with scans, while nodes join, beside watchers; many millions of keys;
-            what people use Redis for; serial operations beside plain ones; collections; keys that live for a second
+            what people use Redis for; serial operations beside plain ones; collections; job queues; keys that live for a second
   ${OF_ALL.join(' | ')}
             one part of it
   versus    the main rows of node, beside another checkout of MemDB
 
   --rounds N       rounds of each side, in alternation (5)
   --seconds S      length of a round (1)
-  --loads LIST     only these of workloads (${WORKLOAD_CHOICES.loads}), serial (${SERIAL_CHOICES.loads}), collections (${COLLECTION_CHOICES.loads}) or churn (${CHURN_CHOICES.loads})
+  --loads LIST     only these of workloads (${WORKLOAD_CHOICES.loads}), serial (${SERIAL_CHOICES.loads}), collections (${COLLECTION_CHOICES.loads}), queues (${QUEUE_CHOICES.loads}) or churn (${CHURN_CHOICES.loads})
   --depths LIST    only these of workloads and collections (${WORKLOAD_CHOICES.depths}) or serial (${SERIAL_CHOICES.depths}; 64 is one node, the others are three)
   --keys LIST      only these of serial (${SERIAL_CHOICES.keys})
-  --warm S         load before the rounds of workloads (40), collections (5) or serial (5 for one node, 20 for three)
-  --minutes N      length of each load of churn (10)
+  --warm S         load before the rounds of workloads (40), collections (5), queues (20) or serial (5 for one node, 20 for three)
+  --minutes N      length of each load of churn, and of the steady load of queues (10)
   --millions LIST  the keys of a node in scale (10,50)
   --other DIR      the other checkout of versus or workloads, built
   --json FILE      the results, for programs

@@ -12,6 +12,7 @@ const ETCD_CAS_FILE = fileURLToPath(new URL('./etcd-cas-process.js', import.meta
 const SCAN_FILE = fileURLToPath(new URL('./scan-process.js', import.meta.url));
 const WATCH_FILE = fileURLToPath(new URL('./watch-process.js', import.meta.url));
 const CHORES_FILE = fileURLToPath(new URL('./chores-process.js', import.meta.url));
+const BULLMQ_FILE = fileURLToPath(new URL('./bullmq-process.js', import.meta.url));
 const CLIENT_FILE = fileURLToPath(new URL('./client-process.js', import.meta.url));
 
 /**
@@ -40,6 +41,15 @@ export function startPipelines(
 ): GeneratorHandle {
   const env = credentials === undefined ? {} : { MEMDB_BENCH_PASSWORD: redisPassword(credentials) };
   return new GeneratorHandle(children, 'pipelines', [PIPELINE_FILE], { core, env });
+}
+
+/** A process with the producers and workers of a BullMQ queue. Credentials are for MemDB. */
+export function startBullMq(children: Children, database: number, credentials?: Credentials): GeneratorHandle {
+  const env = {
+    MEMDB_BENCH_DATABASE: String(database),
+    ...(credentials === undefined ? {} : { MEMDB_BENCH_PASSWORD: redisPassword(credentials) }),
+  };
+  return new GeneratorHandle(children, 'bullmq', [BULLMQ_FILE], { env });
 }
 
 /** A process that calls a client library, which is named or is the entry file of a checkout's client; `url` says where the server is. */

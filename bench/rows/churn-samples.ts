@@ -14,20 +14,20 @@ const JUDGED_SECONDS_MIN = 60;
 export interface Sample {
   /** Since the load began. */
   readonly seconds: number;
-  /** Keys written until then. */
+  /** Operations until then. */
   readonly written: number;
   /** In MiB, by node: what `storage.max_memory` counts, what the kernel counts, and the files. */
   readonly nodes: readonly Readonly<Record<Measure, number>>[];
 }
 
-export function sampleTable(samples: readonly Sample[]): string[] {
+export function sampleTable(samples: readonly Sample[], counted: string): string[] {
   const head = samples[0].nodes.flatMap((_, node) => MEASURES.map((measure) => `${measure} ${node + 1}`));
   const lines = samples.map(({ seconds, written, nodes }) => [
     seconds.toFixed(0),
     written.toLocaleString('en'),
     ...nodes.flatMap((node) => MEASURES.map((measure) => node[measure].toFixed(0))),
   ]);
-  return aligned([['second', 'keys written', ...head], ...lines]);
+  return aligned([['second', counted, ...head], ...lines]);
 }
 
 /**

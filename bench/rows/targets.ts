@@ -25,6 +25,8 @@ type TargetName =
   | 'collectionBytes'
   | 'delivery'
   | 'returnPause'
+  | 'jobs'
+  | 'jobsWithBacklog'
   | 'churnFlat'
   | 'churnBack'
   | 'churnResidentBack'
@@ -69,6 +71,8 @@ export const TARGETS: Readonly<Record<TargetName, Targets>> = {
   collectionBytes: { target: atMost(1.5, 'ratio') },
   delivery: { target: atMost(3, 'ratio') },
   returnPause: { target: atMost(1000, 'figure') },
+  jobs: { target: atLeast(0.5) },
+  jobsWithBacklog: { target: atLeast(0.7) },
   churnFlat: { target: atMost(1.1, 'ratio') },
   // Two segments of the log; a process also keeps its compiled code and a larger heap.
   churnBack: { target: atMost(32, 'excess') },
