@@ -122,3 +122,6 @@ export const KILL_DETECTION_TIMEOUT_MS = 6000;
 export const KILL_DETECTION_POLL_MS = 100;
 /** Values shown in admin responses about keys and conflicts are truncated to this size. */
 export const SHOWN_VALUE_BYTES_MAX: number = 64 * 1024;
+
+/** The highest number of a Redis database. */
+export const DATABASE_NUMBER_MAX = 255;

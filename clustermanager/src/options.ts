@@ -82,7 +82,7 @@ export interface ManagerOptions extends ManagerAccess {
   /** The largest value, in bytes, that the nodes accept. */
   readonly valueBytesMax: number;
   /** Creates the runner for Redis commands. `keyCount` estimates the number of keys in the cluster. */
-  readonly commands: (db: Client, keyCount: () => number) => CommandRunner;
+  readonly commands: (db: Client, keyCount: () => number, database: number) => CommandRunner;
   /** How long a token from `POST /login` is valid. */
   readonly sessionMs: number;
   /** Origins that browsers may call from, besides the manager's own. Empty: CORS is off. */

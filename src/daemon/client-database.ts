@@ -16,7 +16,6 @@ import { FORMAT_COLLECTIONS } from '../model/cluster-format.js';
 import { COLLECTION_VALUE, contentsOffset, readSummary } from '../model/page.js';
 import { SystemTimers } from '../platform/process/system-time.js';
 import { ClusterDatabase } from '../redis/commands/cluster-database.js';
-import { prefixOfDatabase } from '../redis/commands/database-prefix.js';
 import { KeySteps } from '../redis/commands/key-steps.js';
 import type { KeyStep } from '../redis/commands/key-view.js';
 import { readRoot } from '../redis/commands/roots.js';
@@ -24,8 +23,8 @@ import { readRoot } from '../redis/commands/roots.js';
 export interface ClientDatabaseOptions {
   /** Returns the current Unix time in milliseconds. */
   readonly nowMs: () => number;
-  /** Whether scans list the keys of all Redis databases, or only those of database 0. */
-  readonly hasAll: boolean;
+  /** The prefix of the selected database; empty for database 0. Undefined selects the keys of all databases. */
+  readonly prefix: Uint8Array | undefined;
 }
 
 /** Gives Redis commands access to the keys of a cluster through a client. */
@@ -46,7 +45,7 @@ export class ClientDatabase extends ClusterDatabase {
 
   async get(key: Uint8Array): Promise<KeyContent> {
     try {
-      const { bytes, stamp, expiresAt } = await this.#client.getVersion(key);
+      const { bytes, stamp, expiresAt } = await this.#client.getVersion(this.withDatabasePrefix(key));
       return { value: bytes, stamp, expiresAtMs: expiresAt?.getTime() ?? 0 };
     } catch (error) {
       if (!(error instanceof MemDbError && error.code === 'wrong-type')) throw error;
@@ -59,16 +58,16 @@ export class ClientDatabase extends ClusterDatabase {
   }
 
   has(key: Uint8Array): Promise<boolean> {
-    return this.#client.contains(key);
+    return this.#client.contains(this.withDatabasePrefix(key));
   }
 
   set(key: Uint8Array, value: Uint8Array, expiresAtMs: number, isAbsolute = false): Promise<void> {
     const lifetime = expiresAtMs === 0 ? {} : lifetimeUntil(expiresAtMs, isAbsolute, this.#options.nowMs());
-    return this.#client.set(key, value, lifetime);
+    return this.#client.set(this.withDatabasePrefix(key), value, lifetime);
   }
 
   delete(key: Uint8Array): Promise<void> {
-    return this.#client.delete(key);
+    return this.#client.delete(this.withDatabasePrefix(key));
   }
 
   change(key: Uint8Array, change: KeyChange): Promise<ChangeReply> {
@@ -76,7 +75,11 @@ export class ClientDatabase extends ClusterDatabase {
     const lifetime =
       expiry.kind === 'at' && lifetimeUntil(expiry.ms, expiry.isAbsolute === true, this.#options.nowMs());
     // An absolute expiry needs no option: the change itself carries it, even to a node of an older release.
-    return this.#client.relayChange(key, change, lifetime && 'ttlMs' in lifetime ? lifetime : {});
+    return this.#client.relayChange(
+      this.withDatabasePrefix(key),
+      change,
+      lifetime && 'ttlMs' in lifetime ? lifetime : {},
+    );
   }
 
   step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
@@ -93,11 +96,11 @@ export class ClientDatabase extends ClusterDatabase {
   }
 
   protected sendCommands(key: Uint8Array, commands: readonly CommandWords[], isWrite: boolean): Promise<CommandsReply> {
-    return this.#client.relayCommands(key, commands, isWrite);
+    return this.#client.relayCommands(this.withDatabasePrefix(key), commands, isWrite);
   }
 
   protected get prefix(): Uint8Array | undefined {
-    return this.#options.hasAll ? undefined : prefixOfDatabase(0n);
+    return this.#options.prefix;
   }
 
   protected storedPage(place: ScanPlace, prefix: Uint8Array): Promise<ScanReply> {

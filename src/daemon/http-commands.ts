@@ -1,8 +1,10 @@
 import type { Client } from '@memdb/client';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
 import { byteText, MemDbError } from '@memdb/protocol';
+import { databaseKeyPrefix } from '../model/database-prefix.js';
 import { type Keyspace, keyEstimateOfDatabase } from '../node/keyspace.js';
 import type { Arguments } from '../redis/commands/arguments.js';
+import { commandsOfDatabase } from '../redis/commands/atomic/table.js';
 import {
   type Command,
   checkArity,
@@ -25,7 +27,7 @@ import {
 } from '../redis/commands/reply.js';
 import { replyValueBytes } from '../redis/commands/reply-size.js';
 import type { Scripts } from '../redis/commands/scripts.js';
-import { COMMANDS, isReadOnlyCommand } from '../redis/commands/table.js';
+import { isReadOnlyCommand } from '../redis/commands/table.js';
 import type { ParsedCommandOrScript } from '../redis/commands/transaction.js';
 import { SERVER_INFO } from '../redis/endpoint/connection-state.js';
 import { errorText } from '../redis/endpoint/error-text.js';
@@ -38,21 +40,25 @@ export interface HttpCommandsOptions {
   readonly scripts: Scripts;
   /** Estimated key count of all databases. Used if the queried node runs an older release or has no partitions. */
   readonly keyCount: () => number;
+  /** The number of the Redis database, below `DATABASES`. Default: 0. */
+  readonly database?: number;
 }
 
 /** Runs the Redis commands that the manager receives over HTTP, with the same code that the nodes use. */
 export class HttpCommands implements CommandRunner {
   readonly #client: Client;
   readonly #options: HttpCommandsOptions;
+  readonly #selected: number;
   readonly #database: ClientDatabase;
   readonly #allDatabases: () => ClientDatabase;
 
   constructor(client: Client, options: HttpCommandsOptions) {
-    const { nowMs } = options;
+    const { nowMs, database = 0 } = options;
     this.#client = client;
     this.#options = options;
-    this.#database = new ClientDatabase(client, { nowMs, hasAll: false });
-    this.#allDatabases = () => new ClientDatabase(client, { nowMs, hasAll: true });
+    this.#selected = database;
+    this.#database = new ClientDatabase(client, { nowMs, prefix: databaseKeyPrefix(database) });
+    this.#allDatabases = () => new ClientDatabase(client, { nowMs, prefix: undefined });
   }
 
   run(commands: readonly CommandWords[], bound: ReplyBound, log: CallerLog): Promise<readonly CommandReply[]> {
@@ -74,10 +80,10 @@ export class HttpCommands implements CommandRunner {
     bound: ReplyBound,
     log: CallerLog,
   ): Promise<readonly CommandReply[] | Error> {
-    const queue = new TransactionQueue(this.#database, () => 0);
+    const queue = new TransactionQueue(this.#database, () => this.#selected);
     queue.open();
     const reply = await convertErrorsToReply(async () => {
-      const queued = commands.map(lookUpCommand);
+      const queued = commands.map((words) => lookUpCommand(words, this.#selected));
       for (const [command, given] of queued) queue.add(command, given);
       const steps = queue.steps(this.#makeServerContext(log));
       const keys = new Set(steps.flatMap(({ plans }) => plans.map(({ key }) => byteText(key))));
@@ -96,12 +102,12 @@ export class HttpCommands implements CommandRunner {
       scripts: this.#options.scripts,
       hasCollections: this.#database.hasCollections,
       database: this.#database,
-      selected: 0,
+      selected: this.#selected,
       block: () => {
         throw new RedisError('ERR requests over HTTP cannot wait for elements; use a pop that does not block');
       },
       allDatabases: this.#allDatabases,
-      onFlush: (command) => log('flush', { command, ...(command === 'FLUSHDB' && { database: 0 }) }),
+      onFlush: (command) => log('flush', { command, ...(command === 'FLUSHDB' && { database: this.#selected }) }),
       estimateKeys: () => this.#estimateKeyCount(),
       // Memory, limits and connections belong to a node, and an HTTP request is not tied to one.
       facts: () => ({ Server: () => SERVER_INFO }),
@@ -111,7 +117,7 @@ export class HttpCommands implements CommandRunner {
 
   async #estimateKeyCount(): Promise<KeyEstimate> {
     const { keyspace } = (await this.#client.admin.status()) as { readonly keyspace?: Keyspace };
-    if (keyspace !== undefined) return keyEstimateOfDatabase(keyspace, 0);
+    if (keyspace !== undefined) return keyEstimateOfDatabase(keyspace, this.#selected);
     const keys = this.#options.keyCount();
     return { keys, versions: keys };
   }
@@ -139,8 +145,8 @@ class PerKeyCommandQueue {
 }
 
 /** Looks up a Redis command by name and checks its argument count. Throws `RedisError` if either is wrong. */
-function lookUpCommand([name, ...given]: CommandWords): [Command, Arguments] {
-  const command = COMMANDS.get(byteText(name).toLowerCase());
+function lookUpCommand([name, ...given]: CommandWords, database: number): [Command, Arguments] {
+  const command = commandsOfDatabase(database).get(byteText(name).toLowerCase());
   if (command === undefined) throw unknownCommandError(name, given);
   checkArity(command, given);
   return [command, given];
@@ -155,7 +161,7 @@ interface Pipeline {
 }
 
 function run(words: CommandWords, { context, bound, order, window }: Pipeline): Promise<Reply> {
-  const [command, given] = lookUpCommand(words);
+  const [command, given] = lookUpCommand(words, context.selected);
   const admit = (reply: Reply): Reply => countAgainstReplyLimit(reply, command, bound);
   switch (command.kind) {
     case 'keys':

@@ -78,7 +78,8 @@ async function start(
       listen: manager.listen,
       grpcListen: manager.grpcListen,
       valueBytesMax: limits.valueBytesMax,
-      commands: (db, keyCount) => new HttpCommands(db, { nowMs: () => io.nowMs(), scripts, keyCount }),
+      commands: (db, keyCount, database) =>
+        new HttpCommands(db, { nowMs: () => io.nowMs(), scripts, keyCount, database }),
       sessionMs: manager.sessionMs,
       corsOrigins: manager.corsOrigins,
       tls: credentials?.server,

@@ -137,9 +137,9 @@ export function serveOpenApiDocument(app: Api, version: string): void {
     },
     servers: [{ url: '/', description: 'the manager that serves this document' }],
   });
-  // Routes match keys with a pattern, since keys may contain slashes. OpenAPI does not allow that in a path.
+  // Routes match keys, which may contain slashes, and database numbers with patterns. OpenAPI allows none in a path.
   const paths = Object.entries(document.paths ?? {}).map(([path, item]) => [
-    path.replace('{key{[^]+}}', '{key}'),
+    path.replace(/\{(\w+)\{.+?\}\}/, '{$1}'),
     item,
   ]);
   app.get('/openapi.json', (request) => request.json({ ...document, paths: Object.fromEntries(paths) }));

@@ -83,7 +83,8 @@ export function managerApp(
     token,
     dataToken: DATA_TOKEN,
     valueBytesMax: VALUE_BYTES_MAX,
-    commands: (db, keyCount) => new HttpCommands(db, { nowMs: () => world.wallMs(), scripts, keyCount }),
+    commands: (db, keyCount, database) =>
+      new HttpCommands(db, { nowMs: () => world.wallMs(), scripts, keyCount, database }),
     sessionMs: 60_000,
     corsOrigins,
     tls: undefined,

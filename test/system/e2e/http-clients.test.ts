@@ -97,6 +97,28 @@ test('@upstash/redis works unchanged: values, expiry, counts, pipelines and tran
   await t.throwsAsync(redis.multi().set('x', 1).pfadd('p', 'a').exec(), { message: /unknown command/ });
   t.is(await redis.exists('x'), 0, 'nothing of a transaction that was refused');
   await t.throwsAsync(new Redis({ url, token: 'wrong' }).get('a'), { message: /Bearer TOKEN/ });
+
+  const [partitioned, atomic] = [3, 16].map(
+    (number) => new Redis({ url: `${url}/${number}`, token, enableTelemetry: false }),
+  );
+  for (const numbered of [partitioned, atomic]) {
+    t.deepEqual(await numbered.pipeline().set('once', 7).incr('once').rpush('l', 'a').type('l').exec(), [
+      'OK',
+      8,
+      1,
+      'list',
+    ]);
+    t.deepEqual([(await numbered.keys('*')).sort(), await numbered.dbsize()], [['l', 'once'], 2]);
+  }
+  t.deepEqual(await atomic.multi().decrby('once', 5).incrby('other', 5).exec(), [3, 5]);
+  t.is(await atomic.eval('return redis.call("get", KEYS[1]) + redis.call("get", "other")', ['once'], []), 8);
+  const post = (path: string, bearer = token): Promise<Response> =>
+    fetch(`${url}${path}`, { method: 'POST', headers: { Authorization: `Bearer ${bearer}` }, body: '["FLUSHDB"]' });
+  t.deepEqual(
+    [(await post('/256')).status, (await post('/16', 'wrong')).status, (await post('/16')).status],
+    [400, 401, 200],
+  );
+  t.deepEqual([await atomic.dbsize(), await partitioned.get('once'), await redis.get('once')], [0, 8, 2]);
 });
 
 test('listing keys over HTTP refuses an invalid cursor, and an empty one gives the first page', async (t) => {

@@ -3,7 +3,12 @@ import { type Client, MemDbError } from '@memdb/client';
 import { inexactNumber, jsonParts, storedText } from '@memdb/protocol';
 import { describeCluster } from '../../cluster/describe.js';
 import { type DataContext, getDataClient } from '../../data/data-context.js';
-import { BATCH_OPERATIONS_MAX, COMMAND_ARGUMENT_BYTES, UNRESERVED_ARGUMENTS_MAX } from '../../limits.js';
+import {
+  BATCH_OPERATIONS_MAX,
+  COMMAND_ARGUMENT_BYTES,
+  DATABASE_NUMBER_MAX,
+  UNRESERVED_ARGUMENTS_MAX,
+} from '../../limits.js';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords } from '../../options.js';
 import { checkedText, JSON_LIMITS } from '../../requests/json-text.js';
 import { ApiError, badRequest, dataProblemOf } from '../../requests/problem.js';
@@ -30,20 +35,48 @@ const commandsSchema = z
 const resultSchema = z.object({ result: z.unknown().openapi({ description: 'of any type' }) }).openapi('CommandResult');
 const resultsSchema = z.array(z.object({ result: z.unknown().optional(), error: z.string().optional() }));
 
-const singleCommandRoute = {
-  method: 'post',
-  path: '/',
-  operationId: 'runCommand',
-  summary: 'Runs a command of Redis, as clients of Upstash send it',
-  request: { query: noQuery, body: jsonBody(commandSchema) },
-  responses: responses(resultSchema, 'what the command answers'),
-} as const;
+const DATABASE_ADVICE = `it is a number from 0 to ${DATABASE_NUMBER_MAX}`;
+const databaseSchema = z.object({
+  database: z
+    .string()
+    .refine((digits) => Number(digits) <= DATABASE_NUMBER_MAX, DATABASE_ADVICE)
+    .openapi({ param: { name: 'database', in: 'path' }, pattern: '^[0-9]+$', example: '16' }),
+});
 
-const multiCommandRouteBase = {
-  method: 'post',
-  request: { query: noQuery, body: jsonBody(commandsSchema) },
-  responses: responses(resultsSchema, 'a result or an error for each'),
-} as const;
+interface CommandRoute {
+  readonly path: string;
+  readonly operationId: string;
+  readonly summary: string;
+}
+
+/** Each route exists twice: for database 0, and after the number of a database, as in `/16/pipeline`. */
+function inEachDatabase({ path, operationId, summary }: CommandRoute) {
+  const numbered = {
+    path: `/{database{[0-9]+}}${path === '/' ? '' : path}`,
+    operationId: `${operationId}InDatabase`,
+    summary: `${summary}, in a numbered database`,
+  };
+  return [
+    { place: { method: 'post', path, operationId, summary }, parameters: { query: noQuery } },
+    { place: { method: 'post', ...numbered }, parameters: { query: noQuery, params: databaseSchema } },
+  ] as const;
+}
+
+function singleCommandRoutes(named: CommandRoute) {
+  return inEachDatabase(named).map(({ place, parameters }) => ({
+    ...place,
+    request: { ...parameters, body: jsonBody(commandSchema) },
+    responses: responses(resultSchema, 'what the command answers'),
+  }));
+}
+
+function multiCommandRoutes(named: CommandRoute) {
+  return inEachDatabase(named).map(({ place, parameters }) => ({
+    ...place,
+    request: { ...parameters, body: jsonBody(commandsSchema) },
+    responses: responses(resultsSchema, 'a result or an error for each'),
+  }));
+}
 
 /**
  * Registers routes that run Redis commands over HTTP, compatible with Upstash's REST clients. The commands are
@@ -55,11 +88,13 @@ export function registerCommands(api: Api, context: DataContext): void {
     const facts = { name: '', lastError: '', nowMs: context.world.wallMs() };
     return describeCluster(context.watcher, facts).keys;
   };
-  let last: { readonly db: Client; readonly runner: CommandRunner } | undefined;
-  const commands = async (): Promise<CommandRunner> => {
+  let last: { readonly db: Client; readonly runners: CommandRunner[] } | undefined;
+  const commands = async (request: DataRequest): Promise<CommandRunner> => {
+    const database = Number(request.req.param('database') ?? 0);
     const db = await getDataClient(context);
-    if (last?.db !== db) last = { db, runner: context.options.commands(db, keyCount) };
-    return last.runner;
+    if (last?.db !== db) last = { db, runners: [] };
+    last.runners[database] ??= context.options.commands(db, keyCount, database);
+    return last.runners[database];
   };
   /** Reserves memory if a request has very many command arguments, and returns the memory budget for its replies. */
   const reserveReplyBudget = (request: DataRequest, asked: readonly (readonly unknown[])[]): ReplyBudget => {
@@ -72,43 +107,51 @@ export function registerCommands(api: Api, context: DataContext): void {
     return (event, fields) => context.options.telemetry.log('warn', event, { ...fields, key: name, remote: address });
   };
 
-  api.openapi(
-    route({ ...singleCommandRoute, middleware: limitJson(context, JSON_LIMITS.command) }),
-    async (request) => {
+  const single = {
+    path: '/',
+    operationId: 'runCommand',
+    summary: 'Runs a command of Redis, as clients of Upstash send it',
+  };
+  for (const one of singleCommandRoutes(single)) {
+    api.openapi(route({ ...one, middleware: limitJson(context, JSON_LIMITS.command) }), async (request) => {
       const budget = reserveReplyBudget(request, [request.req.valid('json')]);
-      const [reply = null] = await (await commands()).run(
+      const [reply = null] = await (await commands(request)).run(
         [parseCommand(await request.req.text())],
         budget,
         logOf(request),
       );
       if (reply instanceof Error) return commandErrorResponse(request, reply) as never;
       return budget.answer({ result: replyToJson(reply, wantsBase64Replies(request)) }) as never;
-    },
-  );
+    });
+  }
 
-  const pipeline = { path: '/pipeline', operationId: 'runCommands', summary: 'Runs many commands of Redis' } as const;
-  api.openapi(route({ ...multiCommandRouteBase, ...pipeline, middleware: limit }), async (request) => {
-    const budget = reserveReplyBudget(request, request.req.valid('json'));
-    // Clients put unrelated calls into one pipeline, so a command that cannot be sent fails alone.
-    const asked = jsonParts(await request.req.text()).map(({ source }) => parseCommandOrError(source));
-    const validCommands = asked.filter((words): words is CommandWords => !(words instanceof Error));
-    const answered = (await (await commands()).run(validCommands, budget, logOf(request))).values();
-    const replies = asked.map((words) => (words instanceof Error ? words : (answered.next().value ?? null)));
-    return budget.answer(resultsOf(replies, wantsBase64Replies(request))) as never;
-  });
+  const pipeline = { path: '/pipeline', operationId: 'runCommands', summary: 'Runs many commands of Redis' };
+  for (const one of multiCommandRoutes(pipeline)) {
+    api.openapi(route({ ...one, middleware: limit }), async (request) => {
+      const budget = reserveReplyBudget(request, request.req.valid('json'));
+      // Clients put unrelated calls into one pipeline, so a command that cannot be sent fails alone.
+      const asked = jsonParts(await request.req.text()).map(({ source }) => parseCommandOrError(source));
+      const validCommands = asked.filter((words): words is CommandWords => !(words instanceof Error));
+      const answered = (await (await commands(request)).run(validCommands, budget, logOf(request))).values();
+      const replies = asked.map((words) => (words instanceof Error ? words : (answered.next().value ?? null)));
+      return budget.answer(resultsOf(replies, wantsBase64Replies(request))) as never;
+    });
+  }
 
   const transaction = {
     path: '/multi-exec',
     operationId: 'runTransaction',
-    summary: 'Runs commands of Redis in one step, on one key; commands that only write may have several',
-  } as const;
-  api.openapi(route({ ...multiCommandRouteBase, ...transaction, middleware: limit }), async (request) => {
-    const budget = reserveReplyBudget(request, request.req.valid('json'));
-    const asked = jsonParts(await request.req.text()).map(({ source }) => parseCommand(source));
-    const replies = await (await commands()).transact(asked, budget, logOf(request));
-    if (replies instanceof Error) return commandErrorResponse(request, replies) as never;
-    return budget.answer(resultsOf(replies, wantsBase64Replies(request))) as never;
-  });
+    summary: 'Runs commands of Redis as a transaction',
+  };
+  for (const one of multiCommandRoutes(transaction)) {
+    api.openapi(route({ ...one, middleware: limit }), async (request) => {
+      const budget = reserveReplyBudget(request, request.req.valid('json'));
+      const asked = jsonParts(await request.req.text()).map(({ source }) => parseCommand(source));
+      const replies = await (await commands(request)).transact(asked, budget, logOf(request));
+      if (replies instanceof Error) return commandErrorResponse(request, replies) as never;
+      return budget.answer(resultsOf(replies, wantsBase64Replies(request))) as never;
+    });
+  }
 }
 
 /** Parses a command's name and arguments from its JSON text. Throws ApiError. */
