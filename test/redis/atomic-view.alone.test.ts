@@ -79,6 +79,12 @@ test.serial('a transaction that watches several keys runs only if none of them w
   t.deepEqual(await one.ask('WATCH a', 'MULTI', 'EXEC'), []);
 });
 
+test.serial('a pipelined WATCH waits for the transaction before it', async (t) => {
+  const [connection] = await connections(t);
+  const transaction = ['WATCH a', 'MULTI', 'INCR a', 'EXEC'];
+  t.deepEqual(await connection.ask(...transaction, ...transaction), [2]);
+});
+
 test.serial('a scan meets each key once, while others are deleted and created', async (t) => {
   const [connection] = await connections(t);
   const names = Array.from({ length: 500 }, (_, index) => `key${index}`);

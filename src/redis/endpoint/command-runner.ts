@@ -1,6 +1,7 @@
 import { byteText, MemDbError } from '@memdb/protocol';
 import type { Broker } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
+import { isAtomicDatabase } from '../../model/database-prefix.js';
 import type { Telemetry } from '../../ports/telemetry.js';
 import type { LocalSession } from '../../server/local-client.js';
 import type { Arguments } from '../commands/arguments.js';
@@ -15,6 +16,7 @@ import {
   type ServerContext,
   unknownCommandError,
 } from '../commands/command.js';
+import { ROOT_KEY } from '../commands/database-prefix.js';
 import { execute } from '../commands/execute.js';
 import { KEYS_IN_FLIGHT_MAX, KeyConcurrencyLimiter } from '../commands/key-window.js';
 import { RedisError, type Reply } from '../commands/reply.js';
@@ -263,7 +265,7 @@ export class CommandRunner {
         return this.#queue.discard();
       case 'watch': {
         // Later reads wait too, or one could see an older version than WATCH does.
-        const keys = given.map((key) => ({ key }));
+        const keys = (isAtomicDatabase(this.#state.database) ? [ROOT_KEY] : given).map((key) => ({ key }));
         return this.#busy.blocks(keys)
           ? RETRY_LATER
           : this.#busy.markBusyUntilSettled(keys, Promise.resolve(this.#queue.watch(given)));
