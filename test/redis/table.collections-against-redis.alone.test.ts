@@ -1,18 +1,23 @@
-import test from 'ava';
+import test, { type ExecutionContext } from 'ava';
 import fc from 'fast-check';
 import { clientAt, PASSWORD, startCluster } from './support/node-client.js';
+import { ATOMIC_CONVERSATIONS } from './support/random-atomic-commands.js';
 import { COLLECTION_CONVERSATIONS, OTHER_TYPES } from './support/random-collection-commands.js';
-import { RawRedis } from './support/raw-redis.js';
+import { RawRedis, type Words } from './support/raw-redis.js';
 import { startRedis, whyNoRedis } from './support/redis-process.js';
 import { isSameCollectionReply } from './support/same-collection-reply.js';
 import { answersTo } from './support/same-reply.js';
 
-const COMMANDS = Number(process.env.REDIS_COMMANDS ?? 2000);
+const COMMANDS = Number(process.env.REDIS_COMMANDS ?? 1500);
 /** The approximate number of commands in one conversation. */
 const COMMANDS_EACH = 75;
 const NODES = Number(process.env.REDIS_NODES ?? 1);
 
-test('MemDB answers random commands on collections as Redis 7.0 does', async (t) => {
+async function compare(
+  t: ExecutionContext,
+  databases: readonly string[],
+  conversations: fc.Arbitrary<readonly Words[]>,
+): Promise<void> {
   const why = whyNoRedis();
   if (why !== undefined) {
     t.log(`skipped: ${why}`);
@@ -28,9 +33,9 @@ test('MemDB answers random commands on collections as Redis 7.0 does', async (t)
       version: fc.constantFrom('2', '3'),
       isPipelined: fc.boolean(),
       node: fc.nat(NODES - 1),
-      database: fc.constantFrom('0', '0', '1'),
+      database: fc.constantFrom(...databases),
     }),
-    COLLECTION_CONVERSATIONS,
+    conversations,
     async ({ version, isPipelined, node, database }, commands) => {
       const servers = [clients[node], redis];
       const begin = [
@@ -52,4 +57,13 @@ test('MemDB answers random commands on collections as Redis 7.0 does', async (t)
   await fc.assert(property, { numRuns: Math.ceil(COMMANDS / COMMANDS_EACH), includeErrorInReport: true });
   t.log(`${sent} commands`);
   t.pass();
-});
+}
+
+test.serial('MemDB answers random commands on collections as Redis 7.0 does', (t) =>
+  compare(t, ['0', '0', '1'], COLLECTION_CONVERSATIONS),
+);
+
+test.serial(
+  'an atomic database answers random commands, transactions and scripts on several keys as Redis 7.0 does',
+  (t) => compare(t, ['16'], ATOMIC_CONVERSATIONS),
+);

@@ -1,65 +1,30 @@
 import fc from 'fast-check';
-import { corrupted, row, SCRIPT, some, type Text, type Texts, word } from './random-commands.js';
+import {
+  COUNTS,
+  commandOn,
+  counted,
+  ELEMENT_RUN,
+  ELEMENTS,
+  element,
+  INDEXES,
+  LIMIT,
+  mostly,
+  NAME_BOUNDS,
+  numbers,
+  oneOf,
+  optional,
+  run,
+  SCAN_OPTIONS,
+  SCORE_BOUNDS,
+  SCORES,
+  TIMEOUT,
+  WITH_SCORES,
+} from './random-arguments.js';
+import { row, SCRIPT, some, type Text, type Texts, word } from './random-commands.js';
+import { FILL_STREAM, streamCommands } from './random-stream-commands.js';
 import type { Words } from './raw-redis.js';
 
 /** Random commands on collections. None has an effect that Redis leaves to chance, as SPOP of some members has. */
-
-const oneOf = (words: string): Text => fc.constantFrom(...words.split(' '));
-const numbers = (min: number, max: number): Text => fc.integer({ min, max }).map(String);
-const optional = (words: Texts): Texts => fc.oneof(fc.constant<Words>([]), words);
-const mostly = <Value>(usual: fc.Arbitrary<Value>, rare: fc.Arbitrary<Value>): fc.Arbitrary<Value> =>
-  fc.oneof({ weight: 12, arbitrary: usual }, { weight: 1, arbitrary: rare });
-
-/** The element with this number. Some are longer than 256 bytes, which gives them a page, or longer than a page. */
-function element(number: number): string {
-  const length = number % 41 === 7 ? 1500 : number % 13 === 3 ? 250 + (number % 12) : number % 30;
-  return number % 5 === 0 ? `${number}` : `m${number}`.padEnd(length, '\xe9');
-}
-
-const ELEMENTS: Text = mostly(
-  fc.oneof(fc.nat(12), fc.nat(400)).map(element),
-  // SORT ALPHA in Redis compares only up to the first zero byte.
-  fc.constantFrom('', '\x01', '\xff\x00\r\n', '-1', '007', '9223372036854775807'),
-);
-const INDEXES = mostly(fc.oneof(numbers(-4, 4), numbers(-300, 300)), oneOf('9223372036854775807 -4294967296 1.5'));
-const COUNTS = mostly(fc.oneof(numbers(0, 4), numbers(0, 300)), oneOf('-1 x 4294967296'));
-const SCORES = mostly(
-  fc.oneof(numbers(-3, 3), numbers(-50, 50), oneOf('0.5 -1.25 0.1 1e3')),
-  oneOf('inf -inf +inf nan 1e308 -1e308 1e400 5e-324 1e-7 1e21 9007199254740993 .5 0x10 x'),
-);
-const SCORE_BOUNDS = fc.oneof(
-  SCORES,
-  SCORES.map((score) => `(${score}`),
-  oneOf('-inf +inf'),
-);
-const NAME_BOUNDS = fc.oneof(
-  fc.tuple(oneOf('[ ('), ELEMENTS).map((parts) => parts.join('')),
-  oneOf('- + - + [m (m2 [m3 m'),
-);
-const LIMIT = optional(row(word('limit'), numbers(-1, 20), numbers(-1, 20)));
-const WITH_SCORES = optional(row(word('withscores')));
-const SCAN_OPTIONS = row(fc.constant(['0', 'count', '100000']), optional(row(word('match'), oneOf('m1* *0 ? *'))));
-const TIMEOUT = mostly(fc.constant('0.001'), oneOf('-1 x'));
-const ODD_WORDS = fc.constantFrom('', '-1', '2', 'x', 'COUNT', 'LIMIT', 'WITHSCORES');
-
-/** The arguments for a run of up to 300 elements: enough to fill many pages, or to empty them. */
-function run(wordsOf: (number: number, variant: number) => Words): Texts {
-  return fc
-    .tuple(fc.oneof(fc.constant(0), fc.nat(200)), fc.integer({ min: 1, max: 300 }), fc.nat(20))
-    .map(([first, length, variant]) => Array.from({ length }, (_, at) => wordsOf(first + at, variant)).flat());
-}
-const ELEMENT_RUN = run((number) => [element(number)]);
-
-/** Builds a command from its name, the words that name its keys, and further arguments, which may be corrupted. */
-function commandOn(keys: Text | Texts): (name: string, ...more: readonly (Text | Texts)[]) => Texts {
-  return (name, ...more) =>
-    fc
-      .tuple(word(name), row(keys), corrupted(row(fc.constant(name), ...more), ODD_WORDS))
-      .map(([spelled, named, [, ...rest]]) => [spelled, ...named, ...rest]);
-}
-
-const counted = (keys: Texts): Texts => keys.map((words) => [`${words.length}`, ...words]);
-const twice = (key: Text): Texts => key.map((name) => [name, name]);
 
 function hashCommands(key: Text): Texts[] {
   const on = commandOn(key);
@@ -80,7 +45,7 @@ function hashCommands(key: Text): Texts[] {
   ];
 }
 
-function setCommands(key: Text): Texts[] {
+function setCommands(key: Text, two: Texts): Texts[] {
   const on = commandOn(key);
   return [
     ...['sadd', 'srem'].map((name) => on(name, ELEMENT_RUN)),
@@ -91,14 +56,14 @@ function setCommands(key: Text): Texts[] {
     row(word('spop'), key, oneOf('0 0 -1 x 100000')),
     row(word('sscan'), key, SCAN_OPTIONS),
     row(oneOf('sunion sinter sdiff'), some(key, 1)),
-    row(oneOf('sunionstore sinterstore sdiffstore'), twice(key)),
+    row(oneOf('sunionstore sinterstore sdiffstore'), two),
     commandOn(counted(some(key, 1)))('sintercard', optional(row(word('limit'), COUNTS))),
-    commandOn(twice(key))('smove', ELEMENTS),
+    commandOn(two)('smove', ELEMENTS),
     on('sort', word('alpha'), optional(row(word('desc'))), LIMIT),
   ];
 }
 
-function sortedSetCommands(key: Text): Texts[] {
+function sortedSetCommands(key: Text, two: Texts): Texts[] {
   const on = commandOn(key);
   const fill = run((number, variant) => [`${((number * variant) % 101) - 50}`, element(number)]);
   const reversed = optional(row(word('rev')));
@@ -128,14 +93,14 @@ function sortedSetCommands(key: Text): Texts[] {
     on('zrevrange', INDEXES, INDEXES, WITH_SCORES),
     on('zrange', SCORE_BOUNDS, SCORE_BOUNDS, word('byscore'), reversed, LIMIT, WITH_SCORES),
     ...['zrangebyscore', 'zrevrangebyscore'].map((name) => on(name, SCORE_BOUNDS, SCORE_BOUNDS, WITH_SCORES, LIMIT)),
-    commandOn(twice(key))('zrangestore', INDEXES, INDEXES, reversed),
+    commandOn(two)('zrangestore', INDEXES, INDEXES, reversed),
     row(word('zscan'), key, SCAN_OPTIONS),
     ...['zunion', 'zinter'].map((name) => commandOn(weighted)(name, aggregate, WITH_SCORES)),
     ...['zunion', 'zinter', 'zdiff'].map((name) => commandOn(upToTwo)(name, WITH_SCORES)),
     commandOn(counted(some(key, 1)))('zintercard', optional(row(word('limit'), COUNTS))),
     row(
       oneOf('zunionstore zinterstore zdiffstore'),
-      key.map((name) => [name, '2', name, name]),
+      two.map(([destination, source]) => [destination, '2', source, destination]),
       aggregate,
     ),
     commandOn(counted(some(key, 1)))('zmpop', pop),
@@ -157,7 +122,7 @@ function lexicalCommands(key: Text): Texts[] {
   ];
 }
 
-function listCommands(key: Text): Texts[] {
+function listCommands(key: Text, two: Texts): Texts[] {
   const on = commandOn(key);
   const end = oneOf('left RIGHT');
   const pop = row(end, optional(row(word('count'), COUNTS)));
@@ -172,10 +137,10 @@ function listCommands(key: Text): Texts[] {
     on('lindex', INDEXES),
     on('lpos', ELEMENTS, some(fc.oneof(row(word('rank'), numbers(-3, 3)), row(oneOf('count maxlen'), COUNTS)))),
     on('sort', some(oneOf('alpha desc asc')), LIMIT),
-    commandOn(twice(key))('lmove', end, end),
-    row(word('rpoplpush'), twice(key)),
-    row(word('blmove'), twice(key), end, end, TIMEOUT),
-    row(word('brpoplpush'), twice(key), TIMEOUT),
+    commandOn(two)('lmove', end, end),
+    row(word('rpoplpush'), two),
+    row(word('blmove'), two, end, end, TIMEOUT),
+    row(word('brpoplpush'), two, TIMEOUT),
     commandOn(counted(some(key, 1)))('lmpop', pop),
     row(word('blmpop'), TIMEOUT, counted(some(key, 1)), pop),
     row(oneOf('blpop brpop'), some(key, 1), TIMEOUT),
@@ -183,7 +148,7 @@ function listCommands(key: Text): Texts[] {
 }
 
 /** What the commands on any key, and those on strings, do to a collection. */
-function keyCommands(key: Text): Texts {
+export function keyCommands(key: Text): Texts {
   return fc.oneof(
     row(oneOf('type exists expiretime persist get strlen getdel mget'), key),
     row(word('expireat'), key, oneOf('99999999999 88888888888 1'), optional(row(oneOf('nx xx gt lt')))),
@@ -191,20 +156,22 @@ function keyCommands(key: Text): Texts {
   );
 }
 
-interface Family {
+export interface Family {
   /** Two keys, which commands also copy and rename into each other. */
   readonly keys: readonly [string, string];
-  readonly commands: (key: Text) => Texts[];
+  /** `two` are the keys of a command that changes one key by another. The first command fills a key. */
+  readonly commands: (key: Text, two: Texts) => Texts[];
   readonly readWhole: (key: string) => Words;
 }
 
 const readSortedSet = (key: string): Words => ['zrange', key, '0', '-1', 'withscores'];
-const FAMILIES: readonly Family[] = [
+export const FAMILIES: readonly Family[] = [
   { keys: ['h', 'h2'], commands: hashCommands, readWhole: (key) => ['hgetall', key] },
   { keys: ['s', 's2'], commands: setCommands, readWhole: (key) => ['smembers', key] },
   { keys: ['z', 'z2'], commands: sortedSetCommands, readWhole: readSortedSet },
   { keys: ['l', 'l2'], commands: listCommands, readWhole: (key) => ['lrange', key, '0', '-1'] },
   { keys: ['lex', 'lex2'], commands: lexicalCommands, readWhole: readSortedSet },
+  { keys: ['x', 'x2'], commands: streamCommands, readWhole: (key) => ['xrange', key, '-', '+'] },
 ];
 
 /** Keys of other types, which the servers get before each conversation. */
@@ -213,14 +180,21 @@ export const OTHER_TYPES: readonly Words[] = [
   ['hset', 'a-hash', 'x', '1'],
 ];
 
-function partsOn({ keys, commands }: Family): fc.Arbitrary<readonly Words[]> {
+/** Redis 7.0 refuses blocking commands in scripts. MemDB runs them without waiting, as 7.2 does. */
+export function isForScripts(words: Words): boolean {
+  return !/^b/i.test(words[0]) && !words.some((one) => /^block$/i.test(one)) && words[1] !== FILL_STREAM;
+}
+
+function partsOn({ keys, commands: commandsOf }: Family): fc.Arbitrary<readonly Words[]> {
+  const commands = (key: Text): Texts[] =>
+    commandsOf(
+      key,
+      key.map((name) => [name, name]),
+    );
   const commandFor = (key: Text): Texts => mostly(fc.oneof(...commands(key)), keyCommands(key));
   const [first, second] = keys;
   const only = commandFor(fc.constant(first));
-  // Redis 7.0 refuses blocking commands in scripts. MemDB runs them without waiting, as 7.2 does.
-  const scripted = only
-    .filter(([name]) => !/^b/i.test(name))
-    .map((words): Words => ['eval', SCRIPT, '1', first, ...words]);
+  const scripted = only.filter(isForScripts).map((words): Words => ['eval', SCRIPT, '1', first, ...words]);
   const transaction = fc
     .tuple(fc.array(only, { maxLength: 1 }), fc.boolean(), fc.array(mostly(only, scripted), { maxLength: 6 }))
     .map(([before, watches, queued]) => [

@@ -158,7 +158,7 @@ const OTHER_COMMANDS: readonly Texts[] = [
   ),
   row(word('flushdb'), some(fc.constantFrom('sync', 'ASYNC', 'x'))),
   row(word('flushall')),
-  row(word('select'), fc.constantFrom('0', '1', '1', '15', '16', '-1', 'x')),
+  row(word('select'), fc.constantFrom('0', '1', '1', '15', '256', '-1', 'x')),
   row(word('wait'), fc.constantFrom('0', 'x'), fc.constantFrom('0', '1', '-1', 'x')),
   row(word('client'), word('setname'), fc.constantFrom('me', '', 'a b')),
   row(word('client'), word('getname')),
@@ -218,6 +218,28 @@ function scripted(name: string, known: Known): Texts {
 /** Unwraps a command that is wrapped in `SCRIPT`. Returns other commands unchanged. */
 export function unwrapScript(command: Words): Words {
   return command[1] === SCRIPT ? command.slice(4) : command;
+}
+
+/** Runs the commands in its arguments, each of which is its number of words and then those words. */
+const SCRIPT_OF_SEVERAL = `local replies, at = {}, 1
+while at <= #ARGV do
+  local last = at + tonumber(ARGV[at])
+  replies[#replies + 1] = redis.pcall(unpack(ARGV, at + 1, last))
+  at = last + 1
+end
+return replies`;
+
+/** One EVAL that declares no key, runs the commands, and replies with their replies. */
+export function inOneScript(commands: readonly Words[]): Words {
+  return ['eval', SCRIPT_OF_SEVERAL, '0', ...commands.flatMap((words) => [`${words.length}`, ...words])];
+}
+
+/** The commands that were passed to `inOneScript`; none for any other command. */
+export function commandsInScript(command: Words): Words[] {
+  const commands: Words[] = [];
+  for (let at = 3; command[1] === SCRIPT_OF_SEVERAL && at < command.length; at += 1 + Number(command[at]))
+    commands.push(command.slice(at + 1, at + 1 + Number(command[at])));
+  return commands;
 }
 
 /** What one client sends: single commands, and whole transactions. */

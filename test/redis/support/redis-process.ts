@@ -14,7 +14,7 @@ export function whyNoRedis(): string | undefined {
 /** Starts a Redis without persistence, and returns the path of its socket. It ends with the test. */
 export async function startRedis(t: Teardown, password: string): Promise<string> {
   const path = join(temporaryDirectory(t), 'redis.sock');
-  const words = ['--port', '0', '--unixsocket', path, '--save', '', '--requirepass', password];
+  const words = ['--port', '0', '--unixsocket', path, '--save', '', '--databases', '256', '--requirepass', password];
   // SORT ALPHA follows the locale.
   const server = spawn(PROGRAM, words, { stdio: ['ignore', 'pipe', 'inherit'], env: { ...process.env, LC_ALL: 'C' } });
   t.teardown(() => {

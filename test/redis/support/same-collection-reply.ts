@@ -32,10 +32,11 @@ function shapeOf(reply: string): string {
 const NORMALIZERS: Readonly<Record<string, Normalize>> = {
   hgetall: inAnyOrder(2),
   hscan: scanned(2),
+  scan: scanned(1),
   sscan: scanned(1),
   zscan: scanned(2),
   ...Object.fromEntries(
-    'hkeys hvals smembers spop sunion sinter sdiff'.split(' ').map((name) => [name, inAnyOrder(1)]),
+    'keys hkeys hvals smembers spop sunion sinter sdiff'.split(' ').map((name) => [name, inAnyOrder(1)]),
   ),
   ...Object.fromEntries(['hrandfield', 'srandmember', 'zrandmember'].map((name) => [name, shapeOf])),
 };

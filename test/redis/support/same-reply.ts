@@ -1,4 +1,4 @@
-import { unwrapScript } from './random-commands.js';
+import { commandsInScript, unwrapScript } from './random-commands.js';
 import { partsOf, type Words } from './raw-redis.js';
 import { isWanted } from './wanted-differences.js';
 
@@ -38,7 +38,7 @@ export interface Answers {
   readonly redis: string;
 }
 
-/** Pairs each command with both replies. An EXEC is expanded into the commands that it ran. */
+/** Pairs each command with both replies. An EXEC or a script is expanded into the commands that it ran. */
 export function answersTo(
   commands: readonly Words[],
   ours: readonly string[],
@@ -50,8 +50,9 @@ export function answersTo(
     const { command, memdb, redis } = answers;
     const name = command[0].toLowerCase();
     const [inMemdb, inRedis] = [partsOf(memdb), partsOf(redis)];
-    if (name === 'exec' && queued.length > 0 && [inMemdb, inRedis].every(({ length }) => length === queued.length)) {
-      return [...answersTo(queued, inMemdb, inRedis)];
+    const inner = name === 'exec' ? queued : commandsInScript(sent);
+    if (inner.length > 0 && [inMemdb, inRedis].every(({ length }) => length === inner.length)) {
+      return [...answersTo(inner, inMemdb, inRedis)];
     }
     if (name === 'multi' && redis === '+OK\r\n') queued = [];
     else if (redis === '+QUEUED\r\n') queued.push(sent);

@@ -41,6 +41,8 @@ function parseTrimOptions(words: Words, isAdd: boolean): TrimOptions {
     else if (option === 'NOMKSTREAM') mayCreate = false;
     else break;
   }
+  // Redis reports a bad id before a bad combination of options.
+  if (at < words.length) parseNewId(words[at]);
   if (limit && excess === undefined)
     throw new RedisError('ERR syntax error, LIMIT cannot be used without specifying a trimming strategy');
   if (!isAdd && excess === undefined)
