@@ -45,7 +45,7 @@ export interface CommandExecutor {
   runNow(call: CommandsCall): CommandsOutcome | undefined;
   /**
    * Runs the commands asynchronously, for slow scripts. `call` must not change until the promise resolves; it never
-   * rejects.
+   * rejects. A script that runs too long fails early enough for its error to be decided before `deadlineMs`.
    */
-  run(call: CommandsCall): Promise<CommandsOutcome>;
+  run(call: CommandsCall, deadlineMs: number): Promise<CommandsOutcome>;
 }

@@ -58,6 +58,8 @@ const [ROOT, ADOPT] = ['memdb.root', 'memdb.adopt'].map((name) => Buffer.from(na
 const NOT_NOW = new Error('the commands cannot end within this turn');
 const OCCUPIED_ROOT_ERROR =
   'ERR a client of another database has written the key that stores this one; select another database';
+/** The share of an operation's time that a script may take. The rest is for starting a thread, and for the round. */
+const SCRIPT_TIME_SHARE = 0.6;
 const REPLIES_BYTES_MAX: number = 2 * COLLECTION_REPLY_BYTES_MAX;
 const REPLIES_TOO_LONG = new RedisError(
   `ERR the command was run, but its reply is left out: those of one transaction may have ${REPLIES_BYTES_MAX / 2 ** 20} MiB`,
@@ -111,8 +113,11 @@ export class RedisExecutor implements CommandExecutor {
     return finish(execution, this.#reply);
   }
 
-  async run(call: CommandsCall): Promise<CommandsOutcome> {
-    const execution = this.#begin(call, this.#options.scripts, new OutgoingBuffer());
+  async run(call: CommandsCall, deadlineMs: number): Promise<CommandsOutcome> {
+    const { scripts, turn } = this.#options;
+    const run: ScriptRunning['run'] = (script, scriptCall, open) =>
+      scripts.run(script, { ...scriptCall, timeoutMs: SCRIPT_TIME_SHARE * (deadlineMs - turn.nowMs) }, open);
+    const execution = this.#begin(call, { ...this.#scriptsNow, run }, new OutgoingBuffer());
     for (const words of execution.commands) {
       try {
         addReply(execution, await runCommand(execution, words));

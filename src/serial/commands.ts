@@ -102,7 +102,7 @@ export class ProposalCommandRunner {
     slow.isStarted = true;
     // The operation may time out and be reused meanwhile.
     void this.#executor
-      .run(this.#buildExecutorCall(operation, copyOf(operation.change.value), content))
+      .run(this.#buildExecutorCall(operation, copyOf(operation.change.value), content), operation.deadlineMs)
       .then((outcome) => {
         slow.outcome = outcome;
         done();

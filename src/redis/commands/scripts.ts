@@ -11,6 +11,8 @@ export interface ScriptCall {
   readonly keys: Arguments;
   readonly arguments: Arguments;
   readonly isReadOnly: boolean;
+  /** Shortens the time that the script may run in the worker thread, though not below a second. */
+  readonly timeoutMs?: number;
 }
 
 export interface ParsedScript {

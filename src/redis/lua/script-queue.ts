@@ -26,6 +26,8 @@ const IDLE_CHECKS_MAX = 60;
 /** Limit for the reply to one `redis.call`. Lua's memory could not hold much more. */
 const CALL_REPLY_BYTES_MAX: number = 2 * STRING_BYTES_MAX;
 
+const TOO_SLOW_ERROR = 'ERR the script took longer than a second, and nothing was changed';
+
 /** The result of one execution of a script, and the private view of the data that holds its uncommitted writes. */
 export interface ScriptAttempt<View> {
   readonly result: ScriptResult;
@@ -54,6 +56,8 @@ export class ScriptQueue {
   #thread: Thread<ScriptRequest> | undefined;
   #isReady = false;
   #timer: Timer | undefined;
+  /** Ends the running script, if its call has a timeout. */
+  #timeout: Timer | undefined;
   /** The number of watchdog checks since the current script started. */
   #checks = 0;
   #commands = 0;
@@ -81,6 +85,7 @@ export class ScriptQueue {
     this.#view = undefined;
     this.#checks = 0;
     this.#commands = 0;
+    this.#restartTimeout();
     if (first === undefined) return;
     try {
       this.#view = first.open();
@@ -96,6 +101,7 @@ export class ScriptQueue {
     const thread = this.#lua.startThread({
       onReady: () => {
         this.#isReady = true;
+        this.#restartTimeout();
       },
       onQuery: (command) => this.#runRedisCall(command),
       onReply: (result) => {
@@ -123,6 +129,7 @@ export class ScriptQueue {
     this.#thread = undefined;
     this.#isReady = false;
     this.#idleChecks = 0;
+    this.#restartTimeout();
   }
 
   #onThreadFailed({ message }: Error): void {
@@ -136,6 +143,17 @@ export class ScriptQueue {
     this.#sendNextScriptToThread();
   }
 
+  /** The start of the thread does not count against a script's timeout. */
+  #restartTimeout(): void {
+    if (this.#timeout !== undefined) this.#timers.stop(this.#timeout);
+    this.#timeout = undefined;
+    const timeoutMs = this.#waiting.at(0)?.request.call?.timeoutMs;
+    if (timeoutMs === undefined || !this.#isReady) return;
+    this.#timeout = this.#timers.start(Math.max(WATCHDOG_MS, timeoutMs), () =>
+      this.#failScriptAndReplaceThread(TOO_SLOW_ERROR),
+    );
+  }
+
   #scheduleWatchdog(): void {
     this.#timer = this.#timers.start(WATCHDOG_MS, () => this.#runWatchdog());
   }
@@ -144,7 +162,7 @@ export class ScriptQueue {
     const [first] = this.#waiting;
     const checksMax = 1 + Math.min(Math.floor(this.#commands / COMMANDS_PER_CHECK), EXTRA_CHECKS_MAX);
     if (this.#isReady && first !== undefined && ++this.#checks > checksMax) {
-      this.#failScriptAndReplaceThread('ERR the script took longer than a second, and nothing was changed');
+      this.#failScriptAndReplaceThread(TOO_SLOW_ERROR);
       return;
     }
     this.#idleChecks = first === undefined ? this.#idleChecks + 1 : 0;

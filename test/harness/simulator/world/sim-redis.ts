@@ -1,3 +1,4 @@
+import { byteText } from '@memdb/protocol';
 import type { RedisOptions } from '../../../../src/node/options.js';
 import { readLua } from '../../../../src/platform/lua-file.js';
 import { compileLua } from '../../../../src/redis/lua/lua-program.js';
@@ -8,6 +9,9 @@ import { TEST_KEYS } from '../../support/test-keys.js';
 import type { SimPorts } from './sim-world.js';
 
 export const SIM_REDIS_PORT = 6379;
+
+/** A thread never answers a script that has this argument. Running an endless script would stop virtual time. */
+export const ENDLESS = 'endless';
 
 /** Times that a script may take in the thread. The longer ones let other commands change its key meanwhile. */
 const SCRIPT_MS = [0.05, 0.05, 1, 10];
@@ -39,6 +43,7 @@ export function simLua({ timers, random }: SimPorts): Lua {
       timers.start(0, () => hasEnded || events.onReady());
       return {
         post: (request) => {
+          if (request.call?.arguments.some((word) => byteText(word) === ENDLESS)) return;
           machine ??= new ScriptMachine(compileLua(readLua()));
           const result = structuredClone(machine.run(structuredClone(request), events.onQuery, STEPS_UNLIMITED));
           timers.start(SCRIPT_MS[random.uint32() % SCRIPT_MS.length], () => hasEnded || events.onReply(result));
