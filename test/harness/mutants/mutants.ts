@@ -1,3 +1,4 @@
+import { ATOMIC_MUTANTS } from './mutants-atomic.js';
 import { CLIENT_MUTANTS } from './mutants-client.js';
 import { COLLECTION_MUTANTS } from './mutants-collections.js';
 import { COUNTER_MUTANTS } from './mutants-counters.js';
@@ -59,6 +60,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...WATCH_MUTANTS,
   ...REDIS_MUTANTS,
   ...COLLECTION_MUTANTS,
+  ...ATOMIC_MUTANTS,
 ];
 
 export function mutantOf(name: string): Mutant {

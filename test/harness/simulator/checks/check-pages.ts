@@ -3,6 +3,7 @@ import { PAGE_KEY_BYTES, PAGE_NAME_BYTES } from '../../../../src/model/page.js';
 import { nameHash, paddedRecordBytes, RECORD_HEADER_BYTES, RecordKind } from '../../../../src/model/record.js';
 import type { Store } from '../../../../src/storage/store.js';
 import type { BrokenPromises } from './broken-promise.js';
+import { bytesOfKey } from './hashed-key.js';
 
 /**
  * Walks the roots that nodes hold, without the reference counts (docs/design/collections.md#freeing-pages). No page of
@@ -68,7 +69,7 @@ function rootsOf(store: Store): (readonly [key: string, root: string])[] {
     if (kind === RecordKind.serial) keys.add(`${Buffer.from(segment.bytes.subarray(keyStart, keyStart + keyLength))}`);
   }
   return [...keys].flatMap((key) => {
-    const bytes = Buffer.from(key);
+    const bytes = bytesOfKey(key);
     const hash = nameHash(Namespace.key, bytes, store.placement.hashSeed);
     const { hasRoot, value } = store.serial.read(Namespace.key, hash, viewOf(bytes), 0, bytes.length);
     return hasRoot === true ? [[key, Buffer.from(value).toString('latin1')] as const] : [];

@@ -1,5 +1,6 @@
 import { keyHash, partitionOfHash } from '@memdb/protocol';
 import { preferenceListOf } from '../../../../src/cluster/epochs/epoch-roles.js';
+import { databaseKeyPrefix } from '../../../../src/model/database-prefix.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 
 /** A key as a store looks it up. */
@@ -11,6 +12,19 @@ export interface HashedKey {
   readonly view: DataView;
 }
 
+/** The checks name keys by their UTF-8 text, in which the first byte of a root key is the replacement character. */
+const ROOT_KEY_START = '\ufffddb';
+
+/** The name of the root key of an atomic database below 128. */
+export function rootKeyOf(database: number): string {
+  return ROOT_KEY_START + String.fromCharCode(database);
+}
+
+export function bytesOfKey(key: string): Uint8Array {
+  const isRoot = key.startsWith(ROOT_KEY_START);
+  return isRoot ? databaseKeyPrefix(key.charCodeAt(ROOT_KEY_START.length)) : new Uint8Array(Buffer.from(key));
+}
+
 /** A cache, since the checks hash the same few keys very often. */
 const known: Map<string, HashedKey & { readonly hashSeed: number; readonly partitions: number }> = new Map();
 
@@ -20,7 +34,7 @@ export function hashedKey(
 ): HashedKey {
   const last = known.get(key);
   if (last?.hashSeed === hashSeed && last.partitions === partitions) return last;
-  const bytes = new Uint8Array(Buffer.from(key));
+  const bytes = bytesOfKey(key);
   const view = new DataView(bytes.buffer);
   const hash = keyHash(bytes, view, 0, bytes.length, hashSeed);
   const hashed = { key, hash, partition: partitionOfHash(hash, partitions), bytes, view, hashSeed, partitions };

@@ -20,6 +20,7 @@ import { unlessEnded } from '../faults/flip-bits.js';
 import type { SimCluster } from '../world/sim-cluster.js';
 import type { SimWorld } from '../world/sim-world.js';
 import type { BrokenPromises } from './broken-promise.js';
+import { bytesOfKey } from './hashed-key.js';
 import { orderOf, type SeenStamp, stampText } from './history.js';
 import type { Journal } from './journal.js';
 import { ProposalWatch, promiseOf } from './proposal-watch.js';
@@ -198,7 +199,7 @@ export class SerialWatch {
   /** An acceptor must hold at least the ballots that it has reported. */
   #checkHeld(name: string, key: string, store: Store, { hash, promised, accepted }: Reported, when: string): void {
     const isCounter = key.startsWith(COUNTER);
-    const bytes = Buffer.from(isCounter ? key.slice(COUNTER.length) : key);
+    const bytes = bytesOfKey(isCounter ? key.slice(COUNTER.length) : key);
     const namespace = isCounter ? Namespace.counter : Namespace.key;
     const state = store.serial.read(namespace, hash, viewOf(bytes), 0, bytes.length);
     if (compareBallots(promiseOf(store, namespace, hash, state), promised) < 0) {

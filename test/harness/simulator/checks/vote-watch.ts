@@ -77,9 +77,9 @@ export class VoteWatch {
   onSynced(key: string, proposal: SerialState): void {
     const { content, value, stamp } = proposal;
     const text = Buffer.from(value).toString();
-    // The values of counters and of Redis keys are not unique.
+    // The values of counters, of Redis keys and of roots are not unique.
     if (content !== SerialContent.value || text === '' || key.startsWith(COUNTER) || isRedisKey(key)) return;
-    if (!this.isDecided(key, proposal)) return;
+    if (proposal.hasRoot === true || !this.isDecided(key, proposal)) return;
     const known = this.#decided.get(text) ?? stamp;
     this.#decided.set(text, known);
     if (orderOf(known, stamp) !== 0) {

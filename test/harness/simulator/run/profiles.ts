@@ -250,6 +250,13 @@ const AROUND_COLLECTIONS: readonly ProfileMaker[] = [
   (random) => ({ ...serial(random), faultMs: 150, faults: { always: ['mixed-versions'], others: random.chance(0.5) } }),
 ];
 
+function serialWithWrongClocks(random: SimRandom): Profile {
+  return {
+    ...serial(random),
+    faults: { always: ['clock-jump', 'clock-drift', 'cut-off'], others: random.chance(0.5) },
+  };
+}
+
 /** Adds programs that follow the change feed to a profile. */
 function watched(profile: Profile, random: SimRandom): Profile {
   const limits = {
@@ -545,6 +552,12 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   }),
   /** Collections through the Redis endpoint too, with blocking pops, renames and messages. */
   'redis-collections': (random) => withCollections(random.pick(AROUND_COLLECTIONS)(random), random, true),
+  /** Transfers, moved jobs, streams and expiring keys in atomic databases. */
+  atomic: (random) => ({
+    ...withCollections(random.pick([...AROUND_COLLECTIONS, serialWithWrongClocks])(random), random, true),
+    collections: { clients: 3, hasRedis: true, isAtomic: true, endShare: 0.04 },
+    operations: 700,
+  }),
   /** Several nodes at once propose new epochs. No partition moves. */
   epochs: (random) => ({ ...mixed(random), epochMs: random.pick([50, 200, 800]) }),
   /** Nodes join, leave, are removed or replaced; weights and the replication factor change; some moves are aborted. */
@@ -666,6 +679,15 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   ],
   'backup-collections': ['collections_restored'],
   'redis-collections': ['collection_pages_pulled_total', 'blocking_pops', 'renames', 'messages_heard'],
+  atomic: [
+    'deep_trees',
+    'transfers',
+    'transfers_aborted',
+    'transfers_heard',
+    'jobs_moved',
+    'entries_followed',
+    'keys_seen_expiring',
+  ],
   watch: ['watch_reads_total', 'watch_gaps_total'],
   'watch-cuts': ['watch_reads_total'],
   'watch-purge': ['watch_gaps_total', 'audit_purged_total', 'compaction_groups_total'],

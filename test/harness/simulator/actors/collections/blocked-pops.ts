@@ -30,9 +30,8 @@ export class BlockedPops extends Incidents {
     super(context, 'jobs', 0.15);
   }
 
-  /** The elements that waiters have received. */
-  get popped(): number {
-    return this.#all.reduce((sum, { popped }) => sum + popped.length, 0);
+  get activity(): Record<string, number> {
+    return { blocking_pops: this.#all.reduce((sum, { popped }) => sum + popped.length, 0) };
   }
 
   protected async stage(): Promise<void> {

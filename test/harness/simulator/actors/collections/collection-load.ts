@@ -2,9 +2,14 @@ import type { ClockErrors } from '../../checks/check-expiry.js';
 import { type CollectionEvent, CollectionHistory } from '../../checks/collection-history.js';
 import { sortedPairs, WRONG_TYPE } from '../../checks/collection-model.js';
 import type { Actor, WorkloadContext } from '../../run/workload.js';
+import { ExpiringKeys } from '../atomic/expiring-keys.js';
+import { FollowedStreams } from '../atomic/followed-streams.js';
+import { MovedJobs } from '../atomic/moved-jobs.js';
+import { Transfers } from '../atomic/transfers.js';
 import { BlockedPops } from './blocked-pops.js';
 import { CollectionActor } from './collection-actor.js';
 import { CommandDrawer, isRead, READ_ALL, shapeOf } from './draw-commands.js';
+import type { Incidents } from './incidents.js';
 import { Messages } from './messages.js';
 import { Renames } from './renames.js';
 import { AttemptsRoute, LibraryRoute, RedisRoute } from './routes.js';
@@ -14,6 +19,8 @@ export interface CollectionMix {
   readonly clients: number;
   /** Some of them use the Redis endpoint, and there are blocking pops, renames and messages. */
   readonly hasRedis: boolean;
+  /** The incidents happen in atomic databases instead: transfers, moved jobs, streams and expiring keys. */
+  readonly isAtomic?: boolean;
   /** The share of DEL, SET and PEXPIRE among the commands. */
   readonly endShare: number;
 }
@@ -28,10 +35,10 @@ export class CollectionLoad {
   readonly #context: WorkloadContext;
   readonly #history: CollectionHistory;
   readonly #reader: CollectionActor;
-  readonly #incidents: readonly [BlockedPops, Renames, Messages] | readonly [];
+  readonly #incidents: readonly Incidents[];
   #restored = 0;
 
-  constructor(context: WorkloadContext, { clients, hasRedis, endShare }: CollectionMix) {
+  constructor(context: WorkloadContext, { clients, hasRedis, isAtomic, endShare }: CollectionMix) {
     const { world } = context;
     this.#context = context;
     this.#history = new CollectionHistory(world);
@@ -42,7 +49,8 @@ export class CollectionLoad {
       return new CollectionActor(context, this.#history, drawer, new Route(context, `${Route.name}-${index}`));
     });
     this.#reader = programs[0];
-    this.#incidents = hasRedis ? [new BlockedPops(context), new Renames(context), new Messages(context)] : [];
+    const kinds = isAtomic ? [Transfers, MovedJobs, FollowedStreams, ExpiringKeys] : [BlockedPops, Renames, Messages];
+    this.#incidents = hasRedis ? kinds.map((Kind) => new Kind(context)) : [];
     this.actors = [...programs, ...this.#incidents];
   }
 
@@ -52,13 +60,7 @@ export class CollectionLoad {
 
   /** Counts what the load is for. */
   get activity(): Record<string, number> {
-    const [pops, renames, messages] = this.#incidents;
-    return {
-      blocking_pops: pops?.popped ?? 0,
-      renames: renames?.moved ?? 0,
-      messages_heard: messages?.heard ?? 0,
-      collections_restored: this.#restored,
-    };
+    return Object.assign({ collections_restored: this.#restored }, ...this.#incidents.map(({ activity }) => activity));
   }
 
   /** Checks the ends of the incidents. Call once, when the cluster is at rest. */

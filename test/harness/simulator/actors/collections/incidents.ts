@@ -1,5 +1,6 @@
 import type { Words } from '../../../../redis/support/raw-redis.js';
 import type { Value } from '../../checks/collection-model.js';
+import { rootKeyOf } from '../../checks/hashed-key.js';
 import type { Actor, WorkloadContext } from '../../run/workload.js';
 import type { SimRandom } from '../../world/sim-random.js';
 import type { SimPorts } from '../../world/sim-world.js';
@@ -32,6 +33,9 @@ export abstract class Incidents implements Actor {
     this.#share = share;
   }
 
+  /** Counts what the incidents are for. */
+  abstract get activity(): Record<string, number>;
+
   protected abstract stage(): Promise<void>;
 
   /** Checks the end of all incidents, once the faults are healed and the cluster is at rest. */
@@ -53,13 +57,20 @@ export abstract class Incidents implements Actor {
     return key;
   }
 
+  /** Returns the number, and has the checks compare the replicas of that atomic database. */
+  protected useDatabase(database: number): number {
+    if (!this.keys.includes(rootKeyOf(database))) this.keys.push(rootKeyOf(database));
+    return database;
+  }
+
   protected pause(ms: number): Promise<void> {
     return new Promise((resolve) => this.#ports.timers.start(ms, resolve));
   }
 
   /** A connection to any member, which is drawn from `random`. It is ready or closed. */
-  protected async connect(random: SimRandom = this.random): Promise<RedisConnection> {
-    const connection = dialAnyMember(this.context.cluster, this.#ports, random);
+  protected async connect(random: SimRandom = this.random, database = 0): Promise<RedisConnection> {
+    const greeting = database === 0 ? [] : [['SELECT', `${database}`]];
+    const connection = dialAnyMember(this.context.cluster, this.#ports, random, greeting);
     await connection.settled;
     return connection;
   }
@@ -79,16 +90,16 @@ export abstract class Incidents implements Actor {
   }
 
   /** Sends a command over a connection of its own. */
-  protected async askAny(words: Words): Promise<Answer> {
-    const connection = await this.connect();
+  protected async askAny(words: Words, database = 0): Promise<Answer> {
+    const connection = await this.connect(this.random, database);
     const answer = await this.ask(connection, words);
     connection.close();
     return answer;
   }
 
   /** The reply to a read in a healthy cluster. */
-  protected async readAtEnd(words: Words): Promise<readonly Value[]> {
-    const answer = await this.askAny(words);
+  protected async readAtEnd(words: Words, database = 0): Promise<readonly Value[]> {
+    const answer = await this.askAny(words, database);
     if (typeof answer === 'object' && Array.isArray(answer.value)) return answer.value;
     this.context.broken.add(`it cannot be read at the end: ${JSON.stringify(answer)}`, words[1]);
     return [];

@@ -37,8 +37,8 @@ export class Messages extends Incidents {
     super(context, 'messages', 0.3);
   }
 
-  get heard(): number {
-    return this.#subscriptions.reduce((sum, { heard }) => sum + heard.length, 0);
+  get activity(): Record<string, number> {
+    return { messages_heard: this.#subscriptions.reduce((sum, { heard }) => sum + heard.length, 0) };
   }
 
   protected async stage(): Promise<void> {

@@ -30,8 +30,8 @@ export class Renames extends Incidents {
     super(context, 'renamed', 0.06);
   }
 
-  get moved(): number {
-    return this.#all.filter(({ moved }) => typeof moved === 'object').length;
+  get activity(): Record<string, number> {
+    return { renames: this.#all.filter(({ moved }) => typeof moved === 'object').length };
   }
 
   protected async stage(): Promise<void> {

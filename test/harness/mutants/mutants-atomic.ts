@@ -1,0 +1,75 @@
+import type { Mutant } from './mutants.js';
+
+const DATABASE = 'dist/src/collections/atomic-database.js';
+const EXECUTOR = 'dist/src/redis/command-executor.js';
+
+const PLANTED: readonly Mutant[] = [
+  {
+    name: 'exec-compares-one-key',
+    why: 'EXEC compares only the first of the watched keys.',
+    file: EXECUTOR,
+    find: 'at + 1 < first.length; at += 2',
+    replace: 'at < 2; at += 2',
+  },
+  {
+    name: 'key-keeps-its-version',
+    why: 'A write gives a key of an atomic database no new version, so WATCH misses it.',
+    file: DATABASE,
+    find: 'version: this.#options.version,',
+    replace: 'version: before?.version ?? this.#options.version,',
+  },
+  {
+    name: 'abandoned-script-writes',
+    why: 'A script that starts again in the thread has already written to the database.',
+    file: 'dist/src/redis/commands/atomic/atomic-view.js',
+    find: 'new AtomicView(this.database.fork(), this.#options)',
+    replace: 'new AtomicView(this.database, this.#options)',
+  },
+  {
+    name: 'repeated-script-runs-again',
+    why: 'A script whose round was lost runs again, although that round was decided.',
+    file: 'dist/src/serial/apply.js',
+    find: 'const { result, task } = operation; if (operation.proposed',
+    replace: `const { result, task } = operation;
+      if (task === 'execute' && operation.key.length === 4) return applyRedisCommands(draft, operation, stamper);
+      if (operation.proposed`,
+  },
+  {
+    name: 'script-wakes-nobody',
+    why: 'A push by a script wakes no waiter.',
+    file: DATABASE,
+    find: 'for (const name of fork.#readyKeys) this.#readyKeys.add(name);',
+    replace: '',
+  },
+  {
+    name: 'only-a-new-stream-wakes',
+    why: 'XADD wakes readers only when it creates the stream.',
+    file: DATABASE,
+    find: 'if (type === CollectionType.stream) return true;',
+    replace: 'if (type === CollectionType.stream) return isNew;',
+  },
+  {
+    name: 'one-stream-reader-wakes',
+    why: 'XADD wakes only one of the readers at a node.',
+    file: 'dist/src/redis/endpoint/blocked-clients.js',
+    find: 'this.#isConsumed ? 1 : this.clients.size',
+    replace: '1',
+  },
+  {
+    name: 'read-leaves-expired-keys',
+    why: 'A read hides an expired key of an atomic database, and does not have its removal decided.',
+    file: EXECUTOR,
+    find: 'finish({ out, view, replies }, reply) {',
+    replace: 'finish({ call, out, view, replies }, reply) {',
+    also: [
+      {
+        file: EXECUTOR,
+        find: 'next: view.database.next,',
+        replace: 'next: call.isReadOnly ? undefined : view.database.next,',
+      },
+    ],
+  },
+];
+
+/** Planted in the rules for atomic databases and streams (docs/design/atomic-databases.md). */
+export const ATOMIC_MUTANTS: readonly Mutant[] = PLANTED.map((mutant) => ({ workload: 'atomic', ...mutant }));
