@@ -3,8 +3,8 @@ import { StorageError } from './log/storage-error.js';
 import type { Store } from './store.js';
 
 /**
- * Stores the log records `bytes[start, end)` that this node fetched from a peer; their checksums must be those for
- * offset 0 of generation 0. Stores nothing if the log has no space (returns false) or a record does not verify (throws
+ * Stores the log records `bytes[start, end)` that this node fetched from a peer. A checksum depends on where its
+ * record lies, so the peer computes each as if the record began a segment (offset 0, generation 0). Stores nothing if the log has no space (returns false) or a record does not verify (throws
  * `ProtocolError`). `isJoining` is true if they are part of a partition transfer to this node.
  */
 export function ingestRecords(

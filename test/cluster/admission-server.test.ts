@@ -104,7 +104,7 @@ class LinkToEarlier {
   }
 }
 
-test('only a ping reply, not late bytes, proves that the previous process of a restarted node is still alive', (t) => {
+test('a restarted node is refused if its old process answers a ping, but not because delayed bytes of it arrive', (t) => {
   for (const lives of [false, true]) {
     const link = new LinkToEarlier();
     const admissions = new AdmissionServer({

@@ -59,7 +59,7 @@ test('a join moves at most 1.1 times the necessary number of replicas, whatever 
   t.pass();
 });
 
-test('a leave moves at most 1.1 times what the node held, whatever the weights', (t) => {
+test('a leave moves at most 1.1 times what the node held, if no fair share exceeds half', (t) => {
   fc.assert(
     fc.property(separateNodes(8, 16), (nodes) => {
       const after = nodes.slice(1);

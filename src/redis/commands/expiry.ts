@@ -31,7 +31,7 @@ const EXPIRY_FORMAT_BY_OPTION: ReadonlyMap<string, ExpiryFormat> = new Map([
   ['PXAT', UNIX_MILLISECONDS],
 ]);
 
-/** The expiry option of a command: EX, PX, EXAT or PXAT. It may be repeated; the last one counts. */
+/** The expiry option of a command: EX, PX, EXAT or PXAT. Repeating one is allowed, and mixing them is an error. */
 export class ExpiryOption {
   readonly #command: string;
   readonly #other: string;

@@ -50,7 +50,7 @@ export function chooseSegments(
 
 /**
  * Finds the next segment that blocks compaction from dropping purged tombstones, because it may hold old versions
- * that they hide. `share` is the cost of compacting all such segments, in bytes: copied / (copied + freed).
+ * that they hide. The returned `share`, from 0 to 1, is the part of all such segments that compaction would copy.
  */
 function findSegmentBlockingPurge(
   ordered: readonly Segment[],

@@ -42,6 +42,7 @@ export function selectTests(root: string, given: string, tier: Tier): string[] {
   if (all.length === 0) throw new SelectionError(`${folder}/ has no ${tier} tests`);
   const own = isFolder ? [] : all.filter((file) => isNamedAfter(file, path) || imports(root, file, path));
   // A source without tests of its own is tested through its neighbours.
+  if (own.length === 0 && !isFolder) console.log(`No test is named after ${path} or imports it. Those of its folder:`);
   const selected = own.length === 0 ? all : own;
   return path.startsWith('src/cli/commands/') ? [...selected, ...endToEndTestsOf(root, path, tier)] : selected;
 }

@@ -10,7 +10,7 @@ export type StreamId = bigint;
 
 export const SEQUENCE_MAX: bigint = 2n ** 64n - 1n;
 export const ID_MAX: StreamId = 2n ** 128n - 1n;
-export const INVALID_ID_ERROR = 'ERR Invalid stream ID specified as stream command argument';
+const INVALID_ID_ERROR = 'ERR Invalid stream ID specified as stream command argument';
 /** The key of the tree's first entry, which every stream has, so that it outlives its last element. */
 const HEADER_KEY = '';
 const ID_BUFFER = Buffer.alloc(16);
