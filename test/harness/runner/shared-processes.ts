@@ -6,7 +6,7 @@ const GROUPS: readonly (readonly string[])[] = [
   ['cluster', 'node', 'server', 'watch', 'config'],
   ['serial', 'keys', 'counters', 'replicas', 'replies', 'harness'],
   ['storage', 'model', 'ports', 'platform', 'protocol', 'ring'],
-  ['client', 'manager', 'cli', 'daemon', 'docs', 'scripts', 'bench'],
+  ['client', 'manager', 'cli', 'daemon', 'terminal', 'docs', 'scripts', 'bench'],
 ];
 
 /** These measure their own process, wait for real timeouts, start other processes, or take long outside the simulator. */
