@@ -1,6 +1,5 @@
 /**
- * The development cluster that `load-text.ts` and `word-count.ts` work with: they kill its nodes, and leave it as healthy as
- * they want to find it.
+ * The development cluster that the examples work with: they kill its nodes, and leave it as healthy as they want to find it.
  */
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -10,6 +9,8 @@ import { MemDbError } from '@memdb/client';
 
 const memdb = join(import.meta.dirname, '..', 'bin', 'memdb.js');
 const lookMs = 50;
+/** `memdb dev` gives each node a Redis port this far above its own. */
+const redisPortDistance = 200;
 
 interface ClusterNode {
   /** Empty when it is no longer part of the cluster. */
@@ -21,6 +22,8 @@ interface ClusterNode {
 
 interface ClusterFile {
   readonly clientUrl: string;
+  /** Of one node; null if none has a Redis port. */
+  readonly redisUrl: string | null;
   readonly nodes: readonly ClusterNode[];
 }
 
@@ -39,6 +42,19 @@ export class RunningCluster {
 
   get clientUrl(): string {
     return this.#read().clientUrl;
+  }
+
+  /** For clients of Redis, one for each node. */
+  get redisUrls(): readonly URL[] {
+    const { redisUrl, nodes } = this.#read();
+    if (redisUrl === null) return [];
+    return nodes
+      .filter(({ id }) => id !== '')
+      .map(({ address }) => {
+        const url = new URL(redisUrl);
+        url.port = String(Number(address.split(':').at(-1)) + redisPortDistance);
+        return url;
+      });
   }
 
   /** The nodes that run. */

@@ -1,0 +1,6 @@
+import test from 'ava';
+import { assertNoJobIsLost } from './job-queue-example.js';
+
+test('BullMQ does all of 20,000 acknowledged jobs while each node in turn is killed and started again', async (t) => {
+  await assertNoJobIsLost(t, 20_000);
+});
