@@ -122,6 +122,17 @@ test.serial(
   },
 );
 
+test.serial('a client that closes its side while it waits is disconnected without a reply', async (t) => {
+  for (const line of ['BZPOPMIN quiet 0', 'XREAD BLOCK 0 STREAMS quiet $']) {
+    const socket = connect(nodes[0].redisPort, '127.0.0.1');
+    socket.setEncoding('latin1').write(`AUTH ${PASSWORD}\r\n${line}\r\nPING\r\n`);
+    await untilBlocked(t, nodes[0], 1);
+    let said = '';
+    for await (const chunk of socket.end()) said += chunk;
+    t.is(said, '+OK\r\n', line);
+  }
+});
+
 test.serial('a node that stops ends its waits, and the waiters of the others go on', async (t) => {
   const keys = Array.from({ length: 12 }, (_, at) => `last${at}`);
   const waiters = [];

@@ -18,7 +18,13 @@ export interface BlockedClientsOptions {
 const SWEEP_MS = 5000;
 /** A longer timeout is none. Timers cannot count further. */
 const TIMEOUT_MS_MAX: number = 2 ** 31 - 1;
-const UNBLOCKED = 'UNBLOCKED the node is stopping or closing this connection; connect again';
+
+/** A wait has ended because its connection is about to close. */
+export class UnblockedError extends RedisError {
+  constructor() {
+    super('UNBLOCKED the node is stopping or closing this connection; connect again');
+  }
+}
 
 /** The clients of this node that wait for one key to hold one type, the oldest first. */
 class WaitedKey implements Listener {
@@ -91,7 +97,7 @@ export class BlockedClient implements Waiter {
         this.#resume = resolve;
       });
     }
-    if (this.#ending === 'unblocked') throw new RedisError(UNBLOCKED);
+    if (this.#ending === 'unblocked') throw new UnblockedError();
     return this.#ending === undefined;
   }
 

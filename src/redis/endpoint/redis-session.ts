@@ -8,6 +8,7 @@ import type { Arguments } from '../commands/arguments.js';
 import { type Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { REPLY_BYTES_MAX } from '../commands/reply-size.js';
 import { isReadOnlyCommand } from '../commands/table.js';
+import { UnblockedError } from './blocked-clients.js';
 import type { ClientInfo } from './client-list.js';
 import { CommandRunner, HTTP_REQUEST_DETECTED, RETRY_LATER, type RunnerContext } from './command-runner.js';
 import { type ConnectionContext, ConnectionState } from './connection-state.js';
@@ -326,6 +327,11 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   }
 
   #fail(number: number, name: Uint8Array, error: unknown): void {
+    // As in Redis, a client that hangs up during a wait gets no reply: libraries end their waits so, and would report an error.
+    if (error instanceof UnblockedError && this.#inputEndReason !== undefined) {
+      this.end(this.#inputEndReason);
+      return;
+    }
     if (!(error instanceof StorageError)) {
       this.#queueReply(number, this.#errorReply(name, error));
       return;
