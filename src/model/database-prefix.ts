@@ -25,3 +25,9 @@ export function databaseAt(view: DataView, start: number, length: number): numbe
   const database = view.getUint8(start + 3);
   return !isAtomicDatabase(database) || length === DATABASE_PREFIX_BYTES ? database : 0;
 }
+
+/**
+ * While an atomic database has a key of this name, a restore has not finished it, and it refuses commands
+ * (docs/backup-format.md#atomic-databases). One character stands for each byte.
+ */
+export const RESTORE_MARKER = '\xffmemdb-restoring';

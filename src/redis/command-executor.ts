@@ -1,7 +1,7 @@
 import { byteText, CollectionType, encodeMessage, type Message, OutgoingBuffer } from '@memdb/protocol';
 import { AtomicDatabase } from '../collections/atomic-database.js';
 import type { CommandExecutor, CommandsCall, CommandsOutcome } from '../collections/executor.js';
-import { isAtomicDatabase } from '../model/database-prefix.js';
+import { isAtomicDatabase, RESTORE_MARKER } from '../model/database-prefix.js';
 import { COLLECTION_REPLY_BYTES_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
 import type { Random } from '../ports/random.js';
@@ -60,6 +60,8 @@ const OCCUPIED_ROOT_ERROR =
   'ERR a client of another database has written the key that stores this one; select another database';
 /** The share of an operation's time that a script may take. The rest is for starting a thread, and for the round. */
 const SCRIPT_TIME_SHARE = 0.6;
+const RESTORING_ERROR =
+  'LOADING a restore has not finished this database; if it was interrupted, run memdb restore --merge, or empty the database with FLUSHDB';
 const REPLIES_BYTES_MAX: number = 2 * COLLECTION_REPLY_BYTES_MAX;
 const REPLIES_TOO_LONG = new RedisError(
   `ERR the command was run, but its reply is left out: those of one transaction may have ${REPLIES_BYTES_MAX / 2 ** 20} MiB`,
@@ -76,6 +78,8 @@ interface Execution {
   /** The key, as the first command has named it. */
   key: Uint8Array | undefined;
   replies: number;
+  /** Whether the atomic database is being restored, and the commands are not those of that restore. */
+  isLockedOut: boolean;
 }
 
 /** Runs the Redis commands that reach a key's proposer (docs/design/collections.md#commands). */
@@ -134,7 +138,18 @@ export class RedisExecutor implements CommandExecutor {
     const context = { nowMs, scripts, scope };
     const view = isAtomicDatabase(call.database) ? openAtomicView(call, scope) : new KeyView(call.content);
     out.reserve(4);
-    return { call, commands: commandsToRun(call.commands, view), view, context, out, key: undefined, replies: 0 };
+    const commands = decodeCommands(call.commands);
+    const isLockedOut = view instanceof AtomicView && isBeingRestored(view) && !watchesRestoreMarker(commands[0]);
+    return {
+      call,
+      commands: commandsToRun(commands, view),
+      view,
+      context,
+      out,
+      key: undefined,
+      replies: 0,
+      isLockedOut,
+    };
   }
 
   readonly #randomBelow = (bound: number): number => Math.floor((this.#options.random.uint32() / 2 ** 32) * bound);
@@ -162,9 +177,14 @@ function openAtomicView(
   return new AtomicView(database, { find: findCommandOfAtomicScript, scope, number, valueBytesMax });
 }
 
-/** Decodes the commands. None is run if they begin with a `memdb.unchanged` that does not hold. Hot path. */
-function commandsToRun(encoded: Span, view: Execution['view']): readonly Arguments[] {
-  const commands = decodeCommands(encoded);
+const isBeingRestored = ({ database }: AtomicView): boolean => database.get(RESTORE_MARKER).value !== undefined;
+
+function watchesRestoreMarker(first: Arguments | undefined): boolean {
+  return first?.length === 3 && equalsByteRange(UNCHANGED, first[0]) && byteText(first[1]) === RESTORE_MARKER;
+}
+
+/** No command is run if they begin with a `memdb.unchanged` that does not hold. Hot path. */
+function commandsToRun(commands: readonly Arguments[], view: Execution['view']): readonly Arguments[] {
   const [first] = commands;
   if (view === undefined || !(first?.length > 0) || !equalsByteRange(UNCHANGED, first[0])) return commands;
   if (view instanceof AtomicView) {
@@ -227,13 +247,17 @@ function runCommand(execution: Execution, words: Arguments): Reply | Promise<Rep
 }
 
 function runAtomicCommand(
-  { call, context }: Execution,
+  execution: Execution,
   view: AtomicView,
   name: Uint8Array,
   given: Arguments,
 ): Reply | Promise<Reply> {
+  const { call, context } = execution;
   const command = findAtomicCommand(name);
   if (command === undefined) throw unknownCommandError(name, given);
+  // An earlier command may have been FLUSHDB.
+  execution.isLockedOut &&= isBeingRestored(view);
+  if (execution.isLockedOut && command.name !== 'flushdb') throw new RedisError(RESTORING_ERROR);
   if (command.kind !== 'keys' && command.kind !== 'script') throw notOnKeyError(command);
   checkArity(command, given);
   if (call.isReadOnly && (command.kind === 'script' || command.flags.includes('write'))) throw mayWriteError(command);

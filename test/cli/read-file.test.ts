@@ -250,7 +250,7 @@ test('a collection is read from JSON, and a malformed one is refused', async (t)
   const lines = [
     '"type":"zset","elements":[["a",1.5],["b","-inf"]],"ttl":"1m"',
     '"type":"hash","elementsBase64":[["YQ==",""]]',
-    '"type":"stream","elements":["a"]',
+    '"type":"database","elements":["a"]',
     '"type":"list","elements":[]',
     '"type":"list","elements":["a",1]',
     '"type":"zset","elements":[["a","nan"]]',

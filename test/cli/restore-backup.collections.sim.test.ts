@@ -4,6 +4,7 @@ import test from 'ava';
 import { type BackupManifest, readManifest } from '../../src/cli/backup/backup-manifest.js';
 import { type RestoreOptions, restoreBackup } from '../../src/cli/backup/restore-backup.js';
 import { takeBackup } from '../../src/cli/backup/take-backup.js';
+import { databaseKeyPrefix } from '../../src/model/database-prefix.js';
 import type { Disk } from '../../src/ports/disk.js';
 import { SIM_PORT, SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
@@ -15,6 +16,7 @@ const READS = {
   set: ['smembers'],
   zset: ['zrange', '0', '-1', 'withscores'],
   list: ['lrange', '0', '-1'],
+  stream: ['xrange', '-', '+'],
 };
 
 const shown = (reply: RespValue): unknown =>
@@ -33,16 +35,25 @@ async function running(seed: number, options: Partial<SimClusterOptions> = {}) {
   const db = createClient({ ports, seeds, key: TEST_KEYS.client, timeoutMs: 5000 });
   const settle = <Result>(promise: Promise<Result>) => world.settle(promise, world.nowMs + 60_000);
   await settle(db.ready());
-  const call = async (name: string, key: string, ...rest: string[]): Promise<unknown> => {
-    const { replies } = await db.relayCommands(key, [[name, key, ...rest].map(textBytes)], true);
+  /** `database` is 0 or an atomic one. */
+  const callIn = async (database: number, ...words: string[]): Promise<unknown> => {
+    const key = database === 0 ? words[1] : databaseKeyPrefix(database);
+    const { replies } = await db.relayCommands(key, [words.map(textBytes)], true);
     return shown(decodeResp(replies[0]));
   };
-  const contents = async (): Promise<Record<string, unknown>> => {
+  const call = (name: string, key: string, ...rest: string[]) => callIn(0, name, key, ...rest);
+  const contents = async (database: number): Promise<Record<string, unknown>> => {
     const found: Record<string, unknown> = {};
-    for await (const key of db.keys()) {
-      const { status } = (await call('type', key)) as { status: keyof typeof READS };
+    for await (const key of database === 0 ? db.keys() : ((await callIn(database, 'keys', '*')) as string[])) {
+      const { status } = (await callIn(database, 'type', key)) as { status: keyof typeof READS };
       const [name, ...rest] = READS[status] ?? ['get'];
-      found[key] = [status, await call('pexpiretime', key), await call(name, key, ...rest)];
+      const lastId = status === 'stream' ? [await callIn(database, 'memdb.xread', key, '$', '1')] : [];
+      found[key] = [
+        status,
+        await callIn(database, 'pexpiretime', key),
+        await callIn(database, name, key, ...rest),
+        ...lastId,
+      ];
     }
     return found;
   };
@@ -50,7 +61,8 @@ async function running(seed: number, options: Partial<SimClusterOptions> = {}) {
   return {
     ...{ world, cluster, db, settle, call, disk: ports.disk },
     run: (name: string, key: string, ...rest: string[]) => settle(call(name, key, ...rest)),
-    contents: () => settle(contents()),
+    runIn: (database: number, ...words: string[]) => settle(callIn(database, ...words)),
+    contents: (database = 0) => settle(contents(database)),
     backup: async () => (await settle(takeBackup({ ...shared, client: db, disk: ports.disk, nowMs: 0 }))).manifest,
     restore: (disk: Disk, changes: Partial<RestoreOptions> = {}) => {
       const manifest = readManifest(disk, 'B') as BackupManifest;
@@ -84,6 +96,76 @@ test('a restore brings back collections of every type and size, with their expir
   const to = await running(2, { nodes: 5, partitions: 16 });
   t.like(await to.restore(from.disk), { keys: 7, written: 7, deleted: 1, torn: 0 });
   t.deepEqual(await to.contents(), await from.contents());
+});
+
+for (const database of [0, 200]) {
+  test(`a restore brings back the streams of database ${database} with their last ids, also empty ones`, async (t) => {
+    const from = await running(9, { nodes: 1 });
+    const run = (...words: string[]) => from.runIn(database, ...words);
+    for (let at = 1; at <= 30; at++) await run('xadd', 'large', `${at}-7`, 'same', 'v'.repeat(20_000), 'same', '\xff');
+    await run('xdel', 'large', '30-7');
+    await run('pexpireat', 'large', `${FAR_MS}`);
+    await run('xadd', 'trimmed', 'maxlen', '0', '18446744073709551615-5', 'a', 'b');
+    await run('xadd', 'unused', 'maxlen', '0', '*', 'a', 'b');
+    await run('xsetid', 'unused', '0-0');
+    await from.backup();
+    const to = await running(10, { nodes: 1 });
+    t.like(await to.restore(from.disk), { keys: 3, written: 3 });
+    const restored = await to.contents(database);
+    t.deepEqual(restored, await from.contents(database));
+    t.deepEqual(restored.trimmed, ['stream', -1, [], ['18446744073709551615-5', []]]);
+  });
+}
+
+test('an atomic database refuses its clients until a restore has written all its keys, and merge never mixes two', async (t) => {
+  const from = await running(11, { nodes: 1 });
+  await from.runIn(16, 'mset', '', 'unnamed', 'lock', '\xff', 'brief', '');
+  await from.runIn(16, 'hset', 'job', 'name', 'mail');
+  await from.runIn(16, 'sadd', 'stalled', '1');
+  await from.runIn(16, 'zadd', 'delayed', '0.1', '1');
+  await from.runIn(16, 'rpush', 'wait', ...numbered(2500, (at) => [`${at}`]));
+  for (const key of ['lock', 'job']) await from.runIn(16, 'pexpireat', key, `${FAR_MS}`);
+  await from.runIn(16, 'pexpire', 'brief', '50000');
+  await from.backup();
+  const { brief, ...whole } = await from.contents(16);
+  const later = { nowMs: () => (brief as number[])[1] };
+
+  const to = await running(12, { nodes: 1 });
+  const interruptedAfter = async (count: number): Promise<void> => {
+    let requests = 0;
+    const relayCommands: Client['relayCommands'] = (...given) =>
+      ++requests > count ? Promise.reject(new MemDbError('client-closed', 'killed')) : to.db.relayCommands(...given);
+    const client = { relayCommands } as Client;
+    await t.throwsAsync(to.restore(from.disk, { ...later, client, existing: 'overwrite' }), { message: 'killed' });
+    for (const words of [['get', 'lock'], ['set', 'a', 'b'], ['dbsize']])
+      t.regex(((await to.runIn(16, ...words)) as { error: string }).error, /^LOADING .*restore --merge/);
+  };
+  await interruptedAfter(4);
+  await to.backup();
+  const torn: Uint8Array[] = [];
+  t.like(await to.restore(to.disk, { client: undefined, onTorn: (key) => torn.push(key) }), { keys: 0, torn: 1 });
+  t.deepEqual([...torn[0]], [...databaseKeyPrefix(16)]);
+  t.like(await to.restore(from.disk, { ...later, existing: 'merge' }), { keys: 6, written: 6, expired: 1 });
+  t.deepEqual(await to.contents(16), whole);
+
+  await to.runIn(16, 'rename', 'job', 'its own');
+  const own = await to.contents(16);
+  t.like(await to.restore(from.disk, { ...later, existing: 'merge' }), { written: 0, databasesKept: [16] });
+  t.deepEqual(await to.contents(16), own);
+  t.like(await to.restore(from.disk, { ...later, existing: 'overwrite' }), { written: 6 });
+  t.deepEqual(await to.contents(16), whole);
+
+  await interruptedAfter(1);
+  await to.runIn(16, 'flushdb');
+  t.deepEqual(await to.contents(16), {});
+  let requests = 0;
+  const relayCommands: Client['relayCommands'] = async (...given) => {
+    if (++requests === 3) await to.db.delete(databaseKeyPrefix(16));
+    return to.db.relayCommands(...given);
+  };
+  const flushed = to.restore(from.disk, { ...later, client: { relayCommands } as Client, existing: 'overwrite' });
+  await t.throwsAsync(flushed, { message: /^database 16 is not restored.*flush/ });
+  t.deepEqual(await to.contents(16), {});
 });
 
 test('a backup has format 2 as long as one of its segments has a collection, and format 1 before', async (t) => {

@@ -1,10 +1,10 @@
 import type { Client } from '@memdb/client';
+import { CollectionType } from '@memdb/protocol';
 import type { Disk } from '../../ports/disk.js';
 import { type DescribedRecord, describeRecordAt, dumpSegment } from '../../storage/recovery/log-inspect.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import { showValue } from '../../terminal/value-text.js';
-import { partsOf } from '../exchange/collection-part.js';
 import type { KeyEntry } from '../exchange/entry.js';
+import { atomicDatabaseOfRoot } from '../exchange/key-address.js';
 import { KeyWriter } from '../exchange/key-writer.js';
 import type { BackupManifest, BackupSegment } from './backup-manifest.js';
 import { BackupPages } from './backup-pages.js';
@@ -14,7 +14,9 @@ import { DroppedPartitions } from './dropped-partitions.js';
 import { LogPurges } from './log-purges.js';
 import { HASH_RANGE_END, NewestIndex } from './newest-index.js';
 import { type ExistingKeysPolicy, requireNoCounters, restoreCounters } from './restore-counters.js';
-import { hasAllPages, readElements } from './root-elements.js';
+import { DatabaseSnapshot, restoreDatabase } from './restore-database.js';
+import { hasAllPages, openRoot, partsOfCollection } from './root-elements.js';
+import { describeTorn } from './salvaged-text.js';
 import { readSegment } from './verify-backup.js';
 
 /** Memory limit of the restore's key index: about 4 million keys of 16 bytes. More keys take several passes. */
@@ -46,6 +48,8 @@ export interface RestoreResult {
   readonly written: number;
   /** Number of keys that already existed in the cluster and were left unchanged (`--merge`). */
   readonly kept: number;
+  /** The atomic databases that had keys in the cluster, and were left unchanged as a whole (`--merge`). */
+  readonly databasesKept: readonly number[];
   readonly deleted: number;
   readonly expired: number;
   /** Number of collections that lack a page. They are not among `keys`. */
@@ -68,7 +72,7 @@ interface LogFile {
 /**
  * Writes the newest version of every key of a backup into a cluster of any size, as ordinary quorum writes with fresh
  * stamps. Deleted keys and expired values are left out; future expiry times are kept. Counters are set to their value
- * in the backup. A collection appears whole or not at all.
+ * in the backup. A collection appears whole or not at all, and an atomic database serves only once it is whole.
  *
  * After an interruption, a run with `merge` continues without rewriting the keys that exist.
  */
@@ -78,7 +82,11 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
   const files = await checkBeforeRestore(options, pages);
   const counts = { counters: 0, countersWritten: 0, countersKept: 0 };
   const result = { keys: 0, written: 0, kept: 0, deleted: 0, expired: 0, torn: 0, passes: 0 };
-  const writer = client && new KeyWriter({ client, keepsExisting: existing === 'merge', timeoutMs, nowMs });
+  const writing = client && { client, keepsExisting: existing === 'merge', timeoutMs, nowMs };
+  const writer = writing && new KeyWriter(writing);
+  const databasesKept: number[] = [];
+  const reportProgress = (more = 0): void =>
+    options.onProgress(result.written + (writer?.written ?? 0) + (writer?.kept ?? 0) + more);
   let counterLow = 0;
   for (let low = 0; low < HASH_RANGE_END || counterLow < HASH_RANGE_END; result.passes++) {
     const index = new NewestIndex(low, indexBytesMax);
@@ -105,23 +113,37 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoreRes
         result.expired++;
         continue;
       }
-      const entries = entriesOfRecord(record, pages, files[file].log);
+      const entries = entriesOfRecord(record, pages, files[file].log, nowMs());
       if (entries === undefined) {
         result.torn++;
         (options.onTorn ?? throwTorn)(record.key);
         continue;
       }
+      if (entries instanceof DatabaseSnapshot) {
+        result.keys += entries.keys;
+        result.expired += entries.expired;
+        if (writing === undefined) continue;
+        if (await restoreDatabase(entries, writing, reportProgress)) result.written += entries.keys;
+        else databasesKept.push(entries.number);
+        continue;
+      }
       result.keys++;
       if (writer === undefined) continue;
       for (const entry of entries) await writer.add(entry);
-      options.onProgress(writer.written + writer.kept);
+      reportProgress();
     }
     await restoreCounters(client, totals, existing, timeoutMs, counts);
     low = index.high;
     counterLow = totals.high;
   }
   await writer?.finish();
-  return { ...result, ...counts, written: writer?.written ?? 0, kept: writer?.kept ?? 0 };
+  return {
+    ...result,
+    ...counts,
+    written: result.written + (writer?.written ?? 0),
+    kept: writer?.kept ?? 0,
+    databasesKept,
+  };
 }
 
 /** The keys of the collections that a restore would leave out, because the backup lacks a page of them. */
@@ -148,18 +170,26 @@ export async function findTornCollections(
   return keys;
 }
 
-/** What to write for the newest record of a key; undefined for a collection that lacks a page. */
-function entriesOfRecord(record: DescribedRecord, pages: BackupPages, log: number): Iterable<KeyEntry> | undefined {
+/** What to write for the newest record of a key; undefined for a collection or atomic database that is not whole. */
+function entriesOfRecord(
+  record: DescribedRecord,
+  pages: BackupPages,
+  log: number,
+  nowMs: number,
+): Iterable<KeyEntry> | DatabaseSnapshot | undefined {
   const { key, value, expiresAtMs, serial } = record;
   if (serial?.hasRoot !== true) return [{ kind: 'key', key, value, expiresAtMs }];
   const source = pages.sourceFor(log);
   if (!hasAllPages(value, source)) return undefined;
-  const { type, elements } = readElements(value, source);
-  return partsOf({ key: Uint8Array.from(key), type, expiresAtMs }, elements);
+  const { collection, pages: reader } = openRoot(value, source);
+  const database = collection.type === CollectionType.database ? atomicDatabaseOfRoot(key) : undefined;
+  if (database === undefined) return partsOfCollection({ key: Uint8Array.from(key), expiresAtMs }, collection);
+  const snapshot = new DatabaseSnapshot(database, collection.tree, reader, nowMs);
+  return snapshot.isUnfinished ? undefined : snapshot;
 }
 
 function throwTorn(key: Uint8Array): never {
-  throw new CliError('backup-damaged', ExitCode.failed, `the backup lacks a page of the collection ${showValue(key)}`);
+  throw new CliError('backup-damaged', ExitCode.failed, describeTorn(key));
 }
 
 /**

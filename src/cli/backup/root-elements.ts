@@ -1,12 +1,20 @@
-import { byteText, type CollectionTypeName, collectionTypeName } from '@memdb/protocol';
-import { decodeRoot } from '../../collections/collection.js';
+import { byteText, collectionTypeName } from '@memdb/protocol';
+import { type Collection, decodeRoot } from '../../collections/collection.js';
 import { PageReader, type PageSource } from '../../collections/page-reader.js';
 import type { Tree } from '../../collections/tree.js';
 import { CHILD_COUNT_BYTES, PAGE_NAME_BYTES } from '../../model/page.js';
 import { memberOfKey } from '../../redis/commands/collections/members.js';
 import { scoreText } from '../../redis/commands/collections/scores.js';
 import { SortedSet } from '../../redis/commands/collections/sorted-set.js';
-import type { Element } from '../exchange/collection-part.js';
+import { Stream, streamIdText } from '../../redis/commands/collections/stream.js';
+import {
+  type CollectionHead,
+  type CollectionPart,
+  type Element,
+  isPartType,
+  type PartType,
+  partsOf,
+} from '../exchange/collection-part.js';
 
 /** How many elements are read with one walk down the tree. */
 const ELEMENTS_PER_WALK = 64;
@@ -24,18 +32,39 @@ export function hasAllPages(root: Uint8Array, source: PageSource): boolean {
   return isWhole(byteText(root));
 }
 
-/** The collection of a root. Its pages are read as `elements` is iterated, which throws if one is absent. */
-export function readElements(
+/** The collection of a root. Its pages are read as they are needed, which throws if one is absent. */
+export function openRoot(
   root: Uint8Array,
   source: PageSource,
-): { readonly type: CollectionTypeName; readonly elements: Iterable<Element> } {
-  const { collection } = decodeRoot(byteText(root), new PageReader(source));
-  const type = collectionTypeName(collection?.type ?? 0);
-  if (collection === undefined || type === undefined) throw new Error('a root has no collection of a known type');
-  return { type, elements: elementsOfTree(type, collection.tree) };
+): { readonly collection: Collection; readonly pages: PageReader } {
+  const pages = new PageReader(source);
+  const { collection } = decodeRoot(byteText(root), pages);
+  if (collection === undefined) throw new Error('a root has no collection');
+  return { collection, pages };
 }
 
-function* elementsOfTree(type: CollectionTypeName, tree: Tree): Generator<Element, void> {
+/** The parts of a key's collection. */
+export function partsOfCollection(
+  head: Omit<CollectionHead, 'type'>,
+  { type: number, tree }: Collection,
+): Iterable<CollectionPart> {
+  const type = collectionTypeName(number) ?? '';
+  if (!isPartType(type)) throw new Error(`a key has a collection of the unknown type ${number}`);
+  if (type !== 'stream') return partsOf({ ...head, type }, elementsOfTree(type, tree));
+  const stream = new Stream(tree);
+  return partsOf({ ...head, type, lastId: streamIdText(stream.lastId) }, entriesOfStream(stream));
+}
+
+function* entriesOfStream(stream: Stream): Generator<Element, void> {
+  for (let from = 0; from < stream.count; from += ELEMENTS_PER_WALK) {
+    const found: Element[] = [];
+    const to = Math.min(stream.count, from + ELEMENTS_PER_WALK);
+    stream.each(from, to, (id, fields) => found.push([streamIdText(id), ...fields]));
+    yield* found;
+  }
+}
+
+function* elementsOfTree(type: PartType, tree: Tree): Generator<Element, void> {
   const sorted = type === 'zset' ? new SortedSet(tree) : undefined;
   const { count } = sorted ?? tree;
   for (let from = 0; from < count; from += ELEMENTS_PER_WALK) {

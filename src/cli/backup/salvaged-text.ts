@@ -1,3 +1,5 @@
+import { showValue } from '../../terminal/value-text.js';
+import { atomicDatabaseOfRoot } from '../exchange/key-address.js';
 import type { SalvageLosses } from './backup-manifest.js';
 
 /** Lines that tell the user what a salvaged backup may lack. */
@@ -27,4 +29,12 @@ export function describeSalvageLosses({ missing, partitions, behind, lost, damag
 
 function percent(part: number, all: number): string {
   return `${Math.max(1, Math.round((part / all) * 100))} %`;
+}
+
+/** Says that a restore leaves out the collection or atomic database with this stored key, and why. */
+export function describeTorn(key: Uint8Array): string {
+  const database = atomicDatabaseOfRoot(key);
+  return database === undefined
+    ? `the collection ${showValue(key)} is left out: the backup lacks a page of it`
+    : `atomic database ${database} is left out: the backup lacks a page of it, or was taken while it was being restored`;
 }

@@ -6,13 +6,17 @@ import { addDataOptions, callOptions, type DataOptions, withClient } from '../cl
 import type { CliContext } from '../context/cli-context.js';
 import type { Entry } from '../exchange/entry.js';
 import { entryToJson } from '../exchange/json-lines.js';
+import { addressIn, atomicDatabaseOfRoot, type KeyAddress } from '../exchange/key-address.js';
 import { CollectionError } from '../exchange/key-commands.js';
 import type { OpenedCollection } from '../exchange/read-collection.js';
-import { readKey } from '../exchange/read-key.js';
+import { readKey, readString } from '../exchange/read-key.js';
+import { scanDatabase } from '../exchange/scan-database.js';
 import { counterValue } from '../exchange/set-counter.js';
+import { databaseOption } from './database-option.js';
 
 interface ExportOptions extends DataOptions {
   readonly prefix?: string;
+  readonly database?: number;
   readonly counter?: readonly string[];
 }
 
@@ -33,6 +37,7 @@ export function registerExport(program: Command, context: CliContext): void {
       'print keys and counters with their values as JSON Lines, for `memdb import`; to a file: memdb export > keys.jsonl',
     )
     .option('--prefix <text>', 'only keys and counters that begin so')
+    .addOption(databaseOption('only the keys of this Redis database, and no counters'))
     .option('--counter <name...>', 'export only these counters, regardless of --prefix');
   addDataOptions(command).action(async (options: ExportOptions) => {
     const { io, report } = context;
@@ -87,16 +92,36 @@ async function* entryReads(
   options: ExportOptions,
   onUnreadable: OnUnreadable,
 ): AsyncGenerator<ReadEntry, void, undefined> {
-  const { prefix = '' } = options;
+  const { prefix = '', database } = options;
   const call = { timeoutMs: TIMEOUT_MS, ...callOptions(options) };
   for (const text of options.counter ?? []) {
     const name = Buffer.from(text);
     yield async () => ({ kind: 'counter', name, value: await counterValue(client, name, call.timeoutMs) });
   }
-  for await (const key of client.keysBytes({ ...call, prefix })) {
-    yield () => readKey(client, key, call.timeoutMs).catch((error) => reportUnreadableKey(key, error, onUnreadable));
+  for await (const address of keysToExport(client, database, prefix, call.timeoutMs)) {
+    yield () =>
+      readKey(client, address, call.timeoutMs).catch((error) => reportUnreadableKey(address.key, error, onUnreadable));
   }
-  if (options.counter === undefined) yield* counterReads(client, prefix, call.timeoutMs, onUnreadable);
+  if (options.counter === undefined && database === undefined)
+    yield* counterReads(client, prefix, call.timeoutMs, onUnreadable);
+}
+
+/** The keys of one database, or of all. The keys of an atomic database stand in the place of its root key. */
+async function* keysToExport(
+  client: Client,
+  database: number | undefined,
+  prefix: string,
+  timeoutMs: number,
+): AsyncGenerator<KeyAddress, void, undefined> {
+  if (database !== undefined) {
+    for await (const name of scanDatabase(client, database, prefix, timeoutMs)) yield addressIn(database, name);
+    return;
+  }
+  for await (const key of client.keysBytes({ timeoutMs, prefix })) {
+    const atomic = atomicDatabaseOfRoot(key);
+    if (atomic === undefined || (await readString(client, key, timeoutMs)) !== 'collection') yield { key };
+    else yield* keysToExport(client, atomic, '', timeoutMs);
+  }
 }
 
 /** Yields one read function per counter. It returns undefined for a counter at 0, which equals an unused one. */

@@ -3,10 +3,13 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
 import { type ImportResult, importEntries } from '../exchange/import-entries.js';
+import { intoDatabase } from '../exchange/key-address.js';
 import { readFile } from '../exchange/read-file.js';
+import { databaseOption } from './database-option.js';
 
 interface ImportOptions extends DataOptions {
   readonly from?: string;
+  readonly database?: number;
   readonly ifAbsent?: true;
   readonly skipOtherTypes?: true;
   readonly encoding?: string;
@@ -27,8 +30,11 @@ export function registerImport(program: Command, context: CliContext): void {
       '--from <url>',
       'read a running server instead: redis://HOST:6379; its password may be given in REDISCLI_AUTH',
     )
+    .addOption(
+      databaseOption('store the keys in this Redis database; 16 to 255 are atomic (default: that of the source)'),
+    )
     .option('--if-absent', 'keys and counters that have a value stay as they are')
-    .option('--skip-other-types', 'do not exit with 1 because of Redis streams and the types of modules')
+    .option('--skip-other-types', 'do not exit with 1 because of the types of Redis modules')
     .option('--encoding <name>', 'of a file that is not UTF-8, such as windows-1252');
   addDataOptions(command).action(async (file: string | undefined, options: ImportOptions) => {
     if ((file === undefined) === (options.from === undefined)) {
@@ -46,6 +52,8 @@ export function registerImport(program: Command, context: CliContext): void {
     const path = file ?? '-';
     const nowMs = (): number => io.nowMs();
     const timeoutMs = options.timeout ?? TIMEOUT_MS;
+    const { database } = options;
+    let consumerGroups = 0;
     const source =
       options.from === undefined
         ? readFile(io.readChunks(path), { path, encoding: options.encoding, nowMs })
@@ -55,6 +63,10 @@ export function registerImport(program: Command, context: CliContext): void {
             timeoutMs,
             nowMs,
             pause: (milliseconds) => io.pause(milliseconds),
+            database,
+            onConsumerGroups: (count) => {
+              consumerGroups += count;
+            },
             onOtherType: (type) => others.set(type, (others.get(type) ?? 0) + 1),
             onNote: (text) => report.note(`memdb: ${text}`),
           });
@@ -64,7 +76,7 @@ export function registerImport(program: Command, context: CliContext): void {
       context.partlyDone = 'some keys may be stored already, and the same import can be repeated';
       const result = await importEntries({
         client,
-        source,
+        source: file === undefined || database === undefined ? source : intoDatabase(source, database),
         keepsExisting: options.ifAbsent === true,
         timeoutMs,
         nowMs,
@@ -72,8 +84,14 @@ export function registerImport(program: Command, context: CliContext): void {
         onRefused,
       });
       const otherTypes = Object.fromEntries(others);
-      const document = { ...result, refused: refusals, refusals: refused, otherTypes };
-      report.result(document, importResultText(result, refusals, others));
+      const document = {
+        ...result,
+        refused: refusals,
+        refusals: refused,
+        otherTypes,
+        ...(consumerGroups > 0 && { consumerGroups }),
+      };
+      report.result(document, importResultText(result, refusals, others, consumerGroups));
       const isWhole = refusals === 0 && (others.size === 0 || options.skipOtherTypes === true);
       if (!isWhole) context.exitCode = ExitCode.failed;
     });
@@ -84,6 +102,7 @@ function importResultText(
   { keys, counters, kept, expired }: ImportResult,
   refused: number,
   others: ReadonlyMap<string, number>,
+  consumerGroups: number,
 ): string {
   const types = [...others].map(([type, count]) => `${count} of type ${type}`).join(', ');
   const rest = [
@@ -91,6 +110,9 @@ function importResultText(
     ...(expired === 0 ? [] : [`${expired} had expired`]),
     ...(refused === 0 ? [] : [`${refused} refused`]),
     ...(types === '' ? [] : [`not read, since MemDB has no such type: ${types}`]),
+    ...(consumerGroups === 0
+      ? []
+      : [`${countWithNoun(consumerGroups, 'consumer group')} left out, since MemDB has none`]),
   ];
   const stored =
     counters === 0

@@ -1,11 +1,10 @@
 import type { Client } from '@memdb/client';
 import { type Command, Option } from 'commander';
 import { ExitCode } from '../../terminal/cli-error.js';
-import { showValue } from '../../terminal/value-text.js';
 import { requireManifest } from '../backup/backup-manifest.js';
 import { INDEX_BYTES_MAX, type RestoreResult, restoreBackup } from '../backup/restore-backup.js';
 import type { ExistingKeysPolicy } from '../backup/restore-counters.js';
-import { describeSalvageLosses } from '../backup/salvaged-text.js';
+import { describeSalvageLosses, describeTorn } from '../backup/salvaged-text.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
 
@@ -54,7 +53,7 @@ export function registerRestore(program: Command, context: CliContext): void {
         timeoutMs: options.timeout ?? TIMEOUT_MS,
         onProgress: (restored) => showProgress(`${restored} keys`),
         onTorn: (key) => {
-          report.note(`memdb: the collection ${showValue(key)} is left out: the backup lacks a page of it`);
+          report.note(`memdb: ${describeTorn(key)}`);
           context.exitCode = ExitCode.failed;
         },
       });
@@ -75,6 +74,9 @@ function restoreResultText(directory: string, dryRun: boolean, result: RestoreRe
     ...(expired === 0 ? [] : [`${expired} values have expired`]),
     ...(torn === 0 ? [] : [`collections left out because they lack a page: ${torn}`]),
     ...(kept === 0 ? [] : [`${kept} keys existed and stay as they are`]),
+    ...result.databasesKept.map(
+      (number) => `atomic database ${number} has keys and stays as it is, without those of the backup`,
+    ),
     ...(countersKept === 0 ? [] : [`${countersKept} counters had a value and stay as they are`]),
   ];
   const rest = left.length === 0 ? '' : `; ${left.join('; ')}`;

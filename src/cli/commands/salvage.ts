@@ -10,6 +10,7 @@ import { findTornCollections } from '../backup/restore-backup.js';
 import { type SalvageResult, type SalvageSource, salvageLogs } from '../backup/salvage-logs.js';
 import { describeSalvageLosses } from '../backup/salvaged-text.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
+import { atomicDatabaseOfRoot } from '../exchange/key-address.js';
 
 interface SalvageCommandOptions {
   readonly from: readonly string[];
@@ -38,7 +39,7 @@ export function registerSalvage(program: Command, context: CliContext): void {
         const result = salvageLogs({ sources, disk, directory: to, nowMs: io.nowMs(), onProgress });
         for (const place of result.damage) report.note(`memdb: damaged: ${place}`);
         const torn = await findTornCollections(disk, to, result.manifest, io.nowMs());
-        for (const key of torn) report.note(`memdb: damaged: the collection ${showValue(key)} has lost a page`);
+        for (const key of torn) report.note(`memdb: damaged: ${tornText(key)}`);
         const document = { ...salvageResultJson(to, result), torn: torn.map((key) => bytesField('key', key)) };
         report.result(document, salvageResultText(to, result, torn.length));
       } finally {
@@ -78,6 +79,12 @@ function salvageResultJson(directory: string, { manifest, bytes, damage }: Salva
     damage,
     ...salvaged,
   };
+}
+
+function tornText(key: Uint8Array): string {
+  const database = atomicDatabaseOfRoot(key);
+  if (database === undefined) return `the collection ${showValue(key)} has lost a page`;
+  return `atomic database ${database} has lost a page, or was being restored`;
 }
 
 function salvageResultText(directory: string, { manifest, bytes }: SalvageResult, torn: number): string {

@@ -1,55 +1,53 @@
-import {
-  bytesOfBase64,
-  byteText,
-  CollectionType,
-  type CollectionTypeName,
-  isWellFormed,
-  textBytes,
-  textOfUtf8,
-} from '@memdb/protocol';
+import { bytesOfBase64, byteText, isWellFormed, textBytes, textOfUtf8 } from '@memdb/protocol';
 import { scoreOf } from '../../redis/commands/collections/scores.js';
+import { parseStreamId, streamIdText } from '../../redis/commands/collections/stream.js';
 import { RedisError } from '../../redis/commands/reply.js';
 import type { JsonObject } from '../../terminal/json-value.js';
-import type { CollectionPart, Element } from './collection-part.js';
+import { type CollectionPart, type Element, isPartType, type PartType } from './collection-part.js';
 
 /** A part of a collection as members of a JSON object (docs/cli.md#import-and-export). */
 
-type PartContent = Pick<CollectionPart, 'type' | 'elements' | 'number' | 'hasMore'>;
+type PartContent = Pick<CollectionPart, 'type' | 'elements' | 'number' | 'hasMore' | 'lastId'>;
 
 /** The names of those members, normalized. */
-export const PART_FIELD_NAMES: readonly string[] = ['type', 'elements', 'elementsbase64', 'part', 'more'];
+export const PART_FIELD_NAMES: readonly string[] = ['type', 'elements', 'elementsbase64', 'part', 'more', 'lastid'];
 
-const SHAPES: Readonly<Partial<Record<CollectionTypeName, string>>> = {
+const SHAPES: Readonly<Record<PartType, string>> = {
   hash: 'a pair of strings, such as ["field","value"]',
   set: 'a string',
   zset: 'a string and a score, such as ["member",1.5] or ["member","inf"]',
   list: 'a string',
+  stream: 'an id and pairs of strings, such as ["1700000000000-0","field","value"]',
 };
 
-export function partToJson({ type, elements, number, hasMore }: PartContent): JsonObject {
+export function partToJson({ type, elements, number, hasMore, lastId }: PartContent): JsonObject {
   const isText = elements.every((element) => element.every((word) => textOfUtf8(textBytes(word)) !== undefined));
   const encode = (word: string): string => Buffer.from(word, 'latin1').toString(isText ? 'utf8' : 'base64');
-  const encoded = elements.map(([first, second]) =>
-    second === undefined ? encode(first) : [encode(first), type === 'zset' ? second : encode(second)],
-  );
+  const encoded = elements.map(([first, ...rest]) => {
+    if (type === 'stream') return [first, ...rest.map(encode)];
+    return rest.length === 0 ? encode(first) : [encode(first), type === 'zset' ? rest[0] : encode(rest[0])];
+  });
   return {
     type,
     ...((hasMore || number > 1) && { part: number, more: hasMore }),
     [isText ? 'elements' : 'elementsBase64']: encoded,
+    ...(lastId !== undefined && !hasMore && { lastId }),
   };
 }
 
 /** Reads the fields, which have the source text of whatever is no string. Returns an error message if they are invalid. */
 export function partFromFields(fields: ReadonlyMap<string, string>): PartContent | string {
-  const type = fields.get('type') as CollectionTypeName;
-  if (!Object.hasOwn(CollectionType, type)) return 'a collection needs a type: hash, set, zset or list';
+  const type = fields.get('type') ?? '';
+  if (!isPartType(type)) return 'a collection needs a type: hash, set, zset, list or stream';
   const [part = '1', more = 'false'] = [fields.get('part'), fields.get('more')];
   if (!/^[1-9]\d{0,14}$/.test(part)) return 'part is a whole number from 1 up';
   if (more !== 'true' && more !== 'false') return 'more is true or false';
   const isBase64 = fields.has('elementsbase64');
   if (isBase64 === fields.has('elements')) return 'it needs either elements or elementsBase64';
   const items = listOf(fields.get(isBase64 ? 'elementsbase64' : 'elements') ?? '');
-  if (items.length === 0) return 'its elements must be a list of at least one element';
+  const mayBeEmpty = type === 'stream' && part === '1' && more === 'false';
+  if (items === undefined || (items.length === 0 && !mayBeEmpty))
+    return 'its elements must be a list of at least one element';
   const elements: Element[] = [];
   for (const item of items) {
     const element = elementOf(type, item, isBase64);
@@ -57,20 +55,52 @@ export function partFromFields(fields: ReadonlyMap<string, string>): PartContent
       return `its element ${elements.length + 1} is not ${SHAPES[type]}${isBase64 ? ', with each string in base64' : ''}`;
     elements.push(element);
   }
-  return { type, elements, number: Number(part), hasMore: more === 'true' };
+  const content = { type, elements, number: Number(part), hasMore: more === 'true' };
+  const lastId = fields.get('lastid');
+  if (type !== 'stream') return lastId === undefined ? content : 'only a stream has a lastId';
+  return streamIdsProblem(elements, lastId) ?? { ...content, lastId };
 }
 
-/** Empty for anything but a JSON list. */
-function listOf(source: string): readonly unknown[] {
+/** Checks what XADD and XSETID would refuse only after the key was replaced. */
+function streamIdsProblem(entries: readonly Element[], lastId: string | undefined): string | undefined {
+  let highest = 0n;
+  for (const [text] of entries) {
+    const id = streamIdOf(text) ?? 0n;
+    if (id <= highest) return `the ids of a stream must rise, and ${text} is not above ${streamIdText(highest)}`;
+    highest = id;
+  }
+  const isValid = lastId === undefined || (streamIdOf(lastId) ?? -1n) >= highest;
+  return isValid ? undefined : `its lastId must be an id from ${streamIdText(highest)} up`;
+}
+
+function streamIdOf(text: unknown): bigint | undefined {
   try {
-    const list: unknown = JSON.parse(source);
-    return Array.isArray(list) ? list : [];
-  } catch {
-    return [];
+    return typeof text === 'string' ? parseStreamId(text, 0n) : undefined;
+  } catch (error) {
+    if (error instanceof RedisError) return undefined;
+    throw error;
   }
 }
 
-function elementOf(type: CollectionTypeName, item: unknown, isBase64: boolean): Element | undefined {
+/** Undefined for anything but a JSON list. */
+function listOf(source: string): readonly unknown[] | undefined {
+  try {
+    const list: unknown = JSON.parse(source);
+    return Array.isArray(list) ? list : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function streamEntryOf(item: unknown, isBase64: boolean): Element | undefined {
+  if (!Array.isArray(item) || item.length < 3 || item.length % 2 === 0) return undefined;
+  const [id, ...fields] = item;
+  const words = fields.map((word) => wordOf(word, isBase64));
+  return streamIdOf(id) !== undefined && words.every((word) => word !== undefined) ? [id, ...words] : undefined;
+}
+
+function elementOf(type: PartType, item: unknown, isBase64: boolean): Element | undefined {
+  if (type === 'stream') return streamEntryOf(item, isBase64);
   const isPair = type === 'hash' || type === 'zset';
   if (isPair && !(Array.isArray(item) && item.length === 2)) return undefined;
   const words = (isPair ? (item as unknown[]) : [item]).map((word, at) =>

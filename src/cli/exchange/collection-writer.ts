@@ -1,15 +1,21 @@
 import { MemDbError } from '@memdb/client';
-import { lifetimeUntil } from '@memdb/protocol';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { latin1, showValue } from '../../terminal/value-text.js';
 import { withRetries } from './attempt.js';
 import { type BulkWriterOptions, ITEM_ERRORS } from './bulk-writer.js';
 import type { CollectionPart } from './collection-part.js';
-import { CollectionError, type KeyCommand, KeyCommands } from './key-commands.js';
-import { addCommand, isTooLarge, STAGING_PREFIX, StagedCollection } from './staged-collection.js';
+import type { StringEntry } from './entry.js';
+import { type AtomicTarget, CollectionError, type KeyCommand, KeyCommands } from './key-commands.js';
+import { isTooLarge, STAGING_PREFIX, StagedCollection } from './staged-collection.js';
+import { addCommands, expiryCommands, lastIdCommands } from './write-commands.js';
 
-/** How many collections of one part are written concurrently. */
-const COLLECTIONS_IN_FLIGHT = 32;
+/** How many keys are written concurrently, if each takes one step. */
+const KEYS_IN_FLIGHT = 32;
+
+interface TypedKey {
+  readonly key: Uint8Array;
+  readonly type: string;
+}
 
 /** A collection whose last part has not come yet. */
 interface OpenCollection {
@@ -32,9 +38,10 @@ export class CollectionWriter {
   written = 0;
   kept = 0;
 
-  constructor(options: BulkWriterOptions) {
+  /** With `atomic`, all keys go into that atomic database. */
+  constructor(options: BulkWriterOptions, atomic?: AtomicTarget) {
     this.#options = options;
-    this.#commands = new KeyCommands(options.client, options.timeoutMs);
+    this.#commands = new KeyCommands(options.client, options.timeoutMs, atomic);
   }
 
   /** Takes the next part. Waits while too much is in flight; rejects once any write has failed permanently. */
@@ -47,17 +54,47 @@ export class CollectionWriter {
       this.#open = part.hasMore ? { last: part, place, staged: undefined } : undefined;
       return;
     }
-    await this.settle(part.key);
-    while (this.#inFlight.size >= COLLECTIONS_IN_FLIGHT) await Promise.race(this.#inFlight.values());
-    if (this.#failure !== undefined) throw this.#failure;
+    await this.#makeRoomFor(part.key);
     if (part.hasMore) return this.#begin(part, place);
-    const name = latin1(part.key);
-    const work = this.#begin(part, place)
+    this.#track(part.key, this.#begin(part, place));
+  }
+
+  /** Like `add`, for a string of an atomic database, which no plain write can reach. */
+  async addString(entry: StringEntry, place: string): Promise<void> {
+    await this.refuseUnfinished();
+    await this.#makeRoomFor(entry.key);
+    // The caller may reuse the entry's bytes.
+    const own = { ...entry, key: Uint8Array.from(entry.key), value: Uint8Array.from(entry.value) };
+    this.#track(own.key, this.#writeString(own, place));
+  }
+
+  async #makeRoomFor(key: Uint8Array): Promise<void> {
+    await this.settle(key);
+    while (this.#inFlight.size >= KEYS_IN_FLIGHT) await Promise.race(this.#inFlight.values());
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  #track(key: Uint8Array, write: Promise<void>): void {
+    const name = latin1(key);
+    const work = write
       .catch((error: unknown) => {
         this.#failure ??= error;
       })
       .finally(() => this.#inFlight.delete(name));
     this.#inFlight.set(name, work);
+  }
+
+  async #writeString(entry: StringEntry, place: string): Promise<void> {
+    const { keepsExisting, nowMs } = this.#options;
+    const expiry = expiryCommands(entry, nowMs()).flatMap(([name, ms]) => [name === 'pexpire' ? 'px' : 'pxat', ms]);
+    try {
+      const set: KeyCommand = ['set', entry.value, ...expiry, ...(keepsExisting ? ['nx'] : [])];
+      const [reply] = await this.#commands.write(entry.key, [set]);
+      if (reply === null) this.kept++;
+      else this.written++;
+    } catch (error) {
+      this.#refuseOrThrow({ last: { key: entry.key, type: 'string' }, place }, error);
+    }
   }
 
   /** Whether no collection is being written, or waits for a part. */
@@ -109,7 +146,7 @@ export class CollectionWriter {
     const { staged, last } = open;
     if (staged === undefined) return;
     try {
-      await staged.append(last.elements);
+      await staged.append(last);
       if (last.hasMore) return;
       if (await staged.publish(!this.#options.keepsExisting)) this.written++;
       else this.kept++;
@@ -125,12 +162,19 @@ export class CollectionWriter {
 
   async #isKept(key: Uint8Array): Promise<boolean> {
     const { client, keepsExisting, timeoutMs } = this.#options;
+    if (keepsExisting && this.#commands.atomic !== undefined)
+      return (await this.#commands.read(key, [['exists']]))[0] === 1;
     return keepsExisting && withRetries(() => client.contains(key, { timeoutMs, consistency: 'quorum' }));
   }
 
   /** Returns false, and changes nothing, if the elements are too many for one request. */
   async #writeInOneStep(part: CollectionPart): Promise<boolean> {
-    const commands: KeyCommand[] = [['del'], addCommand(part.type, part.elements), ...this.#expiryCommands(part)];
+    const commands: KeyCommand[] = [
+      ['del'],
+      ...addCommands(part.type, part.elements),
+      ...lastIdCommands(part),
+      ...expiryCommands(part, this.#options.nowMs()),
+    ];
     await this.#requireAccepted(commands);
     try {
       await this.#commands.write(part.key, commands);
@@ -139,12 +183,6 @@ export class CollectionWriter {
       if (part.elements.length > 1 && isTooLarge(error)) return false;
       throw error;
     }
-  }
-
-  #expiryCommands({ expiresAtMs, isRelative }: CollectionPart): KeyCommand[] {
-    if (expiresAtMs === undefined) return [];
-    const lifetime = lifetimeUntil(expiresAtMs, !isRelative, this.#options.nowMs());
-    return ['ttlMs' in lifetime ? ['pexpire', lifetime.ttlMs] : ['pexpireat', lifetime.expiresAt.getTime()]];
   }
 
   /** Tries the longest argument in a read. In the write, it would be refused only after the key was deleted. */
@@ -156,13 +194,13 @@ export class CollectionWriter {
     this.#acceptedBytes = Math.max(this.#acceptedBytes, longest.length);
   }
 
-  #refuseOrThrow({ last, place }: OpenCollection, error: unknown): void {
+  #refuseOrThrow({ last, place }: { readonly last: TypedKey; readonly place: string }, error: unknown): void {
     const isOfItem = error instanceof MemDbError && (ITEM_ERRORS.has(error.code) || isTooLarge(error));
     if (!isOfItem && !(error instanceof CollectionError)) throw error;
     this.#refuse(last, place, (error as Error).message);
   }
 
-  #refuse({ key, type }: CollectionPart, place: string, reason: string): void {
+  #refuse({ key, type }: TypedKey, place: string, reason: string): void {
     const message = `the ${type} ${showValue(key)} is not stored: ${reason}`;
     if (this.#options.onRefused === undefined) throw new CliError('collection-refused', ExitCode.failed, message);
     this.#options.onRefused(place, message);

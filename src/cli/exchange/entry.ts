@@ -1,19 +1,19 @@
 import { bytesOfBase64, isWellFormed, parseDurationMs, parseExpiresAtMs } from '@memdb/protocol';
 import { PART_FIELD_NAMES, partFromFields } from './collection-json.js';
 import type { CollectionPart } from './collection-part.js';
+import { addressIn, DATABASE_ADVICE, type KeyAddress, parseDatabaseNumber } from './key-address.js';
+
+export interface StringEntry extends KeyAddress {
+  readonly kind: 'key';
+  readonly value: Uint8Array;
+  /** Expiry time in Unix milliseconds; undefined for a value that does not expire. */
+  readonly expiresAtMs: number | undefined;
+  /** The source gave a time to live, so `expiresAtMs` was counted from the clock of this process. */
+  readonly isRelative?: true;
+}
 
 /** A key with a string, or a part of a key with a collection. */
-export type KeyEntry =
-  | {
-      readonly kind: 'key';
-      readonly key: Uint8Array;
-      readonly value: Uint8Array;
-      /** Expiry time in Unix milliseconds; undefined for a value that does not expire. */
-      readonly expiresAtMs: number | undefined;
-      /** The source gave a time to live, so `expiresAtMs` was counted from the clock of this process. */
-      readonly isRelative?: true;
-    }
-  | CollectionPart;
+export type KeyEntry = StringEntry | CollectionPart;
 
 /** One item to import or export. */
 export type Entry = KeyEntry | { readonly kind: 'counter'; readonly name: Uint8Array; readonly value: bigint };
@@ -25,6 +25,7 @@ export type EntryOrRejection = { readonly place: string } & ({ readonly entry: E
 const FIELD_NAMES: readonly string[] = [
   'key',
   'keybase64',
+  'database',
   'counter',
   'counterbase64',
   'value',
@@ -58,13 +59,17 @@ export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
   const [field] = named;
   const name = bytesOfField(fields, field.replace('base64', ''));
   if (name === undefined) return `${field} is not base64`;
-  if (name.length === 0) return `its ${field} is empty`;
+  const database = parseDatabaseNumber(fields.get('database')?.trim() || '0');
+  if (database === undefined) return `its database is not ${DATABASE_ADVICE}`;
+  if (database !== 0 && field.startsWith('counter')) return 'a counter belongs to no database';
+  if (name.length === 0 && database === 0) return `its ${field} is empty`;
+  const address = addressIn(database, name);
   if (PART_FIELD_NAMES.some((one) => fields.has(one))) {
     if (field.startsWith('counter') || fields.has('value') || fields.has('valuebase64'))
       return 'type, elements, part and more belong to a collection, which has a key and no value';
     const [part, expiry] = [partFromFields(fields), expiryFromFields(fields, nowMs)];
     if (typeof part === 'string') return part;
-    return typeof expiry === 'string' ? expiry : { kind: 'collection', key: name, ...part, ...expiry };
+    return typeof expiry === 'string' ? expiry : { kind: 'collection', ...address, ...part, ...expiry };
   }
   if (fields.has('value') === fields.has('valuebase64')) return 'it needs either value or valueBase64';
   if (field.startsWith('counter')) {
@@ -78,7 +83,7 @@ export function entryFromFields(fields: ReadonlyMap<string, string>, nowMs: numb
   const value = bytesOfField(fields, 'value');
   if (value === undefined) return 'valueBase64 is not base64';
   const expiry = expiryFromFields(fields, nowMs);
-  return typeof expiry === 'string' ? expiry : { kind: 'key', key: name, value, ...expiry };
+  return typeof expiry === 'string' ? expiry : { kind: 'key', ...address, value, ...expiry };
 }
 
 function expiryFromFields(

@@ -11,10 +11,15 @@ const LINE_LENGTH_MAX: number = 400 * 1024 * 1024;
 /** One line of an export, in the format that `readJsonLines` reads. */
 export function entryToJson(entry: Entry): JsonObject {
   if (entry.kind === 'counter') return { ...bytesField('counter', entry.name), value: `${entry.value}` };
-  const { key, expiresAtMs } = entry;
+  const { key, database, expiresAtMs } = entry;
   const expiresAt = expiresAtMs === undefined ? undefined : new Date(expiresAtMs).toISOString();
   const content = entry.kind === 'key' ? bytesField('value', entry.value) : partToJson(entry);
-  return { ...bytesField('key', key), ...content, ...(expiresAt && { expiresAt }) };
+  return {
+    ...(database !== undefined && { database }),
+    ...bytesField('key', key),
+    ...content,
+    ...(expiresAt && { expiresAt }),
+  };
 }
 
 /** Reads the entries of a JSON Lines text. */

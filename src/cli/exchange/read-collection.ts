@@ -1,5 +1,13 @@
-import { byteText, CollectionType, type CollectionTypeName } from '@memdb/protocol';
-import { type CollectionHead, type CollectionPart, type Element, PartBuilder } from './collection-part.js';
+import { byteText } from '@memdb/protocol';
+import { parseStreamId, streamIdText } from '../../redis/commands/collections/stream.js';
+import {
+  bytesOfElement,
+  type CollectionHead,
+  type CollectionPart,
+  type Element,
+  PartBuilder,
+  type PartType,
+} from './collection-part.js';
 import { CollectionError, type KeyCommand } from './key-commands.js';
 
 /** Reads a collection of any size from MemDB or Redis, with one command after the other. */
@@ -28,13 +36,9 @@ const BATCH_BYTES: number = 4 * 1024 * 1024;
 const SCAN_COMMANDS = { hash: 'hscan', set: 'sscan', zset: 'zscan' } as const;
 const REPLY_TOO_LONG = /^ERR the reply would exceed/;
 
-export function isCollectionType(type: string): type is CollectionTypeName {
-  return Object.hasOwn(CollectionType, type);
-}
-
 /** Reads the first elements now, so that many small collections can be read concurrently. */
 export async function openCollection(head: CollectionHead, read: ReadWithType): Promise<OpenedCollection> {
-  const reader = new BatchReader(head.type, read);
+  const reader = new BatchReader(head, read);
   const first = await reader.next();
   async function* parts(): AsyncGenerator<CollectionPart, void, undefined> {
     const builder = new PartBuilder(head);
@@ -48,15 +52,18 @@ export async function openCollection(head: CollectionHead, read: ReadWithType): 
 }
 
 class BatchReader {
-  readonly #type: CollectionTypeName;
+  readonly #type: PartType;
+  /** A stream is read up to this id, so that one that keeps growing has an end. */
+  readonly #lastId: string;
   readonly #read: ReadWithType;
   #count = FIRST_BATCH_ELEMENTS;
-  /** The cursor of a scan, or the index in a list. '0' before the first batch. */
+  /** The cursor of a scan, the index in a list, or an id in a stream. '0' before the first batch. */
   #cursor = '0';
   /** The element of a list that was read last. */
   #last: string | undefined;
 
-  constructor(type: CollectionTypeName, read: ReadWithType) {
+  constructor({ type, lastId = '+' }: CollectionHead, read: ReadWithType) {
+    this.#lastId = lastId;
     this.#type = type;
     this.#read = read;
   }
@@ -64,7 +71,7 @@ class BatchReader {
   async next(): Promise<Batch> {
     for (;;) {
       try {
-        const batch = await (this.#type === 'list' ? this.#nextRange() : this.#nextScan(SCAN_COMMANDS[this.#type as keyof typeof SCAN_COMMANDS]));
+        const batch = await this.#nextOfType();
         const fitting = Math.ceil((BATCH_BYTES * batch.elements.length) / (1 + bytesOf(batch.elements)));
         if (fitting !== 0) this.#count = Math.min(BATCH_ELEMENTS_MAX, fitting);
         return batch;
@@ -73,6 +80,21 @@ class BatchReader {
         this.#count = Math.ceil(this.#count / 8);
       }
     }
+  }
+
+  #nextOfType(): Promise<Batch> {
+    const type = this.#type;
+    if (type === 'stream') return this.#nextStreamEntries();
+    return type === 'list' ? this.#nextRange() : this.#nextScan(SCAN_COMMANDS[type]);
+  }
+
+  async #nextStreamEntries(): Promise<Batch> {
+    const range: KeyCommand = ['xrange', this.#cursor, this.#lastId, 'count', this.#count];
+    const found = (await this.#run(range)) as [id: Uint8Array, fields: Uint8Array[]][];
+    const elements = found.map(([id, fields]) => [id, ...fields].map(byteText));
+    const id = elements.at(-1)?.[0];
+    if (id !== undefined) this.#cursor = streamIdText(parseStreamId(id, 0n) + 1n);
+    return { elements, isLast: found.length < this.#count || id === this.#lastId };
   }
 
   async #nextScan(name: string): Promise<Batch> {
@@ -98,11 +120,13 @@ class BatchReader {
 
   async #run(command: KeyCommand): Promise<unknown> {
     const { reply, type } = await this.#read(command);
-    if (this.#cursor !== '0' && type !== this.#type) throw new CollectionError('it was deleted while it was read');
+    // A stream that has gone must not pass for an empty one.
+    const mayHaveGone = this.#cursor === '0' && this.#type !== 'stream';
+    if (!mayHaveGone && type !== this.#type) throw new CollectionError('it was deleted while it was read');
     return reply;
   }
 }
 
 function bytesOf(elements: readonly Element[]): number {
-  return elements.reduce((sum, [first, second = '']) => sum + first.length + second.length, 0);
+  return elements.reduce((sum, element) => sum + bytesOfElement(element), 0);
 }

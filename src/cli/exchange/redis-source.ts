@@ -1,10 +1,12 @@
 import { TTL_MS_MAX } from '@memdb/protocol';
 import type { Redis } from 'ioredis';
-import { prefixOfDatabase } from '../../redis/commands/database-prefix.js';
+import { DATABASES } from '../../model/database-prefix.js';
 import { CliError, ExitCode, messageOf } from '../../terminal/cli-error.js';
+import { isPartType } from './collection-part.js';
 import type { EntryOrRejection, KeyEntry } from './entry.js';
+import { addressIn } from './key-address.js';
 import { CollectionError } from './key-commands.js';
-import { isCollectionType, openCollection, type ReadWithType } from './read-collection.js';
+import { openCollection, type ReadWithType } from './read-collection.js';
 import { isCommandUnavailable, parseRedisUrl, type RedisAddress, withRedis } from './redis-connection.js';
 
 export interface RedisSourceOptions {
@@ -16,7 +18,11 @@ export interface RedisSourceOptions {
   readonly timeoutMs: number;
   readonly nowMs: () => number;
   readonly pause: (milliseconds: number) => Promise<void>;
-  /** Called for each key of a type that MemDB lacks: a stream, or the type of a module. */
+  /** The database of MemDB that gets the keys. Default: the one with the number of the source's. */
+  readonly database?: number | undefined;
+  /** Called with the number of a stream's consumer groups, which are left out. */
+  readonly onConsumerGroups?: (count: number) => void;
+  /** Called for each key of a type that MemDB lacks: that of a module. */
   readonly onOtherType: (type: string) => void;
   readonly onNote: (text: string) => void;
 }
@@ -36,24 +42,19 @@ const SLOTS = 16_384;
 const TYPE_CHANGED = 'its type changed while it was read; import again';
 const CLUSTER_NODES_FIRST_SLOT_FIELD = 8;
 
-/** Reads the keys of a running Redis or Valkey with their expiry. Its database N becomes database N of MemDB. */
+/** Reads the keys of a running Redis or Valkey with their expiry. */
 export async function* readRedis(options: RedisSourceOptions): AsyncGenerator<EntryOrRejection, void, undefined> {
   const { password, timeoutMs } = options;
   const first = { ...(password === undefined ? {} : { password }), ...parseRedisUrl(options.url), timeoutMs };
-  const prefix = keyPrefixOfDatabase(first.db);
+  const { database = first.db } = options;
+  if (database >= DATABASES) {
+    const message = `MemDB has the databases 0 to ${DATABASES - 1}, so the keys of database ${database} have no place: name one with --database`;
+    throw new CliError('usage', ExitCode.usage, message);
+  }
   for await (const line of withRedis(first, (redis) => readServers(redis, first, options))) {
     if ('entry' in line && line.entry.kind !== 'counter') {
-      yield { place: line.place, entry: { ...line.entry, key: Buffer.concat([prefix, line.entry.key]) } };
+      yield { place: line.place, entry: { ...line.entry, ...addressIn(database, line.entry.key) } };
     } else yield line;
-  }
-}
-
-function keyPrefixOfDatabase(db: number): Uint8Array {
-  try {
-    return prefixOfDatabase(BigInt(db));
-  } catch (error) {
-    const message = `MemDB has the databases 0 to 15, so the keys of database ${db} have no place: move them to one of these in Redis first`;
-    throw new CliError('usage', ExitCode.usage, message, error);
   }
 }
 
@@ -208,9 +209,9 @@ async function* readCollections(
     const [type, lifetime] = [String(types[index]), lifetimes[index]];
     if (type === 'none' || lifetime === undefined) return undefined;
     if (type === 'string') throw new CollectionError(TYPE_CHANGED);
-    if (isCollectionType(type)) return openCollection({ key, type, ...lifetime }, readerOfKey(redis, key));
-    options.onOtherType(type);
-    return undefined;
+    if (!isPartType(type)) return void options.onOtherType(type);
+    const stream = type === 'stream' ? await inspectStream(redis, key, options) : {};
+    return stream && openCollection({ key, type, ...lifetime, ...stream }, readerOfKey(redis, key));
   });
   await Promise.allSettled(opening);
   for (const [index, key] of keys.entries()) {
@@ -221,6 +222,28 @@ async function* readCollections(
       if (!(error instanceof CollectionError)) throw error;
       yield { place, reason: error.message };
     }
+  }
+}
+
+/** Reads the last id of a stream, and reports its consumer groups. Undefined if the key has gone. */
+async function inspectStream(
+  redis: Redis,
+  key: Buffer,
+  { onConsumerGroups }: RedisSourceOptions,
+): Promise<{ readonly lastId: string } | undefined> {
+  try {
+    const info = (await redis.xinfo('STREAM', key)) as unknown[];
+    const field = (name: string): unknown => info[info.indexOf(name) + 1];
+    onConsumerGroups?.(Number(field('groups')));
+    return { lastId: String(field('last-generated-id')) };
+  } catch (error) {
+    const message = messageOf(error);
+    if (message.startsWith('ERR no such key')) return undefined;
+    if (message.startsWith('WRONGTYPE')) throw new CollectionError(TYPE_CHANGED);
+    if (!message.startsWith('ERR unknown command')) throw error;
+    throw new CollectionError(
+      'the server lacks XINFO, which tells the last id of a stream; from MemDB, use memdb export',
+    );
   }
 }
 

@@ -1,21 +1,17 @@
 import { createHash } from 'node:crypto';
 import { MemDbError } from '@memdb/client';
-import { type CollectionTypeName, EXPIRES_AT_MS_MAX } from '@memdb/protocol';
+import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
 import { Adoption } from '../../redis/commands/roots.js';
-import type { CollectionHead, Element } from './collection-part.js';
+import type { CollectionHead, CollectionPart } from './collection-part.js';
 import { CollectionError, type KeyCommand, type KeyCommands } from './key-commands.js';
+import { addCommands, expiryCommands, lastIdCommands } from './write-commands.js';
 
 /** The names of staging keys begin so. */
 export const STAGING_PREFIX = 'memdb-staging:';
 /** A staging key expires this long after its last write, so that an interrupted run leaves nothing behind. */
 const STAGING_TTL_MS: number = 10 * 60_000;
 const STAGING_KEY_LOST = 'the key under which it was being built has expired, or was evicted or deleted; try again';
-const ADD_COMMANDS = { hash: 'hset', set: 'sadd', zset: 'zadd', list: 'rpush' } as const;
 const TOO_LARGE_ERRORS: readonly string[] = ['batch-too-large', 'value-too-large', 'frame-too-large'];
-
-export function addCommand(type: CollectionTypeName, elements: readonly Element[]): KeyCommand {
-  return [ADD_COMMANDS[type as keyof typeof ADD_COMMANDS], ...(type === 'zset' ? elements.map((one) => one.toReversed()) : elements).flat()];
-}
 
 /** Whether the cluster has refused a request, without any effect, because of its size. */
 export function isTooLarge(error: unknown): boolean {
@@ -42,24 +38,26 @@ export class StagedCollection {
     this.#stagingKey = Buffer.from(STAGING_PREFIX + name.slice(0, 16));
   }
 
-  async append(elements: readonly Element[]): Promise<void> {
+  async append(part: CollectionPart): Promise<void> {
+    const { type, elements, hasMore } = part;
     for (let at = 0; at < elements.length; ) {
       const some = elements.slice(at, at + this.#elementsMax);
       try {
-        await this.#write(some);
+        await this.#write(addCommands(type, some));
         at += some.length;
       } catch (error) {
         if (some.length === 1 || !isTooLarge(error)) throw error;
         this.#elementsMax = Math.ceil(some.length / 2);
       }
     }
+    if (!hasMore && part.lastId !== undefined) await this.#write(lastIdCommands(part));
   }
 
-  async #write(elements: readonly Element[]): Promise<void> {
+  async #write(commands: readonly KeyCommand[]): Promise<void> {
     const isFirst = this.#writtenAtMs === undefined;
     const [existed] = await this.#commands.write(this.#stagingKey, [
       [isFirst ? 'del' : 'exists'],
-      addCommand(this.#head.type, elements),
+      ...commands,
       ['pexpire', STAGING_TTL_MS],
     ]);
     if (!isFirst && existed === 0) throw new CollectionError(STAGING_KEY_LOST);
@@ -68,6 +66,7 @@ export class StagedCollection {
 
   /** Stores the collection at its key. Returns false if that key exists and must not be replaced. */
   async publish(replaces: boolean): Promise<boolean> {
+    if (this.#commands.atomic !== undefined) return this.#copyWithinDatabase(replaces);
     // The key's replicas may have to pull the pages first. The expiry of the staging key limits the wait.
     for (;;) {
       const [reply] = await this.#commands.read(this.#stagingKey, [['memdb.root']]);
@@ -77,6 +76,17 @@ export class StagedCollection {
       const [adoption] = await this.#commands.write(this.#head.key, [adopt]);
       if (adoption !== Adoption.pulling) return adoption === Adoption.done;
     }
+  }
+
+  async #copyWithinDatabase(replaces: boolean): Promise<boolean> {
+    const replies = await this.#commands.write(this.#stagingKey, [
+      ['persist'],
+      ...expiryCommands(this.#head, this.#nowMs()),
+      ['copy', this.#head.key, ...(replaces ? ['replace'] : [])],
+      ['del'],
+    ]);
+    if (replies[0] === 0) throw new CollectionError(STAGING_KEY_LOST);
+    return replaces || replies.at(-2) === 1;
   }
 
   /** 0 for no expiry. A time to live is counted on the cluster's clock, which the staging key's expiry reveals. */

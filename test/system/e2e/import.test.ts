@@ -81,7 +81,7 @@ test('an export includes all counters, and importing it into another cluster rep
   t.deepEqual(await exportOf(to), exported);
 });
 
-test('the strings of a running Redis are imported with their expiry, and streams are counted', async (t) => {
+test('the keys of a running Redis are imported with their expiry, and consumer groups are counted', async (t) => {
   if (!hasRedis(5)) {
     t.log('skipped: redis-server 5 or later is not installed');
     t.pass();
@@ -95,20 +95,20 @@ test('the strings of a running Redis are imported with their expiry, and streams
   await redis.set('session', 'x', 'PX', 3_600_000);
   await redis.set(Buffer.from([0, 255]), Buffer.from([254]));
   await redis.xadd('stream', '*', 'a', '1');
+  await redis.xgroup('CREATE', 'stream', 'readers', '$');
   const environment = { MEMDB_URL: node.url, REDISCLI_AUTH: 's p@ss' };
   const options = { directory: node.directory, environment };
   const from = ['import', '--from', `redis://127.0.0.1:${port}`];
   const first = await runMemDb(t, from, options);
-  t.is(`${first.stdout}`, '2502 keys stored; not read, since MemDB has no such type: 1 of type stream\n', first.stderr);
-  t.is(first.code, 1);
-  t.is((await runMemDb(t, [...from, '--skip-other-types'], options)).code, 0);
+  t.is(`${first.stdout}`, '2503 keys stored; 1 consumer group left out, since MemDB has none\n', first.stderr);
+  t.is(first.code, 0);
   const got = JSON.parse(`${(await runMemDb(t, ['get', 'session', '--json'], options)).stdout}`) as {
     expiresAt: string;
   };
   const leftMs = Date.parse(got.expiresAt) - Date.now();
   t.true(leftMs > 3_000_000 && leftMs <= 3_600_000, got.expiresAt);
   const exported = `${(await runMemDb(t, ['export'], options)).stdout}`;
-  t.is(exported.trimEnd().split('\n').length, 2502);
+  t.is(exported.trimEnd().split('\n').length, 2503);
   t.true(exported.includes('{"keyBase64":"AP8=","valueBase64":"/g=="}'));
   const refused = await runMemDb(t, from, { ...options, environment: { MEMDB_URL: node.url } });
   t.regex(refused.stderr, /NOAUTH.*REDISCLI_AUTH/s);
@@ -116,7 +116,7 @@ test('the strings of a running Redis are imported with their expiry, and streams
   const fromDatabase = (number: number) =>
     runMemDb(t, ['import', '--from', `redis://127.0.0.1:${port}/${number}`], options);
   t.regex((await fromDatabase(2)).stderr, /DB index is out of range/);
-  t.regex((await fromDatabase(16)).stderr, /MemDB has the databases 0 to 15/);
+  t.regex((await fromDatabase(256)).stderr, /MemDB has the databases 0 to 255/);
 
   await redis.select(1);
   await redis.set('n:1', 'of database 1');

@@ -1,0 +1,96 @@
+import { textBytes } from '@memdb/protocol';
+import { AtomicDatabase } from '../../collections/atomic-database.js';
+import type { Collection } from '../../collections/collection.js';
+import type { PageReader } from '../../collections/page-reader.js';
+import type { Tree } from '../../collections/tree.js';
+import { RESTORE_MARKER } from '../../model/database-prefix.js';
+import { CliError, ExitCode } from '../../terminal/cli-error.js';
+import type { BulkWriterOptions } from '../exchange/bulk-writer.js';
+import { CollectionWriter } from '../exchange/collection-writer.js';
+import { CollectionError, KeyCommands } from '../exchange/key-commands.js';
+import { partsOfCollection } from './root-elements.js';
+
+/** Restores an atomic database as a whole (docs/backup-format.md#atomic-databases). */
+
+/** How many names are read with one walk down the tree. */
+const NAMES_PER_WALK = 1000;
+
+/** An atomic database in a backup. */
+export class DatabaseSnapshot {
+  readonly number: number;
+  /** Whether a restore was writing the database when the backup was taken. */
+  readonly isUnfinished: boolean;
+  /** The number of its keys that have not expired, and of those that have. */
+  readonly keys: number;
+  readonly expired: number;
+  /** At the time 0 no key has expired, so reads never change the tree. */
+  readonly #timeless: AtomicDatabase;
+  readonly #nowMs: number;
+
+  constructor(number: number, tree: Tree, pages: PageReader, nowMs: number) {
+    this.number = number;
+    this.#nowMs = nowMs;
+    this.#timeless = new AtomicDatabase(tree, { pages, nowMs: 0, version: 1 });
+    this.isUnfinished = this.#timeless.get(RESTORE_MARKER).value !== undefined;
+    this.keys = new AtomicDatabase(tree, { pages, nowMs, version: 1 }).size.keys;
+    this.expired = this.#timeless.size.keys - this.keys;
+  }
+
+  async writeKeys(writer: CollectionWriter, onProgress: (written: number) => void): Promise<void> {
+    let cursor = 0;
+    do {
+      const { names, next } = this.#timeless.scan(cursor, NAMES_PER_WALK);
+      for (const name of names) await this.#writeKey(writer, name);
+      onProgress(writer.written);
+      cursor = next;
+    } while (cursor !== 0);
+    await writer.finish();
+  }
+
+  async #writeKey(writer: CollectionWriter, name: string): Promise<void> {
+    const { value, collection, expiresAtMs } = this.#timeless.get(name);
+    if (value === undefined || (expiresAtMs !== 0 && expiresAtMs <= this.#nowMs)) return;
+    const head = { key: textBytes(name), expiresAtMs: expiresAtMs || undefined };
+    if (collection === undefined) return writer.addString({ kind: 'key', ...head, value }, '');
+    for (const part of partsOfCollection(head, collection as Collection)) await writer.add(part, '');
+  }
+}
+
+/**
+ * Replaces the database with the snapshot. From the first write to the last it has the marker, and so refuses all other
+ * clients. Returns false if `keepsExisting` is set, and the database has keys and no marker.
+ */
+export async function restoreDatabase(
+  snapshot: DatabaseSnapshot,
+  options: BulkWriterOptions,
+  onProgress: (written: number) => void,
+): Promise<boolean> {
+  const { client, timeoutMs, keepsExisting } = options;
+  const database = snapshot.number;
+  const commands = new KeyCommands(client, timeoutMs, { database });
+  try {
+    if (keepsExisting && (await isInUse(commands))) return false;
+    const [, , versions] = await commands.runInDatabase(
+      [['flushdb'], ['set', RESTORE_MARKER, ''], ['memdb.versions', RESTORE_MARKER]],
+      true,
+    );
+    const target = { database, markerVersion: Number((versions as number[])[0]) };
+    await snapshot.writeKeys(new CollectionWriter({ ...options, keepsExisting: false }, target), onProgress);
+    await new KeyCommands(client, timeoutMs, target).runInDatabase([['del', RESTORE_MARKER]], true);
+    return true;
+  } catch (error) {
+    if (!(error instanceof CollectionError || error instanceof CliError)) throw error;
+    const code = error instanceof CliError ? error.code : 'collection-refused';
+    throw new CliError(code, ExitCode.failed, `database ${database} is not restored: ${error.message}`, error);
+  }
+}
+
+async function isInUse(commands: KeyCommands): Promise<boolean> {
+  try {
+    const [keys] = await commands.runInDatabase([['dbsize']], false);
+    return keys !== 0;
+  } catch (error) {
+    if (error instanceof CollectionError && error.message.startsWith('LOADING')) return false;
+    throw error;
+  }
+}

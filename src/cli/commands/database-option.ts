@@ -1,0 +1,11 @@
+import { InvalidArgumentError, Option } from 'commander';
+import { DATABASE_ADVICE, parseDatabaseNumber } from '../exchange/key-address.js';
+
+/** The option `--database`, which names a Redis database. */
+export function databaseOption(description: string): Option {
+  return new Option('--database <number>', description).argParser((text) => {
+    const database = parseDatabaseNumber(text);
+    if (database === undefined) throw new InvalidArgumentError(`Give ${DATABASE_ADVICE}.`);
+    return database;
+  });
+}
