@@ -1,4 +1,5 @@
 export * from './admin-messages.js';
+export { type AtomicDatabaseReport, newestAtomicDatabases } from './atomic-databases.js';
 export {
   type AuditListReply,
   type AuditRoot,

@@ -1,3 +1,4 @@
+import type { AtomicDatabaseReport } from '@memdb/protocol';
 import { formatOf, type WireTopology } from '@memdb/protocol';
 import { Bootstrap } from '../cluster/epochs/bootstrap.js';
 import type { NodeRecord } from '../cluster/epochs/bootstrap-messages.js';
@@ -28,6 +29,7 @@ import { type ReplyError, refusal } from '../replies/replies.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
 import type { Server } from '../server/server.js';
 import type { Store } from '../storage/store.js';
+import { reportAtomicDatabases } from './atomic-databases.js';
 import { type ClusterComponents, joinCluster, memberNumber } from './cluster-components.js';
 import { describeDeparture } from './departure.js';
 import {
@@ -170,6 +172,10 @@ export class Node {
 
   get keyspace(): Keyspace | undefined {
     return estimateClusterKeyspace(this, this.#turn.wallMs);
+  }
+
+  get atomicDatabases(): readonly AtomicDatabaseReport[] {
+    return reportAtomicDatabases(this, this.#turn.wallMs);
   }
 
   get checks(): SelfChecks | undefined {

@@ -1,4 +1,4 @@
-import type { LimitReport, NodeFormats, PurgeBlock, WireTopology } from '@memdb/protocol';
+import type { AtomicDatabaseReport, LimitReport, NodeFormats, PurgeBlock, WireTopology } from '@memdb/protocol';
 import { preferenceListOf } from '../cluster/epochs/epoch-roles.js';
 import type { Membership } from '../cluster/gossip/membership.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
@@ -33,6 +33,7 @@ export interface NodeState {
   readonly reconfigurer: Reconfigurer | undefined;
   readonly server: Server | undefined;
   readonly keyspace: Keyspace | undefined;
+  readonly atomicDatabases: readonly AtomicDatabaseReport[];
   readonly checks:
     | { readonly limits: { report(): LimitReport[] }; readonly purges: { readonly block: PurgeBlock | undefined } }
     | undefined;
@@ -64,6 +65,7 @@ export function nodeStatus(node: NodeState): object {
     waiting: node.reconfigurer?.waiting ?? [],
     storage: store?.stats(),
     keyspace: node.keyspace,
+    atomicDatabases: node.atomicDatabases,
     limits: node.checks?.limits.report() ?? [],
     purgeBlock: node.checks?.purges.block,
     lastLsn: store?.lastLsn ?? 0,

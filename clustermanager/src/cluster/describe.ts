@@ -1,5 +1,5 @@
 import type { ClusterTopology } from '@memdb/client';
-import { formatOf, formatUuid, tightestLimit } from '@memdb/protocol';
+import { formatOf, formatUuid, newestAtomicDatabases, tightestLimit } from '@memdb/protocol';
 import type { z } from 'zod';
 import type { clusterSchema, nodeSchema, ringSchema } from '../requests/schemas.js';
 import { healthOf, isServing, limitsOf } from './health.js';
@@ -47,6 +47,7 @@ export function describeCluster(watcher: Watcher, { name, lastError, nowMs }: Cl
     unavailable,
     nodes: { total: nodes.length, up: live.length },
     keys: liveReplicasPerKey === 0 ? 0 : Math.round(copies / liveReplicasPerKey),
+    atomicDatabases: newestAtomicDatabases(live.flatMap(({ status }) => status?.atomicDatabases ?? [])),
     liveBytes: sum((node) => node.status?.storage?.liveBytes),
     residentBytes: sum((node) => node.status?.residentBytes),
     diskBytes: sum((node) => node.status?.storage?.logBytesOnDisk),

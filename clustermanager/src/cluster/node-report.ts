@@ -34,6 +34,15 @@ const limitSchema = z.object({
   message: z.string(),
 });
 
+const atomicDatabaseSchema = z.object({
+  database: z.number(),
+  keys: z.number(),
+  bytes: z.number(),
+  replicas: z.array(z.number()),
+  isRestoring: z.boolean(),
+  version: z.number(),
+});
+
 export const statusSchema = z.looseObject({
   uuid: z.string(),
   number: z.number(),
@@ -51,6 +60,7 @@ export const statusSchema = z.looseObject({
   eventLoopDelaySeconds: z.number().optional(),
   members: z.array(memberSchema),
   storage: storageSchema.optional(),
+  atomicDatabases: z.array(atomicDatabaseSchema).optional(),
   limits: z.array(limitSchema).optional(),
   transfer: z.looseObject({ partitions: z.number(), filled: z.number(), bytesTaken: z.number() }).optional(),
   lastLsn: z.number(),

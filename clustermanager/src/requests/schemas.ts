@@ -48,6 +48,16 @@ export const limitSchema = z
   })
   .openapi('Limit');
 
+const atomicDatabaseSchema = z
+  .object({
+    database: z.number().int().describe('its number, 16 to 255'),
+    keys: z.number().int(),
+    bytes: z.number().describe('of its keys and values, in one replica'),
+    replicas: z.array(z.number().int()).describe('the nodes that own it, in the order of preference'),
+    isRestoring: z.boolean().describe('it refuses commands until a restore has finished it'),
+  })
+  .openapi('AtomicDatabase');
+
 export const clusterSchema = z
   .object({
     name: z.string(),
@@ -66,6 +76,7 @@ export const clusterSchema = z
     unavailable: z.number().int().describe('partitions of which no majority answers: no quorum'),
     nodes: z.object({ total: z.number().int(), up: z.number().int() }),
     keys: z.number().describe('approximate: stored keys divided by the replication factor'),
+    atomicDatabases: z.array(atomicDatabaseSchema).describe('those that have keys; each counts as one in `keys`'),
     liveBytes: z.number().describe('of all replicas'),
     residentBytes: z.number(),
     diskBytes: z.number(),
@@ -223,14 +234,17 @@ const shownKeyShape = {
   keyBase64: z.string().optional().describe('where it is not UTF-8'),
 };
 
-const collectionTypeSchema = z.enum(['hash', 'set', 'zset', 'list', 'stream', 'database']).optional().describe('where it is a collection');
+const collectionTypeSchema = z
+  .enum(['hash', 'set', 'zset', 'list', 'stream', 'database'])
+  .optional()
+  .describe('where it is a collection');
 
 const previewedCollectionSchema = z.object({
   size: z.number().int().describe('the number of its elements'),
   elements: z
     .array(
       z.object({
-        field: valueSchema.optional().describe('of a hash'),
+        field: valueSchema.optional().describe('of a hash; for an entry of a stream its id'),
         value: valueSchema,
         score: z.string().optional().describe('of a sorted set'),
       }),

@@ -1,5 +1,11 @@
 import type { Client, ClusterChange, ClusterTopology, NodeDescription, TopologyDescription } from '@memdb/client';
-import { type LimitReport, type NodeFormats, type PurgeBlock, siblingsOf } from '@memdb/protocol';
+import {
+  type AtomicDatabaseReport,
+  type LimitReport,
+  type NodeFormats,
+  type PurgeBlock,
+  siblingsOf,
+} from '@memdb/protocol';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 
 /** A node that does not answer within this time is shown as unreachable. */
@@ -12,6 +18,7 @@ export interface NodeReport {
   readonly formats: NodeFormats | undefined;
   readonly purgeBlock: PurgeBlock | undefined;
   readonly keys: number;
+  readonly atomicDatabases?: readonly AtomicDatabaseReport[];
   readonly accountedBytes: number;
   readonly lagRecords: number;
   /** The members that this node cannot reach. */
@@ -76,6 +83,7 @@ function parseNodeStatus(status: Readonly<Record<string, unknown>>): NodeReport 
     formats: status.formats as NodeFormats | undefined,
     purgeBlock: status.purgeBlock as PurgeBlock | undefined,
     keys: numberOrZero(storage.keys),
+    atomicDatabases: Array.isArray(status.atomicDatabases) ? (status.atomicDatabases as AtomicDatabaseReport[]) : [],
     accountedBytes: numberOrZero(storage.accountedBytes),
     lagRecords: Math.max(0, ...members.map(({ lagRecords }) => numberOrZero(lagRecords))),
     waiting: Array.isArray(status.waiting) ? (status.waiting as ClusterChange[]) : [],

@@ -1,5 +1,5 @@
 import type { ClusterTopology } from '@memdb/client';
-import { type ClusterHealth, clusterHealth, formatOf, type NodeHealth } from '@memdb/protocol';
+import { type ClusterHealth, clusterHealth, formatOf, type NodeHealth, newestAtomicDatabases } from '@memdb/protocol';
 import { FORMAT_SETTING } from '@memdb/protocol/internal';
 import type { Command } from 'commander';
 import { lostMajorityText } from '../../model/away-text.js';
@@ -42,6 +42,7 @@ function statusOf(topology: ClusterTopology, reports: NodeReports) {
     typeof report?.ready === 'string' ? [`node ${node} does not serve: ${report.ready}`] : [],
   );
   const settings = topology.settings.filter(({ name }) => name !== FORMAT_SETTING);
+  const databases = newestAtomicDatabases([...reports.values()].flatMap((report) => report?.atomicDatabases ?? []));
   return {
     health: HEALTH_LABELS[health.level],
     problems: [...health.problems, ...unready],
@@ -55,6 +56,7 @@ function statusOf(topology: ClusterTopology, reports: NodeReports) {
     partitions: topology.partitions,
     replicas: topology.replicas,
     replicationFactor: topology.replicationFactor,
+    atomicDatabases: databases.map((database) => ({ ...database })),
     copiesLost: health.copiesLost,
     partitionsWithoutAllOwners: health.underReplicated,
     partitionsWithoutQuorum: health.unavailable,
@@ -98,11 +100,18 @@ function statusText(status: Status): string {
     ['format', String(status.format)],
     ['nodes', `${status.reachable} of ${status.nodes} answer${away}`],
     ['data', `${status.partitions} partitions, ${replicas} replicas each${wanted}`],
+    ...status.atomicDatabases.map((one) => ['database', atomicDatabaseText(one)]),
     ['change', change],
     ...(waiting.length === 0 ? [] : [['waiting', queuedReconfigurationsText(waiting)]]),
     ...(departing.length === 0 ? [] : [['leaving', `node ${departing.join(', ')} hands over what it has`]]),
   ];
   return textTable(rows);
+}
+
+function atomicDatabaseText({ database, keys, bytes, replicas, isRestoring }: Status['atomicDatabases'][0]): string {
+  const size = `${keys} ${keys === 1 ? 'key' : 'keys'}, ${formatBytesCompact(bytes)}`;
+  const state = isRestoring ? '; refuses commands until a restore has finished it (memdb restore --merge)' : '';
+  return `${database} (atomic): ${size}, on node ${replicas.join(', ')}${state}`;
 }
 
 function queuedReconfigurationsText(waiting: readonly string[]): string {

@@ -4,6 +4,7 @@ import { StopRequest } from '../../terminal/stop-request.js';
 import { showValue } from '../../terminal/value-text.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import type { CliContext } from '../context/cli-context.js';
+import { atomicDatabaseOfRoot } from '../exchange/key-address.js';
 
 interface WatchOptions extends DataOptions {
   readonly prefix?: string;
@@ -59,5 +60,7 @@ function formatWatchEvent({ kind, keyBytes, bytes, collection, expiresAt }: Watc
     part === undefined ? [] : showValue(part, Number.POSITIVE_INFINITY),
   );
   const end = expiresAt === undefined ? [] : [kind === 'put' ? 'expires' : 'expired', expiresAt.toISOString()];
+  const database = bytes === undefined && keyBytes !== undefined ? atomicDatabaseOfRoot(keyBytes) : undefined;
+  if (database !== undefined) return [kind, `(atomic database ${database})`, ...end].join(' ');
   return [kind, ...shown, ...(collection === undefined ? [] : [`(${collection})`]), ...end].join(' ');
 }

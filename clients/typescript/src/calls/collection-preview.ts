@@ -1,4 +1,5 @@
 import {
+  byteText,
   type CollectionTypeName,
   type CommandsReply,
   type CommandWords,
@@ -9,7 +10,11 @@ import {
 import type { Key, OperationOptions } from '../options.js';
 import { bytesOf, textOf } from '../request/text.js';
 
-/** An element of a collection. Only that of a hash has a `field`, and only that of a sorted set a `score`. */
+/**
+ * An element of a collection. That of a hash has a `field`, and that of a sorted set a `score`. An entry of a stream has
+ * its id as `field`, and its fields and values, with spaces between them, as `value`. The elements of an atomic database
+ * are the names of its keys.
+ */
 export interface PreviewedElement {
   readonly field?: Uint8Array;
   readonly value: Uint8Array;
@@ -46,6 +51,8 @@ const READS = {
   set: ['SCARD KEY', `SSCAN KEY 0 COUNT ${ELEMENTS_MAX}`, 'SSCAN KEY 0 COUNT 100'],
   zset: ['ZCARD KEY', `ZRANGE KEY 0 ${ELEMENTS_MAX - 1} WITHSCORES`, 'ZRANGE KEY 0 99 WITHSCORES'],
   list: ['LLEN KEY', `LRANGE KEY 0 ${ELEMENTS_MAX - 1}`, 'LRANGE KEY 0 99'],
+  stream: ['XLEN KEY', `XRANGE KEY - + COUNT ${ELEMENTS_MAX}`, 'XRANGE KEY - + COUNT 100'],
+  database: ['DBSIZE', `SCAN 0 COUNT ${ELEMENTS_MAX}`, 'SCAN 0 COUNT 100'],
 } as const;
 const TYPES = Object.keys(READS) as (keyof typeof READS)[];
 
@@ -55,14 +62,17 @@ export async function previewCollection(
   key: Key,
   options?: OperationOptions,
 ): Promise<CollectionPreview | undefined> {
-  // The commands of all types are sent, and those of the other three fail.
-  const commands = ['PEXPIRETIME KEY', ...TYPES.flatMap((type) => READS[type].slice(0, 2))].map((command) =>
+  // The commands of all types are sent, and those of the other types fail.
+  const commands = ['TYPE KEY', 'PEXPIRETIME KEY', ...TYPES.flatMap((type) => READS[type].slice(0, 2))].map((command) =>
     command.split(' ').map((word) => (word === 'KEY' ? bytesOf(key) : textBytes(word))),
   );
-  const [expiry, ...replies] = (await client.relayCommands(key, commands, false, options)).replies.map(decodeResp);
+  const [typeReply, expiry, ...replies] = (await client.relayCommands(key, commands, false, options)).replies.map(
+    decodeResp,
+  );
   for (const [index, type] of TYPES.entries()) {
     const [size, first = null] = replies.slice(2 * index);
-    if (typeof size !== 'number' || size === 0) continue;
+    const isEmptyStream = type === 'stream' && (typeReply as { readonly status?: string }).status === 'stream';
+    if (typeof size !== 'number' || (size === 0 && !isEmptyStream)) continue;
     const expiresAt = typeof expiry === 'number' && expiry > 0 ? new Date(expiry) : undefined;
     return {
       type,
@@ -77,8 +87,13 @@ export async function previewCollection(
 
 function elementsOf(type: CollectionTypeName, reply: RespValue): PreviewedElement[] {
   if (!Array.isArray(reply)) return [];
-  const words: Uint8Array[] = type === 'hash' || type === 'set' ? reply[1] : reply;
-  if (type === 'set' || type === 'list') return words.map((value) => ({ value }));
+  if (type === 'stream')
+    return reply.map(([id, words]: [Uint8Array, Uint8Array[]]) => ({
+      field: id,
+      value: textBytes(words.map(byteText).join(' ')),
+    }));
+  const words: Uint8Array[] = type === 'list' || type === 'zset' ? reply : reply[1];
+  if (type !== 'hash' && type !== 'zset') return words.map((value) => ({ value }));
   return Array.from({ length: words.length / 2 }, (_, index) => {
     const [first, second] = words.slice(2 * index, 2 * index + 2) as [Uint8Array, Uint8Array];
     return type === 'hash' ? { field: first, value: second } : { value: first, score: textOf(second) };

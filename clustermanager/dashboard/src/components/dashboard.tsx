@@ -5,6 +5,7 @@ import { follow } from '../live.js';
 import { nodeColors } from '../node-colors.js';
 import { addressOf, useRoute } from '../route.js';
 import type { Theme } from '../theme.js';
+import { AtomicDatabases } from './atomic-databases.js';
 import { Banner } from './banner.js';
 import { LatencyChart, OperationsChart } from './charts.js';
 import { ConflictList } from './conflict-list.js';
@@ -83,6 +84,7 @@ export function Dashboard({ theme, onTheme, onLogout }: DashboardProps) {
                 <RingCard ring={ring} states={states} />
                 <div class="stack">
                   <NodeTable nodes={nodes} />
+                  <AtomicDatabases cluster={cluster} />
                   <OperationsChart samples={samples} theme={theme} />
                 </div>
               </div>

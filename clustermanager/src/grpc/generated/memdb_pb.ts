@@ -619,7 +619,7 @@ export type WatchResponse = Message<"memdb.v1.WatchResponse"> & {
   token: string;
 
   /**
-   * Of a put that has no value: "hash", "set", "zset" or "list". Only if the request has collections.
+   * Of a put that has no value: "hash", "set", "zset", "list", "stream" or "database". Only if the request has collections.
    *
    * @generated from field: string collection = 7;
    */

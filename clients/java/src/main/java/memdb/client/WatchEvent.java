@@ -52,7 +52,8 @@ public final class WatchEvent {
   }
 
   /**
-   * {@return the type of the collection that a put reports: "hash", "set", "zset" or "list"} Such a put has no value.
+   * {@return the type of the collection that a put reports: "hash", "set", "zset", "list", "stream" or
+   * "database"} Such a put has no value.
    * It is empty for all other events, and always without {@link Option#collections}.
    */
   public Optional<String> collection() {
