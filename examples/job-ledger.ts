@@ -67,6 +67,10 @@ export class JobLedger {
     await Promise.all(Array.from({ length: producers }, produce));
   }
 
+  async untilAcknowledged(count: number): Promise<void> {
+    while (this.acknowledged < count) await delay(lookMs);
+  }
+
   /** Waits until the queue is empty, then removes it and disconnects. */
   async finish(): Promise<JobReport> {
     const count = (...states: ('waiting' | 'active' | 'completed')[]): Promise<number> =>

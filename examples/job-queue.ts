@@ -7,14 +7,12 @@
  *
  * Options: --jobs N (default 20000), --data DIR (default .memdb), --json. The exit code is 1 if a job is lost.
  */
-import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { anyNode } from './any-node.js';
 import { JobLedger } from './job-ledger.js';
 import { explainFailures, RunningCluster } from './running-cluster.js';
 
 const atomicDatabase = 16;
-const lookMs = 5;
 
 explainFailures('job-queue', 'usage: job-queue.ts [--jobs N] [--data DIR] [--json]\n');
 const { values: options } = parseArgs({
@@ -37,10 +35,10 @@ for (let turn = 0; turn < redisUrls.length; turn++) {
   // Each turn adds its share of the jobs. The node is down during the second third of it.
   const jobsAt = (part: number): number => Math.round((jobs * (turn + part)) / redisUrls.length);
   const adding = ledger.addUpTo(jobsAt(1));
-  await untilAcknowledged(jobsAt(1 / 3));
+  await ledger.untilAcknowledged(jobsAt(1 / 3));
   killed.push(cluster.kill(turn));
   say(`killed ${killed[turn]}`);
-  await untilAcknowledged(jobsAt(2 / 3));
+  await ledger.untilAcknowledged(jobsAt(2 / 3));
   await cluster.startStopped();
   say(`started ${killed[turn]} again`);
   await adding;
@@ -49,10 +47,6 @@ const report = await ledger.finish();
 const summary = `${report.acknowledged} jobs acknowledged, ${report.done} done, ${report.lost} lost, ${report.doneAgain} done more than once`;
 process.stdout.write(`${options.json ? JSON.stringify({ ...report, killed }) : summary}\n`);
 process.exitCode = report.lost === 0 ? 0 : 1;
-
-async function untilAcknowledged(count: number): Promise<void> {
-  while (ledger.acknowledged < count) await delay(lookMs);
-}
 
 function say(event: string): void {
   if (!options.json) process.stdout.write(`${event}: ${ledger.acknowledged} jobs acknowledged, ${ledger.done} done\n`);

@@ -6,6 +6,7 @@ import { type MemdbPeer, withMemdb } from '../peers/memdb.js';
 import { startValkey, VALKEY_INSTALL, valkeyVersion } from '../peers/redis.js';
 import { MILLION } from './collection-loads.js';
 import { QUEUE_CHOICES } from './queue-loads.js';
+import { sentinelNotes } from './queue-sentinel.js';
 import { ResourceSampler } from './resource-sampler.js';
 import { closedRounds, type Side } from './rounds.js';
 import { rowOfRounds } from './row.js';
@@ -19,7 +20,7 @@ const WARM_SECONDS = 20;
 
 /** BullMQ in an atomic database of three nodes with default settings. One operation is one job added and one done. */
 export async function queueRows(context: Context): Promise<void> {
-  const parts = { rate: rateRows, backlog: backlogRows, steady: steadyRows };
+  const parts = { rate: rateRows, backlog: backlogRows, steady: steadyRows, sentinel: sentinelNotes };
   for (const name of chosen(context.options.choices, QUEUE_CHOICES, 'loads')) {
     context.progress(`queues: ${name}`);
     await attempt(context, `queues: ${name}`, () => parts[name as keyof typeof parts](context));

@@ -1,0 +1,85 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Child, type Children, freePorts, untilReady } from '../children.js';
+import { redisAnswers, redisCommand } from './redis-command.js';
+
+const SERVERS = 3;
+export const PRIMARY_NAME = 'jobs';
+/** Sentinel's defaults wait 30 s for a dead primary, and minutes between two fail-overs. */
+const SENTINEL_TIMEOUTS = { 'down-after-milliseconds': 2000, 'failover-timeout': 10_000 };
+
+/** A Valkey primary with two replicas and three Sentinels. Replication and persistence have their defaults. */
+export class SentinelGroup {
+  readonly sentinelPorts: readonly number[];
+  private readonly children: Children;
+  private readonly files: Map<number, string> = new Map();
+  private readonly running: Map<number, Child> = new Map();
+
+  private constructor(children: Children, sentinelPorts: readonly number[]) {
+    this.children = children;
+    this.sentinelPorts = sentinelPorts;
+  }
+
+  static async start(children: Children): Promise<SentinelGroup> {
+    const [primary, ...others] = await freePorts(2 * SERVERS);
+    const group = new SentinelGroup(children, others.slice(SERVERS - 1));
+    const monitor = [
+      `sentinel monitor ${PRIMARY_NAME} 127.0.0.1 ${primary} 2`,
+      ...Object.entries(SENTINEL_TIMEOUTS).map(([name, value]) => `sentinel ${name} ${PRIMARY_NAME} ${value}`),
+    ];
+    await group.add(primary, []);
+    for (const port of others)
+      await group.add(port, group.sentinelPorts.includes(port) ? monitor : [`replicaof 127.0.0.1 ${primary}`]);
+    await group.untilHealthy();
+    return group;
+  }
+
+  /** Returns its port. */
+  async killPrimary(): Promise<number> {
+    const port = await this.primaryPort();
+    const child = this.running.get(port) as Child;
+    child.process.kill('SIGKILL');
+    await child.ended;
+    return port;
+  }
+
+  async launch(port: number): Promise<void> {
+    const args = [this.files.get(port) as string, ...(this.sentinelPorts.includes(port) ? ['--sentinel'] : [])];
+    const child = this.children.start('valkey-server', 'valkey-server', args);
+    this.running.set(port, child);
+    await untilReady(child, () => redisAnswers(port));
+  }
+
+  /** Waits until both replicas follow the primary, and each Sentinel knows all servers. */
+  async untilHealthy(): Promise<void> {
+    const isHealthy = async (): Promise<boolean> => {
+      const views = await Promise.all(this.sentinelPorts.map((port) => info(port, 'sentinel')));
+      const replication = await info(await this.primaryPort(), 'replication');
+      return (
+        views.every((view) => /status=ok.*slaves=2,sentinels=3/.test(view)) &&
+        replication.match(/state=online/g)?.length === SERVERS - 1
+      );
+    };
+    await untilReady(this.running.get(this.sentinelPorts[0]) as Child, isHealthy, 500);
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([...this.running.values()].map((child) => this.children.stop(child)));
+  }
+
+  private async add(port: number, settings: readonly string[]): Promise<void> {
+    const directory = this.children.makeDirectory('valkey-server');
+    const file = join(directory, 'valkey.conf');
+    writeFileSync(file, ['bind 127.0.0.1', `port ${port}`, `dir "${directory}"`, ...settings, ''].join('\n'));
+    this.files.set(port, file);
+    await this.launch(port);
+  }
+
+  private async primaryPort(): Promise<number> {
+    return Number(/address=[\d.]+:(\d+)/.exec(await info(this.sentinelPorts[0], 'sentinel'))?.[1]);
+  }
+}
+
+function info(port: number, section: string): Promise<string> {
+  return redisCommand(port, `INFO ${section}\r\n`, (reply) => reply.endsWith('\r\n\r\n'));
+}
