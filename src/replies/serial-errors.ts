@@ -35,7 +35,7 @@ export const SERIAL_TIMEOUT_OUTCOME_UNKNOWN: ReplyError = {
   code: 'timeout',
   outcome: 'unknown',
   message:
-    'no majority of the replicas accepted before the deadline; the operation may have been applied, or may yet be: ask with resolve(error.operationId)',
+    'no majority of the replicas accepted before the deadline; the operation may have been applied, or may yet be: read the key, or in a MemDB client ask with resolve(error.operationId)',
 };
 
 export const OPERATION_FORGOTTEN_ERROR: ReplyError = {
