@@ -3,7 +3,7 @@ import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { type CliContext, makeProgressPrinter } from '../context/cli-context.js';
 import { type ImportResult, importEntries } from '../exchange/import-entries.js';
-import { intoDatabase } from '../exchange/key-address.js';
+import { intoDatabase } from '../exchange/into-database.js';
 import { readFile } from '../exchange/read-file.js';
 import { databaseOption } from './database-option.js';
 
