@@ -58,10 +58,10 @@ const [ROOT, ADOPT] = ['memdb.root', 'memdb.adopt'].map((name) => Buffer.from(na
 const NOT_NOW = new Error('the commands cannot end within this turn');
 const OCCUPIED_ROOT_ERROR =
   'ERR a client of another database has written the key that stores this one; select another database';
-/** The share of an operation's time that a script may take. The rest is for starting a thread, and for the round. */
-const SCRIPT_TIME_SHARE = 0.6;
 const RESTORING_ERROR =
   'LOADING a restore has not finished this database; if it was interrupted, run memdb restore --merge, or empty the database with FLUSHDB';
+/** The share of an operation's time that a script may take. The rest is for the round that follows. */
+const SCRIPT_TIME_SHARE = 0.85;
 const REPLIES_BYTES_MAX: number = 2 * COLLECTION_REPLY_BYTES_MAX;
 const REPLIES_TOO_LONG = new RedisError(
   `ERR the command was run, but its reply is left out: those of one transaction may have ${REPLIES_BYTES_MAX / 2 ** 20} MiB`,

@@ -77,6 +77,7 @@ export class ScriptQueue {
   /** Terminates the script worker thread. Scripts that are still queued never get a reply. */
   stop(): void {
     this.#waiting = [];
+    this.#restartTimeout();
     this.#stopThread();
   }
 
@@ -101,7 +102,6 @@ export class ScriptQueue {
     const thread = this.#lua.startThread({
       onReady: () => {
         this.#isReady = true;
-        this.#restartTimeout();
       },
       onQuery: (command) => this.#runRedisCall(command),
       onReply: (result) => {
@@ -129,7 +129,6 @@ export class ScriptQueue {
     this.#thread = undefined;
     this.#isReady = false;
     this.#idleChecks = 0;
-    this.#restartTimeout();
   }
 
   #onThreadFailed({ message }: Error): void {
@@ -143,15 +142,15 @@ export class ScriptQueue {
     this.#sendNextScriptToThread();
   }
 
-  /** The start of the thread does not count against a script's timeout. */
+  /** A thread that is still starting is left to the watchdog, or on a busy machine none might ever get ready. */
   #restartTimeout(): void {
     if (this.#timeout !== undefined) this.#timers.stop(this.#timeout);
     this.#timeout = undefined;
     const timeoutMs = this.#waiting.at(0)?.request.call?.timeoutMs;
-    if (timeoutMs === undefined || !this.#isReady) return;
-    this.#timeout = this.#timers.start(Math.max(WATCHDOG_MS, timeoutMs), () =>
-      this.#failScriptAndReplaceThread(TOO_SLOW_ERROR),
-    );
+    if (timeoutMs === undefined) return;
+    this.#timeout = this.#timers.start(Math.max(WATCHDOG_MS, timeoutMs), () => {
+      if (this.#isReady) this.#failScriptAndReplaceThread(TOO_SLOW_ERROR);
+    });
   }
 
   #scheduleWatchdog(): void {

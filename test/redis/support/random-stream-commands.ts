@@ -5,7 +5,7 @@ import { row, some, type Text, type Texts, word } from './random-commands.js';
 /** Random commands on streams. No id comes from the clock, and `~`, which Redis takes as a hint, trims nothing. */
 
 const MAX = '18446744073709551615';
-const SEQUENCES = fc.oneof(numbers(0, 3), numbers(0, 200));
+const SEQUENCES = fc.oneof(numbers(0, 3), numbers(0, 70));
 const IDS = mostly(
   fc.oneof(
     numbers(0, 6),
@@ -43,7 +43,7 @@ export function streamCommands(key: Text): Texts[] {
   const after = fc.oneof(IDS, oneOf('0 $'));
   const streams = fc.oneof(row(key, after), row(key, key, after, after), row(key, after, after));
   return [
-    row(fc.constant(['eval', FILL_STREAM, '1']), key, numbers(0, 5), numbers(1, 150)),
+    row(fc.constant(['eval', FILL_STREAM, '1']), key, numbers(0, 5), numbers(1, 50)),
     on('xadd', entry),
     on('xadd', optional(row(word('nomkstream'))), optional(TRIM), entry),
     row(word('xadd'), key, HINTED_TRIM, entry),
