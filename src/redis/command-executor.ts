@@ -133,10 +133,10 @@ export class RedisExecutor implements CommandExecutor {
   }
 
   #begin(call: CommandsCall, scripts: ScriptRunning, out: OutgoingBuffer): Execution {
-    const nowMs = this.#options.turn.beginMs;
+    const { beginMs: nowMs, wallMs } = this.#options.turn;
     const scope = { pages: call.pages, randomBelow: this.#randomBelow, nowMs };
     const context = { nowMs, scripts, scope };
-    const view = isAtomicDatabase(call.database) ? openAtomicView(call, scope) : new KeyView(call.content);
+    const view = isAtomicDatabase(call.database) ? openAtomicView(call, scope, wallMs) : new KeyView(call.content);
     out.reserve(4);
     const commands = decodeCommands(call.commands);
     const isLockedOut = view instanceof AtomicView && isBeingRestored(view) && !watchesRestoreMarker(commands[0]);
@@ -164,11 +164,12 @@ export class RedisExecutor implements CommandExecutor {
   }
 }
 
+/** Keys expire by `nowMs`. While the cluster's clocks disagree, it is behind the time at which a time to live starts. */
 function openAtomicView(
   { content, pages, database: number, valueBytesMax }: CommandsCall,
   scope: CollectionScope,
+  nowMs: number,
 ): AtomicView | undefined {
-  const { nowMs } = scope;
   if (content.value !== undefined && content.collection?.type !== CollectionType.database) return undefined;
   // Each write gives the root a higher stamp, also after it was deleted.
   const version = content.stamp.counter + 1;
