@@ -42,15 +42,15 @@ export function hashedKey(
   return hashed;
 }
 
-/** Finds a key whose replicas, by name and in the order of preference, satisfy `isWanted`. */
+/** Finds a key whose replicas, by name and in the order of preference, satisfy `isWanted`. `prefix` may make the names. */
 export function keyWithReplicas(
   cluster: SimCluster,
   isWanted: (replicas: readonly (string | undefined)[]) => boolean,
-  prefix = 'key',
+  prefix: string | ((index: number) => string) = 'key',
 ): HashedKey {
   const { topology } = cluster;
   for (let index = 0; topology !== undefined && index < 1000; index++) {
-    const hashed = hashedKey(`${prefix}-${index}`, topology);
+    const hashed = hashedKey(typeof prefix === 'string' ? `${prefix}-${index}` : prefix(index), topology);
     const replicas = [...preferenceListOf(topology.owners, topology.replicas, hashed.partition)];
     if (isWanted(replicas.map((replica) => cluster.nameOf(replica)))) return hashed;
   }

@@ -555,8 +555,8 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
   /** Transfers, moved jobs, streams and expiring keys in atomic databases. */
   atomic: (random) => ({
     ...withCollections(random.pick([...AROUND_COLLECTIONS, serialWithWrongClocks])(random), random, true),
-    collections: { clients: 3, hasRedis: true, isAtomic: true, endShare: 0.04 },
-    operations: 700,
+    collections: { clients: 2, hasRedis: true, isAtomic: true, endShare: 0.04 },
+    operations: 800,
   }),
   /** Several nodes at once propose new epochs. No partition moves. */
   epochs: (random) => ({ ...mixed(random), epochMs: random.pick([50, 200, 800]) }),

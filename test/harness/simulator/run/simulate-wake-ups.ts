@@ -2,7 +2,7 @@ import { Namespace, SerialContent } from '@memdb/protocol';
 import { hasAccepted } from '../../../../src/model/acceptor-rules.js';
 import type { Words } from '../../../redis/support/raw-redis.js';
 import { RedisConnection } from '../actors/redis-connection.js';
-import { type HashedKey, keyWithReplicas } from '../checks/hashed-key.js';
+import { type HashedKey, keyWithReplicas, rootKeyOf } from '../checks/hashed-key.js';
 import { SimCluster } from '../world/sim-cluster.js';
 import type { SimPorts } from '../world/sim-world.js';
 import { ClientRun } from './client-run.js';
@@ -26,6 +26,8 @@ export function simulateWakeUps(options: SimulateOptions): Promise<RunReport> {
 class Run extends ClientRun {
   readonly #cluster: SimCluster;
   readonly #ports: SimPorts;
+  /** The last atomic database that was used. */
+  #database = 15;
 
   constructor(seed: number) {
     super(seed, 'wake-ups');
@@ -45,13 +47,17 @@ class Run extends ClientRun {
     const here = random.pick(cluster.names);
     const there = random.pick(cluster.names.filter((name) => name !== here));
     const fault = random.pick(FAULTS);
-    const hashed = keyWithReplicas(cluster, (replicas) => replicas.includes(there), `jobs-${count}`);
-    const { key } = hashed;
+    // Every other list is the only key of an atomic database.
+    const isAtomic = count % 2 === 1;
+    const names = isAtomic ? () => rootKeyOf(++this.#database) : `jobs-${count}`;
+    const hashed = keyWithReplicas(cluster, (replicas) => replicas.includes(there), names);
+    const key = isAtomic ? `jobs-${count}` : hashed.key;
+    const greeting = isAtomic ? [['SELECT', `${this.#database}`]] : [];
     const what = `${key}, from ${there} to ${here}`;
     this.begin(fault, what);
-    const waiters = await this.#connect(here, 1 + random.below(3));
+    const waiters = await this.#connect(here, 1 + random.below(3), greeting);
     const [subscriber] = await this.#connect(here, 1);
-    const [producer] = await this.#connect(there, 1);
+    const [producer] = await this.#connect(there, 1, greeting);
     if (fault === 'slow-there') world.network.link(here, there).detour(random.between(200, 600));
     if (fault === 'slow-back') world.network.link(there, here).detour(random.between(50, 300));
     if (fault === 'no-link') {
@@ -88,8 +94,8 @@ class Run extends ClientRun {
     cluster.awaitReady();
   }
 
-  async #connect(host: string, count: number): Promise<RedisConnection[]> {
-    const connections = Array.from({ length: count }, () => new RedisConnection(this.#ports, host));
+  async #connect(host: string, count: number, greeting: readonly Words[] = []): Promise<RedisConnection[]> {
+    const connections = Array.from({ length: count }, () => new RedisConnection(this.#ports, host, greeting));
     await this.settle(Promise.all(connections.map(({ settled }) => settled)));
     return connections;
   }

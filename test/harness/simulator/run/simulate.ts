@@ -32,6 +32,7 @@ import { SimCluster } from '../world/sim-cluster.js';
 import { SimWorld } from '../world/sim-world.js';
 import { Activity } from './activity.js';
 import { MUST_RISE, PROFILES, type Profile, profileNameOf } from './profiles.js';
+import { simulateAtomicClocks } from './simulate-atomic-clocks.js';
 import { simulateContest } from './simulate-contest.js';
 import { simulateCounterexamples } from './simulate-counterexamples.js';
 import { simulateGossip } from './simulate-gossip.js';
@@ -123,6 +124,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['pipelines', simulatePipelines],
   ['memory', simulateMemory],
   ['wake-ups', simulateWakeUps],
+  ['atomic-clocks', simulateAtomicClocks],
   ['counterexamples', simulateCounterexamples],
 ]);
 

@@ -1,0 +1,87 @@
+import type { Words } from '../../../redis/support/raw-redis.js';
+import { RedisConnection } from '../actors/redis-connection.js';
+import { SimCluster } from '../world/sim-cluster.js';
+import type { SimPorts } from '../world/sim-world.js';
+import { ClientRun } from './client-run.js';
+import type { RunReport, SimulateOptions } from './simulate.js';
+
+const DAY_MS = 86_400_000;
+/** Time for the nodes to read each other's clocks, and to notice a crash. */
+const NOTICE_MS = 3000;
+/** Each read of the key `brief`, and its reply once that has expired. */
+const READS: readonly (readonly [Words, string])[] = [
+  [['GET', 'brief'], '$-1\r\n'],
+  [['KEYS', 'b*'], '*0\r\n'],
+  [['DBSIZE'], ':1\r\n'],
+  [['EVAL_RO', "return redis.call('ttl', 'brief')", '0'], ':-2\r\n'],
+];
+
+/**
+ * Wrong clocks around the expiry of a key in an atomic database. A key that was read as expired stays so when the clocks
+ * go back, and one wrong clock of two expires no key. Random faults hardly ever hit those moments.
+ */
+export function simulateAtomicClocks(options: SimulateOptions): Promise<RunReport> {
+  return new Run(options.seed).play(options, 'atomic-clocks', READS.length + 1);
+}
+
+class Run extends ClientRun {
+  readonly #cluster: SimCluster;
+  readonly #ports: SimPorts;
+  #database = 15;
+
+  constructor(seed: number) {
+    super(seed, 'atomic-clocks');
+    this.#cluster = new SimCluster(this.world, { nodes: 3, redis: true });
+    this.#cluster.start();
+    this.#cluster.awaitReady();
+    this.#ports = this.world.createPorts('program', true);
+  }
+
+  protected prepare(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  protected async incident(): Promise<void> {
+    const read = READS.at(this.#database++ - 15);
+    await this.#expect(this.#cluster.names, ['SET', 'lasting', 'v'], '+OK\r\n');
+    await (read === undefined ? this.#splitClocks() : this.#turnClocksBack(...read));
+  }
+
+  async #turnClocksBack(read: Words, absent: string): Promise<void> {
+    const { names } = this.#cluster;
+    this.begin('clocks-back', read[0]);
+    await this.#expect(names, ['SET', 'brief', 'v', 'PX', '100'], '+OK\r\n');
+    await this.pass(150);
+    await this.#expect(names, read, absent);
+    for (const name of names) this.world.jumpWallClock(name, -1000);
+    await this.#expect(names, ['EXISTS', 'brief'], ':0\r\n');
+  }
+
+  async #splitClocks(): Promise<void> {
+    const lost = this.random.pick(this.#cluster.names);
+    const left = this.#cluster.names.filter((name) => name !== lost);
+    this.begin('clocks-split', `without ${lost}`);
+    await this.#expect(left, ['SET', 'lock', 'v', 'EX', '3600'], '+OK\r\n');
+    this.#cluster.crash(lost, { powerLoss: false });
+    for (const name of left) {
+      await this.pass(NOTICE_MS);
+      this.world.jumpWallClock(name, DAY_MS);
+      await this.pass(NOTICE_MS);
+      await this.#expect(left, ['SET', 'lasting', name], '+OK\r\n');
+      await this.#expect(left, ['EXISTS', 'lock'], ':1\r\n');
+      this.world.jumpWallClock(name, -DAY_MS);
+    }
+  }
+
+  /** Sends a command to one of the nodes. */
+  async #expect(nodes: readonly string[], words: Words, wanted: string): Promise<void> {
+    const host = this.random.pick(nodes);
+    const connection = new RedisConnection(this.#ports, host, [['SELECT', `${this.#database}`]]);
+    await this.settle(connection.settled);
+    const replied = new Promise((resolve) => connection.send([words], (_, reply) => resolve(reply)));
+    await this.settle(replied);
+    const reply = await replied;
+    connection.close();
+    if (reply !== wanted) this.fail(`${words.join(' ')} at ${host} got ${JSON.stringify(reply)}`);
+  }
+}
