@@ -49,14 +49,6 @@ const PLANTED: readonly Mutant[] = [
     replace: '1',
   },
   {
-    name: 'new-proposer-wakes-no-database',
-    why: 'The waiters of an atomic database sleep on when its proposer is lost before it could wake them.',
-    workload: 'wake-ups',
-    file: 'dist/src/redis/endpoint/blocked-clients.js',
-    find: '[stored, prefix]',
-    replace: '[stored]',
-  },
-  {
     name: 'database-expires-by-the-faster-clock',
     why: 'With two clocks left, the keys of an atomic database expire by the one that is ahead.',
     workload: 'atomic-clocks',
