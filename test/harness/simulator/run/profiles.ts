@@ -618,6 +618,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   'serial-moves': ['serial-moves', 'short-lived-moves'],
   epochs: ['epochs', 'epochs', 'short-lived', 'short-lived-upgrades'],
   wide: ['wide', 'short-lived-redis'],
+  bare: ['bare', 'atomic'],
   hot: ['hot', 'quick-purges'],
   lru: ['lru', 'lru', 'allkeys-lru'],
   'serial-detours': ['serial-detours', 'collections'],
