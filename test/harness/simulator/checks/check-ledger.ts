@@ -75,9 +75,8 @@ export function checkLedger(
   }
 }
 
-/** A transfer of unknown outcome may take effect at any later time, but not after a later one of its connection. */
+/** A transfer of unknown outcome may take effect at any later time (docs/redis.md#errors). */
 function precedes(earlier: BankEvent, later: BankEvent): boolean {
   const isInOrder = earlier.connection === later.connection && earlier.begun < later.begun;
-  if (earlier.outcome === 'unknown') return isInOrder && later.transfer !== undefined;
-  return isInOrder || earlier.answered < later.begun;
+  return earlier.outcome !== 'unknown' && (isInOrder || earlier.answered < later.begun);
 }

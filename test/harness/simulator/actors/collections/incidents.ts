@@ -79,7 +79,7 @@ export abstract class Incidents implements Actor {
   protected ask(connection: RedisConnection, words: Words): Promise<Answer> {
     if (!connection.isReady) return Promise.resolve('void');
     const { journal } = this.context;
-    const text = `${this.#name} at ${connection.host}: ${words.slice(0, 6).join(' ')}`;
+    const text = `${this.#name} at ${connection.host}: ${words.slice(0, 6).join(' ').replace(/\n.*\)/s, '…')}`;
     journal.note(words[1], () => text);
     return new Promise((resolve) => {
       connection.send([words.map(padded)], (_, reply) => {
