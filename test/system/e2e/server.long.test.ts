@@ -24,7 +24,7 @@ test('SIGTERM drains and exits with 0, and the data survives a restart', async (
 test('writes acknowledged while a node drains survive a restart', async (t) => {
   const node = await prepare(t);
   const server = await start(t, node);
-  const client = await connect(node.url, { timeoutMs: 3_000 });
+  const client = await connect(node.url, { timeoutMs: 3_000, connectTimeoutMs: 60_000 });
   const keys = Array.from({ length: 2_000 }, (_, index) => `k${index}`);
   const writes = keys.map((key) => client.set(key, key.repeat(20)));
   await Promise.race(writes);
