@@ -12,7 +12,7 @@ import { serveJobs } from './serve-jobs.js';
 const QUEUE = 'bench';
 const DATA = { to: 'ada@example.com', template: 'welcome', attempt: 1 };
 const LEAD_MS = 200;
-const FILL_BATCH = 500;
+const FILL_BATCH = 200;
 
 let queues: Queue[] = [];
 let clients: Redis[] = [];
