@@ -117,7 +117,18 @@ export class RedisExecutor implements CommandExecutor {
     return finish(execution, this.#reply);
   }
 
-  async run(call: CommandsCall, deadlineMs: number): Promise<CommandsOutcome> {
+  run(call: CommandsCall, deadlineMs: number): Promise<CommandsOutcome> {
+    // Opening and finishing an atomic database read pages too, outside any command.
+    return this.#runSlowly(call, deadlineMs).catch((error: unknown) => {
+      const failure = this.#errorReply(error);
+      const failed = { call, view: undefined, out: new OutgoingBuffer(), replies: 0 };
+      failed.out.reserve(4);
+      for (const _ of decodeCommands(call.commands)) addReply(failed, failure);
+      return finish(failed, new Span());
+    });
+  }
+
+  async #runSlowly(call: CommandsCall, deadlineMs: number): Promise<CommandsOutcome> {
     const { scripts, turn } = this.#options;
     const run: ScriptRunning['run'] = (script, scriptCall, open) =>
       scripts.run(script, { ...scriptCall, timeoutMs: SCRIPT_TIME_SHARE * (deadlineMs - turn.nowMs) }, open);
@@ -285,7 +296,7 @@ function runRootCommand({ call, commands }: Execution, name: Uint8Array, given: 
   return result;
 }
 
-function addReply(execution: Execution, reply: Reply): void {
+function addReply(execution: Pick<Execution, 'call' | 'out' | 'replies'>, reply: Reply): void {
   const { out, call } = execution;
   const version = call.commands.bytes[call.commands.start] === 3 ? 3 : 2;
   const at = out.reserve(4);
@@ -298,7 +309,7 @@ function addReply(execution: Execution, reply: Reply): void {
   execution.replies++;
 }
 
-function finish({ out, view, replies }: Execution, reply: Span): CommandsOutcome {
+function finish({ out, view, replies }: Pick<Execution, 'out' | 'view' | 'replies'>, reply: Span): CommandsOutcome {
   out.view.setUint32(0, replies, true);
   if (view !== undefined) for (const message of view.messages) appendMessage(out, message);
   reply.point(out.bytes, out.view, 0, out.end);

@@ -21,8 +21,9 @@ const KEPT: Readonly<Record<string, readonly number[]>> = {
     1278819288,
   ],
   collections: [6],
-  // A script that was answered with INDOUBT took effect after the next one of its connection.
-  atomic: [28],
+  // In 128 the pages of a database were freed before its slow script began, which ended the node.
+  // In 28 a script that was answered with INDOUBT took effect after the next one of its connection.
+  atomic: [28, 128],
   // The pull for a RENAME read its root from a buffer that the next operation had overwritten.
   // In 323 the Redis endpoint answered a command that had found damaged memory, and the node went on.
   'redis-collections': [2, 323],

@@ -79,7 +79,8 @@ export abstract class Incidents implements Actor {
   protected ask(connection: RedisConnection, words: Words): Promise<Answer> {
     if (!connection.isReady) return Promise.resolve('void');
     const { journal } = this.context;
-    const text = `${this.#name} at ${connection.host}: ${words.slice(0, 6).join(' ').replace(/\n.*\)/s, '…')}`;
+    const withoutScript = words.map((word) => word.split('\n')[0]);
+    const text = `${this.#name} at ${connection.host}: ${withoutScript.slice(0, 6).join(' ')}`;
     journal.note(words[1], () => text);
     return new Promise((resolve) => {
       connection.send([words.map(padded)], (_, reply) => {
