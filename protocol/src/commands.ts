@@ -50,13 +50,28 @@ export interface CommandsReply {
 /** Size of the fields that precede the reply count in the response to `query` or `execute`: a timestamp and flags. */
 export const COMMANDS_REPLY_FIXED_BYTES: number = STAMP_BYTES + 4;
 
-export function encodeCommands(commands: readonly CommandWords[], version: number): Uint8Array {
+export function encodedCommandsBytes(commands: readonly CommandWords[]): number {
   let length = 1;
   for (const words of commands) length = words.reduce((sum, word) => sum + 4 + word.length, length + 4);
-  const bytes = briefBytes(length);
-  const view = viewOf(bytes);
-  bytes[0] = version;
-  let at = 1;
+  return length;
+}
+
+export function encodeCommands(commands: readonly CommandWords[], version: number): Uint8Array {
+  const bytes = briefBytes(encodedCommandsBytes(commands));
+  writeCommands(bytes, viewOf(bytes), 0, commands, version);
+  return bytes;
+}
+
+/** Encodes commands at `start`, where there is room for `encodedCommandsBytes`. */
+export function writeCommands(
+  bytes: Uint8Array,
+  view: DataView,
+  start: number,
+  commands: readonly CommandWords[],
+  version: number,
+): void {
+  bytes[start] = version;
+  let at = start + 1;
   for (const words of commands) {
     view.setUint32(at, words.length, true);
     at += 4;
@@ -66,7 +81,6 @@ export function encodeCommands(commands: readonly CommandWords[], version: numbe
       at += 4 + word.length;
     }
   }
-  return bytes;
 }
 
 /** Reads the reply to `query` or `execute`. Throws ProtocolError. */

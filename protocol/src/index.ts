@@ -43,8 +43,10 @@ export {
   decodeCommandsReply,
   decodeMessage,
   encodeCommands,
+  encodedCommandsBytes,
   encodeMessage,
   type Message,
+  writeCommands,
 } from './commands.js';
 export * from './counter-entries.js';
 export * from './counter-messages.js';

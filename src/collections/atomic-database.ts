@@ -14,6 +14,7 @@ const [BY_CREATION, BY_EXPIRY, BY_NAME] = ['c', 'e', 'k'];
 const NUMBER_BYTES = 7;
 /** How many expired keys one operation removes, beside those that it uses. */
 const EXPIRED_KEYS_PER_OPERATION = 64;
+const ENTRIES_CACHED_MAX = 32;
 const ABSENT: KeyContent = { value: undefined, expiresAtMs: 0, stamp: { counter: 0, node: 0 } };
 
 export interface AtomicDatabaseOptions {
@@ -33,6 +34,8 @@ export class AtomicDatabase {
   #tree: Tree;
   /** The keys that have got something for which a blocked client may be waiting. */
   readonly #readyKeys: Set<string> = new Set();
+  /** The entries that were used recently; null for an absent key. A script uses the same few keys again and again. */
+  readonly #entries: Map<string, DatabaseEntry | null> = new Map();
   #hasChangedFork = false;
 
   /** This object changes `tree`. */
@@ -49,6 +52,7 @@ export class AtomicDatabase {
   adopt(fork: AtomicDatabase): void {
     if (!fork.#isChanged) return;
     this.#tree = fork.#tree;
+    this.#entries.clear();
     this.#hasChangedFork = true;
     for (const name of fork.#readyKeys) this.#readyKeys.add(name);
   }
@@ -106,6 +110,7 @@ export class AtomicDatabase {
     }
     const entry = DatabaseEntry.of(content, { version: this.#options.version, expiresAtMs, position });
     tree.put(BY_NAME + name, entry.stored);
+    this.#entries.set(name, entry);
     tree.unwrittenBytes += Math.max(0, entry.unwrittenBytes - (before?.unwrittenBytes ?? 0));
     if (mayWakeWaiters(entry.collection?.type, entry.collection?.type !== before?.collection?.type))
       this.#readyKeys.add(name);
@@ -113,6 +118,7 @@ export class AtomicDatabase {
 
   clear(): void {
     this.#tree.cut(0, this.#tree.count);
+    this.#entries.clear();
   }
 
   /** Removes some of the keys that have expired. */
@@ -163,8 +169,13 @@ export class AtomicDatabase {
   }
 
   #entryOf(name: string): DatabaseEntry | undefined {
+    const known = this.#entries.get(name);
+    if (known !== undefined) return known ?? undefined;
     const stored = this.#tree.storedValueOf(BY_NAME + name);
-    return stored === undefined ? undefined : DatabaseEntry.read(stored, this.#options.pages);
+    const entry = stored === undefined ? undefined : DatabaseEntry.read(stored, this.#options.pages);
+    if (this.#entries.size >= ENTRIES_CACHED_MAX) this.#entries.clear();
+    this.#entries.set(name, entry ?? null);
+    return entry;
   }
 
   /** Appends a new key to the order of creation, and returns its position there. */
@@ -178,6 +189,7 @@ export class AtomicDatabase {
 
   #remove(name: string, entry: DatabaseEntry): void {
     this.#tree.delete(BY_NAME + name);
+    this.#entries.set(name, null);
     this.#tree.delete(BY_CREATION + sortableNumber(entry.position));
     this.#removeExpiry(name, entry);
   }

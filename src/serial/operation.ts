@@ -1,4 +1,4 @@
-import { briefBytes, Namespace, Opcode, REGISTER_NUMBER_BYTES, viewOf } from '@memdb/protocol';
+import { briefBytes, Namespace, Opcode, REGISTER_NUMBER_BYTES, spareBuffers, viewOf } from '@memdb/protocol';
 import { Change, Condition, Effect, Expiry, Returns } from '../model/change.js';
 import { POOLED_OPERATION_BUFFER_BYTES_MAX, POOLED_PAXOS_OBJECTS_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
@@ -16,6 +16,9 @@ import { type ResultInEarlierProposal, SerialResult, type SlowScriptRun } from '
  * - `settle` is maintenance by the node itself: it completes an undecided round and deletes an expired value.
  */
 export type SerialOperationKind = 'read' | 'change' | 'query' | 'execute' | 'add' | 'sum' | 'resolve' | 'settle';
+
+/** The least size of an operation's buffer from `spareBuffers`, so that one buffer serves scripts of all usual sizes. */
+const SPARE_BUFFER_BYTES: number = 64 * 1024;
 
 /** The highest connection number that a node embeds in the operation ids it assigns (PROTOCOL.md, "Operation ids"). */
 export const CONNECTION_NUMBER_MAX: number = 2 ** 31 - 1;
@@ -167,10 +170,7 @@ export class SerialOperation {
     const { change } = this;
     change.pointToSame(other.change);
     const length = other.key.length + other.heldBytes;
-    if (length > this.#bytes.length) {
-      const isKept = length <= POOLED_OPERATION_BUFFER_BYTES_MAX;
-      this.#setBuffer(isKept ? new Uint8Array(Math.max(BUFFER_BYTES_MIN, length)) : briefBytes(length));
-    }
+    if (length > this.#bytes.length) this.#setBuffer(bufferFor(length));
     this.#copyIntoBuffer(
       change.value,
       this.#copyIntoBuffer(change.compared, this.#copyIntoBuffer(this.key.pointToSame(other.key), 0)),
@@ -185,6 +185,7 @@ export class SerialOperation {
     this.slow = undefined;
     this.result.clear();
     if (this.#bytes.length <= POOLED_OPERATION_BUFFER_BYTES_MAX) return;
+    spareBuffers.give(this.#bytes);
     this.#setBuffer(new Uint8Array(0));
     for (const span of [this.key, this.change.compared, this.change.value]) span.clear();
   }
@@ -200,6 +201,13 @@ export class SerialOperation {
     span.point(this.#bytes, this.#view, at, span.length);
     return end;
   }
+}
+
+/** Scripts of job queues have tens of kilobytes, and a fresh buffer for each call would keep the collector busy. */
+function bufferFor(length: number): Uint8Array {
+  if (length <= POOLED_OPERATION_BUFFER_BYTES_MAX) return new Uint8Array(Math.max(BUFFER_BYTES_MIN, length));
+  if (length < SPARE_BUFFER_BYTES / 4) return briefBytes(length);
+  return spareBuffers.take(Math.max(SPARE_BUFFER_BYTES, length), 2 * Math.max(SPARE_BUFFER_BYTES, length));
 }
 
 /** A pool of `SerialOperation` objects for reuse, so that requests do not allocate. Hot path. */

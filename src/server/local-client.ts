@@ -2,6 +2,7 @@ import {
   briefCopy,
   type ChangeReply,
   type CommandsReply,
+  type CommandWords,
   Consistency,
   decodeChangeReply,
   decodeCommandsReply,
@@ -9,6 +10,7 @@ import {
   decodeErrorBody,
   decodeScanReply,
   decodeWatchReply,
+  encodedCommandsBytes,
   encodeScanRequest,
   Flag,
   FRAME_HEADER_BYTES,
@@ -28,6 +30,7 @@ import {
   viewOf,
   type WatchReply,
   type WatchRequest,
+  writeCommands,
 } from '@memdb/protocol';
 import type { KeyContent } from '../model/apply-change.js';
 import { COLLECTION_VALUE, readSummary } from '../model/page.js';
@@ -157,10 +160,20 @@ export class LocalClient implements ReplyTarget {
   }
 
   /** Runs encoded Redis commands on a key. Unless `isWrite`, they may only read. */
-  execute(key: Uint8Array, commands: Uint8Array, isWrite: boolean, receiver: ResultReceiver<CommandsReply>): void {
+  execute(
+    key: Uint8Array,
+    commands: readonly CommandWords[],
+    version: number,
+    isWrite: boolean,
+    receiver: ResultReceiver<CommandsReply>,
+  ): void {
     const call = this.#beginCall(isWrite ? Opcode.execute : Opcode.query, decodeCommandsReply, receiver);
     const request = fillKeyRequest(call, Consistency.serial, key, NO_BYTES);
-    SCRATCH_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key).change.value.pointToWholeArray(commands);
+    const length = encodedCommandsBytes(commands);
+    const at = KEY_AND_VALUE_BUFFER.reserve(length);
+    const { bytes, view } = KEY_AND_VALUE_BUFFER;
+    writeCommands(bytes, view, at, commands, version);
+    SCRATCH_OPERATION.reset(isWrite ? 'execute' : 'query', Namespace.key).change.value.point(bytes, view, at, length);
     SCRATCH_OPERATION.key.point(KEY_AND_VALUE_BUFFER.bytes, KEY_AND_VALUE_BUFFER.view, 0, key.length);
     this.#operations.runSerially(request, SCRATCH_OPERATION);
   }

@@ -4,7 +4,7 @@ import {
   type CommandsReply,
   type CommandWords,
   Consistency,
-  encodeCommands,
+  encodedCommandsBytes,
   type KeyChange,
   MemDbError,
   type Message,
@@ -176,9 +176,9 @@ export class NodeDatabase extends ClusterDatabase {
 
   protected sendCommands(key: Uint8Array, commands: readonly CommandWords[], isWrite: boolean): Promise<CommandsReply> {
     const stored = this.withDatabasePrefix(key);
-    const encoded = encodeCommands(commands, this.#selection.version ?? 2);
-    return this.#runOperation(isWrite ? encoded.length : undefined, (receiver) =>
-      this.#client.execute(stored, encoded, isWrite, receiver),
+    const { version = 2 } = this.#selection;
+    return this.#runOperation(isWrite ? encodedCommandsBytes(commands) : undefined, (receiver) =>
+      this.#client.execute(stored, commands, version, isWrite, receiver),
     );
   }
 
