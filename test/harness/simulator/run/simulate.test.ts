@@ -1,7 +1,7 @@
 import test from 'ava';
 import { simulate } from './simulate.js';
 
-// One run of each; `simulate.kept-seeds.long.test.ts` has many.
+// One run of each; `kept-seeds.ts` has many.
 for (const workload of ['default', 'serial', 'counters', 'moves', 'redis-moves']) {
   test(`a simulated cluster keeps all its guarantees under random load and faults: ${workload}`, async (t) => {
     const { broken } = await simulate({ seed: 1, workload });

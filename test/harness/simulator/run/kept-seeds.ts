@@ -1,0 +1,63 @@
+import test from 'ava';
+import { simulate } from './simulate.js';
+
+/** Regression seeds and near misses, by load; `any`: the seed draws the load. */
+const KEPT: Readonly<Record<string, readonly number[]>> = {
+  // In 46 a node asks to join at the very end; in 4161076 a watermark check finds the damage that lost a key.
+  // In 624370 a node that was paused used stale clock readings until its next tick.
+  // In 1278819288 the watermark check read a stamp in which a bit had flipped.
+  // In 20603 a failed cas hid the plain write under an opening; in 20797 a proposer's own disk was full.
+  // In 30371 a node kept filling a partition that it had dropped for the next epoch.
+  // 50764: the check of watch tokens took the purge of an expired value for a missed deletion.
+  any: [
+    ...Array.from({ length: 4 }, (_, index) => index + 1),
+    46,
+    20603,
+    20797,
+    30371,
+    50764,
+    624370,
+    4161076,
+    1278819288,
+  ],
+  collections: [6],
+  // In 128 the pages of a database were freed before its slow script began, which ended the node.
+  // In 28 a script that was answered with INDOUBT took effect after the next one of its connection.
+  atomic: [28, 128],
+  // The pull for a RENAME read its root from a buffer that the next operation had overwritten.
+  // In 323 the Redis endpoint answered a command that had found damaged memory, and the node went on.
+  'redis-collections': [2, 323],
+  counters: [1563891590, 1563891305, 1563891331],
+  // Records never sent to a new replica; data for a reconfiguration aborted while the next epoch was being synced.
+  moves: [822971307, 1500104291],
+  'process-moves': [1],
+  serial: [735970727, 1279034154, 1279034161, 1279034164, 445024020, 445024118, 421],
+  'serial-epochs': [1],
+  'serial-expiry': [4],
+  'serial-forgetting': [1],
+  'serial-moves': [253085646],
+  // Processes were still leaving when their server was configured with them again.
+  servers: [1665973765],
+  // A replica refused a plain write for a serial key, and then purged that key.
+  'short-lived': [2121],
+  'short-lived-redis': [1],
+  'allkeys-lru': [1],
+  watch: [1, 15],
+  'watch-cuts': [1],
+  'watch-moves': [1],
+  // A watch position had skipped the newest version of a key for a later record with an older version.
+  'watch-purge': [25],
+};
+
+/** Declares a test for each of the seeds that `choose` takes from those of a load. */
+export function testKeptSeeds(choose: (seeds: readonly number[]) => readonly number[]): void {
+  for (const [kind, seeds] of Object.entries(KEPT)) {
+    for (const seed of choose(seeds)) {
+      const workload = kind === 'any' ? undefined : kind;
+      const command = `npm run sim --${workload === undefined ? '' : ` --workload ${workload}`} --seed ${seed}`;
+      test.serial(`a simulated cluster keeps all its guarantees with a regression seed: ${command}`, async (t) => {
+        t.deepEqual((await simulate({ seed, workload })).broken, []);
+      });
+    }
+  }
+}
