@@ -156,7 +156,7 @@ export class ServerProcess {
     // A process that lost its data comes back as a new node, and its old node shows as unreachable.
     const away = server.find((node) => node.standing === 'member' && membership?.reachable(node.number) === false);
     const missed = away && `node ${away.number} (${away.address}) of this server cannot be reached`;
-    return { reason: this.#node.ready() ?? missed, isJoining: standing === 'joining' };
+    return { reason: this.#node.notReadyReason() ?? missed, isJoining: standing === 'joining' };
   }
 
   /** Resolves when all Redis connections are answered and closed. */
@@ -241,7 +241,7 @@ export class ServerProcess {
       this.#config = config;
       this.#keys.replaceWith(keys.ring);
       this.#telemetry.setLevel(this.#clusterLogLevel ?? config.log.level);
-      this.#node.reload(config);
+      this.#node.reloadKeysAndLimits(config);
       this.#watchKeysFile();
       for (const message of keys.warnings) this.#warn('config-warning', message);
       this.#telemetry.log('info', 'reloaded', { cause, applied: applied.join(', '), keys: keys.ring.describe() });
@@ -264,7 +264,11 @@ export class ServerProcess {
   async #listenHttp(): Promise<void> {
     const { http } = this.#config.node;
     if (http === undefined || this.#options.supervised !== undefined) return;
-    const health = { live: () => undefined, ready: () => this.#node.ready(), metrics: () => this.metricsText() };
+    const health = {
+      live: () => undefined,
+      ready: () => this.#node.notReadyReason(),
+      metrics: () => this.metricsText(),
+    };
     this.#http = await serveHealth(http, health, this.#tls, this.#addressFlagToSuggest('--http'));
   }
 
@@ -285,7 +289,7 @@ export class ServerProcess {
   /** Polls until the node serves and reports that once. Meanwhile reports what the node waits for. */
   #announceOnceServing(reasonBefore?: string): void {
     if (this.#stopping) return;
-    const reason = this.#node.ready();
+    const reason = this.#node.notReadyReason();
     if (reason !== undefined) {
       if (reason !== reasonBefore) {
         this.#logWhyNotServingYet(reason);

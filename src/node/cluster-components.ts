@@ -168,7 +168,7 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
         watches.onEpoch(next);
       });
       transfers.onEpoch(next);
-      share?.update();
+      share?.recomputeLimits();
       reconfigurer.onEpoch();
     },
   });

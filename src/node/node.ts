@@ -237,7 +237,7 @@ export class Node {
   }
 
   /** Returns the reason why the node is not ready to serve; undefined if it is ready. */
-  ready(): string | undefined {
+  notReadyReason(): string | undefined {
     if (this.#phase !== 'running') return `the node is ${this.#phase}`;
     if (this.#clusterComponents?.membership.admitted === true) {
       const joining = this.#clusterComponents.joining();
@@ -253,7 +253,7 @@ export class Node {
   }
 
   /** Applies the authentication keys and the limits of a reloaded configuration. Other sections need a restart. */
-  reload({ limits }: NodeConfig): void {
+  reloadKeysAndLimits({ limits }: NodeConfig): void {
     redialWithCurrentKey(this.#openLinks, this.#options);
     this.#config = { ...this.#config, limits };
     this.#limits = this.#computeEffectiveLimits();

@@ -32,7 +32,10 @@ export function redisInfoSections(sources: RedisInfoSources): InfoSections {
       ...byteSizeFields('maxmemory', memoryLimit(sources)),
       maxmemory_policy: evictionPolicy(sources),
     }),
-    Persistence: () => ({ loading: node.ready() === undefined ? 0 : 1, aof_enabled: ports.disk === undefined ? 0 : 1 }),
+    Persistence: () => ({
+      loading: node.notReadyReason() === undefined ? 0 : 1,
+      aof_enabled: ports.disk === undefined ? 0 : 1,
+    }),
     Stats: () => ({
       total_connections_received: server.connectionsTotal,
       total_commands_processed: server.commandsTotal,

@@ -37,13 +37,13 @@ export class ProcessStorageQuota {
 
   constructor(options: ProcessStorageQuotaOptions) {
     this.#options = options;
-    this.update();
+    this.recomputeLimits();
   }
 
   /**
    * Recomputes this process's share of the memory and entry limits. Runs every second, and after each topology change.
    */
-  update(): void {
+  recomputeLimits(): void {
     const { totals, store, timers } = this.#options;
     const share = this.#ownFractionOfServerPartitions();
     const lagging = Math.min(
@@ -57,7 +57,7 @@ export class ProcessStorageQuota {
     store.bounds.memoryBytesMax = Math.min(totals.memoryBytesMax, Math.floor(this.#memoryLimitBytes));
     store.bounds.entriesMax = Math.ceil(totals.entriesMax * share);
     this.stop();
-    this.#timer = timers.start(UPDATE_INTERVAL_MS, () => this.update());
+    this.#timer = timers.start(UPDATE_INTERVAL_MS, () => this.recomputeLimits());
   }
 
   stop(): void {

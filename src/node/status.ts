@@ -38,7 +38,7 @@ export interface NodeState {
     | { readonly limits: { report(): LimitReport[] }; readonly purges: { readonly block: PurgeBlock | undefined } }
     | undefined;
   /** Returns the reason why the node is not ready to serve; undefined if it is ready. */
-  ready(): string | undefined;
+  notReadyReason(): string | undefined;
 }
 
 /** The answer to the `status` operation, sent as JSON. */
@@ -50,7 +50,7 @@ export function nodeStatus(node: NodeState): object {
     generation: node.generation,
     ...processStatus(node.process),
     phase: node.phase,
-    ready: node.ready() ?? true,
+    ready: node.notReadyReason() ?? true,
     address: formatAddress(node.address),
     epoch: topology?.epoch ?? 0,
     formats: { known: FORMAT_HIGHEST, offered: highestAllowedFormatVersion(node.config) } satisfies NodeFormats,
@@ -91,7 +91,7 @@ function processStatus(process: HostProcess | undefined): object {
 export function registerGauges(node: NodeState, telemetry: Telemetry): void {
   const { store } = node;
   if (store === undefined) return;
-  telemetry.gauge('ready', '1 while the node serves.', () => (node.ready() === undefined ? 1 : 0));
+  telemetry.gauge('ready', '1 while the node serves.', () => (node.notReadyReason() === undefined ? 1 : 0));
   telemetry.gauge('epoch', 'Topology epoch; 0 before the cluster is formed.', () => node.topology?.epoch ?? 0);
   telemetry.gauge('keys', 'Keys with a value.', () => store.stats().keys);
   telemetry.gauge('tombstones', 'Keys whose newest version is a deletion.', () => store.stats().tombstones);

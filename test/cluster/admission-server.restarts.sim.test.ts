@@ -47,7 +47,7 @@ function assertUnaffected(t: ExecutionContext, run: Running, names: readonly str
   t.deepEqual([...cluster.fatal], []);
   for (const name of names) {
     t.true(world.isRunning(name));
-    t.is(cluster.node(name).ready(), undefined);
+    t.is(cluster.node(name).notReadyReason(), undefined);
     const { swim } = cluster.node(name).membership ?? {};
     for (const other of names) {
       const held = swim?.others.get(cluster.node(other).uuid);
@@ -109,7 +109,7 @@ test('two copies of one directory with the same restart count never both serve',
     world.run(world.nowMs + world.random.below(2000));
     cluster.start(['n1']);
     const both = (): boolean =>
-      ['n1', 'n4'].every((name) => world.isRunning(name) && cluster.node(name).ready() === undefined);
+      ['n1', 'n4'].every((name) => world.isRunning(name) && cluster.node(name).notReadyReason() === undefined);
     t.false(world.runUntil(both, world.nowMs + 10_000));
     t.true(cluster.fatal.size >= 1);
     for (const [, error] of cluster.fatal) t.true(error instanceof MemDbError, error.stack);
@@ -124,7 +124,7 @@ test('a paused node exits when it resumes, if a clone of it was started meanwhil
   world.disk('n4').restore(world.disk('n1').backup());
   cluster.start(['n4']);
   t.true(
-    world.runUntil(() => cluster.node('n4').ready() === undefined, world.nowMs + 20_000),
+    world.runUntil(() => cluster.node('n4').notReadyReason() === undefined, world.nowMs + 20_000),
     cluster.log(),
   );
   world.resume('n1');
@@ -149,7 +149,7 @@ test('an address is free for another node once the one that had it is gone', (t)
   world.run(world.nowMs + 1000);
   cluster.start(['n3'], 'n2');
   t.true(
-    world.runUntil(() => cluster.node('n3').ready() === undefined, world.nowMs + 20_000),
+    world.runUntil(() => cluster.node('n3').notReadyReason() === undefined, world.nowMs + 20_000),
     cluster.log(),
   );
   cluster.start(['n2'], 'n3');
@@ -164,7 +164,7 @@ test('a starting node serves nothing until a majority confirms that its data dir
   cluster.start(['n1']);
   world.run(world.nowMs + 5000);
   t.regex(
-    cluster.node('n1').ready() ?? '',
+    cluster.node('n1').notReadyReason() ?? '',
     /1 more of the members that decide \(3\) to confirm .* new addresses, cluster\.seeds/,
   );
   const { error } = session.get('n1', 'k', LEVEL.one);

@@ -56,7 +56,8 @@ test('initial members that start an hour apart, and other nodes that start earli
   }
   cluster.start(['n2']);
   const isWhole = (): boolean =>
-    cluster.names.every((name) => cluster.node(name).ready() === undefined) && cluster.topology?.pending === undefined;
+    cluster.names.every((name) => cluster.node(name).notReadyReason() === undefined) &&
+    cluster.topology?.pending === undefined;
   t.true(world.runUntil(isWhole, world.nowMs + 60_000), cluster.log());
   cluster.awaitReady();
   t.is(cluster.members.length, 5);

@@ -115,7 +115,7 @@ function isSettled(cluster: SimCluster, name: string, members: number): boolean 
 function join(cluster: SimCluster, name: string): void {
   cluster.start([name]);
   if (!shows(cluster, [name], (other) => isMember(cluster, other), 60_000)) {
-    throw new Error(`${name} is no member: ${cluster.node(name).ready()}\n${cluster.log([name])}`);
+    throw new Error(`${name} is no member: ${cluster.node(name).notReadyReason()}\n${cluster.log([name])}`);
   }
 }
 
@@ -125,10 +125,10 @@ test('a node that starts with an empty directory joins by itself, receives its p
   fill(session, 'n1', 'a');
   cluster.start(['n4']);
   t.true(shows(cluster, [...INITIAL_MEMBERS, 'n4'], (name) => cluster.node(name).topology?.pending !== undefined));
-  t.not(cluster.node('n4').ready(), undefined);
+  t.not(cluster.node('n4').notReadyReason(), undefined);
   t.is(numberOf(cluster, 'n4'), 4);
   t.true(shows(cluster, [...INITIAL_MEMBERS, 'n4'], (name) => isSettled(cluster, name, 4), 60_000));
-  t.is(cluster.node('n4').ready(), undefined);
+  t.is(cluster.node('n4').notReadyReason(), undefined);
   t.deepEqual(shares(cluster, [...INITIAL_MEMBERS, 'n4']), [12, 12, 12, 12]);
   for (const name of [...INITIAL_MEMBERS, 'n4']) t.deepEqual(missing(session, name, 'a'), [], name);
   // The new node counts for quorums: its partitions are still read with two of the others down.
@@ -306,7 +306,7 @@ test('an initial member that lost its disk joins as a new node, and bootstraps n
     world.run(world.nowMs + 5000);
     const [other] = INITIAL_MEMBERS.filter((candidate) => candidate !== name);
     t.is(cluster.node(other).topology?.epoch, 1);
-    t.regex(cluster.node(name).ready() ?? '', /to be admitted/);
+    t.regex(cluster.node(name).notReadyReason() ?? '', /to be admitted/);
     t.is(submit(cluster, other, { kind: 'replace', node: INITIAL_MEMBERS.indexOf(name) + 1 }), undefined);
     t.true(
       shows(cluster, INITIAL_MEMBERS, (initialMember) => isSettled(cluster, initialMember, 3), 60_000),
@@ -330,7 +330,7 @@ test('a joining node reports the unreachable nodes that block its join, before a
   t.true(world.runUntil(isMissed, world.nowMs + 20_000));
   cluster.start(['n4']);
   const says = (what: RegExp): boolean =>
-    world.runUntil(() => what.test(cluster.node('n4').ready() ?? ''), world.nowMs + 20_000);
+    world.runUntil(() => what.test(cluster.node('n4').notReadyReason() ?? ''), world.nowMs + 20_000);
   t.true(says(/^waiting to be admitted .* node 2 \(n2:10000\) cannot be reached: bring it back, .* memdb remove 2/));
   cluster.start(['n2']);
   t.true(shows(cluster, ['n4'], (name) => cluster.node(name).topology?.pending !== undefined));
@@ -338,7 +338,7 @@ test('a joining node reports the unreachable nodes that block its join, before a
   t.true(says(/it holds .* node 2 \(n2:10000\) cannot be reached: .* memdb change abort/));
   cluster.start(['n2']);
   t.true(shows(cluster, ['n4'], (name) => isMember(cluster, name), 60_000));
-  t.is(cluster.node('n4').ready(), undefined);
+  t.is(cluster.node('n4').notReadyReason(), undefined);
 });
 
 test('a reconfiguration whose joining node died stays pending, and can be aborted without that node', (t) => {

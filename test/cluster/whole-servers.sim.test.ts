@@ -44,7 +44,7 @@ test('a process eventually joins alone if the other processes of its server neve
   const { world, servers, cluster } = running([1]);
   servers.processes[0] = 3;
   cluster.start(['n2']);
-  t.true(world.runUntil(() => cluster.node('n2').ready() === undefined, world.nowMs + 60_000));
+  t.true(world.runUntil(() => cluster.node('n2').notReadyReason() === undefined, world.nowMs + 60_000));
 });
 
 test('a multi-process server cannot join while a member runs an older release without multi-process support', (t) => {

@@ -125,6 +125,6 @@ test('transfer.rate limits incoming transfers, and can be changed during one', (
   t.true(perSecond > 16 * 1024 && perSecond < 100 * 1024, `${perSecond} bytes a second`);
   t.not(cluster.node('n1').topology?.pending, undefined);
   stage.agree('transfer.rate', '0');
-  const isDone = (): boolean => cluster.node('n4').ready() === undefined;
+  const isDone = (): boolean => cluster.node('n4').notReadyReason() === undefined;
   t.true(world.runUntil(isDone, world.nowMs + 5000), 'the rest comes at once');
 });

@@ -153,7 +153,7 @@ test('the maximum size of the log is reported among the resource limits, even if
 test('a node at its connection limit reports its health as degraded', (t) => {
   const { cluster, session, health } = started(SMALL);
   const node = cluster.node('n1');
-  node.reload({ ...node.config, limits: { ...node.config.limits, connectionsMax: 1 } });
+  node.reloadKeysAndLimits({ ...node.config, limits: { ...node.config.limits, connectionsMax: 1 } });
   t.is(health().level, 'ok');
   session.set('n1', 'key', 'value');
   t.is(health().level, 'degraded');
@@ -169,7 +169,7 @@ test('a node that the others cannot dial names the address to open, in its log a
   lone.start(['n2'], 'n2', 'closed');
   lone.world.run(20_000);
   t.regex(
-    lone.node('n2').ready() ?? '',
+    lone.node('n2').notReadyReason() ?? '',
     /^node 1 runs, but does not connect to this node at closed:\d+: open that port/,
   );
   t.is(lone.ports('n2').telemetry.logged('address-unreachable'), 1);

@@ -17,7 +17,7 @@ test('initial members started in any order, with long delays, form one cluster e
   const cluster = new SimCluster(world, { nodes: 3 });
   cluster.start(['n3']);
   world.run(60_000);
-  t.regex(cluster.node('n3').ready() ?? '', /not formed/);
+  t.regex(cluster.node('n3').notReadyReason() ?? '', /not formed/);
   cluster.start(['n1']);
   world.run(120_000);
   cluster.start(['n2']);
@@ -37,7 +37,7 @@ test('an initial member that returns with an empty disk bootstraps no second clu
   world.disk('n1').wipe();
   cluster.start(['n1']);
   world.run(world.nowMs + 20_000);
-  t.regex(cluster.node('n1').ready() ?? '', /waiting to be admitted to the cluster of 3 nodes/);
+  t.regex(cluster.node('n1').notReadyReason() ?? '', /waiting to be admitted to the cluster of 3 nodes/);
   t.deepEqual(cluster.node('n2').topology?.clusterId, clusterId);
   t.true(cluster.ports('n1').telemetry.lines.some((line) => line.event === 'founding-waits'));
 });

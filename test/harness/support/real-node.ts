@@ -116,7 +116,7 @@ export class RealNode {
     await new Promise<void>((resolve, reject) =>
       node.start((error) => (error === undefined ? resolve() : reject(error))),
     );
-    await until(() => node.ready() === undefined);
+    await until(() => node.notReadyReason() === undefined);
     return new RealNode(node, ports, telemetry.lines);
   }
 

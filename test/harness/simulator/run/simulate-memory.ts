@@ -133,7 +133,7 @@ class Run {
     const isDone = (): boolean =>
       cluster.members.includes(victim) &&
       cluster.topology?.pending === undefined &&
-      cluster.names.every((name) => cluster.node(name).ready() === undefined);
+      cluster.names.every((name) => cluster.node(name).notReadyReason() === undefined);
     for (const endMs = world.nowMs + REPLACED_MS; world.nowMs < endMs; ) {
       if (isDone()) return;
       await world.play(world.nowMs + 50);

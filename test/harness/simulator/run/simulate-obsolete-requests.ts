@@ -126,7 +126,7 @@ class Run extends IncidentRun<SimWorld> {
   }
 
   #serves(name: string): boolean {
-    const serves = this.world.isRunning(name) && this.cluster.node(name).ready() === undefined;
+    const serves = this.world.isRunning(name) && this.cluster.node(name).notReadyReason() === undefined;
     if (!serves) this.#servesSince.delete(name);
     else if (!this.#servesSince.has(name)) this.#servesSince.set(name, this.world.nowMs);
     return serves;

@@ -98,7 +98,7 @@ class Run extends IncidentRun<SimWorld> {
   }
 
   isServing(name: string): boolean {
-    return this.world.isRunning(name) && this.cluster.node(name).ready() === undefined;
+    return this.world.isRunning(name) && this.cluster.node(name).notReadyReason() === undefined;
   }
 
   /** Checks that a node with a stale or copied identity ends without serving. */

@@ -83,7 +83,10 @@ class Run extends ClientRun {
     world.heal();
     await this.pass(STEP_MS);
     if (fault === 'crash') cluster.start([there]);
-    await this.#until(() => cluster.names.every((name) => cluster.node(name).ready() === undefined), 10 * WAKE_MS);
+    await this.#until(
+      () => cluster.names.every((name) => cluster.node(name).notReadyReason() === undefined),
+      10 * WAKE_MS,
+    );
 
     await this.pass(600);
     const isAsleep = (): boolean => waiters.some(({ pending }) => pending > 0) && this.#hasDecidedElements(hashed);

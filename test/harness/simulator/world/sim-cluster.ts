@@ -225,7 +225,7 @@ export class SimCluster {
     const awaited = names ?? this.#expected;
     const states = awaited.map((name) => {
       const node = this.node(name);
-      return `${name}: ${node.ready() ?? 'ready'} in epoch ${node.topology?.epoch ?? 0}`;
+      return `${name}: ${node.notReadyReason() ?? 'ready'} in epoch ${node.topology?.epoch ?? 0}`;
     });
     throw new Error(`the cluster is not ready after 30 s: ${states.join('; ')}\n${this.log(awaited)}`);
   }
@@ -235,7 +235,7 @@ export class SimCluster {
     return names.every((name) => {
       const node = this.node(name);
       const { membership, topology } = node;
-      if (node.ready() !== undefined || membership === undefined || topology?.epoch !== epoch) return false;
+      if (node.notReadyReason() !== undefined || membership === undefined || topology?.epoch !== epoch) return false;
       const others = topology.nodes.filter((member) =>
         names.some((other) => this.#nodes.get(other)?.uuid === member.uuid),
       );
@@ -288,7 +288,7 @@ export class SimCluster {
 
   /** Makes a node reload its configuration from the current options. */
   reload(name: string): void {
-    this.node(name).reload(this.#config(name, name, name));
+    this.node(name).reloadKeysAndLimits(this.#config(name, name, name));
   }
 
   /** The nodes that `awaitReady` waits for: the initial members, or the current ones once there is an epoch. */

@@ -88,7 +88,7 @@ export class SimServers {
     if (topology?.pending !== undefined || topology?.nodes.length !== names.length) return false;
     if (topology.nodes.some(({ standing }) => standing !== 'member')) return false;
     const serves = (name: string): boolean =>
-      cluster.node(name).ready() === undefined && cluster.node(name).topology?.epoch === topology.epoch;
+      cluster.node(name).notReadyReason() === undefined && cluster.node(name).topology?.epoch === topology.epoch;
     return names.every(serves) && servers.flatMap((server) => this.running(server)).length === names.length;
   }
 
