@@ -19,9 +19,10 @@ test('given a source file, the runner selects the tests named after it, or else 
   t.deepEqual(quick('src/watch/member-logs.ts'), quick('test/watch'));
 });
 
-test('given a folder, the runner selects either its quick tests or its long ones, never both', (t) => {
+test('given a folder, the runner selects each test file in exactly one of the three tiers', (t) => {
   const long = selectTests(repository, 'test/storage', 'long');
-  t.deepEqual([...quick('src/storage'), ...long].sort(), testsIn(repository, 'test/storage'));
+  const extended = selectTests(repository, 'test/storage', 'extended');
+  t.deepEqual([...quick('src/storage'), ...long, ...extended].sort(), testsIn(repository, 'test/storage'));
   t.true(long.length > 0 && long.every((file) => file.endsWith('.long.test.ts')));
 });
 
