@@ -53,7 +53,8 @@ function unreachableNodesAdvice(nodes: readonly NodeSummary[], isPending: boolea
   return `${formatNodeList(nodes)} cannot be reached: bring ${them} back, or, if ${are} gone for good, ${ways.join(', or ')}`;
 }
 
-function formatNodeList(nodes: readonly NodeSummary[]): string {
+/** Nodes by number and address, for a message. */
+export function formatNodeList(nodes: readonly NodeSummary[]): string {
   const names = nodes.slice(0, NODES_LISTED_MAX).map(({ number, address }) => `node ${number} (${address})`);
   if (nodes.length > NODES_LISTED_MAX) names.push(`${nodes.length - NODES_LISTED_MAX} more`);
   return names.join(', ');

@@ -54,7 +54,8 @@ export class ReconfigurationRequests {
     }
     if (opcode === Opcode.epochChange) {
       const older = peer.role === Role.node ? reconfigurer.formatRefusal(peer.features) : undefined;
-      const reason = older ?? reconfigurer.submit(request, isMember);
+      const impossible = isMember ? undefined : reconfigurer.removalRefusal(request);
+      const reason = older ?? impossible ?? reconfigurer.submit(request, isMember);
       // A member knows by itself which nodes are away.
       const hindrance = isMember ? undefined : reconfigurer.blockedReason;
       if (reason === undefined) replies.body(target, opcode, 0, correlation, Buffer.from(hindrance ?? ''));

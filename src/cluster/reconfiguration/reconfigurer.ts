@@ -27,6 +27,7 @@ import type { Epochs } from '../epochs/epochs.js';
 import { formatRefusal, highestCommonFormat } from '../epochs/formats.js';
 import type { PeerLink } from '../links/peer-link.js';
 import { refusalOf, withoutReleasedReplicas } from './epoch-transitions.js';
+import { impossibleRemovalText } from './impossible-removal.js';
 import { isReconfiguration, nextEpoch } from './next-epoch.js';
 import { departingNodesOf, ProgressPoll, replicaNodesAfterReconfiguration } from './progress-poll.js';
 import { isPauseResumeOrAbort, type QueuedRequest, RequestQueue } from './request-queue.js';
@@ -158,6 +159,18 @@ export class Reconfigurer {
   /** Why a node with these negotiated features cannot join; undefined if it supports the cluster's format. */
   formatRefusal(features: number): string | undefined {
     return formatRefusal(this.#options.epochs.current, formatOfFeatures(features));
+  }
+
+  /**
+   * Why an operator's request to remove or replace a dead node could not finish; undefined if it could, and for other
+   * requests. A request that is already queued stays, since it goes on when a node comes back.
+   */
+  removalRefusal(request: WireRequest): string | undefined {
+    const { epochs, reachable } = this.#options;
+    const { current } = epochs;
+    if (!targetsDeadNode(request) || reachable(request.node) || isTakenUp(current, request)) return undefined;
+    const nodes = current.nodes.map((node) => ({ ...node, address: this.#options.addressOf(node) }));
+    return refusalOf(current, request) ?? impossibleRemovalText({ ...current, nodes }, request.node, reachable);
   }
 
   /**

@@ -19,15 +19,19 @@ test.serial(
     await dev.program.printed(/node2 died/);
     await dev.program.printed(/node3 died/);
 
-    const removal = startMemDb(t, ['remove', '2', '--yes'], here);
-    await removal.printed(/without a majority of its nodes .* bring 1 of them back.* memdb salvage/);
-    removal.signal('SIGINT');
-    await removal.ended;
+    const lostMajority = /without a majority of its nodes .* bring 1 of them back.* memdb salvage/;
+    const waiting = startMemDb(t, ['replicate', '2', '--yes'], here);
+    await waiting.printed(lostMajority);
+    waiting.signal('SIGINT');
+    await waiting.ended;
+    const removal = await runMemDb(t, ['remove', '2', '--yes'], here);
+    t.is(removal.code, 1);
+    t.regex(removal.stderr, lostMajority);
     const status = await runMemDb(t, ['status'], here);
     t.regex(status.stdout.toString(), /^health +unavailable/);
-    t.regex(status.stdout.toString(), /^waiting +remove 2 .*memdb change abort/m);
+    t.regex(status.stdout.toString(), /^waiting +replicate 2 .*memdb change abort/m);
     t.regex(status.stdout.toString(), /bring 1 of them back/);
-    t.is((await runMemDb(t, ['change', 'abort', '--yes'], here)).stdout.toString(), 'forgotten: remove 2\n');
+    t.is((await runMemDb(t, ['change', 'abort', '--yes'], here)).stdout.toString(), 'forgotten: replicate 2\n');
     t.notRegex((await runMemDb(t, ['status'], here)).stdout.toString(), /waiting/);
 
     const left = join(directory, '.memdb', 'node1');
