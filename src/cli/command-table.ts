@@ -29,6 +29,7 @@ const commands: ReadonlyMap<string, () => Promise<RegisterCommand>> = new Map([
   ['ring', async () => (await import('./commands/ring.js')).registerRing],
   ['status', async () => (await import('./commands/status.js')).registerStatus],
   ['leave', async () => (await import('./commands/departures.js')).registerLeaveCommand],
+  ['shrink', async () => (await import('./commands/shrink.js')).registerShrink],
   ['remove', async () => (await import('./commands/departures.js')).registerRemoveCommand],
   ['replace', async () => (await import('./commands/departures.js')).registerReplaceCommand],
   ['weigh', async () => (await import('./commands/adjustments.js')).registerWeighCommand],

@@ -2,11 +2,11 @@ import type { ClusterTopology } from '@memdb/client';
 import { type ClusterHealth, clusterHealth, formatOf, type NodeHealth, newestAtomicDatabases } from '@memdb/protocol';
 import { FORMAT_SETTING } from '@memdb/protocol/internal';
 import type { Command } from 'commander';
-import { lostMajorityText } from '../../model/away-text.js';
 import { formatBytesCompact, textTable } from '../../terminal/text-table.js';
 import { addDataOptions, type DataOptions, withClient } from '../cluster/connection.js';
 import { fetchNodeReports, type NodeReports, totalTransferProgress } from '../cluster/nodes.js';
 import type { CliContext } from '../context/cli-context.js';
+import { absenceAdvice } from '../reconfiguration/absence-advice.js';
 import { queuedReconfigurations, reconfigurationName } from '../reconfiguration/queued-requests.js';
 
 const HEALTH_LABELS = { ok: 'healthy', degraded: 'degraded', critical: 'unavailable' } as const;
@@ -25,9 +25,7 @@ export function registerStatus(program: Command, context: CliContext): void {
         reports = await fetchNodeReports(client, topology, options.timeout);
       }
       const status = statusOf(topology, reports);
-      const advice = lostMajorityText(topology.nodes, (node) => status.unreachable.includes(node));
-      const text = statusText(status);
-      context.report.result(status, advice === undefined ? text : `${text}\n${advice}\n`);
+      context.report.result(status, statusText(status) + status.advice.map((text) => `\n${text}\n`).join(''));
     }),
   );
 }
@@ -47,6 +45,7 @@ function statusOf(topology: ClusterTopology, reports: NodeReports) {
     health: HEALTH_LABELS[health.level],
     problems: [...health.problems, ...unready],
     warnings: health.warnings,
+    advice: absenceAdvice(topology, reports),
     epoch: topology.epoch,
     format: formatOf(topology),
     clusterId: Buffer.from(topology.clusterId).toString('hex'),

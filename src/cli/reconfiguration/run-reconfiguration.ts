@@ -23,6 +23,8 @@ export interface ReconfigurationOptions extends DataOptions {
 /** A reconfiguration that the user requests. */
 export interface ReconfigurationPlan {
   readonly request: ClusterChange;
+  /** Further requests. They are sent together with `request`, so that all begin in one reconfiguration. */
+  readonly alongside?: readonly ClusterChange[];
   /** The confirmation prompt; undefined if none is needed. */
   readonly question: string | undefined;
   /** Whether the reconfiguration is complete. Called only after it has begun. */
@@ -49,15 +51,19 @@ export function addReconfigurationOptions(command: Command): Command {
     .option('--no-wait', 'do not wait until it is done: only until it has begun');
 }
 
-/** Requests a reconfiguration and reports its progress until it ends. */
+/**
+ * Requests a reconfiguration and reports its progress until it ends. `plan` gives undefined if there is nothing to do,
+ * and has then reported that.
+ */
 export async function runReconfiguration(
   context: CliContext,
   options: ReconfigurationOptions,
-  plan: (client: Client, topology: ClusterTopology) => ReconfigurationPlan | Promise<ReconfigurationPlan>,
+  plan: (client: Client, topology: ClusterTopology) => ReconfigurationPlan | Promise<ReconfigurationPlan | undefined>,
 ): Promise<void> {
   await withAdmin(context, options, async (client) => {
     const topology = await client.admin.topology();
     const asked = await plan(client, topology);
+    if (asked === undefined) return;
     const { question } = asked;
     if (question !== undefined) await confirm(question, options.yes === true, context);
     context.mayWrite = true;
@@ -89,7 +95,7 @@ class ReconfigurationFollower {
    * the topology at that point.
    */
   async follow(waits: boolean): Promise<ClusterTopology> {
-    const { request, isDone, done, begun } = this.#plan;
+    const { request, alongside = [], isDone, done, begun } = this.#plan;
     const { report } = this.#context;
     const taken = await this.#requestUntilBegun();
     const late = this.#plan.tooLate?.(taken);
@@ -97,7 +103,7 @@ class ReconfigurationFollower {
     let topology = taken;
     while (waits && !isDone(topology)) {
       // A reconfiguration that is neither pending nor complete was aborted.
-      if (isAborted(taken, topology, request)) {
+      if ([request, ...alongside].some((each) => isAborted(taken, topology, each))) {
         throw new CliError('change-aborted', ExitCode.failed, abortedText(topology, request));
       }
       await this.#printProgress(topology);
@@ -110,20 +116,23 @@ class ReconfigurationFollower {
   }
 
   async #requestUntilBegun(): Promise<ClusterTopology> {
-    const { request } = this.#plan;
+    const { request, alongside = [] } = this.#plan;
+    const openIn = (topology: ClusterTopology): ClusterChange[] =>
+      [request, ...alongside].filter((each) => !isTakenUp(topology, each));
     let isAccepted = false;
     for (;;) {
       const topology = await this.#client.admin.topology();
-      if (isTakenUp(topology, request)) return topology;
+      const open = openIn(topology);
+      if (open.length === 0) return topology;
       try {
-        await this.#client.admin.change(request);
+        await Promise.all(open.map((each) => this.#client.admin.change(each)));
         isAccepted = true;
         this.#context.partlyDone = 'the cluster has accepted the change; `memdb status` shows what became of it';
       } catch (error) {
         if (!(error instanceof MemDbError) || !isAccepted) throw error;
         // A repeated request is refused if the reconfiguration has begun meanwhile, or has become impossible.
         const now = await this.#client.admin.topology();
-        if (isTakenUp(now, request)) return now;
+        if (openIn(now).length === 0) return now;
         if (!error.retryable) throw error;
       }
       await this.#printWaitReason(topology);

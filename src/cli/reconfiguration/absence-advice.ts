@@ -1,0 +1,26 @@
+import type { ClusterTopology } from '@memdb/client';
+import { lostMajorityText } from '../../model/away-text.js';
+import type { NodeReports } from '../cluster/nodes.js';
+import { podCountOf, podNamesFrom, type StatefulSet, scaleCommand, statefulSetsOf } from './stateful-set.js';
+
+/** What happened to the nodes that do not answer, and how to undo it. Empty if there is nothing to say. */
+export function absenceAdvice({ nodes }: ClusterTopology, reports: NodeReports): string[] {
+  const isAway = (node: number): boolean => reports.get(node) === undefined;
+  const scaledDown = statefulSetsOf(nodes).flatMap((set) => scaledDownText(set, isAway) ?? []);
+  const lost = lostMajorityText(nodes, isAway);
+  return lost === undefined ? scaledDown : [...scaledDown, lost];
+}
+
+/** Kubernetes scales a StatefulSet down by deleting its last pods. The cluster cannot tell that from their restart. */
+function scaledDownText(set: StatefulSet, isAway: (node: number) => boolean): string | undefined {
+  const running = set.nodes.filter(({ number }) => !isAway(number));
+  if (running.length === 0) return undefined;
+  const [before, now] = [podCountOf(set), podCountOf({ ...set, nodes: running })];
+  if (now === before) return undefined;
+  const [isGone, its] = before - now === 1 ? ['is gone without having', 'its'] : ['are gone without having', 'their'];
+  return (
+    `${podNamesFrom(set, now)} ${isGone} handed over ${its} data. Unless this is a restart, the StatefulSet ${set.name} was scaled down from ${before} pods to ${now}. ` +
+    `Keep the volumes, and undo it: ${scaleCommand(set, before)}. ` +
+    `Then shrink with helm upgrade, or run memdb shrink ${now} before you scale down`
+  );
+}

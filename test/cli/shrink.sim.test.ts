@@ -1,0 +1,124 @@
+import type { Client, ClusterTopology } from '@memdb/client';
+import test from 'ava';
+import { commandsFor } from '../../src/cli/command-table.js';
+import { runCli } from '../../src/cli/program.js';
+import type { CliIo } from '../../src/terminal/cli-io.js';
+import { libraryClient } from '../harness/simulator/actors/connections.js';
+import { SimCluster, type SimClusterOptions } from '../harness/simulator/world/sim-cluster.js';
+import { SimSession } from '../harness/simulator/world/sim-session.js';
+import { SimWorld } from '../harness/simulator/world/sim-world.js';
+import { TEST_KEYS } from '../harness/support/test-keys.js';
+
+const KEYS = Array.from({ length: 30 }, (_, index) => `key-${index}`);
+
+/** A cluster with data, and the command line on it. With `arePods`, it sees the node n1 as the pod memdb-0, and so on. */
+function running(options: SimClusterOptions, arePods = true) {
+  const world = new SimWorld(1);
+  const cluster = new SimCluster(world, options);
+  cluster.start();
+  cluster.awaitReady(cluster.names);
+  const session = new SimSession(cluster);
+  for (const key of KEYS) session.set('n1', key, 'value');
+  const ports = world.createPorts('operator');
+  const asPod = (address: string): string =>
+    address.replace(/^n(\d+)/, (_, number) => `memdb-${Number(number) - 1}.memdb.shop.svc.cluster.local`);
+  const connect = async (): Promise<Client> => {
+    const admin = { key: TEST_KEYS.admin, role: 'admin' } as const;
+    const client = libraryClient(cluster, ports, admin);
+    const topology = client.admin.topology.bind(client.admin);
+    await topology();
+    if (!arePods) return client;
+    client.admin.topology = async (): Promise<ClusterTopology> => {
+      const real = await topology();
+      return { ...real, nodes: real.nodes.map((node) => ({ ...node, address: asPod(node.address) })) };
+    };
+    return client;
+  };
+  const memdb = async (...words: string[]): Promise<{ code: number; text: string }> => {
+    let text = '';
+    const write = (data: string | Uint8Array): void => {
+      text += Buffer.from(data).toString();
+    };
+    const io = {
+      environment: { MEMDB_URL: `memdb://app:${'A'.repeat(43)}@n1:10000` },
+      writeOutput: write,
+      writeError: write,
+      pause: (ms: number) => new Promise<void>((resolve) => ports.timers.start(ms, resolve)),
+    } as Partial<CliIo> as CliIo;
+    const commands = await commandsFor(words);
+    const ended = runCli({ arguments: words, version: '0', io, commandsFor: async () => commands, connect });
+    return { code: await world.settle(ended, world.nowMs + 60_000), text };
+  };
+  const lostKeys = (): string[] => KEYS.filter((key) => session.get('n1', key).value !== 'value');
+  return { world, cluster, session, memdb, lostKeys };
+}
+
+test('memdb shrink lets the last pods leave in one reconfiguration, and can be repeated', async (t) => {
+  const begun = new Set<number | undefined>();
+  const { cluster, memdb, lostKeys } = running({
+    nodes: 5,
+    onLine: (name, { event }) => {
+      if (event === 'epoch') begun.add(cluster.node(name).topology?.pending?.begun);
+    },
+  });
+  t.like(await memdb('shrink', '3'), { code: 2 }, 'nobody can be asked');
+  const { code, text } = await memdb('shrink', '3', '--yes');
+  t.is(code, 0, text);
+  t.regex(
+    text,
+    /memdb-3, memdb-4 left the cluster; .* kubectl scale statefulset memdb --replicas 3 --namespace shop\n$/,
+  );
+  t.deepEqual(cluster.members, ['n1', 'n2', 'n3']);
+  begun.delete(undefined);
+  t.is(begun.size, 1);
+  t.deepEqual(lostKeys(), []);
+  t.regex((await memdb('shrink', '3')).text, /^no pod after the first 3 is a member; it is safe to scale down/);
+});
+
+test('after a scale-down without a handover, status and shrink say how to undo it, and remove is refused', async (t) => {
+  const { cluster, memdb, lostKeys } = running({ nodes: 5 });
+  for (const name of ['n4', 'n5']) cluster.shutDown(name);
+  const undo =
+    /memdb-3, memdb-4 are gone .* from 5 pods to 3\. .* kubectl scale statefulset memdb --replicas 5 --namespace shop\./;
+  const { text } = await memdb('status');
+  t.regex(text, /^health +unavailable/);
+  t.regex(text, undo);
+  t.regex(JSON.parse((await memdb('status', '--json')).text).advice[0], undo);
+  const shrunk = await memdb('shrink', '3', '--yes');
+  t.is(shrunk.code, 1);
+  t.regex(shrunk.text, undo);
+  for (const command of ['remove', 'replace']) {
+    const refused = await memdb(command, '4', '--yes');
+    t.is(refused.code, 1);
+    t.regex(refused.text, /node 4 .*, node 5 .* partitions have too few other replicas .* bring them back/);
+  }
+  t.true(['n1', 'n2', 'n3'].every((name) => cluster.node(name).reconfigurer?.waiting.length === 0));
+
+  cluster.start(['n4', 'n5']);
+  cluster.awaitReady();
+  t.deepEqual(JSON.parse((await memdb('status', '--json')).text).advice, []);
+  t.deepEqual(lostKeys(), []);
+});
+
+test('outside Kubernetes, shrink points to leave', async (t) => {
+  const { memdb } = running({ nodes: 3 }, false);
+  const { code, text } = await memdb('shrink', '3', '--yes');
+  t.is(code, 1);
+  t.regex(text, /no node advertises the name of a pod .* memdb leave NODE/);
+  for (const pods of ['0', '2.5', 'three']) t.is((await memdb('shrink', pods, '--yes')).code, 2);
+});
+
+test('memdb shrink refuses if the data would not fit into the pods that stay', async (t) => {
+  const { cluster, session, memdb } = running({
+    nodes: 6,
+    memoryBytesMax: 2 ** 21,
+    segmentBytes: 2 ** 17,
+    valueBytesMax: 2 ** 14,
+  });
+  for (let key = 0; key < 280; key++) t.is(session.set('n1', `large-${key}`, 'x'.repeat(8000)).error, undefined);
+  const { code, text } = await memdb('shrink', '3', '--yes');
+  t.is(code, 1);
+  t.regex(text, /the data needs .* first raise their memory limit/);
+  t.is(cluster.members.length, 6);
+  t.is((await memdb('shrink', '5', '--yes')).code, 0);
+});
