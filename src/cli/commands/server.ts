@@ -21,6 +21,7 @@ interface ServerOptions {
   readonly set: readonly string[];
   readonly checkConfig?: boolean;
   readonly printConfig?: boolean;
+  readonly clearIfLeft?: boolean;
   readonly parentChannel?: boolean;
   readonly supervised?: boolean;
 }
@@ -56,6 +57,7 @@ function registerServer(program: Command, context: CliContext, run: RunServer): 
     .option('--set <section.key=value>', 'any setting; may be repeated', collectRepeatedOption, [])
     .option('--check-config', 'say what is wrong with configuration and keys, then end')
     .option('--print-config', 'print the configuration in force and where each value comes from, then end')
+    .option('--clear-if-left', 'empty the data directory if its node has left the cluster and has no data, then end')
     .addOption(new Option('--parent-channel').hideHelp())
     .addOption(new Option('--supervised').hideHelp())
     .action(async (options: ServerOptions) => {
@@ -64,6 +66,7 @@ function registerServer(program: Command, context: CliContext, run: RunServer): 
         const loaded = load();
         context.report.result(loaded.config as unknown as JsonValue, printConfig(loaded));
       } else if (options.checkConfig === true) checkConfig(load(), context);
+      else if (options.clearIfLeft === true) await clearDataDirectory(load().config.node.dataDir, context);
       else {
         const { parentChannel: withParent = false, supervised: isSupervised = false } = options;
         context.exitCode = await run({ load, withParent, isSupervised, context });
@@ -77,6 +80,14 @@ function checkConfig(loaded: LoadedConfig, context: CliContext): void {
   const warnings = [...loaded.warnings, ...keys.warnings, ...(tls?.warnings ?? [])];
   for (const warning of warnings) context.report.note(`memdb: warning: ${warning}`);
   context.report.result({ valid: true, warnings }, 'the configuration and the files that it names are valid\n');
+}
+
+async function clearDataDirectory(directory: string, context: CliContext): Promise<void> {
+  const cleared = (await import('../../daemon/left-directory.js')).clearIfLeft(directory);
+  const text = cleared
+    ? `the node of ${directory} had left its cluster; the directory is empty now, and a server there joins as a new node`
+    : `${directory} stays as it is: it is not of a node that has left and has no data`;
+  context.report.result({ directory, cleared }, `${text}\n`);
 }
 
 function configSourcesOf(options: ServerOptions, io: CliIo): ConfigSources {
