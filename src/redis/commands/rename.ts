@@ -19,7 +19,7 @@ const [PULL_CHECKS_MAX, PULL_CHECK_MS] = [3000, 20];
 const NO_SUCH_KEY = 'ERR no such key';
 const SAME_KEY_ERROR = 'ERR source and destination objects are the same';
 const OTHER_DATABASE_ERROR =
-  'ERR COPY cannot enter or leave an atomic database (16 to 255); use memdb export and memdb import';
+  'ERR COPY cannot enter or leave an atomic database (16 to 255); use memdb export, then memdb import FILE';
 
 interface Place {
   readonly database: Database;
