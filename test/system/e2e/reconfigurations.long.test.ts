@@ -19,7 +19,9 @@ test.serial('the CLI adds a node, lets it leave, and removes a dead one', async 
     const { count } = await json('keys', '--timeout', '10s');
     t.is(count, KEYS);
   };
-  for (let key = 0; key < KEYS; key++) t.is((await runMemDb(t, ['set', `k${key}`, 'v'], here)).code, 0);
+  const db = await dev.connect();
+  for (let key = 0; key < KEYS; key++) await db.set(`k${key}`, 'v');
+  await db.close();
 
   const preview = await json('change', 'preview', 'join');
   t.is(preview.copies, 192);
