@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Job, Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
-import type { ConnectionOptions } from './any-node.js';
+import type { SentinelOptions } from './running-cluster.js';
 
 const producers = 32;
 const workers = 4;
@@ -32,7 +32,7 @@ export class JobLedger {
   readonly #errors: Record<string, number> = {};
   #nextJob = 0;
 
-  constructor(options: ConnectionOptions) {
+  constructor(options: SentinelOptions & { readonly db?: number }) {
     const name = `demo-${randomUUID()}`;
     const note = (error: Error): void => this.#note(error);
     const work = async ({ id = '' }: Job): Promise<void> => {

@@ -8,7 +8,6 @@
  * Options: --jobs N (default 20000), --data DIR (default .memdb), --json. The exit code is 1 if a job is lost.
  */
 import { parseArgs } from 'node:util';
-import { anyNode } from './any-node.js';
 import { JobLedger } from './job-ledger.js';
 import { explainFailures, RunningCluster } from './running-cluster.js';
 
@@ -25,15 +24,16 @@ const { values: options } = parseArgs({
 const jobs = Number(options.jobs);
 if (!Number.isSafeInteger(jobs) || jobs < 1) refuse(`--jobs needs a positive integer, not "${options.jobs}"`);
 const cluster = new RunningCluster('job-queue', options.data);
-const { redisUrls } = cluster;
-if (redisUrls.length < 3) refuse('it needs three nodes with Redis ports, so that one may die: use `npm start`');
+const { sentinelOptions } = cluster;
+const nodes = sentinelOptions.sentinels.length;
+if (nodes < 3) refuse('it needs three nodes with Sentinel ports, so that one may die: use `npm start`');
 
 await cluster.startStopped();
-const ledger = new JobLedger({ ...anyNode(redisUrls), db: atomicDatabase });
+const ledger = new JobLedger({ ...sentinelOptions, db: atomicDatabase });
 const killed: (string | null)[] = [];
-for (let turn = 0; turn < redisUrls.length; turn++) {
+for (let turn = 0; turn < nodes; turn++) {
   // Each turn adds its share of the jobs. The node is down during the second third of it.
-  const jobsAt = (part: number): number => Math.round((jobs * (turn + part)) / redisUrls.length);
+  const jobsAt = (part: number): number => Math.round((jobs * (turn + part)) / nodes);
   const adding = ledger.addUpTo(jobsAt(1));
   await ledger.untilAcknowledged(jobsAt(1 / 3));
   killed.push(cluster.kill(turn));

@@ -9,8 +9,6 @@ import { MemDbError } from '@memdb/client';
 
 const memdb = join(import.meta.dirname, '..', 'bin', 'memdb.js');
 const lookMs = 50;
-/** `memdb dev` gives each node a Redis port this far above its own. */
-const redisPortDistance = 200;
 
 interface ClusterNode {
   /** Empty when it is no longer part of the cluster. */
@@ -24,7 +22,16 @@ interface ClusterFile {
   readonly clientUrl: string;
   /** Of one node; null if none has a Redis port. */
   readonly redisUrl: string | null;
+  readonly sentinel?: { readonly name: string; readonly addresses: readonly string[] };
   readonly nodes: readonly ClusterNode[];
+}
+
+/** Options of ioredis, to connect through Sentinel. */
+export interface SentinelOptions {
+  readonly name: string;
+  readonly sentinels: { host: string; port: number }[];
+  readonly password?: string;
+  readonly sentinelPassword?: string;
 }
 
 export class RunningCluster {
@@ -44,17 +51,15 @@ export class RunningCluster {
     return this.#read().clientUrl;
   }
 
-  /** For clients of Redis, one for each node. */
-  get redisUrls(): readonly URL[] {
-    const { redisUrl, nodes } = this.#read();
-    if (redisUrl === null) return [];
-    return nodes
-      .filter(({ id }) => id !== '')
-      .map(({ address }) => {
-        const url = new URL(redisUrl);
-        url.port = String(Number(address.split(':').at(-1)) + redisPortDistance);
-        return url;
-      });
+  /** What `memdb redis-url --sentinel` prints. */
+  get sentinelOptions(): SentinelOptions {
+    const { redisUrl, sentinel } = this.#read();
+    if (redisUrl === null || sentinel === undefined) return { name: '', sentinels: [] };
+    const { password } = new URL(redisUrl);
+    const sentinels = sentinel.addresses
+      .map((address) => new URL(`redis://${address}`))
+      .map(({ hostname, port }) => ({ host: hostname, port: Number(port) }));
+    return { name: sentinel.name, sentinels, password, sentinelPassword: password };
   }
 
   /** The nodes that run. */

@@ -61,6 +61,7 @@ export const Opcode = {
   interest: 0x4a,
   message: 0x4b,
   publish: 0x4c,
+  redisPorts: 0x4f,
   counterAdd: 0x50,
   counterGet: 0x51,
   counterEntries: 0x52,
@@ -156,6 +157,8 @@ export const Feature = {
   answered: 131072,
   /** The peer supports collections and messages: the operations `query`, `execute` and `publish`. */
   collections: 262144,
+  /** The peer understands `redisPorts`, with which a node tells the sentinels where it takes Redis clients. */
+  sentinel: 4194304,
 } as const;
 /** The nine feature bits of the first release, which refuses requests from peers that do not announce them. */
 const FIRST_RELEASE_FEATURES = 511;
@@ -171,7 +174,8 @@ export const FEATURES_KNOWN: number =
   Feature.promises |
   Feature.expiresAt |
   Feature.answered |
-  Feature.collections;
+  Feature.collections |
+  Feature.sentinel;
 
 /** Index of the feature bit with which a node offers cluster format version 2. The next bits offer versions 3 to 9. */
 const FIRST_FORMAT_VERSION_BIT = 24;
@@ -192,6 +196,7 @@ export function formatOfFeatures(features: number): number {
 export function featureOf(opcode: number): number {
   if (opcode === Opcode.change) return Feature.change;
   if (opcode >= Opcode.query && opcode <= Opcode.publish) return Feature.collections;
+  if (opcode === Opcode.redisPorts) return Feature.sentinel;
   if (opcode === Opcode.watch || opcode === Opcode.logNames) return Feature.watch;
   return opcode === Opcode.counterScan ? Feature.counterScan : 0;
 }

@@ -65,8 +65,15 @@ export interface MemDbConfig {
     /** Whether a node with a certificate also accepts connections without TLS. */
     readonly plain: PlainConnections;
   };
-  /** The Redis endpoint; undefined if it is off. */
-  readonly redis: { readonly listen: Address | undefined };
+  readonly redis: {
+    /** The Redis endpoint; undefined if it is off. */
+    readonly listen: Address | undefined;
+    /** Undefined unless it is configured; `advertisedRedisPorts` has the default. */
+    readonly advertise: Address | undefined;
+    /** The Sentinel port; undefined if it is off. */
+    readonly sentinelListen: Address | undefined;
+    readonly sentinelAuth: boolean;
+  };
   /** Settings that only `memdb manager` reads. */
   readonly manager: {
     readonly listen: Address;

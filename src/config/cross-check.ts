@@ -1,5 +1,5 @@
 import { showBytes } from '../model/byte-text.js';
-import { formatAddress, isWildcard } from './address.js';
+import { type Address, formatAddress, isWildcard } from './address.js';
 import type { MemDbConfig } from './config.js';
 import {
   EVICTION_SEGMENTS_MIN,
@@ -119,7 +119,15 @@ export function checkCrossSettingRules(config: MemDbConfig, machine: MachineFact
         'set node.advertise to the address that other nodes and clients reach',
     });
   }
-  const addresses = { 'node.listen': node.listen, 'node.http': node.http, 'redis.listen': redis.listen };
+  if (redis.advertise !== undefined && isWildcard(redis.advertise.host)) {
+    const message = `redis.advertise = "${formatAddress(redis.advertise)}" cannot be dialed: set the address that clients reach`;
+    broken.push({ key: 'redis.advertise', message });
+  }
+  if (redis.sentinelListen !== undefined && redis.listen === undefined) {
+    const message = 'redis.sentinel_listen is set, but redis.listen is "off": Sentinel needs a Redis port to name';
+    broken.push({ key: 'redis.sentinel_listen', message });
+  }
+  const addresses = { 'node.listen': node.listen, ...portsOfWholeServer(config) };
   const listened = Object.entries(addresses).flatMap(([key, address]) =>
     address === undefined ? [] : [{ key, text: formatAddress(address) }],
   );
@@ -157,15 +165,21 @@ export function checkCrossSettingRules(config: MemDbConfig, machine: MachineFact
   return broken.length === 0 && node.processes > 1 ? checkMultiProcessRules(config) : broken;
 }
 
+/** By setting: the addresses that a server listens on once, however many processes it has. */
+function portsOfWholeServer({ node, redis }: MemDbConfig): Record<string, Address | undefined> {
+  return { 'node.http': node.http, 'redis.listen': redis.listen, 'redis.sentinel_listen': redis.sentinelListen };
+}
+
 /** Checks the additional rules for a server with several processes. */
-function checkMultiProcessRules({ node, storage, redis }: MemDbConfig): ViolatedConstraint[] {
+function checkMultiProcessRules(config: MemDbConfig): ViolatedConstraint[] {
+  const { node, storage } = config;
   const { processes, listen, advertise } = node;
   const messages: string[] = [];
   const lastPort = listen.port + processes - 1;
   if (Math.max(listen.port, advertise.port) + processes - 1 > PORT_MAX) {
     messages.push(`needs ports beyond ${PORT_MAX}: choose a lower one for node.listen and node.advertise`);
   }
-  for (const [key, address] of Object.entries({ 'node.http': node.http, 'redis.listen': redis.listen })) {
+  for (const [key, address] of Object.entries(portsOfWholeServer(config))) {
     if (address === undefined || address.port < listen.port || address.port > lastPort) continue;
     if (address.host !== listen.host && !isWildcard(address.host) && !isWildcard(listen.host)) continue;
     messages.push(`takes the ports ${listen.port} to ${lastPort}, and ${key} has ${address.port}: give it another one`);

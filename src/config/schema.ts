@@ -236,6 +236,19 @@ const redisSettings = {
     null,
     'where Redis clients connect; the usual port is 6379',
   ),
+  advertise: redis<Address | null>(
+    'advertise',
+    kind.addressOr('listen'),
+    null,
+    'the address that Sentinel names for this node; by default `listen`, with the host of `node.advertise` for every interface',
+  ),
+  sentinelListen: redis<Address | null>(
+    'sentinel_listen',
+    kind.addressOr('off'),
+    null,
+    'where Redis clients ask for a live node; the usual port is 26379',
+  ),
+  sentinelAuth: redis('sentinel_auth', kind.flag, true, 'whether the Sentinel port asks for the Redis password'),
 };
 
 const managerSettings = {
@@ -303,6 +316,7 @@ export function assembleConfig(read: ReadSetting, machine: MachineFacts): MemDbC
   const cluster = readAll(clusterSettings);
   const storage = readAll(storageSettings);
   const tls = readAll(tlsSettings);
+  const redis = readAll(redisSettings);
   const { certFile, keyFile, ...manager } = readAll(managerSettings);
   return {
     node: {
@@ -325,7 +339,12 @@ export function assembleConfig(read: ReadSetting, machine: MachineFacts): MemDbC
       keyFile: tls.keyFile || undefined,
       caFile: tls.caFile || undefined,
     },
-    redis: { listen: read(redisSettings.listen) ?? undefined },
+    redis: {
+      ...redis,
+      listen: redis.listen ?? undefined,
+      advertise: redis.advertise ?? undefined,
+      sentinelListen: redis.sentinelListen ?? undefined,
+    },
     manager: {
       ...manager,
       grpcListen: manager.grpcListen ?? undefined,

@@ -33,6 +33,15 @@ export function oneOf<const T extends string>(...choices: readonly T[]): Setting
   };
 }
 
+export const flag: SettingKind<boolean> = {
+  allowed: 'true or false',
+  parse: (raw) => {
+    const word = normalizeKeyword(raw);
+    return word === 'on' || word === 'off' ? word === 'on' : undefined;
+  },
+  format: String,
+};
+
 export function integer(minimum: number, maximum: number): SettingKind<number> {
   return {
     allowed: `a whole number from ${minimum} to ${maximum}`,

@@ -16,6 +16,8 @@ export interface NodeTransports {
    * The transport for the Redis port. If it refuses a connection without TLS, it replies with a Redis error message.
    */
   readonly redis: Transport;
+  /** Like `redis`, but always with a listening socket of its own. */
+  readonly sentinel: Transport;
 }
 
 /**
@@ -33,6 +35,7 @@ export function makeTransports(
     return {
       nodes: new TcpTransport({ acceptFailed }),
       redis: new TcpTransport({ acceptFailed, listen: listenRedis }),
+      sentinel: new TcpTransport({ acceptFailed }),
     };
   const { credentials, acceptsPlain } = tls;
   const { failures } = registerTlsMetrics(telemetry, credentials, nowMs);
@@ -47,5 +50,6 @@ export function makeTransports(
         telemetry.log('warn', 'tls-failed', { remote: formatAddress(remote), reason });
       },
     });
-  return { nodes: make(tlsWantedFrame()), redis: make(Buffer.from(REDIS_TLS_REQUIRED_REPLY), listenRedis) };
+  const redisAnswer = Buffer.from(REDIS_TLS_REQUIRED_REPLY);
+  return { nodes: make(tlsWantedFrame()), redis: make(redisAnswer, listenRedis), sentinel: make(redisAnswer) };
 }

@@ -3,6 +3,7 @@ import { formatAddress } from '../config/address.js';
 import type { ConfiguredLogLevel, MemDbConfig } from '../config/config.js';
 import type { KeyRing, SharedKey } from '../config/key-ring.js';
 import type { LoadedConfig } from '../config/load-config.js';
+import { advertisedRedisPorts } from '../config/redis-ports.js';
 import type { Departure } from '../node/departure.js';
 import { ListenFailure } from '../node/listen-failure.js';
 import { createNode, type Node } from '../node/node.js';
@@ -53,6 +54,7 @@ export interface ServerProcessOptions {
   readonly supervised?: {
     readonly part: ServerPart;
     readonly listenRedis: ListenTcp;
+    readonly isRedisPortOpen: () => boolean;
     readonly shareScript: (source: Uint8Array) => Promise<void>;
     /** Drains the whole server. */
     readonly drain: () => void;
@@ -117,6 +119,7 @@ export class ServerProcess {
         : new FileDisk(processDirectory(node.dataDir, supervised?.part.process ?? 1));
     const transports = makeTransports(tls, telemetry, () => this.#clock.wallMs(), supervised?.listenRedis);
     const clientKeys = (): readonly SharedKey[] => this.#keys.all('client');
+    const advertised = advertisedRedisPorts(loaded.config);
     this.#node = createNode({
       clock: this.#clock,
       timers: this.#timers,
@@ -139,6 +142,15 @@ export class ServerProcess {
         transport: transports.redis,
         clientKeys,
         shareScript: supervised?.shareScript,
+        sentinel: advertised.data &&
+          advertised.sentinel && {
+            listen: (supervised?.part.process ?? 1) === 1 ? redis.sentinelListen : undefined,
+            advertise: advertised.data,
+            advertisedHost: advertised.sentinel.host,
+            transport: transports.sentinel,
+            requiresPassword: redis.sentinelAuth,
+            isDataPortOpen: supervised?.isRedisPortOpen ?? (() => true),
+          },
       },
       part: supervised?.part,
       process: new OwnProcess(
@@ -161,8 +173,7 @@ export class ServerProcess {
 
   /** Resolves when all Redis connections are answered and closed. */
   finishRedis(): Promise<void> {
-    const { redis } = this.#node;
-    return new Promise((resolve) => (redis === undefined ? resolve() : redis.closeGracefully(resolve)));
+    return new Promise((resolve) => this.#node.sendRedisClientsAway(resolve));
   }
 
   metricsText(): Promise<string> {

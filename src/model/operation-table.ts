@@ -25,6 +25,7 @@ export type HandlerComponent =
   | 'purge'
   | 'log'
   | 'pressure'
+  | 'sentinel'
   | 'traces'
   | 'epochs'
   | 'transfers'
@@ -103,6 +104,7 @@ const OPERATION_ROWS: Readonly<Record<keyof typeof Opcode, OperationTableRow>> =
   purgeWanted: ['node', 'purge'],
   logNames: ['node', 'log'],
   memoryPressure: ['node', 'pressure'],
+  redisPorts: ['node', 'sentinel'],
   trace: ['node', 'traces'],
   pledge: ['node', 'epochs'],
   announceEpoch: ['node', 'epochs'],

@@ -44,6 +44,7 @@ import { highestAllowedFormatVersion, type NodeConfig, type NodeOptions } from '
 import { type NodeComponents, recoverComponents } from './recovery.js';
 import { makeRedisServer } from './redis.js';
 import { SelfChecks } from './self-checks.js';
+import { MOVE_AWAY_MS, Sentinel } from './sentinel.js';
 import { makeServer, type ServingComponents } from './serving.js';
 import { nodeStatus, registerGauges } from './status.js';
 
@@ -83,6 +84,7 @@ export class Node {
   #servingComponents: ServingComponents | undefined;
   /** The server for Redis clients; undefined if the Redis endpoint is off. */
   #redis: RedisServer | undefined;
+  #sentinel: Sentinel | undefined;
   #selfChecks: SelfChecks | undefined;
   #bootstrap: Bootstrap | undefined;
   /** Membership, replication and the other cluster components; undefined until the cluster is bootstrapped. */
@@ -168,6 +170,10 @@ export class Node {
 
   get redis(): RedisServer | undefined {
     return this.#redis;
+  }
+
+  get sentinel(): Sentinel | undefined {
+    return this.#sentinel;
   }
 
   get keyspace(): Keyspace | undefined {
@@ -271,7 +277,10 @@ export class Node {
     this.#phase = 'draining';
     const server = this.#servingComponents?.server;
     server?.stopAccepting();
-    this.#redis?.stopAccepting();
+    let hasRedisClients = true;
+    this.sendRedisClientsAway(() => {
+      hasRedisClients = false;
+    });
     this.#clusterComponents?.watches.refuseAll(SHUTTING_DOWN_ERROR);
     for (const session of server?.clientSessions ?? [])
       this.#components?.replies.sendGoodbye(session, SHUTTING_DOWN_ERROR);
@@ -280,13 +289,20 @@ export class Node {
     const poll = (): void => {
       const tookMs = clock.monotonicMs() - beganMs;
       const isAnswered =
-        ((this.#clusterComponents?.replication.pending ?? 0) === 0 && (this.#redis?.pending ?? 0) === 0) ||
-        tookMs > this.#limits.requestTimeoutMs;
+        ((this.#clusterComponents?.replication.pending ?? 0) === 0 && !hasRedisClients) ||
+        tookMs > this.#limits.requestTimeoutMs + (this.#sentinel === undefined ? 0 : MOVE_AWAY_MS);
       const isAlone = tookMs > GOODBYE_WAIT_MS || (server?.clientSessions ?? []).length === 0;
       if (isAnswered && isAlone) this.stop(done);
       else this.#drainTimer = timers.start(DRAIN_POLL_MS, poll);
     };
     poll();
+  }
+
+  /** Has the sentinels name other nodes, and then closes each Redis connection once its commands are answered. */
+  sendRedisClientsAway(done: () => void): void {
+    const close = (): void => (this.#redis === undefined ? done() : this.#redis.closeGracefully(done));
+    if (this.#sentinel === undefined) close();
+    else this.#sentinel.withdraw(close);
   }
 
   /** Syncs and closes everything at once. Clients get an unknown outcome for requests that were not yet answered. */
@@ -314,6 +330,7 @@ export class Node {
     this.#clusterComponents?.membership.stop();
     this.#servingComponents?.server.stop();
     this.#redis?.stop();
+    this.#sentinel?.stop();
     this.#servingComponents?.scripts.shutDown();
     const unlock = (error?: Error): void => {
       this.#options.disk?.unlock();
@@ -396,7 +413,21 @@ export class Node {
     this.#redis = server;
     server.listen(redis.listen, (error, bound) => {
       if (error === undefined) telemetry.log('info', 'listening-redis', { address: formatAddress(bound) });
-      done(error && new ListenFailure('redis.listen', redis.listen, error));
+      const { sentinel } = redis;
+      if (error !== undefined || sentinel === undefined || this.#phase !== 'running') {
+        done(error && new ListenFailure('redis.listen', redis.listen, error));
+        return;
+      }
+      this.#sentinel = new Sentinel(this, {
+        ports: this.#options,
+        redis,
+        sentinel,
+        server,
+        peers: serving.redisPorts,
+        turn: this.#turn,
+        connectionsMax: () => this.#limits.connectionsMax,
+      });
+      this.#sentinel.start(done);
     });
   }
 
@@ -476,6 +507,7 @@ export class Node {
       members: topology.nodes.length,
       pending: topology.pending !== undefined,
     });
+    this.#sentinel?.refresh();
     if (memberNumber(topology, this.uuid) === 0) this.#shutDownAfterRemoval(last);
   }
 

@@ -70,6 +70,22 @@ export interface RedisOptions {
   readonly clientKeys: () => readonly { readonly id: string; readonly secret: Uint8Array }[];
   /** Sends a Lua script that a client has loaded to the server's other processes; resolves once they have it. */
   readonly shareScript?: ((source: Uint8Array) => Promise<void>) | undefined;
+  /** Undefined turns Sentinel off. */
+  readonly sentinel?: SentinelOptions | undefined;
+}
+
+/** Options of Sentinel, through which Redis clients find a live node. */
+export interface SentinelOptions {
+  /** Undefined if another process of this server has the Sentinel port. */
+  readonly listen: Address | undefined;
+  /** Where clients reach the Redis port. */
+  readonly advertise: Address;
+  /** The host at which clients reach the Sentinel port. */
+  readonly advertisedHost: string;
+  readonly transport: Transport;
+  readonly requiresPassword: boolean;
+  /** Whether the Redis port accepts connections. A supervisor opens it only once all its processes have started. */
+  readonly isDataPortOpen: () => boolean;
 }
 
 export interface NodeOptions extends NodePorts {

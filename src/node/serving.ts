@@ -1,6 +1,7 @@
 import type { ServerHandshakeOptions } from '@memdb/protocol';
 import type { Bootstrap } from '../cluster/epochs/bootstrap.js';
 import { votersOf } from '../cluster/epochs/epoch-roles.js';
+import { PeerRedisPorts } from '../cluster/gossip/peer-redis-ports.js';
 import { Broker } from '../messages/broker.js';
 import type { Turn } from '../ports/turn.js';
 import { matchesGlob } from '../redis/commands/glob.js';
@@ -42,6 +43,7 @@ export interface ServingComponents {
   readonly snapshots: SnapshotSessions;
   readonly broker: Broker;
   readonly scripts: ScriptLibrary;
+  readonly redisPorts: PeerRedisPorts;
 }
 
 /** Builds the server for clients, administrators and other nodes; it does not listen yet. */
@@ -94,6 +96,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
       preview: (request) => previewReconfigurationAtNode(node, random, request),
     }),
   });
+  const redisPorts = new PeerRedisPorts();
   const peerRequests = new PeerRequests({
     store,
     lamport,
@@ -112,6 +115,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     acceptor: () => admitted()?.replication.serial.acceptor,
     pulls: () => admitted()?.replication.serial.pulls,
     broker,
+    redisPorts,
     antiEntropy: new AntiEntropyResponder(store, replies),
     turn,
     purger: () => cluster()?.replication.purger,
@@ -142,5 +146,5 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     peerRequests,
     onPeer: (peer) => cluster()?.membership.onPeer({ ...peer, uuid: peer.identity }),
   });
-  return { server, operations, snapshots, broker, scripts };
+  return { server, operations, snapshots, broker, scripts, redisPorts };
 }

@@ -21,9 +21,11 @@ import {
   type WireTrace,
   writeCounter,
 } from '@memdb/protocol';
+import { decodeRedisPorts } from '@memdb/protocol/internal';
 import type { Bootstrap } from '../cluster/epochs/bootstrap.js';
 import type { Epochs } from '../cluster/epochs/epochs.js';
 import type { Membership } from '../cluster/gossip/membership.js';
+import type { PeerRedisPorts } from '../cluster/gossip/peer-redis-ports.js';
 import type { PeerRequest } from '../cluster/links/peer-request.js';
 import type { Transfers } from '../cluster/rebalance/transfers.js';
 import type { CounterReplica } from '../counters/replica.js';
@@ -73,6 +75,7 @@ export interface PeerRequestsOptions {
   readonly acceptor: () => SerialAcceptor | undefined;
   readonly pulls: () => MissingPageFetcher | undefined;
   readonly broker: Broker;
+  readonly redisPorts: PeerRedisPorts;
   readonly antiEntropy: AntiEntropyResponder;
   readonly scanPages: () => ScanPages | undefined;
   readonly logPages: () => LogPages | undefined;
@@ -166,6 +169,9 @@ export class PeerRequests {
       case 'pressure':
         if (end - body !== PRESSURE_BYTES) throw new ProtocolError('bad-request', body, 'memoryPressure is cut');
         this.#options.onPressure(pressureNode(view, body), pressureKeys(view, body));
+        return;
+      case 'sentinel':
+        this.#options.redisPorts.onAnnouncement(session, decodeRedisPorts(bytes, view, body, end));
         return;
       case 'self':
         if (opcode === Opcode.topology) this.#onTopologyRequest(session, correlation);

@@ -875,6 +875,8 @@ test('redis-url finds an installed node by its configuration, or by keys file an
     plain: config('*:6379'),
     tls: config('[::1]:6379', '[tls]\ncert = "c"\nkey = "d"\n'),
     off: config('off'),
+    sentinel: config('*:6379', 'sentinel_listen = "*:26379"\nadvertise = "db1:7000"\nsentinel_auth = false\n'),
+    lone: config('off', 'sentinel_listen = "*:26379"\n'),
   };
   const urlOf = async (...words: string[]): Promise<string> => {
     const { text, errors } = await run(['redis-url', ...words], { files, environment: {} });
@@ -890,4 +892,8 @@ test('redis-url finds an installed node by its configuration, or by keys file an
   t.regex(await urlOf('--config', 'plain', '--keys', nodeKeys), /no key of role "client"/);
   t.regex(await urlOf('--config', 'off'), /redis\.listen of the installed node is "off"/);
   t.regex(await urlOf(), /memdb dev starts one/);
+  t.is(await urlOf('--config', 'sentinel'), 'redis://app:PASSWORD@db1:7000');
+  t.regex(await urlOf('--config', 'sentinel', '--sentinel'), /^name +memdb\nsentinels +db1:26379\nusername +app\n/);
+  t.regex(await urlOf('--config', 'plain', '--sentinel'), /redis\.sentinel_listen of the installed node is "off"/);
+  t.regex(await urlOf('--config', 'lone', '--sentinel'), /Sentinel needs a Redis port/);
 });

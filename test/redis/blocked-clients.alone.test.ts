@@ -139,7 +139,7 @@ test.serial('a node that stops ends its waits, and the waiters of the others go 
   for (const [at, key] of keys.entries()) waiters.push(await block(t, nodes[1], `BLPOP ${key} 0`, at + 1));
   const ended = await block(t, nodes[2], 'BLPOP last0 0');
   await new Promise((resolve) => nodes[2].node.drain(resolve));
-  t.regex(`${await ended.reply}`, /^-UNBLOCKED/);
+  await t.throwsAsync(ended.reply, undefined, 'the connection closes without a reply');
   await (await connectionAt(t, nodes[0])).ask(...keys.map((key) => `RPUSH ${key} job`));
   t.deepEqual(
     await Promise.all(waiters.map(({ reply }) => reply)),

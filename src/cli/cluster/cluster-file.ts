@@ -40,12 +40,22 @@ export interface ClusterFileGrpc {
   readonly token: string;
 }
 
+/** The sentinels, at which Redis clients ask for a live node. */
+export interface ClusterFileSentinel {
+  /** The master name to ask for. */
+  readonly name: string;
+  /** The "host:port" of each sentinel. */
+  readonly addresses: readonly string[];
+}
+
 /** `DIR/cluster.json`: present while a development cluster runs, written once every node is serving. */
 export interface ClusterFile {
   readonly clientUrl: string;
   readonly adminUrl: string;
   /** The connection URL for Redis clients; null if no node has a Redis port. */
   readonly redisUrl: string | null;
+  /** Absent if no node has a Sentinel port. */
+  readonly sentinel?: ClusterFileSentinel;
   readonly manager: ClusterFileManager | null;
   /** The HTTP data endpoint. The manager serves it, so it is absent if no manager runs. */
   readonly http?: ClusterFileHttp;
@@ -68,14 +78,22 @@ export function parseClusterFile(text: string): ClusterFile | undefined {
   }
   if (!hasStrings(value, 'clientUrl', 'adminUrl')) return undefined;
   // Earlier versions wrote no `redisUrl`.
-  const { clientUrl, adminUrl, redisUrl = null, manager, http, grpc, nodes } = value;
+  const { clientUrl, adminUrl, redisUrl = null, sentinel, manager, http, grpc, nodes } = value;
   if (redisUrl !== null && typeof redisUrl !== 'string') return undefined;
   if (!Array.isArray(nodes) || !nodes.every(isNode) || !(manager === null || isManager(manager))) return undefined;
   const data = {
     ...(hasStrings(http, 'url', 'token') && { http }),
     ...(hasStrings(grpc, 'address', 'token') && { grpc }),
   };
-  return { clientUrl, adminUrl, redisUrl, manager, ...data, nodes };
+  return { clientUrl, adminUrl, redisUrl, ...(isSentinel(sentinel) && { sentinel }), manager, ...data, nodes };
+}
+
+function isSentinel(value: unknown): value is ClusterFileSentinel {
+  return (
+    hasStrings(value, 'name') &&
+    Array.isArray(value.addresses) &&
+    value.addresses.every((one) => typeof one === 'string')
+  );
 }
 
 function isManager(value: unknown): value is ClusterFileManager {

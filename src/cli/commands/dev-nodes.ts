@@ -53,7 +53,7 @@ async function addNode(directory: string, context: CliContext): Promise<void> {
   files.writeNodeConfig(plan, plans);
   await runAttachedNode(plan, files, context, (node, serving) => {
     const entry = node.describe(serving);
-    files.addToCluster(entry);
+    files.addToCluster(entry, plan);
     const url = dataOption(directory) && ` --url '${files.readCluster()?.adminUrl}'`;
     const text = `${plan.name} has joined at ${entry.address} (process ${node.pid}); Ctrl-C stops it, memdb leave ${serving.number}${url} lets it go\n`;
     context.report.result({ ...serving, name: plan.name, address: entry.address, pid: node.pid }, text);

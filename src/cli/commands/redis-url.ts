@@ -1,14 +1,17 @@
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { isWildcard } from '../../config/address.js';
+import { type Address, formatAddress, parseAddress } from '../../config/address.js';
 import { type KeyRing, parseKeys, type SharedKey } from '../../config/key-ring.js';
+import { advertisedRedisPorts } from '../../config/redis-ports.js';
+import { redisPassword } from '../../redis/endpoint/password.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
 import type { CliIo } from '../../terminal/cli-io.js';
 import { defaultConfigFile } from '../../terminal/config-sources.js';
+import { textTable } from '../../terminal/text-table.js';
 import { asText } from '../../terminal/value-text.js';
 import { defaultDataDirectory, keysFileName } from '../cluster/cluster-file.js';
 import { runningDevCluster } from '../cluster/connection.js';
-import { readInstalledNode } from '../cluster/installed-node.js';
+import { type InstalledNode, readInstalledNode } from '../cluster/installed-node.js';
 import { redisUrl } from '../cluster/redis-url.js';
 import type { CliContext } from '../context/cli-context.js';
 
@@ -20,6 +23,15 @@ interface RedisUrlOptions {
   readonly address?: string;
   readonly tls?: true;
   readonly key?: string;
+  readonly sentinel?: true;
+}
+
+/** What a client needs to connect through Sentinel. */
+interface SentinelAccess {
+  readonly name: string;
+  readonly sentinels: readonly Address[];
+  readonly key: SharedKey;
+  readonly tls: boolean;
 }
 
 /** `memdb redis-url`: prints the connection URL for Redis clients. */
@@ -34,8 +46,17 @@ export function registerRedisUrl(program: Command, context: CliContext): void {
     .option('--address <host:port>', 'where clients connect, if that is not redis.listen')
     .option('--tls', 'clients connect with TLS, as they do where the configuration names a certificate')
     .option('--key <id>', 'connect with this client key (default: the first one)')
+    .option(
+      '--sentinel',
+      'print what a client needs to find a live node through Sentinel; --address is then a sentinel',
+    )
     .action((options: RedisUrlOptions) => {
-      const isOfDev = Object.keys(options).every((option) => option === 'key');
+      const isOfDev = Object.keys(options).every((option) => option === 'key' || option === 'sentinel');
+      if (options.sentinel === true) {
+        const ofDev = isOfDev ? sentinelsOfDevCluster(options.key, context.io) : undefined;
+        printSentinels(ofDev ?? sentinelOfInstalledNode(options, context), context);
+        return;
+      }
       const url =
         (isOfDev ? redisUrlOfDevCluster(options.key, context.io) : undefined) ??
         redisUrlOfInstalledNode(options, context.io);
@@ -57,11 +78,64 @@ function redisUrlOfDevCluster(keyId: string | undefined, io: CliIo): string | un
   if (url === undefined) return undefined;
   // The stored URL has the key from when the cluster started, which may have been rotated since.
   const { hostname: host, port } = new URL(url);
-  const keys = parseKeys(devKeysFile, asText(io.readFile(devKeysFile)) ?? '');
-  return redisUrl(findKey(keys, keyId), { host, port: Number(port) }, false);
+  return redisUrl(devKey(keyId, io), { host, port: Number(port) }, false);
 }
 
-function redisUrlOfInstalledNode(options: RedisUrlOptions, io: CliIo): string {
+function devKey(keyId: string | undefined, io: CliIo): SharedKey {
+  return findKey(parseKeys(devKeysFile, asText(io.readFile(devKeysFile)) ?? ''), keyId);
+}
+
+/** The sentinels of the running development cluster; undefined if none runs. */
+function sentinelsOfDevCluster(keyId: string | undefined, io: CliIo): SentinelAccess | undefined {
+  const cluster = runningDevCluster(io);
+  if (cluster === undefined) return undefined;
+  if (cluster.sentinel === undefined) {
+    const message =
+      'the development cluster that runs here has no Sentinel, since its ports were in use or an earlier version started it: stop it, and start it again with memdb dev, on another --port if they are still in use';
+    throw new CliError('no-redis', ExitCode.failed, message);
+  }
+  const { name, addresses } = cluster.sentinel;
+  return { name, sentinels: addresses.flatMap((text) => parseAddress(text) ?? []), key: devKey(keyId, io), tls: false };
+}
+
+function sentinelOfInstalledNode(options: RedisUrlOptions, { io, report }: CliContext): SentinelAccess {
+  const { address: given, ...others } = options;
+  const { config, keys } = requireInstalledNode(others, io);
+  const address = given === undefined ? advertisedRedisPorts(config).sentinel : parseAddress(given);
+  if (address === undefined && given !== undefined)
+    throw new CliError('usage', ExitCode.usage, '--address must be "host:port", as in 10.0.0.1:26379');
+  if (address === undefined) {
+    const message =
+      'redis.sentinel_listen of the installed node is "off". Set it on every node, as in "0.0.0.0:26379", and restart them; or pass --address if the node has that setting from elsewhere';
+    throw new CliError('no-redis', ExitCode.failed, message);
+  }
+  report.note("memdb: give clients the other nodes' sentinels too, so that they can start while this one is down");
+  const tls = options.tls ?? config.tls.certFile !== undefined;
+  return { name: config.cluster.name, sentinels: [address], key: findKey(keys, options.key), tls };
+}
+
+function printSentinels({ name, sentinels, key, tls }: SentinelAccess, { report }: CliContext): void {
+  const password = redisPassword(key.secret);
+  const rows = [
+    ['name', name],
+    ['sentinels', sentinels.map(formatAddress).join(',')],
+    ['username', key.id],
+    ['password', password],
+    ['sentinel-password', password],
+    ['tls', `${tls}`],
+  ];
+  const document = {
+    name,
+    sentinels: sentinels.map((one) => ({ ...one })),
+    username: key.id,
+    password,
+    sentinelPassword: password,
+    tls,
+  };
+  report.result(document, textTable(rows));
+}
+
+function requireInstalledNode(options: RedisUrlOptions, io: CliIo): InstalledNode {
   const named = [
     { option: 'keys', key: 'auth.keys_file', value: options.keys },
     { option: 'address', key: 'redis.listen', value: options.address },
@@ -75,13 +149,20 @@ function redisUrlOfInstalledNode(options: RedisUrlOptions, io: CliIo): string {
         : `the development cluster takes no option but --key (its keys are in ${devKeysFile})`;
     throw new CliError('no-redis', ExitCode.failed, `there is no node in /etc/memdb, and ${dev}; or ${otherwise}`);
   }
-  const { redis, node, tls } = installed.config;
-  if (redis.listen === undefined) {
+  return installed;
+}
+
+function redisUrlOfInstalledNode(options: RedisUrlOptions, io: CliIo): string {
+  const installed = requireInstalledNode(options, io);
+  const { redis, tls } = installed.config;
+  // `--address` has become `redis.listen`, and overrides `redis.advertise`.
+  const advertise = options.address === undefined ? redis.advertise : undefined;
+  const address = advertisedRedisPorts({ ...installed.config, redis: { ...redis, advertise } }).data;
+  if (address === undefined) {
     const message =
       'clients of Redis cannot connect: redis.listen of the installed node is "off". Set it, as in "127.0.0.1:6379", and restart the node; or pass --address if the node has that setting from elsewhere';
     throw new CliError('no-redis', ExitCode.failed, message);
   }
-  const address = isWildcard(redis.listen.host) ? { ...redis.listen, host: node.advertise.host } : redis.listen;
   return redisUrl(findKey(installed.keys, options.key), address, options.tls ?? tls.certFile !== undefined);
 }
 

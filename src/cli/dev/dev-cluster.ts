@@ -8,7 +8,7 @@ import type { CliContext } from '../context/cli-context.js';
 import type { DevFiles } from './dev-files.js';
 import { DevManager } from './dev-manager.js';
 import { DevNode } from './dev-node.js';
-import { type DevManagerPlan, type DevNodePlan, redisUrlFor, urlFor } from './dev-plan.js';
+import { type DevManagerPlan, type DevNodePlan, redisUrlFor, sentinelsOf, urlFor } from './dev-plan.js';
 import { commandName, nodeDiedMessage, restartText } from './dev-text.js';
 
 export interface DevClusterOptions {
@@ -48,10 +48,12 @@ export class DevCluster {
     manager.catch(() => {});
     const serving = await Promise.all(this.#nodes.map((node) => node.ready));
     const members = this.#nodes.filter(({ hasDeparted }) => !hasDeparted).map(({ plan }) => plan);
+    const sentinel = sentinelsOf(members);
     const cluster: ClusterFile = {
       clientUrl: urlFor('client', keys, members),
       adminUrl: urlFor('admin', keys, members),
       redisUrl: redisUrlFor(keys, members),
+      ...(sentinel && { sentinel }),
       ...(await manager),
       nodes: this.#nodes.map((node, offset) => node.describe(serving[offset])),
     };

@@ -22,6 +22,7 @@ import {
   managerConfigText,
   managerTokenName,
   nodeConfigText,
+  sentinelsOf,
 } from './dev-plan.js';
 
 /** The lock that `memdb dev`, `memdb dev start` and `memdb dev add` take to change `cluster.json`. */
@@ -121,9 +122,13 @@ export class DevFiles {
     });
   }
 
-  /** Adds a node to `cluster.json`. Does nothing if the cluster is not running. */
-  addToCluster(node: ClusterFileNode): void {
-    this.#updateClusterFileIfRunning((cluster) => ({ ...cluster, nodes: [...cluster.nodes, node] }));
+  /** Adds a node and its sentinel to `cluster.json`. Does nothing if the cluster is not running. */
+  addToCluster(node: ClusterFileNode, plan: DevNodePlan): void {
+    const added = sentinelsOf([plan]);
+    this.#updateClusterFileIfRunning((cluster) => {
+      const addresses = [...(cluster.sentinel?.addresses ?? []), ...(added?.addresses ?? [])];
+      return { ...cluster, ...(added && { sentinel: { ...added, addresses } }), nodes: [...cluster.nodes, node] };
+    });
   }
 
   recordManagerExit(): void {

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { type Address, formatAddress, parseAddress } from '../../config/address.js';
 import { formatSecret, type KeyRing, type KeyRole, type SharedKey } from '../../config/key-ring.js';
 import { CliError, ExitCode } from '../../terminal/cli-error.js';
-import type { ClusterFileNode } from '../cluster/cluster-file.js';
+import type { ClusterFileNode, ClusterFileSentinel } from '../cluster/cluster-file.js';
 import { redisUrl } from '../cluster/redis-url.js';
 
 const loopback = '127.0.0.1';
@@ -11,6 +11,8 @@ const httpPortDistance = 100;
 export const devNodesMax: number = httpPortDistance;
 /** A node's Redis port is this far above its data port. */
 const redisPortDistance = 200;
+const sentinelPortDistance = 300;
+const devClusterName = 'dev';
 export const portMax = 65_535;
 
 /** The options of `memdb dev` that determine the ports and directories of its nodes. */
@@ -31,6 +33,8 @@ export interface DevNodePlan {
   readonly http: Address;
   /** The address for Redis clients; undefined if the port is not available. */
   readonly redis: Address | undefined;
+  /** The address of Sentinel; undefined if the port is not available, or `redis` is not. */
+  readonly sentinel: Address | undefined;
   readonly dataDir: string;
   readonly logFile: string;
   readonly configFile: string;
@@ -65,7 +69,7 @@ export function managerConfigText(plan: DevManagerPlan, nodes: readonly DevNodeP
   const seeds = nodes.map((node) => JSON.stringify(formatAddress(node.address))).join(', ');
   return `# Written by \`memdb dev\` at each start; edits do not last. MEMDB_LOG_... does.
 [cluster]
-name = "dev"
+name = "${devClusterName}"
 seeds = [${seeds}]
 
 [auth]
@@ -80,8 +84,8 @@ data_token_file = ${JSON.stringify(join(directory, dataTokenName))}
 }
 
 /**
- * Assigns ports and paths to the nodes. Node i listens on `port` + i − 1; its HTTP port is 100 higher and its Redis
- * port 200 higher. Its files are in `DIR/node<i>`.
+ * Assigns ports and paths to the nodes. Node i listens on `port` + i − 1; its HTTP port is 100 higher, its Redis
+ * port 200 and its Sentinel port 300. Its files are in `DIR/node<i>`.
  */
 export function planNodes(choice: DevLayoutOptions): DevNodePlan[] {
   const lastPort = choice.port + httpPortDistance + choice.nodes - 1;
@@ -100,7 +104,7 @@ export function planNodes(choice: DevLayoutOptions): DevNodePlan[] {
       index: offset + 1,
       address,
       http: { host: loopback, port: choice.port + httpPortDistance + offset },
-      redis: redisAddressOf(address),
+      ...redisAddressesOf(address),
     };
   });
 }
@@ -112,7 +116,7 @@ export function planFromClusterFile(index: number, entry: ClusterFileNode): DevN
   if (address === undefined || http === undefined) {
     throw new CliError('cluster-file-invalid', ExitCode.failed, `cluster.json holds no valid address for node${index}`);
   }
-  return { ...nodeFilePaths(`node${index}`, entry.dataDir), index, address, http, redis: redisAddressOf(address) };
+  return { ...nodeFilePaths(`node${index}`, entry.dataDir), index, address, http, ...redisAddressesOf(address) };
 }
 
 /** The Redis port that belongs to a node's data address. The result may exceed the highest valid port. */
@@ -120,9 +124,14 @@ export function redisPortOf(address: Address): number {
   return address.port + redisPortDistance;
 }
 
-function redisAddressOf(address: Address): Address | undefined {
-  const port = redisPortOf(address);
-  return port > portMax ? undefined : { host: loopback, port };
+/** Like `redisPortOf`, for the Sentinel port. */
+export function sentinelPortOf(address: Address): number {
+  return address.port + sentinelPortDistance;
+}
+
+function redisAddressesOf(address: Address): Pick<DevNodePlan, 'redis' | 'sentinel'> {
+  const at = (port: number): Address | undefined => (port > portMax ? undefined : { host: loopback, port });
+  return { redis: at(redisPortOf(address)), sentinel: at(sentinelPortOf(address)) };
 }
 
 function nodeFilePaths(
@@ -146,7 +155,7 @@ http = ${JSON.stringify(formatAddress(plan.http))}
 host = ${JSON.stringify(plan.name)}
 
 [cluster]
-name = "dev"
+name = "${devClusterName}"
 seeds = [${seeds}]
 founders = ${all.length}
 
@@ -155,6 +164,7 @@ keys_file = ${JSON.stringify(keysFileOf(directory))}
 
 [redis]
 listen = ${JSON.stringify(plan.redis === undefined ? 'off' : formatAddress(plan.redis))}
+sentinel_listen = ${JSON.stringify(plan.sentinel === undefined ? 'off' : formatAddress(plan.sentinel))}
 `;
 }
 
@@ -184,6 +194,12 @@ export function urlFor(role: 'client' | 'admin', keys: KeyRing, nodes: readonly 
 export function redisUrlFor(keys: KeyRing, nodes: readonly DevNodePlan[]): string | null {
   const address = nodes.find(({ redis }) => redis !== undefined)?.redis;
   return address === undefined ? null : redisUrl(firstKey('client', keys), address, false);
+}
+
+/** What Redis clients need to use the sentinels of these nodes; undefined if none has a Sentinel port. */
+export function sentinelsOf(nodes: readonly DevNodePlan[]): ClusterFileSentinel | undefined {
+  const addresses = nodes.flatMap(({ sentinel }) => (sentinel === undefined ? [] : [formatAddress(sentinel)]));
+  return addresses.length === 0 ? undefined : { name: devClusterName, addresses };
 }
 
 function firstKey(role: KeyRole, keys: KeyRing): SharedKey {

@@ -1,7 +1,7 @@
 import type { CliIo } from '../../terminal/cli-io.js';
 import { shellWord } from '../../terminal/text-table.js';
 import { type ClusterFile, defaultDataDirectory } from '../cluster/cluster-file.js';
-import { type DevNodePlan, portMax, redisPortOf } from './dev-plan.js';
+import { type DevNodePlan, portMax, redisPortOf, sentinelPortOf } from './dev-plan.js';
 
 /**
  * The command to show in advice for running this program. `npx memdb` is suggested only where it resolves to this
@@ -53,8 +53,9 @@ Logs: ${directory}/node1/memdb.log and so on. Ctrl-C stops everything; the data 
 `;
 }
 
-/** Explains why a running node has no Redis port. */
-export function noRedisPortMessage({ name, address }: DevNodePlan): string {
+/** Explains why a running node has no Redis port, or no Sentinel port. */
+export function noRedisPortMessage({ name, address, redis }: DevNodePlan): string {
+  if (redis !== undefined) return `memdb: ${name} has no Sentinel port: ${portProblem(sentinelPortOf(address))}`;
   return `memdb: clients of Redis cannot connect to ${name}: ${portProblem(redisPortOf(address))}`;
 }
 

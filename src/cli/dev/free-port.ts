@@ -2,11 +2,13 @@ import { TcpTransport } from '../../platform/network/tcp-transport.js';
 import type { Address } from '../../ports/transport.js';
 import type { DevManagerPlan, DevNodePlan } from './dev-plan.js';
 
-/** Drops the Redis endpoint from a node's plan if its port is in use or is `managerPort`. */
+/** Drops the Redis endpoint and Sentinel from a node's plan if their port is in use or is the manager's. */
 export async function withFreeRedisPort(plan: DevNodePlan, managerPort?: number): Promise<DevNodePlan> {
-  const { redis } = plan;
-  const isFree = redis !== undefined && redis.port !== managerPort && (await canListen(redis));
-  return isFree ? plan : { ...plan, redis: undefined };
+  const isFree = async (address: Address | undefined): Promise<boolean> =>
+    address !== undefined && address.port !== managerPort && (await canListen(address));
+  if (!(await isFree(plan.redis))) return { ...plan, redis: undefined, sentinel: undefined };
+  const isGrpcPort = managerPort !== undefined && plan.sentinel?.port === managerPort + 1;
+  return !isGrpcPort && (await isFree(plan.sentinel)) ? plan : { ...plan, sentinel: undefined };
 }
 
 /** Drops the gRPC endpoint from the manager's plan if its port is in use or is planned for a node. */

@@ -28,6 +28,8 @@ export interface SupervisorCalls {
   report(report: NodeReport): void;
   /** Asks the supervisor to drain and stop the whole server, because an administrator asked this node to drain. */
   drain(nothing: undefined): void;
+  /** Resolves once the supervisor accepts Redis connections. */
+  whenRedisPortOpens(nothing: undefined): Promise<void>;
   /** Passes a Lua script to the server's other processes. Resolves when they all have it. */
   shareScript(source: Uint8Array): Promise<void>;
 }

@@ -32,6 +32,10 @@ export async function runProcess(context: ProcessContext): Promise<ExitCode> {
     onGone: (callback) => void process.once('disconnect', callback),
     close: () => {},
   };
+  let isRedisPortOpen = false;
+  void supervisor.call('whenRedisPortOpens', undefined).then(() => {
+    isRedisPortOpen = true;
+  });
   try {
     server = new ServerProcess({
       loaded: first,
@@ -42,6 +46,7 @@ export async function runProcess(context: ProcessContext): Promise<ExitCode> {
       supervised: {
         part: first.part,
         listenRedis: redis.listen,
+        isRedisPortOpen: () => isRedisPortOpen,
         shareScript: async (source) => await supervisor.call('shareScript', source),
         drain: () => void supervisor.call('drain', undefined),
       },

@@ -55,7 +55,8 @@ export class SupervisedProcess {
         if (said.kind === 'serving') options.onServing();
       }
     };
-    const { assignment, drain, shareScript } = options;
-    this.calls = new RemoteCalls(child.channel, { assignment, report, drain, shareScript } satisfies SupervisorCalls);
+    const { assignment, drain, shareScript, whenRedisPortOpens } = options;
+    const calls: SupervisorCalls = { assignment, report, drain, shareScript, whenRedisPortOpens };
+    this.calls = new RemoteCalls(child.channel, calls);
   }
 }

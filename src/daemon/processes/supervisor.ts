@@ -59,6 +59,10 @@ export class Supervisor {
   #config: MemDbConfig;
   #phase: 'starting' | 'running' | 'stopping' = 'starting';
   #redis: TcpListener | undefined;
+  #onRedisPortOpen: () => void = () => {};
+  readonly #redisPortOpened: Promise<void> = new Promise((resolve) => {
+    this.#onRedisPortOpen = resolve;
+  });
   #connections = 0;
   #hasServed = false;
 
@@ -118,6 +122,7 @@ export class Supervisor {
     if (this.#phase !== 'starting') return;
     if (redis.listen !== undefined) await this.#listenRedis(redis.listen);
     if (this.#isStopping()) return;
+    this.#onRedisPortOpen();
     this.#phase = 'running';
     notifyReady();
     this.#announceServing();
@@ -185,6 +190,7 @@ export class Supervisor {
         this.#stopAllProcesses('an administrator asked');
         this.#stop.request();
       },
+      whenRedisPortOpens: () => this.#redisPortOpened,
       shareScript: async (source) => {
         const others = this.#runningProcesses().filter((each) => each !== launched);
         await Promise.all(others.map(({ calls }) => withTimeout(calls.call('addScript', source))));

@@ -55,6 +55,7 @@ export function serverCommands(commands: () => ReadonlyMap<string, Command>): re
       // An acknowledged write is on a majority already; further replicas are not counted.
       return 0;
     }),
+    serverCommand('role', 1, () => ['master', 0, []]),
     serverCommand('info', -1, (given, context) => new VerbatimReply(infoText(given, context))),
     serverCommand('config', -2, runConfigCommand, 'admin'),
     serverCommand('command', -1, (given) => describeCommands(given, commands())),

@@ -22,7 +22,7 @@ const TIMEOUT_MS_MAX: number = 2 ** 31 - 1;
 /** A wait has ended because its connection is about to close. */
 export class UnblockedError extends RedisError {
   constructor() {
-    super('UNBLOCKED the node is stopping or closing this connection; connect again');
+    super('UNBLOCKED the connection is closing');
   }
 }
 
@@ -138,7 +138,6 @@ export class BlockedClients {
   readonly #keys: Map<string, WaitedKey> = new Map();
   readonly #clients: Set<BlockedClient> = new Set();
   #sweeper: Timer | undefined;
-  #isStopping = false;
 
   constructor(options: BlockedClientsOptions) {
     this.#options = options;
@@ -158,14 +157,12 @@ export class BlockedClients {
       this.#clients.delete(client);
     });
     this.#clients.add(client);
-    if (this.#isStopping) client.stop('unblocked');
-    else this.#sweeper ??= timers.start(SWEEP_MS, this.#sweep);
+    this.#sweeper ??= timers.start(SWEEP_MS, this.#sweep);
     return client;
   }
 
-  /** Ends all waits, now and from now on, because the node is stopping. */
+  /** Ends all waits, because the node is stopping. */
   stop(): void {
-    this.#isStopping = true;
     if (this.#sweeper !== undefined) this.#options.timers.stop(this.#sweeper);
     for (const client of this.#clients) client.stop('unblocked');
   }

@@ -7,6 +7,9 @@ export interface ClientKey {
   readonly secret: Uint8Array;
 }
 
+/** The time that a client has to authenticate. */
+export const AUTH_TIMEOUT_MS = 10_000;
+
 const PASSWORD_HMAC_LABEL = 'memdb redis password';
 
 /** Derives the Redis password from a client's authentication secret. The password does not reveal the secret. */

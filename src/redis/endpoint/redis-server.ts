@@ -6,7 +6,7 @@ import { BlockedClients, type BlockedClientsOptions } from './blocked-clients.js
 import type { RunnerContext } from './command-runner.js';
 import { KeyspaceStats } from './keyspace-stats.js';
 import { type DatabaseSelection, NodeDatabase } from './node-database.js';
-import type { ClientKey } from './password.js';
+import { AUTH_TIMEOUT_MS, type ClientKey } from './password.js';
 import { RedisSession, type RedisSessionContext } from './redis-session.js';
 
 export interface RedisServerOptions
@@ -26,9 +26,9 @@ const NODE_SESSION: LocalSession & DatabaseSelection = {
   saturation: undefined,
   prefix: new Uint8Array(0),
 };
-/** The time that a client has to authenticate. */
-const AUTH_TIMEOUT_MS = 10_000;
 const AUTH_CHECK_INTERVAL_MS = 1000;
+/** The time that a new connection has to say READONLY, at a node that keeps only such connections. */
+const READONLY_GRACE_MS = 1000;
 
 /** Accepts connections that speak the Redis protocol. */
 export class RedisServer {
@@ -42,7 +42,7 @@ export class RedisServer {
   readonly #context: RedisSessionContext;
   readonly #refused: Counter;
   #listener: Listener | undefined;
-  #onFinished: (() => void) | undefined;
+  readonly #onFinished: (() => void)[] = [];
   #nextId = 1;
   /** Commands received by connections that have closed. */
   #commandsOfClosedSessions = 0;
@@ -71,7 +71,7 @@ export class RedisServer {
       onAuthenticationFailed: () => failures.value++,
       onClosed: (session) => {
         if (this.#sessions.delete(session)) this.#commandsOfClosedSessions += session.commands;
-        if (this.#sessions.size === 0) this.#onFinished?.();
+        if (this.#sessions.size === 0) for (const done of this.#onFinished.splice(0)) done();
       },
     };
   }
@@ -94,11 +94,6 @@ export class RedisServer {
     return [...this.#sessions.keys()].reduce((sum, { commands }) => sum + commands, this.#commandsOfClosedSessions);
   }
 
-  /** Commands that were not answered yet. */
-  get pending(): number {
-    return [...this.#sessions.keys()].reduce((sum, { pending }) => sum + pending, 0);
-  }
-
   /** Starts to accept connections. `ready` gets the bound address, or the error. */
   listen(address: Address, ready: (error: Error | undefined, bound: Address) => void): void {
     this.#listener = this.#options.transport.listen(
@@ -117,8 +112,7 @@ export class RedisServer {
     this.#context.scripts.add(source);
   }
 
-  /** Also ends the blocking pops, which would keep the node from stopping. */
-  stopAccepting(): void {
+  #stopAccepting(): void {
     this.blocked.stop();
     this.#listener?.close();
     this.#listener = undefined;
@@ -126,15 +120,28 @@ export class RedisServer {
 
   /** Closes each connection once its commands in flight are answered, and calls `done` after the last. */
   closeGracefully(done: () => void): void {
-    this.stopAccepting();
-    for (const session of this.#sessions.keys()) session.closeGracefully();
+    this.#stopAccepting();
+    this.closeConnections();
     if (this.#sessions.size === 0) done();
-    else this.#onFinished = done;
+    else this.#onFinished.push(done);
+  }
+
+  /** Closes each connection once its commands in flight are answered. New ones are still accepted. */
+  closeConnections(): void {
+    for (const session of this.#sessions.keys()) session.closeGracefully();
+  }
+
+  /** Like `closeConnections`, but spares the READONLY connections, whose reads need no majority. */
+  closeWritingConnections(): void {
+    for (const session of this.#sessions.keys()) {
+      const { state, ageMs } = session.facts;
+      if (!state.isReadOnly && ageMs > READONLY_GRACE_MS) session.closeGracefully();
+    }
   }
 
   /** Sends the replies that are ready and closes every connection. */
   stop(): void {
-    this.stopAccepting();
+    this.#stopAccepting();
     for (const session of this.#sessions.keys()) session.end('the node is stopping');
   }
 

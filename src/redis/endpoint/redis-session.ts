@@ -327,9 +327,9 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
   }
 
   #fail(number: number, name: Uint8Array, error: unknown): void {
-    // As in Redis, a client that hangs up during a wait gets no reply: libraries end their waits so, and would report an error.
-    if (error instanceof UnblockedError && this.#inputEndReason !== undefined) {
-      this.end(this.#inputEndReason);
+    // As in Redis, a wait that ends with its connection gets no reply: libraries would report an error, and not retry.
+    if (error instanceof UnblockedError) {
+      this.end(this.#inputEndReason ?? 'closed during a blocking command');
       return;
     }
     if (!(error instanceof StorageError)) {

@@ -12,6 +12,7 @@ import { OPENING_MUTANTS } from './mutants-openings.js';
 import { PURGE_MUTANTS } from './mutants-purges.js';
 import { READ_MUTANTS } from './mutants-reads.js';
 import { REDIS_MUTANTS } from './mutants-redis.js';
+import { SENTINEL_MUTANTS } from './mutants-sentinel.js';
 import { SERIAL_MUTANTS } from './mutants-serial.js';
 import { SERVER_MUTANTS } from './mutants-servers.js';
 import { STORAGE_MUTANTS } from './mutants-storage.js';
@@ -59,6 +60,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SERVER_MUTANTS,
   ...WATCH_MUTANTS,
   ...REDIS_MUTANTS,
+  ...SENTINEL_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...ATOMIC_MUTANTS,
 ];

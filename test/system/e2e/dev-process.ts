@@ -32,7 +32,7 @@ export async function startDev(
   const port = options.port ?? (await freePorts(3));
   const program = startMemDb(
     t,
-    ['dev', '--port', String(port), '--manager-port', String(port + 300), ...(options.words ?? [])],
+    ['dev', '--port', String(port), '--manager-port', String(port + 400), ...(options.words ?? [])],
     { directory, ...(options.environment === undefined ? {} : { environment: options.environment }) },
   );
   await program.printed(/MemDB serves/);

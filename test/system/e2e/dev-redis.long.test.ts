@@ -32,6 +32,14 @@ test('memdb dev prints the Redis URL, and runs a node without Redis while its Re
   t.true(dev.program.stdout.includes(`\n  redis-cli -u ${url}\n`));
   t.is((await runMemDb(t, ['redis-url'], { directory })).stdout.toString(), `${url}\n`);
   t.true(url.endsWith(`@127.0.0.1:${port + 200}`));
+  const sentinels = (...nodes: number[]) => nodes.map((node) => `127.0.0.1:${port + 299 + node}`);
+  t.deepEqual(dev.cluster().sentinel, { name: 'dev', addresses: sentinels(1, 3) });
+  const access = JSON.parse(
+    (await runMemDb(t, ['redis-url', '--sentinel', '--json'], { directory })).stdout.toString(),
+  );
+  const viaSentinel = new Redis(access);
+  t.is(await viaSentinel.set('key', 'value'), 'OK');
+  viaSentinel.disconnect();
   const urlOf = (node: number): string => url.replace(/\d+$/, String(port + 199 + node));
   t.deepEqual(await Promise.all([1, 2, 3].map((node) => isServed(urlOf(node)))), [true, false, true]);
 
@@ -46,5 +54,6 @@ test('memdb dev prints the Redis URL, and runs a node without Redis while its Re
   const added = startMemDb(t, ['dev', 'add'], { directory });
   await added.printed(/node4 has joined/);
   t.true(await isServed(urlOf(4)));
+  t.is(dev.cluster().sentinel?.addresses.at(-1), sentinels(4)[0]);
   t.is(await stopDev(dev), 0);
 });

@@ -161,7 +161,7 @@ test.serial('a stop while memdb dev waits for its manager leaves no cluster file
     directory,
     plans: planNodes({ nodes: 1, port, directory }),
     keys: files.keys(new SystemRandom()),
-    manager: planManager(port + 300, directory),
+    manager: planManager(port + 400, directory),
     managerIsOptional: false,
   });
   try {
@@ -176,7 +176,7 @@ test.serial('the cluster file lists all nodes, and its URLs work', async (t) => 
   const directory = temporaryDirectory(t);
   const dev = await startDev(t, directory);
   const cluster = dev.cluster();
-  t.is(cluster.manager?.url, `http://127.0.0.1:${dev.port + 300}`);
+  t.is(cluster.manager?.url, `http://127.0.0.1:${dev.port + 400}`);
   t.true(isAlive(cluster.manager?.pid ?? 0));
   t.is(cluster.nodes.length, 3);
   t.is(new Set(cluster.nodes.map((node) => node.id)).size, 3);

@@ -95,11 +95,11 @@ test('@grpc/grpc-js: the example in the gRPC manual runs', async (t) => {
 
 test('memdb dev warns and runs without gRPC if the port is taken', async (t) => {
   const port = await freePorts(1);
-  const other = createServer().listen(port + 301, '127.0.0.1');
+  const other = createServer().listen(port + 401, '127.0.0.1');
   t.teardown(() => other.close());
   await once(other, 'listening');
   const dev = await startDev(t, temporaryDirectory(t), { port, words: ['--nodes', '1'] });
-  await dev.program.printed(new RegExp(`clients of gRPC cannot connect: port ${port + 301} is in use`));
+  await dev.program.printed(new RegExp(`clients of gRPC cannot connect: port ${port + 401} is in use`));
   const { grpc, http } = dev.cluster();
   t.is(grpc, undefined);
   t.true((await fetch(`${http?.url}/health`)).ok);

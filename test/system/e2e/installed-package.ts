@@ -49,15 +49,15 @@ export async function usePackage(t: ExecutionContext, directory: string): Promis
   t.is(run(t, directory, process.execPath, ...required), 'function\n');
 
   const port = await freePorts(3);
-  const words = ['dev', '--port', `${port}`, '--manager-port', `${port + 300}`];
+  const words = ['dev', '--port', `${port}`, '--manager-port', `${port + 400}`];
   const dev = new Program(t, join(directory, 'node_modules/.bin/memdb'), words, { directory });
   const [url = ''] = await dev.printed(/memdb:\/\/[^']+/);
   const [, pid = ''] = await dev.printed(/node3 .* process (\d+)/);
   run(t, directory, process.execPath, 'program.js', url, pid);
   t.is(run(t, directory, 'npx', '--no', '--', 'memdb', 'get', 'key:7', '--timeout', '60s'), '7');
-  const page = await fetch(`http://127.0.0.1:${port + 300}/`);
+  const page = await fetch(`http://127.0.0.1:${port + 400}/`);
   t.true((await page.text()).includes('<title>MemDB</title>'));
-  const grpc = createGrpcTransport({ baseUrl: `http://127.0.0.1:${port + 301}` });
+  const grpc = createGrpcTransport({ baseUrl: `http://127.0.0.1:${port + 401}` });
   t.is((await createClient(Health, grpc).check({})).status, HealthCheckResponse_ServingStatus.SERVING);
   dev.signal('SIGINT');
   t.is((await dev.ended).code, 0);

@@ -166,7 +166,7 @@ test.serial(
     const dev = await startDev(t, directory);
     const { nodes, adminUrl, manager } = dev.cluster();
     const seeds = nodes.map(({ address }) => address).join(',');
-    const place = ['--listen', `127.0.0.1:${dev.port + 302}`, '--set', 'auth.keys_file=.memdb/keys.toml'];
+    const place = ['--listen', `127.0.0.1:${dev.port + 402}`, '--set', 'auth.keys_file=.memdb/keys.toml'];
     const other = startMemDb(t, ['manager', '--seeds', seeds, ...place], { directory });
     const { url } = await other.logged('listening');
     const login = await new ManagerApi(manager?.url ?? '', '').call('POST', '/login', { adminKey: adminUrl });

@@ -164,11 +164,16 @@ test.serial('with durability none, one crash restarts all processes; their share
     writeFileSync(join(node.directory, name), files[name], { mode: 0o600 });
   }
   appendFileSync(node.configFile, '[tls]\ncert = "cert"\nkey = "key"\nca = "ca"\n');
-  const server = await start(2, 'storage.durability=none');
+  const server = await start(2, 'storage.durability=none', `redis.sentinel_listen=127.0.0.1:${node.port + 300}`);
   process.kill(childrenOf(server)[0], 'SIGKILL');
   t.regex(String((await server.logged('process-died')).message), /all processes are started again/);
   await server.logged('process-serving', 3);
-  const redis = new Redis(await redisUrl(), { tls: { ca: files.ca } });
+  const { password } = new URL(await redisUrl());
+  const tls = { ca: files.ca };
+  const sentinels = [{ host: '127.0.0.1', port: node.port + 300 }];
+  const overTls = { tls, sentinelTLS: tls, enableTLSForSentinelMode: true };
+  const redis = new Redis({ name: 'memdb', sentinels, password, sentinelPassword: password, ...overTls });
+  redis.on('error', () => {});
   t.teardown(() => redis.disconnect());
   await redis.mset(KEYS.flatMap((key) => [key, key]));
   t.deepEqual(await redis.mget(KEYS), KEYS);

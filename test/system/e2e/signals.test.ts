@@ -25,7 +25,7 @@ test('a node and a manager keep serving, and stop on a signal, when stderr is on
   const options = { directory: node.directory, through: fullLog };
   const server = startMemDb(t, ['server', '--config', node.configFile], options);
   await answers(`http://127.0.0.1:${node.port + 100}/readyz`);
-  const listen = `127.0.0.1:${node.port + 300}`;
+  const listen = `127.0.0.1:${node.port + 400}`;
   const manager = startMemDb(t, ['manager', '--config', node.configFile, '--listen', listen], options);
   await answers(`http://${listen}/readyz`);
   for (const program of [manager, server]) {
@@ -99,7 +99,7 @@ test('a manager picks up rotated keys and token files, and reloads on SIGHUP', a
   };
   replace(node.keysFile, peers + old + admin.table);
   replace(tokenFile, 'a'.repeat(32));
-  const url = `http://127.0.0.1:${node.port + 300}`;
+  const url = `http://127.0.0.1:${node.port + 400}`;
   const settings = ['--listen', url.slice('http://'.length), '--set', `manager.data_token_file=${tokenFile}`];
   const manager = startMemDb(t, ['manager', '--config', node.configFile, ...settings], { directory: node.directory });
   const server = await start(t, node);

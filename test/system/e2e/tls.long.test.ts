@@ -140,14 +140,14 @@ test('nodes, clients, CLI and manager use TLS, and a certificate is renewed with
 
   const managed = startMemDb(
     t,
-    ['manager', '--listen', `127.0.0.1:${port + 300}`, '--seeds', nodes.seeds, '--set', `tls.ca=${caFile}`].concat([
+    ['manager', '--listen', `127.0.0.1:${port + 400}`, '--seeds', nodes.seeds, '--set', `tls.ca=${caFile}`].concat([
       '--set',
       `auth.keys_file=${directory}/keys.toml`,
     ]),
     { directory },
   );
   await managed.logged('listening');
-  const ready = async (): Promise<number> => (await fetch(`http://127.0.0.1:${port + 300}/readyz`)).status;
+  const ready = async (): Promise<number> => (await fetch(`http://127.0.0.1:${port + 400}/readyz`)).status;
   while ((await ready()) !== 200) await new Promise((resolve) => setTimeout(resolve, 50));
 
   // A mismatched pair is ignored. A valid one applies to new connections, and open ones continue.

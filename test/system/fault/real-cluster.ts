@@ -25,6 +25,7 @@ export interface RealClusterOptions {
   readonly place?: (index: number) => NodePlace;
   /** More lines for `[storage]`. Segments are small, so that they roll over often under load. */
   readonly storage?: string;
+  readonly sentinel?: boolean;
 }
 
 /** One node as a process that can be ended and started again. */
@@ -106,6 +107,7 @@ export class RealCluster {
         configFile,
         `[node]\ndata_dir = "${place.dataDir ?? join(home, 'data')}"\nlisten = "${addresses[index]}"\n` +
           `http = "off"\nhost = "node${index + 1}"\n[redis]\nlisten = "${redisAddress(addresses[index])}"\n` +
+          `sentinel_listen = "${options.sentinel === true ? sentinelAddress(addresses[index]) : 'off'}"\n` +
           `[cluster]\nseeds = [${addresses.map((address) => `"${address}"`).join(', ')}]\n` +
           `founders = ${initialMembers}\nreplication_factor = ${Math.min(3, options.nodes)}\n` +
           `[auth]\nkeys_file = "${keysFile}"\n[storage]\nsegment_size = "1MiB"\n${options.storage ?? ''}[limits]\nmax_value = "64KiB"\n`,
@@ -118,6 +120,10 @@ export class RealCluster {
 
   get programs(): Program[] {
     return this.nodes.map((node) => node.program);
+  }
+
+  get sentinelAddresses(): string[] {
+    return this.addresses.map(sentinelAddress);
   }
 
   node(index: number): RealServer {
@@ -149,6 +155,11 @@ export class RealCluster {
 function redisAddress(address: string): string {
   const { host, port } = parseAddress(address);
   return formatAddress({ host, port: port + 100 });
+}
+
+function sentinelAddress(address: string): string {
+  const { host, port } = parseAddress(address);
+  return formatAddress({ host, port: port + 300 });
 }
 
 function newSecret(): string {

@@ -49,13 +49,13 @@ export class RedisConnection {
   #received = '';
 
   /** `greeting` are commands to send after AUTH, before the connection is ready. */
-  constructor({ transport }: SimPorts, host: string, greeting: readonly Words[] = []) {
+  constructor({ transport }: SimPorts, host: string, greeting: readonly Words[] = [], port: number = SIM_REDIS_PORT) {
     this.host = host;
     this.settled = new Promise((resolve) => {
       this.#settle = resolve;
     });
     this.#connection = transport.connect(
-      { host, port: SIM_REDIS_PORT },
+      { host, port },
       {
         onOpen: () => {
           const commands = [['AUTH', redisPassword(TEST_KEYS.client.secret)], ...greeting];

@@ -52,6 +52,8 @@ export interface Profile extends ClientMix {
   readonly sparesAreProcesses?: boolean;
   /** Mean time between two reconfigurations; 0: there are none. */
   readonly moveMs: number;
+  /** The nodes have Sentinel on, and clients follow it. */
+  readonly sentinel?: boolean;
   /** Number of programs that follow the change feed, and the nodes' limits for it; undefined: none. */
   readonly watch?: { readonly programs: number; readonly limits: WatchLimits };
 }
@@ -540,6 +542,11 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     loadMs: 15_000,
     faults: { always: random.pick([['cut-off'], ['cut-off', 'detour']]), others: random.chance(0.5) },
   }),
+  /** Any load of Redis clients, on nodes that send them away when they stop, leave or lose their majority. */
+  sentinel: (random) => ({
+    ...PROFILES[random.pick(['redis', 'redis-moves', 'redis-cuts', 'redis-collections'])](random),
+    sentinel: true,
+  }),
   /** Lists, hashes and sorted sets of several levels of pages, through MemDB's own protocol. */
   collections: (random) => withCollections(random.pick(AROUND_COLLECTIONS)(random), random, false),
   /** Backups are taken of them, in half of the runs while partitions move. */
@@ -619,6 +626,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   epochs: ['epochs', 'epochs', 'short-lived', 'short-lived-upgrades'],
   wide: ['wide', 'short-lived-redis'],
   bare: ['bare', 'atomic'],
+  deaths: ['deaths', 'deaths', 'sentinel'],
   hot: ['hot', 'quick-purges'],
   lru: ['lru', 'lru', 'allkeys-lru'],
   'serial-detours': ['serial-detours', 'collections'],
@@ -671,6 +679,7 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
   redis: ['serial_operations_total', 'redis_transactions', 'redis_locks_expired'],
   'redis-moves': ['serial_operations_total', 'transfer_partitions_total'],
   'redis-cuts': ['redis_locks_expired'],
+  sentinel: ['sentinel_switches'],
   collections: [
     'collection_pages_pulled_total',
     'deep_trees',

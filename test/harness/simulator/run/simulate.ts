@@ -4,6 +4,7 @@ import { CounterLoad } from '../actors/counter-load.js';
 import { Mover } from '../actors/mover.js';
 import { proposeSettings } from '../actors/operator.js';
 import { readRedisKeys } from '../actors/redis-actor.js';
+import { SentinelFollower } from '../actors/sentinel-follower.js';
 import { WatchActor } from '../actors/watch-actor.js';
 import { BrokenPromises, errorText } from '../checks/broken-promise.js';
 import { checkExpiry } from '../checks/check-expiry.js';
@@ -43,6 +44,7 @@ import { simulateOverload } from './simulate-overload.js';
 import { simulatePipelines } from './simulate-pipelines.js';
 import { simulateReconnects } from './simulate-reconnects.js';
 import { simulateResets } from './simulate-resets.js';
+import { simulateSentinel } from './simulate-sentinel.js';
 import { simulateServers } from './simulate-servers.js';
 import { simulateStarts } from './simulate-starts.js';
 import { simulateWakeUps } from './simulate-wake-ups.js';
@@ -125,6 +127,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['memory', simulateMemory],
   ['wake-ups', simulateWakeUps],
   ['atomic-clocks', simulateAtomicClocks],
+  ['sentinel-incidents', simulateSentinel],
   ['counterexamples', simulateCounterexamples],
 ]);
 
@@ -198,6 +201,7 @@ class Run {
   readonly #owed: OwedWatch;
   readonly #bitRot: BitRot;
   readonly #watchers: readonly WatchActor[];
+  readonly #followers: readonly SentinelFollower[];
   readonly #pages: PageCheck | undefined;
 
   constructor(world: SimWorld, workload: string, options: SimulateOptions, broken: BrokenPromises, journal: Journal) {
@@ -241,6 +245,7 @@ class Run {
       eviction,
       serialOperationsMax,
       redis: profile.redisClients > 0 || collections?.hasRedis === true,
+      sentinel: profile.sentinel,
       awaits: collections !== undefined,
       watchLimits: profile.watch?.limits,
       purgePace: profile.purgePace,
@@ -339,6 +344,9 @@ class Run {
     };
     this.#counters = new CounterLoad(world, this.#cluster, counterOptions, broken, journal);
     this.#watermarks = new WatermarkWatch(world, this.#cluster, this.#keys, this.load.history, broken);
+    this.#followers = Array.from({ length: profile.sentinel === true ? 6 : 0 }, (_, index) => {
+      return new SentinelFollower(this.#cluster, `follower-${index}`, (text) => broken.add(text));
+    });
     this.#watchers = Array.from({ length: profile.watch?.programs ?? 0 }, (_, index) => {
       return new WatchActor(this.load.context, `watcher-${index}`, this.#counters);
     });
@@ -352,6 +360,7 @@ class Run {
       ...this.load.collections?.activity,
       deep_trees: Number((this.#pages?.depth ?? 0) >= 3),
       backups: this.load.backups,
+      sentinel_switches: this.#followers.reduce((sum, { switches }) => sum + switches, 0),
       serial_keys_purged: this.#purges.serialKeys,
       serial_openings_decided: decided,
       serial_openings_repeated: made - decided,
@@ -393,6 +402,7 @@ class Run {
       this.#broken.add(`owners still change, or a node is not admitted, ${MOVED_MS / 1000} s after everything healed`);
     }
     this.#cluster.awaitReady();
+    await this.#judgeSentinels();
     await this.#judgeWatchers();
     await this.#judgeRedis();
     await this.load.collections?.judgeIncidents();
@@ -424,6 +434,16 @@ class Run {
     await collections.readAll();
     collections.check(this.faults.clockErrors(world.nowMs));
     this.reportFatal();
+  }
+
+  /** Once the cluster is quiet, all sentinels name the node that a client has got from their messages. */
+  async #judgeSentinels(): Promise<void> {
+    if (this.#followers.length === 0) return;
+    const cluster = this.#cluster;
+    await this.#world.play(this.#world.nowMs + SETTLE_MS);
+    // A node that plays an older release may lack the feature.
+    if (cluster.members.some((name) => cluster.isOlder(name))) return;
+    for (const follower of this.#followers) follower.checkAgreement(cluster.members, 'at the end');
   }
 
   /** Once the cluster is quiet, each watcher's copy must equal what the replicas hold. */

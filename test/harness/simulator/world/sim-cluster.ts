@@ -35,6 +35,8 @@ export interface SimClusterOptions {
   readonly purgePace?: PurgeTiming | undefined;
   /** Every node has a Redis endpoint. It uses promises, so the world must be driven by `play` or `settle`. */
   readonly redis?: boolean;
+  /** The Redis endpoints have Sentinel too; `open`: without a password. */
+  readonly sentinel?: boolean | 'open' | undefined;
   /** Nodes use promises without a Redis endpoint too, for the slow scripts of collections. */
   readonly awaits?: boolean;
   /** CPU time of one handshake; default: 0. */
@@ -158,7 +160,7 @@ export class SimCluster {
         ...ports,
         disk: durability === 'none' ? undefined : ports.disk,
         config: this.#config(name, host ?? name, advertised ?? host ?? name),
-        redis: this.#options.redis === true ? simRedis(ports, host ?? name) : undefined,
+        redis: this.#options.redis === true ? simRedis(ports, host ?? name, this.#options.sentinel) : undefined,
         lua: simLua(ports),
         keys: this.#options.keysOf?.(name) ?? TEST_NODE_KEYS,
         part: this.#options.partOf?.(name),

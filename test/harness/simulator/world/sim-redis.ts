@@ -9,6 +9,7 @@ import { TEST_KEYS } from '../../support/test-keys.js';
 import type { SimPorts } from './sim-world.js';
 
 export const SIM_REDIS_PORT = 6379;
+export const SIM_SENTINEL_PORT = 26_379;
 
 /** A thread never answers a script that has this argument. Running an endless script would stop virtual time. */
 export const ENDLESS = 'endless';
@@ -22,12 +23,23 @@ const FEW_STEPS = 3000;
 let machine: ScriptMachine | undefined;
 
 /** The Redis endpoint of a simulated node. */
-export function simRedis(ports: SimPorts, host: string): RedisOptions {
+export function simRedis(ports: SimPorts, host: string, sentinel: boolean | 'open' = false): RedisOptions {
   const { transport } = ports;
   return {
     listen: { host, port: SIM_REDIS_PORT },
     transport,
     clientKeys: () => [TEST_KEYS.client],
+    sentinel:
+      sentinel === false
+        ? undefined
+        : {
+            listen: { host, port: SIM_SENTINEL_PORT },
+            advertise: { host, port: SIM_REDIS_PORT },
+            advertisedHost: host,
+            transport,
+            requiresPassword: sentinel !== 'open',
+            isDataPortOpen: () => true,
+          },
   };
 }
 

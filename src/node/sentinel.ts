@@ -1,0 +1,169 @@
+import type { WireTopology } from '@memdb/protocol';
+import type { RedisPorts } from '@memdb/protocol/internal';
+import { nodeOf, votersOf } from '../cluster/epochs/epoch-roles.js';
+import { NO_REDIS_PORTS, type PeerRedisPorts } from '../cluster/gossip/peer-redis-ports.js';
+import { TICK_MS } from '../cluster/links/timing.js';
+import { formatAddress } from '../ports/address.js';
+import type { Timer } from '../ports/timers.js';
+import type { Turn } from '../ports/turn.js';
+import type { RedisServer } from '../redis/endpoint/redis-server.js';
+import type { LiveNode, SentinelView } from '../redis/sentinel/live-nodes.js';
+import { SentinelServer } from '../redis/sentinel/sentinel-server.js';
+import { ListenFailure } from './listen-failure.js';
+import type { NodeOptions, RedisOptions, SentinelOptions } from './options.js';
+import type { NodeState } from './status.js';
+
+export interface SentinelDependencies {
+  readonly ports: NodeOptions;
+  readonly redis: RedisOptions;
+  readonly sentinel: SentinelOptions;
+  readonly server: RedisServer;
+  readonly peers: PeerRedisPorts;
+  readonly turn: Turn;
+  readonly connectionsMax: () => number;
+}
+
+/** A node that has reached no majority for this long closes its Redis connections. */
+const MAJORITY_LOST_MS = 2000;
+/** Time for clients to hear of another node and move, before a stopping node closes their connections. */
+export const MOVE_AWAY_MS = 500;
+const AUTH_CHECK_TICKS = 5;
+
+/**
+ * Keeps Redis clients at nodes that can serve them (docs/design/sentinel.md): it announces whether this node can,
+ * gives the Sentinel port its view of the others, and disconnects the clients of a node that cannot.
+ */
+export class Sentinel {
+  readonly #node: NodeState;
+  readonly #wiring: SentinelDependencies;
+  readonly #port: SentinelServer;
+  #ownPorts: RedisPorts = NO_REDIS_PORTS;
+  #view: SentinelView;
+  #lastMajorityMs: number;
+  #isCutOff = false;
+  #isWithdrawn = false;
+  #ticks = 0;
+  #timer: Timer | undefined;
+
+  constructor(node: NodeState, wiring: SentinelDependencies) {
+    this.#node = node;
+    this.#wiring = wiring;
+    const { ports, redis, sentinel, turn, connectionsMax } = wiring;
+    this.#lastMajorityMs = turn.nowMs;
+    this.#view = this.#currentView();
+    this.#port = new SentinelServer({
+      ...sentinel,
+      clientKeys: redis.clientKeys,
+      telemetry: ports.telemetry,
+      turn,
+      connectionsMax,
+      view: () => this.#view,
+    });
+  }
+
+  /** Call once the Redis endpoint listens. */
+  start(done: (error?: Error) => void): void {
+    const { sentinel, server, ports } = this.#wiring;
+    const { listen, advertise, advertisedHost } = sentinel;
+    const begin = (sentinelAddress: string): void => {
+      // Port 0 asks for any port: the one that was bound is the one to advertise.
+      this.#ownPorts = {
+        data: formatAddress({ ...advertise, port: advertise.port || server.port }),
+        sentinel: sentinelAddress,
+      };
+      this.#tick();
+      done();
+    };
+    if (listen === undefined) {
+      begin('');
+      return;
+    }
+    this.#port.listen(listen, (error, bound) => {
+      if (error !== undefined) {
+        done(new ListenFailure('redis.sentinel_listen', listen, error));
+        return;
+      }
+      ports.telemetry.log('info', 'listening-sentinel', { address: formatAddress(bound) });
+      begin(formatAddress({ host: advertisedHost, port: bound.port }));
+    });
+  }
+
+  /** The addresses that this node announces while it serves. */
+  get ownPorts(): RedisPorts {
+    return this.#ownPorts;
+  }
+
+  /** Has all sentinels name other nodes from now on, and calls `done` when clients have had the time to move. */
+  withdraw(done: () => void): void {
+    const { server, ports } = this.#wiring;
+    this.#isWithdrawn = true;
+    this.refresh();
+    if (server.connections === 0 || this.#view.nodes.length === 0) done();
+    else ports.timers.start(MOVE_AWAY_MS, done);
+  }
+
+  stop(): void {
+    if (this.#timer !== undefined) this.#wiring.ports.timers.stop(this.#timer);
+    this.#timer = undefined;
+    this.#port.stop();
+  }
+
+  /** Acts on the current state of the cluster. Runs at every tick, and should be called when a new epoch begins. */
+  refresh(): void {
+    const { peers, server, turn, ports } = this.#wiring;
+    const { membership, topology, number } = this.#node;
+    peers.announce(membership?.links ?? [], this.#portsToAnnounce());
+    const view = this.#currentView();
+    if (JSON.stringify(view) !== JSON.stringify(this.#view)) {
+      this.#view = view;
+      this.#port.onView(view);
+    }
+    if (this.#reachesMajority()) this.#lastMajorityMs = turn.nowMs;
+    const isCutOff = turn.nowMs - this.#lastMajorityMs > MAJORITY_LOST_MS;
+    if (isCutOff && !this.#isCutOff && server.connections !== 0) {
+      const message = 'this node reaches no majority, and closes Redis connections so that their clients move';
+      ports.telemetry.log('warn', 'redis-clients-sent-away', { message });
+    }
+    this.#isCutOff = isCutOff;
+    if (isCutOff) server.closeWritingConnections();
+    else if (isLeaving(topology, number) && view.nodes.length !== 0) server.closeConnections();
+  }
+
+  readonly #tick = (): void => {
+    this.refresh();
+    if (++this.#ticks % AUTH_CHECK_TICKS === 0) this.#port.closeUnauthorizedSessions();
+    this.#timer = this.#wiring.ports.timers.start(TICK_MS, this.#tick);
+  };
+
+  #reachesMajority(): boolean {
+    const { topology, membership } = this.#node;
+    if (topology === undefined || membership?.admitted !== true) return false;
+    const voters = votersOf(topology);
+    return 2 * voters.filter((voter) => membership.reachable(voter)).length > voters.length;
+  }
+
+  #portsToAnnounce(): RedisPorts {
+    const takesClients = !this.#isWithdrawn && this.#wiring.sentinel.isDataPortOpen() && this.#reachesMajority();
+    return takesClients ? this.#ownPorts : NO_REDIS_PORTS;
+  }
+
+  #currentView(): SentinelView {
+    const { topology, membership, uuid: selfUuid, config } = this.#node;
+    const members = (topology?.nodes ?? []).filter(
+      ({ number, standing }) => standing === 'member' && !isLeaving(topology, number),
+    );
+    const nodes = (this.#reachesMajority() ? members : []).flatMap(({ number, uuid, zone }): LiveNode[] => {
+      const ports = uuid === selfUuid ? this.#portsToAnnounce() : this.#wiring.peers.of(uuid);
+      return ports.data !== '' && membership?.reachable(number) === true ? [{ ...ports, uuid, zone }] : [];
+    });
+    const zones = [...new Set(members.map(({ zone }) => zone))].filter((zone) => zone !== '');
+    return { clusterName: config.cluster.name, selfUuid, zones, nodes };
+  }
+}
+
+/** Whether a member's departure has begun. */
+function isLeaving(topology: WireTopology | undefined, number: number): boolean {
+  if (topology === undefined) return false;
+  const isPending = topology.pending?.changes.some((change) => change.kind === 'leave' && change.node === number);
+  return isPending === true || nodeOf(topology, number)?.standing === 'departing';
+}

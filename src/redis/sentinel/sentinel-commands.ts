@@ -1,0 +1,79 @@
+import { byteText } from '@memdb/protocol';
+import { parseAddress } from '../../ports/address.js';
+import type { Arguments } from '../commands/arguments.js';
+import { subcommandOf } from '../commands/command.js';
+import { NULL_ARRAY, RedisError, type Reply, VerbatimReply } from '../commands/reply.js';
+import { SERVER_INFO } from '../endpoint/connection-state.js';
+import {
+  isMasterName,
+  type LiveNode,
+  masterFor,
+  masterNames,
+  otherSentinels,
+  type SentinelView,
+} from './live-nodes.js';
+
+/** The arity of each SENTINEL subcommand. */
+const SUBCOMMANDS = { 'GET-MASTER-ADDR-BY-NAME': 3, MASTERS: 2, MASTER: 3, SENTINELS: 3, REPLICAS: 3, SLAVES: 3 };
+
+/** Runs SENTINEL for the client at `clientHost`. Throws `RedisError`. */
+export function runSentinelCommand(given: Arguments, view: SentinelView, clientHost: string): Reply {
+  const subcommand = subcommandOf('sentinel', SUBCOMMANDS, given);
+  if (subcommand === 'MASTERS')
+    return namedMasters(view, clientHost).map(({ name, node }) => describeMaster(name, node, view));
+  const name = byteText(given[1]);
+  const node = isMasterName(view, name) ? masterFor(view, name, clientHost) : undefined;
+  if (subcommand === 'GET-MASTER-ADDR-BY-NAME') return node === undefined ? NULL_ARRAY : hostAndPort(node.data);
+  if (!isMasterName(view, name))
+    throw new RedisError(`ERR No such master with that name; this cluster is named ${view.clusterName}`);
+  if (subcommand === 'SENTINELS') return otherSentinels(view).map(describeSentinel);
+  // A client that is given replicas sends them READONLY, which allows stale reads.
+  if (subcommand !== 'MASTER') return [];
+  if (node === undefined) throw new RedisError('ERR this sentinel reaches no majority of its cluster; ask another one');
+  return describeMaster(name, node, view);
+}
+
+/** The reply to INFO. */
+export function sentinelInfo(view: SentinelView, clientHost: string): Reply {
+  const masters = namedMasters(view, clientHost);
+  const sentinels = otherSentinels(view).length + 1;
+  const lines = [
+    '# Server',
+    ...Object.entries({ ...SERVER_INFO, redis_mode: 'sentinel' }).map(([field, value]) => `${field}:${value}`),
+    '',
+    '# Sentinel',
+    `sentinel_masters:${masters.length}`,
+    ...masters.map(
+      ({ name, node }, at) => `master${at}:name=${name},status=ok,address=${node.data},slaves=0,sentinels=${sentinels}`,
+    ),
+  ];
+  return new VerbatimReply(`${lines.join('\r\n')}\r\n`);
+}
+
+export function hostAndPort(address: string): [host: string, port: string] {
+  const { host, port } = parseAddress(address);
+  return [host, `${port}`];
+}
+
+function namedMasters(view: SentinelView, clientHost: string): { name: string; node: LiveNode }[] {
+  return masterNames(view).flatMap((name) => {
+    const node = masterFor(view, name, clientHost);
+    return node === undefined ? [] : [{ name, node }];
+  });
+}
+
+function describeMaster(name: string, node: LiveNode, view: SentinelView): Reply {
+  return describeInstance(name, node.uuid, node.data, 'master')
+    .set('role-reported', 'master')
+    .set('num-slaves', '0')
+    .set('num-other-sentinels', `${otherSentinels(view).length}`);
+}
+
+function describeSentinel({ uuid, sentinel }: LiveNode): Reply {
+  return describeInstance(uuid, uuid, sentinel, 'sentinel');
+}
+
+function describeInstance(name: string, runid: string, address: string, flags: string): Map<string, Reply> {
+  const [ip, port] = hostAndPort(address);
+  return new Map(Object.entries({ name, ip, port, runid, flags }));
+}

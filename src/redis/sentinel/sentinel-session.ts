@@ -1,0 +1,193 @@
+import { byteText, flushTo, OutgoingBuffer, textBytes } from '@memdb/protocol';
+import type { Connection, ConnectionHandler } from '../../ports/transport.js';
+import { type Arguments, optionOf, printableArgument } from '../commands/arguments.js';
+import { checkArity } from '../commands/command.js';
+import { checkedPattern, matchesGlob } from '../commands/glob.js';
+import { Pushes, RedisError, type Reply, Status } from '../commands/reply.js';
+import { type ConnectionContext, ConnectionState } from '../endpoint/connection-state.js';
+import { RespError, type RespLimits, RespReader } from '../endpoint/resp-reader.js';
+import { writeReply } from '../endpoint/resp-writer.js';
+import { masterNames, type SentinelView } from './live-nodes.js';
+import { runSentinelCommand, sentinelInfo } from './sentinel-commands.js';
+import { eventsBetween } from './sentinel-events.js';
+
+export interface SentinelSessionContext extends ConnectionContext {
+  readonly requiresPassword: boolean;
+  readonly view: () => SentinelView;
+  readonly onClosed: (session: SentinelSession) => void;
+}
+
+const LIMITS: RespLimits = { argumentsMax: 64, argumentBytesMax: 1024, requestBytesMax: 8192 };
+const SUBSCRIPTIONS_MAX = 64;
+/** A client that leaves more replies unread is disconnected. */
+const UNREAD_BYTES_MAX = 256 * 1024;
+/** The arity of each command of the Sentinel port. */
+const ARITIES: ReadonlyMap<string, number> = new Map(
+  Object.entries({
+    ...{ auth: -2, hello: -1, client: -2, quit: -1, ping: -1, info: -1, role: 1, sentinel: -2 },
+    ...{ subscribe: -2, psubscribe: -2, unsubscribe: -1, punsubscribe: -1 },
+  }),
+);
+const ALLOWED_BEFORE_AUTH: ReadonlySet<string> = new Set(['auth', 'hello', 'quit']);
+
+/** The settings of a connection to a port that asks for no password. */
+class OpenConnectionState extends ConnectionState {
+  override get isAuthenticated(): boolean {
+    return true;
+  }
+}
+
+/** One connection to the Sentinel port. It answers every command at once, and has no way to reach data. */
+export class SentinelSession implements ConnectionHandler {
+  readonly state: ConnectionState;
+  readonly #connection: Connection;
+  readonly #context: SentinelSessionContext;
+  readonly #reader: RespReader;
+  readonly #out: OutgoingBuffer = new OutgoingBuffer();
+  readonly #channels: Set<string> = new Set();
+  readonly #patterns: Set<string> = new Set();
+  /** The view by which the client has last chosen its node, as far as this connection knows. */
+  #clientView: SentinelView | undefined;
+
+  constructor(id: number, connection: Connection, context: SentinelSessionContext) {
+    this.#connection = connection;
+    this.#context = context;
+    this.state = new (context.requiresPassword ? ConnectionState : OpenConnectionState)(context, id, connection.remote);
+    this.#reader = new RespReader({
+      limits: () => LIMITS,
+      onRequest: (request) => {
+        const [name, ...given] = request.words(false);
+        this.#onCommand(name, given);
+        return true;
+      },
+    });
+  }
+
+  onData(bytes: Uint8Array, view: DataView, start: number, end: number): void {
+    try {
+      this.#reader.push(bytes, view, start, end);
+    } catch (error) {
+      if (!(error instanceof RespError)) throw error;
+      this.end(`ERR Protocol error: ${error.message}`);
+    }
+    this.#flush();
+  }
+
+  onClose(): void {
+    this.#reader.stop();
+    this.#context.onClosed(this);
+  }
+
+  /** Closes the connection, after an error reply if one is given. */
+  end(error?: string): void {
+    if (error !== undefined) this.#write(new RedisError(error));
+    this.#flush();
+    this.#connection.end();
+    this.onClose();
+  }
+
+  /** Tells a subscriber what has changed. If this sentinel can name no node, the subscriber must find another one. */
+  onView(now: SentinelView): void {
+    const before = this.#clientView;
+    if (this.#subscriptions === 0 || before === now) return;
+    this.#clientView = now;
+    if (now.nodes.length === 0) this.end();
+    if (now.nodes.length === 0 || before === undefined) return;
+    const messages = eventsBetween(before, now, this.#connection.remote.host).flatMap(([channel, payload]) => {
+      const matching = [...this.#patterns].filter((pattern) => matchesGlob(textBytes(pattern), textBytes(channel)));
+      const direct = this.#channels.has(channel) ? [['message', channel, payload]] : [];
+      return [...direct, ...matching.map((pattern) => ['pmessage', textBytes(pattern), channel, payload])];
+    });
+    this.#write(new Pushes(messages));
+    this.#flush();
+  }
+
+  get #subscriptions(): number {
+    return this.#channels.size + this.#patterns.size;
+  }
+
+  #onCommand(name: Uint8Array, given: Arguments): void {
+    try {
+      this.#write(this.#run(name, given));
+    } catch (error) {
+      if (!(error instanceof RedisError)) throw error;
+      this.#write(error);
+    }
+    if (this.state.isEnding) this.end();
+    else this.onView(this.#context.view());
+  }
+
+  #run(word: Uint8Array, given: Arguments): Reply {
+    const name = byteText(word).toLowerCase();
+    if (!this.state.isAuthenticated && !ALLOWED_BEFORE_AUTH.has(name))
+      throw new RedisError('NOAUTH Authentication required. Give the Redis password as the sentinel password too.');
+    const arity = ARITIES.get(name);
+    if (arity === undefined || (name === 'client' && ['LIST', 'INFO', 'KILL'].includes(optionOf(given[0] ?? word)))) {
+      const advice =
+        'this is the Sentinel port, which only names the node to use; connect in Sentinel mode, or to that node';
+      throw new RedisError(`ERR unknown command '${printableArgument(word)}': ${advice}`);
+    }
+    checkArity({ name, arity }, given);
+    const view = this.#context.view();
+    switch (name) {
+      case 'ping':
+        if (this.#subscriptions !== 0 && this.state.version === 2) return ['pong', given[0] ?? ''];
+        return given[0] ?? new Status('PONG');
+      case 'hello':
+        return helloOfSentinel(this.state.run(name, given));
+      case 'info':
+        return sentinelInfo(view, this.#connection.remote.host);
+      case 'role':
+        return ['sentinel', masterNames(view)];
+      case 'sentinel':
+        if (this.#subscriptions === 0 && view.nodes.length !== 0) this.#clientView = view;
+        return runSentinelCommand(given, view, this.#connection.remote.host);
+      case 'subscribe':
+      case 'psubscribe':
+        return this.#subscribe(name, given);
+      case 'unsubscribe':
+      case 'punsubscribe':
+        return this.#unsubscribe(name, given);
+      default:
+        return this.state.run(name, given);
+    }
+  }
+
+  #subscribe(command: string, names: Arguments): Reply {
+    if (this.#subscriptions + names.length > SUBSCRIPTIONS_MAX)
+      throw new RedisError(`ERR a connection to a sentinel has at most ${SUBSCRIPTIONS_MAX} subscriptions`);
+    const isPattern = command === 'psubscribe';
+    const confirmations = (isPattern ? names.map(checkedPattern) : names).map((name) => {
+      (isPattern ? this.#patterns : this.#channels).add(byteText(name));
+      return [command, name, this.#subscriptions];
+    });
+    return new Pushes(confirmations);
+  }
+
+  /** Without names, it ends all subscriptions of that kind. */
+  #unsubscribe(command: string, names: Arguments): Reply {
+    const subscribed = command === 'punsubscribe' ? this.#patterns : this.#channels;
+    const confirmations = (names.length === 0 ? [...subscribed].map(textBytes) : names).map((name) => {
+      subscribed.delete(byteText(name));
+      return [command, name, this.#subscriptions];
+    });
+    return new Pushes(confirmations.length === 0 ? [[command, null, this.#subscriptions]] : confirmations);
+  }
+
+  #write(reply: Reply): void {
+    writeReply(this.#out, reply, this.state.version);
+  }
+
+  #flush(): void {
+    flushTo(this.#out, this.#connection);
+    if (this.#connection.retainedBytes() <= UNREAD_BYTES_MAX) return;
+    this.#connection.destroy();
+    this.onClose();
+  }
+}
+
+function helloOfSentinel(ofDataPort: Reply): Reply {
+  const fields = new Map(ofDataPort as ReadonlyMap<string, Reply>).set('mode', 'sentinel');
+  fields.delete('role');
+  return fields;
+}

@@ -1,0 +1,63 @@
+import type { Mutant } from './mutants.js';
+
+const SENTINEL = 'dist/src/node/sentinel.js';
+const workload = 'sentinel-incidents';
+
+/** Bugs in the choice of a node for Redis clients. */
+export const SENTINEL_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'sentinel-names-silent-node',
+    why: 'A sentinel names a node that does not answer, as long as its connection is open.',
+    workload,
+    file: SENTINEL,
+    find: '&& membership?.reachable(number) === true',
+    replace: '',
+  },
+  {
+    name: 'sentinel-of-minority-names-itself',
+    why: 'A node that is cut off believes that it has a majority.',
+    workload,
+    file: SENTINEL,
+    find: '.length > voters.length',
+    replace: '.length > 0',
+  },
+  {
+    name: 'stopping-node-is-named',
+    why: 'A node that stops does not withdraw its Redis port first.',
+    workload,
+    file: SENTINEL,
+    find: 'this.#isWithdrawn = true;',
+    replace: '',
+  },
+  {
+    name: 'leaving-node-keeps-clients',
+    why: 'A node that leaves keeps its Redis clients until it is no member any more.',
+    workload,
+    file: SENTINEL,
+    find: 'server.closeConnections();',
+    replace: ';',
+  },
+  {
+    name: 'cut-off-node-closes-readers',
+    why: 'A node without a majority closes READONLY connections too.',
+    workload,
+    file: 'dist/src/redis/endpoint/redis-server.js',
+    find: '!state.isReadOnly &&',
+    replace: '',
+  },
+  {
+    name: 'redis-ports-sent-once',
+    why: 'A node does not announce its Redis port again on a new connection.',
+    workload: 'sentinel',
+    file: 'dist/src/cluster/gossip/peer-redis-ports.js',
+    find: 'this.#sent.get(link.peer)',
+    replace: 'this.#sent.get(link)',
+    also: [
+      {
+        file: 'dist/src/cluster/gossip/peer-redis-ports.js',
+        find: 'this.#sent.set(link.peer, own)',
+        replace: 'this.#sent.set(link, own)',
+      },
+    ],
+  },
+];

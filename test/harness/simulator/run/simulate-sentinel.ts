@@ -1,0 +1,164 @@
+import { RedisConnection } from '../actors/redis-connection.js';
+import { SentinelFollower } from '../actors/sentinel-follower.js';
+import { SimCluster } from '../world/sim-cluster.js';
+import { ClientRun } from './client-run.js';
+import type { RunReport, SimulateOptions } from './simulate.js';
+
+/** The time in which the sentinels must name another node. */
+const FAIL_OVER_MS = 3000;
+/** The time after which a node that is cut off must have closed its connections. */
+const SEND_AWAY_MS = 5000;
+/** Enough that every node gets a client. Their names, and so their nodes, are the same in every run. */
+const FOLLOWERS = 28;
+const LEAVE_MS = 60_000;
+const COUNTERS = 4;
+const RETRY_MS = 20;
+
+/**
+ * Nodes die, freeze, are cut off, stop and leave, one at a time. The sentinels must move that node's clients and no others,
+ * and clients that resend unanswered commands must count exactly through an orderly stop or departure.
+ */
+export function simulateSentinel(options: SimulateOptions): Promise<RunReport> {
+  return new Run(options.seed).play(options, 'sentinel-incidents', 5);
+}
+
+class Run extends ClientRun {
+  readonly #cluster: SimCluster;
+  readonly #followers: readonly SentinelFollower[];
+
+  constructor(seed: number) {
+    super(seed, 'sentinel');
+    const cluster = new SimCluster(this.world, { nodes: 4, redis: true, sentinel: true });
+    this.#cluster = cluster;
+    cluster.start();
+    cluster.awaitReady();
+    this.world.chains++;
+    this.#followers = Array.from(
+      { length: FOLLOWERS },
+      (_, at) => new SentinelFollower(cluster, `app${at}`, (text) => this.fail(text)),
+    );
+  }
+
+  protected prepare(): Promise<void> {
+    return this.#checkSpread();
+  }
+
+  protected async incident(count: number): Promise<void> {
+    const victim = this.random.pick(this.#cluster.names);
+    await [this.#kill, this.#freeze, this.#cutOff, this.#stop, this.#leave][count].call(this, victim);
+    await this.#checkSpread();
+  }
+
+  async #kill(victim: string): Promise<void> {
+    this.begin('kill', victim);
+    await this.#checkFailOver(victim, () => this.#cluster.crash(victim, { powerLoss: this.random.chance(0.5) }));
+    this.#cluster.start([victim]);
+  }
+
+  async #freeze(victim: string): Promise<void> {
+    this.begin('freeze', victim);
+    this.world.pause(victim);
+    await this.pass(FAIL_OVER_MS);
+    for (const host of this.#others(victim))
+      if (this.#followers.some((one) => one.ask(host) === victim)) this.fail(`${host} still names ${victim}`);
+    this.world.resume(victim);
+  }
+
+  async #cutOff(victim: string): Promise<void> {
+    this.begin('cut', victim);
+    const { ports } = this.#followers[0];
+    const [writer, reader] = [[], [['READONLY']]].map((greeting) => new RedisConnection(ports, victim, greeting));
+    await this.settle(Promise.all([writer.settled, reader.settled]));
+    await this.#checkFailOver(victim, () => {
+      for (const other of this.#others(victim)) this.world.cut(victim, other);
+    });
+    if (this.#followers.some((one) => one.ask(victim) !== undefined))
+      this.fail(`${victim} is cut off, and names a node`);
+    await this.pass(SEND_AWAY_MS - FAIL_OVER_MS);
+    if (!writer.isClosed) this.fail(`${victim} is cut off, and keeps a connection that may write`);
+    const newReader = new RedisConnection(ports, victim, [['READONLY']]);
+    await this.pass(SEND_AWAY_MS);
+    if (reader.isClosed || !newReader.isReady) this.fail(`${victim} has closed a READONLY connection`);
+    for (const connection of [reader, newReader]) connection.close();
+    this.world.heal();
+  }
+
+  async #stop(victim: string): Promise<void> {
+    this.begin('stop', victim);
+    const stopped = (): Promise<void> =>
+      new Promise((resolve) => {
+        this.#cluster.node(victim).drain(() => {
+          if (this.#followers.some(({ master }) => master === victim))
+            this.fail(`${victim} stops before its clients move`);
+          this.#cluster.stop(victim);
+          resolve();
+        });
+      });
+    await this.#countDuring(victim, () => this.settle(stopped()));
+    this.#cluster.start([victim]);
+  }
+
+  async #leave(victim: string): Promise<void> {
+    this.begin('leave', victim);
+    const { number, reconfigurer } = this.#cluster.node(victim);
+    await this.#countDuring(victim, async () => {
+      const refusal = reconfigurer?.submit({ kind: 'leave', node: number }, false);
+      if (refusal !== undefined) throw new Error(refusal);
+      const endMs = this.world.nowMs + LEAVE_MS;
+      while (this.world.isRunning(victim) && this.world.nowMs < endMs) await this.pass(RETRY_MS);
+    });
+  }
+
+  #others(victim: string): string[] {
+    return this.#cluster.names.filter((name) => name !== victim);
+  }
+
+  /** Causes a fault, after which the clients of `victim`, and only they, must have moved. */
+  async #checkFailOver(victim: string, fault: () => void): Promise<void> {
+    const before = this.#followers.map(({ master }) => master);
+    fault();
+    await this.pass(FAIL_OVER_MS);
+    for (const [at, { name, master }] of this.#followers.entries())
+      if ((master !== before[at]) !== (before[at] === victim))
+        this.fail(`${name} had ${before[at]}, and has ${master} ${FAIL_OVER_MS} ms after the loss of ${victim}`);
+    for (const follower of this.#followers) follower.checkAgreement(this.#others(victim), `without ${victim}`);
+  }
+
+  async #checkSpread(): Promise<void> {
+    const hosts = this.#cluster.names.filter((name) => !this.#cluster.departed.has(name));
+    this.#cluster.awaitReady(hosts);
+    await this.pass(FAIL_OVER_MS);
+    for (const follower of this.#followers) follower.checkAgreement(hosts, 'at rest');
+    for (const host of hosts)
+      if (!this.#followers.some(({ master }) => master === host)) this.fail(`${host} has no client`);
+  }
+
+  /** While `change` runs, clients of `victim` increment a key each. Every reply must be the next number. */
+  async #countDuring(victim: string, change: () => Promise<void>): Promise<void> {
+    let isOver = false;
+    const count = async (follower: SentinelFollower): Promise<void> => {
+      const key = `${follower.name} ${this.world.nowMs}`;
+      let connection: RedisConnection | undefined;
+      for (let next = 1; !isOver; ) {
+        // Like ioredis, it stays with a node until the connection closes, and then sends the command again.
+        if (connection?.isClosed !== false) connection = new RedisConnection(follower.ports, follower.master ?? '');
+        await connection.settled;
+        const open = connection;
+        const reply =
+          open.isReady && (await new Promise((resolve) => open.send([['INCR', key]], (_, r) => resolve(r))));
+        if (typeof reply !== 'string') await new Promise<void>((go) => this.world.at(this.world.nowMs + RETRY_MS, go));
+        else if (reply !== `:${next++}\r\n`) return this.fail(`INCR ${next - 1} at ${open.host} got ${reply}`);
+      }
+      connection?.close();
+    };
+    const counting = this.#followers
+      .filter(({ master }) => master === victim)
+      .slice(0, COUNTERS)
+      .map(count);
+    await this.pass(this.random.between(20, 250));
+    await change();
+    await this.pass(200);
+    isOver = true;
+    await this.settle(Promise.all(counting));
+  }
+}
