@@ -25,6 +25,7 @@ import type { LogLevel } from '../ports/telemetry.js';
 import { StorageError } from '../storage/log/storage-error.js';
 import { ExitCode } from '../terminal/cli-error.js';
 import type { CliIo } from '../terminal/cli-io.js';
+import { markAsLeft } from './left-directory.js';
 import { loadKeys } from './load-keys.js';
 import { loadNodeTls, type NodeTls, unencryptedWarning } from './node-tls.js';
 import { makeTransports } from './node-transports.js';
@@ -330,6 +331,7 @@ export class ServerProcess {
   #exitAfterLeavingCluster({ isOrderly, isEmpty, message }: Departure): void {
     const { topology, uuid } = this.#node;
     const serverStays = siblingsOf(topology?.nodes ?? [], uuid).some(({ standing }) => standing === 'member');
+    if (isEmpty && this.#disk !== undefined) markAsLeft(this.#disk, uuid);
     this.#options.parent?.send({ kind: 'departed', message, isOrderly, isEmpty, serverStays });
     this.stop(message, isOrderly ? ExitCode.done : ExitCode.failed);
   }

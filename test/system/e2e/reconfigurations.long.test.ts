@@ -57,6 +57,8 @@ test.serial('the CLI adds a node, lets it leave, and removes a dead one', async 
   const { code } = await added.ended;
   t.is(code, 0);
   t.is(dev.cluster().nodes[3]?.pid, null);
+  const clear = (node: string) => json('server', '--clear-if-left', '--data', join(directory, '.memdb', node));
+  t.like(await clear('node4'), { cleared: true });
   await allThere();
 
   process.kill(dev.cluster().nodes[2]?.pid ?? 0, 'SIGKILL');
@@ -67,6 +69,7 @@ test.serial('the CLI adds a node, lets it leave, and removes a dead one', async 
   const again = await runMemDb(t, ['dev', 'start', '3'], here);
   t.is(again.code, 1);
   t.regex(again.stderr, /was removed from the cluster/);
+  t.like(await clear('node3'), { cleared: false }, 'it still has data');
 
   t.is((await json('setting', 'limits.request_timeout', '3s')).done, true);
   t.is((await json('setting', 'limits.request_timeout')).value, '3s');
