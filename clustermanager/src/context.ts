@@ -1,5 +1,6 @@
 import type { Tokens } from './auth/tokens.js';
 import type { ClusterLink } from './cluster/cluster-link.js';
+import type { KeyLinks } from './cluster/key-links.js';
 import type { Readiness } from './cluster/readiness.js';
 import type { Watcher } from './cluster/watcher.js';
 import type { AuditLog } from './events/audit-log.js';
@@ -14,8 +15,10 @@ export interface ManagerContext {
   readonly world: World;
   readonly tokens: Tokens;
   readonly link: ClusterLink;
-  /** The cluster connection for reading and writing data, authenticated with an access key of role `client`. */
+  /** The cluster connection for the data of tokens that may do everything, with a client key that may too. */
   readonly data: ClusterLink;
+  /** The cluster connections for the data of client keys that have logged in. */
+  readonly keyLinks: KeyLinks;
   readonly watcher: Watcher;
   readonly readiness: Readiness;
   /** Aborts when the manager begins to stop. */
@@ -25,7 +28,7 @@ export interface ManagerContext {
   readonly idempotent: IdempotentAnswers;
 }
 
-/** The cluster connection that admin routes use for keys: the data connection if it has an access key, else admin. */
-export function dataLink({ data, link }: ManagerContext): ClusterLink {
+/** The cluster connection that may do everything with data: the data connection if it has an access key, else admin. */
+export function dataLink({ data, link }: Pick<ManagerContext, 'data' | 'link'>): ClusterLink {
   return data.hasKey ? data : link;
 }

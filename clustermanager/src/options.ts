@@ -17,6 +17,11 @@ export interface SharedKey {
   readonly secret: Uint8Array;
 }
 
+export interface ClientKey extends SharedKey {
+  /** Whether the key may not do everything. The nodes know its rights, and enforce them. */
+  readonly isRestricted?: boolean;
+}
+
 /**
  * The reply to a Redis command. Bytes and strings are values; `status` is a simple string such as OK. An `Error` says
  * why the command failed. It has a `MemDbError` as its `cause` if the cluster refused the command, and the property
@@ -62,7 +67,9 @@ export interface ManagerAccess {
   /** The admin keys that are accepted at login. The manager connects to the nodes with the first that they accept. */
   readonly adminKeys: readonly SharedKey[];
   /** The access keys of role `client`, used for the data routes. Without one the manager serves no data. */
-  readonly clientKeys: readonly SharedKey[];
+  readonly clientKeys: readonly ClientKey[];
+  /** The keys whose tokens open the state of the cluster, but no data and no action. Default: none. */
+  readonly viewerKeys?: readonly SharedKey[];
   /** A static admin bearer token that is always accepted; undefined if there is none. */
   readonly token: string | undefined;
   /** A static bearer token that is accepted only for the data routes; undefined if there is none. */
@@ -81,8 +88,11 @@ export interface ManagerOptions extends ManagerAccess {
   readonly grpcListen: Address | undefined;
   /** The largest value, in bytes, that the nodes accept. */
   readonly valueBytesMax: number;
-  /** Creates the runner for Redis commands. `keyCount` estimates the number of keys in the cluster. */
-  readonly commands: (db: Client, keyCount: () => number, database: number) => CommandRunner;
+  /**
+   * Creates the runner for Redis commands. `keyCount` estimates the number of keys in the cluster. `keyId` is the client
+   * key that has logged in; undefined for an admin token and for `dataToken`.
+   */
+  readonly commands: (db: Client, keyCount: () => number, database: number, keyId?: string) => CommandRunner;
   /** How long a token from `POST /login` is valid. */
   readonly sessionMs: number;
   /** Origins that browsers may call from, besides the manager's own. Empty: CORS is off. */

@@ -4,6 +4,7 @@ import { createApp } from './api/app.js';
 import { Tokens, tokenSourcesOf } from './auth/tokens.js';
 import { ClusterLink } from './cluster/cluster-link.js';
 import { isServing } from './cluster/health.js';
+import { KeyLinks, unrestricted } from './cluster/key-links.js';
 import { Readiness } from './cluster/readiness.js';
 import { Watcher } from './cluster/watcher.js';
 import { type DataContext, dataContextOf } from './data/data-context.js';
@@ -50,9 +51,10 @@ export async function startManager(options: ManagerOptions, world: World = realW
   };
   const link = new ClusterLink({ seeds, nodeTls, role: 'admin', keys: adminKeys, onConnected }, world);
   const data = new ClusterLink(
-    { seeds, nodeTls, role: 'client', keys: clientKeys, onConnected: () => noteReadiness() },
+    { seeds, nodeTls, role: 'client', keys: unrestricted(clientKeys), onConnected: () => noteReadiness() },
     world,
   );
+  const keyLinks = new KeyLinks(options, world);
   let onReady = (): void => {};
   const connected = new Promise<void>((resolve) => {
     onReady = resolve;
@@ -75,7 +77,7 @@ export async function startManager(options: ManagerOptions, world: World = realW
   // Every gRPC call in flight adds a listener.
   setMaxListeners(0, stop.signal);
   const context = {
-    ...{ options, world, tokens, link, data, watcher, readiness, events },
+    ...{ options, world, tokens, link, data, keyLinks, watcher, readiness, events },
     stopping: stop.signal,
     audit: new AuditLog(options.telemetry, events),
     idempotent: new IdempotentAnswers(() => world.monotonicMs()),
@@ -110,7 +112,8 @@ export async function startManager(options: ManagerOptions, world: World = realW
       feed.tick();
       checkWatches();
       link.setKeys(access.adminKeys);
-      data.setKeys(access.clientKeys);
+      data.setKeys(unrestricted(access.clientKeys));
+      keyLinks.setKeys(access.clientKeys);
     },
     close: async () => {
       stop.abort();
@@ -118,7 +121,7 @@ export async function startManager(options: ManagerOptions, world: World = realW
       feed.close();
       await Promise.all([listener.close(), grpc?.close()]);
       watcher.stop();
-      await Promise.all([link.close(), data.close()]);
+      await Promise.all([link.close(), data.close(), keyLinks.close()]);
     },
   };
 }

@@ -32,6 +32,14 @@ export interface PurgeBlock {
   readonly fullInSeconds?: number | undefined;
 }
 
+/** What a node's `status` reply says about its keys file. */
+export interface KeysReport {
+  /** The same for two nodes exactly if they have the same keys with the same rights, in any order. */
+  readonly digest: string;
+  /** Whether a key is restricted, or has the role `viewer`. Earlier releases cannot load such a file. */
+  readonly hasRights: boolean;
+}
+
 /** The health that a reachable node reports about itself. */
 export interface NodeHealth {
   /** Whether the node serves requests; false while it is starting or joining the cluster. */
@@ -44,6 +52,8 @@ export interface NodeHealth {
   /** The cluster format versions that the node supports. Undefined for release 0.1.0, which supports only format 1. */
   readonly formats?: NodeFormats | undefined;
   readonly purgeBlock?: PurgeBlock | undefined;
+  /** Undefined for a release that enforces no rights. */
+  readonly keysFile?: KeysReport | undefined;
 }
 
 export interface ClusterHealth {
@@ -59,7 +69,7 @@ export interface ClusterHealth {
   readonly copiesLost: number;
   /** Messages about limits that are reached, and about nodes that answer but cannot reach each other. */
   readonly problems: readonly string[];
-  /** Warnings about nearly exhausted limits, blocked purges and an unfinished upgrade. They do not affect `level`. */
+  /** Warnings about nearly exhausted limits, blocked purges, an unfinished upgrade and different keys. They do not affect `level`. */
   readonly warnings: readonly string[];
 }
 
@@ -95,6 +105,7 @@ export function clusterHealth(topology: WireTopology, nodes: ReadonlyMap<number,
     ...resourceLimitMessages(nodes, 'near'),
     ...blockedTombstonePurgeWarnings(nodes),
     ...blockedUpgradeWarnings(topology, nodes),
+    ...differentKeysWarnings(nodes),
   ];
   return { level, underReplicated, unavailable, unwritable, copiesLost: lost, problems, warnings };
 }
@@ -184,6 +195,24 @@ function blockedUpgradeWarnings(topology: WireTopology, nodes: ReadonlyMap<numbe
   const cost = format === 1 ? ', in which upgraded nodes purge no deletions' : '';
   const why = holders === '' ? 'it switches once a node reaches all others' : `the switch is held back by ${holders}`;
   return [`the cluster still has format ${format}${cost}; ${why}`];
+}
+
+/** Warnings that name the nodes whose keys differ from those of most nodes, and those that cannot enforce rights. */
+function differentKeysWarnings(nodes: ReadonlyMap<number, NodeHealth>): string[] {
+  const byDigest = new Map<string | undefined, number[]>();
+  for (const [node, { keysFile }] of nodes)
+    byDigest.set(keysFile?.digest, [...(byDigest.get(keysFile?.digest) ?? []), node]);
+  const older = byDigest.get(undefined);
+  byDigest.delete(undefined);
+  const [most, ...others] = [...byDigest.values()].sort((one, other) => other.length - one.length);
+  const warnings = others.map(
+    (group) =>
+      `${formatNodeList(group)}: the keys differ from those of ${formatNodeList(most)}; give all nodes the same keys file, and look for reload-failed in their logs`,
+  );
+  if (older === undefined || ![...nodes.values()].some(({ keysFile }) => keysFile?.hasRights)) return warnings;
+  const why =
+    'an earlier release cannot load a keys file with rights, and lets each client key do everything; upgrade it';
+  return [...warnings, `${formatNodeList(older)}: the keys differ, since ${why}`];
 }
 
 function formatNodeList(numbers: readonly number[]): string {

@@ -25,6 +25,12 @@ export interface AtomicDatabaseOptions {
   readonly version: number;
 }
 
+/** The names that begin with one prefix, in order. Some of their keys may have expired. */
+export interface NameRange {
+  readonly count: number;
+  readonly nameAt: (index: number) => string;
+}
+
 /**
  * One operation's private copy of an atomic database, whose keys all lie in one tree (docs/design/atomic-databases.md).
  * Names are text with one character for each byte.
@@ -139,6 +145,22 @@ export class AtomicDatabase {
       this.#tree.rankOf(start),
       this.#tree.count,
       (key) => key.startsWith(start) && visit(key.slice(1)),
+    );
+  }
+
+  /** The range is valid until the next call that may remove an expired key. */
+  rangeOf(prefix: string): NameRange {
+    const tree = this.#tree;
+    const from = tree.rankOf(BY_NAME + prefix);
+    // No character of a name is above 0xff.
+    const count = tree.rankOf(`${BY_NAME}${prefix}\u0100`) - from;
+    return { count, nameAt: (index) => tree.entryAt(from + index)[0].slice(1) };
+  }
+
+  /** Visits the keys that have expired and are not removed yet. */
+  eachExpiredName(visit: (name: string) => void): void {
+    this.#tree.eachKey(this.#tree.rankOf(BY_EXPIRY), this.#rankOfFirstUnexpired(), (key) =>
+      visit(key.slice(1 + NUMBER_BYTES)),
     );
   }
 

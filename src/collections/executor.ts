@@ -12,6 +12,8 @@ export interface CommandsCall {
   readonly isReadOnly: boolean;
   /** The key's current content. Its `collection`, if set, is a full `Collection` and not just a summary. */
   readonly content: KeyContent;
+  /** The key as it is stored. It is valid only until the executor returns. */
+  readonly key: Span;
   readonly hash: number;
   /** The number of the Redis database to which the key belongs. If that is atomic, the key is its root. */
   readonly database: number;

@@ -1,17 +1,22 @@
-import { MemDbError, parseSecret } from '@memdb/protocol';
+import { createHash } from 'node:crypto';
+import { type KeysReport, MemDbError, parseSecret } from '@memdb/protocol';
 import { parse as parseToml, TomlError } from 'smol-toml';
+import { type Grants, Rights } from '../model/rights.js';
 import type { Random } from '../ports/random.js';
 import { ConfigError, type ConfigProblem } from './config-error.js';
+import { formatGrants, readGrants } from './grants.js';
 
 /** The kind of caller that a shared key admits. */
-export type KeyRole = 'client' | 'node' | 'admin';
-export const keyRoles: readonly KeyRole[] = ['client', 'node', 'admin'];
+export type KeyRole = 'client' | 'node' | 'admin' | 'viewer';
+export const keyRoles: readonly KeyRole[] = ['client', 'node', 'admin', 'viewer'];
 
 /** A shared key. Both sides of a connection hold it; it never crosses the wire. */
 export interface SharedKey {
   readonly id: string;
   readonly role: KeyRole;
   readonly secret: Uint8Array;
+  /** Set for a client key that may not do everything. */
+  readonly rights?: Rights | undefined;
 }
 
 const secretBytes = 32;
@@ -34,6 +39,18 @@ export class KeyRing {
   /** The secret of the key with this role and id; undefined if there is no such key, or it was revoked. */
   secret(role: KeyRole, id: string): Uint8Array | undefined {
     return this.#keys.find((key) => key.role === role && key.id === id)?.secret;
+  }
+
+  /** The rights of whoever connects in the role `client` with this id; undefined if that key may do everything. */
+  rights(id: string): Rights | undefined {
+    const client = this.#keys.find((key) => key.role === 'client' && key.id === id);
+    return client === undefined ? Rights.ofViewer(id) : client.rights;
+  }
+
+  /** What a node's status says about its keys, so that nodes with different files can be named. */
+  report(): KeysReport {
+    const digest = createHash('sha256').update(this.#keys.map(formatKey).sort().join('')).digest('hex').slice(0, 16);
+    return { digest, hasRights: this.#keys.some(({ role, rights }) => role === 'viewer' || rights !== undefined) };
   }
 
   /** The key to use for outgoing connections in a role: the first key of that role in the keys file. */
@@ -62,7 +79,7 @@ export function formatSecret(secret: Uint8Array): string {
 }
 
 /**
- * Reads a keys file: `[[key]]` tables of `id`, `role` and `secret`.
+ * Reads a keys file: `[[key]]` tables of `id`, `role` and `secret`, and for a client key its rights.
  *
  * @throws ConfigError with everything that is wrong; secrets are never part of a message.
  */
@@ -77,6 +94,11 @@ export function parseKeys(fileName: string, text: string): KeyRing {
     if (key === undefined) continue;
     if (keys.some((other) => other.role === key.role && other.id === key.id)) {
       report(`key ${index + 1}: the id "${key.id}" appears twice for role "${key.role}"`);
+    }
+    // Both connect to a node in the role `client`, where the id alone tells them apart.
+    const rival = key.role === 'client' ? 'viewer' : key.role === 'viewer' ? 'client' : undefined;
+    if (keys.some((other) => other.role === rival && other.id === key.id)) {
+      report(`key ${index + 1}: a client key and a viewer key both have the id "${key.id}"; rename one`);
     }
     keys.push(key);
   }
@@ -113,9 +135,13 @@ function readKey(entry: unknown, place: string, report: (message: string) => voi
     report(`${place}: is not a table`);
     return undefined;
   }
-  const { id: idText, role: roleName, secret: secretText, ...others } = entry as Record<string, unknown>;
+  const { id: idText, role: roleName, secret: secretText, ...rest } = entry as Record<string, unknown>;
+  const { read, write, databases, ...others } = rest;
   const id = typeof idText === 'string' ? idText.trim() : undefined;
-  for (const name of Object.keys(others)) report(`${place}: unknown entry ${name}; a key has id, role and secret`);
+  for (const name of Object.keys(others))
+    report(
+      `${place}: unknown entry ${name}; a key has id, role and secret, and a client key may have read, write and databases`,
+    );
   const role = keyRoles.find((candidate) => candidate === String(roleName).trim().toLowerCase());
   if (role === undefined) report(`${place}: role must be one of ${keyRoles.map((name) => `"${name}"`).join(', ')}`);
   const validId = id !== undefined && keyIdPattern.test(id);
@@ -124,7 +150,14 @@ function readKey(entry: unknown, place: string, report: (message: string) => voi
   if (secret === undefined) {
     report(`${place}: secret must be ${secretBytes} bytes in base64url (43 characters), as memdb keygen prints it`);
   }
-  return validId && role !== undefined && secret !== undefined ? { id, role, secret } : undefined;
+  const grants = readGrants({ read, write, databases }, role, (message) => report(`${place}: ${message}`));
+  return validId && role !== undefined && secret !== undefined ? withGrants({ id, role, secret }, grants) : undefined;
+}
+
+/** The key, restricted to `grants` unless those allow everything. */
+export function withGrants(key: SharedKey, grants: Grants): SharedKey {
+  const rights = Rights.of(key.id, grants);
+  return rights === undefined ? key : { ...key, rights };
 }
 
 /** Decodes a secret from a keys file. Returns undefined if it is invalid; the caller reports its position. */
@@ -139,7 +172,8 @@ function readSecret(text: string): Uint8Array | undefined {
 
 /** Formats a shared key as a `[[key]]` TOML table, which `parseKeys` reads back. */
 export function formatKey(key: SharedKey): string {
-  return `[[key]]\nid = "${key.id}"\nrole = "${key.role}"\nsecret = "${formatSecret(key.secret)}"\n`;
+  const grants = formatGrants(key.rights?.grants ?? {});
+  return `[[key]]\nid = "${key.id}"\nrole = "${key.role}"\nsecret = "${formatSecret(key.secret)}"\n${grants}`;
 }
 
 /** A new shared key from `random`; without an id it is named after its role and four random hexadecimal digits. */

@@ -2,6 +2,7 @@ import type { Client } from '@memdb/client';
 import type { CallerLog, CommandReply, CommandRunner, CommandWords, ReplyBound } from '@memdb/clustermanager';
 import { byteText, MemDbError } from '@memdb/protocol';
 import { databaseKeyPrefix } from '../model/database-prefix.js';
+import type { Rights } from '../model/rights.js';
 import { type Keyspace, keyEstimateOfDatabase } from '../node/keyspace.js';
 import type { Arguments } from '../redis/commands/arguments.js';
 import { commandsOfDatabase } from '../redis/commands/atomic/table.js';
@@ -12,6 +13,7 @@ import {
   type ServerContext,
   unknownCommandError,
 } from '../redis/commands/command.js';
+import { CommandRights } from '../redis/commands/command-rights.js';
 import { execute } from '../redis/commands/execute.js';
 import { KeyConcurrencyLimiter } from '../redis/commands/key-window.js';
 import {
@@ -42,6 +44,11 @@ export interface HttpCommandsOptions {
   readonly keyCount: () => number;
   /** The number of the Redis database, below `DATABASES`. Default: 0. */
   readonly database?: number;
+  /**
+   * Returns the current rights of the client's key. The nodes enforce them; with them a command on several keys, or a
+   * script that runs here, is refused before its first write.
+   */
+  readonly rights?: () => Rights | undefined;
 }
 
 /** Runs the Redis commands that the manager receives over HTTP, with the same code that the nodes use. */
@@ -97,7 +104,9 @@ export class HttpCommands implements CommandRunner {
   }
 
   #makeServerContext(log: CallerLog): ServerContext {
+    const granted = this.#options.rights?.();
     return {
+      rights: granted && new CommandRights(granted, this.#selected),
       nowMs: this.#options.nowMs(),
       scripts: this.#options.scripts,
       hasCollections: this.#database.hasCollections,
@@ -162,6 +171,7 @@ interface Pipeline {
 
 function run(words: CommandWords, { context, bound, order, window }: Pipeline): Promise<Reply> {
   const [command, given] = lookUpCommand(words, context.selected);
+  context.rights?.check(command, given);
   const admit = (reply: Reply): Reply => countAgainstReplyLimit(reply, command, bound);
   switch (command.kind) {
     case 'keys':

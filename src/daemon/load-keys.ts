@@ -17,6 +17,7 @@ const keyPurposeTextByRole = {
   node: 'which nodes need among themselves',
   admin: 'which the manager shows to the nodes',
   client: 'which programs connect with',
+  viewer: 'which opens the dashboard without values and buttons',
 } as const;
 
 /** Reads the keys file, which must hold a key of role `needed`. Throws `ConfigError` with advice. */

@@ -2,6 +2,7 @@ import type { ManagerAccess } from '@memdb/clustermanager';
 import type { MemDbConfig } from '../config/config.js';
 import type { KeyRing } from '../config/key-ring.js';
 import type { LoadedConfig } from '../config/load-config.js';
+import type { Rights } from '../model/rights.js';
 import { watchForChange } from '../platform/disk/file-watch.js';
 import { onSignals } from '../platform/process/own-process.js';
 import type { JsonTelemetry } from '../platform/telemetry/json-telemetry.js';
@@ -26,6 +27,7 @@ export interface ManagerCredentialFilesOptions {
 export class ManagerCredentialFiles {
   readonly #options: ManagerCredentialFilesOptions;
   #config: MemDbConfig;
+  #ring: KeyRing;
   #access: ManagerAccess;
   #onChange: (access: ManagerAccess) => void = () => {};
   #unwatch: readonly (() => void)[] = [];
@@ -39,11 +41,17 @@ export class ManagerCredentialFiles {
     this.#watchFiles(config);
     const { ring, warnings } = loadKeys(config.auth.keysFile, io, 'admin');
     this.#access = loadManagerAccess(config, ring, io);
+    this.#ring = ring;
     this.#warn(warnings);
   }
 
   get access(): ManagerAccess {
     return this.#access;
+  }
+
+  /** The current rights of a client key; undefined if it may do everything. */
+  rightsOf(keyId: string): Rights | undefined {
+    return this.#ring.rights(keyId);
   }
 
   /**
@@ -63,6 +71,7 @@ export class ManagerCredentialFiles {
       // A file without an admin key is applied too, or the last one could not be revoked.
       const { ring, warnings } = readKeys(config.auth.keysFile, io);
       this.#access = loadManagerAccess(config, ring, io);
+      this.#ring = ring;
       this.#config = config;
       this.#onChange(this.#access);
       telemetry.setLevel(config.log.level);
@@ -89,10 +98,19 @@ export class ManagerCredentialFiles {
   }
 }
 
-function loadManagerAccess({ manager }: MemDbConfig, ring: KeyRing, io: CliIo): ManagerAccess {
+export function keysOfManager(ring: KeyRing): Omit<ManagerAccess, 'token' | 'dataToken'> {
   return {
     adminKeys: ring.all('admin'),
-    clientKeys: ring.all('client'),
+    clientKeys: ring
+      .all('client')
+      .map(({ id, secret, rights }) => ({ id, secret, isRestricted: rights !== undefined })),
+    viewerKeys: ring.all('viewer'),
+  };
+}
+
+function loadManagerAccess({ manager }: MemDbConfig, ring: KeyRing, io: CliIo): ManagerAccess {
+  return {
+    ...keysOfManager(ring),
     token: readToken('token_file', manager.tokenFile, io),
     dataToken: readToken('data_token_file', manager.dataTokenFile, io),
   };

@@ -1,4 +1,4 @@
-import { type Manager, type ManagerAccess, startManager } from '@memdb/clustermanager';
+import { type Manager, startManager } from '@memdb/clustermanager';
 import { formatAddress, isLoopback } from '../config/address.js';
 import type { MemDbConfig } from '../config/config.js';
 import type { LoadedConfig } from '../config/load-config.js';
@@ -35,7 +35,7 @@ export async function runManager({ load, withParent, context }: RunManagerOption
     const files: TlsFiles | undefined = config.manager.tls && { section: 'manager', ...config.manager.tls };
     const credentials = files && loadTls(files, context.io);
     const accessFiles = new ManagerCredentialFiles({ config, load, io: context.io, telemetry });
-    const manager = await start(config, accessFiles.access, credentials, telemetry, context, parent);
+    const manager = await start(config, accessFiles, credentials, telemetry, context, parent);
     accessFiles.follow((access) => manager.setAccess(access));
     credentials?.onReplaced((renewed) => manager.setTls(renewed));
     if (files && credentials) reloadTlsOnFileChange(credentials, files, context.io, telemetry);
@@ -49,7 +49,7 @@ export async function runManager({ load, withParent, context }: RunManagerOption
 
 async function start(
   config: MemDbConfig,
-  access: ManagerAccess,
+  accessFiles: ManagerCredentialFiles,
   credentials: TlsCredentials | undefined,
   telemetry: JsonTelemetry,
   { io, version }: ProcessContext,
@@ -74,12 +74,14 @@ async function start(
       clusterName: cluster.name,
       version,
       seeds: cluster.seeds.length > 0 ? cluster.seeds : [node.advertise],
-      ...access,
+      ...accessFiles.access,
       listen: manager.listen,
       grpcListen: manager.grpcListen,
       valueBytesMax: limits.valueBytesMax,
-      commands: (db, keyCount, database) =>
-        new HttpCommands(db, { nowMs: () => io.nowMs(), scripts, keyCount, database }),
+      commands: (db, keyCount, database, keyId) => {
+        const rights = () => (keyId === undefined ? undefined : accessFiles.rightsOf(keyId));
+        return new HttpCommands(db, { nowMs: () => io.nowMs(), scripts, keyCount, database, rights });
+      },
       sessionMs: manager.sessionMs,
       corsOrigins: manager.corsOrigins,
       tls: credentials?.server,

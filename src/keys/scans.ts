@@ -16,12 +16,14 @@ import {
 } from '@memdb/protocol';
 import type { PeerLink } from '../cluster/links/peer-link.js';
 import { SCAN_PAGE_BYTES, SCAN_PARTITIONS_MAX, SCANS_MAX, VERSIONS_EXAMINED_PER_SCAN_REPLY } from '../model/limits.js';
+import { nameHash } from '../model/record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import { QuorumRead, QuorumReads, type QuorumReadsOptions } from '../replicas/quorum-reads.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
 import type { ReplyContext, Request } from '../replies/request.js';
 import type { Store } from '../storage/store.js';
 import { mergePages } from './merge-pages.js';
+import { mayShow } from './readable-names.js';
 import type { ScanPages } from './scan-pages.js';
 
 export interface ScansOptions extends QuorumReadsOptions {
@@ -50,6 +52,10 @@ class Scan extends QuorumRead {
   own: ReplicaPage | undefined;
   /** Whether to also list keys that have a value on one replica and a newer deletion on another. */
   includesUncertain = false;
+  /** The place that the client asked for. */
+  readonly first: ScanPlace;
+  /** The last key in the reply so far. */
+  lastKey: Uint8Array = NO_BYTES;
 
   constructor(opcode: number, { partition, position, after }: ScanPlace, prefix: Uint8Array) {
     super();
@@ -58,6 +64,7 @@ class Scan extends QuorumRead {
     this.partition = partition;
     this.position = position;
     this.after = after;
+    this.first = { partition, position, after };
     this.prefix = prefix;
     this.consistency = Consistency.quorum;
   }
@@ -204,13 +211,17 @@ export class Scans extends QuorumReads<Scan> {
     const { hashSeed, sets } = this.#options;
     const seed = scan.namespace === Namespace.counter ? counterSeed(hashSeed) : hashSeed;
     const present = (key: Uint8Array): void => {
+      if (!mayShow(scan.target, scan.namespace, key)) return;
       appendScanKey(scan.keys, key);
+      scan.lastKey = key;
       scan.count++;
     };
     const reach = mergePages(scan.pages, seed, present, scan.includesUncertain);
     const { partition } = scan;
     if (reach.kind === 'place') {
-      this.#replyWithPage(scan, { partition, position: reach.position, after: reach.after });
+      const next = { partition, position: reach.position, after: reach.after };
+      if (next.after.length === 0 || mayShow(scan.target, scan.namespace, next.after)) this.#replyWithPage(scan, next);
+      else this.#endPageBefore(scan, next);
       return;
     }
     if (partition + 1 === sets.partitions) {
@@ -223,6 +234,23 @@ export class Scans extends QuorumReads<Scan> {
     scan.partitions++;
     if (scan.keys.end >= SCAN_PAGE_BYTES / 2 || scan.partitions === scan.partitionsMax) this.#replyWithPage(scan, scan);
     else this.start(scan);
+  }
+
+  /**
+   * Ends a page at a key that the client may not read, and that the cursor must therefore not name. The cursor goes back
+   * to the last listed key of that position, or to the position's beginning. If that would not move it, the scan goes on.
+   */
+  #endPageBefore(scan: Scan, { partition, position, after }: ScanPlace): void {
+    const { first, lastKey, namespace } = scan;
+    const hashOf = (key: Uint8Array): number => nameHash(namespace, key, this.#options.hashSeed);
+    if (lastKey.length !== 0 && hashOf(lastKey) === hashOf(after))
+      this.#replyWithPage(scan, { partition, position, after: lastKey });
+    else if (partition !== first.partition || position !== first.position)
+      this.#replyWithPage(scan, { partition, position, after: NO_BYTES });
+    else {
+      scan.after = after;
+      this.start(scan);
+    }
   }
 
   /**

@@ -1,3 +1,5 @@
+import { viewOf } from '@memdb/protocol';
+
 /** Number of databases that Redis clients can `SELECT`. Database 0 holds the keys that non-Redis clients use. */
 export const DATABASES = 256;
 /** The databases below this number spread their keys over the cluster. Each of the others is atomic: one stored key. */
@@ -24,6 +26,11 @@ export function databaseAt(view: DataView, start: number, length: number): numbe
   if (view.getUint8(start + 1) !== PREFIX_BYTE_1 || view.getUint8(start + 2) !== PREFIX_BYTE_2) return 0;
   const database = view.getUint8(start + 3);
   return !isAtomicDatabase(database) || length === DATABASE_PREFIX_BYTES ? database : 0;
+}
+
+/** Like `databaseAt`, for a caller that has no view. Hot path. */
+export function databaseOfBytes(bytes: Uint8Array, start: number, length: number): number {
+  return bytes[start] === PREFIX_BYTE_0 ? databaseAt(viewOf(bytes), start, length) : 0;
 }
 
 /**

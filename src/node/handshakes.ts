@@ -62,7 +62,7 @@ export function incomingHandshakeOptions(
   const { keys } = options;
   return {
     keys: (role, keyId) => lookUpAuthSecret(keys, role, keyId),
-    isOfOtherRole: (role, keyId) => keys.secret(roleName(role), keyId) === undefined,
+    isOfOtherRole: (role, keyId) => secretInRole(keys, role, keyId) === undefined,
     nodeNumber: node.number,
     refuses: (peer) => reasonToRefusePeer(node, peer),
     ...commonHandshakeOptions(node, identity, options),
@@ -92,7 +92,12 @@ export function reasonToRefusePeer(
  * do not know their key's role and dial as a client first. That is refused, but a valid key should raise no alarm.
  */
 function lookUpAuthSecret(keys: NodeKeys, role: Role, keyId: string): Uint8Array | undefined {
-  return keys.secret(roleName(role), keyId) ?? (role === Role.client ? keys.secret('admin', keyId) : undefined);
+  return secretInRole(keys, role, keyId) ?? (role === Role.client ? keys.secret('admin', keyId) : undefined);
+}
+
+/** A viewer connects as a client that has no rights. */
+function secretInRole(keys: NodeKeys, role: Role, keyId: string): Uint8Array | undefined {
+  return keys.secret(roleName(role), keyId) ?? (role === Role.client ? keys.secret('viewer', keyId) : undefined);
 }
 
 function commonHandshakeOptions(node: NodeState, { uuid, generation, bootNonce }: Identity, options: NodeOptions) {

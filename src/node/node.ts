@@ -24,6 +24,7 @@ import type { Timer } from '../ports/timers.js';
 import type { Address } from '../ports/transport.js';
 import { Turn } from '../ports/turn.js';
 import { RedisExecutor } from '../redis/command-executor.js';
+import { RootSeals } from '../redis/commands/root-seals.js';
 import type { RedisServer } from '../redis/endpoint/redis-server.js';
 import { type ReplyError, refusal } from '../replies/replies.js';
 import type { ReplicationComponents } from '../server/replication-components.js';
@@ -483,7 +484,13 @@ export class Node {
       }),
       operations,
       broker,
-      executor: new RedisExecutor({ scripts, turn: this.#turn, random, telemetry }),
+      executor: new RedisExecutor({
+        scripts,
+        turn: this.#turn,
+        random,
+        telemetry,
+        seals: new RootSeals(this.#options.keys),
+      }),
       link: this.#createPeerLinkContext(),
       onEpoch: (next) => this.#onEpoch(next),
       onNewRun: () => this.#disconnectRejectedPeers(),

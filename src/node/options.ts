@@ -1,9 +1,10 @@
-import type { KeyAgreement, ServerPart } from '@memdb/protocol';
+import type { KeyAgreement, KeysReport, ServerPart } from '@memdb/protocol';
 import type { ClusterSettings } from '../config/cluster-settings.js';
 import type { Compression, MemDbConfig } from '../config/config.js';
 import type { KeyRole } from '../config/key-ring.js';
 import { FORMAT_HIGHEST } from '../model/cluster-format.js';
 import type { PurgeTiming, WatchLimits } from '../model/limits.js';
+import type { Rights } from '../model/rights.js';
 import type { Clock } from '../ports/clock.js';
 import type { Disk } from '../ports/disk.js';
 import type { HostProcess } from '../ports/host-process.js';
@@ -43,6 +44,9 @@ export interface NodeKeys {
   secret(role: KeyRole, id: string): Uint8Array | undefined;
   /** The key with which this node authenticates in a role. */
   preferred(role: KeyRole): { readonly id: string; readonly secret: Uint8Array } | undefined;
+  /** The rights of whoever connects in the role `client` with this id; undefined if that key may do everything. */
+  rights(id: string): Rights | undefined;
+  report(): KeysReport | undefined;
 }
 
 /**

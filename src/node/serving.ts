@@ -4,7 +4,9 @@ import { votersOf } from '../cluster/epochs/epoch-roles.js';
 import { PeerRedisPorts } from '../cluster/gossip/peer-redis-ports.js';
 import { Broker } from '../messages/broker.js';
 import type { Turn } from '../ports/turn.js';
+import { CommandScreen } from '../redis/command-screen.js';
 import { matchesGlob } from '../redis/commands/glob.js';
+import { RootSeals } from '../redis/commands/root-seals.js';
 import { ScriptLibrary } from '../redis/lua/script-library.js';
 import { AntiEntropyResponder } from '../replicas/anti-entropy/responder.js';
 import type { ReplyError } from '../replies/replies.js';
@@ -76,6 +78,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     operationLog,
     replication: () => admitted()?.replication,
     watches: () => admitted()?.watches,
+    screen: new CommandScreen(new RootSeals(ports.keys)),
     limits,
   });
   const clientRequests = new ClientRequests({
@@ -87,7 +90,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
       node.topology === undefined ? undefined : admitted()?.membership.withCurrentAddresses(node.topology),
     limits,
     closing,
-    status: () => nodeStatus(node),
+    status: () => ({ ...nodeStatus(node), keysFile: ports.keys.report() }),
     backups: new BackupRequests(snapshots, replies, identity.uuid),
     reconfigurer: new ReconfigurationRequests({
       replies,
@@ -131,6 +134,7 @@ export function makeServer(node: NodeState, options: ServingOptions): ServingCom
     turn,
     telemetry,
     handshake,
+    rightsOf: (keyId) => ports.keys.rights(keyId),
     limits,
     replies,
     clientRequests,

@@ -12,47 +12,38 @@ import type { Arguments } from './commands/arguments.js';
 import { AtomicView } from './commands/atomic/atomic-view.js';
 import { PROPOSER_COMMANDS } from './commands/atomic/table.js';
 import { treeOf } from './commands/collections/collection-command.js';
-import { MEMBERS_COMMAND } from './commands/collections/combinations.js';
-import { POP_COMMAND } from './commands/collections/pops.js';
-import { READ_STREAM_COMMAND } from './commands/collections/stream-reads.js';
 import {
   type CollectionScope,
   type Command,
+  type CommandGuard,
   checkArity,
   commandFinder,
-  type FindCommand,
   type ScriptContext,
   unknownCommandError,
 } from './commands/command.js';
+import { CommandRights } from './commands/command-rights.js';
 import { KeyView, SEVERAL_KEYS_ERROR } from './commands/key-view.js';
 import type { ModifyResult, Plan, ScriptPlan } from './commands/plan.js';
 import { equalsByteRange } from './commands/recent-words.js';
 import { RedisError, type Reply } from './commands/reply.js';
+import type { RootSeals } from './commands/root-seals.js';
 import { runAdopt, runRoot } from './commands/roots.js';
 import type { ScriptRunning } from './commands/scripts.js';
 import { STRING_TOO_LONG } from './commands/strings.js';
-import { COMMANDS } from './commands/table.js';
 import { UNCHANGED } from './commands/transaction.js';
 import { writeReply } from './endpoint/resp-writer.js';
 import type { ScriptLibrary } from './lua/script-library.js';
+import { ADOPT, decodeCommands, findAtomicCommand, findCommand, ROOT, takeRights } from './sent-commands.js';
 
 export interface ExecutorOptions {
   readonly scripts: ScriptLibrary;
   readonly turn: Turn;
   readonly random: Random;
   readonly telemetry: Telemetry;
+  readonly seals: RootSeals;
 }
 
-function finderWithInternalCommands(commands: ReadonlyMap<string, Command>): FindCommand {
-  const all = new Map(commands);
-  for (const command of [MEMBERS_COMMAND, POP_COMMAND, READ_STREAM_COMMAND]) all.set(command.name, command);
-  return commandFinder(() => all);
-}
-
-const findCommand = finderWithInternalCommands(COMMANDS);
-const findAtomicCommand = finderWithInternalCommands(PROPOSER_COMMANDS);
 const findCommandOfAtomicScript = commandFinder(() => PROPOSER_COMMANDS);
-const [ROOT, ADOPT] = ['memdb.root', 'memdb.adopt'].map((name) => Buffer.from(name));
 
 /** Thrown when the commands must run between two rounds. */
 const NOT_NOW = new Error('the commands cannot end within this turn');
@@ -75,6 +66,7 @@ interface Execution {
   readonly view: KeyView | AtomicView | undefined;
   readonly context: ScriptContext;
   readonly out: OutgoingBuffer;
+  readonly seals: RootSeals;
   /** The key, as the first command has named it. */
   key: Uint8Array | undefined;
   replies: number;
@@ -123,7 +115,9 @@ export class RedisExecutor implements CommandExecutor {
       const failure = this.#errorReply(error);
       const failed = { call, view: undefined, out: new OutgoingBuffer(), replies: 0 };
       failed.out.reserve(4);
-      for (const _ of decodeCommands(call.commands)) addReply(failed, failure);
+      const commands = decodeCommands(call.commands);
+      takeRights(commands);
+      for (const _ of commands) addReply(failed, failure);
       return finish(failed, new Span());
     });
   }
@@ -146,10 +140,16 @@ export class RedisExecutor implements CommandExecutor {
   #begin(call: CommandsCall, scripts: ScriptRunning, out: OutgoingBuffer): Execution {
     const { beginMs: nowMs, wallMs } = this.#options.turn;
     const scope = { pages: call.pages, randomBelow: this.#randomBelow, nowMs };
-    const context = { nowMs, scripts, scope };
-    const view = isAtomicDatabase(call.database) ? openAtomicView(call, scope, wallMs) : new KeyView(call.content);
-    out.reserve(4);
     const commands = decodeCommands(call.commands);
+    const granted = takeRights(commands);
+    const rights =
+      granted &&
+      new CommandRights(granted, call.database, isAtomicDatabase(call.database) ? undefined : call.key.copy());
+    const context = { nowMs, scripts, scope, rights };
+    const view = isAtomicDatabase(call.database)
+      ? openAtomicView(call, scope, wallMs, rights)
+      : new KeyView(call.content);
+    out.reserve(4);
     const isLockedOut = view instanceof AtomicView && isBeingRestored(view) && !watchesRestoreMarker(commands[0]);
     return {
       call,
@@ -157,6 +157,7 @@ export class RedisExecutor implements CommandExecutor {
       view,
       context,
       out,
+      seals: this.#options.seals,
       key: undefined,
       replies: 0,
       isLockedOut,
@@ -180,13 +181,14 @@ function openAtomicView(
   { content, pages, database: number, valueBytesMax }: CommandsCall,
   scope: CollectionScope,
   nowMs: number,
+  rights: CommandGuard | undefined,
 ): AtomicView | undefined {
   if (content.value !== undefined && content.collection?.type !== CollectionType.database) return undefined;
   // Each write gives the root a higher stamp, also after it was deleted.
   const version = content.stamp.counter + 1;
   const database = new AtomicDatabase(treeOf(content, CollectionType.database, scope), { pages, nowMs, version });
   database.removeExpired();
-  return new AtomicView(database, { find: findCommandOfAtomicScript, scope, number, valueBytesMax });
+  return new AtomicView(database, { find: findCommandOfAtomicScript, scope, number, valueBytesMax, rights });
 }
 
 const isBeingRestored = ({ database }: AtomicView): boolean => database.get(RESTORE_MARKER).value !== undefined;
@@ -208,24 +210,6 @@ function commandsToRun(commands: readonly Arguments[], view: Execution['view']):
   const [counter, node, isPresent] = first.slice(1).map((word) => Number(byteText(word)));
   const then = { stamp: { counter, node }, value: isPresent === 1 ? first[0] : undefined, expiresAtMs: 0 };
   return view.isUnchangedSince(then) ? commands.slice(1) : [];
-}
-
-/** Malformed commands come as one command without a name. Hot path. */
-function decodeCommands({ bytes, view, start, length }: Span): Arguments[] {
-  const commands: Uint8Array[][] = [];
-  const end = start + length;
-  for (let at = start + 1; at < end; ) {
-    const words: Uint8Array[] = [];
-    let left = at + 4 <= end ? view.getUint32(at, true) : -1;
-    for (at += 4; left > 0 && at + 4 <= end; left--) {
-      const from = at + 4;
-      at = from + view.getUint32(at, true);
-      words.push(bytes.subarray(from, at));
-    }
-    if (left !== 0 || at > end) return [[]];
-    commands.push(words);
-  }
-  return commands;
 }
 
 /** Returns a promise only for a script that cannot run at once. Throws RedisError. Hot path. */
@@ -287,11 +271,15 @@ function mayWrite(plan: Plan | ScriptPlan, flags: readonly string[]): boolean {
 }
 
 /** These run alone, so that no script can delay them while their pages are freed. */
-function runRootCommand({ call, commands }: Execution, name: Uint8Array, given: Arguments): ModifyResult {
+function runRootCommand(
+  { call, commands, context, seals }: Execution,
+  name: Uint8Array,
+  given: Arguments,
+): ModifyResult {
   const isAlone = commands.length === 1;
   if (isAlone && !call.isReadOnly && equalsByteRange(ADOPT, name)) return runAdopt(call, given);
   if (!isAlone || !equalsByteRange(ROOT, name)) throw unknownCommandError(name, given);
-  const result = runRoot(call);
+  const result = runRoot(call, context.rights && seals);
   if (result === undefined) throw NOT_NOW;
   return result;
 }

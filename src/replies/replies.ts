@@ -13,6 +13,7 @@ import {
 } from '@memdb/protocol';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { EXPIRY_BYTES, expiryBytes, writeExpiry } from '../model/record.js';
+import type { Rights } from '../model/rights.js';
 import type { Turn } from '../ports/turn.js';
 import type { FailureCounts } from './failure-counts.js';
 import type { Trace } from './traces.js';
@@ -30,6 +31,8 @@ export interface ReplyTarget {
   readonly saturation: ReplyError | undefined;
   /** Identifies the connection. Operations of one session on one key keep their order. */
   readonly session: object;
+  /** What the connection's key may do now; undefined if it may do everything. */
+  readonly rights?: Rights | undefined;
   /** The operation's trace, if it was sampled for tracing. */
   readonly trace?: Trace | undefined;
   /** Whether the client asked for the value's expiry time, which is then appended to the read's reply. */

@@ -118,6 +118,7 @@ export class ProposalCommandRunner {
       commands,
       isReadOnly: !isWrite,
       content,
+      key,
       hash,
       database: databaseAt(key.view, key.start, key.length),
       valueBytesMax,

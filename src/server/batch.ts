@@ -10,6 +10,7 @@ import {
   STAMP_BYTES,
 } from '@memdb/protocol';
 import { BATCH_REPLY_BYTES_MAX, BATCH_RESULTS_BYTES_MAX } from '../model/limits.js';
+import type { Rights } from '../model/rights.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import type { Request } from '../replies/request.js';
 import type { Operations } from './operations.js';
@@ -34,6 +35,7 @@ export class Batch implements ReplyTarget {
   closed = false;
   dirty = false;
   readonly session: object;
+  readonly rights: Rights | undefined;
   readonly #replies: Replies;
   readonly #target: ReplyTarget;
   readonly #opcode: number;
@@ -49,6 +51,7 @@ export class Batch implements ReplyTarget {
     this.#sharedBatchMemory = memory;
     this.#target = target;
     this.session = target.session;
+    this.rights = target.rights;
     this.#opcode = opcode;
     this.#correlation = correlation;
     this.#results = new Array(count).fill(undefined);

@@ -5,6 +5,7 @@ import {
   decodeCounterAdd,
   decodeMessage,
   decodeSerialAdd,
+  decodeSerialRead,
   decodeWatchRequest,
   encodeTopology,
   Flag,
@@ -59,6 +60,7 @@ import {
   unknownOpcode,
 } from './refusals.js';
 import type { ReplicationComponents } from './replication-components.js';
+import { notPermitted, refusalOfName, refusalOfViewer, VIEWER_OPCODES } from './request-rights.js';
 
 export interface ClientRequestsOptions {
   readonly operations: Operations;
@@ -121,7 +123,8 @@ export class ClientRequests {
     request.correlation = frameCorrelation(view, start);
     request.deadlineMs = this.#options.operations.deadlineOf(frameDeadlineMs(view, start));
     request.token = frameCounter(view, start);
-    request.isForwarded = (frameFlags(view, start) & Flag.forwarded) !== 0;
+    // A forwarded request may have any operation id, also one whose remembered reply belongs to another key.
+    request.isForwarded = (frameFlags(view, start) & Flag.forwarded) !== 0 && target.rights === undefined;
     request.epoch = request.isForwarded ? frameEpoch(view, start) : 0;
     request.returnsExpiry = false;
     request.ttlMs = 0;
@@ -153,6 +156,9 @@ export class ClientRequests {
     const body = start + FRAME_HEADER_BYTES;
     if (operation?.requiredRole === 'node') return PEERS_ONLY;
     if (operation?.requiredRole === 'admin') return ADMINS_ONLY;
+    const { rights } = target;
+    if (rights?.isViewer === true && operation !== undefined && !VIEWER_OPCODES.has(opcode))
+      return refusalOfViewer(rights, operation.name);
     switch (operation?.part) {
       case 'keys':
         if (end > body && view.getUint8(body) === Consistency.serial && opcode !== Opcode.quorumGet) {
@@ -178,12 +184,16 @@ export class ClientRequests {
       case 'acceptor': {
         const replication = this.#options.replication();
         if (replication === undefined) return NOT_BOOTSTRAPPED;
-        replication.serial.acceptor.sendStateToClient(target, bytes, view, start, end);
-        return undefined;
+        const { namespace, key } = decodeSerialRead(bytes, view, body, end);
+        const denial = rights && refusalOfName(rights, 'read', namespace, key);
+        if (denial === undefined) replication.serial.acceptor.sendStateToClient(target, bytes, view, start, end);
+        return denial;
       }
-      case 'backups':
-        backups.onRequest(target, bytes, view, start, end);
-        return undefined;
+      case 'backups': {
+        const denial = notPermitted(rights?.missingAll('read', undefined, 'a backup'));
+        if (denial === undefined) backups.onRequest(target, bytes, view, start, end);
+        return denial;
+      }
       case 'reconfiguration':
         reconfigurer.onRequest(target, bytes, view, start, end);
         return undefined;
@@ -327,7 +337,7 @@ export class ClientRequests {
 
   #onPublish({ target, opcode, correlation }: Request, message: Message): ReplyError | undefined {
     const { operations, replies } = this.#options;
-    const receivers = operations.publish(message);
+    const receivers = operations.publish(message, target.rights);
     if (typeof receivers !== 'number') return receivers;
     const body = Buffer.alloc(4);
     body.writeUInt32LE(receivers);

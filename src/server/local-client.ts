@@ -35,6 +35,7 @@ import {
 import type { KeyContent } from '../model/apply-change.js';
 import { COLLECTION_VALUE, readSummary } from '../model/page.js';
 import { EXPIRY_BYTES, readExpiry } from '../model/record.js';
+import type { Rights } from '../model/rights.js';
 import type { ReplyError, ReplyTarget } from '../replies/replies.js';
 import { Request } from '../replies/request.js';
 import { SerialOperation } from '../serial/operation.js';
@@ -53,6 +54,8 @@ export interface ResultReceiver<Result> {
 export interface LocalSession {
   readonly closed: boolean;
   readonly saturation: ReplyError | undefined;
+  /** Undefined for the node's own work, and for a key that may do everything. */
+  readonly rights?: Rights | undefined;
 }
 
 type ReplyDecoder<Result> = (bytes: Uint8Array, view: DataView, body: number, end: number, flags: number) => Result;
@@ -100,6 +103,10 @@ export class LocalClient implements ReplyTarget {
 
   get saturation(): ReplyError | undefined {
     return this.session.saturation;
+  }
+
+  get rights(): Rights | undefined {
+    return this.session.rights;
   }
 
   get(key: Uint8Array, consistency: number, receiver: ResultReceiver<KeyContent>): void {

@@ -18,6 +18,7 @@ import { Expiry } from '../model/change.js';
 import { FORMAT_COLLECTIONS } from '../model/cluster-format.js';
 import { consistencyOfRequest } from '../model/operation-table.js';
 import { expiryAfter, isValidExpiry } from '../model/record.js';
+import type { Rights } from '../model/rights.js';
 import type { Clock } from '../ports/clock.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
@@ -44,6 +45,13 @@ import {
   valueTooLarge,
 } from './refusals.js';
 import type { ReplicationComponents } from './replication-components.js';
+import {
+  type CommandsScreen,
+  notPermitted,
+  refusalOfKeyRequest,
+  refusalOfName,
+  refusalOfSerialOperation,
+} from './request-rights.js';
 
 export interface OperationsOptions {
   readonly replies: Replies;
@@ -56,6 +64,7 @@ export interface OperationsOptions {
   readonly watches: () => Watches | undefined;
   readonly limits: () => RequestLimits;
   readonly broker: Broker;
+  readonly screen: CommandsScreen;
   /** Whether this node is connected to a majority of the cluster's voting members. */
   readonly hasMajority: () => boolean;
 }
@@ -65,7 +74,7 @@ const CLIENT_TIMEOUT_FACTOR_MAX = 30;
 
 /**
  * The entry point for operations on keys and counters, from MemDB's protocol and from the Redis endpoint alike. It
- * checks the limits, counts and samples the operation, hashes the key, and hands it on: operations on keys go to
+ * checks rights and limits, counts and samples the operation, hashes the key, and hands it on: operations on keys go to
  * `KeyRouter`. The answer goes to the target of the request, now or later.
  */
 export class Operations {
@@ -119,7 +128,9 @@ export class Operations {
   }
 
   /** Sends a message to the subscribers of its channel. Returns their number, or why nothing was sent. */
-  publish(message: Message): number | ReplyError {
+  publish(message: Message, rights: Rights | undefined): number | ReplyError {
+    const denial = notPermitted(rights?.missingChannel('write', message.channel));
+    if (denial !== undefined) return denial;
     const limits = this.#options.limits();
     const longest = Math.max(message.channel.length, message.payload.length);
     if (longest > limits.valueBytesMax) return valueTooLarge(longest, limits);
@@ -154,6 +165,9 @@ export class Operations {
     const limits = this.#options.limits();
     this.metrics.count(opcode, consistencyOfRequest(opcode, consistency));
     if (keyLength === 0) return KEY_EMPTY;
+    const { rights } = request.target;
+    const denial = rights === undefined ? undefined : refusalOfKeyRequest(rights, opcode, keyValue);
+    if (denial !== undefined) return denial;
     // A key that was stored before the limit was lowered can still be read and deleted.
     if (keyLength > limits.keyBytesMax && opcode === Opcode.set) return keyTooLarge(keyLength, limits);
     if (keyValue.valueLength > limits.valueBytesMax) return valueTooLarge(keyValue.valueLength, limits);
@@ -187,6 +201,9 @@ export class Operations {
     const limits = this.#options.limits();
     this.metrics.count(opcode, Consistency.serial);
     if (key.length === 0) return KEY_EMPTY;
+    const { rights } = request.target;
+    const denial = rights === undefined ? undefined : refusalOfSerialOperation(rights, operation, this.#options.screen);
+    if (denial !== undefined) return denial;
     const stores = operation.isWrite && opcode !== Opcode.delete;
     if (key.length > limits.keyBytesMax && stores) return keyTooLarge(key.length, limits);
     if (ttlMs !== 0 && !isValidTtl(ttlMs)) return badTtl(ttlMs);
@@ -230,6 +247,10 @@ export class Operations {
     const limits = this.#options.limits();
     this.metrics.count(opcode, consistency);
     if (keyLength === 0) return KEY_EMPTY;
+    const { rights } = request.target;
+    const access = amount === undefined ? 'read' : 'write';
+    const denial = rights && refusalOfName(rights, access, Namespace.counter, bytes, keyStart, keyLength);
+    if (denial !== undefined) return denial;
     if (amount !== undefined && keyLength > limits.keyBytesMax) return keyTooLarge(keyLength, limits);
     const replication = this.#options.replication();
     if (replication === undefined) return NOT_BOOTSTRAPPED;

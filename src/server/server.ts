@@ -14,6 +14,7 @@ import {
 } from '@memdb/protocol';
 import { PEER_FRAME_BYTES_MAX, SESSION_SWEEP_MS, SESSIONS_UNAUTHENTICATED_MIN } from '../model/limits.js';
 import { operationOf } from '../model/operation-table.js';
+import type { Rights } from '../model/rights.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Address, Connection, Listener, Transport } from '../ports/transport.js';
@@ -26,6 +27,7 @@ import type { Lookahead } from './lookahead.js';
 import type { PeerRequests } from './peer-requests.js';
 import { type RequestLimits, UNSUPPORTED_OPTIONS } from './refusals.js';
 import { AUTH_KEY_REMOVED, RevokedKeySweeper } from './removed-keys.js';
+import { VIEWER_OPCODES } from './request-rights.js';
 import { OutputBufferPool, Session } from './session.js';
 
 export interface ServerOptions {
@@ -34,6 +36,8 @@ export interface ServerOptions {
   readonly turn: Turn;
   readonly telemetry: Telemetry;
   readonly handshake: () => ServerHandshakeOptions;
+  /** The rights of whoever connects in the role `client` with this key id; undefined if it may do everything. */
+  readonly rightsOf: (keyId: string) => Rights | undefined;
   readonly limits: () => RequestLimits & { readonly connectionsMax: number };
   readonly replies: Replies;
   readonly clientRequests: ClientRequests;
@@ -145,7 +149,7 @@ export class Server {
             throw new ProtocolError('bad-request', start, 'needs a feature that was not agreed on');
           clientRequests.refuse(session, view, start, UNSUPPORTED_OPTIONS);
         } else if (role === Role.node) peerRequests.onRequest(session, bytes, view, start, end);
-        else if (role === Role.admin && operationOf(frameOpcode(view, start))?.requiredRole === 'admin') {
+        else if (isAllowedAdminRequest(session, frameOpcode(view, start))) {
           adminRequests.onRequest(session, bytes, view, start, end);
         } else clientRequests.onRequest(session, bytes, view, start, end);
       },
@@ -156,6 +160,7 @@ export class Server {
       onOpen: (session, peer) => {
         this.#unauthenticatedSessions.delete(session);
         if (peer.role === Role.client) this.#clientRoleSessions.add(session);
+        this.#updateRights(session);
         if (peer.role === Role.node) onPeer(peer);
       },
       onClosed: (session) => {
@@ -192,12 +197,26 @@ export class Server {
     return maxFrameBytes(keyBytesMax, valueBytesMax);
   }
 
+  #updateRights(session: Session): void {
+    const { state } = session;
+    if (state.kind === 'open' && state.peer.role === Role.client)
+      session.rights = this.#options.rightsOf(state.peer.keyId);
+  }
+
   readonly #checkSessionsPeriodically = (): void => {
     const { turn, timers, handshake } = this.#options;
     for (const session of this.#sessions) session.sweep(turn.nowMs);
     this.#revokedKeySweeper.sweep(this.#sessions, handshake(), turn.nowMs);
+    // A session whose key was removed finishes its requests in flight with the rights that it had.
+    for (const session of this.#clientRoleSessions) if (!session.isRefused) this.#updateRights(session);
     this.#timer = timers.start(SESSION_SWEEP_MS, this.#checkSessionsPeriodically);
   };
+}
+
+/** Whether the request is one for administrators, and the session may send it. Hot path. */
+function isAllowedAdminRequest({ role, rights }: Session, opcode: number): boolean {
+  const isAllowed = role === Role.admin || (rights?.isViewer === true && VIEWER_OPCODES.has(opcode));
+  return isAllowed && operationOf(opcode)?.requiredRole === 'admin';
 }
 
 /** Whether the connection has agreed on every feature that the request needs. */

@@ -22,6 +22,7 @@ import {
   SESSION_SWEEP_MS,
   SLOW_FRAME_KEEPALIVE_MS,
 } from '../model/limits.js';
+import type { Rights } from '../model/rights.js';
 import type { LogLevel, Telemetry } from '../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../ports/transport.js';
 import type { Turn } from '../ports/turn.js';
@@ -101,6 +102,7 @@ export class Session implements ConnectionHandler, ReplyTarget {
   stream: IncomingStream | undefined;
   /** The shared secret with which the other side has to authenticate in the handshake. */
   secret: Uint8Array | undefined;
+  rights: Rights | undefined = undefined;
   /** Set once the connection's authentication key was removed; all further requests are refused. */
   isRefused = false;
   #state: SessionState;

@@ -30,6 +30,8 @@ const unreachableCodes: ReadonlySet<string> = new Set([
 ]);
 
 const hintsByErrorCode: Readonly<Record<string, string>> = {
+  'not-permitted':
+    'use another key, or change its role, or its read, write and databases, in the keys file of the nodes',
   'wrong-cluster': 'the URL names nodes of different clusters, or this node moved; check the addresses',
   'wrong-type': 'memdb get KEY shows the first elements of a collection, and memdb explain KEY its replicas',
   timeout: 'the cluster may be slow or cut off; try a longer --timeout',
@@ -128,7 +130,7 @@ function hintFor(code: string, { connected, needsAdmin, origin = 'url' }: Comman
   const { nobody, key, admin } = hintsByOrigin[origin];
   if (!connected && unreachableCodes.has(code)) return nobody;
   if (code === 'authentication-failed') return needsAdmin ? admin : key;
-  return code === 'not-permitted' ? admin : hintsByErrorCode[code];
+  return code === 'not-permitted' && needsAdmin ? admin : hintsByErrorCode[code];
 }
 
 function exitCodeOf(error: MemDbError, mayWrite: boolean): ExitCode {

@@ -3,10 +3,12 @@ import {
   hideWatchedCollection,
   Opcode,
   type OutgoingBuffer,
+  textBytes,
   type WatchReplyHead,
   watchReplyHeadBytes,
   writeWatchReplyHead,
 } from '@memdb/protocol';
+import { mayShow } from '../keys/readable-names.js';
 import type { Counter } from '../ports/telemetry.js';
 import type { Turn } from '../ports/turn.js';
 import type { Replies, ReplyError } from '../replies/replies.js';
@@ -41,12 +43,17 @@ export class WatchReplies {
     this.#writeHead(watcher, watcher.isListing, 0);
   }
 
-  /** Sends a watcher the given key versions, whose encoded bytes are in `read`, and returns their total size. */
-  sendVersions(watcher: Watcher, versions: readonly WatchedKeyRead[] = [], read?: OutgoingBuffer): number {
+  /** Sends a watcher the key versions that it may read, whose encoded bytes are in `read`. Returns their total size. */
+  sendVersions(watcher: Watcher, changed: readonly WatchedKeyRead[] = [], read?: OutgoingBuffer): number {
+    const { target, request } = watcher;
+    const versions =
+      target.rights === undefined
+        ? changed
+        : changed.filter(({ name }) => mayShow(target, request.namespace, textBytes(name)));
     const bytes = versions.reduce((sum, { start, end }) => sum + end - start, 0);
     let at = this.#writeHead(watcher, false, bytes);
     if (at === undefined || read === undefined) return 0;
-    const { out, knowsCollections } = watcher.target;
+    const { out, knowsCollections } = target;
     for (const { start, end } of versions) {
       copyBytes(out.bytes, out.view, at, read.bytes, read.view, start, end - start);
       if (knowsCollections !== true) hideWatchedCollection(out.view, at);

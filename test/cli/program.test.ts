@@ -485,6 +485,15 @@ test('keygen prints a valid table for the keys file, with a new secret each time
   t.false(first.text.includes(json.secret));
 });
 
+test('keygen restricts a client key to prefixes and databases, and no key of another role', async (t) => {
+  const rights = '--read a: --read b: --write shop: --database 0 --database 16'.split(' ');
+  const { text } = await run(['keygen', '--role', 'client', '--id', 'shop', ...rights]);
+  const grants = { read: ['a:', 'b:'], write: ['shop:'], databases: [0, 16] };
+  t.deepEqual(parseKeys('keys.toml', text).rights('shop')?.grants, grants);
+  for (const wrong of ['admin --read a', 'client --database 256', 'client --database 0,1', 'client --write a*'])
+    t.is((await run(['keygen', '--role', ...wrong.split(' ')])).code, 2, wrong);
+});
+
 async function* keysOf(keys: readonly string[], failure?: Error): AsyncGenerator<Uint8Array> {
   for (const key of keys) yield Buffer.from(key, 'latin1');
   if (failure !== undefined) throw failure;

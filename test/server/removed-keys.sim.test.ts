@@ -46,7 +46,7 @@ for (const [what, change] of Object.entries(CHANGES)) {
       const { world, cluster, writeKeys, pass } = running(1, 1);
       const ports = world.createPorts('client');
       const [loser, keeper] = [lost, kept].map(
-        (key) => new BareClient(ports, { host: 'n1', port: SIM_PORT }, key, Role[key.role]),
+        (key) => new BareClient(ports, { host: 'n1', port: SIM_PORT }, key, key === OPS ? Role.admin : Role.client),
       );
       t.true(world.runUntil(() => loser.ready && keeper.ready, world.nowMs + 1000));
       writeKeys(['n1'], [PEERS, kept, ...change(lost)]);

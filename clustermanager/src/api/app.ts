@@ -12,7 +12,7 @@ import { parseJsonBody } from './data/bodies.js';
 import { addDataRoutes, addGrpcWebRoutes } from './data/data-app.js';
 import { rejectConditionalHeaders } from './data/versions.js';
 import type { Api } from './environment.js';
-import { authenticate, checkUnambiguous, limitBody } from './guards.js';
+import { authenticate, checkUnambiguous, limitBody, rolesOfAdminRoute } from './guards.js';
 import { newApi } from './route-parts.js';
 import { registerCluster } from './routes/cluster.js';
 import { registerCounters } from './routes/counters.js';
@@ -81,7 +81,7 @@ function createApi(context: ManagerContext): Api {
   api.use('*', (request, next) => {
     const { method, path, raw } = request.req;
     request.header('Cache-Control', 'no-store');
-    if (path !== `${ADMIN_API_PREFIX}/login`) authenticate(request, context, ['admin']);
+    if (path !== `${ADMIN_API_PREFIX}/login`) authenticate(request, context, rolesOfAdminRoute(method, path));
     checkUnambiguous(request);
     if (method !== 'GET' && method !== 'HEAD') rejectConditionalHeaders(raw.headers);
     return (path.startsWith(`${ADMIN_API_PREFIX}/keys/`) ? limitValue : limitOther)(request, async () => {

@@ -1,5 +1,6 @@
 import type { OpenAPIHono } from '@hono/zod-openapi';
 import type { Context } from 'hono';
+import type { Principal } from '../auth/tokens.js';
 import type { Actor } from '../events/audit-log.js';
 import type { Exchange } from '../platform/exchange.js';
 
@@ -11,6 +12,7 @@ export interface ApiEnvironment {
   };
   Variables: {
     actor: Actor;
+    principal: Principal;
     /** The kind of route, which selects the format of error responses; undefined for admin routes. */
     kind?: 'data' | 'commands';
   };

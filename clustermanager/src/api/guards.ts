@@ -12,9 +12,18 @@ export function authenticate(
   context: Pick<ManagerContext, 'tokens' | 'world' | 'stopping'>,
   roles: readonly TokenRole[],
 ): void {
-  const { name } = principalOf(request.req.header('Authorization'), context, roles);
+  const principal = principalOf(request.req.header('Authorization'), context, roles);
   rejectIfShuttingDown(context);
-  request.set('actor', { name, address: request.env?.incoming?.socket.remoteAddress ?? '' });
+  request.set('principal', principal);
+  request.set('actor', { name: principal.name, address: request.env?.incoming?.socket.remoteAddress ?? '' });
+}
+
+/** The routes below `/api/v1` that a viewer may GET. None shows a stored key or value. */
+const VIEWER_PATHS = /^\/api\/v1\/(?:cluster|ring|metrics\/summary|events|nodes(?:\/[^/]+)?)$/;
+
+/** The roles that may send a request to the admin API. A route is closed to viewers unless it is listed. */
+export function rolesOfAdminRoute(method: string, path: string): readonly TokenRole[] {
+  return (method === 'GET' || method === 'HEAD') && VIEWER_PATHS.test(path) ? ['admin', 'viewer'] : ['admin'];
 }
 
 /** Matches a `.` or `..` path segment, also percent-encoded. URL parsers remove those, which would alter a key. */

@@ -1,14 +1,16 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { ManagerAccess, SharedKey } from '../options.js';
 
-/** The role of a bearer token: `admin` grants access to all routes, `client` only to the data routes. */
-export type TokenRole = 'admin' | 'client';
+/** The role of a bearer token: `admin` opens all routes, `client` the data routes, `viewer` the state of the cluster. */
+export type TokenRole = 'admin' | 'client' | 'viewer';
 
 /** The person or program that a bearer token stands for. */
 export interface Principal {
   readonly role: TokenRole;
   /** The id of the access key used to log in, or `configured-token` for the static token from the settings. */
   readonly name: string;
+  /** The client key whose rights the token carries; undefined for other roles and for a static token. */
+  readonly clientKeyId?: string;
   /** When the token expires, in Unix milliseconds; undefined for the static token from the settings. */
   readonly expiresAtMs: number | undefined;
 }
@@ -21,10 +23,17 @@ export interface TokenSource {
   readonly configured: string | undefined;
 }
 
-export function tokenSourcesOf({ adminKeys, clientKeys, token, dataToken }: ManagerAccess): readonly TokenSource[] {
+export function tokenSourcesOf({
+  adminKeys,
+  clientKeys,
+  viewerKeys = [],
+  token,
+  dataToken,
+}: ManagerAccess): readonly TokenSource[] {
   return [
     { role: 'admin', keys: adminKeys, configured: token },
     { role: 'client', keys: clientKeys, configured: dataToken },
+    { role: 'viewer', keys: viewerKeys, configured: undefined },
   ];
 }
 
@@ -123,7 +132,9 @@ function parseClaims(body: string): (Principal & { readonly expiresAtMs: number 
     if (!Array.isArray(claims) || claims.length > 3) return undefined;
     const [name, expiresAtMs, role = 'admin'] = claims as unknown[];
     const isWellFormed = typeof name === 'string' && typeof expiresAtMs === 'number';
-    return isWellFormed && (role === 'admin' || role === 'client') ? { role, name, expiresAtMs } : undefined;
+    if (!isWellFormed) return undefined;
+    if (role === 'client') return { role, name, clientKeyId: name, expiresAtMs };
+    return role === 'admin' || role === 'viewer' ? { role, name, expiresAtMs } : undefined;
   } catch {
     return undefined;
   }

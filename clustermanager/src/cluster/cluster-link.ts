@@ -47,6 +47,11 @@ export class ClusterLink {
     return this.#keys.length > 0;
   }
 
+  /** Whether the link authenticates with this key now. */
+  usesKey(key: SharedKey): boolean {
+    return isSameKey(this.#keys[0], key);
+  }
+
   /** Why the manager has not connected to the cluster yet. */
   get lastError(): string {
     return this.hasKey ? this.#lastError : `the keys file has no key of role ${this.#options.role}`;
@@ -63,14 +68,14 @@ export class ClusterLink {
   /**
    * Returns the connected client. Waits briefly for the first connection, as nodes and managers often start together.
    */
-  async opened(): Promise<Client> {
+  async opened(waitMs: number = OPERATION_TIMEOUT_MS): Promise<Client> {
     if (this.#client !== undefined) return this.#client;
     let wake = (): void => {};
     const connected = new Promise<void>((resolve) => {
       wake = resolve;
     });
     this.#waiting.add(wake);
-    await waitFor(this.#world, connected, OPERATION_TIMEOUT_MS);
+    await waitFor(this.#world, connected, waitMs);
     this.#waiting.delete(wake);
     return this.open;
   }

@@ -53,6 +53,7 @@ export const statusSchema = z.looseObject({
   release: z.string().optional(),
   formats: z.object({ known: z.number(), offered: z.number() }).optional(),
   purgeBlock: z.object({ limit: z.string().optional(), fullInSeconds: z.number().optional() }).optional(),
+  keysFile: z.object({ digest: z.string(), hasRights: z.boolean() }).optional(),
   pid: z.number().optional(),
   startedAtMs: z.number().optional(),
   residentBytes: z.number().optional(),

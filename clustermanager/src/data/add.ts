@@ -1,4 +1,5 @@
 import { MemDbError, type OperationOptions } from '@memdb/client';
+import type { Principal } from '../auth/tokens.js';
 import { type Answer, failureAnswer } from '../requests/idempotency.js';
 import { dataProblemOf } from '../requests/problem.js';
 import { type DataContext, getDataClient } from './data-context.js';
@@ -9,12 +10,13 @@ import { type DataContext, getDataClient } from './data-context.js';
  */
 export async function addToValue(
   context: DataContext,
+  principal: Principal,
   key: Uint8Array,
   amount: bigint,
   options: OperationOptions,
 ): Promise<Answer> {
   try {
-    const { sum } = await (await getDataClient(context)).change(key, { then: { add: amount } }, options);
+    const { sum } = await (await getDataClient(context, principal)).change(key, { then: { add: amount } }, options);
     if (sum === undefined) throw new MemDbError('counter-overflow', 'The sum would leave the range of 64 bits.');
     return { status: 200, contentType: 'application/octet-stream', body: `${sum}`, mayRetry: false };
   } catch (error) {

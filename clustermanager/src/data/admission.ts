@@ -16,8 +16,11 @@ export function principalOf(
     throw new ApiError(401, 'not-authenticated', 'Send Authorization: Bearer TOKEN; POST /api/v1/login gives one.');
   }
   if (!roles.includes(principal.role)) {
-    const advice = 'This token is only for data. POST /api/v1/login with an admin key gives an admin token.';
-    throw new ApiError(403, 'not-permitted', advice);
+    const scope =
+      principal.role === 'viewer'
+        ? 'This token is of a viewer, who has no right to data or actions'
+        : 'This token is only for data';
+    throw new ApiError(403, 'not-permitted', `${scope}. POST /api/v1/login with an admin key gives an admin token.`);
   }
   return principal;
 }

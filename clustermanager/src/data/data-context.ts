@@ -1,15 +1,24 @@
 import type { Client } from '@memdb/client';
-import type { ManagerContext } from '../context.js';
+import { formatOf } from '@memdb/protocol';
+import type { Principal } from '../auth/tokens.js';
+import type { ClusterLink } from '../cluster/cluster-link.js';
+import { dataLink, type ManagerContext } from '../context.js';
 import { CACHED_ADD_RESPONSES_MAX } from '../limits.js';
 import { IdempotentAnswers } from '../requests/idempotency.js';
 import { ApiError } from '../requests/problem.js';
 import { MemoryBudget } from './memory-budget.js';
 
+/** Every release that supports this cluster format enforces rights. */
+const FORMAT_WITH_RIGHTS = 3;
+
+/** While the cluster serves, a key's first request waits this long for the key's connection, which may take retries. */
+const FIRST_CONNECTION_MS = 15_000;
+
 /** The dependencies of the data routes, over HTTP and gRPC. */
 export interface DataContext
   extends Pick<
     ManagerContext,
-    'options' | 'world' | 'tokens' | 'data' | 'watcher' | 'readiness' | 'stopping' | 'idempotent'
+    'options' | 'world' | 'tokens' | 'link' | 'data' | 'keyLinks' | 'watcher' | 'readiness' | 'stopping' | 'idempotent'
   > {
   readonly budget: MemoryBudget;
   /** One callback per open watch. Each ends its watch if the bearer token has become invalid or the manager stops. */
@@ -35,12 +44,38 @@ export function dataContextOf(context: ManagerContext): DataContext {
   };
 }
 
-/** The client for data requests. Rejects with an ApiError if the manager has no access key of role `client`. */
-export async function getDataClient({ data }: DataContext): Promise<Client> {
-  if (data.hasKey) return data.client ?? (await data.opened());
+/**
+ * The client for the data requests of a token. That of a client key has this key, so the nodes check its rights. Rejects
+ * with an ApiError if the manager has no access key of role `client`.
+ */
+export async function getDataClient(context: DataContext, { clientKeyId }: Principal): Promise<Client> {
+  const link = clientKeyId === undefined ? unrestrictedLink(context) : linkOfKey(context, clientKeyId);
+  return link.client ?? (await link.opened(context.readiness.reason() === undefined ? FIRST_CONNECTION_MS : undefined));
+}
+
+function unrestrictedLink(context: DataContext): ClusterLink {
+  if (context.keyLinks.hasKeys) return dataLink(context);
   throw new ApiError(
     501,
     'no-client-key',
     'The keys file of this manager has no key of role client, which it needs to serve data. Copy the keys file of a node, or add one to all: memdb keygen --role client.',
   );
+}
+
+function linkOfKey({ keyLinks, watcher }: DataContext, keyId: string): ClusterLink {
+  const key = keyLinks.key(keyId);
+  if (key === undefined) throw new ApiError(401, 'not-authenticated', 'The key of this bearer token was removed.');
+  if (key.isRestricted !== true || allNodesEnforceRights(watcher)) return keyLinks.linkOf(key);
+  const advice = 'upgrade all nodes (memdb status names those of an earlier release), and start those that are down';
+  throw new ApiError(
+    503,
+    'unavailable',
+    `The key "${keyId}" is restricted, and not all nodes are known to enforce that: ${advice}.`,
+  );
+}
+
+/** A node of an earlier release keeps the full rights that a key had before it was restricted. */
+function allNodesEnforceRights({ topology, nodes }: DataContext['watcher']): boolean {
+  if (topology === undefined) return false;
+  return formatOf(topology) >= FORMAT_WITH_RIGHTS || nodes.every(({ status }) => status?.keysFile !== undefined);
 }

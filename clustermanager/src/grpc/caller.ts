@@ -1,10 +1,11 @@
-import { type ContextKey, createContextKey } from '@connectrpc/connect';
+import { type ContextKey, createContextKey, type HandlerContext } from '@connectrpc/connect';
+import type { Principal } from '../auth/tokens.js';
 import type { Exchange } from '../platform/exchange.js';
 
 /** The sender of a gRPC call. */
 export interface Caller {
-  /** The caller's name, taken from its bearer token. */
-  name: string;
+  /** Whom the bearer token stands for; undefined until it is checked. */
+  principal: Principal | undefined;
   /** The bearer token that the caller sent. */
   readonly token: string | undefined;
   /** The call's HTTP response. Memory reserved for the call is released when it closes. */
@@ -12,7 +13,14 @@ export interface Caller {
 }
 
 export const callerKey: ContextKey<Caller> = createContextKey<Caller>({
-  name: '',
+  principal: undefined,
   token: undefined,
   exchange: undefined,
 });
+
+/** The sender of a call whose request has been read. */
+export function principalOfCall({ values }: Pick<HandlerContext, 'values'>): Principal {
+  const { principal } = values.get(callerKey);
+  if (principal === undefined) throw new Error('invariant: a call is authenticated before it runs');
+  return principal;
+}

@@ -75,11 +75,11 @@ function withAuthAndSizeLimit(handler: UniversalHandler, context: DataContext): 
   const isServerStream = handler.method.methodKind === 'server_streaming';
   return (request, exchange) => {
     const authorization = request.header.get('Authorization') ?? undefined;
-    const caller: Caller = { name: '', token: bearerToken(authorization), exchange };
+    const caller: Caller = { principal: undefined, token: bearerToken(authorization), exchange };
     // The checks run while the body is read, since Connect then reports their errors in the caller's protocol.
     async function* body(): AsyncGenerator<Uint8Array> {
       try {
-        caller.name = principalOf(authorization, context, ['client', 'admin']).name;
+        caller.principal = principalOf(authorization, context, ['client', 'admin']);
         rejectIfShuttingDown(context);
         // Not `for await`, which would close the connection after a failure.
         const source = (request.body as AsyncIterable<Uint8Array>)[Symbol.asyncIterator]();

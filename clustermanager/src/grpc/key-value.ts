@@ -11,7 +11,7 @@ import { ADD_TIMEOUT_MS, BATCH_OPERATIONS_MAX, CALL_TIMEOUT_MS_MAX } from '../li
 import { changeExpiryOf, lifetimeOf } from '../requests/expiry.js';
 import { badRequest, dataProblemOf } from '../requests/problem.js';
 import { checkedStamp } from '../requests/stamp.js';
-import { callerKey } from './caller.js';
+import { callerKey, principalOfCall } from './caller.js';
 import { failureOf, problemToGrpcError } from './failures.js';
 import {
   type AddRequest,
@@ -34,7 +34,10 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
     call: HandlerContext,
   ): Promise<MessageInitShape<typeof GetResponseSchema>> => {
     const options = { consistency: levelOf(consistency), ...timeoutOf(call) };
-    const { bytes, stamp, expiresAt } = await (await getDataClient(context)).getVersion(key, options);
+    const { bytes, stamp, expiresAt } = await (await getDataClient(context, principalOfCall(call))).getVersion(
+      key,
+      options,
+    );
     context.budget.reserve(call.values.get(callerKey).exchange, bytes?.length ?? 0);
     return {
       ...(bytes === undefined ? {} : { value: bytes }),
@@ -46,7 +49,7 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
     if (ttl !== undefined && expiresAt !== undefined) throw badRequest('Give ttl or expires_at, not both.');
     const asked = { ttlMs: ttl && ttlMsOf(ttl), expiresAt: expiresAt && expiresAtOf(expiresAt) };
     const options = { consistency: levelOf(consistency), ...timeoutOf(call), ...lifetimeOf(asked, context.world) };
-    await (await getDataClient(context)).set(key, value, options);
+    await (await getDataClient(context, principalOfCall(call))).set(key, value, options);
   };
   return {
     get: ({ key, consistency }, call) => get(key, consistency, call),
@@ -55,11 +58,14 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
       return {};
     },
     delete: async ({ key, consistency }, call) => {
-      await (await getDataClient(context)).delete(key, { consistency: levelOf(consistency), ...timeoutOf(call) });
+      await (await getDataClient(context, principalOfCall(call))).delete(key, {
+        consistency: levelOf(consistency),
+        ...timeoutOf(call),
+      });
       return {};
     },
     change: async (request, call) => {
-      const db = await getDataClient(context);
+      const db = await getDataClient(context, principalOfCall(call));
       const { applied, beforeBytes, stamp } = await db.change(
         request.key,
         changeOf(request, context.world.wallMs()),
@@ -90,8 +96,8 @@ export function keyValueService(context: DataContext): ServiceImpl<typeof KeyVal
     },
     add: (request, call) => add(context, request, call),
     watch: (request, call) => watchCall(context, request, call),
-    scan: async ({ prefix, cursor }) => {
-      const page = await listKeys(context, prefix, cursor);
+    scan: async ({ prefix, cursor }, call) => {
+      const page = await listKeys(context, principalOfCall(call), prefix, cursor);
       return { keys: [...page.keys], cursor: page.cursor ?? '' };
     },
   };
@@ -103,9 +109,10 @@ async function add(
   call: HandlerContext,
 ): Promise<{ readonly sum: bigint }> {
   const isExact = idempotencyKey !== '';
-  const run = () => addToValue(context, key, amount, isExact ? { timeoutMs: ADD_TIMEOUT_MS } : timeoutOf(call));
+  const run = () =>
+    addToValue(context, principalOfCall(call), key, amount, isExact ? { timeoutMs: ADD_TIMEOUT_MS } : timeoutOf(call));
   const request = createHash('sha256').update(`Add ${amount} `).update(key).digest('base64');
-  const { name } = call.values.get(callerKey);
+  const { name } = principalOfCall(call);
   const { problem, body } = await (isExact ? context.idempotent.answer(name, idempotencyKey, request, run) : run());
   if (problem !== undefined) throw problemToGrpcError(problem);
   return { sum: BigInt(body) };

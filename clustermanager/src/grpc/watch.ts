@@ -4,7 +4,7 @@ import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect';
 import type { CollectionEvent, WatchEvent } from '@memdb/client';
 import { type DataContext, getDataClient } from '../data/data-context.js';
 import { streamWatchBatches, watchShutdownError } from '../data/watch-feed.js';
-import { callerKey } from './caller.js';
+import { callerKey, principalOfCall } from './caller.js';
 import { toGrpcError } from './failures.js';
 import { WatchResponse_Kind as Kind, type WatchRequest, type WatchResponseSchema } from './generated/memdb_pb.js';
 
@@ -19,7 +19,13 @@ export async function* watchCall(
   { values, signal }: HandlerContext,
 ): AsyncGenerator<Response, void, undefined> {
   try {
-    const watch = (await getDataClient(context)).watch({ prefix, from, counters, collections, signal });
+    const watch = (await getDataClient(context, principalOfCall({ values }))).watch({
+      prefix,
+      from,
+      counters,
+      collections,
+      signal,
+    });
     for await (const events of streamWatchBatches(context, watch, values.get(callerKey))) {
       if (events.length === 0) yield { kind: Kind.PROGRESS, token: watch.token };
       for (const event of events) yield responseOf(event);

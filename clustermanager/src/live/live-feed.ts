@@ -61,7 +61,7 @@ export class LiveFeed {
     else {
       const token = this.#validToken(request);
       if (token === undefined) rejectUpgrade(socket, '401 Unauthorized', 'WWW-Authenticate: Bearer\r\n');
-      else if (this.#roleOf(token) !== 'admin') rejectUpgrade(socket, '403 Forbidden');
+      else if (!this.#opensFeed(token)) rejectUpgrade(socket, '403 Forbidden');
       else {
         const after = url.searchParams.get('after');
         this.#server.handleUpgrade(request, socket, head, (viewer) => this.#addViewer(viewer, token, after));
@@ -73,7 +73,7 @@ export class LiveFeed {
   tick(): void {
     const nowMs = this.#context.world.monotonicMs();
     for (const [viewer, { heardAtMs, token }] of this.#viewers) {
-      if (this.#roleOf(token) !== 'admin') viewer.close(TOKEN_EXPIRED, 'the token has expired or was revoked');
+      if (!this.#opensFeed(token)) viewer.close(TOKEN_EXPIRED, 'the token has expired or was revoked');
       else if (nowMs - heardAtMs > VIEWER_SILENCE_MS) viewer.terminate();
       else viewer.ping();
     }
@@ -90,6 +90,11 @@ export class LiveFeed {
     const { authorization, 'sec-websocket-protocol': protocols } = request.headers;
     const offered = [...protocolTokens(protocols), bearerToken(authorization)];
     return offered.find((token) => this.#roleOf(token) !== undefined);
+  }
+
+  #opensFeed(token: string): boolean {
+    const role = this.#roleOf(token);
+    return role === 'admin' || role === 'viewer';
   }
 
   #roleOf(token: string | undefined): TokenRole | undefined {

@@ -9,11 +9,16 @@ const loginKeySchema = z.string().min(1).max(1024).optional();
 
 export const loginSchema = strictObjectSchema({
   adminKey: loginKeySchema.describe(
-    'SECRET, ID:SECRET, or the memdb:// URL, of a key of role admin as `memdb keygen` made it',
+    'SECRET, ID:SECRET, or the memdb:// URL, of a key of role admin or viewer as `memdb keygen` made it',
   ),
-  clientKey: loginKeySchema.describe('the same of a key of role client: the token opens data alone'),
-}).refine(({ adminKey, clientKey }) => (adminKey === undefined) !== (clientKey === undefined), {
-  message: 'give adminKey or clientKey, one of them',
+  clientKey: loginKeySchema.describe(
+    'the same of a key of role client: the token opens data alone, with the rights of the key',
+  ),
+  viewerKey: loginKeySchema.describe(
+    'the same of a key of role viewer: the token opens the state of the cluster alone',
+  ),
+}).refine((keys) => Object.values(keys).filter((key) => key !== undefined).length === 1, {
+  message: 'give adminKey or clientKey or viewerKey, one of them',
 });
 
 export const tokenSchema = z
@@ -21,6 +26,7 @@ export const tokenSchema = z
     token: z.string().describe('to be sent as Authorization: Bearer TOKEN'),
     expiresAtMs: unixTimeSchema,
     name: z.string().describe('id of the key'),
+    role: z.enum(['admin', 'client', 'viewer']).describe('role of the key'),
   })
   .openapi('Token');
 

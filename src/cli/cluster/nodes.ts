@@ -1,6 +1,7 @@
 import type { Client, ClusterChange, ClusterTopology, NodeDescription, TopologyDescription } from '@memdb/client';
 import {
   type AtomicDatabaseReport,
+  type KeysReport,
   type LimitReport,
   type NodeFormats,
   type PurgeBlock,
@@ -17,6 +18,7 @@ export interface NodeReport {
   readonly release: string | undefined;
   readonly formats: NodeFormats | undefined;
   readonly purgeBlock: PurgeBlock | undefined;
+  readonly keysFile?: KeysReport | undefined;
   readonly keys: number;
   readonly atomicDatabases?: readonly AtomicDatabaseReport[];
   readonly accountedBytes: number;
@@ -82,6 +84,7 @@ function parseNodeStatus(status: Readonly<Record<string, unknown>>): NodeReport 
     release: typeof status.release === 'string' ? status.release : undefined,
     formats: status.formats as NodeFormats | undefined,
     purgeBlock: status.purgeBlock as PurgeBlock | undefined,
+    keysFile: status.keysFile as KeysReport | undefined,
     keys: numberOrZero(storage.keys),
     atomicDatabases: Array.isArray(status.atomicDatabases) ? (status.atomicDatabases as AtomicDatabaseReport[]) : [],
     accountedBytes: numberOrZero(storage.accountedBytes),

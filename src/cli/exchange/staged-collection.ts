@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { MemDbError } from '@memdb/client';
 import { EXPIRES_AT_MS_MAX } from '@memdb/protocol';
-import { Adoption } from '../../redis/commands/roots.js';
+import { Adoption, type RootReply } from '../../redis/commands/roots.js';
 import type { CollectionHead, CollectionPart } from './collection-part.js';
 import { CollectionError, type KeyCommand, type KeyCommands } from './key-commands.js';
 import { addCommands, expiryCommands, lastIdCommands } from './write-commands.js';
@@ -70,10 +70,10 @@ export class StagedCollection {
     // The key's replicas may have to pull the pages first. The expiry of the staging key limits the wait.
     for (;;) {
       const [reply] = await this.#commands.read(this.#stagingKey, [['memdb.root']]);
-      const [root, hash, , , stagedUntilMs] = reply as [Uint8Array | undefined, ...number[]];
+      const [root, hash, , , stagedUntilMs, seal] = reply as RootReply;
       if (root === undefined) throw new CollectionError(STAGING_KEY_LOST);
       const adopt: KeyCommand = ['memdb.adopt', root, hash, this.#expiryMs(stagedUntilMs), Number(replaces)];
-      const [adoption] = await this.#commands.write(this.#head.key, [adopt]);
+      const [adoption] = await this.#commands.write(this.#head.key, [seal === undefined ? adopt : [...adopt, seal]]);
       if (adoption !== Adoption.pulling) return adoption === Adoption.done;
     }
   }

@@ -114,11 +114,18 @@ class KeyList {
   }
 }
 
-async function countKeys(_given: Arguments, { database, estimateKeys }: ServerContext): Promise<number> {
-  const { keys: estimate, versions } = await estimateKeys();
-  if (estimate > EXACT_COUNT_KEYS_MAX || versions > EXACT_COUNT_RECORDS_MAX) return estimate;
+async function countKeys(
+  _given: Arguments,
+  { database, selected, rights, estimateKeys }: ServerContext,
+): Promise<number> {
+  // The estimate counts all keys, so it does not serve a client that may read only some.
+  if (rights === undefined || rights.granted.allowsAll('read', selected)) {
+    const { keys: estimate, versions } = await estimateKeys();
+    if (estimate > EXACT_COUNT_KEYS_MAX || versions > EXACT_COUNT_RECORDS_MAX) return estimate;
+  }
   let count = 0;
-  for await (const keys of database.pages(NO_BYTES)) count += keys.length;
+  for (const prefix of rights?.granted.prefixes('read') ?? [NO_BYTES])
+    for await (const keys of database.pages(prefix)) count += keys.length;
   return count;
 }
 

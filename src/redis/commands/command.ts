@@ -1,6 +1,7 @@
 import { byteText, type Message, ownCopy } from '@memdb/protocol';
 import type { AtomicDatabase } from '../../collections/atomic-database.js';
 import type { PageReader } from '../../collections/page-reader.js';
+import type { Rights } from '../../model/rights.js';
 import { type Arguments, optionOf, printableArgument, wrongArity } from './arguments.js';
 import type { Database } from './database.js';
 import type { Plan } from './plan.js';
@@ -17,6 +18,22 @@ export interface CollectionScope {
   readonly nowMs: number;
 }
 
+/** The rights of a restricted key in the database that its commands run in. */
+export interface CommandGuard {
+  readonly granted: Rights;
+  /** Throws RedisError `NOPERM` unless the key has every right that the command needs. Its arity must fit. */
+  check(command: Command, given: Arguments): void;
+}
+
+/** The keys that a command needs rights to. */
+export interface UsedKeys {
+  /** The start of a pattern stands for all keys that begin with it. */
+  readonly read?: Arguments;
+  readonly written?: Arguments;
+  /** The database of `written`; default: the selected one. */
+  readonly writtenDatabase?: number;
+}
+
 /** What a command on keys may depend on besides its arguments and the keys' values. */
 export interface CommandContext {
   /** Unix milliseconds, by the clock that decides when values expire. */
@@ -28,6 +45,8 @@ export interface CommandContext {
   /** The keys of an atomic database, and its number. Set only at its proposer. */
   readonly atomic?: AtomicDatabase;
   readonly selected?: number;
+  /** Undefined if the sender may do everything. */
+  readonly rights?: CommandGuard | undefined;
 }
 
 export interface ScriptContext extends CommandContext {
@@ -99,6 +118,11 @@ export interface KeyCommand extends CommandMetadata {
   readonly step: (given: Arguments, context: CommandContext) => ParsedCommand;
   /** Replaces `step` outside transactions and scripts, for a command that takes several operations in turn. */
   readonly runAlone?: (given: Arguments, context: ServerContext) => Promise<Reply>;
+  /**
+   * For a command whose `keys` and `flags` do not tell which keys it reads and writes. It must parse the arguments with
+   * the code that `step` uses, and may throw the same RedisError.
+   */
+  readonly usedKeys?: (given: Arguments, selected: number) => UsedKeys;
   /** For a command on a collection, its ACL category. */
   readonly category?: string;
   /** Whether the command goes to the proposer of its first argument as it is, so that a door need not parse it. */

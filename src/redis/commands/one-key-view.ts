@@ -29,7 +29,7 @@ export class OneKeyView extends CheckedScriptView {
     content: KeyContent | undefined,
     context: CommandContext,
   ) {
-    super(find);
+    super(find, context.rights);
     this.#key = key;
     this.#content = content;
     this.#context = context;

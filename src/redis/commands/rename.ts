@@ -39,7 +39,12 @@ async function copy(source: Place, destination: Place, replaces: boolean): Promi
     const read = await readRoot(source.database, source.key);
     if (read === undefined) continue;
     const numbers = [read.hash, read.expiresAtMs, Number(replaces)].map((number) => textBytes(`${number}`));
-    const [reply] = await database.execute(key, [[textBytes('memdb.adopt'), key, read.root, ...numbers]], true);
+    const seal = read.seal === undefined ? [] : [read.seal];
+    const [reply] = await database.execute(
+      key,
+      [[textBytes('memdb.adopt'), key, read.root, ...numbers, ...seal]],
+      true,
+    );
     const adoption = decodedReply(reply);
     if (adoption !== Adoption.pulling) return adoption === Adoption.done ? read.stamp : 'destination-exists';
     await database.pause(PULL_CHECK_MS);
@@ -109,8 +114,11 @@ function renameCommand(name: string, replaces: boolean): KeyCommand {
   return { ...command, runAlone };
 }
 
-/** Parses COPY's options. Returns the prefix of the destination's database, unless that is the selected one. */
-function parseCopy(given: Arguments, selected: number): { replaces: boolean; prefix: Uint8Array | undefined } {
+/** Parses COPY's options. Returns the destination's database, and its prefix unless it is the selected one. */
+function parseCopy(
+  given: Arguments,
+  selected: number,
+): { replaces: boolean; database: number; prefix: Uint8Array | undefined } {
   const options = new OptionReader(given, 2);
   let [replaces, number] = [false, BigInt(selected)];
   while (!options.isExhausted) {
@@ -121,11 +129,11 @@ function parseCopy(given: Arguments, selected: number): { replaces: boolean; pre
   }
   if (number === BigInt(selected)) {
     if (Buffer.compare(given[0], given[1]) === 0) throw new RedisError(SAME_KEY_ERROR);
-    return { replaces, prefix: undefined };
+    return { replaces, database: selected, prefix: undefined };
   }
   const prefix = prefixOfDatabase(number);
   if (isAtomicDatabase(selected) || isAtomicDatabase(Number(number))) throw new RedisError(OTHER_DATABASE_ERROR);
-  return { replaces, prefix };
+  return { replaces, database: Number(number), prefix };
 }
 
 async function runCopy(given: Arguments, { database, allDatabases, selected }: ServerContext): Promise<Reply> {
@@ -149,5 +157,10 @@ export const RENAME_COMMANDS: readonly KeyCommand[] = [
       throw new RedisError(SAME_KEY_ERROR);
     }),
     runAlone: runCopy,
+    usedKeys: (given, selected) => ({
+      read: [given[0]],
+      written: [given[1]],
+      writtenDatabase: parseCopy(given, selected).database,
+    }),
   },
 ];

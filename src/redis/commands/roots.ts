@@ -7,6 +7,7 @@ import { type Arguments, integerOf } from './arguments.js';
 import type { Database } from './database.js';
 import type { ModifyResult } from './plan.js';
 import { decodedReply, RedisError } from './reply.js';
+import type { RootSeals } from './root-seals.js';
 
 /** The commands by which a collection's root is read at one key and stored at another, so that both share its pages. */
 
@@ -18,17 +19,32 @@ export interface ReadRoot {
   readonly hash: number;
   readonly stamp: WireStamp;
   readonly expiresAtMs: number;
+  /** What a restricted key must show to adopt the root; undefined for other keys. */
+  readonly seal: Uint8Array | undefined;
 }
+
+/** The reply to `memdb.root`. It is empty if the key holds no collection. */
+export type RootReply = [
+  root: Uint8Array | undefined,
+  hash: number,
+  counter: number,
+  node: number,
+  expiresAtMs: number,
+  seal?: Uint8Array,
+];
 
 /** Returns undefined if the key holds no collection. */
 export async function readRoot(database: Pick<Database, 'execute'>, key: Uint8Array): Promise<ReadRoot | undefined> {
   const [reply] = await database.execute(key, [[textBytes('memdb.root'), key]], false);
-  const [root, hash, counter, node, expiresAtMs] = decodedReply(reply) as [Uint8Array | undefined, ...number[]];
-  return root && { root, hash, stamp: { counter, node }, expiresAtMs };
+  const [root, hash, counter, node, expiresAtMs, seal] = decodedReply(reply) as RootReply;
+  return root && { root, hash, stamp: { counter, node }, expiresAtMs, seal };
 }
 
-/** `memdb.root key`. Returns undefined while the round that it is part of has changes without pages. */
-export function runRoot({ content, hash }: CommandsCall): ModifyResult | undefined {
+/**
+ * `memdb.root key`. Returns undefined while the round that it is part of has changes without pages. `seals` is set for a
+ * restricted key.
+ */
+export function runRoot({ content, hash }: CommandsCall, seals: RootSeals | undefined): ModifyResult | undefined {
   const { collection, stamp, expiresAtMs } = content;
   if (!(collection instanceof Collection)) return { reply: [] };
   let isWritten = true;
@@ -36,10 +52,12 @@ export function runRoot({ content, hash }: CommandsCall): ModifyResult | undefin
     isWritten = false;
     return '';
   });
-  return isWritten ? { reply: [textBytes(root), hash, stamp.counter, stamp.node, Math.floor(expiresAtMs)] } : undefined;
+  if (!isWritten) return undefined;
+  const seal = seals === undefined ? [] : [seals.sealOf(textBytes(root))];
+  return { reply: [textBytes(root), hash, stamp.counter, stamp.node, Math.floor(expiresAtMs), ...seal] };
 }
 
-/** `memdb.adopt key root hash expiresAtMs replaces`. Replies with an `Adoption`. */
+/** `memdb.adopt key root hash expiresAtMs replaces [seal]`. Replies with an `Adoption`. */
 export function runAdopt(
   { content, hash, pages, obtainPages }: CommandsCall,
   [, root, ...rest]: Arguments,

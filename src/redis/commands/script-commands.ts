@@ -1,7 +1,7 @@
 import { type CommandWords, textBytes } from '@memdb/protocol';
 import type { KeyContent } from '../../model/apply-change.js';
 import { checkFlushMode } from './all-keys.js';
-import { type Arguments, integerOf } from './arguments.js';
+import type { Arguments } from './arguments.js';
 import {
   type Command,
   commandFinder,
@@ -16,13 +16,11 @@ import { OneKeyView } from './one-key-view.js';
 import type { ModifyResult } from './plan.js';
 import { firstReply, OK, RedisError, type Reply } from './reply.js';
 import { ScriptSources } from './script-sources.js';
-import type { ParsedScript, Script, ScriptOutcome, ScriptRunning } from './scripts.js';
+import { type ParsedScript, parseKeyCount, type Script, type ScriptOutcome, type ScriptRunning } from './scripts.js';
 import { serverCommand } from './server-commands.js';
 import type { ParsedCommandOrScript } from './transaction.js';
 
 const SEVERAL_KEYS_ERROR = crossSlotError('a script works on one key; this one names several');
-
-const [DIGIT_0, DIGIT_1] = Buffer.from('01');
 
 const [EVAL, EVAL_RO] = ['eval', 'eval_ro'].map(textBytes);
 
@@ -71,19 +69,11 @@ export function evalWords({ script, call }: ParsedScript, given: Arguments): Com
   return [call.isReadOnly ? EVAL_RO : EVAL, script.source, ...given.slice(1)];
 }
 
-/**
- * Parses and validates EVAL's numkeys argument `count`. `left` is the number of arguments after it. Throws RedisError.
- */
-function parseKeyCount(count: Uint8Array, left: number): number {
-  const isUsual = count.length === 1 && (count[0] === DIGIT_0 || count[0] === DIGIT_1);
-  const keyCount = isUsual ? count[0] - DIGIT_0 : Number(integerOf(count));
-  if (keyCount > left) throw new RedisError("ERR Number of keys can't be greater than number of args");
-  if (keyCount < 0) throw new RedisError("ERR Number of keys can't be negative");
-  return keyCount;
+function toModifyResult({ reply, view }: ScriptOutcome<OneKeyView>): ModifyResult {
+  if (view.hasEndedInRefusal(reply)) return { reply };
+  const { next, messages } = view;
+  return next ? { reply, next, messages } : { reply, messages };
 }
-
-const toModifyResult = ({ reply, view: { next, messages } }: ScriptOutcome<OneKeyView>): ModifyResult =>
-  next ? { reply, next, messages } : { reply, messages };
 
 const cacheScriptFromSource = (source: Uint8Array, scripts: ScriptRunning): Script => scripts.add(source);
 

@@ -1,6 +1,7 @@
 import type { Message } from '@memdb/protocol';
 import type { Arguments } from './arguments.js';
-import { checkArity, type FindCommand, type KeyCommand, type ServerCommand } from './command.js';
+import { type CommandGuard, checkArity, type FindCommand, type KeyCommand, type ServerCommand } from './command.js';
+import { isRefusal } from './command-rights.js';
 import { RedisError, type Reply } from './reply.js';
 import type { ScriptView } from './scripts.js';
 
@@ -13,10 +14,17 @@ export abstract class CheckedScriptView implements ScriptView {
   /** What the script has published. The caller sends it after the commit. */
   readonly messages: Message[] = [];
   readonly #find: FindCommand;
+  readonly #rights: CommandGuard | undefined;
   #messageBytes = 0;
 
-  constructor(find: FindCommand) {
+  constructor(find: FindCommand, rights: CommandGuard | undefined) {
     this.#find = find;
+    this.#rights = rights;
+  }
+
+  /** Whether a missing right has ended the script. Its writes and messages are then discarded: a refusal has no effect. */
+  hasEndedInRefusal(reply: Reply): boolean {
+    return this.#rights !== undefined && isRefusal(reply);
   }
 
   /** Runs a command, and adds its cost to `work`. Throws RedisError. */
@@ -27,6 +35,7 @@ export abstract class CheckedScriptView implements ScriptView {
       const given = words.slice(1);
       const command = this.#findAllowedCommand(words[0], isReadOnly);
       checkArity(command, given);
+      this.#rights?.check(command, given);
       return command.kind === 'server' ? this.#publish(command, given) : this.runCommand(command, given);
     } catch (error) {
       if (error instanceof RedisError) return error;

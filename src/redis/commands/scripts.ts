@@ -1,5 +1,5 @@
-import type { Arguments } from './arguments.js';
-import type { Reply } from './reply.js';
+import { type Arguments, integerOf } from './arguments.js';
+import { RedisError, type Reply } from './reply.js';
 
 export interface Script {
   readonly source: Uint8Array;
@@ -67,3 +67,16 @@ export interface Scripts {
 
 /** What a command needs to run a script. */
 export type ScriptRunning = Pick<Scripts, 'add' | 'find' | 'run'>;
+
+const [DIGIT_0, DIGIT_1] = Buffer.from('01');
+
+/**
+ * Parses and validates EVAL's numkeys argument `count`. `left` is the number of arguments after it. Throws RedisError.
+ */
+export function parseKeyCount(count: Uint8Array, left: number): number {
+  const isUsual = count.length === 1 && (count[0] === DIGIT_0 || count[0] === DIGIT_1);
+  const keyCount = isUsual ? count[0] - DIGIT_0 : Number(integerOf(count));
+  if (keyCount > left) throw new RedisError("ERR Number of keys can't be greater than number of args");
+  if (keyCount < 0) throw new RedisError("ERR Number of keys can't be negative");
+  return keyCount;
+}

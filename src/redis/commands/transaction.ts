@@ -67,7 +67,12 @@ const NO_CHANGE: KeyChange = {
 export async function watchedVersion(database: Database, key: Uint8Array): Promise<KeyContent> {
   const content = await database.get(key);
   if (content.value !== undefined) return content;
-  await database.change(key, NO_CHANGE);
+  try {
+    await database.change(key, NO_CHANGE);
+  } catch (error) {
+    // A client that may only read the key does without. At worst its EXEC aborts although nothing was written.
+    if (!(error instanceof MemDbError && error.code === 'not-permitted')) throw error;
+  }
   return database.get(key);
 }
 

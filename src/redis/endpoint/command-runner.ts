@@ -16,6 +16,7 @@ import {
   type ServerContext,
   unknownCommandError,
 } from '../commands/command.js';
+import { CommandRights } from '../commands/command-rights.js';
 import { ROOT_KEY } from '../commands/database-prefix.js';
 import { execute } from '../commands/execute.js';
 import { KEYS_IN_FLIGHT_MAX, KeyConcurrencyLimiter } from '../commands/key-window.js';
@@ -30,6 +31,7 @@ import { errorText } from './error-text.js';
 import type { Subscriber } from './keyspace-notifications.js';
 import type { KeyspaceStats } from './keyspace-stats.js';
 import { NodeDatabase, type NodeDatabaseOptions } from './node-database.js';
+import { withReadableKeyspace } from './readable-info.js';
 import type { RespRequest } from './resp-reader.js';
 import { describeSubscriptions, type SubscriptionKind, Subscriptions } from './subscriptions.js';
 import { TransactionQueue } from './transaction-queue.js';
@@ -157,6 +159,7 @@ export class CommandRunner {
         if (!ALLOWED_WHILE_SUBSCRIBED.test(word)) throw notAllowedWhileSubscribedError(word);
         if (word === 'ping' && given.length < 2) return ['pong', given[0] ?? ''];
       }
+      this.#rights()?.check(command, given);
       if (this.#queue.isOpen && !NOT_QUEUED_BY_MULTI.has(word)) return this.#queue.add(command, given);
       return this.#dispatchCommand(command, given, pending);
     } catch (error) {
@@ -164,6 +167,12 @@ export class CommandRunner {
       this.#queue.markFailed();
       return error;
     }
+  }
+
+  /** Undefined if the connection's key may do everything. Hot path. */
+  #rights(): CommandRights | undefined {
+    const granted = this.#state.key?.rights;
+    return granted && new CommandRights(granted, this.#state.database);
   }
 
   /** Whether new commands must wait, for an exclusive command or because of backpressure. Hot path. */
@@ -288,7 +297,7 @@ export class CommandRunner {
       case 'sunsubscribe':
         return pending > 0 ? RETRY_LATER : this.#subscriptions.unsubscribe(subscriptionKindOf(name), given);
       case 'pubsub':
-        return describeSubscriptions(this.#context.broker, given);
+        return describeSubscriptions(this.#context.broker, given, this.#state.key?.rights);
       default:
         // Wait for earlier commands: they must finish with the database and protocol version that they began with.
         if (pending > 0) return RETRY_LATER;
@@ -302,7 +311,9 @@ export class CommandRunner {
 
   #serverContext(): ServerContext {
     const { turn, scripts, facts, settings, operations } = this.#context;
+    const rights = this.#rights();
     return {
+      rights,
       nowMs: turn.beginMs,
       hasCollections: operations.hasCollections,
       database: this.#database,
@@ -312,7 +323,7 @@ export class CommandRunner {
       onFlush: this.#logFlush,
       estimateKeys: this.#estimateKeys,
       scripts,
-      facts,
+      facts: rights === undefined ? facts : () => withReadableKeyspace(facts(), rights.granted),
       settings,
     };
   }

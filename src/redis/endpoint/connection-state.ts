@@ -15,7 +15,7 @@ import { prefixOfDatabase } from '../commands/database-prefix.js';
 import { REDIS_VERSION } from '../commands/redis-version.js';
 import { OK, RedisError, type Reply, Status } from '../commands/reply.js';
 import { type ClientInfo, clientList } from './client-list.js';
-import { type ClientKey, keyOfPassword } from './password.js';
+import { type ClientKey, currentKey, keyOfPassword } from './password.js';
 
 export interface ConnectionContext {
   readonly clientKeys: () => readonly ClientKey[];
@@ -67,6 +67,14 @@ export class ConnectionState {
   /** The authentication key with which the client logged in; undefined before AUTH. */
   get key(): ClientKey | undefined {
     return this.#key;
+  }
+
+  /** Takes over the rights that the connection's key has in `keys`. Returns false if the key is no longer there. */
+  followKey(keys: readonly ClientKey[]): boolean {
+    if (this.#key === undefined) return true;
+    const current = currentKey(this.#key, keys);
+    this.#key = current ?? this.#key;
+    return current !== undefined;
   }
 
   /** Runs a command that affects only the connection. */
@@ -175,8 +183,17 @@ export class ConnectionState {
       case 'INFO':
         return clientList(this.#context.clients(this.id), []);
       default:
-        return clientList(this.#context.clients(), given.slice(1));
+        return clientList(this.#visibleClients(), given.slice(1));
     }
+  }
+
+  /** A key that may not read everything sees only the connections that use it. */
+  #visibleClients(): readonly ClientInfo[] {
+    const rights = this.#key?.rights;
+    const all = this.#context.clients();
+    return rights === undefined || rights.allowsAll('read')
+      ? all
+      : all.filter(({ state }) => state.key?.id === rights.keyId);
   }
 }
 

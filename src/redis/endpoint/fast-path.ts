@@ -98,6 +98,11 @@ export class FastPath {
     const isSet = each === 2;
     const keys = (command.count - 1) / each;
     if (keys > KEYS_IN_FLIGHT_MAX || (isSet && !this.#context.operations.canAdmit(keys, bytes))) return false;
+    const { rights } = this.#connection.target;
+    // The slow path refuses the whole command, where this one would refuse a part of it.
+    for (let at = 1; rights !== undefined && at < command.count; at += each)
+      if (!rights.allowsKey(isSet ? 'write' : 'read', command.bytes, command.starts[at], command.lengths[at]))
+        return false;
     runner.lastCommand = isSet ? 'mset' : 'mget';
     const first = this.gathered.begin(order.assignRequestNumber(), keys);
     for (let key = 0; key < keys; key++) this.#runGetOrSet(command, 1 + key * each, isSet, 0, first + key);

@@ -1,5 +1,6 @@
 import { byteText, MemDbError, Namespace, textBytes, type WatchNews, WatchState } from '@memdb/protocol';
 import { isAtomicDatabase } from '../../model/database-prefix.js';
+import type { Rights } from '../../model/rights.js';
 import type { Timers } from '../../ports/timers.js';
 import { databaseOfKey, prefixOfDatabase } from '../commands/database-prefix.js';
 import { literalPrefix, matchesGlob } from '../commands/glob.js';
@@ -9,6 +10,7 @@ import type { NodeDatabase } from './node-database.js';
 /** The parts of a connection that its subscriptions use. */
 export interface Subscriber {
   readonly closed: boolean;
+  readonly rights?: Rights | undefined;
   /** Sends messages. A client that is too far behind is disconnected instead. */
   push(messages: Pushes): void;
   /** Resolves once the client has read enough of its output, or is gone. */

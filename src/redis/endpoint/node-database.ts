@@ -22,8 +22,9 @@ import type { ReplyError } from '../../replies/replies.js';
 import { LocalClient, type LocalSession, type ResultReceiver } from '../../server/local-client.js';
 import type { Operations } from '../../server/operations.js';
 import { ClusterDatabase } from '../commands/cluster-database.js';
+import { refuseIfMissing } from '../commands/command-rights.js';
 import type { KeySteps } from '../commands/key-steps.js';
-import type { KeyStep } from '../commands/key-view.js';
+import { type KeyStep, KeyView } from '../commands/key-view.js';
 import { KEYS_IN_FLIGHT_MAX } from '../commands/key-window.js';
 import { BackpressureQueue } from './backpressure-queue.js';
 
@@ -140,6 +141,8 @@ export class NodeDatabase extends ClusterDatabase {
    */
   step<Result>(key: Uint8Array, step: KeyStep<Result>): Promise<Result> {
     const stored = this.withDatabasePrefix(key);
+    const missing = this.#client.rights?.missingKey('write', stored);
+    if (missing !== undefined) return this.#stepWithoutWrite(key, step, missing);
     const steps = this.#options.steps();
     const earlier = this.#firstReads.size === 0 ? undefined : this.#firstReads.get(byteText(stored));
     if (earlier !== undefined) return earlier.then(() => steps.run(stored, undefined, step));
@@ -154,8 +157,16 @@ export class NodeDatabase extends ClusterDatabase {
     return guess.then((content) => steps.run(stored, content, step));
   }
 
+  /** The node's shared read-modify-writes run with all rights, so a client that may not write the key stays out of them. */
+  async #stepWithoutWrite<Result>(key: Uint8Array, step: KeyStep<Result>, missing: string): Promise<Result> {
+    const view = new KeyView(await this.get(key));
+    const result = await step(view);
+    if (view.next !== undefined) refuseIfMissing(missing);
+    return result;
+  }
+
   publish(message: Message): number {
-    const receivers = this.#options.operations.publish(message);
+    const receivers = this.#options.operations.publish(message, this.#client.rights);
     if (typeof receivers !== 'number') throw errorOfRefusal(receivers);
     return receivers;
   }

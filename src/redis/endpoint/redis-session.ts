@@ -1,5 +1,6 @@
 import { flushTo, frameBytes, MemDbError, OutgoingBuffer } from '@memdb/protocol';
 import { SESSION_OUTPUT_PAUSE_BYTES } from '../../model/limits.js';
+import type { Rights } from '../../model/rights.js';
 import type { LogLevel } from '../../ports/telemetry.js';
 import type { Connection, ConnectionHandler } from '../../ports/transport.js';
 import { type ReplyError, type ReplyTarget, TARGET_SATURATED } from '../../replies/replies.js';
@@ -14,7 +15,7 @@ import { CommandRunner, HTTP_REQUEST_DETECTED, RETRY_LATER, type RunnerContext }
 import { type ConnectionContext, ConnectionState } from './connection-state.js';
 import { errorText } from './error-text.js';
 import { FastPath } from './fast-path.js';
-import { type ClientKey, isKeyStillConfigured } from './password.js';
+import type { ClientKey } from './password.js';
 import { ReplyOrder } from './reply-order.js';
 import { RespError, type RespLimits, RespReader, type RespRequest } from './resp-reader.js';
 import { writeReply } from './resp-writer.js';
@@ -119,6 +120,10 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
     return this.#state.isAuthenticated;
   }
 
+  get rights(): Rights | undefined {
+    return this.#state.key?.rights;
+  }
+
   get facts(): ClientInfo {
     const { nowMs } = this.#context.turn;
     return {
@@ -205,11 +210,12 @@ export class RedisSession implements ConnectionHandler, ReplyTarget {
 
   /**
    * Starts a graceful close if the client's authentication key is no longer in `keys`. A second call forces the close.
+   * A key that is still there gets its current rights.
    */
   closeIfKeyRevoked(keys: readonly ClientKey[]): void {
     const { key } = this.#state;
     if (this.#isKeyRevoked) this.close('debug', 'its key was removed');
-    else if (key !== undefined && !isKeyStillConfigured(key, keys)) {
+    else if (key !== undefined && !this.#state.followKey(keys)) {
       this.#isKeyRevoked = true;
       const fields = { session: this.id, remote: this.#state.remote, key: key.id, role: 'client', protocol: 'redis' };
       this.#context.telemetry.log('info', 'key-removed', fields);

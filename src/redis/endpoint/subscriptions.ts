@@ -1,10 +1,12 @@
 import { byteText, KEY_BYTES_HARD_MAX, MemDbError, type Message, textBytes } from '@memdb/protocol';
 import type { Broker, Listener } from '../../messages/broker.js';
 import { TopicKind } from '../../messages/interests.js';
+import type { Rights } from '../../model/rights.js';
 import type { Operations } from '../../server/operations.js';
 import { type Arguments, wrongArity } from '../commands/arguments.js';
 import { subcommandOf } from '../commands/command.js';
-import { checkedPattern, matchesGlob } from '../commands/glob.js';
+import { missingToSubscribe, refuseIfMissing } from '../commands/command-rights.js';
+import { checkedPattern, literalPrefix, matchesGlob } from '../commands/glob.js';
 import { Pushes, RedisError, type Reply } from '../commands/reply.js';
 import { errorText } from './error-text.js';
 import {
@@ -87,6 +89,9 @@ export class Subscriptions implements Listener {
     const isPattern = kind === TopicKind.pattern;
     const name = Uint8Array.from(isPattern ? checkedPattern(given) : given);
     const keyspace = kind === TopicKind.shard ? undefined : keyspaceSubscriptionOf(name, isPattern);
+    const { rights } = this.#options.subscriber;
+    // Keyspace notifications need the right to their keys, which the change feed checks.
+    if (rights !== undefined && keyspace === undefined) refuseIfMissing(missingToSubscribe(rights, name, isPattern));
     const { hasCollections, messagesRefusal } = this.#options.operations;
     const hearsMessages = keyspace === undefined || (hasCollections && !isKeyspaceName(name));
     if (hearsMessages && messagesRefusal !== undefined)
@@ -144,7 +149,7 @@ export class Subscriptions implements Listener {
 
   onMessage(topic: string, { channel, payload, isSharded }: Message): void {
     const name = this.#confirmed.get(topic)?.name;
-    if (name === undefined) return;
+    if (name === undefined || this.#options.subscriber.rights?.allowsName('read', channel) === false) return;
     const head = topic[0] === TopicKind.pattern ? ['pmessage', name] : [isSharded ? 'smessage' : 'message'];
     this.#options.subscriber.push(new Pushes([[...head, channel, payload]]));
   }
@@ -158,17 +163,23 @@ export class Subscriptions implements Listener {
 
 const PUBSUB_SUBCOMMANDS = { CHANNELS: -2, NUMSUB: -2, NUMPAT: 2, SHARDCHANNELS: -2, SHARDNUMSUB: -2 };
 
-/** PUBSUB, over the whole cluster. Subscriptions to keyspace notifications are not counted. */
-export function describeSubscriptions(broker: Broker, given: Arguments): Reply {
+/**
+ * PUBSUB, over the whole cluster. Subscriptions to keyspace notifications are not counted, nor those to channels that
+ * `rights` do not cover.
+ */
+export function describeSubscriptions(broker: Broker, given: Arguments, rights: Rights | undefined): Reply {
+  const isReadable = (name: Uint8Array): boolean => rights?.allowsName('read', name) !== false;
   const subcommand = subcommandOf('pubsub', PUBSUB_SUBCOMMANDS, given);
   const kind = subcommand.startsWith('SHARD') ? TopicKind.shard : TopicKind.channel;
   const [, ...names] = given;
-  if (subcommand === 'NUMPAT') return broker.namesOf(TopicKind.pattern).length;
-  if (subcommand.endsWith('NUMSUB')) return names.flatMap((name) => [name, broker.countOf(kind + byteText(name))]);
+  if (subcommand === 'NUMPAT')
+    return broker.namesOf(TopicKind.pattern).filter((name) => isReadable(literalPrefix(textBytes(name)))).length;
+  if (subcommand.endsWith('NUMSUB'))
+    return names.flatMap((name) => [name, isReadable(name) ? broker.countOf(kind + byteText(name)) : 0]);
   if (names.length > 1) throw wrongArity(`pubsub|${subcommand.toLowerCase()}`);
   const pattern = names[0] && checkedPattern(names[0]);
   return broker
     .namesOf(kind)
     .map(textBytes)
-    .filter((name) => pattern === undefined || matchesGlob(pattern, name));
+    .filter((name) => isReadable(name) && (pattern === undefined || matchesGlob(pattern, name)));
 }

@@ -29,7 +29,7 @@ interface WatchedKeyState {
 export class TransactionQueue {
   readonly #database: Database;
   readonly #selected: () => number;
-  #queued: QueuedCommand[] | undefined;
+  #queued: { readonly command: Command; readonly given: Arguments; readonly parse: QueuedCommand }[] | undefined;
   #queuedBytes = 0;
   #hasFailed = false;
   #watch: WatchedKeyState | undefined;
@@ -70,13 +70,13 @@ export class TransactionQueue {
 
   /** Queues a command for EXEC. Throws RedisError if it is not allowed in MULTI, or the transaction gets too large. */
   add(command: Command, given: Arguments): Reply {
-    const queued = toQueuedCommand(command, given, this.#selected());
+    const parse = toQueuedCommand(command, given, this.#selected());
     this.#queuedBytes += given.reduce(
       (sum, { length }) => sum + length + ARGUMENT_OVERHEAD_BYTES,
       ARGUMENT_OVERHEAD_BYTES,
     );
     if (this.#queuedBytes > QUEUED_BYTES_MAX) throw new RedisError('ERR this transaction is too long');
-    this.#queued?.push(queued);
+    this.#queued?.push({ command, given, parse });
     return QUEUED;
   }
 
@@ -140,7 +140,14 @@ export class TransactionQueue {
         this.#hasFailed ? 'EXECABORT Transaction discarded because of previous errors.' : CROSS_SLOT_ERROR,
       );
     }
-    const steps = this.#queued.map((queued) => parseQueuedCommand(queued, context));
+    try {
+      // The rights may have changed since a command was queued.
+      for (const { command, given } of this.#queued) context.rights?.check(command, given);
+    } catch (error) {
+      this.close();
+      throw error;
+    }
+    const steps = this.#queued.map(({ parse }) => parseQueuedCommand(parse, context));
     // The other commands count on this one, which would have worked in Redis.
     if (!steps.some(({ isRefused }) => isRefused)) return steps;
     this.close();

@@ -53,8 +53,8 @@ const PLANTED: readonly Mutant[] = [
     why: 'With two clocks left, the keys of an atomic database expire by the one that is ahead.',
     workload: 'atomic-clocks',
     file: EXECUTOR,
-    find: 'openAtomicView(call, scope, wallMs)',
-    replace: 'openAtomicView(call, scope, nowMs)',
+    find: 'openAtomicView(call, scope, wallMs, rights)',
+    replace: 'openAtomicView(call, scope, nowMs, rights)',
   },
   {
     name: 'read-leaves-expired-keys',

@@ -120,6 +120,11 @@ export function managerApp(
   const context = {
     ...{ options, world, events, watcher, link },
     data: hasClientKey ? link : { hasKey: false },
+    keyLinks: {
+      hasKeys: hasClientKey,
+      key: (id: string) => options.clientKeys.find((key) => key.id === id),
+      linkOf: () => link,
+    },
     readiness: { reason: () => 'no node has answered yet' },
     stopping: stop.signal,
     tokens: new Tokens(tokenSourcesOf(options)),

@@ -1,4 +1,4 @@
-import { KeyRing, keyRoles } from '../../../src/config/key-ring.js';
+import { KeyRing } from '../../../src/config/key-ring.js';
 import type { NodeKeys } from '../../../src/node/options.js';
 
 /** The shared keys of test clusters. */
@@ -9,13 +9,15 @@ export const TEST_KEYS: Readonly<Record<'client' | 'node' | 'admin', { id: strin
 };
 
 export const TEST_NODE_KEYS: NodeKeys = {
-  secret: (role, id) => (TEST_KEYS[role].id === id ? TEST_KEYS[role].secret : undefined),
-  preferred: (role) => TEST_KEYS[role],
+  secret: (role, id) => (role !== 'viewer' && TEST_KEYS[role].id === id ? TEST_KEYS[role].secret : undefined),
+  preferred: (role) => (role === 'viewer' ? undefined : TEST_KEYS[role]),
+  rights: () => undefined,
+  report: () => undefined,
 };
 
 /** The same keys as a keys file holds them. */
 export function testKeyRing(): KeyRing {
-  return new KeyRing(keyRoles.map((role) => ({ ...TEST_KEYS[role], role })));
+  return new KeyRing((['client', 'node', 'admin'] as const).map((role) => ({ ...TEST_KEYS[role], role })));
 }
 
 /** A distinct UUID for each number, for a node that is the only process of its server. */

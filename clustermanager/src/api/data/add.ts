@@ -30,7 +30,7 @@ export function registerAdd(api: Api, context: DataContext): void {
     const isExact = request.req.header('Idempotency-Key') !== undefined;
     const options = isExact ? { timeoutMs: ADD_TIMEOUT_MS } : {};
     return (await respondIdempotently(request, context.idempotent, () =>
-      addToValue(context, key, BigInt(amount), options),
+      addToValue(context, request.get('principal'), key, BigInt(amount), options),
     )) as never;
   });
 }

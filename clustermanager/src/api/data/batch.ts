@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { z } from '@hono/zod-openapi';
 import type { ReadOptions } from '@memdb/client';
+import type { Principal } from '../../auth/tokens.js';
 import { type DataContext, getDataClient } from '../../data/data-context.js';
 import { lifetimeOf } from '../../requests/expiry.js';
 import { dataProblemOf } from '../../requests/problem.js';
@@ -28,10 +29,12 @@ export function registerBatch(api: Api, context: DataContext): void {
     const { operations, consistency = 'quorum' } = request.req.valid('json');
     const budget = new ReplyBudget(context.budget, request.env?.outgoing);
     const resultOf = (operation: BatchOperation, key: Uint8Array): Promise<BatchResult> =>
-      runBatchOperation(operation, key, { consistency }, context, budget).catch((error: unknown) => {
-        const { status, code, outcome, detail } = dataProblemOf(error).problem;
-        return { status, code, outcome, detail };
-      });
+      runBatchOperation(operation, key, { consistency }, context, request.get('principal'), budget).catch(
+        (error: unknown) => {
+          const { status, code, outcome, detail } = dataProblemOf(error).problem;
+          return { status, code, outcome, detail };
+        },
+      );
     const lastOnKey = new Map<string, Promise<BatchResult>>();
     const results = await Promise.all(
       operations.map((operation) => {
@@ -53,11 +56,12 @@ async function runBatchOperation(
   key: Uint8Array,
   options: ReadOptions,
   context: DataContext,
+  principal: Principal,
   budget: ReplyBudget,
 ): Promise<BatchResult> {
   switch (operation.do) {
     case 'get': {
-      const { bytes, stamp } = await (await getDataClient(context)).getVersion(key, options);
+      const { bytes, stamp } = await (await getDataClient(context, principal)).getVersion(key, options);
       if (bytes === undefined) throw noSuchKey();
       budget.admitRead(bytes.length);
       return { status: 200, ...valueAsJsonFields(bytes), etag: etagOf(stamp) };
@@ -66,11 +70,11 @@ async function runBatchOperation(
       const { value, valueBase64 = '' } = operation;
       const bytes = value ?? new Uint8Array(Buffer.from(valueBase64, 'base64'));
       const lifetime = lifetimeOf(parseExpiry(operation), context.world);
-      await (await getDataClient(context)).set(key, bytes, { ...options, ...lifetime });
+      await (await getDataClient(context, principal)).set(key, bytes, { ...options, ...lifetime });
       return { status: 204 };
     }
     case 'delete':
-      await deleteKey(context, key, options);
+      await deleteKey(context, principal, key, options);
       return { status: 204 };
   }
 }

@@ -88,13 +88,16 @@ export function registerCommands(api: Api, context: DataContext): void {
     const facts = { name: '', lastError: '', nowMs: context.world.wallMs() };
     return describeCluster(context.watcher, facts).keys;
   };
-  let last: { readonly db: Client; readonly runners: CommandRunner[] } | undefined;
+  /** By database. A client serves one client key, or the tokens that may do everything. */
+  const runnersOfClients = new WeakMap<Client, CommandRunner[]>();
   const commands = async (request: DataRequest): Promise<CommandRunner> => {
     const database = Number(request.req.param('database') ?? 0);
-    const db = await getDataClient(context);
-    if (last?.db !== db) last = { db, runners: [] };
-    last.runners[database] ??= context.options.commands(db, keyCount, database);
-    return last.runners[database];
+    const principal = request.get('principal');
+    const db = await getDataClient(context, principal);
+    const runners = runnersOfClients.get(db) ?? [];
+    runnersOfClients.set(db, runners);
+    runners[database] ??= context.options.commands(db, keyCount, database, principal.clientKeyId);
+    return runners[database];
   };
   /** Reserves memory if a request has very many command arguments, and returns the memory budget for its replies. */
   const reserveReplyBudget = (request: DataRequest, asked: readonly (readonly unknown[])[]): ReplyBudget => {
@@ -199,7 +202,9 @@ function replyToJson(reply: CommandReply, isBase64: boolean): unknown {
 
 function commandErrorResponse(request: DataRequest, refusal: Error): Response {
   const { cause, message } = refusal;
-  const error = cause instanceof MemDbError ? cause : badRequest(message);
+  // A script's refusal arrives as text alone.
+  const ofText = message.startsWith('NOPERM ') ? new ApiError(403, 'not-permitted', message) : badRequest(message);
+  const error = cause instanceof MemDbError ? cause : ofText;
   const { problem, headers } = dataProblemOf(error);
   const outcome = 'hasWritten' in refusal ? 'unknown' : problem.outcome;
   return request.body(JSON.stringify({ error: message, ...problem, outcome }), problem.status as 400, {

@@ -18,7 +18,7 @@ const listKeysRoute = route({
 export function registerKeyList(api: Api, context: DataContext): void {
   api.openapi(listKeysRoute, async (request) => {
     const { prefix = '', cursor = '' } = request.req.valid('query');
-    const page = await listKeys(context, prefix, cursor);
+    const page = await listKeys(context, request.get('principal'), prefix, cursor);
     const keys: string[] = [];
     const keysBase64url: string[] = [];
     for (const key of page.keys) {

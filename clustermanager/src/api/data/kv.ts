@@ -63,7 +63,7 @@ export function registerKv(api: Api, context: DataContext): void {
     const lifetime = lifetimeOf(parseExpiry(query), context.world);
     const condition = conditionOf(request.req.header('If-Match'), request.req.header('If-None-Match'));
     const value = new Uint8Array(await request.req.arrayBuffer().catch(throwTruncatedBody));
-    const db = await getDataClient(context);
+    const db = await getDataClient(context, request.get('principal'));
     if (condition === undefined) {
       await db.set(key, value, { consistency: consistency ?? 'quorum', ...lifetime });
       return noContent();
@@ -79,11 +79,14 @@ export function registerKv(api: Api, context: DataContext): void {
     const { key, consistency } = parseKeyAndQuery(readQuery, request);
     const condition = conditionOf(request.req.header('If-Match'), request.req.header('If-None-Match'));
     if (condition === undefined) {
-      await deleteKey(context, key, { consistency: consistency ?? 'quorum' });
+      await deleteKey(context, request.get('principal'), key, { consistency: consistency ?? 'quorum' });
       return noContent();
     }
     requireSerialConsistency(consistency);
-    const { applied } = await (await getDataClient(context)).change(key, { if: condition, then: 'delete' });
+    const { applied } = await (await getDataClient(context, request.get('principal'))).change(key, {
+      if: condition,
+      then: 'delete',
+    });
     if (!applied) throw conditionFailed();
     return noContent();
   });

@@ -55,7 +55,7 @@ export function registerShorthandRoutes(api: Api, context: DataContext): void {
     const pair = request.req.valid('json');
     const lifetime = lifetimeOf(parseExpiry(pair), context.world);
     const { source = '' } = jsonParts(await request.req.text()).find(({ name }) => name === 'value') ?? {};
-    await (await getDataClient(context)).set(pair.key, storedText(source), { ...lifetime });
+    await (await getDataClient(context, request.get('principal'))).set(pair.key, storedText(source), { ...lifetime });
     return noContent() as never;
   });
 
@@ -68,7 +68,12 @@ export function registerShorthandRoutes(api: Api, context: DataContext): void {
     ['delete', 'deleteNamed'],
   ] as const) {
     api.openapi(route({ ...deleteRouteBase, method, operationId, middleware: limit }), async (request) => {
-      await deleteKey(context, requireKey(request.req.valid('query').key, request.req.valid('json').key), {});
+      await deleteKey(
+        context,
+        request.get('principal'),
+        requireKey(request.req.valid('query').key, request.req.valid('json').key),
+        {},
+      );
       return noContent() as never;
     });
   }
@@ -80,7 +85,7 @@ export function registerShorthandRoutes(api: Api, context: DataContext): void {
       throw badRequest('The request has one key with its value, such as {"user:1":"Ada"}.');
     }
     const change = { if: 'absent', then: { set: storedText(source) } } as const;
-    const { applied } = await (await getDataClient(context)).change(key, change);
+    const { applied } = await (await getDataClient(context, request.get('principal'))).change(key, change);
     if (!applied) throw new ApiError(409, 'key-exists', 'The key has a value already; POST /set replaces it.');
     return new Response(null, {
       status: 201,

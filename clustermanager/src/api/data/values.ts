@@ -1,4 +1,5 @@
 import type { ReadOptions, Version } from '@memdb/client';
+import type { Principal } from '../../auth/tokens.js';
 import { type DataContext, getDataClient } from '../../data/data-context.js';
 import { ApiError } from '../../requests/problem.js';
 import type { DataRequest } from '../environment.js';
@@ -14,7 +15,9 @@ export async function respondWithValue(
   key: Uint8Array | string,
   options: ReadOptions,
 ): Promise<Response> {
-  const { bytes, stamp, expiresAt }: Version = await (await getDataClient(context)).getVersion(key, options);
+  const { bytes, stamp, expiresAt }: Version = await (
+    await getDataClient(context, request.get('principal'))
+  ).getVersion(key, options);
   if (bytes === undefined) throw noSuchKey();
   const ifMatch = request.req.header('If-Match');
   if (ifMatch !== undefined && !etagListMatches(ifMatch, etagOf(stamp))) throw conditionFailed();
@@ -29,8 +32,13 @@ export async function respondWithValue(
 }
 
 /** Deletes a key. Throws a 404 if it had no value, but deletes it anyway, since another replica may hold one. */
-export async function deleteKey(context: DataContext, key: Uint8Array | string, options: ReadOptions): Promise<void> {
-  const db = await getDataClient(context);
+export async function deleteKey(
+  context: DataContext,
+  principal: Principal,
+  key: Uint8Array | string,
+  options: ReadOptions,
+): Promise<void> {
+  const db = await getDataClient(context, principal);
   const had = await db.contains(key, options);
   await db.delete(key, options);
   if (!had) throw noSuchKey();

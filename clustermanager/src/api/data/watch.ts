@@ -80,7 +80,7 @@ async function answerWatch(request: DataRequest, context: DataContext, token: st
     counters: counters === 'true',
     collections: collections === 'true',
   };
-  const watch = (await getDataClient(context)).watch(options);
+  const watch = (await getDataClient(context, request.get('principal'))).watch(options);
   if (request.req.method === 'HEAD') return new Response(null, { headers: HEADERS });
   const feed = streamWatchBatches(context, watch, { exchange: request.env?.outgoing, token });
   const isWanted = ({ keyBytes }: WatchEvent | CollectionEvent): boolean =>
@@ -103,14 +103,18 @@ async function answerWatch(request: DataRequest, context: DataContext, token: st
  * Authenticates a watch request and returns its bearer token. Throws ApiError, also for an admin token in the URL,
  * since URLs end up in logs.
  */
-function authenticateWatch({ req }: DataRequest, context: DataContext): string | undefined {
+function authenticateWatch(request: DataRequest, context: DataContext): string | undefined {
+  const { req } = request;
   const token = req.query('token');
   if (token === undefined) {
-    principalOf(req.header('Authorization'), context, ['client', 'admin']);
+    request.set('principal', principalOf(req.header('Authorization'), context, ['client', 'admin']));
     return bearerToken(req.header('Authorization'));
   }
   const principal = context.tokens.verify(token, context.world.wallMs());
-  if (principal?.role === 'client') return token;
+  if (principal?.role === 'client') {
+    request.set('principal', principal);
+    return token;
+  }
   const advice = '?token= takes a bearer token for data. The token of an event goes into ?from=.';
   throw principal === undefined
     ? new ApiError(401, 'not-authenticated', advice)

@@ -1,5 +1,6 @@
 import { matchKey } from '../../auth/match-key.js';
 import { RateLimit } from '../../auth/rate-limit.js';
+import type { TokenRole } from '../../auth/tokens.js';
 import type { ManagerContext } from '../../context.js';
 import {
   LOGIN_ADDRESSES_MAX,
@@ -17,7 +18,7 @@ const loginRoute = route({
   method: 'post',
   path: '/login',
   operationId: 'login',
-  summary: 'A short-lived bearer token for an admin key, or one that opens data alone for a client key',
+  summary: 'A short-lived bearer token with the role and the rights of a key',
   // This is the route that issues tokens.
   security: [],
   request: { query: noQuery, body: jsonBody(loginSchema) },
@@ -47,9 +48,13 @@ export function registerLogin(api: Api, { options, world, tokens, audit }: Manag
         'Retry-After': String(seconds),
       });
     }
-    const { adminKey, clientKey = '' } = context.req.valid('json');
-    const role = adminKey === undefined ? 'client' : 'admin';
-    const keyId = matchKey(adminKey ?? clientKey, tokens.keys(role));
+    const { adminKey, clientKey, viewerKey } = context.req.valid('json');
+    const typed = adminKey ?? clientKey ?? viewerKey ?? '';
+    const asked = adminKey !== undefined ? 'admin' : clientKey !== undefined ? 'client' : 'viewer';
+    // A person at the dashboard has one field for a key of either role.
+    const isViewer = asked === 'admin' && matchKey(typed, tokens.keys('viewer')) !== undefined;
+    const role: TokenRole = isViewer ? 'viewer' : asked;
+    const keyId = matchKey(typed, tokens.keys(role));
     if (keyId === undefined) {
       failures.value++;
       perAddress.recordFailure(address, nowMs);
@@ -63,6 +68,6 @@ export function registerLogin(api: Api, { options, world, tokens, audit }: Manag
     }
     const expiresAtMs = world.wallMs() + sessionMs;
     audit.note({ name: keyId, address }, 'login', 'done');
-    return context.json({ token: tokens.issue(role, keyId, expiresAtMs), expiresAtMs, name: keyId }, 200);
+    return context.json({ token: tokens.issue(role, keyId, expiresAtMs), expiresAtMs, name: keyId, role }, 200);
   });
 }

@@ -1,7 +1,7 @@
 import type { AtomicDatabase } from '../../../collections/atomic-database.js';
 import { latin1Of } from '../../../model/page.js';
 import type { Arguments } from '../arguments.js';
-import type { CollectionScope, CommandContext, FindCommand, KeyCommand } from '../command.js';
+import type { CollectionScope, CommandContext, CommandGuard, FindCommand, KeyCommand } from '../command.js';
 import { KeyView } from '../key-view.js';
 import { READ_MODIFY_WRITE_COST_PER_BYTE } from '../one-key-view.js';
 import type { KeyPlan } from '../plan.js';
@@ -20,6 +20,7 @@ export interface AtomicViewOptions {
   readonly number: number;
   /** Size limit in bytes of a string. */
   readonly valueBytesMax: number;
+  readonly rights: CommandGuard | undefined;
 }
 
 /** Runs commands and scripts on a private copy of an atomic database, at its proposer. */
@@ -29,10 +30,11 @@ export class AtomicView extends CheckedScriptView {
   readonly #context: CommandContext;
 
   constructor(database: AtomicDatabase, options: AtomicViewOptions) {
-    super(options.find);
+    super(options.find, options.rights);
+    const { scope, number, rights } = options;
     this.database = database;
     this.#options = options;
-    this.#context = { nowMs: options.scope.nowMs, scope: options.scope, selected: options.number, atomic: database };
+    this.#context = { nowMs: scope.nowMs, scope, selected: number, atomic: database, rights };
   }
 
   /** Throws RedisError. Hot path. */
@@ -67,6 +69,7 @@ export class AtomicView extends CheckedScriptView {
   }
 
   #adopt({ reply, view }: ScriptOutcome<AtomicView>): Reply {
+    if (view.hasEndedInRefusal(reply)) return reply;
     for (const message of view.messages) this.messages.push(message);
     this.database.adopt(view.database);
     return reply instanceof RedisError && view.database.next !== undefined ? new ErrorAfterWrite(reply.message) : reply;

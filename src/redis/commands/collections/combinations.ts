@@ -154,13 +154,25 @@ function storeCommand(
   parse: (given: Arguments) => Combination,
 ): KeyCommand {
   const isSorted = type === CollectionType.zset;
-  return keyCommand(name, isSorted ? -4 : -3, true, isSorted ? [1, 1, 1] : [1, -1, 1], (given, context) => {
+  const command = keyCommand(name, isSorted ? -4 : -3, true, isSorted ? [1, 1, 1] : [1, -1, 1], (given, context) => {
     const combination = parse(given.slice(1));
     return storing([textBytes(name), ...given], [given[0], ...combination.keys], type, context, (sources, scope) => {
       const members = sources.map((content) => listMembers(content, isSorted, scope));
       return combine(operator, members, combination);
     });
   });
+  return { ...command, usedKeys: (given) => ({ written: [given[0]], read: parse(given.slice(1)).keys }) };
+}
+
+/** Defines a command that reads the keys after its `numkeys`. */
+function countedKeysCommand(
+  name: string,
+  options: readonly string[],
+  step: (combination: Combination, context: CommandContext) => ParsedCommand,
+): KeyCommand {
+  const parse = (given: Arguments): Combination => parseCombination(name, given, options);
+  const command = keyCommand(name, -3, false, [0, 0, 0], (given, context) => step(parse(given), context));
+  return { ...command, usedKeys: (given) => ({ read: parse(given).keys }) };
 }
 
 function setCommands(operator: Operator): KeyCommand[] {
@@ -180,8 +192,7 @@ function sortedSetCommands(operator: Operator): KeyCommand[] {
   const [name, store] = [`z${operator}`, `z${operator}store`];
   const options = operator === 'diff' ? [] : ['WEIGHTS', 'AGGREGATE'];
   return [
-    keyCommand(name, -3, false, [0, 0, 0], (given, context) => {
-      const combination = parseCombination(name, given, [...options, 'WITHSCORES']);
+    countedKeysCommand(name, [...options, 'WITHSCORES'], (combination, context) => {
       return reading(operator, true, combination, context, (result) => {
         const list = new ReplyList('use ZSCAN on each key');
         const sorted = [...result].sort(([one, low], [other, high]) =>
@@ -199,8 +210,7 @@ function sortedSetCommands(operator: Operator): KeyCommand[] {
 }
 
 function countCommand(name: string, takesSorted: boolean): KeyCommand {
-  return keyCommand(name, -3, false, [0, 0, 0], (given, context) => {
-    const combination = parseCombination(name, given, ['LIMIT']);
+  return countedKeysCommand(name, ['LIMIT'], (combination, context) => {
     return reading('inter', takesSorted, combination, context, ({ size }) => Math.min(size, combination.limit || size));
   });
 }
@@ -231,14 +241,17 @@ export const SET_COMBINATIONS: readonly KeyCommand[] = [
 export const SORTED_SET_COMBINATIONS: readonly KeyCommand[] = [
   ...OPERATORS.flatMap(sortedSetCommands),
   countCommand('zintercard', true),
-  keyCommand('zrangestore', -5, true, [1, 2, 1], (given, context) => {
-    const { range } = parseRangeQuery(wordsOf(given, 2), undefined, true);
-    const words = [textBytes('zrangestore'), ...given];
-    return storing(words, given.slice(0, 2), CollectionType.zset, context, ([content], scope) => {
-      const set = new SortedSet(treeOf(content, CollectionType.zset, scope));
-      const result: Scores = new Map();
-      set.each(...range(set), (member, score) => result.set(member, score));
-      return result;
-    });
-  }),
+  {
+    ...keyCommand('zrangestore', -5, true, [1, 2, 1], (given, context) => {
+      const { range } = parseRangeQuery(wordsOf(given, 2), undefined, true);
+      const words = [textBytes('zrangestore'), ...given];
+      return storing(words, given.slice(0, 2), CollectionType.zset, context, ([content], scope) => {
+        const set = new SortedSet(treeOf(content, CollectionType.zset, scope));
+        const result: Scores = new Map();
+        set.each(...range(set), (member, score) => result.set(member, score));
+        return result;
+      });
+    }),
+    usedKeys: ([destination, source]) => ({ written: [destination], read: [source] }),
+  },
 ];

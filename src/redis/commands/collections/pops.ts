@@ -91,7 +91,7 @@ function popFromKeys(attempt: Attempt, keys: Keys, names: readonly string[], sco
   return [];
 }
 
-function keysOfAttempt({ keys, to }: Attempt): Arguments {
+function keysOfAttempt({ keys, to }: Pick<Pop, 'keys' | 'to'>): Arguments {
   return to === undefined ? keys : [...keys, to.key];
 }
 
@@ -108,7 +108,7 @@ function parseAttempt(attempt: Attempt, context: CommandContext): ParsedCommand 
 }
 
 /** `memdb.pop end count to isWoken key…`. Unless `to` is empty, it is an end of the last key. */
-export const POP_COMMAND: KeyCommand = keyCommand('memdb.pop', -6, true, [0, 0, 0], (given, context) => {
+export const POP_COMMAND: KeyCommand = keyCommand('memdb.pop', -6, true, [5, -1, 1], (given, context) => {
   const [end, count, to, isWoken, ...keys] = given;
   const from = endOf(end, to.length === 0 ? [...LIST_ENDS, ...SORTED_SET_ENDS] : LIST_ENDS);
   const move = to.length === 0 ? {} : { to: { key: keys.pop() as Uint8Array, end: endOf(to, LIST_ENDS) } };
@@ -181,7 +181,8 @@ function popCommand(
   });
   if (name === 'lmove' || name === 'rpoplpush') return command;
   const flags = name.startsWith('b') ? ['write', 'blocking'] : ['write'];
-  return { ...command, flags, runAlone: (given, context) => popOrWait(parse(given), context) };
+  const usedKeys: KeyCommand['usedKeys'] = (given) => ({ written: keysOfAttempt(parse(given)) });
+  return { ...command, flags, usedKeys, runAlone: (given, context) => popOrWait(parse(given), context) };
 }
 
 function parseTimeoutMs(word: Uint8Array): number {

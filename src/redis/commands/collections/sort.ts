@@ -1,8 +1,8 @@
 import { byteText, CollectionType, textBytes } from '@memdb/protocol';
 import { Tree } from '../../../collections/tree.js';
 import type { KeyContent } from '../../../model/apply-change.js';
-import { syntaxError } from '../arguments.js';
-import { type CollectionScope, type KeyCommand, keyCommand } from '../command.js';
+import { type Arguments, syntaxError } from '../arguments.js';
+import { type CollectionScope, type KeyCommand, keyCommand, type UsedKeys } from '../command.js';
 import { SEVERAL_KEYS_ERROR } from '../key-view.js';
 import { firstReply, RedisError, type Reply } from '../reply.js';
 import type { Keys } from '../several-keys.js';
@@ -122,9 +122,19 @@ function sortAtomically(keys: Keys, name: string, options: SortOptions, scope: C
   return tree.count;
 }
 
+/** A pattern names keys that begin with its part before the `*`. Without a `*` it names none. */
+function keysOfSort(given: Arguments, mayStore: boolean): UsedKeys {
+  const { by, gets, destination } = parseSortOptions(wordsOf(given, 1), mayStore);
+  const patterns = [by ?? '', ...gets].filter((pattern) => pattern.includes('*'));
+  return {
+    read: [given[0], ...patterns.map((pattern) => textBytes(pattern.slice(0, pattern.indexOf('*'))))],
+    written: destination === undefined ? [] : [textBytes(destination)],
+  };
+}
+
 /** SORT of a list, set or sorted set. */
-export const SORT_COMMANDS: readonly KeyCommand[] = ['sort', 'sort_ro'].map((name) =>
-  keyCommand(name, -2, name === 'sort', [1, 1, 1], (given, context) => {
+export const SORT_COMMANDS: readonly KeyCommand[] = ['sort', 'sort_ro'].map((name) => ({
+  ...keyCommand(name, -2, name === 'sort', [1, 1, 1], (given, context) => {
     const options = parseSortOptions(wordsOf(given, 1), name === 'sort');
     const { atomic, scope } = context;
     if (atomic !== undefined && scope !== undefined)
@@ -136,4 +146,5 @@ export const SORT_COMMANDS: readonly KeyCommand[] = ['sort', 'sort_ro'].map((nam
     }));
     return { plans: [{ key: given[0], plan }], join: firstReply };
   }),
-);
+  usedKeys: (given) => keysOfSort(given, name === 'sort'),
+}));

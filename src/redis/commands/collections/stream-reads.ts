@@ -119,4 +119,5 @@ export const XREAD_COMMAND: KeyCommand = {
   }),
   flags: ['readonly', 'blocking', 'movablekeys'],
   runAlone: readOrWait,
+  usedKeys: (given) => ({ read: parseRead(given).reads.map(({ key }) => key) }),
 };

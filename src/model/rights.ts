@@ -1,0 +1,159 @@
+import { DATABASE_PREFIX_BYTES, DATABASES, databaseOfBytes, isAtomicDatabase } from './database-prefix.js';
+
+/** The right to write includes the right to read. */
+export type Access = 'read' | 'write';
+
+/** The fields of a client key in the keys file that restrict it (docs/rights.md). */
+export interface Grants {
+  readonly read?: readonly string[] | undefined;
+  readonly write?: readonly string[] | undefined;
+  readonly databases?: readonly number[] | undefined;
+}
+
+/** A refusal quotes this many bytes of a name. */
+const QUOTED_BYTES_MAX = 64;
+
+/**
+ * What a restricted key may do. A key that may do everything has no `Rights`, so that it pays for no check. The object
+ * never changes: a reload of the keys file makes new ones.
+ *
+ * Each `missing…` method returns the message of a refusal, or undefined if the key has the right.
+ */
+export class Rights {
+  readonly keyId: string;
+  readonly grants: Grants;
+  /** A key of role `viewer` has no right to any data, and may ask a node only about its state. */
+  readonly isViewer: boolean;
+  readonly #readable: readonly Uint8Array[];
+  readonly #writable: readonly Uint8Array[];
+  /** 1 at the number of each allowed database. */
+  readonly #databases: Uint8Array;
+
+  constructor(keyId: string, grants: Grants, isViewer = false) {
+    const { read = [], write = grants.read === undefined ? [''] : [], databases } = grants;
+    this.keyId = keyId;
+    this.grants = grants;
+    this.isViewer = isViewer;
+    this.#readable = shortestPrefixes([...write, ...read]);
+    this.#writable = shortestPrefixes(write);
+    this.#databases = new Uint8Array(DATABASES).fill(databases === undefined ? 1 : 0);
+    for (const database of databases ?? []) this.#databases[database] = 1;
+  }
+
+  /** The rights of a client key; undefined if it may do everything. */
+  static of(keyId: string, grants: Grants): Rights | undefined {
+    const rights = new Rights(keyId, grants);
+    return rights.allowsAll('write') ? undefined : rights;
+  }
+
+  static ofViewer(keyId: string): Rights {
+    return new Rights(keyId, { read: [] }, true);
+  }
+
+  /** The prefixes that the key has this right to. None begins with another. */
+  prefixes(access: Access): readonly Uint8Array[] {
+    return access === 'read' ? this.#readable : this.#writable;
+  }
+
+  allowsDatabase(database: number): boolean {
+    return this.#databases[database] === 1;
+  }
+
+  /** Whether the right covers every key of a database; without `database`, of all databases. */
+  allowsAll(access: Access, database?: number): boolean {
+    const hasDatabase = database === undefined ? !this.#databases.includes(0) : this.allowsDatabase(database);
+    return hasDatabase && this.prefixes(access)[0]?.length === 0;
+  }
+
+  /** Whether a name begins with one of the prefixes. That is the whole rule for a channel. Hot path. */
+  allowsName(access: Access, bytes: Uint8Array, start = 0, length: number = bytes.length): boolean {
+    const prefixes = this.prefixes(access);
+    for (let index = 0; index < prefixes.length; index++) {
+      const prefix = prefixes[index];
+      if (prefix.length > length) continue;
+      let at = 0;
+      while (at < prefix.length && prefix[at] === bytes[start + at]) at++;
+      if (at === prefix.length) return true;
+    }
+    return false;
+  }
+
+  /**
+   * Whether the right covers a key as it is stored: with the prefix of its Redis database, if it has one. The root key
+   * of an atomic database stands for all keys in it. Hot path.
+   */
+  allowsKey(access: Access, bytes: Uint8Array, start = 0, length: number = bytes.length): boolean {
+    const database = databaseOfBytes(bytes, start, length);
+    const skipped = database === 0 ? 0 : DATABASE_PREFIX_BYTES;
+    return this.#databases[database] === 1 && this.allowsName(access, bytes, start + skipped, length - skipped);
+  }
+
+  /** Whether the right covers a key as a Redis client names it after `SELECT database`. Hot path. */
+  allowsKeyIn(access: Access, database: number, name: Uint8Array): boolean {
+    return database === 0
+      ? this.allowsKey(access, name)
+      : this.allowsDatabase(database) && this.allowsName(access, name);
+  }
+
+  /** Counters belong to database 0. Hot path. */
+  allowsCounter(access: Access, bytes: Uint8Array, start = 0, length: number = bytes.length): boolean {
+    return this.allowsDatabase(0) && this.allowsName(access, bytes, start, length);
+  }
+
+  missingDatabase(database: number): string | undefined {
+    return this.allowsDatabase(database) ? undefined : this.#lacks(`use database ${database}`);
+  }
+
+  /** `purpose` names what needs the right, such as "a backup". */
+  missingAll(access: Access, database: number | undefined, purpose: string): string | undefined {
+    if (this.allowsAll(access, database)) return undefined;
+    const place = database === undefined ? 'all databases' : `database ${database}`;
+    return this.#lacks(`${access} everything in ${place}, which ${purpose} needs`);
+  }
+
+  /** Hot path. */
+  missingKey(access: Access, bytes: Uint8Array, start = 0, length: number = bytes.length): string | undefined {
+    if (this.allowsKey(access, bytes, start, length)) return undefined;
+    const database = databaseOfBytes(bytes, start, length);
+    if (isAtomicDatabase(database)) return this.missingAll(access, database, 'an operation on its root key');
+    const name = bytes.subarray(start + (database === 0 ? 0 : DATABASE_PREFIX_BYTES), start + length);
+    return this.missingDatabase(database) ?? this.#lacks(`${access} the key ${quoted(name)}`);
+  }
+
+  /** Hot path. */
+  missingKeyIn(access: Access, database: number, name: Uint8Array): string | undefined {
+    if (database === 0) return this.missingKey(access, name);
+    if (this.allowsKeyIn(access, database, name)) return undefined;
+    return this.missingDatabase(database) ?? this.#lacks(`${access} the key ${quoted(name)}`);
+  }
+
+  missingCounter(access: Access, bytes: Uint8Array, start = 0, length: number = bytes.length): string | undefined {
+    if (this.allowsCounter(access, bytes, start, length)) return undefined;
+    if (!this.allowsDatabase(0)) return this.#lacks('use database 0, which holds the counters');
+    return this.#lacks(`${access} the counter ${quoted(bytes.subarray(start, start + length))}`);
+  }
+
+  missingChannel(access: Access, name: Uint8Array): string | undefined {
+    return this.allowsName(access, name) ? undefined : this.#lacks(`${access} the channel ${quoted(name)}`);
+  }
+
+  #lacks(right: string): string {
+    return `the ${this.isViewer ? 'viewer' : 'client'} key "${this.keyId}" has no right to ${right}`;
+  }
+}
+
+/** The prefixes in UTF-8 and in order, without those that begin with another. */
+function shortestPrefixes(prefixes: readonly string[]): Uint8Array[] {
+  const kept: string[] = [];
+  for (const prefix of prefixes.toSorted()) if (!kept.some((shorter) => prefix.startsWith(shorter))) kept.push(prefix);
+  return kept.map((prefix) => new Uint8Array(Buffer.from(prefix)));
+}
+
+/** A name in quotes, as printable ASCII: it goes into a line of RESP, a log and a terminal. */
+function quoted(name: Uint8Array): string {
+  const characters = [...name.subarray(0, QUOTED_BYTES_MAX)].map((byte) => {
+    const isPlain = byte >= 0x20 && byte < 0x7f && byte !== 0x22 && byte !== 0x5c;
+    return isPlain ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, '0')}`;
+  });
+  return `"${characters.join('')}${name.length > QUOTED_BYTES_MAX ? '...' : ''}"`;
+}

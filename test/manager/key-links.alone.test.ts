@@ -1,0 +1,222 @@
+import { once } from 'node:events';
+import { setTimeout } from 'node:timers/promises';
+import { Code, ConnectError, createClient } from '@connectrpc/connect';
+import { createGrpcTransport } from '@connectrpc/connect-node';
+import { type ManagerAccess, startManager } from '@memdb/clustermanager';
+import { getDataClient } from '@memdb/clustermanager/parts/data/data-context.js';
+import { KeyValue, WatchResponse_Kind } from '@memdb/clustermanager/parts/grpc/generated/memdb_pb.js';
+import test, { type ExecutionContext } from 'ava';
+import { WebSocket } from 'ws';
+import { formatSecret, type KeyRing } from '../../src/config/key-ring.js';
+import { HttpCommands } from '../../src/daemon/http-commands.js';
+import { keysOfManager } from '../../src/daemon/manager-access.js';
+import type { Access } from '../../src/model/rights.js';
+import { OwnProcess } from '../../src/platform/process/own-process.js';
+import { JsonTelemetry } from '../../src/platform/telemetry/json-telemetry.js';
+import { DATA_TOKEN, managerApp, TOKEN } from '../harness/support/manager-app.js';
+import { RealNode } from '../harness/support/real-node.js';
+import {
+  AREAS,
+  distinctAreas,
+  KINDS,
+  type Kind,
+  keyOf,
+  keysOfAllKinds,
+  may,
+} from '../harness/support/restricted-keys.js';
+import { realScripts } from '../redis/support/entry-points.js';
+
+/** `list` shows only what the key may read. In a request, `KEY` stands for the name of a key. */
+type Need = Access | 'list';
+type HttpRow = readonly [need: Need, request: string, body?: unknown];
+
+/** Each data route, by its operation id. Those that end in `InDatabase` use database 16. */
+const HTTP_ROWS: Readonly<Record<string, HttpRow>> = {
+  putValue: ['write', 'PUT /v1/kv/KEY', 1],
+  getValue: ['read', 'GET /v1/kv/KEY'],
+  getKey: ['read', 'GET /key/KEY'],
+  get: ['read', 'GET /get?key=KEY'],
+  addToValue: ['write', 'POST /v1/kv/KEY/add', {}],
+  deleteValue: ['write', 'DELETE /v1/kv/KEY'],
+  removeKey: ['write', 'DELETE /key/KEY'],
+  delete: ['write', 'POST /delete', { key: 'KEY' }],
+  deleteNamed: ['write', 'DELETE /delete', { key: 'KEY' }],
+  createKey: ['write', 'POST /key', { KEY: 1 }],
+  set: ['write', 'POST /set', { key: 'KEY', value: 1 }],
+  runBatch: ['write', 'POST /v1/batch', { operations: [{ do: 'set', key: 'KEY', value: '1' }] }],
+  runCommand: ['write', 'POST /', ['SET', 'KEY', 1]],
+  runCommands: ['read', 'POST /pipeline', [['GET', 'KEY']]],
+  runTransaction: [
+    'write',
+    'POST /multi-exec',
+    [
+      ['SET', 'shop:k', 1],
+      ['SET', 'KEY', 1],
+    ],
+  ],
+  runCommandInDatabase: ['write', 'POST /16', ['EVAL', "redis.call('set', ARGV[1], 1)", 0, 'KEY']],
+  runCommandsInDatabase: ['read', 'POST /16/pipeline', [['GET', 'KEY']]],
+  runTransactionInDatabase: ['write', 'POST /16/multi-exec', [['SET', 'KEY', 1]]],
+  listKeys: ['list', 'GET /v1/kv'],
+  watch: ['list', 'GET /v1/watch'],
+};
+/** The routes whose status is 200 also if a part was refused. */
+const ROUTES_WITH_PARTS = ['runBatch', 'runCommands', 'runCommandsInDatabase'];
+/** The routes of the admin API that a viewer may use. */
+const VIEWER_ROUTES = ['getCluster', 'getRing', 'getMetricsSummary', 'listEvents', 'listNodes', 'getNode'];
+
+type Grpc = ReturnType<typeof createClient<typeof KeyValue>>;
+type GrpcRow = readonly [need: Need, call: (db: Grpc, key: Uint8Array, options: object) => Promise<unknown>];
+
+const GRPC_ROWS: Readonly<Record<keyof Grpc, GrpcRow>> = {
+  get: ['read', (db, key, options) => db.get({ key }, options)],
+  getMany: ['read', (db, key, options) => db.getMany({ keys: [key] }, options)],
+  delete: ['write', (db, key, options) => db.delete({ key }, options)],
+  add: ['write', (db, key, options) => db.add({ key }, options)],
+  change: ['write', (db, key, options) => db.change({ key, effect: { case: 'set', value: key } }, options)],
+  set: ['write', (db, key, options) => db.set({ key }, options)],
+  setMany: ['write', (db, key, options) => db.setMany({ entries: [{ key }] }, options)],
+  scan: ['list', async (db, _key, options) => (await db.scan({}, options)).keys.map((key) => `${Buffer.from(key)}`)],
+  watch: [
+    'list',
+    async (db, _key, options) => {
+      const keys: string[] = [];
+      const abort = new AbortController();
+      for await (const { kind, key } of db.watch({}, { ...options, signal: abort.signal })) {
+        if (kind === WatchResponse_Kind.SYNCED) break;
+        keys.push(`${Buffer.from(key)}`);
+      }
+      abort.abort();
+      return keys;
+    },
+  ],
+};
+
+const accessOf = (keys: KeyRing): ManagerAccess => ({ ...keysOfManager(keys), token: TOKEN, dataToken: DATA_TOKEN });
+
+async function start(t: ExecutionContext, keys: KeyRing = keysOfAllKinds()) {
+  const process = new OwnProcess('1.2.3', new JsonTelemetry({ level: 'error', format: 'json' }), () => {});
+  const node = await RealNode.start({}, undefined, { keys, process, partitions: 4 });
+  t.teardown(() => node.stop());
+  const scripts = realScripts(t);
+  const manager = await startManager({
+    ...managerApp({}).context.options,
+    ...accessOf(keys),
+    seeds: [node.node.address],
+    grpcListen: { host: '127.0.0.1', port: 0 },
+    commands: (db, keyCount, database, keyId) => {
+      const rights = () => (keyId === undefined ? undefined : keys.rights(keyId));
+      return new HttpCommands(db, { nowMs: Date.now, scripts, keyCount, database, rights });
+    },
+  });
+  t.teardown(() => manager.close());
+  await manager.connected;
+  const url = `http://127.0.0.1:${manager.address.port}`;
+  /** Of a watch it reads the keys that there are. */
+  const ask = async (token: string, request: string, body?: unknown, key = '') => {
+    const [method, path] = request.replace('KEY', key).split(' ');
+    const headers = {
+      Authorization: `Bearer ${token}`,
+      ...(body !== undefined && { 'Content-Type': 'application/json' }),
+    };
+    const response = await fetch(url + path, { method, headers, body: JSON.stringify(body)?.replace('KEY', key) });
+    let text = '';
+    for await (const chunk of response.body ?? []) {
+      text += Buffer.from(chunk);
+      if (text.includes('event: synced')) break;
+    }
+    return { status: response.status, text };
+  };
+  const logIn = async (field: string, id: Kind | 'viewer') =>
+    JSON.parse((await ask('', 'POST /api/v1/login', { [field]: formatSecret(keyOf(id).secret) })).text);
+  const document = JSON.parse((await ask('', 'GET /openapi.json')).text);
+  const routes = Object.entries<Record<string, { operationId: string }>>(document.paths).flatMap(([path, methods]) =>
+    Object.entries(methods).map(([method, { operationId }]) => ({ method: method.toUpperCase(), path, operationId })),
+  );
+  const db = createClient(KeyValue, createGrpcTransport({ baseUrl: `http://127.0.0.1:${manager.grpcAddress?.port}` }));
+  return { manager, url, ask, logIn, routes, db };
+}
+
+const isOfAdminApi = ({ path }: { path: string }): boolean => path.startsWith('/api/v1/');
+
+test('each route and gRPC call is allowed or refused as the rights of the key that logged in say', async (t) => {
+  const { ask, logIn, routes, db } = await start(t);
+  const dataRoutes = routes.filter((route) => !isOfAdminApi(route)).map(({ operationId }) => operationId);
+  t.deepEqual(Object.keys(HTTP_ROWS).sort(), dataRoutes.sort(), 'every data route has a row');
+  t.deepEqual(Object.keys(GRPC_ROWS).sort(), KeyValue.methods.map(({ localName }) => localName).sort());
+  for (const area of AREAS) await ask(DATA_TOKEN, 'PUT /v1/kv/KEY', 1, `${area}k`);
+
+  for (const kind of [...KINDS, 'viewer'] as const) {
+    const { token } = await logIn(kind === 'viewer' ? 'viewerKey' : 'clientKey', kind);
+    const check = (what: string, need: Need, name: string, database: number, text: string): boolean => {
+      const isRefused = /not-permitted|NOPERM/.test(text);
+      const mayUse = kind !== 'viewer' && may(kind, need === 'list' ? 'read' : need, name, database);
+      const isShown = need === 'list' ? text.includes(name) : !isRefused;
+      t.is(isShown, mayUse, `${what} of ${name} by ${kind}: ${text}`);
+      if (need === 'list') t.is(isRefused, kind === 'viewer', what);
+      if (isRefused) t.regex(text, /has no right to/, what);
+      return isRefused;
+    };
+    for (const name of distinctAreas(kind === 'viewer' ? 'nothing' : kind).map((area) => `${area}k`)) {
+      for (const [operation, [need, request, body]] of Object.entries(HTTP_ROWS)) {
+        const { status, text } = await ask(token, request, body, name);
+        const isRefused = check(operation, need, name, operation.endsWith('InDatabase') ? 16 : 0, text);
+        if (isRefused && !ROUTES_WITH_PARTS.includes(operation))
+          t.deepEqual([status, JSON.parse(text).outcome], [403, 'not-applied'], operation);
+        t.true(status < 500, `${operation}: ${text}`);
+      }
+      for (const [method, [need, call]] of Object.entries(GRPC_ROWS)) {
+        const text = await call(db, Buffer.from(name), { headers: { Authorization: `Bearer ${token}` } }).then(
+          (reply) => JSON.stringify(reply, (_field, value) => (typeof value === 'bigint' ? `${value}` : value)),
+          (error) => {
+            t.is(ConnectError.from(error).code, Code.PermissionDenied, `${method}: ${error}`);
+            return `not-permitted: ${error}`;
+          },
+        );
+        check(method, need, name, 0, text);
+      }
+    }
+    for (const { method, path, operationId } of routes.filter(isOfAdminApi)) {
+      if (operationId === 'login') continue;
+      const { status } = await ask(token, `${method} ${path.replaceAll(/\{\w+\}/g, '1')}`);
+      t.is(status, kind === 'viewer' && VIEWER_ROUTES.includes(operationId) ? 200 : 403, `${operationId} by ${kind}`);
+    }
+  }
+});
+
+test('a viewer logs in with the field of the dashboard, and gets the live feed', async (t) => {
+  const { url, logIn } = await start(t);
+  const { token, role } = await logIn('adminKey', 'viewer');
+  t.is(role, 'viewer');
+  const live = new WebSocket(`${url.replace('http', 'ws')}/live`, { headers: { Authorization: `Bearer ${token}` } });
+  t.teardown(() => live.terminate());
+  t.like(JSON.parse(`${(await once(live, 'message'))[0]}`), { type: 'hello' });
+  t.is((await logIn('clientKey', 'viewer')).code, 'wrong-key');
+});
+
+test('a token follows the rights of its key, and the fixed tokens may do everything although no client key may', async (t) => {
+  const keys = keysOfAllKinds();
+  const { manager, ask, logIn } = await start(t, keys);
+  const { token } = await logIn('clientKey', 'full');
+  const put = async (bearer: string): Promise<number> => (await ask(bearer, 'PUT /v1/kv/other:k', 1)).status;
+  t.is(await put(token), 204);
+  keys.replaceWith(keysOfAllKinds({ full: { write: ['shop:'] } }));
+  manager.setAccess(accessOf(keys));
+  while ((await put(token)) === 204) await setTimeout(20);
+  t.deepEqual([await put(token), await put(DATA_TOKEN), await put(TOKEN)], [403, 204, 204]);
+});
+
+test('the manager refuses the token of a restricted key while a node may not enforce rights', async (t) => {
+  const { data } = managerApp({});
+  const principal = { role: 'client', name: 'app', clientKeyId: 'app', expiresAtMs: undefined } as const;
+  const clientWith = (isRestricted: boolean, ...statuses: (object | undefined)[]) => {
+    const watcher = { topology: { settings: [] }, nodes: statuses.map((status) => ({ status })) };
+    const keyLinks = { ...data.keyLinks, key: () => ({ isRestricted }) };
+    return getDataClient({ ...data, watcher, keyLinks } as unknown as typeof data, principal);
+  };
+  const upgraded = { keysFile: { digest: '', hasRights: true } };
+  for (const other of [{}, undefined])
+    await t.throwsAsync(clientWith(true, upgraded, other), { code: 'unavailable', message: /upgrade all nodes/ });
+  await t.notThrowsAsync(clientWith(true, upgraded, upgraded));
+  await t.notThrowsAsync(clientWith(false, upgraded, {}));
+});

@@ -1,0 +1,290 @@
+import { setTimeout } from 'node:timers/promises';
+import { byteText, textBytes } from '@memdb/protocol';
+import test, { type ExecutionContext } from 'ava';
+import { HttpCommands } from '../../src/daemon/http-commands.js';
+import { databaseKeyPrefix } from '../../src/model/database-prefix.js';
+import { commandsOfDatabase } from '../../src/redis/commands/atomic/table.js';
+import { redisPassword } from '../../src/redis/endpoint/password.js';
+import { RealNode, until } from '../harness/support/real-node.js';
+import {
+  AREAS,
+  distinctAreas,
+  KINDS,
+  type Kind,
+  keyOf,
+  keysOfAllKinds,
+  may,
+  mayUseDatabase,
+  nativeClientOf,
+  redisClientOf,
+} from '../harness/support/restricted-keys.js';
+import { fromResp, realScripts } from './support/entry-points.js';
+import type { RawRedis, Words } from './support/raw-redis.js';
+import {
+  COMMANDS_OF_CONNECTIONS,
+  COMMANDS_ON_NAMES,
+  FLUSHES,
+  LISTINGS,
+  OPEN_COMMANDS,
+} from './support/rights-table.js';
+
+const REFUSAL = /NOPERM|has no right to/;
+const PLACEHOLDER = /^[RWCH]\*?$/;
+
+async function start(t: ExecutionContext) {
+  const keys = keysOfAllKinds();
+  const node = await RealNode.start({}, undefined, { keys, partitions: 4 });
+  t.teardown(() => node.stop());
+  await until(() => node.node.replication?.sets.format === 3);
+  return { node, keys };
+}
+
+/** Sends commands, each as one text, and decodes their replies. */
+async function run(client: RawRedis, ...commands: (string | Words)[]): Promise<unknown[]> {
+  const replies = await client.send(commands.map((one) => (typeof one === 'string' ? one.split(' ') : one)));
+  return replies.map(fromResp);
+}
+
+interface Case {
+  readonly words: Words;
+  /** The key that a script declares. */
+  readonly key: string | undefined;
+  readonly isAllowed: boolean;
+}
+
+/** Each command with all its names in `shop:`, and with each name in turn in each area where the key has other rights. */
+function casesOf(rows: readonly Words[], kind: Kind, database: number): Case[] {
+  return rows.flatMap((row) => {
+    const places = row.flatMap((word, at) => (PLACEHOLDER.test(word) ? [at] : []));
+    const variants = [
+      [0, ''] as const,
+      ...places.flatMap((place) =>
+        distinctAreas(kind)
+          .slice(1)
+          .map((area) => [place, area] as const),
+      ),
+    ];
+    return variants.map(([place, area]) => {
+      const nameAt = (at: number): string => `${at === place ? area : AREAS[0]}${row[at][1] ?? places.indexOf(at)}`;
+      const isAllowed = places.every((at) =>
+        may(kind, /[WC]/.test(row[at]) ? 'write' : 'read', nameAt(at), /[RW]/.test(row[at]) ? database : undefined),
+      );
+      const words = row.map((word, at) => (places.includes(at) ? nameAt(at) : word));
+      return { words, key: words[row.indexOf('W')] ?? words[row.indexOf('R')], isAllowed };
+    });
+  });
+}
+
+function asScript({ words: [name, ...given], key }: Case): Words {
+  return ['eval', `return redis.call('${name}', unpack(ARGV))`, ...(key === undefined ? ['0'] : ['1', key]), ...given];
+}
+
+/** The cases whose reply is not what their rights say. */
+function wrongCases(cases: readonly Case[], replies: readonly string[]): string[] {
+  return cases.flatMap(({ words, isAllowed }, at) =>
+    REFUSAL.test(replies[at]) === isAllowed ? [`${words.join(' ')}: ${replies[at]}`] : [],
+  );
+}
+
+test('every Redis command has a row in the table of rights', (t) => {
+  const rows = [...COMMANDS_ON_NAMES, ...COMMANDS_OF_CONNECTIONS, ...LISTINGS, ...FLUSHES, ...OPEN_COMMANDS];
+  const all = new Set([...commandsOfDatabase(0).keys(), ...commandsOfDatabase(16).keys()]);
+  t.deepEqual([...new Set([...rows.map(([name]) => name), 'memdb.versions'])].sort(), [...all].sort());
+});
+
+for (const kind of KINDS) {
+  for (const database of [0, 16]) {
+    test.serial(
+      `each Redis command in database ${database} obeys the rights of the key "${kind}", however it is sent`,
+      async (t) => {
+        const { node, keys } = await start(t);
+        const [client, full] = [
+          await redisClientOf(t, node, kind, database),
+          await redisClientOf(t, node, 'full', database),
+        ];
+        const guarded = AREAS.filter((area) => !may(kind, 'write', area, database)).flatMap((area) => [
+          `${area}0`,
+          `${area}1`,
+        ]);
+        await run(full, ...guarded.map((name) => `set ${name} 7`), 'ping');
+
+        const cases = casesOf(COMMANDS_ON_NAMES, kind, database);
+        t.deepEqual(wrongCases(cases, await client.send(cases.map(({ words }) => words))), [], 'alone');
+        t.deepEqual(wrongCases(cases, await client.send(cases.map(asScript))), [], 'in a script');
+        const inTransaction = await client.send(cases.flatMap(({ words }) => [['multi'], words, ['exec']]));
+        const joined = cases.map((_, at) => inTransaction.slice(3 * at, 3 * at + 3).join(''));
+        t.deepEqual(wrongCases(cases, joined), [], 'in a transaction');
+
+        const native = await nativeClientOf(t, node, kind);
+        const options = { nowMs: Date.now, scripts: realScripts(t), keyCount: () => 0, database };
+        const http = new HttpCommands(native, { ...options, rights: () => keys.rights(kind) });
+        const bound = { admitRead: () => {}, admitWrite: () => {} };
+        const overHttp = await http.run(
+          cases.map(({ words }) => words.map(textBytes)),
+          bound,
+          () => {},
+        );
+        t.deepEqual(wrongCases(cases, overHttp.map(String)), [], 'over HTTP');
+        if (database === 16) {
+          const all = [
+            ...cases,
+            ...casesOf(
+              [
+                ['memdb.versions', 'R'],
+                ['memdb.unchanged', 'R', '0'],
+              ],
+              kind,
+              database,
+            ),
+          ];
+          const sent = all.map(({ words }) =>
+            native
+              .relayCommands(databaseKeyPrefix(database), [words.map(textBytes)], true)
+              .then(({ replies }) => replies.map(byteText).join(), String),
+          );
+          t.deepEqual(wrongCases(all, await Promise.all(sent)), [], 'as a native execute');
+        }
+
+        for (const name of guarded) t.deepEqual(await run(full, `get ${name}`, `ttl ${name}`), ['7', -1], name);
+        const [stored] = (await run(full, 'keys *')) as string[][];
+        t.deepEqual(stored.filter((name) => !may(kind, 'write', name, database)).sort(), guarded.toSorted());
+
+        for (const row of COMMANDS_OF_CONNECTIONS) {
+          const some = casesOf([row], kind, database);
+          const own = await redisClientOf(t, node, kind, database);
+          t.deepEqual(wrongCases(some, await own.sendInTurn(some.map(({ words }) => words))), []);
+          own.close();
+        }
+        const others: Case[] = [
+          ...LISTINGS.map((words) => ({
+            words,
+            isAllowed: mayUseDatabase(kind, database) || (words[0] === 'randomkey' && database === 0),
+          })),
+          ...FLUSHES.map((words) => ({
+            words,
+            isAllowed: words[0] === 'flushdb' ? may(kind, 'write', '', database) : kind === 'full',
+          })),
+          ...OPEN_COMMANDS.map((words) => ({ words, isAllowed: true })),
+        ].map((one) => ({ ...one, key: undefined }));
+        t.deepEqual(wrongCases(others, await client.send(others.map(({ words }) => words))), []);
+      },
+    );
+  }
+}
+
+test('SELECT, COPY and a key with the prefix of a database need the right to that database', async (t) => {
+  const shop = await redisClientOf(t, (await start(t)).node, 'shop');
+  const refusal = '-NOPERM the client key "shop" has no right to use database 1';
+  t.deepEqual(
+    await run(shop, 'select 1', 'set shop:k v', 'copy shop:k shop:k db 1', 'get \xffdb\x01shop:k', 'get shop:k'),
+    [refusal, '+OK', refusal, refusal, 'v'],
+  );
+});
+
+for (const database of [0, 16]) {
+  test(`SCAN, KEYS, DBSIZE and INFO show only readable keys of database ${database}`, async (t) => {
+    const { node } = await start(t);
+    const names = AREAS.flatMap((area) => [`${area}1`, `${area}2`]);
+    const full = await redisClientOf(t, node, 'full', database);
+    await run(full, ...names.map((name) => `set ${name} v`));
+    for (const kind of KINDS.filter((one) => mayUseDatabase(one, database))) {
+      const client = await redisClientOf(t, node, kind, database);
+      const readable = names.filter((name) => may(kind, 'read', name, database)).sort();
+      const [keys, [, scanned], size, info] = (await run(
+        client,
+        'keys *',
+        'scan 0 count 1000',
+        'dbsize',
+        'info keyspace',
+      )) as [string[], string[][], number, string];
+      t.deepEqual([keys.sort(), scanned.sort(), size], [readable, readable, readable.length], kind);
+      if (readable.length !== names.length) t.notRegex(info, /keys=/, kind);
+      if (database === 0) continue;
+      const [inScript, ...drawn] = await run(
+        client,
+        ['eval', "return redis.call('keys', '*')", '0'],
+        ...new Array(20).fill('randomkey'),
+      );
+      t.deepEqual(inScript, readable, kind);
+      t.true(
+        drawn.every((name) => (readable.length === 0 ? name === null : readable.includes(name as string))),
+        kind,
+      );
+    }
+  });
+
+  test(`a script in database ${database} that a refusal ends has no effect, and one that catches it goes on`, async (t) => {
+    const shop = await redisClientOf(t, (await start(t)).node, 'shop', database);
+    const script = (call: string): Words => [
+      'eval',
+      `redis.call('incr', KEYS[1]) redis.${call}('publish', 'other:news', 'v') return 'done'`,
+      '1',
+      'shop:n',
+    ];
+    const [refused, ...replies] = await run(shop, script('call'), 'get shop:n', script('pcall'), 'get shop:n');
+    t.regex(`${refused}`, /^-NOPERM the client key "shop" has no right to write the channel "other:news"/);
+    t.deepEqual(replies, [null, 'done', '1']);
+  });
+
+  test(`a key that may only read runs transactions and scripts that read in database ${database}`, async (t) => {
+    const { node } = await start(t);
+    const [shop, full] = [
+      await redisClientOf(t, node, 'shop', database),
+      await redisClientOf(t, node, 'full', database),
+    ];
+    await run(full, 'set catalog:s v', `hset catalog:h f ${'v'.repeat(999)}`);
+    const call = (name: string, key: string): Words => ['eval', `return redis.call('${name}', KEYS[1])`, '1', key];
+    t.deepEqual(await run(shop, call('get', 'catalog:s'), call('hlen', 'catalog:h')), ['v', 1]);
+    t.deepEqual(await run(shop, 'watch catalog:none', 'multi', 'get catalog:none', 'exec'), [
+      '+OK',
+      '+OK',
+      '+QUEUED',
+      [null],
+    ]);
+    t.deepEqual(await run(shop, 'copy catalog:h shop:h', 'rename shop:h shop:i', 'hstrlen shop:i f'), [1, '+OK', 999]);
+  });
+}
+
+test('a subscriber hears only the channels and keys that it may read, and PUBSUB lists only those', async (t) => {
+  const { node } = await start(t);
+  const [channels, changes, asking] = await Promise.all([1, 2, 3].map(() => redisClientOf(t, node, 'shop')));
+  const [full, other] = [await redisClientOf(t, node, 'full'), await redisClientOf(t, node, 'full')];
+  await run(other, 'subscribe other:news');
+  await run(other, 'subscribe shop:news');
+  await run(other, 'psubscribe other:*');
+  await run(channels, 'psubscribe s*');
+  await run(changes, 'subscribe __keyevent@0__:set');
+  await run(full, 'publish secret v', 'publish shop:news v', 'set other:k v', 'set catalog:k v');
+  t.deepEqual((await channels.receive(1)).map(fromResp), [['pmessage', 's*', 'shop:news', 'v']]);
+  t.deepEqual((await changes.receive(1)).map(fromResp), [['message', '__keyevent@0__:set', 'catalog:k']]);
+  t.deepEqual(await run(asking, 'pubsub channels', 'pubsub numsub other:news shop:news', 'pubsub numpat'), [
+    ['shop:news'],
+    ['other:news', 0, 'shop:news', 1],
+    0,
+  ]);
+});
+
+test('CLIENT LIST shows a restricted key only its own connections, and a viewer cannot log in', async (t) => {
+  const { node } = await start(t);
+  const [shop, , reader] = await Promise.all(
+    (['shop', 'shop', 'reader'] as const).map((kind) => redisClientOf(t, node, kind)),
+  );
+  const usersFor = async (client: RawRedis) => `${await run(client, 'client list')}`.match(/user=\w+/g)?.sort();
+  t.deepEqual(await usersFor(shop), ['user=shop', 'user=shop']);
+  t.deepEqual(await usersFor(reader), ['user=reader', 'user=shop', 'user=shop']);
+  t.regex(`${await run(shop, ['auth', 'viewer', redisPassword(keyOf('viewer').secret)])}`, /^-WRONGPASS/);
+});
+
+test('a change of rights reaches an open Redis connection, its queued transaction and its blocked pop', async (t) => {
+  const { node, keys } = await start(t);
+  const [queuing, blocked, probe] = await Promise.all([1, 2, 3].map(() => redisClientOf(t, node, 'shop')));
+  const full = await redisClientOf(t, node, 'full');
+  await run(queuing, 'multi', 'set shop:a:1 v', 'set shop:b:1 v');
+  const popped = run(blocked, 'blpop shop:b:jobs 0');
+  keys.replaceWith(keysOfAllKinds({ shop: { write: ['shop:a:'] } }));
+  while (!REFUSAL.test(`${await run(probe, 'get shop:b:1')}`)) await setTimeout(20);
+  await run(full, 'rpush shop:b:jobs job');
+  t.regex(`${await popped}`, /^-NOPERM/);
+  t.regex(`${await run(queuing, 'exec')}`, /^-NOPERM .* write the key "shop:b:1"/);
+  t.deepEqual(await run(full, 'keys *'), [['shop:b:jobs']]);
+});
