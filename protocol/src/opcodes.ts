@@ -157,7 +157,7 @@ export const Feature = {
   answered: 131072,
   /** The peer supports collections and messages: the operations `query`, `execute` and `publish`. */
   collections: 262144,
-  /** The peer understands `redisPorts`, with which a node tells the sentinels where it takes Redis clients. */
+  /** The peer understands `redisPorts`, and as a node forwards to other replicas after a `goodbye`. */
   sentinel: 4194304,
 } as const;
 /** The nine feature bits of the first release, which refuses requests from peers that do not announce them. */

@@ -96,7 +96,8 @@ export function joinCluster(options: ClusterOptions): ClusterComponents {
         if (replication.onReply(peer, bytes, view, start, end)) return;
         if (broker.onReply(peer, bytes, view, start, end)) return;
         if (reconfigurer.onReply(peer, bytes, view, start, end)) return;
-        if (frameOpcode(view, start) === Opcode.logNames) watches.logs.onReply(peer, bytes, view, start, end);
+        if (frameOpcode(view, start) === Opcode.goodbye) replication.forwarder.onGoodbye(peer);
+        else if (frameOpcode(view, start) === Opcode.logNames) watches.logs.onReply(peer, bytes, view, start, end);
         else if (!epochs.onReply(peer, bytes, view, start, end)) membership.onReply(peer, bytes, view, start, end);
       },
     },

@@ -53,6 +53,8 @@ type Phase = 'new' | 'running' | 'draining' | 'stopped';
 
 /** How often a draining node checks whether all requests are answered. */
 const DRAIN_POLL_MS = 10;
+/** Time for the other nodes to read a stopping node's goodbye, and for their last forwarded requests to arrive. */
+const PEER_GOODBYE_MS = 100;
 /** How often a starting node checks whether its log is ready for writes, or the disk is full. */
 const DISK_POLL_MS = 10;
 
@@ -283,7 +285,8 @@ export class Node {
       hasRedisClients = false;
     });
     this.#clusterComponents?.watches.refuseAll(SHUTTING_DOWN_ERROR);
-    for (const session of server?.clientSessions ?? [])
+    const peers = server?.peerSessionsThatHeedGoodbye ?? [];
+    for (const session of [...(server?.clientSessions ?? []), ...peers])
       this.#components?.replies.sendGoodbye(session, SHUTTING_DOWN_ERROR);
     const { timers, clock } = this.#options;
     const beganMs = clock.monotonicMs();
@@ -293,7 +296,7 @@ export class Node {
         ((this.#clusterComponents?.replication.pending ?? 0) === 0 && !hasRedisClients) ||
         tookMs > this.#limits.requestTimeoutMs + (this.#sentinel === undefined ? 0 : MOVE_AWAY_MS);
       const isAlone = tookMs > GOODBYE_WAIT_MS || (server?.clientSessions ?? []).length === 0;
-      if (isAnswered && isAlone) this.stop(done);
+      if (isAnswered && isAlone && (peers.length === 0 || tookMs >= PEER_GOODBYE_MS)) this.stop(done);
       else this.#drainTimer = timers.start(DRAIN_POLL_MS, poll);
     };
     poll();

@@ -128,6 +128,8 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
   serialInFlight = 0;
   /** For each member: when it last sent anything, and for how many periodic checks since then it has owed an answer. */
   readonly #silenceByMember: ({ readonly heardMs: number; readonly sweeps: number } | undefined)[] = [];
+  /** For each member: the connection, identified by its handshake, on which it has said that it stops. */
+  readonly #goodbyeByMember: (object | undefined)[] = [];
   #lastSequenceNumber = 0;
   /** Total bytes of the bodies of the unanswered serial (Paxos) operations that were forwarded. */
   #pendingPaxosRequestBytes = 0;
@@ -300,7 +302,7 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
       const before = this.#silenceByMember[member];
       const isCounted = before?.heardMs === heardMs && bytes < SLOW_LINK_BACKLOG_BYTES;
       this.#silenceByMember[member] = { heardMs, sweeps: isCounted ? before.sweeps + 1 : 0 };
-      if (this.isResponsive(member)) continue;
+      if (this.#isAnswering(member)) continue;
       for (const forwarded of this.#unansweredRequestsTo(member)) {
         const { operation, replicas = NO_REPLICAS } = forwarded;
         const next =
@@ -374,9 +376,23 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
     return false;
   }
 
-  /** Whether the member is reachable, and has not stopped answering forwarded requests. */
+  /** Called when a member says that it stops. It answers what it was sent, and new requests go to other replicas. */
+  onGoodbye(link: PeerLink): void {
+    this.#goodbyeByMember[link.number] = link.peer;
+  }
+
+  /** Whether the member is reachable, has not stopped answering forwarded requests, and is not about to stop. */
   isResponsive(member: number): boolean {
+    return this.#isAnswering(member) && !this.#isStopping(member);
+  }
+
+  #isAnswering(member: number): boolean {
     return this.#options.reachable(member) && !this.#hasStoppedAnswering(member);
+  }
+
+  #isStopping(member: number): boolean {
+    const connection = this.#goodbyeByMember[member];
+    return connection !== undefined && connection === this.#options.links[member]?.peer;
   }
 
   /** Picks the first responsive replica other than `except`, or else the first reachable one; 0 if there is none. */

@@ -42,6 +42,8 @@ export interface ReplyTarget {
    * If not, the reply is the error `wrong-type`.
    */
   readonly readsSummaries?: boolean;
+  /** Whether it is a node that forwards to other replicas after a `goodbye`, so that its last requests may be served. */
+  readonly isPeerThatHeedsGoodbye?: boolean;
   /** Whether the replies to `watch` and `serialRead` may name the type of a collection. */
   readonly knowsCollections?: boolean;
   /** Sends the contents of `out`. Called at the end of the turn. */

@@ -136,10 +136,9 @@ export class ClientRequests {
   #reasonToRefuseAnyRequest({ target, token }: Request): ReplyError | undefined {
     const { inflightMax } = this.#options.limits();
     if (target.inflight > inflightMax) return tooManyInFlight(inflightMax);
-    return (
-      this.#options.closing() ??
-      (this.#options.lamport.observeClientCounter(token) ? undefined : CLIENT_CLOCK_TOO_FAR_AHEAD)
-    );
+    const closing = this.#options.closing();
+    if (closing !== undefined && target.isPeerThatHeedsGoodbye !== true) return closing;
+    return this.#options.lamport.observeClientCounter(token) ? undefined : CLIENT_CLOCK_TOO_FAR_AHEAD;
   }
 
   /** Dispatches a request, or returns why it is refused. */

@@ -97,6 +97,11 @@ export class Server {
     return [...this.#sessions].filter(({ role }) => role !== 0 && role !== Role.node);
   }
 
+  /** The connections of the nodes that can be told that this one stops. */
+  get peerSessionsThatHeedGoodbye(): Session[] {
+    return [...this.#sessions].filter(({ isPeerThatHeedsGoodbye }) => isPeerThatHeedsGoodbye);
+  }
+
   /** Stops accepting; open connections stay. */
   stopAccepting(): void {
     this.#listener?.close();

@@ -179,6 +179,10 @@ export class Session implements ConnectionHandler, ReplyTarget {
     return (this.features & Feature.collections) !== 0;
   }
 
+  get isPeerThatHeedsGoodbye(): boolean {
+    return this.role === Role.node && (this.features & Feature.sentinel) !== 0;
+  }
+
   get readsSummaries(): boolean {
     return this.role === Role.node;
   }

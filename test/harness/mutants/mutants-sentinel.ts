@@ -30,6 +30,15 @@ export const SENTINEL_MUTANTS: readonly Mutant[] = [
     replace: '',
   },
   {
+    name: 'stopping-node-refuses-forwarded',
+    why: 'Nodes keep forwarding to a node that stops, which refuses.',
+    workload,
+    file: 'dist/src/server/client-requests.js',
+    find: '&& target.isPeerThatHeedsGoodbye !== true',
+    replace: '',
+    also: [{ file: 'dist/src/replies/forwarder.js', find: '&& !this.#isStopping(member)', replace: '' }],
+  },
+  {
     name: 'leaving-node-keeps-clients',
     why: 'A node that leaves keeps its Redis clients until it is no member any more.',
     workload,

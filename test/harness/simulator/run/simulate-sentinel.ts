@@ -136,11 +136,12 @@ class Run extends ClientRun {
   /** While `change` runs, clients of `victim` increment a key each. Every reply must be the next number. */
   async #countDuring(victim: string, change: () => Promise<void>): Promise<void> {
     let isOver = false;
-    const count = async (follower: SentinelFollower): Promise<void> => {
+    const count = async (follower: SentinelFollower, at: number): Promise<void> => {
       const key = `${follower.name} ${this.world.nowMs}`;
       let connection: RedisConnection | undefined;
       for (let next = 1; !isOver; ) {
-        // Like ioredis, it stays with a node until the connection closes, and then sends the command again.
+        // Every second one moves when it is told. The others stay until the connection closes, and then resend, like ioredis.
+        if (at % 2 === 1 && connection?.host !== follower.master) connection?.close();
         if (connection?.isClosed !== false) connection = new RedisConnection(follower.ports, follower.master ?? '');
         await connection.settled;
         const open = connection;
