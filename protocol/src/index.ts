@@ -230,3 +230,4 @@ export * from './url.js';
 export { formatUuid, parseUuid, UUID_BYTES } from './uuid.js';
 export * from './watch-messages.js';
 export * from './watch-state.js';
+export * from './zones.js';

@@ -21,6 +21,8 @@ export interface ConnectionUrl {
   readonly seeds: readonly Seed[];
   readonly timeoutMs?: number;
   readonly consistency?: keyof typeof Consistency;
+  /** The zone in which the client runs. */
+  readonly zone?: string;
   readonly tls?: boolean;
   /** PEM file of the authorities that sign the nodes' certificates; set only together with `tls`. */
   readonly caFile?: string;
@@ -106,6 +108,7 @@ export function formatSeed(seed: Seed): string {
 interface UrlParameters {
   timeoutMs?: number;
   consistency?: keyof typeof Consistency;
+  zone?: string;
   tls?: boolean;
   caFile?: string;
 }
@@ -134,6 +137,11 @@ function parseParameters(query: string): UrlParameters {
         }
         parameters.consistency = value;
         break;
+      case 'zone':
+        parameters.zone = percentDecode(value, 'zone');
+        if (value === '')
+          throw badUrlError('zone in the URL must be the name of a zone, as in node.zone: zone=eu-west-1a.');
+        break;
       case 'tls':
         if (value !== 'true' && value !== 'false') throw badUrlError('tls in the URL must be true or false.');
         parameters.tls = value === 'true';
@@ -143,7 +151,7 @@ function parseParameters(query: string): UrlParameters {
         break;
       default:
         throw badUrlError(
-          `The URL has the unknown parameter ${JSON.stringify(name)}; known are timeout, consistency, tls and ca.`,
+          `The URL has the unknown parameter ${JSON.stringify(name)}; known are timeout, consistency, zone, tls and ca.`,
         );
     }
   }
@@ -174,6 +182,7 @@ export function formatUrl(url: ConnectionUrl): string {
   const parameters: string[] = [];
   if (url.timeoutMs !== undefined) parameters.push(`timeout=${url.timeoutMs}`);
   if (url.consistency !== undefined) parameters.push(`consistency=${url.consistency}`);
+  if (url.zone !== undefined) parameters.push(`zone=${encodeURIComponent(url.zone)}`);
   if (url.tls !== undefined) parameters.push(`tls=${url.tls}`);
   if (url.caFile !== undefined) parameters.push(`ca=${encodeURIComponent(url.caFile).replaceAll('%2F', '/')}`);
   const query = parameters.length === 0 ? '' : `?${parameters.join('&')}`;
