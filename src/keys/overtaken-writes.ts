@@ -11,6 +11,11 @@ interface OvertakenWrite {
    * timestamp.
    */
   lsn: number;
+  /**
+   * The end of the log when a majority had answered this write or a later one; undefined until then. Every record after
+   * it is stamped above all writes that were acknowledged before this one began.
+   */
+  majorityAnsweredAtLsn: number | undefined;
   readonly hash: number;
   readonly target: ReplyTarget;
   readonly opcode: number;
@@ -74,9 +79,26 @@ export class OvertakenWrites {
 
   /** Acknowledges the writes that were overtaken by the write at `lsn`. Hot path, but normally the list is empty. */
   acknowledgeWritesWaitingFor(lsn: number): void {
-    if (this.#writes.length === 0) return;
+    if (this.#writes.length !== 0) this.#acknowledgeWaiting(lsn, Number.POSITIVE_INFINITY);
+  }
+
+  /** Notes that a majority has answered the write at `lsn`, while the log ends at `lastLsn`. */
+  onMajorityAnswered(lsn: number, lastLsn: number): void {
+    for (const write of this.#writes) if (write.lsn === lsn) write.majorityAnsweredAtLsn ??= lastLsn;
+  }
+
+  /**
+   * Called when a quorum holds the write at `lsn` or a newer version. That completes those of the writes waiting for it
+   * that a majority had answered before it was stamped (docs/design/quorum.md#a-key-that-several-zones-write).
+   */
+  onQuorumHoldsAtLeast(lsn: number): void {
+    this.#acknowledgeWaiting(lsn, lsn - 1);
+  }
+
+  #acknowledgeWaiting(lsn: number, answeredAtLsnMax: number): void {
     this.#writes = this.#writes.filter((write) => {
-      if (write.lsn !== lsn) return true;
+      const answeredAtLsn = write.majorityAnsweredAtLsn ?? Number.POSITIVE_INFINITY;
+      if (write.lsn !== lsn || answeredAtLsn > answeredAtLsnMax) return true;
       this.#replies.stamp(write.target, write.opcode, 0, write.correlation, write.counter, this.#self);
       return false;
     });

@@ -18,7 +18,7 @@ import type { PeerLink } from '../cluster/links/peer-link.js';
 import { FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
 import { IntrusiveHashTable } from '../model/hash-chains.js';
 import { KeyValue } from '../model/key-value.js';
-import { CONCURRENT_QUORUM_READS_MAX, IN_FLIGHT_READ_VALUE_BYTES_MAX, READ_HEDGE_MS } from '../model/limits.js';
+import { CONCURRENT_QUORUM_READS_MAX, IN_FLIGHT_READ_VALUE_BYTES_MAX } from '../model/limits.js';
 import { expiryBytes, RecordKind, writeExpiry } from '../model/record.js';
 import { isFirm } from '../model/serial-record.js';
 import type { Counter, Telemetry } from '../ports/telemetry.js';
@@ -245,11 +245,11 @@ export class KeyReads extends QuorumReads<KeyRead> {
     }
   }
 
-  /** Whether a quorum has answered. A `quorumGet` also waits up to `READ_HEDGE_MS` for the remaining replicas. */
+  /** Whether a quorum has answered. A `quorumGet` also waits for the remaining replicas, until they are late. */
   protected override hasEnoughAnswers(read: KeyRead): boolean {
     if (!read.isQuorum(read.answered)) return false;
     const isAwaited = read.answers !== undefined && (read.queried & ~read.answered & ~read.failed) !== 0;
-    return !isAwaited || this.#options.turn.nowMs - read.requestedMs > READ_HEDGE_MS;
+    return !isAwaited || this.isLate(read, this.#options.turn.nowMs);
   }
 
   protected override onHedged(): void {

@@ -18,6 +18,7 @@ import type { Turn } from '../ports/turn.js';
 import type { PendingWrites } from '../replicas/pending-writes.js';
 import { WriteLoad } from '../replicas/write-load.js';
 import { QUEUED_CONSISTENCY_LEVELS, WriteQueues, type WriteQueuesOptions } from '../replicas/write-queues.js';
+import type { Zones } from '../replicas/zones.js';
 import type { ReplyError } from '../replies/replies.js';
 import { Request } from '../replies/request.js';
 import {
@@ -36,6 +37,7 @@ import { ConflictLog } from './conflict-log.js';
 import { OvertakenWrites } from './overtaken-writes.js';
 
 export interface KeyWritesOptions extends WriteQueuesOptions {
+  readonly zones: Zones;
   readonly store: Store;
   readonly lamport: LamportClock;
   readonly turn: Turn;
@@ -261,6 +263,8 @@ export class KeyWrites extends WriteQueues {
         if (request !== undefined) this.#resubmitPendingWritesThroughPaxos(request.keyValue);
         return;
       }
+      // The newer version is concurrent with this write, which counts as done and overwritten.
+      if (queue.isAboveMajority(slot)) return;
       queue.recordRefusal(slot, at, counter);
       const possible = (set.currentMask | set.nextMask) & ~queue.refused(slot);
       if (!isQuorum(set, possible, this.quorums[lane])) this.supersede(queue, slot, lane);
@@ -284,13 +288,23 @@ export class KeyWrites extends WriteQueues {
       this.#resubmitPendingWritesThroughPaxos(keyValue);
       return;
     }
+    const hasMajorityAnswered = this.#countAnswersOnLongLinks(queue, slot, lane);
     const later = this.#lsnOfLaterPendingWriteToKey(lane, oldLsn, keyValue);
     if (later !== 0) {
       // Writes pipelined on one connection keep their order: the earlier one must not get the higher stamp. It counts
       // as done, and overwritten, once the later one is.
       this.#overwrittenPendingWrites.redirectToLaterWrite(oldLsn, later);
       const counter = queue.counter(slot);
-      this.#overwrittenPendingWrites.add({ lsn: later, hash, target, opcode, correlation, counter, deadlineMs });
+      this.#overwrittenPendingWrites.add({
+        lsn: later,
+        majorityAnsweredAtLsn: hasMajorityAnswered ? store.lastLsn : undefined,
+        hash,
+        target,
+        opcode,
+        correlation,
+        counter,
+        deadlineMs,
+      });
       queue.markAnswered(slot);
       return;
     }
@@ -328,7 +342,25 @@ export class KeyWrites extends WriteQueues {
     this.#streamToReplicas(set, lsn);
     queue.push(request, lsn, counter, store.appended);
     if (mayBeAdopted) queue.markNewestAsAdoptableByPaxos();
+    if (hasMajorityAnswered) queue.markNewestAsAboveMajority();
     this.#overwrittenPendingWrites.redirectToLaterWrite(oldLsn, lsn);
+  }
+
+  /**
+   * Returns whether a majority has answered a refused write, and tells the writes that wait for it. On long links other
+   * zones may write the key faster than a higher stamp can reach them, so those answers must be enough
+   * (docs/design/quorum.md#a-key-that-several-zones-write). Without long links it returns false.
+   */
+  #countAnswersOnLongLinks(queue: PendingWrites, slot: number, lane: number): boolean {
+    const { zones, store } = this.#options;
+    if (zones.longLinkMs === 0) return false;
+    const set = this.replicaSetOfQueue(lane);
+    const answered = this.replicasThatAnswered(set, queue, slot);
+    if (!isQuorum(set, answered, quorumOf(set, Consistency.quorum))) return false;
+    const lsn = queue.lsn(slot);
+    this.#overwrittenPendingWrites.onMajorityAnswered(lsn, store.lastLsn);
+    if (isQuorum(set, answered, this.quorums[lane])) this.#overwrittenPendingWrites.onQuorumHoldsAtLeast(lsn);
+    return true;
   }
 
   /**

@@ -275,12 +275,9 @@ export class OutgoingStream {
     const link = this.#link;
     if (link === undefined || this.#queuedRangeSegments.length === 0) return;
     // While a few frames are in flight, small runs wait for an acknowledgement and are sent together: sending them one
-    // by one would not speed up the peer's group commit.
-    if (
-      this.#unackedFrameLastLsns.length >= STREAM_FRAMES_BEFORE_BATCHING &&
-      this.#queuedBytes < REPLICATION_BATCH_BYTES_MAX
-    )
-      return;
+    // by one would not speed up the peer's group commit. A long link holds that many frames for each millisecond.
+    const framesMax = STREAM_FRAMES_BEFORE_BATCHING * (link.isLong ? link.roundTrip.ms : 1);
+    if (this.#unackedFrameLastLsns.length >= framesMax && this.#queuedBytes < REPLICATION_BATCH_BYTES_MAX) return;
     let sent = 0;
     const { syncedLsn } = this.#options.store;
     while (sent < this.#queuedRangeSegments.length && this.#unacknowledgedBytes < this.#windowBytes) {

@@ -32,6 +32,8 @@ export class PendingWrites {
    * replicas to be picked up by the key's first Paxos round.
    */
   #mayBeAdoptedByPaxos: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
+  /** For each write, 1 if its stamp is above every version that a majority held when it answered an earlier attempt. */
+  #isAboveMajority: Uint8Array = new Uint8Array(INITIAL_CAPACITY);
   /** For each write, the log segment of its record, which is read again if the write needs a newer Lamport stamp. */
   #recordSegment: (Segment | undefined)[] = new Array(INITIAL_CAPACITY).fill(undefined);
   #recordOffset: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
@@ -62,6 +64,7 @@ export class PendingWrites {
     this.#refusingReplicasMask[slot] = 0;
     this.#supersedingCounter[slot] = 0;
     this.#mayBeAdoptedByPaxos[slot] = 0;
+    this.#isAboveMajority[slot] = 0;
     this.#recordSegment[slot] = record.segment;
     this.#recordOffset[slot] = record.offset;
     this.#recordBytes[slot] = record.bytes;
@@ -122,6 +125,13 @@ export class PendingWrites {
    */
   markNewestAsAdoptableByPaxos(): void {
     this.#mayBeAdoptedByPaxos[this.slotAt(this.#size - 1)] = 1;
+  }
+  isAboveMajority(slot: number): boolean {
+    return this.#isAboveMajority[slot] === 1;
+  }
+  /** Flags the write that was queued last: it is a retry of an attempt that a majority has answered. */
+  markNewestAsAboveMajority(): void {
+    this.#isAboveMajority[this.slotAt(this.#size - 1)] = 1;
   }
   /** Records that a replica refused the write because it holds a newer version with this Lamport counter. */
   recordRefusal(slot: number, memberIndex: number, counter: number): void {
@@ -225,6 +235,7 @@ export class PendingWrites {
     this.#supersedingCounter = moved(this.#supersedingCounter, new Float64Array(capacity));
     this.#refusingReplicasMask = moved(this.#refusingReplicasMask, new Uint32Array(capacity));
     this.#mayBeAdoptedByPaxos = moved(this.#mayBeAdoptedByPaxos, new Uint8Array(capacity));
+    this.#isAboveMajority = moved(this.#isAboveMajority, new Uint8Array(capacity));
     const targets: (ReplyTarget | undefined)[] = new Array(capacity).fill(undefined);
     const segments: (Segment | undefined)[] = new Array(capacity).fill(undefined);
     for (let index = 0; index < size; index++) {

@@ -9,8 +9,14 @@ import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import type { Traces } from '../replies/traces.js';
 import { unavailable } from '../replies/write-errors.js';
 import { QuorumRequest, QuorumRequests, type QuorumRequestsOptions } from './quorum-requests.js';
+import type { Zones } from './zones.js';
+
+/** A phase of a read on a long link is late after this many round trips, plus the time for a slow sync. */
+const HEDGE_ROUND_TRIPS = 2;
+const HEDGE_EXTRA_MS = 20;
 
 export interface QuorumReadsOptions extends QuorumRequestsOptions {
+  readonly zones: Zones;
   readonly replies: Replies;
   readonly turn: Turn;
   readonly traces: Traces;
@@ -68,10 +74,10 @@ export class QuorumRead extends QuorumRequest {
 }
 
 /**
- * The base of all quorum reads: of plain keys, of counters and of scans. It queries just enough replicas, adds others
- * in place of those that are lost or slow, and starts again in a new epoch. If too few hold the merged result, read
- * repair completes before the client is answered, so that no later read sees less. A subclass defines the request, and
- * how answers are merged.
+ * The base of all quorum reads: of plain keys, of counters and of scans. It queries just enough of the nearest
+ * replicas, adds others in place of those that are lost or slow, and starts again in a new epoch. If too few hold the
+ * merged result, read repair completes before the client is answered, so that no later read sees less. A subclass
+ * defines the request, and how answers are merged.
  *
  * Invariant: a quorum durably holds every result that is returned to a client, or something newer.
  */
@@ -140,7 +146,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
    * Starts or restarts a read by querying the replicas of the current topology epoch. Earlier answers are discarded.
    */
   protected start(read: R): void {
-    const { sets, turn } = this.#options;
+    const { sets, zones, turn } = this.#options;
     const set = sets.ofPartition(read.partition);
     const { members, selfIndex } = set;
     read.set = set;
@@ -153,7 +159,7 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
       return;
     }
     if (selfIndex !== -1) read.queried |= 1 << selfIndex;
-    const preference = sets.preference(read.partition);
+    const preference = zones.nearestReplicas(read.partition);
     for (let place = 0; place < preference.length && this.#needsMoreReplicas(read); place++) {
       const at = members.indexOf(preference[place]);
       if ((alive & (1 << at)) !== 0) this.#queryReplica(read, at);
@@ -207,8 +213,15 @@ export abstract class QuorumReads<R extends QuorumRead> extends QuorumRequests<R
   sweep(nowMs: number): void {
     for (const read of this.all()) {
       if (read.deadlineMs <= nowMs || read.target?.closed === true) this.expire(read);
-      else if (nowMs - read.requestedMs > READ_HEDGE_MS) this.#contactRemainingReplicas(read);
+      else if (this.isLate(read, nowMs)) this.#contactRemainingReplicas(read);
     }
+  }
+
+  /** Whether the replicas that were asked should have answered by now, given how far they are. */
+  protected isLate(read: R, nowMs: number): boolean {
+    const waitedMs = nowMs - read.requestedMs;
+    if (waitedMs <= READ_HEDGE_MS) return false;
+    return waitedMs > (read.isRepairing ? 2 : 1) * HEDGE_ROUND_TRIPS * this.roundTripMsOf(read) + HEDGE_EXTRA_MS;
   }
 
   /** Calls `onLocalLogDurable` once this node's log is durable up to `lsn`. */

@@ -140,6 +140,16 @@ export abstract class QuorumRequests<Q extends QuorumRequest> {
     return replicas;
   }
 
+  /** The longest measured round-trip time to the replicas that were sent the request. */
+  roundTripMsOf({ set: { members }, queried }: QuorumRequest): number {
+    let longestMs = 0;
+    for (let at = 0; at < members.length; at++) {
+      const link = (queried & (1 << at)) === 0 ? undefined : this.#options.links[members[at]];
+      if (link !== undefined) longestMs = Math.max(longestMs, link.roundTrip.ms);
+    }
+    return longestMs;
+  }
+
   protected canReach(member: number): boolean {
     return this.#options.reachable(member);
   }

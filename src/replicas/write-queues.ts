@@ -27,7 +27,8 @@ const REPLICAS_MAX = 16;
  * writes before it (docs/design/quorum.md#writes).
  *
  * Invariant: a write is acknowledged once as many replicas hold it durably as its consistency requires, and during a
- * reconfiguration as many of the next replicas too. No acknowledgement counts for another stamp, or in another epoch.
+ * reconfiguration as many of the next replicas too, or a concurrent write that has overwritten it. No acknowledgement
+ * counts for another stamp, or in another epoch.
  */
 export abstract class WriteQueues {
   readonly #options: WriteQueuesOptions;
@@ -220,6 +221,11 @@ export abstract class WriteQueues {
       if ((refused & (1 << at)) === 0 && this.#acknowledgedLsnOf(set, at) >= lsn) holders |= 1 << at;
     }
     return holders;
+  }
+
+  /** Bit mask of the replicas that have acknowledged or refused the write in this slot. */
+  protected replicasThatAnswered(set: ReplicaSet, queue: PendingWrites, slot: number): number {
+    return this.#replicasHolding(set, queue.lsn(slot), 0) | queue.refused(slot);
   }
 
   #acknowledgedLsnOf({ members, selfIndex }: ReplicaSet, at: number): number {

@@ -89,6 +89,8 @@ const FORWARDED_REQUESTS_MAX = 65_536;
  * silent; clients use the same rule. Checks are counted, not time, so that a pause of this node is not blamed on it.
  */
 const CHECKS_UNTIL_REPLICA_IS_UNRESPONSIVE: number = 500 / SWEEP_INTERVAL_MS;
+/** A distant replica has at least this many round trips to answer: a forwarded operation may need three of them. */
+const ROUND_TRIPS_UNTIL_REPLICA_IS_UNRESPONSIVE = 4;
 /**
  * A replica with this many bytes of unanswered requests is not considered silent, since a slow link may explain the
  * delay.
@@ -365,13 +367,21 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
 
   /**
    * Whether a new operation of `session` on this key hash, to be run at `member`, must wait for an earlier forwarded
-   * request so that the two keep their order (`KeyRouter`). Hot path while nothing is in flight.
+   * request so that the two keep their order (`KeyRouter`). `awaitsReads`: whether it must wait for earlier reads too.
+   * Hot path while nothing is in flight.
    */
-  hasConflictingRequest(session: object, hash: number, isWrite: boolean, isSerial: boolean, member: number): boolean {
+  hasConflictingRequest(
+    session: object,
+    hash: number,
+    isWrite: boolean,
+    isSerial: boolean,
+    member: number,
+    awaitsReads: boolean,
+  ): boolean {
     for (let earlier = this.inFlight.first(hash); earlier !== undefined; earlier = earlier.following) {
       if (earlier.hash !== hash || earlier.target?.session !== session) continue;
       const isSameRoute = earlier.member === member && (earlier.operation !== undefined) === isSerial;
-      if (isRead(earlier.opcode) ? isWrite : !(isSameRoute && (isWrite || isSerial))) return true;
+      if (isRead(earlier.opcode) ? awaitsReads : !(isSameRoute && (isWrite || isSerial))) return true;
     }
     return false;
   }
@@ -404,10 +414,12 @@ export class Forwarder<Operation extends ForwardableSerialOperation = Forwardabl
 
   #hasStoppedAnswering(member: number): boolean {
     const silence = this.#silenceByMember[member];
+    const link = this.#options.links[member];
     return (
       silence !== undefined &&
       silence.sweeps >= CHECKS_UNTIL_REPLICA_IS_UNRESPONSIVE &&
-      silence.heardMs === this.#options.links[member]?.heardMs
+      silence.heardMs === link?.heardMs &&
+      silence.sweeps * SWEEP_INTERVAL_MS >= ROUND_TRIPS_UNTIL_REPLICA_IS_UNRESPONSIVE * link.roundTrip.ms
     );
   }
 

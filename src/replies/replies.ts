@@ -33,6 +33,8 @@ export interface ReplyTarget {
   readonly session: object;
   /** What the connection's key may do now; undefined if it may do everything. */
   readonly rights?: Rights | undefined;
+  /** The UUID of the node at the other end; undefined for a client. */
+  readonly identity?: string | undefined;
   /** The operation's trace, if it was sampled for tracing. */
   readonly trace?: Trace | undefined;
   /** Whether the client asked for the value's expiry time, which is then appended to the read's reply. */

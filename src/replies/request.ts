@@ -90,6 +90,9 @@ export class PerRequestReplyTarget implements ReplyTarget {
   get readsSummaries(): boolean {
     return this.#target.readsSummaries === true;
   }
+  get identity(): string | undefined {
+    return this.#target.identity;
+  }
   get session(): object {
     return this.#target.session;
   }

@@ -135,7 +135,7 @@ export class SerialAcceptor {
     const state = ownSerialState(held);
     const watermark = this.#store.serial.watermarkOf(namespace, hash);
     const next = promiseBallot(state, ballot, watermark.serial?.counter);
-    this.#ballots.markContended(hash, this.#turn.nowMs);
+    this.#ballots.onPrepare(hash, ballot.node, this.#turn.nowMs);
     if (next === undefined) this.#refuseBallot(state, watermark.serial?.counter, answer);
     else if (this.#persistState(namespace, hash, key, next, state, answer)) {
       const reported = { kind: 'state', state: this.#withExpiryApplied(next) } as const;

@@ -1,9 +1,14 @@
 import { partitionOfHash, SerialContent } from '@memdb/protocol';
 import type { SerialHead } from '@memdb/protocol/internal';
 import { KEY_CONTENTION_WINDOW_MS } from '../model/limits.js';
+import type { Zones } from '../replicas/zones.js';
 
 /** Size of the tables that are indexed by key hash; a power of two. */
 const KEY_HASH_SLOTS = 4096;
+/** On long links a key stays contended for at least this many round trips, in which each rival can finish its round. */
+const CONTENTION_WINDOW_ROUND_TRIPS = 12;
+/** A proposer's Accept arrives one round trip and two syncs after its Prepare. */
+const ROUND_TRIPS_FROM_PREPARE_TO_ACCEPT = 1.5;
 
 /**
  * Tracks which Paxos ballots may no longer be used because a purge of deleted keys was proposed, which logged promises
@@ -25,8 +30,14 @@ export class Ballots {
   readonly #unconfirmedPromiseLsns: Float64Array = new Float64Array(KEY_HASH_SLOTS);
   readonly #contendedHashes: Uint32Array = new Uint32Array(KEY_HASH_SLOTS);
   readonly #contendedUntilMs: Float64Array = new Float64Array(KEY_HASH_SLOTS);
+  /** For each slot of key hashes, the latest Prepare: its key, its proposer, and when it came. */
+  readonly #preparedHashes: Uint32Array = new Uint32Array(KEY_HASH_SLOTS);
+  readonly #preparingNodes: Uint16Array = new Uint16Array(KEY_HASH_SLOTS);
+  readonly #preparedMs: Float64Array = new Float64Array(KEY_HASH_SLOTS).fill(Number.NEGATIVE_INFINITY);
+  readonly #zones: Pick<Zones, 'longLinkMs'>;
 
-  constructor(partitions: number, lastLsn: number) {
+  constructor(partitions: number, lastLsn: number, zones: Pick<Zones, 'longLinkMs'> = { longLinkMs: 0 }) {
+    this.#zones = zones;
     this.#purgeBallotBounds = new Float64Array(partitions);
     this.#purgeCutoffsMs = new Float64Array(partitions);
     this.#unconfirmedPromiseLsn = lastLsn;
@@ -81,10 +92,40 @@ export class Ballots {
     return lsn > this.#unconfirmedPromiseLsn && lsn > this.#unconfirmedPromiseLsns[hash & (KEY_HASH_SLOTS - 1)];
   }
 
+  /**
+   * Notes a Prepare of the proposer `node`, which marks the key as contended. On long links keys move between zones by
+   * Prepare, so there it takes the Prepares of two proposers.
+   */
+  onPrepare(hash: number, node: number, nowMs: number): void {
+    if (this.#zones.longLinkMs === 0 || this.#msSinceRivalPrepared(hash, node, nowMs) < this.#contentionWindowMs)
+      this.markContended(hash, nowMs);
+    const slot = hash & (KEY_HASH_SLOTS - 1);
+    this.#preparedHashes[slot] = hash;
+    this.#preparingNodes[slot] = node;
+    this.#preparedMs[slot] = nowMs;
+  }
+
+  /** How long the proposer `node` should delay a Prepare, so that a rival on a long link can finish its round. */
+  msUntilRivalHasFinished(hash: number, node: number, nowMs: number): number {
+    const roundMs = ROUND_TRIPS_FROM_PREPARE_TO_ACCEPT * this.#zones.longLinkMs;
+    return Math.max(0, roundMs - this.#msSinceRivalPrepared(hash, node, nowMs));
+  }
+
+  /** Infinity unless the key's latest Prepare came from another proposer than `node`. */
+  #msSinceRivalPrepared(hash: number, node: number, nowMs: number): number {
+    const slot = hash & (KEY_HASH_SLOTS - 1);
+    const isRival = this.#preparedHashes[slot] === hash && this.#preparingNodes[slot] !== node;
+    return isRival ? nowMs - this.#preparedMs[slot] : Number.POSITIVE_INFINITY;
+  }
+
+  get #contentionWindowMs(): number {
+    return Math.max(KEY_CONTENTION_WINDOW_MS, CONTENTION_WINDOW_ROUND_TRIPS * this.#zones.longLinkMs);
+  }
+
   /** Marks a key with this hash as contended: several nodes are proposing on it. */
   markContended(hash: number, nowMs: number): void {
     this.#contendedHashes[hash & (KEY_HASH_SLOTS - 1)] = hash;
-    this.#contendedUntilMs[hash & (KEY_HASH_SLOTS - 1)] = nowMs + KEY_CONTENTION_WINDOW_MS;
+    this.#contendedUntilMs[hash & (KEY_HASH_SLOTS - 1)] = nowMs + this.#contentionWindowMs;
   }
 
   isContended(hash: number, nowMs: number): boolean {

@@ -21,6 +21,7 @@ import {
 import type { Span } from '../model/span.js';
 import type { Random } from '../ports/random.js';
 import type { Timer, Timers } from '../ports/timers.js';
+import type { Zones } from '../replicas/zones.js';
 import type { ReplyError } from '../replies/replies.js';
 import type { Trace, Traces } from '../replies/traces.js';
 import { unavailable } from '../replies/write-errors.js';
@@ -33,7 +34,16 @@ import { type AcceptorStateReply, chooseProposalBase, decidedStateOfQuorum } fro
 import { SerialResult } from './result.js';
 import { Round } from './round.js';
 
+/** A phase has at least this many round trips to the acceptors before it times out. */
+const PHASE_TIMEOUT_ROUND_TRIPS = 4;
+/**
+ * By how much a ballot on long links exceeds the one that outbid it. A busy rival's ballots grow with its Lamport
+ * clock, and would otherwise be ahead again when the Prepare arrives.
+ */
+const BALLOT_LEAD_ON_LONG_LINKS = 65_536;
+
 export interface RoundOptions extends ProposerOptions {
+  readonly zones: Zones;
   readonly timers: Timers;
   readonly random: Random;
   readonly traces: Traces;
@@ -53,6 +63,8 @@ export interface SerialContext {
   majorityOf(set: ReplicaSet): Quorum;
   /** The reachable replicas, as a bit mask. */
   reachable(set: ReplicaSet): number;
+  /** The longest measured round-trip time to the acceptors that were sent the driver's current request. */
+  roundTripMsOf(driver: RoundDriver): number;
   /** Starts a new request to the acceptors; replies to this driver's previous request are ignored. */
   begin(driver: RoundDriver): void;
   forget(driver: RoundDriver): void;
@@ -250,6 +262,7 @@ export class RoundDriver extends Round {
     // Unless a reachable replica was not asked, or has refused, another attempt would only add load to slow disks.
     else if (
       nowMs - this.beganMs > this.#timeoutMs &&
+      nowMs - this.beganMs > PHASE_TIMEOUT_ROUND_TRIPS * context.roundTripMsOf(this) &&
       (context.reachable(this.set) & ~this.#answeredOrPendingMask) !== 0
     ) {
       this.#timeoutMs = Math.min(SERIAL_PHASE_TIMEOUT_MS_MAX, 2 * this.#timeoutMs);
@@ -395,8 +408,14 @@ export class RoundDriver extends Round {
   }
 
   #sendPrepare(alive: number): void {
-    const { self, generation, lamport, acceptor } = this.#context.options;
-    const ballot = { counter: lamport.next(this.#preemptedBy), node: self, generation };
+    const { self, generation, lamport, acceptor, ballots, zones, turn } = this.#context.options;
+    const rivalMs = ballots.msUntilRivalHasFinished(this.hash, self, turn.nowMs);
+    if (rivalMs > 0) {
+      this.#wait(Math.ceil(rivalMs));
+      return;
+    }
+    const lead = this.#preemptedBy !== 0 && zones.longLinkMs !== 0 ? BALLOT_LEAD_ON_LONG_LINKS : 0;
+    const ballot = { counter: lamport.next(this.#preemptedBy + lead), node: self, generation };
     if (ballot.counter === 0) {
       this.#retryInHigherBallot();
       return;
@@ -562,10 +581,14 @@ export class RoundDriver extends Round {
 
   /** Randomized exponential backoff, so that competing proposers on one key stop preempting each other. */
   #backOff(): void {
-    const { timers, random } = this.#context.options;
-    this.#phase = 'waiting';
+    const { random } = this.#context.options;
     const span = Math.min(SERIAL_BACKOFF_MS_MAX, SERIAL_BACKOFF_MS_MIN * 2 ** Math.min(this.#attempts, 10));
-    this.#timer = timers.start(span * (0.1 + random.uint32() / 2 ** 32), () => {
+    this.#wait(span * (0.1 + random.uint32() / 2 ** 32));
+  }
+
+  #wait(ms: number): void {
+    this.#phase = 'waiting';
+    this.#timer = this.#context.options.timers.start(ms, () => {
       this.#timer = undefined;
       this.#scheduleAttemptOrGoIdle();
     });

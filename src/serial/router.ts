@@ -1,10 +1,11 @@
 import { Namespace, Opcode, type OperationId } from '@memdb/protocol';
 import type { ReplicaSets } from '../cluster/epochs/replica-sets.js';
 import type { PeerLink } from '../cluster/links/peer-link.js';
-import { FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
+import { FORMAT_COLLECTIONS, FORMAT_WITH_STREAMED_PROPOSALS } from '../model/cluster-format.js';
 import type { LamportClock } from '../model/lamport-clock.js';
 import { OPERATIONS_AWAITING_EPOCH_MAX, PENDING_PAXOS_VALUE_BYTES_MAX } from '../model/limits.js';
 import type { Turn } from '../ports/turn.js';
+import type { Zones } from '../replicas/zones.js';
 import type { Forwarder, PaxosForwardingCallbacks } from '../replies/forwarder.js';
 import type { ReplyContext, Request } from '../replies/request.js';
 import { TOO_MANY_AWAITING_NEW_REPLICA_ERROR } from '../replies/serial-errors.js';
@@ -13,6 +14,7 @@ import type { Store } from '../storage/store.js';
 import { AnsweredIds } from './answered-ids.js';
 import type { Ballots } from './ballots.js';
 import type { SerialCoordinator } from './coordinator.js';
+import { KeyUse } from './key-use.js';
 import { CONNECTION_NUMBER_MAX, SerialOperation } from './operation.js';
 import { setOperationId, writeOperation } from './operation-codec.js';
 import type { MissingPageFetcher } from './page-pulls.js';
@@ -20,6 +22,7 @@ import type { MissingPageFetcher } from './page-pulls.js';
 export interface SerialRouterOptions {
   readonly self: number;
   readonly sets: ReplicaSets;
+  readonly zones: Zones;
   readonly store: Store;
   readonly lamport: LamportClock;
   readonly turn: Turn;
@@ -49,6 +52,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
   readonly #options: SerialRouterOptions;
   readonly #template: SerialOperation = new SerialOperation();
   readonly #answered: AnsweredIds;
+  readonly #keyUse: KeyUse = new KeyUse();
   #awaitingEpoch: OperationAwaitingEpoch[] = [];
   /** Bytes of the values in `#awaitingEpoch`. */
   #awaitingEpochBytes = 0;
@@ -95,6 +99,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
    * Times out forwarded operations that are still waiting for a newer epoch (cluster configuration) at their deadline.
    */
   sweep(nowMs: number): void {
+    if (this.#followsZones) this.#keyUse.sweep(this.#options.store.lastLsn);
     if (this.#awaitingEpoch.length === 0) return;
     const { coordinator } = this.#options;
     const due = this.#awaitingEpoch.filter(({ operation }) => operation.deadlineMs <= nowMs);
@@ -112,6 +117,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
    */
   submit(operation: SerialOperation, member: number, epoch: number): void {
     const { self, sets, coordinator } = this.#options;
+    if (this.#followsZones && operation.isWrite) this.#noteWriter(operation);
     if (member === self) coordinator.add(operation);
     else if (operation.target === undefined) coordinator.pool.release(operation);
     else if (epoch <= sets.epoch) this.#forwardToProposer(operation, member);
@@ -125,6 +131,34 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
       this.#awaitingEpochBytes += operation.heldBytes;
       this.#awaitingEpoch.push({ operation, epoch });
     }
+  }
+
+  /**
+   * Whether operations are routed by zone. Before format 3 a replica may be of a release that proposes whatever it is
+   * sent, so all nodes must send a key's operations to the same one.
+   */
+  get #followsZones(): boolean {
+    return this.#options.zones.areSeveral && this.#options.sets.format >= FORMAT_COLLECTIONS;
+  }
+
+  /** The member that forwarded the operation here; 0 if it came from a client. */
+  #senderOf({ target }: SerialOperation): number {
+    return this.#options.zones.memberOf(target?.identity);
+  }
+
+  #noteWriter(operation: SerialOperation): void {
+    const sender = this.#senderOf(operation);
+    this.#keyUse.onWrite(operation.hash, this.#isDistant(sender) ? sender : 0, this.#options.turn.nowMs);
+  }
+
+  #isDistant(member: number): boolean {
+    return this.#options.links[member]?.isLong === true;
+  }
+
+  /** The replicas of a key, in the order in which this node tries them while it is none of them. */
+  #replicasToForwardTo(hash: number): Uint16Array {
+    const { zones, sets } = this.#options;
+    return this.#followsZones ? zones.nearestReplicasOfHash(hash) : sets.preferenceListOfHash(hash);
   }
 
   #forwardToProposer(operation: SerialOperation, member: number): void {
@@ -153,7 +187,7 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
 
   nextReplica({ hash }: SerialOperation, lost: number): number {
     const { self, sets, forwarder } = this.#options;
-    return sets.ofHash(hash).coordinates ? self : forwarder.chooseReplica(sets.preferenceListOfHash(hash), lost);
+    return sets.ofHash(hash).coordinates ? self : forwarder.chooseReplica(this.#replicasToForwardTo(hash), lost);
   }
 
   onLost(operation: SerialOperation, next: number): void {
@@ -224,12 +258,13 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     const { self, sets, store, turn, ballots, forwarder, coordinator } = this.#options;
     const { hash, key } = operation;
     const set = sets.ofHash(hash);
-    if (!set.coordinates) return forwarder.chooseReplica(sets.preferenceListOfHash(hash));
+    if (!set.coordinates) return forwarder.chooseReplica(this.#replicasToForwardTo(hash));
     // A serial quorumGet has no encoding in which it could be forwarded.
     if (set.members.length === 1 || operation.opcode === Opcode.quorumGet) return self;
     const source = operation.namespace === Namespace.key ? this.#livePageSourceOf(hash) : 0;
     if (source !== 0 && coordinator.roundDriverOf(operation) === undefined) return source;
-    if (isChosen) return self;
+    const chosen = isChosen ? this.#proposerOfRoutedOperation(operation) : 0;
+    if (chosen !== 0) return chosen;
     const supportsOpenings = sets.format >= FORMAT_WITH_STREAMED_PROPOSALS;
     if (supportsOpenings && ballots.isContended(hash, turn.nowMs)) return this.preferredReplica(hash);
     if (coordinator.roundDriverOf(operation) !== undefined) return self;
@@ -237,16 +272,41 @@ export class SerialRouter implements PaxosForwardingCallbacks<SerialOperation> {
     if (!store.lookup(hash, key.view, key.start, key.length, operation.namespace) || !store.found.serial) return self;
     const driver = store.found.head.promisedNode;
     if (driver === self) return self;
-    // MemDB's clients send to the preferred replica, so it becomes the proposer again instead of forwarding forever.
-    if (operation.isFromClient && sets.preferenceListOfHash(hash)[0] === self) return self;
+    if (this.#takesKeyFrom(driver, operation, store.found.lsn)) return self;
     return this.isLiveReplica(driver, hash) ? driver : this.preferredReplica(hash);
+  }
+
+  /** The proposer of an operation that was routed to this replica; 0 if it has yet to be chosen. Hot path. */
+  #proposerOfRoutedOperation(operation: SerialOperation): number {
+    const { self, ballots, turn } = this.#options;
+    const { hash, task } = operation;
+    const sender = this.#followsZones && task !== 'sum' ? this.#senderOf(operation) : 0;
+    if (sender === 0) return self;
+    // A node without a copy of the key does not know its proposer, and has only chosen the nearest replica.
+    if (!this.#isCurrentReplica(sender, hash)) return 0;
+    // Sent back, the operation makes its sender the proposer.
+    const isSoleWriter = this.#keyUse.soleWriterOf(hash, turn.nowMs) === sender;
+    return isSoleWriter && !ballots.isContended(hash, turn.nowMs) && this.#isLive(sender) ? sender : self;
+  }
+
+  /** Whether this replica runs the operation itself, though the key's record at `lsn` names the proposer `driver`. */
+  #takesKeyFrom(driver: number, { hash, isFromClient }: SerialOperation, lsn: number): boolean {
+    const { self, sets } = this.#options;
+    // A Prepare takes no longer than forwarding over a long link, and the next write needs neither.
+    if (this.#followsZones && this.#isDistant(driver)) return this.#keyUse.isIdle(lsn);
+    // MemDB's clients send to the preferred replica, so it becomes the proposer again instead of forwarding forever.
+    return isFromClient && sets.preferenceListOfHash(hash)[0] === self;
   }
 
   /** Whether the member is a live replica of a key with this hash. Hot path. */
   isLiveReplica(member: number, hash: number): boolean {
+    return this.#isCurrentReplica(member, hash) && this.#isLive(member);
+  }
+
+  #isCurrentReplica(member: number, hash: number): boolean {
     const { members, currentMask } = this.#options.sets.ofHash(hash);
     const at = members.indexOf(member);
-    return at !== -1 && (currentMask & (1 << at)) !== 0 && this.#isLive(member);
+    return at !== -1 && (currentMask & (1 << at)) !== 0;
   }
 
   /**

@@ -1,4 +1,5 @@
 import type { ReplicaSet, ReplicaSets } from '../cluster/epochs/replica-sets.js';
+import type { PeerLink } from '../cluster/links/peer-link.js';
 import { SERIAL_FIRST_PROPOSAL_WAIT_MS } from '../model/limits.js';
 import type { Timer, Timers } from '../ports/timers.js';
 import type { Turn } from '../ports/turn.js';
@@ -11,6 +12,8 @@ export interface StreamedProposalsOptions {
   readonly store: Store;
   readonly turn: Turn;
   readonly timers: Timers;
+  /** The connection to each peer, indexed by member number. */
+  readonly links: readonly (PeerLink | undefined)[];
   /** The outgoing replication stream to each peer, indexed by member number. */
   readonly streams: readonly (OutgoingStream | undefined)[];
 }
@@ -140,12 +143,15 @@ export class StreamedProposals {
   }
 
   /** Whether the replicas in the bit mask `missing` are likely to accept the round's proposal soon. */
-  #areReplicasWorthAwaiting({ set, queried, failed }: Round, missing: number): boolean {
+  #areReplicasWorthAwaiting(round: Round, missing: number): boolean {
+    const { set, queried, failed, beganMs } = round;
     if ((missing & ~(queried & ~failed)) !== 0) return false;
     const { members } = set;
     for (let at = 0; at < members.length; at++) {
-      if ((missing & (1 << at)) !== 0 && this.#acknowledgedLsnOf(set, at) < (this.#missedLsns[members[at]] ?? 0))
-        return false;
+      if ((missing & (1 << at)) === 0) continue;
+      if (this.#acknowledgedLsnOf(set, at) < (this.#missedLsns[members[at]] ?? 0)) return false;
+      const link = this.#options.links[members[at]];
+      if (link?.isLong === true && beganMs + link.roundTrip.ms > this.#endOfWaitMs(round)) return false;
     }
     return true;
   }
@@ -156,13 +162,17 @@ export class StreamedProposals {
   }
 
   /**
-   * Lets a key's first proposal, already accepted by a majority, wait for the remaining replicas. It waits about as
-   * long as the majority took, since the alternative, proposing again, would take at least that long.
+   * Until when a key's first proposal, which a majority has just accepted, may wait for the remaining replicas. It waits
+   * about as long as the majority took, since the alternative, proposing again, would take at least that long.
    */
+  #endOfWaitMs({ beganMs }: Round): number {
+    const { nowMs } = this.#options.turn;
+    return nowMs + Math.max(SERIAL_FIRST_PROPOSAL_WAIT_MS, nowMs - beganMs);
+  }
+
   #awaitRemainingReplicas(established: RoundList, round: Round): void {
-    const { turn, timers } = this.#options;
-    const { nowMs } = turn;
-    round.dueMs = nowMs + Math.max(SERIAL_FIRST_PROPOSAL_WAIT_MS, nowMs - round.beganMs);
+    const { timers } = this.#options;
+    round.dueMs = this.#endOfWaitMs(round);
     established.push(round);
     this.#timer ??= timers.start(SERIAL_FIRST_PROPOSAL_WAIT_MS, this.#onTimer);
   }

@@ -18,6 +18,7 @@ import { IntrusiveHashTable } from '../model/hash-chains.js';
 import type { KeyValue } from '../model/key-value.js';
 import { PER_KEY_ORDERING_QUEUE_BYTES_MAX } from '../model/limits.js';
 import { Span } from '../model/span.js';
+import type { Zones } from '../replicas/zones.js';
 import type { Forwarder } from '../replies/forwarder.js';
 import type { Replies, ReplyError, ReplyTarget } from '../replies/replies.js';
 import type { ReplyContext, Request } from '../replies/request.js';
@@ -36,6 +37,7 @@ import {
 export interface KeyRouterOptions {
   readonly self: number;
   readonly sets: ReplicaSets;
+  readonly zones: Zones;
   readonly writes: KeyWrites;
   readonly reads: KeyReads;
   readonly localReads: LocalReads;
@@ -230,7 +232,7 @@ export class KeyRouter {
    */
   #tryBeginRequest(request: Request): boolean {
     const { opcode, consistency, isForwarded, keyValue } = request;
-    const { self, sets, forwarder, router, coordinator } = this.#options;
+    const { self, sets, zones, forwarder, router, coordinator } = this.#options;
     const { hash } = keyValue;
     const { session } = request.target;
     const isWrite = opcode === Opcode.set || opcode === Opcode.delete;
@@ -238,7 +240,7 @@ export class KeyRouter {
       return false;
     if (consistency !== Consistency.serial || opcode === Opcode.quorumGet) {
       const set = sets.ofHash(hash);
-      const member = set.coordinates ? self : forwarder.chooseReplica(sets.preferenceListOfHash(hash));
+      const member = set.coordinates ? self : forwarder.chooseReplica(zones.nearestReplicasOfHash(hash));
       if (this.#canBeginWithoutReordering(session, hash, isWrite, false, member, isForwarded)) {
         if (set.coordinates && this.#mustWaitForEviction(request)) return false;
         this.#beginNonPaxosOperation(request, set);
@@ -279,7 +281,7 @@ export class KeyRouter {
 
   #forwardToReplica(request: Request): void {
     const { target, opcode, correlation, keyValue } = request;
-    const { forwarder, sets, replies } = this.#options;
+    const { forwarder, zones, replies } = this.#options;
     // This node was still a replica when the request began to wait.
     if (request.isForwarded) {
       replies.error(target, opcode, correlation, NOT_REPLICA);
@@ -288,7 +290,7 @@ export class KeyRouter {
     const { hash } = keyValue;
     const body = this.#forwardingBuffer;
     encodeKeyRequestBody(body, request);
-    forwarder.forward(request, sets.preferenceListOfHash(hash), hash, body);
+    forwarder.forward(request, zones.nearestReplicasOfHash(hash), hash, body);
     body.clearAndShrink();
   }
 
@@ -326,7 +328,8 @@ export class KeyRouter {
   ): boolean {
     const { self, writes, reads, coordinator, forwarder } = this.#options;
     const isHere = member === self;
-    if (forwarder.hasConflictingRequest(session, hash, isWrite, isSerial, member)) return false;
+    if (forwarder.hasConflictingRequest(session, hash, isWrite, isSerial, member, isWrite && !isForwarded))
+      return false;
     if (!(isHere && isSerial) && coordinator.isInFlight(session, hash, isWrite, true)) return false;
     if (isForwarded) return true;
     if (isWrite && (reads.isInFlight(session, hash) || coordinator.isInFlight(session, hash, true, false)))

@@ -269,7 +269,7 @@ export class Operations {
           ? encodeCounterGet(consistency, name)
           : encodeCounterAdd(consistency, name, signedAmountOf(amount)),
       );
-      replication.forwarder.forward(request, replication.sets.preferenceListOfHash(hash), hash, body);
+      replication.forwarder.forward(request, replication.zones.nearestReplicasOfHash(hash), hash, body);
       return undefined;
     }
     const { adds, reads } = replication.counters;

@@ -34,6 +34,7 @@ import { CURSOR_SAVE_INTERVAL_MS } from '../replicas/cursors.js';
 import { OutgoingStream } from '../replicas/outgoing-stream.js';
 import { Purger } from '../replicas/purge/purger.js';
 import { StreamPositions } from '../replicas/stream-positions.js';
+import { Zones } from '../replicas/zones.js';
 import { Forwarder } from '../replies/forwarder.js';
 import type { HeldReplies } from '../replies/held-replies.js';
 import type { OperationLog } from '../replies/operation-log.js';
@@ -89,6 +90,7 @@ export interface ReplicationComponentsOptions {
 export class ReplicationComponents {
   readonly self: number;
   readonly sets: ReplicaSets;
+  readonly zones: Zones;
   readonly hashSeed: number;
   readonly writes: KeyWrites;
   readonly reads: KeyReads;
@@ -126,26 +128,28 @@ export class ReplicationComponents {
     this.self = self;
     this.hashSeed = topology.hashSeed;
     this.sets = new ReplicaSets(topology, self);
+    this.zones = new Zones(options);
     this.#streamPositions = new StreamPositions(store, self);
     this.#refusedStreamsMetric = options.telemetry.counter(
       'streams_refused_total',
       'Streams that a peer refused because it was full; each restarts.',
     );
     this.#createMissingStreams(topology);
-    const { sets, streams, hashSeed } = this;
+    const { sets, zones, streams, hashSeed } = this;
     const { replies, turn, eviction } = options;
     const onOwnWritesRecovered = (): void => this.onOwnWritesRecovered();
     const traces = new Traces({ ...options, log: options.operationLog });
     const forwarder = new Forwarder<SerialOperation>({ ...options, traces });
     this.traces = traces;
     this.forwarder = forwarder;
-    const ballots = new Ballots(sets.partitions, store.lastLsn);
+    const ballots = new Ballots(sets.partitions, store.lastLsn, zones);
     const pulls = new MissingPageFetcher({ ...options, sets });
     const shared = {
       ...options,
       pulls,
       commands: new ProposalCommandRunner(options.executor, store, pulls),
       sets,
+      zones,
       streams,
       hashSeed,
       traces,
@@ -220,6 +224,7 @@ export class ReplicationComponents {
   onEpoch(topology: WireTopology): void {
     this.#topology = topology;
     this.sets.update(topology);
+    this.zones.onEpoch(topology);
     const isMember = nodeOf(topology, this.#options.self) !== undefined;
     const members = new Set(isMember ? topology.nodes.map(({ number }) => number) : []);
     if (!isMember) {
@@ -513,6 +518,7 @@ export class ReplicationComponents {
   readonly #runPeriodicChecks = (): void => {
     const { turn, timers } = this.#options;
     const { nowMs } = turn;
+    this.zones.sweep(nowMs);
     this.writes.expire(nowMs);
     this.#options.held.expire(nowMs);
     this.reads.sweep(nowMs);

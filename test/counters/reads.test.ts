@@ -24,6 +24,7 @@ const HASH = 1;
 /** Another replica, and the requests that it received. */
 class Replica {
   isUp = true;
+  readonly roundTrip = { ms: 0 };
   readonly out: OutgoingBuffer = new OutgoingBuffer();
   readonly asked: { opcode: number; id: number }[] = [];
   readonly number: number;
@@ -58,6 +59,7 @@ class Reading {
     } as unknown as WireTopology;
     const options = {
       sets: new ReplicaSets(topology, 1),
+      zones: { nearestReplicas: () => replicas.subarray(0, 3) },
       links: [undefined, undefined, ...this.replicas],
       reachable: (member: number) => this.replicas[member - 2].isUp,
       replies: testReplies(),

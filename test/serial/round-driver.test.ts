@@ -22,6 +22,7 @@ class DriverFixture {
   readonly asked: string[] = [];
   readonly failed: ReplyError[] = [];
   alive = 0b111;
+  roundTripMs = 0;
   readonly #timers: (() => void)[] = [];
   readonly #driver: RoundDriver;
 
@@ -34,7 +35,8 @@ class DriverFixture {
         sets: { ofHash: () => SET },
         lamport: { next: () => 10 },
         store: { lastLsn: 0 },
-        ballots: { markContended: () => {}, doubt: () => {} },
+        ballots: { markContended: () => {}, doubt: () => {}, msUntilRivalHasFinished: () => 0 },
+        zones: { longLinkMs: 0 },
         turn: { nowMs: 0, wallMs: 0, wake: () => {} },
         random: { uint32: () => 0 },
         timers: { start: (_: number, then: () => void) => this.#timers.push(then), stop: () => {} },
@@ -44,6 +46,7 @@ class DriverFixture {
         },
       },
       reachable: () => this.alive,
+      roundTripMsOf: () => this.roundTripMs,
       begin: (quorumRequest: QuorumRequest) => {
         quorumRequest.clear();
         quorumRequest.id++;
@@ -78,6 +81,11 @@ class DriverFixture {
     this.#driver.onAnswer(SET.members.indexOf(member), answer);
   }
 
+  sweep(nowMs: number): void {
+    this.#driver.sweep(nowMs);
+    this.fireTimers();
+  }
+
   /** Fires the backoff timers. */
   fireTimers(): void {
     for (const then of this.#timers.splice(0)) then();
@@ -104,4 +112,21 @@ test('a round that can no longer reach a quorum restarts without waiting for a r
   driven.answer(2, { kind: 'refused', promised: { counter: 20, node: 3, generation: 1 } });
   driven.fireTimers();
   t.deepEqual(driven.asked, ['prepare 2', 'prepare 3']);
+});
+
+test('a phase begins again after half a second, or after four round trips to distant acceptors', (t) => {
+  for (const [roundTripMs, timeoutMs] of [
+    [1, 500],
+    [200, 800],
+  ]) {
+    const driven = new DriverFixture();
+    driven.roundTripMs = roundTripMs;
+    driven.alive = 0b011;
+    driven.write();
+    driven.alive = 0b111;
+    driven.sweep(timeoutMs);
+    t.deepEqual(driven.asked.splice(0), ['prepare 2']);
+    driven.sweep(timeoutMs + 1);
+    t.deepEqual(driven.asked, ['prepare 2', 'prepare 3']);
+  }
 });

@@ -23,6 +23,7 @@ test('forwarded operations waiting for a newer cluster configuration stay within
     lamport: { current: 0 },
     self: 1,
     sets,
+    zones: { areSeveral: false },
     links: [],
     coordinator: {
       pool: new OperationPool(),

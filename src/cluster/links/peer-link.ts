@@ -9,6 +9,7 @@ import {
   MemDbError,
   Opcode,
   OutgoingBuffer,
+  RoundTripTime,
   readCounter,
   tlsFailure,
   writeCounter,
@@ -18,7 +19,7 @@ import type { LamportClock } from '../../model/lamport-clock.js';
 import { PEER_OUTPUT_QUEUE_BYTES_MAX, PEER_REPLY_BYTES_MAX } from '../../model/limits.js';
 import { formatAddress } from '../../ports/address.js';
 import type { Random } from '../../ports/random.js';
-import type { Telemetry } from '../../ports/telemetry.js';
+import type { Counter, Telemetry } from '../../ports/telemetry.js';
 import type { Timer, Timers } from '../../ports/timers.js';
 import type { Address, Connection, ConnectionHandler, Transport } from '../../ports/transport.js';
 import type { Turn } from '../../ports/turn.js';
@@ -58,6 +59,12 @@ export interface PeerLinkContext {
   readonly openLinks: Set<PeerLink>;
 }
 
+/** The metrics that count a link's bytes. */
+export interface LinkTraffic {
+  readonly sent: Counter;
+  readonly received: Counter;
+}
+
 /** First and last wait between two attempts to dial, in milliseconds; each wait is jittered to 50–100 %. */
 const REDIAL_MS_MIN = 50;
 const REDIAL_MS_MAX = 1000;
@@ -78,6 +85,12 @@ export class PeerLink implements ConnectionHandler {
   lastAnsweredPing = 0;
   /** The last reading of the peer's clock; kept while the link is down. */
   clock: ReportedClock | undefined;
+  /** The round-trip time to the peer, measured by pings; kept while the link is down. */
+  readonly roundTrip: RoundTripTime = new RoundTripTime();
+  /** Whether the peer is in another zone that is milliseconds away. Set by `Zones`. */
+  isLong = false;
+  /** Undefined if the peer is in this node's zone. Set by `Zones`. */
+  crossZoneTraffic: LinkTraffic | undefined = undefined;
   #lastPingNumber = 0;
   /** The outstanding ping whose answer will be the next clock reading. */
   #pendingClockReadingPing: { readonly ping: number; readonly atMs: number } | undefined;
@@ -254,6 +267,7 @@ export class PeerLink implements ConnectionHandler {
     const asked = this.#pendingClockReadingPing;
     if (asked?.ping !== ping) return;
     this.#pendingClockReadingPing = undefined;
+    this.roundTrip.addSample(heardMs - asked.atMs);
     const wallMs = end - start === PING_BYTES ? readCounter(view, start) : 0;
     this.clock = { wallMs, requestedMs: asked.atMs, heardMs, isRecent: true };
   }
@@ -265,6 +279,7 @@ export class PeerLink implements ConnectionHandler {
       this.out.clear();
       return;
     }
+    if (this.crossZoneTraffic !== undefined) this.crossZoneTraffic.sent.value += this.out.end;
     flushTo(this.out, this.#connection);
     if (this.#connection.retainedBytes() > PEER_OUTPUT_QUEUE_BYTES_MAX) this.reset('the peer stopped reading');
   }
@@ -290,6 +305,7 @@ export class PeerLink implements ConnectionHandler {
   onData(bytes: Uint8Array, view: DataView, start: number, end: number): void {
     this.heardMs = this.#context.turn.nowMs;
     this.unansweredPingSinceMs = 0;
+    if (this.crossZoneTraffic !== undefined) this.crossZoneTraffic.received.value += end - start;
     try {
       this.#reader?.push(bytes, view, start, end);
     } catch (error) {

@@ -59,8 +59,8 @@ export const REDIS_MUTANTS: readonly Mutant[] = [
     why: 'A serial write is forwarded without waiting for an earlier read, which may then be retried after it.',
     workload: 'redis',
     file: 'dist/src/replies/forwarder.js',
-    find: 'isRead(earlier.opcode) ? isWrite :',
-    replace: 'isRead(earlier.opcode) ? isWrite && !(isSameRoute && isSerial) :',
+    find: 'isRead(earlier.opcode) ? awaitsReads :',
+    replace: 'isRead(earlier.opcode) ? awaitsReads && !(isSameRoute && isSerial) :',
   },
   {
     name: 'watch-takes-absences-as-equal',
