@@ -512,6 +512,11 @@ export class Client {
     return this.#connections.topology;
   }
 
+  /** The zones whose nodes get requests first: that of the option `zone` if it has nodes, or else the nearest ones. */
+  get nearestZones(): string[] {
+    return this.#connections.zones.nearest;
+  }
+
   /** Adds a listener for `topology`, `node`, `reset` or `error` events. An `error` without a listener is ignored. */
   on<Name extends keyof ClientEvents>(name: Name, listener: (event: ClientEvents[Name]) => void): this {
     this.#events.on(name, listener);

@@ -32,7 +32,7 @@ export async function connect(
 
 /** Parses a connection URL into connect options. Explicit `options` override those in the URL. */
 function optionsOf(url: string, options: ClientOptions): ConnectOptions {
-  const { keyId, secret, seeds, timeoutMs, consistency, tls, caFile } = parseUrl(url);
+  const { keyId, secret, seeds, timeoutMs, consistency, zone, tls, caFile } = parseUrl(url);
   return {
     seeds,
     key: { id: keyId, secret },
@@ -40,5 +40,6 @@ function optionsOf(url: string, options: ClientOptions): ConnectOptions {
     ...(consistency === undefined ? {} : { consistency }),
     ...(tls === undefined ? {} : { tls: caFile === undefined ? tls : { caFile } }),
     ...options,
+    zone: options.zone ?? zone,
   };
 }

@@ -25,6 +25,11 @@ export interface ClientOptions {
   readonly timeoutMs?: number;
   /** The default consistency of operations, except adds to counters. Default `quorum`. */
   readonly consistency?: ConsistencyLevel;
+  /**
+   * The zone in which this program runs, as in `node.zone` of the nodes. Requests go to the replicas there first.
+   * Default: the zone with the shortest measured round trip.
+   */
+  readonly zone?: string | undefined;
   /** Milliseconds that `connect` waits for a node to answer. Default 5,000. */
   readonly connectTimeoutMs?: number;
   /**
@@ -141,6 +146,7 @@ export interface KillOptions extends OperationOptions {
 export interface Settings {
   readonly timeoutMs: number;
   readonly consistency: ConsistencyLevel;
+  readonly zone: string | undefined;
   readonly connectTimeoutMs: number;
   readonly connectionsPerNode: number;
   readonly maxInFlight: number;

@@ -99,6 +99,7 @@ const KNOWN_OPTION_NAMES: Readonly<Record<OptionName | 'ports', true>> = {
   counters: true,
   collections: true,
   graceful: true,
+  zone: true,
   connectTimeoutMs: true,
   connectionsPerNode: true,
   maxInFlight: true,

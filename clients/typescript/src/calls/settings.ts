@@ -29,7 +29,12 @@ export function settingsOf(options: ClientOptions): Settings {
   if (role !== 'client' && role !== 'admin') throw badArgument(`role must be 'client' or 'admin', not ${role}.`);
   const consistency = options.consistency ?? 'quorum';
   encodeConsistency(consistency);
+  const { zone } = options;
+  if (zone !== undefined && (typeof zone !== 'string' || zone === '')) {
+    throw badArgument(`zone must be the name of a zone, as in node.zone, not ${JSON.stringify(zone)}.`);
+  }
   return {
+    zone,
     timeoutMs: integerOptionInRange('timeoutMs', options.timeoutMs, DEFAULT_TIMEOUT_MS, 1, TIMER_DELAY_MS_MAX),
     consistency,
     connectTimeoutMs: integerOptionInRange(

@@ -13,6 +13,7 @@ import { Heartbeat } from './heartbeat.js';
 import { SeedSearch, type SeedSearchEvents } from './seed-search.js';
 import { describeTopology, type TopologyDescription } from './topology.js';
 import { TopologyRequest } from './topology-request.js';
+import { ZoneDistances } from './zone-distances.js';
 
 /** After the first node answers, `connect` waits this long for the others, so that requests go straight to replicas. */
 const OTHER_NODES_WAIT_MS = 300;
@@ -52,6 +53,7 @@ export interface NodeEvent {
  * node without a connection is dialled at its advertised address, and through seeds that may be aliases of it.
  */
 export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
+  readonly zones: ZoneDistances;
   readonly #context: LinkContext;
   readonly #dispatcher: Dispatcher;
   readonly #statistics: Statistics;
@@ -97,7 +99,8 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#configuredSeeds = seeds;
     this.#contacts = seeds;
     this.#seeds = new SeedSearch(context, seeds, this);
-    this.#heartbeat = new Heartbeat(context, dispatcher);
+    this.zones = new ZoneDistances(context, dispatcher, () => this.#finishConnectIfAllNodesTried());
+    this.#heartbeat = new Heartbeat(context, dispatcher, () => this.zones.onHeartbeat());
     this.#request = new TopologyRequest(dispatcher, context.ports.timers, (topology, link) =>
       this.#onTopology(topology, link),
     );
@@ -217,8 +220,9 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     this.#startOrStopSeedSearch();
   }
 
-  onUp(node: NodeEntry, _link: Link, isFirst: boolean): void {
+  onUp(node: NodeEntry, link: Link, isFirst: boolean): void {
     if (!isFirst) this.#statistics.reconnects++;
+    this.zones.onUp(node, link);
     // Before the event, since calls made by a listener must not overtake the parked operations.
     this.#dispatcher.dispatchParkedOperations();
     if (node.ready.length === 1) this.#emitNodeEvent(node, 'up', undefined);
@@ -284,14 +288,16 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     const former = this.#nodes;
     const moved = new Set<NodeEntry>();
     this.#nodes = new Map();
-    for (const { number, address } of topology.nodes) {
+    for (const { number, address, zone } of topology.nodes) {
       const target = parseSeed(address);
       const node = former.get(number) ?? new NodeEntry(number, target);
       if (formatSeed(node.address) !== formatSeed(target)) moved.add(node);
       node.address = target;
+      node.zone = zone;
       this.#nodes.set(number, node);
     }
     this.#dispatcher.routes = new Routes(topology, [...this.#nodes.values()]);
+    this.zones.onRoutes();
     for (const node of former.values()) {
       if (this.#nodes.has(node.number)) continue;
       for (const dialer of this.#dialersOf(node)) dialer.stop();
@@ -355,9 +361,12 @@ export class Connections implements DialerEvents, SeedSearchEvents, LinkOwner {
     else if (this.#seedLinks.size === 0) this.#seeds.start();
   }
 
-  /** Completes the initial connect once one node is connected and every other is connected or has failed a dial. */
+  /**
+   * Completes the initial connect once one node is connected, every other is connected or has failed a dial, and the
+   * distances of their zones are known.
+   */
   #finishConnectIfAllNodesTried(): void {
-    if (this.#connectPhase !== 'settling' || this.up === 0) return;
+    if (this.#connectPhase !== 'settling' || this.up === 0 || this.zones.isMeasuring) return;
     for (const node of this.#nodes.values()) {
       if (this.#dialersOf(node).some(({ isUp, failures }) => !isUp && failures === 0)) return;
     }

@@ -1,20 +1,12 @@
-import { Opcode } from '@memdb/protocol';
 import { Alarm } from '../connection/alarm.js';
 import type { Link, LinkContext } from '../connection/link.js';
 import type { Dispatcher } from '../dispatch/dispatcher.js';
 import { connectionLostError } from '../request/failures.js';
-import { type PreparedRequest, readNothing } from '../request/prepared-request.js';
+import { PING } from '../request/prepared-request.js';
 
 const HEARTBEAT_INTERVAL_MS = 1000;
 /** A connection is closed after this many heartbeat intervals without an answer to a ping. */
 const SILENT_BEATS_MAX = 5;
-
-const PING: PreparedRequest = {
-  opcode: Opcode.ping,
-  body: new Uint8Array(0),
-  target: { kind: 'any' },
-  read: readNothing,
-};
 
 /** A connection's traffic counters at the last heartbeat check. */
 interface TrafficSnapshot {
@@ -33,8 +25,10 @@ export class Heartbeat {
   readonly #dispatcher: Dispatcher;
   readonly #pulses: WeakMap<Link, TrafficSnapshot> = new WeakMap();
   readonly #nextBeat: Alarm;
+  readonly #onBeat: () => void;
 
-  constructor(context: LinkContext, dispatcher: Dispatcher) {
+  constructor(context: LinkContext, dispatcher: Dispatcher, onBeat: () => void) {
+    this.#onBeat = onBeat;
     this.#context = context;
     this.#nextBeat = new Alarm(context.ports.timers);
     this.#dispatcher = dispatcher;
@@ -50,6 +44,7 @@ export class Heartbeat {
 
   #checkAllLinks(): void {
     this.start();
+    this.#onBeat();
     for (const link of [...this.#context.links]) if (link.peer !== undefined) this.#checkLinkLiveness(link);
   }
 

@@ -198,6 +198,11 @@ export class Link implements ConnectionHandler, OperationLink {
     return this.window.hasCapacity && this.pending.inFlight < this.#maxInFlight;
   }
 
+  /** Whether no request is queued or unanswered, apart from long polls. */
+  get isIdle(): boolean {
+    return this.window.isEmpty && this.queue.length === 0;
+  }
+
   /** Whether a ping can be sent. Unlike other requests, it is also sent to an overloaded node. */
   get canPing(): boolean {
     return this.#state === 'ready' && !this.#isCongested && this.pending.inFlight < this.#maxInFlight;

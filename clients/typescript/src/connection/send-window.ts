@@ -40,9 +40,14 @@ export class SendWindow {
     return this.#unanswered < this.#bytes;
   }
 
+  /** Whether every request that was charged is answered. */
+  get isEmpty(): boolean {
+    return this.#unanswered === 0;
+  }
+
   /** Charges a sent request to the send window. Returns the bytes charged, which `onAnswer` later releases. */
   onRequest(bytes: number, isRead: boolean): number {
-    const cost = bytes + REQUEST_OVERHEAD_BYTES + (isRead ? this.#answerBytes : 0);
+    const cost = bytes + REQUEST_OVERHEAD_BYTES + (isRead ? Math.trunc(this.#answerBytes) : 0);
     this.#unanswered += cost;
     return cost;
   }

@@ -5,6 +5,7 @@ import {
   Namespace,
   partitionOfHash,
   type SerialName,
+  sortPreferenceLists,
   type WireTopology,
 } from '@memdb/protocol';
 import type { Link } from '../connection/link.js';
@@ -16,6 +17,8 @@ export class NodeEntry {
   readonly number: number;
   /** The node's address in the newest topology. */
   address: Address;
+  /** The node's zone in the newest topology. */
+  zone = '';
   readonly ready: Link[] = [];
 
   constructor(number: number, address: Address) {
@@ -62,6 +65,9 @@ export class Routes {
   readonly takesAnsweredIds: boolean;
   readonly #partitions: number;
   readonly #preferenceLists: Uint16Array;
+  /** The preference lists with the replicas of nearer zones first. */
+  #nearestFirst: Uint16Array;
+  #nearestNodes: readonly NodeEntry[];
   #roundRobin = 0;
 
   /** Builds the routing table for a topology. `nodes` must have an entry for every node in the topology. */
@@ -69,11 +75,13 @@ export class Routes {
     this.epoch = topology.epoch;
     this.hashSeed = topology.hashSeed;
     this.nodes = nodes;
+    this.#nearestNodes = nodes;
     this.replicas = topology.replicas;
     this.takesAnsweredIds = formatOf(topology) >= 3;
     this.#partitions = topology.partitions;
     const positions = new Map(nodes.map((node, position) => [node.number, position]));
     this.#preferenceLists = new Uint16Array(topology.owners.length);
+    this.#nearestFirst = this.#preferenceLists;
     for (let at = 0; at < topology.owners.length; at++) {
       const position = positions.get(topology.owners[at] as number);
       if (position === undefined) throw new Error('invariant: the topology names a replica that it does not list');
@@ -81,13 +89,25 @@ export class Routes {
     }
   }
 
+  /** From now on, tries the replicas of a key in the order of their zones' ranks, the lowest first. */
+  preferZones(ranks: ReadonlyMap<string, number>): void {
+    const rankByPosition = this.nodes.map(({ zone }) => ranks.get(zone) ?? 0);
+    this.#nearestNodes = this.nodes.filter((_, position) => rankByPosition[position] === 0);
+    this.#nearestFirst =
+      this.#nearestNodes.length === this.nodes.length
+        ? this.#preferenceLists
+        : sortPreferenceLists(this.#preferenceLists, this.replicas, (position) => rankByPosition[position] ?? 0);
+  }
+
   /**
    * Picks a connection for a request's target, moving on by one replica per failed attempt; undefined if none is up.
    */
   pickLinkForTarget(target: Target, attempts: number): Link | undefined {
     switch (target.kind) {
-      case 'any':
-        return this.pickAnyLink();
+      case 'any': {
+        const near = attempts === 0 ? this.#pickInTurn(this.#nearestNodes) : undefined;
+        return near?.isSilent === false ? near : this.pickAnyLink();
+      }
       case 'node':
         return this.nodes.find(({ number }) => number === target.node)?.pick(0);
       case 'partition':
@@ -98,7 +118,7 @@ export class Routes {
   }
 
   /**
-   * A connection to the first responsive replica of `hash`, starting at index `skip` of the preference list. It falls
+   * A connection to the first responsive replica of `hash`, nearest first, after skipping `skip` of them. It falls
    * back to a silent replica, and then to any node, which forwards the request.
    */
   pick(hash: number, skip: number): Link | undefined {
@@ -112,7 +132,7 @@ export class Routes {
     const first = (partition % this.#partitions) * this.replicas;
     let silent: Link | undefined;
     for (let at = 0; at < this.replicas; at++) {
-      const link = this.nodes[this.#preferenceLists[first + ((at + skip) % this.replicas)] as number]?.pick(hash);
+      const link = this.nodes[this.#nearestFirst[first + ((at + skip) % this.replicas)] as number]?.pick(hash);
       if (link === undefined) continue;
       if (!link.isSilent) return link;
       silent ??= link;
@@ -137,9 +157,13 @@ export class Routes {
 
   /** Picks a connection to any node, round-robin. An unresponsive node is picked only if there is no other. */
   pickAnyLink(): Link | undefined {
+    return this.#pickInTurn(this.nodes);
+  }
+
+  #pickInTurn(nodes: readonly NodeEntry[]): Link | undefined {
     let silent: Link | undefined;
-    for (let at = 0; at < this.nodes.length; at++) {
-      const link = this.nodes[this.#roundRobin++ % this.nodes.length]?.pick(0);
+    for (let at = 0; at < nodes.length; at++) {
+      const link = nodes[this.#roundRobin++ % nodes.length]?.pick(0);
       if (link === undefined) continue;
       if (!link.isSilent) return link;
       silent = link;

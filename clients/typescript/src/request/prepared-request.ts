@@ -88,3 +88,10 @@ function readAcceptorState(bytes: Uint8Array, view: DataView, start: number, end
 
 /** A no-op decoder, for replies that are only an acknowledgement. */
 export function readNothing(): void {}
+
+export const PING: PreparedRequest = {
+  opcode: Opcode.ping,
+  body: new Uint8Array(0),
+  target: { kind: 'any' },
+  read: readNothing,
+};

@@ -12,6 +12,7 @@ public final class ClientBuilder {
   private long timeoutMs;
   private long connectTimeoutMs = 5000;
   private Consistency consistency;
+  private String zone;
   private long token;
   private int maxInFlight = 4096;
   private int maxQueued = 262_144;
@@ -24,6 +25,7 @@ public final class ClientBuilder {
     url = new ConnectionUrl(text);
     timeoutMs = url.timeoutMs;
     consistency = url.consistency;
+    zone = url.zone;
   }
 
   /** How long a call may take, retries included, unless it says otherwise. The default is 2 seconds. */
@@ -41,6 +43,18 @@ public final class ClientBuilder {
   /** The consistency of calls that name none. The default is {@link Consistency#QUORUM}. */
   public ClientBuilder consistency(Consistency level) {
     consistency = Arguments.given("consistency", level);
+    return this;
+  }
+
+  /**
+   * The zone in which this program runs, as in {@code node.zone} of the nodes. Requests go to the replicas there first.
+   * The default is the zone with the shortest measured round trip.
+   */
+  public ClientBuilder zone(String name) {
+    if (Arguments.given("zone", name).isEmpty()) {
+      throw Failures.badArgument("zone must be the name of a zone, as in node.zone, and is empty.");
+    }
+    zone = name;
     return this;
   }
 
@@ -104,7 +118,7 @@ public final class ClientBuilder {
     }
     Tls tls = isTls ? new Tls(sslContext == null ? url.caFile : null, sslContext, serverName) : null;
     return new Engine(new Settings(
-        url.seeds, url.keyId, url.secret, tls, timeoutMs, connectTimeoutMs, consistency, token, maxInFlight, maxQueued,
-        listener, nanoseconds));
+        url.seeds, url.keyId, url.secret, tls, timeoutMs, connectTimeoutMs, consistency, zone, token, maxInFlight,
+        maxQueued, listener, nanoseconds));
   }
 }

@@ -29,6 +29,8 @@ final class ConnectionUrl {
   final List<Address> seeds;
   long timeoutMs = 2000;
   Consistency consistency = Consistency.QUORUM;
+  /** Null where the URL names none. */
+  String zone;
   /** Null where the URL says nothing of TLS. */
   Boolean tls;
   Path caFile;
@@ -80,13 +82,17 @@ final class ConnectionUrl {
             "consistency in the URL must be one of one, quorum, all, serial.");
         consistency = Consistency.valueOf(value.toUpperCase(Locale.ROOT));
       }
+      case "zone" -> {
+        zone = decoded(value, "zone");
+        require(!zone.isEmpty(), "zone in the URL must be the name of a zone, as in node.zone: zone=eu-west-1a.");
+      }
       case "tls" -> {
         require(value.matches("true|false"), "tls in the URL must be true or false.");
         tls = value.equals("true");
       }
       case "ca" -> caFile = path(decoded(value, "ca"));
       default -> throw Failures.badArgument(
-          "The URL has the unknown parameter \"" + name + "\"; known are timeout, consistency, tls and ca.");
+          "The URL has the unknown parameter \"" + name + "\"; known are timeout, consistency, zone, tls and ca.");
     }
   }
 

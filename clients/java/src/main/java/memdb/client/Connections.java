@@ -24,6 +24,7 @@ final class Connections implements Link.Owner {
 
   /** The latest one; null until a node has sent one. */
   Topology topology;
+  final ZoneDistances zones;
   private final Engine engine;
   private final Heartbeat heartbeat;
   private final TopologyRequest request;
@@ -44,6 +45,7 @@ final class Connections implements Link.Owner {
   Connections(Engine engine) {
     this.engine = engine;
     seeds = new SeedSearch(engine, this, engine.settings.seeds());
+    zones = new ZoneDistances(engine, this::openIfSettled);
     heartbeat = new Heartbeat(engine);
     request = new TopologyRequest(engine, this::judge);
     settleTimer = engine.loop.timer(() -> engine.onOpened(null));
@@ -146,6 +148,7 @@ final class Connections implements Link.Owner {
   void onUp(Dialer node) {
     String address = node.address.toString();
     engine.callbacks.tell(listener -> listener.onNodeUp(node.number, address));
+    zones.onUp(node);
     searchIfWanted();
     dialError = null;
     engine.dispatcher.unpark();
@@ -216,10 +219,12 @@ final class Connections implements Link.Owner {
       Dialer node = before != null ? before : new Dialer(engine, number, address);
       if (before == null || !node.address.equals(address)) freshOrMoved.add(node);
       node.address = address;
+      node.zone = topology.nodes().get(place).zone();
       nodes.put(number, node);
     }
     engine.session.epoch = topology.epoch();
     engine.dispatcher.routes = new Routes(placement, List.copyOf(nodes.values()));
+    zones.onRoutes(engine.dispatcher.routes);
     former.values().forEach(Dialer::stop);
     if (known == null || !topology.equals(known.topology)) {
       engine.callbacks.tell(listener -> listener.onTopology(topology));
@@ -261,9 +266,12 @@ final class Connections implements Link.Owner {
     else if (guests.isEmpty()) seeds.start();
   }
 
-  /** The client is open once a node is connected, and each other node is connected or has failed once. */
+  /**
+   * The client is open once a node is connected, each other node is connected or has failed once, and the distances of
+   * their zones are known.
+   */
   private void openIfSettled() {
-    if (!settleTimer.isSet() || up() == 0) return;
+    if (!settleTimer.isSet() || up() == 0 || zones.isMeasuring()) return;
     if (nodes.values().stream().anyMatch(node -> node.up == null && node.failures == 0)) return;
     settleTimer.stop();
     engine.onOpened(null);

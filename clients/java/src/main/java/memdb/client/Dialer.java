@@ -10,6 +10,8 @@ final class Dialer implements Link.Owner {
   final int number;
   /** Where the node listens, by the newest topology. */
   Address address;
+  /** The node's zone, by the newest topology. */
+  String zone;
   /** The connection while it takes requests. */
   Link up;
   /** Consecutive dials that failed. */

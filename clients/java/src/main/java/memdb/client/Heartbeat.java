@@ -9,8 +9,7 @@ import java.util.List;
 final class Heartbeat {
   private static final int BEAT_MS = 1000;
   private static final int SILENT_BEATS_MAX = 5;
-  private static final Request<Void> PING =
-      new Request<>(Wire.PING, Request.Kind.OWN, new byte[0], null, frame -> null);
+  static final Request<Void> PING = new Request<>(Wire.PING, Request.Kind.OWN, new byte[0], null, frame -> null);
 
   /** A connection's activity as of the last beat. */
   static final class Pulse {
@@ -37,6 +36,7 @@ final class Heartbeat {
 
   private void beat() {
     start();
+    engine.connections.zones.onHeartbeat();
     for (Link link : List.copyOf(engine.links)) {
       if (link.peer != null) examine(link, link.pulse);
     }

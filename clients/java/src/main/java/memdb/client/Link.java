@@ -103,6 +103,11 @@ final class Link {
     return state == State.READY && inFlight - held < engine.settings.maxInFlight();
   }
 
+  /** Whether no request is queued or awaited, apart from the long polls of watches. */
+  boolean isIdle() {
+    return inFlight == held && queue.size() == 0;
+  }
+
   long pushedBytes() {
     return transport.pushedBytes();
   }

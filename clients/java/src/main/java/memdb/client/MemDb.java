@@ -312,6 +312,11 @@ public final class MemDb implements AutoCloseable {
     return engine.loop.get(() -> engine.connections.topology);
   }
 
+  /** {@return the zones whose nodes get requests first: the one that was named, or else those that are nearest} */
+  public List<String> nearestZones() {
+    return engine.loop.get(engine.connections.zones::nearest);
+  }
+
   /** {@return totals since the client was made, and its current load} */
   public Statistics statistics() {
     return engine.statistics();

@@ -1,14 +1,19 @@
 package memdb.client;
 
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 
 /** Finds the connection for a request, by one topology. Each method returns null while no node is connected. */
 final class Routes {
   final Topology topology;
   final int replicas;
+  final List<Dialer> nodes;
   private final int hashSeed;
   private final int[] owners;
-  private final List<Dialer> nodes;
+  /** The preference lists with the replicas of nearer zones first. */
+  private final int[] nearestFirst;
   private int turn;
 
   /** {@code nodes} are in the order of the topology. */
@@ -18,6 +23,16 @@ final class Routes {
     replicas = topology.replicas();
     hashSeed = placement.hashSeed();
     owners = placement.owners();
+    nearestFirst = owners.clone();
+  }
+
+  /** From now on, tries the replicas of a key in the order of their zones' ranks, the lowest first. */
+  void preferZones(Map<String, Integer> ranks) {
+    Comparator<Integer> byRank = Comparator.comparing(place -> ranks.get(nodes.get(place).zone));
+    for (int first = 0; first < owners.length; first += replicas) {
+      List<Integer> sorted = Arrays.stream(owners, first, first + replicas).boxed().sorted(byRank).toList();
+      for (int at = 0; at < replicas; at++) nearestFirst[first + at] = sorted.get(at);
+    }
   }
 
   int hashOf(byte[] name, boolean isCounter) {
@@ -53,13 +68,13 @@ final class Routes {
   }
 
   /**
-   * The first responsive replica, starting at index {@code skip} of the preference list. It falls back to a silent
+   * The first responsive replica, nearest first, after skipping {@code skip} of them. It falls back to a silent
    * replica, and then to any node, which forwards the request.
    */
   private Link owner(int partition, int skip) {
     Link silent = null;
     for (int at = 0; at < replicas; at++) {
-      Link link = nodes.get(owners[partition * replicas + (at + skip) % replicas]).up;
+      Link link = nodes.get(nearestFirst[partition * replicas + (at + skip) % replicas]).up;
       if (link != null && !link.isSilent) return link;
       if (silent == null) silent = link;
     }

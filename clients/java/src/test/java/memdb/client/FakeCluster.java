@@ -40,10 +40,12 @@ final class FakeCluster {
     List<FakeNode> members = List.copyOf(nodes);
     List<byte[]> addresses = members.stream()
         .map(node -> Objects.requireNonNullElse(node.advertised, node.address()).getBytes(US_ASCII)).toList();
-    BodyWriter body = new BodyWriter(32 + addresses.stream().mapToInt(address -> 32 + address.length).sum())
+    int zoneBytes = members.stream().mapToInt(node -> node.zone.length()).sum();
+    BodyWriter body = new BodyWriter(32 + zoneBytes + addresses.stream().mapToInt(address -> 32 + address.length).sum())
         .u32(epoch).u64(id).u64(founding).zeros(4).u32(1).u16(members.size()).u16(members.size());
     for (int at = 0; at < members.size(); at++) {
-      body.u16(members.get(at).number).zeros(20).u16(addresses.get(at).length).bytes(addresses.get(at)).zeros(6);
+      body.u16(members.get(at).number).zeros(20).u16(addresses.get(at).length).bytes(addresses.get(at)).zeros(2);
+      body.u16(members.get(at).zone.length()).bytes(members.get(at).zone.getBytes(US_ASCII)).zeros(2);
     }
     for (FakeNode node : members) body.u16(node.number);
     return body.finish();

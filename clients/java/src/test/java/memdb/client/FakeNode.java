@@ -24,6 +24,9 @@ final class FakeNode {
   volatile byte[] secret = SECRET;
   /** It answers no pings, and reads on. */
   volatile boolean isMute;
+  /** It hands pings to the test too. */
+  volatile boolean holdsPings;
+  volatile String zone = "";
   /** Each request for data takes a permit before the next one is read. */
   volatile Semaphore reads = new Semaphore(Integer.MAX_VALUE);
   /** What the topology names instead of its address, unless it is null. */
@@ -120,7 +123,7 @@ final class FakeNode {
       byte[] body = frame.body().bytes(frame.body().remaining());
       Asked asked = new Asked(this, socket, frame.opcode(), frame.correlation(), frame.counter(), body);
       if (frame.opcode() == Wire.TOPOLOGY) asked.reply(0, cluster.topology());
-      else if (frame.opcode() != Wire.PING) {
+      else if (frame.opcode() != Wire.PING || holdsPings) {
         cluster.requests.add(asked);
         reads.acquireUninterruptibly();
       } else if (!isMute) asked.reply(0, body);
