@@ -7,6 +7,7 @@ import { RedisServer, type RedisServerOptions } from '../../src/redis/endpoint/r
 import { SimCluster } from '../harness/simulator/world/sim-cluster.js';
 import { SimSession } from '../harness/simulator/world/sim-session.js';
 import { SimWorld } from '../harness/simulator/world/sim-world.js';
+import { SimZones } from '../harness/simulator/world/sim-zones.js';
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8');
 
@@ -18,7 +19,9 @@ function namesIn(text: string): string[] {
 
 /** All metrics that a node of a three-node cluster registers after serving and refusing requests. */
 function exported(): Set<string> {
-  const cluster = new SimCluster(new SimWorld(1), {
+  const world = new SimWorld(1);
+  world.network.divideInto(new SimZones([1, 1, 1]));
+  const cluster = new SimCluster(world, {
     nodes: 3,
     eviction: 'lru',
     memoryBytesMax: 64 * 2 ** 20,

@@ -19,6 +19,7 @@ import { STORAGE_MUTANTS } from './mutants-storage.js';
 import { UPKEEP_MUTANTS } from './mutants-upkeep.js';
 import { WATCH_MUTANTS } from './mutants-watch.js';
 import { WRITE_MUTANTS } from './mutants-writes.js';
+import { ZONE_MUTANTS } from './mutants-zones.js';
 
 /** A text replacement in the compiled code. */
 export interface Edit {
@@ -63,6 +64,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SENTINEL_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...ATOMIC_MUTANTS,
+  ...ZONE_MUTANTS,
 ];
 
 export function mutantOf(name: string): Mutant {

@@ -54,6 +54,8 @@ export interface Profile extends ClientMix {
   readonly moveMs: number;
   /** The nodes have Sentinel on, and clients follow it. */
   readonly sentinel?: boolean;
+  /** The round trips between three zones, over which nodes and clients are spread; undefined: there is one zone. */
+  readonly zoneRoundTripsMs?: readonly [number, number, number];
   /** Number of programs that follow the change feed, and the nodes' limits for it; undefined: none. */
   readonly watch?: { readonly programs: number; readonly limits: WatchLimits };
 }
@@ -275,6 +277,18 @@ const WATCHED: readonly string[] = [
   ...['purge', 'sediment', 'lru', 'rot', 'counters', 'upgrades', 'epochs', 'moves', 'moves'],
   ...['serial', 'serial-detours', 'serial-expiry', 'serial-moves', 'short-lived', 'quick-purges'],
 ];
+
+/** Spreads a load over three zones, which are equally or unequally far apart. It runs longer, as each call does. */
+function inZones(profile: Profile, random: SimRandom): Profile {
+  const zoneRoundTripsMs = random.pick<readonly [number, number, number]>([
+    [40, 40, 40],
+    [40, 40, 40],
+    [8, 8, 8],
+    [2, 60, 60],
+    [15, 40, 70],
+  ]);
+  return { ...profile, zoneRoundTripsMs, loadMs: 2 * profile.loadMs, faultMs: 2 * profile.faultMs };
+}
 
 /** Workloads by name: `npm run sim -- --workload NAME`. */
 export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
@@ -590,6 +604,33 @@ export const PROFILES: Readonly<Record<string, ProfileMaker>> = {
     sparesAreProcesses: true,
     partitions: 16,
   }),
+  /** Plain keys and counters in three zones with long links. */
+  zones: (random) =>
+    inZones(
+      PROFILES[random.pick(['default', 'hot', 'hot', 'client', 'slow', 'counters', 'moves', 'quick-purges', 'watch'])](
+        random,
+      ),
+      random,
+    ),
+  /** Serial keys in three zones. Few clients leave a key idle, or to one zone, so that it moves between the zones. */
+  'serial-zones': (random) => {
+    const names = [
+      'serial',
+      'serial-expiry',
+      'serial-moves',
+      'short-lived',
+      'redis',
+      'redis-moves',
+      'collections',
+      'atomic',
+    ];
+    const profile = PROFILES[random.pick(names)](random);
+    const nodes = profile.moveMs === 0 ? random.pick([3, 5, 6]) : profile.nodes;
+    const silenceMs = random.pick([0, 1500]);
+    // Clients of collections wait for each answer, so long links leave them little time for silences.
+    const pace = profile.collections === undefined ? { silenceMs } : { loadMs: 1.5 * profile.loadMs };
+    return inZones({ ...profile, nodes, ...pace }, random);
+  },
   /** Any load, while programs watch, stop, and resume from their tokens. */
   watch: (random) => watched(PROFILES[random.pick(WATCHED)](random), random),
   /** Cut links and few writes per key. Otherwise the other replicas' logs would hide a change that one log omits. */
@@ -632,6 +673,7 @@ const VARIANTS: Readonly<Record<string, readonly string[]>> = {
   'serial-detours': ['serial-detours', 'collections'],
   backup: ['backup', 'backup', 'backup-collections'],
   counters: ['collections', 'redis-collections', 'counters', 'counters'],
+  large: ['large', 'zones', 'serial-zones'],
   default: ['default', 'default', 'default', 'default', 'default', 'redis', 'redis-moves', 'redis-cuts'],
 };
 
@@ -698,6 +740,8 @@ export const MUST_RISE: Readonly<Record<string, readonly string[]>> = {
     'entries_followed',
     'keys_seen_expiring',
   ],
+  zones: ['writes_restamped_total', 'cross_zone_bytes_total from=a to=b'],
+  'serial-zones': ['serial_operations_total', 'cross_zone_bytes_total from=a to=b'],
   watch: ['watch_reads_total', 'watch_gaps_total'],
   'watch-cuts': ['watch_reads_total'],
   'watch-purge': ['watch_gaps_total', 'audit_purged_total', 'compaction_groups_total'],

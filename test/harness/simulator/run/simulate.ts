@@ -31,6 +31,7 @@ import { LateEpochs } from '../faults/late-epochs.js';
 import { OlderNodes } from '../faults/older-nodes.js';
 import { SimCluster } from '../world/sim-cluster.js';
 import { SimWorld } from '../world/sim-world.js';
+import { SimZones } from '../world/sim-zones.js';
 import { Activity } from './activity.js';
 import { MUST_RISE, PROFILES, type Profile, profileNameOf } from './profiles.js';
 import { simulateAtomicClocks } from './simulate-atomic-clocks.js';
@@ -209,6 +210,7 @@ class Run {
     const maker = PROFILES[workload];
     if (maker === undefined) throw new Error(`no workload ${workload}: ${Object.keys(PROFILES).join(', ')}`);
     const profile = maker(random);
+    if (profile.zoneRoundTripsMs !== undefined) world.network.divideInto(new SimZones(profile.zoneRoundTripsMs));
     this.#world = world;
     this.#broken = broken;
     this.#journal = journal;

@@ -310,7 +310,7 @@ export class SimCluster {
         listen: { host, port: SIM_PORT },
         advertise: { host: advertised, port: SIM_PORT },
         http: undefined,
-        zone: '',
+        zone: this.world.network.zones?.zoneOf(name) ?? '',
         host: name,
         weight: 1,
       },

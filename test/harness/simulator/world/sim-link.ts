@@ -56,6 +56,8 @@ export class SimLink {
   readonly #faults: SimFaultCounters;
   readonly #baseMs: number;
   readonly #waiting: SimEvent[] = [];
+  /** The further delay of each message if the ends are in different zones. */
+  zoneDelayMs: () => number = () => 0;
   #cut = false;
   /** Bytes per millisecond while the link is clogged (0: it is not), and the time when its queue will be empty. */
   #clogRate = 0;
@@ -89,6 +91,7 @@ export class SimLink {
     if (this.#detourMs > 0 && bytes > 0) this.#faults.bump('bytes-delayed', bytes);
     let latencyMs =
       this.#detourMs + this.#queueMs(bytes) + this.#baseMs + this.#random.exponential(this.#behaviour.jitterMs);
+    latencyMs += this.zoneDelayMs();
     if (this.#random.chance(this.#behaviour.spikeChance)) {
       this.#faults.bump('latency-spike');
       latencyMs += this.#behaviour.spikeMs;

@@ -8,10 +8,13 @@ import { SimPipe } from './sim-pipe.js';
 import type { SimRandom } from './sim-random.js';
 import type { SimScheduler } from './sim-scheduler.js';
 import type { SimTrace } from './sim-trace.js';
+import type { SimZones } from './sim-zones.js';
 
 /** As in the real transport: the free space in front of received bytes, and the largest delivery. */
 const HEADROOM_BYTES_MAX = 64 * 1024;
 const CHUNK_BYTES_MAX = 256 * 1024;
+/** A kernel widens its window until a long link is filled. */
+const WINDOW_BYTES_WITH_ZONES = 4 * 1024 * 1024;
 const EPHEMERAL_PORT_FIRST = 40_000;
 /** Overwrites the receive buffer after each delivery, to expose code that keeps a reference to it. */
 const STALE = 0xa5;
@@ -29,6 +32,8 @@ export class SimNetwork {
   readonly trace: SimTrace;
   readonly random: SimRandom;
   readonly faults: SimFaultCounters;
+  /** Undefined while all machines are in one zone. */
+  zones: SimZones | undefined;
   readonly #links: Map<string, SimLink> = new Map();
   readonly #listening: Map<string, SimListening> = new Map();
   /** By address: the node that listened there last. Dials to the address travel over the link to that node. */
@@ -46,11 +51,18 @@ export class SimNetwork {
     this.faults = faults;
   }
 
+  /** Puts the machines into zones. Call before any of them starts; nodes then have their zone as `node.zone`. */
+  divideInto(zones: SimZones): void {
+    this.zones = zones;
+    this.behaviour.windowBytes = WINDOW_BYTES_WITH_ZONES;
+  }
+
   link(from: string, to: string): SimLink {
     const key = `${from}>${to}`;
     let link = this.#links.get(key);
     if (link === undefined) {
       link = new SimLink(from, to, this.scheduler, this.random.fork(key), this.behaviour, this.faults);
+      if (this.zones !== undefined) link.zoneDelayMs = this.zones.delayBetween(from, to);
       if (this.#down.has(to)) link.setDown(true);
       this.#links.set(key, link);
     }
