@@ -100,8 +100,12 @@ test('after a scale-down without a handover, status and shrink say how to undo i
   t.deepEqual(lostKeys(), []);
 });
 
-test('outside Kubernetes, shrink points to leave', async (t) => {
-  const { memdb } = running({ nodes: 3 }, false);
+test('outside Kubernetes, status says that nodes were stopped without a handover, and shrink points to leave', async (t) => {
+  const { cluster, memdb } = running({ nodes: 5 }, false);
+  cluster.crash('n3');
+  t.notRegex((await memdb('status')).text, /was stopped/);
+  cluster.shutDown('n5');
+  t.regex((await memdb('status')).text, /\nnode 5 \(n5:10000\) was stopped .*: start it again, .* memdb leave NODE/);
   const { code, text } = await memdb('shrink', '3', '--yes');
   t.is(code, 1);
   t.regex(text, /no node advertises the name of a pod .* memdb leave NODE/);

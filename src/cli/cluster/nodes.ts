@@ -25,6 +25,8 @@ export interface NodeReport {
   readonly lagRecords: number;
   /** The members that this node cannot reach. */
   readonly missing: readonly number[];
+  /** The members that told this node that they were stopping, as on SIGTERM. */
+  readonly stopped: readonly number[];
   readonly limits: readonly LimitReport[];
   readonly transfer: TransferProgress;
   /** Reconfigurations that were requested at this node and have not begun. */
@@ -91,6 +93,7 @@ function parseNodeStatus(status: Readonly<Record<string, unknown>>): NodeReport 
     lagRecords: Math.max(0, ...members.map(({ lagRecords }) => numberOrZero(lagRecords))),
     waiting: Array.isArray(status.waiting) ? (status.waiting as ClusterChange[]) : [],
     missing: members.filter(({ reachable }) => reachable === false).map(({ number }) => numberOrZero(number)),
+    stopped: members.filter(({ state }) => state === 'left').map(({ number }) => numberOrZero(number)),
     limits: Array.isArray(status.limits) ? (status.limits as LimitReport[]) : [],
     transfer: {
       partitions: numberOrZero(transfer.partitions),

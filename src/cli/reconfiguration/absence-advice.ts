@@ -1,5 +1,5 @@
 import type { ClusterTopology } from '@memdb/client';
-import { lostMajorityText } from '../../model/away-text.js';
+import { formatNodeList, lostMajorityText } from '../../model/away-text.js';
 import type { NodeReports } from '../cluster/nodes.js';
 import { podCountOf, podNamesFrom, type StatefulSet, scaleCommand, statefulSetsOf } from './stateful-set.js';
 
@@ -7,8 +7,14 @@ import { podCountOf, podNamesFrom, type StatefulSet, scaleCommand, statefulSetsO
 export function absenceAdvice({ nodes }: ClusterTopology, reports: NodeReports): string[] {
   const isAway = (node: number): boolean => reports.get(node) === undefined;
   const scaledDown = statefulSetsOf(nodes).flatMap((set) => scaledDownText(set, isAway) ?? []);
+  const stopped = nodes.filter(
+    ({ number }) => isAway(number) && [...reports.values()].some((report) => report?.stopped.includes(number)),
+  );
   const lost = lostMajorityText(nodes, isAway);
-  return lost === undefined ? scaledDown : [...scaledDown, lost];
+  return [
+    ...(scaledDown.length > 0 || stopped.length === 0 ? scaledDown : [stoppedText(stopped)]),
+    ...(lost === undefined ? [] : [lost]),
+  ];
 }
 
 /** Kubernetes scales a StatefulSet down by deleting its last pods. The cluster cannot tell that from their restart. */
@@ -23,4 +29,12 @@ function scaledDownText(set: StatefulSet, isAway: (node: number) => boolean): st
     `Keep the volumes, and undo it: ${scaleCommand(set, before)}. ` +
     `Then shrink with helm upgrade, or run memdb shrink ${now} before you scale down`
   );
+}
+
+function stoppedText(nodes: ClusterTopology['nodes']): string {
+  const [was, its, again] =
+    nodes.length === 1
+      ? ['was', 'its', 'it again, with its data directory']
+      : ['were', 'their', 'them again, with their data directories'];
+  return `${formatNodeList(nodes)} ${was} stopped without having handed over ${its} data: start ${again}. To take a node out for good, run memdb leave NODE while it runs`;
 }
