@@ -1,7 +1,9 @@
-# Three nodes on one machine, reached by programs on it:
+# Three nodes and the manager on one machine, reached by programs on it:
 #
 #   npm run release && docker compose -f etc/docker/compose.yaml up --build
 #   docker compose -f etc/docker/compose.yaml exec node1 cat /etc/memdb/keys.toml     the keys: memdb://ID:SECRET@127.0.0.1:10000
+#
+# The dashboard is at http://127.0.0.1:8080, and takes the secret of the admin key.
 #
 # For clients of Redis, set MEMDB_REDIS_LISTEN=0.0.0.0:10200 before the first command. This prints their URL:
 #
@@ -33,7 +35,7 @@ services:
     entrypoint: [sleep, infinity]
     init: true
     healthcheck: { disable: true }
-    ports: ['127.0.0.1:10000-10002:10000-10002', '127.0.0.1:10200:10200']
+    ports: ['127.0.0.1:10000-10002:10000-10002', '127.0.0.1:10200:10200', '127.0.0.1:8080-8081:8080-8081']
 
   # Makes the keys of this installation, once.
   keys:
@@ -70,5 +72,14 @@ services:
     environment: { <<: *cluster, MEMDB_NODE_LISTEN: '0.0.0.0:10002', MEMDB_NODE_ADVERTISE: '127.0.0.1:10002', MEMDB_NODE_HTTP: '127.0.0.1:10102', MEMDB_NODE_HOST: node3 }
     healthcheck: { disable: true }
     volumes: ['keys:/etc/memdb:ro', 'node3:/var/lib/memdb']
+
+  # Dashboard, REST API and data over HTTP on 8080, gRPC on 8081.
+  manager:
+    <<: *node
+    command: [manager]
+    environment: { <<: *cluster, MEMDB_MANAGER_LISTEN: '0.0.0.0:8080', MEMDB_MANAGER_GRPC_LISTEN: '0.0.0.0:8081' }
+    healthcheck:
+      test: [CMD, node, -e, "fetch('http://127.0.0.1:8080/readyz').then((r) => process.exit(r.ok ? 0 : 1), () => process.exit(1))"]
+    volumes: ['keys:/etc/memdb:ro']
 
 volumes: { keys: {}, node1: {}, node2: {}, node3: {} }

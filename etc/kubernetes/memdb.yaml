@@ -1,18 +1,55 @@
-# Three nodes on three machines, in different zones where there are any.
+# Three nodes on three machines and the manager, for any namespace. docs/kubernetes.md says how to connect.
+# `npm run manifest` renders this file from the chart in etc/helm/memdb.
+#
+# Put in your image for registry.example/memdb, then:
 #
 #   (umask 077; for role in node client admin; do memdb keygen --role $role; done > keys.toml)
 #   kubectl create secret generic memdb-keys --from-file=keys.toml
 #   kubectl apply -f etc/kubernetes/memdb.yaml
 #
-# Programs in the cluster connect to memdb://ID:SECRET@memdb-0.memdb:10000,memdb-1.memdb:10000,memdb-2.memdb:10000.
+# Before you lower the StatefulSet's `replicas` to N, let the last pods hand over their data:
 #
-# Clients of Redis need what is commented out below: a setting, and a service that leads them to a node that is ready. This prints
-# their URL: memdb redis-url --keys keys.toml --address memdb-redis:6379
+#   kubectl exec memdb-0 -- memdb shrink N --yes
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: memdb
+  labels:
+    app: memdb
+    app.kubernetes.io/name: memdb
+    app.kubernetes.io/instance: "memdb"
+    app.kubernetes.io/component: node
+spec:
+  # A majority of the replicas of each key stays.
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: memdb }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: memdb-manager
+  labels:
+    app: memdb-manager
+    app.kubernetes.io/name: memdb
+    app.kubernetes.io/instance: "memdb"
+    app.kubernetes.io/component: manager
+spec:
+  selector: { app: memdb-manager }
+  ports:
+    - { name: http, port: 8080 }
+    - { name: grpc, port: 8081 }
+---
 apiVersion: v1
 kind: Service
 metadata:
   name: memdb
-  labels: { app: memdb }
+  labels:
+    app: memdb
+    app.kubernetes.io/name: memdb
+    app.kubernetes.io/instance: "memdb"
+    app.kubernetes.io/component: node
 spec:
   clusterIP: None
   # Nodes find each other before they serve.
@@ -22,30 +59,121 @@ spec:
     - { name: memdb, port: 10000 }
     - { name: http, port: 10100 }
 ---
-# apiVersion: v1
-# kind: Service
-# metadata:
-#   name: memdb-redis
-#   labels: { app: memdb }
-# spec:
-#   selector: { app: memdb }
-#   ports:
-#     - { name: redis, port: 6379 }
-# ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
+apiVersion: v1
+kind: Service
 metadata:
-  name: memdb
+  name: memdb-redis
+  labels:
+    app: memdb
+    app.kubernetes.io/name: memdb
+    app.kubernetes.io/instance: "memdb"
+    app.kubernetes.io/component: node
 spec:
-  # A majority of the replicas of each key stays.
-  maxUnavailable: 1
+  selector: { app: memdb }
+  ports:
+    - { name: redis, port: 6379 }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: memdb-sentinel
+  labels:
+    app: memdb
+    app.kubernetes.io/name: memdb
+    app.kubernetes.io/instance: "memdb"
+    app.kubernetes.io/component: node
+spec:
+  selector: { app: memdb }
+  ports:
+    - { name: sentinel, port: 26379 }
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: memdb-manager
+  labels:
+    app: memdb-manager
+    app.kubernetes.io/name: memdb
+    app.kubernetes.io/instance: "memdb"
+    app.kubernetes.io/component: manager
+spec:
+  replicas: 1
   selector:
-    matchLabels: { app: memdb }
+    matchLabels: { app: memdb-manager }
+  template:
+    metadata:
+      labels:
+        app: memdb-manager
+        app.kubernetes.io/component: manager
+        app.kubernetes.io/instance: memdb
+        app.kubernetes.io/name: memdb
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
+      volumes:
+        - name: keys
+          secret:
+            secretName: "memdb-keys"
+            items: [{ key: keys.toml, path: keys.toml }]
+            defaultMode: 256 # 0400
+      terminationGracePeriodSeconds: 40
+      containers:
+        - name: manager
+          image: "registry.example/memdb:0.3.0"
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          args: [manager]
+          ports:
+            - { name: http, containerPort: 8080 }
+            - { name: grpc, containerPort: 8081 }
+          env:
+            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: MEMDB_CLUSTER_SEEDS, value: "memdb-0.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-1.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-2.memdb.$(NAMESPACE).svc.cluster.local:10000" }
+            - { name: MEMDB_CLUSTER_FOUNDERS, value: "3" }
+            - { name: MEMDB_AUTH_KEYS_FILE, value: /etc/memdb-keys/keys.toml }
+            - { name: MEMDB_MANAGER_LISTEN, value: "0.0.0.0:8080" }
+            - { name: MEMDB_MANAGER_GRPC_LISTEN, value: "0.0.0.0:8081" }
+          livenessProbe:
+            httpGet: { path: /livez, port: http, scheme: HTTP }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: http, scheme: HTTP }
+            periodSeconds: 5
+            timeoutSeconds: 5
+          lifecycle:
+            preStop:
+              exec: { command: [sleep, "5"] }
+          resources:
+            requests:
+              cpu: 100m
+              memory: 256Mi
+          volumeMounts:
+            - { name: keys, mountPath: /etc/memdb-keys, readOnly: true }
 ---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: memdb
+  labels:
+    app: memdb
+    app.kubernetes.io/name: memdb
+    app.kubernetes.io/instance: "memdb"
+    app.kubernetes.io/component: node
 spec:
   serviceName: memdb
   replicas: 3
@@ -55,10 +183,29 @@ spec:
     matchLabels: { app: memdb }
   template:
     metadata:
-      labels: { app: memdb }
+      labels:
+        app: memdb
+        app.kubernetes.io/component: node
+        app.kubernetes.io/instance: memdb
+        app.kubernetes.io/name: memdb
     spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 10001
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 10001
+        runAsNonRoot: true
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
+      volumes:
+        - name: keys
+          secret:
+            secretName: "memdb-keys"
+            items: [{ key: keys.toml, path: keys.toml }]
+            defaultMode: 256 # 0400
       terminationGracePeriodSeconds: 30
-      securityContext: { runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch }
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -67,57 +214,92 @@ spec:
                 matchLabels: { app: memdb }
       topologySpreadConstraints:
         - maxSkew: 1
-          topologyKey: topology.kubernetes.io/zone
+          topologyKey: "topology.kubernetes.io/zone"
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: { app: memdb }
+      initContainers:
+        # This runs once in each new pod, and not when the node's container restarts. So a pod that has left stays out
+        # until it is scaled away, and joins as a new node when it is scaled up again.
+        - name: clear-if-left
+          image: "registry.example/memdb:0.3.0"
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          args: [server, --clear-if-left]
+          resources:
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: "1"
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/memdb }
       containers:
         - name: memdb
-          image: registry.example/memdb:0.3.0 # yours: the Dockerfile is in etc/docker
+          image: "registry.example/memdb:0.3.0"
           imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
+            readOnlyRootFilesystem: true
+          args: [server]
           ports:
             - { name: memdb, containerPort: 10000 }
             - { name: http, containerPort: 10100 }
+            - { name: redis, containerPort: 6379 }
+            - { name: sentinel, containerPort: 26379 }
           env:
-            - name: POD
-              valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            - { name: MEMDB_NODE_LISTEN, value: '0.0.0.0:10000' }
-            - { name: MEMDB_NODE_ADVERTISE, value: '$(POD).memdb:10000' }
-            - { name: MEMDB_NODE_HTTP, value: '0.0.0.0:10100' }
-            - { name: MEMDB_NODE_HOST, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
-            - { name: MEMDB_CLUSTER_SEEDS, value: 'memdb-0.memdb:10000,memdb-1.memdb:10000,memdb-2.memdb:10000' }
-            - { name: MEMDB_CLUSTER_FOUNDERS, value: '3' }
+            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: MEMDB_CLUSTER_SEEDS, value: "memdb-0.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-1.memdb.$(NAMESPACE).svc.cluster.local:10000,memdb-2.memdb.$(NAMESPACE).svc.cluster.local:10000" }
+            - { name: MEMDB_CLUSTER_FOUNDERS, value: "3" }
             - { name: MEMDB_AUTH_KEYS_FILE, value: /etc/memdb-keys/keys.toml }
-            # At most two thirds of what the memory limit below leaves beyond 128 MiB. Change them together.
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: MEMDB_NODE_LISTEN, value: "0.0.0.0:10000" }
+            - { name: MEMDB_NODE_ADVERTISE, value: "$(POD).memdb.$(NAMESPACE).svc.cluster.local:10000" }
+            - { name: MEMDB_NODE_HTTP, value: "0.0.0.0:10100" }
+            - { name: MEMDB_NODE_ZONE, valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } } }
+            - { name: MEMDB_NODE_HOST, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: MEMDB_NODE_PROCESSES, value: "1" }
+            - { name: MEMDB_REDIS_LISTEN, value: "0.0.0.0:6379" }
+            - { name: MEMDB_REDIS_SENTINEL_LISTEN, value: "0.0.0.0:26379" }
+            # Two thirds of what the memory limit leaves beyond 128 MiB for each process.
             - { name: MEMDB_STORAGE_MAX_MEMORY, value: 1280MiB }
-            # - { name: MEMDB_REDIS_LISTEN, value: '0.0.0.0:6379' }
-          livenessProbe:
-            httpGet: { path: /livez, port: http }
-            periodSeconds: 10
-            failureThreshold: 6
           # Reading the log takes as long as there is data.
           startupProbe:
-            httpGet: { path: /livez, port: http }
+            httpGet: { path: /livez, port: http, scheme: HTTP }
             periodSeconds: 5
+            timeoutSeconds: 5
             failureThreshold: 360
+          livenessProbe:
+            httpGet: { path: /livez, port: http, scheme: HTTP }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: http }
+            httpGet: { path: /readyz, port: http, scheme: HTTP }
+            initialDelaySeconds: 30
             periodSeconds: 5
+            timeoutSeconds: 5
+          lifecycle:
+            preStop:
+              exec: { command: [sleep, "5"] }
           resources:
-            requests: { cpu: '1', memory: 2Gi }
-            limits: { memory: 2Gi }
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: { drop: [ALL] }
+            limits:
+              memory: 2Gi
+            requests:
+              cpu: "1"
           volumeMounts:
             - { name: data, mountPath: /var/lib/memdb }
             - { name: keys, mountPath: /etc/memdb-keys, readOnly: true }
-      volumes:
-        - name: keys
-          secret: { secretName: memdb-keys, defaultMode: 0400 }
+  # The volume of a pod that is scaled away stays, so that a scale-down without a handover can be undone.
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:
         accessModes: [ReadWriteOnce]
-        resources: { requests: { storage: 10Gi } }
+        resources: { requests: { storage: "10Gi" } }

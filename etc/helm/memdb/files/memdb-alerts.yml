@@ -1,0 +1,100 @@
+# Alert rules for MemDB: the metrics are explained in docs/metrics.md. Each node is judged by what it says itself, so that one
+# Prometheus can watch several clusters.
+groups:
+  - name: memdb
+    rules:
+      - alert: MemDbNodeDown
+        expr: up{job="memdb"} == 0 or memdb_ready == 0 or memdb_process_up == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} does not serve" }
+      - alert: MemDbQuorumLost
+        expr: memdb_partitions_without_quorum > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} reaches no majority of the replicas of {{ $value }} partitions: reads and writes at quorum fail there" }
+      - alert: MemDbWritesRefused
+        expr: sum without (operation, outcome) (increase(memdb_operations_failed_total{code=~"storage-full|memory-full"}[5m])) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} refuses writes: {{ $labels.code }}" }
+      - alert: MemDbLimitReached
+        expr: memdb_limit_state == 2
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "{{ $labels.instance }} has reached its limit {{ $labels.limit }}: memdb status says what to do" }
+      # The disk and max_memory have rules of their own, which also work for versions without memdb_limit_state.
+      - alert: MemDbLimitNear
+        expr: memdb_limit_used_ratio and memdb_limit_state{limit!~"disk|max_memory"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its limit {{ $labels.limit }}" }
+      - alert: MemDbDiskFilling
+        expr: memdb_disk_free_bytes < clamp_min(0.2 * memdb_log_disk_bytes, 1e9)
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "the disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left" }
+      - alert: MemDbMemoryFilling
+        expr: (memdb_record_bytes{use="live"} + ignoring (use) memdb_index_bytes) / memdb_memory_max_bytes > 0.8 unless memdb_eviction_ceiling_bytes
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "the data of {{ $labels.instance }} takes {{ $value | humanizePercentage }} of storage.max_memory, and nothing is evicted" }
+      - alert: MemDbPurgeBlocked
+        expr: memdb_purge_blocked_full_in_seconds >= 0 < 6 * 3600
+        for: 1m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} cannot purge deleted keys, and its memory is full in {{ $value | humanizeDuration }}: bring back or remove the member that is away" }
+      - alert: MemDbMemberUnreachable
+        expr: memdb_members_unreachable > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} does not reach {{ $value }} members" }
+      - alert: MemDbEpochsDiffer
+        expr: memdb_epochs_behind > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} is {{ $value }} epochs behind other nodes" }
+      - alert: MemDbManagerDown
+        expr: up{job="memdb-manager"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations: { summary: "the manager {{ $labels.instance }} does not answer" }
+      - alert: MemDbReplicationLag
+        expr: memdb_replication_lag_records > 100000
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} is {{ $value }} records ahead of its slowest peer" }
+      - alert: MemDbOperationsFail
+        expr: sum without (operation, code, outcome) (rate(memdb_operations_failed_total[5m])) > 0.01 * sum without (operation, consistency) (rate(memdb_operations_total[5m]))
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "more than one request in a hundred fails at {{ $labels.instance }}" }
+      - alert: MemDbPeerLeftBehind
+        expr: memdb_peer_stream_live == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: "node {{ $labels.peer }} does not get what {{ $labels.instance }} writes" }
+      - alert: MemDbSlowSync
+        expr: histogram_quantile(0.99, rate(memdb_log_sync_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations: { summary: "one sync in a hundred takes more than 100 ms on {{ $labels.instance }}" }
+      - alert: MemDbEventLoopBusy
+        expr: memdb_event_loop_delay_max_seconds > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} keeps events waiting for {{ $value }} s" }
+      - alert: MemDbDamagedFiles
+        expr: sum without (where) (memdb_scrub_corrupt_total) > 0
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} found {{ $value }} damaged files and replaced them: look at its disk" }
+      - alert: MemDbAuthenticationFailures
+        expr: rate(memdb_authentication_failures_total[5m]) > 1
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "somebody tries keys at {{ $labels.instance }}" }
+      - alert: MemDbCertificateExpires
+        expr: memdb_tls_certificate_expires_seconds < 14 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations: { summary: "the certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}" }

@@ -1,0 +1,131 @@
+{{- $name := include "memdb.name" . -}}
+{{- $scheme := include "memdb.nodeScheme" . -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "memdb.labels" (list . "node") | nindent 4 }}
+spec:
+  serviceName: {{ $name }}
+  replicas: {{ .Values.replicas }}
+  # The founders wait for each other.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app: {{ $name }} }
+  template:
+    metadata:
+      {{- include "memdb.podMetadata" (list . "node") | nindent 6 }}
+    spec:
+      {{- include "memdb.podSpec" . | nindent 6 }}
+      terminationGracePeriodSeconds: 30
+      affinity:
+        podAntiAffinity:
+          {{- if eq .Values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app: {{ $name }} }
+          {{- else }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: { app: {{ $name }} }
+          {{- end }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: {{ .Values.zones.label | quote }}
+          whenUnsatisfiable: {{ eq .Values.zones.spread "required" | ternary "DoNotSchedule" "ScheduleAnyway" }}
+          labelSelector:
+            matchLabels: { app: {{ $name }} }
+      initContainers:
+        # This runs once in each new pod, and not when the node's container restarts. So a pod that has left stays out
+        # until it is scaled away, and joins as a new node when it is scaled up again.
+        - name: clear-if-left
+          {{- include "memdb.container" . | nindent 10 }}
+          args: [server, --clear-if-left]
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/memdb }
+      containers:
+        - name: memdb
+          {{- include "memdb.container" . | nindent 10 }}
+          args: [server]
+          ports:
+            - { name: memdb, containerPort: 10000 }
+            - { name: http, containerPort: 10100 }
+            {{- if .Values.redis.enabled }}
+            - { name: redis, containerPort: 6379 }
+            {{- end }}
+            {{- if include "memdb.hasSentinel" . }}
+            - { name: sentinel, containerPort: 26379 }
+            {{- end }}
+          env:
+            {{- include "memdb.clusterEnvironment" . | nindent 12 }}
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: MEMDB_NODE_LISTEN, value: "0.0.0.0:10000" }
+            - { name: MEMDB_NODE_ADVERTISE, value: "$(POD).{{ include "memdb.podDomain" . }}:10000" }
+            - { name: MEMDB_NODE_HTTP, value: "0.0.0.0:10100" }
+            - { name: MEMDB_NODE_ZONE, valueFrom: { fieldRef: { fieldPath: "metadata.labels['{{ .Values.zones.label }}']" } } }
+            {{- /* A node keeps the host that it joined with, but pods move. A pod that shares no machine is its own host. */}}
+            - { name: MEMDB_NODE_HOST, valueFrom: { fieldRef: { fieldPath: {{ eq .Values.antiAffinity "required" | ternary "metadata.name" "spec.nodeName" }} } } }
+            - { name: MEMDB_NODE_PROCESSES, value: "{{ .Values.processes }}" }
+            {{- if .Values.redis.enabled }}
+            - { name: MEMDB_REDIS_LISTEN, value: "0.0.0.0:6379" }
+            {{- end }}
+            {{- if include "memdb.hasSentinel" . }}
+            - { name: MEMDB_REDIS_SENTINEL_LISTEN, value: "0.0.0.0:26379" }
+            {{- end }}
+            {{- if not (hasKey (.Values.config.storage | default dict) "max_memory") }}
+            # Two thirds of what the memory limit leaves beyond 128 MiB for each process.
+            - { name: MEMDB_STORAGE_MAX_MEMORY, value: {{ include "memdb.maxMemory" . }} }
+            {{- end }}
+            {{- with include "memdb.configEnvironment" . | trim }}
+            {{- nindent 12 . }}
+            {{- end }}
+          # Reading the log takes as long as there is data.
+          startupProbe:
+            httpGet: { path: /livez, port: http, scheme: {{ $scheme }} }
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 360
+          livenessProbe:
+            httpGet: { path: /livez, port: http, scheme: {{ $scheme }} }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: http, scheme: {{ $scheme }} }
+            initialDelaySeconds: {{ .Values.readinessDelaySeconds }}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          {{- include "memdb.lifecycle" . | nindent 10 }}
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/memdb }
+            {{- include "memdb.secretMounts" . | nindent 12 }}
+  # The volume of a pod that is scaled away stays, so that a scale-down without a handover can be undone.
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources: { requests: { storage: {{ .Values.persistence.size | quote }} } }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "memdb.labels" (list . "node") | nindent 4 }}
+spec:
+  # A majority of the replicas of each key stays.
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: {{ $name }} }

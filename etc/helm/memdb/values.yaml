@@ -1,0 +1,114 @@
+# The values of the MemDB chart. docs/kubernetes.md of MemDB explains how to install, grow, shrink and upgrade.
+
+image:
+  # Yours: MemDB publishes no image. The Dockerfile is in etc/docker.
+  repository: registry.example/memdb
+  # Empty: the appVersion of the chart.
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+# The name of the StatefulSet, and the beginning of all other names. Empty: the release's name, followed by "-memdb"
+# unless it contains that word.
+fullnameOverride: ""
+clusterDomain: cluster.local
+
+# The number of pods. Lower it only with `helm upgrade`, which lets the last pods hand over their data first.
+replicas: 3
+# Nodes in each pod. A node uses one core.
+processes: 1
+
+resources:
+  requests:
+    cpu: "1"
+  limits:
+    # storage.max_memory follows from this: two thirds of what it leaves beyond 128 MiB for each process.
+    memory: 2Gi
+
+persistence:
+  size: 10Gi
+  # Empty: the default class.
+  storageClass: ""
+
+# Further settings of the nodes and the manager, by section, as in memdb.toml: { storage: { eviction: lru } }
+config: {}
+
+keys:
+  # A secret with the entry keys.toml. Empty: the first installation makes the secret NAME-keys.
+  existingSecret: ""
+
+tls:
+  enabled: false
+  # A secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. Empty: the chart makes the secret NAME-tls
+  # once, with an authority of its own, for ten years.
+  existingSecret: ""
+  # "accepted": also connections without TLS, while a running cluster changes over.
+  plain: refused
+
+# The service NAME-redis, port 6379.
+redis:
+  enabled: true
+
+# The service NAME-sentinel, port 26379. It needs redis.enabled.
+sentinel:
+  enabled: true
+
+# The service NAME-manager: dashboard and HTTP on port 8080, gRPC on 8081.
+manager:
+  enabled: true
+  replicas: 1
+  resources:
+    requests:
+      cpu: 100m
+      memory: 256Mi
+
+# "required": no two pods share a machine. "preferred": they may, as on a cluster of one machine.
+antiAffinity: required
+
+zones:
+  # The label of the pod that names its zone. Kubernetes 1.35 and later copy it from the machine.
+  label: topology.kubernetes.io/zone
+  # "required": a pod waits rather than make the zones uneven. "preferred": it runs where it can.
+  spread: preferred
+
+# A new pod is ready after this time at the earliest, so that the others have its new address before the next pod
+# restarts. It should be as long as the cluster's DNS caches an answer.
+readinessDelaySeconds: 30
+
+# Both need the Prometheus operator.
+monitoring:
+  podMonitor: false
+  alertRules: false
+  # The labels by which your Prometheus selects them.
+  labels: {}
+
+networkPolicy:
+  enabled: false
+  # Who may connect to the nodes and the manager, as `from` of a NetworkPolicy. Default: all pods of this namespace.
+  clients:
+    - podSelector: {}
+  # Who may read the metrics.
+  monitoring:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: monitoring
+
+# These apply to all pods of the chart. The security contexts satisfy the Pod Security Standard "restricted".
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+podLabels: {}

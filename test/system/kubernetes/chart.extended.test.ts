@@ -1,0 +1,157 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { devNull } from 'node:os';
+import { join } from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { CHART, MANIFEST, renderManifest } from '../../../scripts/kubernetes-manifest.js';
+import { parseKeys } from '../../../src/config/key-ring.js';
+import { type LoadedConfig, loadConfig } from '../../../src/config/load-config.js';
+import type { Document } from '../e2e/manager-api.js';
+import { temporaryDirectory } from '../e2e/memdb-process.js';
+import { CONTROL_PLANE_PROGRAMS, ControlPlane, hasPrograms } from './control-plane.js';
+import { environmentOf, objectsIn } from './objects.js';
+
+const MiB = 2 ** 20;
+
+const EVERYTHING = {
+  processes: 2,
+  antiAffinity: 'preferred',
+  zones: { spread: 'required' },
+  tls: { enabled: true },
+  networkPolicy: { enabled: true },
+  persistence: { storageClass: 'fast' },
+  config: {
+    storage: { eviction: 'lru', max_entries: 10_000_000 },
+    manager: { cors_origins: ['https://a.example', 'https://b.example'] },
+  },
+  imagePullSecrets: [{ name: 'registry' }],
+  nodeSelector: { disk: 'ssd' },
+  tolerations: [{ operator: 'Exists' }],
+  podLabels: { team: 'shop' },
+  podAnnotations: { note: 'a: b' },
+};
+const MONITORED = { monitoring: { podMonitor: true, alertRules: true, labels: { release: 'prometheus' } } };
+const LEAST = { replicas: 1, redis: { enabled: false }, manager: { enabled: false }, keys: { existingSecret: 'mine' } };
+
+function valuesFile(t: ExecutionContext, values: object): string {
+  const file = join(temporaryDirectory(t), 'values.json');
+  writeFileSync(file, JSON.stringify(values));
+  return file;
+}
+
+function helm(...words: readonly string[]): string {
+  return execFileSync('helm', [...words, '--kubeconfig', devNull], { encoding: 'utf8', stdio: 'pipe' });
+}
+
+function render(t: ExecutionContext, values: object): Document[] {
+  return objectsIn(helm('template', 'cache', CHART, '--namespace', 'shop', '--values', valuesFile(t, values)));
+}
+
+function ofKind(objects: readonly Document[], kind: string): Document[] {
+  return objects.filter((object) => object.kind === kind);
+}
+
+/** The configuration that the first pod loads. */
+function nodeConfig(objects: readonly Document[], memoryLimitBytes?: number): LoadedConfig {
+  const pod = { metadata: { name: 'cache-memdb-0', namespace: 'shop' }, spec: { nodeName: 'machine' } };
+  const environment = environmentOf(pod, ofKind(objects, 'StatefulSet')[0].spec.template.spec.containers[0]);
+  return loadConfig({ environment, machine: { hostName: pod.metadata.name, memoryLimitBytes } });
+}
+
+test('the chart passes helm lint, and the plain manifest is what it renders', (t) => {
+  if (!hasPrograms(t, ['helm'])) return;
+  for (const values of [{}, LEAST, { ...EVERYTHING, ...MONITORED }])
+    t.regex(helm('lint', '--strict', CHART, '--values', valuesFile(t, values)), / 0 chart\(s\) failed/);
+  t.is(readFileSync(MANIFEST, 'utf8'), renderManifest(), 'run: npm run manifest');
+});
+
+test('max_memory is the most that the memory limit allows without a warning, unless it is set', (t) => {
+  if (!hasPrograms(t, ['helm'])) return;
+  for (const [memory, bytes, processes, fitsMiB] of [
+    ['2Gi', 2048 * MiB, 1, 1280],
+    ['1.5Gi', 1536 * MiB, 2, 853],
+    ['1G', 1e9, 1, 550],
+    [3e9, 3e9, 1, 1822],
+    ['224Mi', 224 * MiB, 1, 64],
+    ['64Gi', 65_536 * MiB, 1, 16_384],
+  ] as const) {
+    const { config, warnings } = nodeConfig(render(t, { processes, resources: { limits: { memory } } }), bytes);
+    t.deepEqual([config.storage.memoryBytesMax / MiB, warnings], [fitsMiB, []], String(memory));
+  }
+  const own = render(t, { resources: { limits: null }, config: { storage: { max_memory: '100MiB' } } });
+  t.is(nodeConfig(own).config.storage.memoryBytesMax, 100 * MiB);
+});
+
+test('values that cannot work are refused with advice', (t) => {
+  if (!hasPrograms(t, ['helm'])) return;
+  for (const [values, message] of [
+    [{ resources: { limits: { memory: '200Mi' } } }, /raise it to 224Mi/],
+    [{ resources: { limits: { memory: '2GB' } } }, /set it to a size such as 2Gi/],
+    [{ resources: { limits: null } }, /or set config\.storage\.max_memory/],
+    [{ config: { cluster: { seeds: ['a:1'] } } }, /config\.cluster\.seeds: the chart sets this itself/],
+    [{ config: { storage: { durability: 'none' } } }, /use "interval"/],
+    [{ fullnameOverride: 'my.db' }, /choose another release name/],
+    [{ replicaCount: 5 }, /replicaCount/],
+    [{ replicas: 0 }, /replicas/],
+  ] as const) {
+    t.throws(() => render(t, values), { message });
+  }
+});
+
+test('settings reach the nodes, and each installation gets keys of its own', (t) => {
+  if (!hasPrograms(t, ['helm'])) return;
+  const { config, warnings } = nodeConfig(render(t, EVERYTHING));
+  t.deepEqual(warnings, []);
+  t.like(config, {
+    node: { advertise: { host: 'cache-memdb-0.cache-memdb.shop.svc.cluster.local' }, host: 'machine', processes: 2 },
+    storage: { eviction: 'lru', entriesMax: 10_000_000 },
+    manager: { corsOrigins: ['https://a.example', 'https://b.example'] },
+  });
+  const rings = [1, 2].map(() => parseKeys('keys.toml', ofKind(render(t, {}), 'Secret')[0].stringData['keys.toml']));
+  const keys = rings.flatMap((ring) => (['node', 'client', 'admin'] as const).flatMap((role) => ring.all(role)));
+  t.is(new Set(keys.map(({ secret }) => String(secret))).size, 6);
+  t.deepEqual(ofKind(render(t, { ...LEAST, tls: { enabled: true, existingSecret: 'mine' } }), 'Secret'), []);
+});
+
+test('the pod monitors name the jobs that the alert rules expect', (t) => {
+  if (!hasPrograms(t, ['helm'])) return;
+  const objects = render(t, { ...MONITORED, tls: { enabled: true, plain: 'accepted' } });
+  const endpoints = ofKind(objects, 'PodMonitor').map(({ spec }) => spec.podMetricsEndpoints[0]);
+  t.deepEqual(
+    endpoints.map(({ scheme, relabelings }) => `${scheme} ${relabelings[0].replacement}`),
+    ['http memdb', 'https memdb-manager'],
+  );
+  t.deepEqual(
+    ofKind(objects, 'PrometheusRule')[0].spec,
+    objectsIn(readFileSync(join(CHART, 'files/memdb-alerts.yml'), 'utf8'))[0],
+  );
+});
+
+test('the network policy admits all pods of the chart to the nodes, and an empty list of clients admits nobody', (t) => {
+  if (!hasPrograms(t, ['helm'])) return;
+  const objects = render(t, { networkPolicy: { enabled: true, clients: [], monitoring: [] } });
+  const [nodes, manager] = ofKind(objects, 'NetworkPolicy').map(({ spec }) => spec.ingress ?? []);
+  t.deepEqual([nodes.length, manager.length], [1, 0]);
+  const apps = objects.flatMap(({ spec }) => spec?.template?.metadata.labels.app ?? []);
+  t.deepEqual(nodes[0].from[0].podSelector.matchExpressions[0].values.sort(), apps.sort());
+});
+
+test('an API server accepts the chart with all options under Pod Security "restricted"', async (t) => {
+  if (!hasPrograms(t, CONTROL_PLANE_PROGRAMS)) return;
+  const plane = await ControlPlane.start(t);
+  await plane.makeRestrictedNamespace('shop');
+  const apply = (values: object): Promise<string> => {
+    const list = valuesFile(t, { apiVersion: 'v1', kind: 'List', items: render(t, values) });
+    return plane.run(
+      'kubectl',
+      'apply',
+      '--namespace=shop',
+      '--dry-run=server',
+      '--validate=strict',
+      '--filename',
+      list,
+    );
+  };
+  for (const values of [LEAST, EVERYTHING]) t.regex(await apply(values), /statefulset\.apps\/cache-memdb created/);
+  await t.throwsAsync(apply({ podSecurityContext: { seccompProfile: null } }), { message: /violate PodSecurity/ });
+});
