@@ -12,7 +12,6 @@ import { encoded, type Words } from '../../test/redis/support/raw-redis.js';
  */
 const SECONDS = Number(process.argv[2] ?? 10);
 const BATCH = 200;
-const BATCHES_IN_TURN = 5;
 const LAST_REPLY = '+PONG\r\n';
 const VALUE = 'v'.repeat(100);
 const SCRIPT = "redis.call('set', KEYS[1], ARGV[1]) return redis.call('strlen', KEYS[1])";
@@ -58,9 +57,9 @@ async function open(port: number, kind: Kind, database: number): Promise<Socket>
 
 async function microsecondsEach(socket: Socket, pipeline: Buffer): Promise<number> {
   const before = process.cpuUsage();
-  for (let batch = 0; batch < BATCHES_IN_TURN; batch++) await send(socket, pipeline);
+  await send(socket, pipeline);
   const { user, system } = process.cpuUsage(before);
-  return (user + system) / (BATCH * BATCHES_IN_TURN);
+  return (user + system) / BATCH;
 }
 
 const median = (values: readonly number[]): number => values.toSorted((a, b) => a - b)[values.length >> 1];

@@ -30,11 +30,10 @@ export class CommandScreen implements CommandsScreen {
   admit(granted: Rights, key: Span, encoded: Span): string | undefined {
     const database = databaseAt(key.view, key.start, key.length);
     const isAtomic = isAtomicDatabase(database);
-    const access = isAtomic ? undefined : accessOfOnlyCommand(encoded);
     const missing = isAtomic
       ? granted.missingDatabase(database)
-      : granted.missingKey(access ?? 'read', key.bytes, key.start, key.length);
-    if (missing !== undefined || access !== undefined) return missing;
+      : granted.missingKey('read', key.bytes, key.start, key.length);
+    if (missing !== undefined || isOneAllowedCommand(granted, isAtomic ? undefined : key, encoded)) return missing;
     const rights = new CommandRights(granted, database, isAtomic ? undefined : key.subarray());
     let isCheckedAtProposer = false;
     for (const words of decodeCommands(encoded)) {
@@ -83,18 +82,23 @@ export class CommandScreen implements CommandsScreen {
 }
 
 /**
- * The right that the commands need to their key, if they are a single one that uses nothing else, such as HSET. That is
- * the usual case, and it is recognized without an allocation. Hot path.
+ * Recognizes the usual case without an allocation: a single command whose only key is its first argument, such as HSET,
+ * with the right to that key. `key` is undefined in an atomic database, where the argument names the key. Hot path.
  */
-function accessOfOnlyCommand({ bytes, view, start, length }: Span): 'read' | 'write' | undefined {
+function isOneAllowedCommand(rights: Rights, key: Span | undefined, { bytes, view, start, length }: Span): boolean {
   const end = start + length;
-  const name = start + 9;
-  if (name > end) return undefined;
+  if (length < 5) return false;
   const words = view.getUint32(start + 1, true);
-  let [at, left] = [start + 5, words];
+  let at = start + 5;
+  let left = words;
   for (; left > 0 && at + 4 <= end; left--) at += 4 + view.getUint32(at, true);
-  if (words === 0 || left !== 0 || at !== end) return undefined;
-  const command = findCommand(bytes, name, view.getUint32(start + 5, true));
-  if (command?.kind !== 'keys' || command.isSentWhole !== true) return undefined;
-  return command.flags.includes('write') ? 'write' : 'read';
+  if (words < 2 || left !== 0 || at !== end) return false;
+  const nameLength = view.getUint32(start + 5, true);
+  const command = findCommand(bytes, start + 9, nameLength);
+  if (command?.kind !== 'keys' || command.usedKeys !== undefined) return false;
+  if (command.keys[0] !== 1 || command.keys[1] !== 1) return false;
+  const access = command.flags.includes('write') ? 'write' : 'read';
+  if (key !== undefined) return access === 'read' || rights.allowsKey(access, key.bytes, key.start, key.length);
+  const first = start + 9 + nameLength;
+  return rights.allowsName(access, bytes, first + 4, view.getUint32(first, true));
 }

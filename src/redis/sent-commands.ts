@@ -1,4 +1,5 @@
-import { byteText, type CommandWords, textBytes } from '@memdb/protocol';
+import { createHash } from 'node:crypto';
+import { type CommandWords, ownCopy, textBytes } from '@memdb/protocol';
 import { Rights } from '../model/rights.js';
 import type { Span } from '../model/span.js';
 import type { Arguments } from './commands/arguments.js';
@@ -7,7 +8,7 @@ import { MEMBERS_COMMAND } from './commands/collections/combinations.js';
 import { POP_COMMAND } from './commands/collections/pops.js';
 import { READ_STREAM_COMMAND } from './commands/collections/stream-reads.js';
 import { type Command, commandFinder, type FindCommand } from './commands/command.js';
-import { equalsByteRange } from './commands/recent-words.js';
+import { ByteStringCache, equalsByteRange } from './commands/recent-words.js';
 import { COMMANDS } from './commands/table.js';
 
 /**
@@ -26,9 +27,8 @@ export const findAtomicCommand: FindCommand = finderWithInternalCommands(PROPOSE
 export const ROOT: Uint8Array = textBytes('memdb.root');
 export const ADOPT: Uint8Array = textBytes('memdb.adopt');
 const RIGHTS = textBytes('memdb.rights');
-const DECODED_RIGHTS_MAX = 256;
 /** The rights that have arrived lately, by their encoding. */
-const decodedRights: Map<string, Rights> = new Map();
+const decodedRights: ByteStringCache<Rights> = new ByteStringCache();
 
 /** Malformed commands come as one command without a name. Hot path. */
 export function decodeCommands({ bytes, view, start, length }: Span): Arguments[] {
@@ -50,7 +50,10 @@ export function decodeCommands({ bytes, view, start, length }: Span): Arguments[
 
 /** `memdb.rights json`: as the first command, it restricts the scripts and listings of the others. It has no reply. */
 export function rightsCommand({ keyId, grants }: Rights): CommandWords {
-  return [RIGHTS, Buffer.from(JSON.stringify([keyId, grants]))];
+  const json = JSON.stringify([keyId, grants]);
+  // The proposer's cache hashes the last bytes, which would be alike for most keys.
+  const digest = createHash('sha256').update(json).digest('base64url').slice(0, 8);
+  return [RIGHTS, Buffer.from(JSON.stringify([keyId, grants, digest]))];
 }
 
 /** Removes a leading `memdb.rights` from the commands, and returns its rights. Hot path. */
@@ -58,8 +61,7 @@ export function takeRights(commands: Arguments[]): Rights | undefined {
   const [first] = commands;
   if (first?.length !== 2 || !equalsByteRange(RIGHTS, first[0])) return undefined;
   commands.shift();
-  const text = byteText(first[1]);
-  let rights = decodedRights.get(text);
+  let rights = decodedRights.get(first[1]);
   if (rights !== undefined) return rights;
   try {
     const [keyId, grants] = JSON.parse(Buffer.from(first[1]).toString());
@@ -69,7 +71,6 @@ export function takeRights(commands: Arguments[]): Rights | undefined {
     commands.splice(0, commands.length, []);
     return undefined;
   }
-  if (decodedRights.size === DECODED_RIGHTS_MAX) decodedRights.clear();
-  decodedRights.set(text, rights);
+  decodedRights.set(ownCopy(first[1], 0, first[1].length), rights);
   return rights;
 }

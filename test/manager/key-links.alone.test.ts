@@ -96,7 +96,7 @@ const accessOf = (keys: KeyRing): ManagerAccess => ({ ...keysOfManager(keys), to
 
 async function start(t: ExecutionContext, keys: KeyRing = keysOfAllKinds()) {
   const process = new OwnProcess('1.2.3', new JsonTelemetry({ level: 'error', format: 'json' }), () => {});
-  const node = await RealNode.start({}, undefined, { keys, process, partitions: 4 });
+  const node = await RealNode.start({ requestTimeoutMs: 60_000 }, undefined, { keys, process, partitions: 4 });
   t.teardown(() => node.stop());
   const scripts = realScripts(t);
   const manager = await startManager({

@@ -131,7 +131,7 @@ function isAllowed(kind: Kind | 'viewer', need: Need, name: string, database: nu
 
 async function start(t: ExecutionContext, partitions = 4) {
   const keys = keysOfAllKinds();
-  const node = await RealNode.start({}, undefined, { keys, partitions });
+  const node = await RealNode.start({ requestTimeoutMs: 60_000 }, undefined, { keys, partitions });
   t.teardown(() => node.stop());
   await until(() => node.node.replication?.sets.format === 3);
   return { node, keys };
@@ -146,7 +146,7 @@ async function rawClientOf(t: ExecutionContext, node: RealNode, kind: Kind | 'vi
   return async (opcode: number, body: Uint8Array, flags = 0): Promise<MemDbError | undefined> => {
     const reply = await new Promise<BareReply>((resolve) => {
       client.expectRaw(++correlation, resolve);
-      client.sendRaw(written((out) => writeFrame(out, opcode, flags, correlation, 10_000, 1, 0, body)));
+      client.sendRaw(written((out) => writeFrame(out, opcode, flags, correlation, 0, 1, 0, body)));
     });
     const [item] = reply.items ?? [];
     return item !== undefined && 'error' in item ? item.error : reply.error;

@@ -13,6 +13,7 @@ import { PURGE_MUTANTS } from './mutants-purges.js';
 import { READ_MUTANTS } from './mutants-reads.js';
 import { REDIS_MUTANTS } from './mutants-redis.js';
 import { SENTINEL_MUTANTS } from './mutants-sentinel.js';
+import { RIGHTS_MUTANTS } from './mutants-rights.js';
 import { SERIAL_MUTANTS } from './mutants-serial.js';
 import { SERVER_MUTANTS } from './mutants-servers.js';
 import { STORAGE_MUTANTS } from './mutants-storage.js';
@@ -64,6 +65,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...SENTINEL_MUTANTS,
   ...COLLECTION_MUTANTS,
   ...ATOMIC_MUTANTS,
+  ...RIGHTS_MUTANTS,
   ...ZONE_MUTANTS,
 ];
 

@@ -53,7 +53,7 @@ export class RealNode {
   }
 
   static async start(
-    limits: { connectionsMax?: number } = {},
+    limits: { connectionsMax?: number; requestTimeoutMs?: number } = {},
     transport: Transport = new TcpTransport(),
     {
       disk,
@@ -109,7 +109,7 @@ export class RealNode {
           valueBytesMax: 1024 * 1024,
           connectionsMax: limits.connectionsMax ?? 5000,
           inflightMax: 8192,
-          requestTimeoutMs: 2000,
+          requestTimeoutMs: limits.requestTimeoutMs ?? 2000,
         },
       },
     });

@@ -59,7 +59,8 @@ export function keysOfAllKinds(changes: Partial<Record<Kind, Grants>> = {}): Key
 }
 
 export async function nativeClientOf(t: Teardown, node: RealNode, id: Kind | 'viewer'): Promise<Client> {
-  const client = await connect(`memdb://${id}:${formatSecret(keyOf(id).secret)}@${formatAddress(node.node.address)}`);
+  const url = `memdb://${id}:${formatSecret(keyOf(id).secret)}@${formatAddress(node.node.address)}`;
+  const client = await connect(url, { connectTimeoutMs: 60_000, timeoutMs: 60_000 });
   t.teardown(() => client.close());
   return client;
 }

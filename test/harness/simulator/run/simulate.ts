@@ -46,6 +46,7 @@ import { simulatePipelines } from './simulate-pipelines.js';
 import { simulateReconnects } from './simulate-reconnects.js';
 import { simulateResets } from './simulate-resets.js';
 import { simulateSentinel } from './simulate-sentinel.js';
+import { simulateRights } from './simulate-rights.js';
 import { simulateServers } from './simulate-servers.js';
 import { simulateStarts } from './simulate-starts.js';
 import { simulateWakeUps } from './simulate-wake-ups.js';
@@ -127,6 +128,7 @@ export const SCENARIOS: ReadonlyMap<string, Simulation> = new Map<string, Simula
   ['pipelines', simulatePipelines],
   ['memory', simulateMemory],
   ['wake-ups', simulateWakeUps],
+  ['rights', simulateRights],
   ['atomic-clocks', simulateAtomicClocks],
   ['sentinel-incidents', simulateSentinel],
   ['counterexamples', simulateCounterexamples],
