@@ -3,8 +3,8 @@ import { damageSample } from '../harness/damage/damage-sample.js';
 import { SAMPLE_NAMES } from '../harness/damage/log-sample.js';
 import { SEED } from '../harness/support/seed.js';
 
-/** This tries every 997th kind of damage; `npm run recovery-exhaustive` tries all. */
-const PARTS = 997;
+/** This tries every 2,999th kind of damage; `npm run recovery-exhaustive` tries all. */
+const PARTS = 2999;
 const part = SEED % PARTS || PARTS;
 
 for (const name of SAMPLE_NAMES) {

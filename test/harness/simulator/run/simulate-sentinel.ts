@@ -101,10 +101,13 @@ class Run extends ClientRun {
   async #leave(victim: string): Promise<void> {
     this.begin('leave', victim);
     const { number, reconfigurer } = this.#cluster.node(victim);
+    const idle = new RedisConnection(this.#followers[0].ports, victim);
     await this.#countDuring(victim, async () => {
       const refusal = reconfigurer?.submit({ kind: 'leave', node: number }, false);
       if (refusal !== undefined) throw new Error(refusal);
       const endMs = this.world.nowMs + LEAVE_MS;
+      while (!idle.isClosed && this.world.nowMs < endMs) await this.pass(1);
+      if (this.#cluster.departed.has(victim)) this.fail(`${victim} has left before it sent its clients away`);
       while (this.world.isRunning(victim) && this.world.nowMs < endMs) await this.pass(RETRY_MS);
     });
   }
